@@ -144,8 +144,8 @@ function decideCluster(
   const usualToken = hostCluster === 'none' ? hosts[0].token : realToken(hosts[0].token, hosts.length);
   // Also set if only a fence device uses the quorum disk (drivers/driver-rules.ts).
   const tieBreaker = hasQuorumDisk ? disks.find(({ name }) => name === QUORUM) : undefined;
-  const times = { perFurtherNode, longestPing: 1000, ...hosts[0].times };
-  return { ...cluster, ...times, token: cluster.token ?? usualToken, tieBreaker };
+  const token = cluster.token ?? usualToken;
+  return { ...cluster, token, perFurtherNode: hosts[0].perFurtherNode ?? perFurtherNode, tieBreaker };
 }
 
 /**

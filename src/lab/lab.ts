@@ -38,8 +38,6 @@ export interface Lab extends Pick<Spec, Written> {
     readonly token: number;
     /** In milliseconds. Each guest after the second adds this to the token. */
     readonly perFurtherNode: number;
-    /** In milliseconds. The longest time between two pings of corosync (clusters/pacemaker/corosync-conf.ts). */
-    readonly longestPing: number;
     /** The quorum disk, for the decision between two halves of the cluster, or for a fence device. Undefined if the cluster has none. */
     readonly tieBreaker?: Disk;
   };
@@ -120,8 +118,8 @@ export interface LabHost {
   readonly address?: string;
   /** In milliseconds. The cluster's token if lab.yaml names none. */
   readonly token: number;
-  /** Times of the cluster that differ from those of virtual machines (Lab.cluster). */
-  readonly times?: Pick<Lab['cluster'], 'perFurtherNode' | 'longestPing'>;
+  /** In milliseconds. Each guest after the second adds this to the token. Undefined for the default (token.ts). */
+  readonly perFurtherNode?: number;
   /** The fence agent that cuts the power of this host, and the options of the agent. */
   readonly fence?: { readonly agent: string; readonly [option: string]: string | number | boolean };
 }

@@ -32,3 +32,6 @@ export const disksOf = ({ disks }: Pick<Lab, 'disks'>, guest: Guest): Lab['disks
   ...(guest.cluster ? disks : []),
   ...guest.disks,
 ];
+
+/** A cluster with more nodes is large: the messages of its nodes to each other slow it down (docs/scale.md). */
+export const largeAbove = 8;

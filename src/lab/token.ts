@@ -1,6 +1,6 @@
 /**
  * In milliseconds. corosync adds this to the token for each node after the second (corosync.conf(5), token_coefficient). corosync's default of
- * 650 is too short for emulated guests that share two cores. Containers need less (LabHost.times).
+ * 650 is too short for emulated guests that share two cores. Containers need less (LabHost.perFurtherNode).
  */
 export const perFurtherNode = 2500;
 

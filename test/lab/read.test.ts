@@ -86,7 +86,7 @@ const LOLCATS: Lab = {
   network: lan,
   networks: [lan],
   fencing: { device: ['xvm'], options: {}, key: '/etc/cluster/fence_xvm.key', address: '225.0.0.12', port: 1229 },
-  cluster: { stack: 'pacemaker', token: 21000, perFurtherNode: 2500, longestPing: 1000 },
+  cluster: { stack: 'pacemaker', token: 21000, perFurtherNode: 2500 },
   sharedDirectory: '/shared',
   storage: {
     disk: { name: 'shared', path: '/guests/shared.dsk', bytes: 10 * 1024 ** 3, device: 'xvdc' },

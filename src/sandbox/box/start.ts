@@ -26,7 +26,7 @@ for try in $(seq 100); do
   sleep 0.05
   pid=$(cat "$0/pid" 2> /dev/null) || continue
   # Some machines remove a process only a second after its end. Until then, its state is Z.
-  grep -q '^State:\\s*[^Z]' "/proc/$pid/status" || exit 0
+  grep -q '^State:.[^Z]' "/proc/$pid/status" || exit 0
   for child in $(cat "/proc/$pid/task/$pid/children"); do
     [ "$(cat "/proc/$child/comm")" != systemd ] || exit 0
   done

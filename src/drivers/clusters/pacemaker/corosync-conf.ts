@@ -46,13 +46,13 @@ const linesOf = (block: Block): readonly string[] =>
  * half a minute for its links (knet_ping_interval, knet_pong_count).
  */
 export function corosyncConf({ name, guests, cluster }: CorosyncLab): string {
-  const { token, perFurtherNode: token_coefficient = perFurtherNode, longestPing = 1000 } = cluster;
+  const { token, perFurtherNode: token_coefficient = perFurtherNode } = cluster;
   const { consensus, wait_for_all, last_man_standing, auto_tie_breaker } = cluster;
   const nodes = guests.map((node) => {
     const addresses = [node.address, ...(node.others ?? [])].map((address, link) => [`ring${link}_addr`, address]);
     return [`node ${node.name}`, { ...Object.fromEntries(addresses), name: node.name, nodeid: node.nodeId }];
   });
-  const knet_ping_interval = Math.min(Math.floor(token / 4), longestPing);
+  const knet_ping_interval = Math.min(Math.floor(token / 4), 1000);
   const numbers = [0, ...(guests[0]?.others ?? []).map((_, n) => n + 1)];
   const links = numbers.map((linknumber) => [`interface ${linknumber}`, { linknumber, knet_ping_interval }]);
   const crypto = { crypto_cipher: 'aes256', crypto_hash: 'sha256' };

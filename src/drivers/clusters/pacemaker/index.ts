@@ -3,7 +3,7 @@ import { hostPaths } from '../../../lab/paths.ts';
 import { MiB } from '../../../lab/sizes.ts';
 import { type Change, command, textOf, wait } from '../../../model/change.ts';
 import type { Reader } from '../../../model/host.ts';
-import type { Node, Readers, Step } from '../../../model/step.ts';
+import type { Node, Readers } from '../../../model/step.ts';
 import { markLine } from '../../../formats/seal.ts';
 import { randomKey } from '../../../steps/keys.ts';
 import { service } from '../../../steps/service.ts';
@@ -18,9 +18,11 @@ import { allOnline, crmMon, startedAgain } from './crm-mon.ts';
 import { eventIn } from './events.ts';
 import { fencersKnow } from './fencer.ts';
 import { delaysAndTimeOuts, fencingRuns, stoppedFencing } from './fencing-checks.ts';
+import { controllerFirst, isLarge } from './large-cluster.ts';
 import { formerForgotten, nodesTold } from './nodes.ts';
 import { usersResources } from './users-resources.ts';
 import { quorumDisk, sbdFiles, sbdWatches } from './quorum-disk.ts';
+import { startedOnAll } from './started-on-all.ts';
 import { allMounted, pacemakerStorage } from './storage.ts';
 import { wantedFencing } from './wanted-resources.ts';
 
@@ -110,7 +112,9 @@ for second in $(seq 600); do crm_mon -1 --output-as=xml | grep -q 'status="pendi
       (readers) => missingQuorum(readers, lab),
     );
     const watched = sbdWatches(lab, corosync);
-    const pacemakers = startedOnAll(lab.guests, 'pacemaker', [quorate, ...watched]);
+    const pacemakers = isLarge(lab)
+      ? controllerFirst(lab, [quorate, ...watched])
+      : startedOnAll(lab.guests, 'pacemaker', [quorate, ...watched]);
     const online = allOnline('9.online', lab.guests, on, pacemakers);
     const fencers = fencersKnow(lab, [online]);
     const former = formerForgotten(lab, fencers);
@@ -163,15 +167,6 @@ for second in $(seq 600); do crm_mon -1 --output-as=xml | grep -q 'status="pendi
     return [...pacemakers, ...stopped('corosync', pacemakers)];
   },
 };
-
-const startedOnAll = (guests: readonly Guest[], unit: string, after: readonly Node[]): readonly Step[] =>
-  guests.map(({ name: on }) => {
-    const settle = { timeoutMs: 120_000, hint: `look at: lab ssh ${on} -- journalctl -u ${unit}` };
-    return service(
-      { id: `9.${unit}-${on}`, title: `Start ${unit} on ${on}`, on, after, settle },
-      { unit, running: true },
-    );
-  });
 
 /** Tells that the cluster has no quorum, or that votes of guests are missing. Undefined if all guests vote. */
 async function missingQuorum({ host }: Readers, lab: Lab): Promise<string | undefined> {

@@ -2,6 +2,7 @@ import { element } from '../../../formats/xml.ts';
 import type { Lab, Storage } from '../../../lab/lab.ts';
 import type { FenceAgent } from '../../fencing/fencing-driver.ts';
 import { configuration, pairs, primitive, property, valuesIn } from './cib.ts';
+import { isLarge } from './large-cluster.ts';
 
 /**
  * How many seconds the second guest waits before it fences the first. If both fence each other, the first guest survives. 10 s are
@@ -17,6 +18,20 @@ export const fencingResources = ({ guests }: Lab, agents: readonly FenceAgent[])
   agents.flatMap((agent, n) =>
     guests.map((guest) => ({ id: `fence-${guest.name}${n === 0 ? '' : `_${n + 1}`}`, guest, agent, level: n + 1 })),
   );
+
+/**
+ * A constraint that keeps Pacemaker from asking each node whether each fencing resource runs there. With 32 nodes, the 1024 answers would keep two
+ * processors busy for minutes. A fencing resource does no harm if it runs twice (Pacemaker Explained, resource-discovery).
+ */
+function neverProbed(lab: Lab, agents: readonly FenceAgent[]): string {
+  const id = 'fencing-never-probed';
+  const resources = fencingResources(lab, agents).map((one) => element('resource_ref', { id: one.id }));
+  const allNodes = element('expression', { id: `${id}-nodes`, attribute: '#uname', operation: 'defined' });
+  return element('rsc_location', { id, 'resource-discovery': 'never' }, [
+    element('resource_set', { id: `${id}-set` }, resources),
+    element('rule', { id: `${id}-rule`, score: 0 }, [allNodes]),
+  ]);
+}
 
 /**
  * The configuration for fencing. The resource that fences a guest never runs on this guest. A
@@ -56,7 +71,7 @@ export function wantedFencing(lab: Lab, agents: readonly FenceAgent[], cib = '<c
   return configuration(
     Object.fromEntries(values),
     devices.map(({ resource }) => resource),
-    devices.map(({ location }) => location),
+    [...devices.map(({ location }) => location), ...(isLarge(lab) ? [neverProbed(lab, agents)] : [])],
     agents.length > 1 ? devices.map(({ level }) => level) : [],
   );
 }

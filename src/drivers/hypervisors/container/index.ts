@@ -28,7 +28,10 @@ const kvm = kvmWith({
   },
 });
 
-/** The libvirt domain of a container. Its QEMU runs no system, and needs no processor time. programs.ts tells why there is one. */
+/**
+ * The libvirt domain of a container. Its QEMU runs no system, and needs no processor time. programs.ts tells why there is one. The domain starts
+ * faster without the capability cpu-unavailable-features (kvm/emulation.ts).
+ */
 const domain = (uuid: string) => `<domain type='qemu'>
   <name>Default</name>
   <uuid>${uuid}</uuid>
@@ -42,6 +45,9 @@ const domain = (uuid: string) => `<domain type='qemu'>
     <controller type='usb' model='none'/>
     <memballoon model='none'/>
   </devices>
+  <qemu:capabilities xmlns:qemu='http://libvirt.org/schemas/domain/qemu/1.0'>
+    <qemu:del capability='cpu-unavailable-features'/>
+  </qemu:capabilities>
 </domain>
 `;
 
@@ -52,7 +58,7 @@ export const container: HypervisorDriver = {
   host: (spec) => ({
     ...kvm.host(spec),
     token: 3000,
-    times: { perFurtherNode: 200, longestPing: 200 },
+    perFurtherNode: 200,
     sharesDirectories: true,
   }),
   lacks({ disks, guests, image, hostCluster, cluster, fencing }) {

@@ -1,5 +1,6 @@
 import { quote, quoteWord } from '../../../hosts/quote.ts';
 import type { Guest, Lab } from '../../../lab/lab.ts';
+import { largeAbove } from '../../../lab/nodes.ts';
 import type { Argv } from '../../../model/host.ts';
 import { boot, gather, newFiles } from '../../../steps/boot-in-namespaces.ts';
 import { imageMark } from '../../../steps/installed-image.ts';
@@ -72,7 +73,7 @@ RestartForceExitStatus=SIGHUP
 /**
  * Copies the new files of lab to their places in the container, before its systemd starts. After the first time, cp keeps each replaced file as
  * NAME.before-lab, because somebody may have edited it. If the container is a node and joins its cluster, pacemaker
- * starts in this boot only.
+ * starts in this boot only. In a large cluster only corosync starts, because lab starts pacemaker in an order (pacemaker/large-cluster.ts).
  */
 const apply = `#!/bin/sh
 [ ! -e /var/lib/cluster-lab ] || backup=--suffix=.before-lab
@@ -84,7 +85,8 @@ done
 mkdir -p /var/lib/cluster-lab && touch /var/lib/cluster-lab
 if [ -e /${newFiles}/joins ] && [ -e /etc/corosync/authkey ]; then
   mkdir -p /run/systemd/system/multi-user.target.wants
-  ln -s /lib/systemd/system/pacemaker.service /run/systemd/system/multi-user.target.wants
+  [ "$(grep -c nodeid: /etc/corosync/corosync.conf)" -gt ${largeAbove} ] && unit=corosync || unit=pacemaker
+  ln -s /lib/systemd/system/$unit.service /run/systemd/system/multi-user.target.wants
 fi
 rm -rf /${newFiles}
 `;

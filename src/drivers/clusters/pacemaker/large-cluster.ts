@@ -1,0 +1,41 @@
+import { firstGuest, type Lab } from '../../../lab/lab.ts';
+import { largeAbove } from '../../../lab/nodes.ts';
+import { command, textOf } from '../../../model/change.ts';
+import type { Node, Step } from '../../../model/step.ts';
+import { step } from '../../../steps/step.ts';
+import { cibFile, property, readCib, valuesIn } from './cib.ts';
+import { allOnline } from './crm-mon.ts';
+import { startedOnAll } from './started-on-all.ts';
+
+export const isLarge = ({ guests }: Lab): boolean => guests.length > largeAbove;
+
+/** How long a node looks for a controller before it begins an election: in `cibFile`, and in a large cluster. */
+const deadtime = { small: '1s', large: '10s' };
+
+/**
+ * Starts pacemaker on the first node, and on the others when that node is the controller. An election among 32 nodes takes a minute on two
+ * cores. The controller needs several seconds to answer all nodes, so they get a longer dc-deadtime.
+ */
+export function controllerFirst(lab: Lab, after: readonly Node[]): readonly Step[] {
+  const first = firstGuest(lab);
+  const others = lab.guests.filter((guest) => guest !== first);
+  const started = startedOnAll([first], 'pacemaker', after);
+  const online = { ...allOnline('9.controller', [first], first.name, started), title: 'Wait for a controller' };
+  const placed = (on: string, after: readonly Node[]) => {
+    return { id: `9.deadtime-${on}`, title: `Set dc-deadtime on ${on}`, on, after };
+  };
+  const inCluster = step(placed(first.name, [online]), async ({ host }) =>
+    property(valuesIn(await readCib(host)), 'dc-deadtime') === deadtime.small
+      ? [command(['crm_attribute', '--name', 'dc-deadtime', '--update', deadtime.large])]
+      : [],
+  );
+  // A new node uses its own file until it has joined. Pacemaker writes the file anew when it starts.
+  const inFiles = others.map(({ name }) =>
+    step(placed(name, after), async ({ host }) =>
+      textOf(await host.readFile(cibFile.path))?.trim() === cibFile.text
+        ? [command(['sed', '-i', `s/"${deadtime.small}"/"${deadtime.large}"/`, cibFile.path])]
+        : [],
+    ),
+  );
+  return [...started, online, inCluster, ...inFiles, ...startedOnAll(others, 'pacemaker', [inCluster, ...inFiles])];
+}
