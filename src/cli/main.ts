@@ -14,6 +14,7 @@ const commands: Readonly<Record<string, readonly [string, () => Promise<{ readon
   'fence-test': ['test fencing; on request, really fence a guest', () => import('./commands/fence-test.ts')],
   fault: ['let something go wrong on purpose, and end it', () => import('./commands/fault.ts')],
   wait: ['wait until the cluster is whole, a resource runs, or a guest is fenced', () => import('./commands/wait.ts')],
+  watch: ['show what happens in the cluster, live', () => import('./commands/watch.ts')],
   doctor: ['find out why fencing does not work, and repair it', () => import('./commands/doctor.ts')],
   test: ['run your tests, each on a fresh cluster', () => import('./commands/test.ts')],
   ssh: ['open a shell in a guest, or run one command', () => import('./commands/ssh.ts')],
@@ -65,6 +66,8 @@ async function program(argv: readonly string[]): Promise<Command> {
 export async function main(argv: readonly string[]): Promise<void> {
   // Files that lab makes must not depend on the user's umask. lab sets the modes of secrets separately.
   process.umask(0o022);
+  // lab listens for signals once for each program that it runs. Without this, Node warns if there are more than ten.
+  process.setMaxListeners(0);
   // Debian leaves the directories of mke2fs(8) and ip(8) out of the PATH of ordinary users.
   process.env.PATH = `${process.env.PATH ?? '/usr/bin:/bin'}:/usr/sbin:/sbin`;
   for (const stream of [process.stdout, process.stderr]) {

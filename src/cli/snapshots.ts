@@ -50,8 +50,9 @@ export async function restoreSnapshot(context: Context, name: string, options: R
   const chapter = { id: 'snapshot', title: 'Go back', nodes: [restoreStep, ...clocks] };
   const code = await runChapters(context, [chapter], { ...options, yes: true }, command);
   if (!boots || code !== 0 || options.dryRun) return code;
-  // The snapshot has no memory. So boot the guests (chapter 6), and start the cluster (chapter 9), which needs the fencing host (chapter 7).
-  return runChapters(context, context.chapters(['6', '7', '9']), { ...options, yes: true }, command);
+  // The snapshot has no memory. So boot the guests (chapter 6), start the cluster (chapters 7 and 9), and wait for the user's resources.
+  const chapters = context.chapters().filter(({ id }) => ['6', '7', '9', 'resources'].includes(id));
+  return runChapters(context, chapters, { ...options, yes: true }, command);
 }
 
 /** The name of the snapshot whose restore was interrupted. */

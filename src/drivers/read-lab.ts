@@ -1,3 +1,4 @@
+import { dirname, resolve } from 'node:path';
 import { decideHosts, decideLab, type Found } from '../lab/decide.ts';
 import { type ExistingGuests, withIdentities } from '../lab/existing-guests.ts';
 import { asBadInput, mistakesOf } from '../lab/mistakes.ts';
@@ -46,8 +47,11 @@ export function labReader(text: string, file: string, chosen?: string): (found?:
     if (mistakes.length > 0 || !hosts) throw asBadInput(source, mistakes);
     const lab = decideLab(spec, hosts, found);
     const { resources } = spec.cluster;
+    const { clients } = spec;
+    const beside = (path: string) => resolve(dirname(file), path);
     return {
       ...lab,
+      clients: clients && { write: beside(clients.write), read: beside(clients.read) },
       guests: lab.guests.map(withSetup(spec, file, source)),
       resources: resources === undefined ? undefined : localFiles(file, source)(['cluster', 'resources'], resources),
       source: text,

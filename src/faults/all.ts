@@ -4,21 +4,31 @@ import { cut } from './cut.ts';
 import { delay } from './delay.ts';
 import { device } from './device.ts';
 import { diskErrors } from './disk-errors.ts';
+import { failMonitor } from './fail-monitor.ts';
 import type { Fault } from './fault.ts';
 import { frozenDisk } from './frozen-disk.ts';
 import { killProcess } from './kill-process.ts';
+import { killResource } from './kill-resource.ts';
 import { loss } from './loss.ts';
+import { move } from './move.ts';
 import { panic } from './panic.ts';
 import { pause } from './pause.ts';
 import { power } from './power.ts';
 import { silentFencing } from './silent-fencing.ts';
 import { slowDisk } from './slow-disk.ts';
 import { slowFencing } from './slow-fencing.ts';
+import { standby } from './standby.ts';
 import { starve } from './starve.ts';
+import { stopCluster } from './stop-cluster.ts';
 import { stopProcess } from './stop-process.ts';
 
 /** All faults, by the names that users type after `lab fault`. To add a fault, add its file and a line here. */
 export const faults: Readonly<Record<string, Fault>> = {
+  move,
+  standby,
+  'stop-cluster': stopCluster,
+  'fail-monitor': failMonitor,
+  'kill-resource': killResource,
   power,
   pause,
   panic,

@@ -1,3 +1,4 @@
+import type { Administration, Instance } from '../drivers/clusters/cluster-driver.ts';
 import { driversFor } from '../drivers/index.ts';
 import { loginOptions } from '../drivers/guest-login.ts';
 import type { Guest, Lab } from '../lab/lab.ts';
@@ -9,7 +10,7 @@ import type { Argv, HostName } from '../model/host.ts';
 
 /** Something that goes wrong on purpose. `lab fault`, its help and docs/faults.md show the texts in this object. */
 export interface Fault {
-  /** The arguments of the fault, in the syntax of the package commander: `<guest> <time>`. */
+  /** The arguments of the fault, in the syntax of the package commander: `<guest> <time>`. `<resource>` gives the fault an `instance`. */
   readonly takes: string;
   /** Further options, each with its description. */
   readonly options?: Readonly<Record<string, string>>;
@@ -21,7 +22,11 @@ export interface Fault {
   readonly needs?: string;
   /** Whether the guest must be a machine, because the fault is in its kernel, its disk or its virtual processors. */
   readonly ofMachines?: true;
-  /** The arguments after the guest if `lab fault random` chooses this fault. Undefined if it never chooses this fault. */
+  /** Whether the cluster must cope with this fault by stopping and starting resources, without a fencing. */
+  readonly isGentle?: true;
+  /** Whether a gentle fault makes a resource fail. */
+  readonly breaksResource?: true;
+  /** The arguments after the guest or resource if `lab fault random` chooses this fault. Undefined if it never chooses this fault. */
   readonly atRandom?: readonly string[];
   /** @throws BadInput */
   harm(asked: Asked): Harm;
@@ -35,10 +40,23 @@ export interface Asked {
   /** The arguments, for example `molly` and `200ms`. */
   readonly words: readonly string[];
   readonly options: Readonly<Record<string, string | true | undefined>>;
+  /** Where the resource runs, if the fault takes one. */
+  readonly instance?: Instance;
 }
 
-/** The guest that the user named first. @throws BadInput */
-export const guestOf = ({ lab, words }: Asked): Guest => guestNamed(lab, words[0]);
+export const takesResource = ({ takes }: Fault): boolean => takes.startsWith('<resource>');
+
+/** The guest that the user named first, or on which the named resource runs. @throws BadInput */
+export const guestOf = ({ lab, words, instance }: Asked): Guest => guestNamed(lab, instance?.guest ?? words[0]);
+
+/** @throws BadInput if lab cannot administer the cluster of this lab, or the guest is outside the cluster */
+export function administrationOf(asked: Asked): Administration {
+  const { administration } = driversFor(asked.lab).cluster;
+  if (!administration) throw bad(`found the cluster software ${asked.lab.cluster.stack}, expected Pacemaker`);
+  const { name, cluster } = guestOf(asked);
+  if (!cluster) throw bad(`found ${name}, which is outside the cluster`);
+  return administration;
+}
 
 /** The commands that begin and end a fault. */
 export interface Harm {
@@ -69,12 +87,16 @@ export function checkedWord(word: string | true | undefined, pattern: RegExp, ex
 export const processNamed = ({ words }: Asked): string =>
   `-x ${checkedWord(words[1], /^[\w.-]+$/, 'the name of a process').slice(0, 15)}`;
 
+/** The command with which a host runs a script in a guest. */
+export function sshTo(lab: Lab, { address }: Guest, script: string): Argv {
+  const options = loginOptions(lab, { BatchMode: 'yes', ConnectTimeout: '60', ServerAliveInterval: '15' });
+  return ['ssh', '-F', '/dev/null', ...options, `root@${address}`, script];
+}
+
 /** Runs commands for sh(1) in a guest. The host logs in to the guest, so that it can end the fault even if lab does not run any more. */
 export function inGuest(asked: Asked, begin: string, end?: string): Harm {
-  const { lab } = asked;
   const guest = guestOf(asked);
-  const options = loginOptions(lab, { BatchMode: 'yes', ConnectTimeout: '60', ServerAliveInterval: '15' });
-  const ssh = (script: string): Argv => ['ssh', '-F', '/dev/null', ...options, `root@${guest.address}`, script];
+  const ssh = (script: string) => sshTo(asked.lab, guest, script);
   return { on: [guest.host], begin: ssh(begin), end: end === undefined ? undefined : ssh(end) };
 }
 

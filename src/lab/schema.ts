@@ -303,6 +303,12 @@ export const labSchema = ({ hypervisors, toolstacks, fenceDevices, stacks, syste
     fencing: fencing(fenceDevices).prefault({}).describe('How guests ask the host to fence a guest.'),
     cluster: cluster(stacks).prefault({}).describe('The cluster of the guests.'),
     storage,
+    clients: mapping({
+      write: is.localFile.describe('A program that stores its argument, a number. Exit code 0: acknowledged.'),
+      read: is.localFile.describe('A program that prints all stored numbers.'),
+    })
+      .optional()
+      .describe('Programs that use your software during lab test, lab fault random and lab watch.'),
     dom0Cluster,
     annotate: flag.default(false).describe('Keep the old lines of a domain file as comments, as the cookbook does.'),
   }).describe('A cluster of virtual machines.');

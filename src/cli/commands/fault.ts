@@ -1,13 +1,16 @@
 import { type Command, Option } from 'commander';
+import type { Instance } from '../../drivers/clusters/cluster-driver.ts';
+import { activeInstances } from '../../drivers/clusters/places.ts';
 import { driversFor, machinesInstead } from '../../drivers/index.ts';
 import { faults } from '../../faults/all.ts';
 import { commandsOf, faultsOn } from '../../faults/begun.ts';
-import type { Fault } from '../../faults/fault.ts';
-import { badInput, ifReachable } from '../../model/errors.ts';
+import { type Fault, takesResource } from '../../faults/fault.ts';
+import { badInput, ifReachable, LabError } from '../../model/errors.ts';
 import { mustRun } from '../../model/must-run.ts';
-import { openContext } from '../context.ts';
+import { type Context, openContext } from '../context.ts';
 import { labCommand, time, type WhichLab } from '../options.ts';
 import { assertOurs } from '../run.ts';
+import { assertResource, quorateView } from '../wait-for-view.ts';
 import { command as random } from './fault-random.ts';
 
 export const command = labCommand(`
@@ -15,6 +18,7 @@ Without a fault, it lists what can go wrong, and what is going wrong now.
 The host ends each fault after 10 minutes, or as --for says, also if lab was killed.
 
 Examples:
+  lab fault move db
   lab fault pause frederick --for 2m
   lab fault cut molly frederick
   lab fault end`)
@@ -45,7 +49,8 @@ async function begin(name: string, fault: Fault, called: Command): Promise<void>
   const { lab, hosts } = context;
   // A unit name cannot contain a comma. So for molly,frederick the id has only molly.
   const id = [name, ...words.slice(0, 1)].join('-').replace(/,.*/, '');
-  const asked = { lab, id, words, options: called.opts() };
+  const instance = takesResource(fault) ? await instanceOf(context, words[0] ?? '') : undefined;
+  const asked = { lab, id, words, options: called.opts(), instance };
   if (fault.ofMachines && driversFor(lab).hypervisor.systemOf)
     throw badInput(`lab fault ${name}`, 'found containers, which have neither a kernel nor disks', machinesInstead);
   const harm = fault.harm(asked);
@@ -53,7 +58,8 @@ async function begin(name: string, fault: Fault, called: Command): Promise<void>
   if (options.for !== undefined && !harm.end)
     throw badInput('--for', `found it with ${name}, which only lab up can repair`);
   const until = new Date(Date.now() + duration).toLocaleTimeString('en-GB');
-  const says = [name, ...words].join(' ') + (harm.end ? `, until ${until}` : '');
+  const says =
+    [name, ...words, ...(instance ? ['on', instance.guest] : [])].join(' ') + (harm.end ? `, until ${until}` : '');
   const commands = commandsOf(asked, harm, duration / 1000, says);
   try {
     for (const [host, argv] of commands.begin) await mustRun(hosts.host(host), argv);
@@ -65,6 +71,15 @@ async function begin(name: string, fault: Fault, called: Command): Promise<void>
   // The cluster does not react to guests outside.
   const isOutside = lab.guests.some((guest) => !guest.cluster && words.includes(guest.name));
   process.stdout.write(`${says}\n${isOutside ? '' : `What to see: ${fault.see}\n`}`);
+}
+
+/** Where a resource is promoted, or else runs. @throws BadInput if there is no such resource; LabError if it does not run */
+async function instanceOf(context: Context, resource: string): Promise<Instance> {
+  const view = await quorateView(context);
+  assertResource(view, resource);
+  const [instance] = activeInstances(view, resource);
+  if (instance) return instance;
+  throw new LabError(`${resource} runs on no guest`, `to wait for it: lab wait ${resource}`);
 }
 
 async function end(_: unknown, called: Command): Promise<void> {

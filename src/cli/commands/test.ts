@@ -2,6 +2,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { Option } from 'commander';
 import { badInput } from '../../model/errors.ts';
+import { chosenClients, type ClientOptions, clientWords, withClientOptions } from '../clients/users-clients.ts';
 import { chosenLab } from '../lab-file.ts';
 import { count, labCommand, optionsOf, time, type WhichLab } from '../options.ts';
 import { askConsent } from '../questions.ts';
@@ -14,26 +15,30 @@ import { type TestChoices, runTests } from '../test-run/run.ts';
 import { readShard, runsOf, type WhichRuns } from '../test-run/runs.ts';
 import { inherited } from '../test-run/surroundings.ts';
 
-interface Options extends WhichLab, WhichRuns, TestChoices {
+interface Options extends WhichLab, WhichRuns, TestChoices, ClientOptions {
   readonly jobs: number;
   readonly yes?: boolean;
   readonly record?: string;
 }
 
-export const command = labCommand(`
+export const command = withClientOptions(
+  labCommand(`
 Each test begins with the cluster as it was after lab up. What happened in the guests since is lost. On a terminal, lab asks first.
 A test reaches the guests by name. It has lab, ssh and scp in its PATH, and the names and addresses of the guests in
 LAB_GUESTS and LAB_ADDRESSES. lab-report/TEST/report.html shows what happened.
+With --write and --read, clients use your software during each test. The test also fails if the software loses what it acknowledged.
 With --jobs 4, lab makes up to three further clusters with the same names and addresses. They run only during the tests.
 
 Examples:
   lab test
   lab test test/moves.sh --repeat 20
   lab test --file trixie.yaml --junit results.xml
+  lab test --write ./write.sh --read ./read.sh
   lab test --jobs 4
   lab test --shard 2/5 --junit results-2.xml
 
-Exit codes: 0 all tests passed; 1 a test failed; 2 bad input; 3 the cluster did not start; 4 another run uses the lab.`)
+Exit codes: 0 all tests passed; 1 a test failed; 2 bad input; 3 the cluster did not start; 4 another run uses the lab.`),
+)
   .argument('[test...]', 'programs that end with exit code 0 if they pass; default: each file in test/')
   .option('--repeat <N>', 'run each test N times', count, 1)
   .option('--seed <N>', 'the variable LAB_SEED of the first run; each further run gets the next number', count, 1)
@@ -58,6 +63,7 @@ Exit codes: 0 all tests passed; 1 a test failed; 2 bad input; 3 the cluster did 
     paths.forEach(assertProgram);
     // Also sets LAB_FILE and similar variables, so that lab commands in the tests use the same lab.
     const which = inherited(options);
+    const clients = chosenClients(chosenLab(which), options);
     const question =
       'The tests take the guests back to how they were after lab up. What happened there since is lost. Go on?';
     // Without a terminal, nobody could answer. Before the first test, there is no snapshot to go back to.
@@ -70,7 +76,8 @@ Exit codes: 0 all tests passed; 1 a test failed; 2 bad input; 3 the cluster did 
     const runs = runsOf(paths, options);
     const further = await furtherLabs(which, Math.min(options.jobs, runs.length));
     await testAlone(chosenLab(which), further);
-    process.exitCode = await runTests(runs, { ...options, labOptions: optionsOf(options) }, [
+    const labOptions = [...clientWords(options), ...optionsOf(options)];
+    process.exitCode = await runTests(runs, { ...options, labOptions, clients }, [
       freshClusters(which),
       ...further.map((lab) => freshClusters(lab, (snapshot) => startFurther(lab, snapshot))),
     ]);

@@ -1,14 +1,13 @@
-import { guestNamed } from '../../lab/named.ts';
-import { type LabOfNodes, nodesOnly } from '../../lab/nodes.ts';
-import { setTimeout } from 'node:timers/promises';
 import { Option } from 'commander';
 import type { ClusterView } from '../../drivers/clusters/cluster-driver.ts';
+import { idsIn, placesOf } from '../../drivers/clusters/places.ts';
 import { driversFor } from '../../drivers/index.ts';
-import type { Guest } from '../../lab/lab.ts';
-import { badInput, LabError } from '../../model/errors.ts';
-import { until } from '../../model/until.ts';
+import { guestNamed } from '../../lab/named.ts';
+import { type LabOfNodes, nodesOnly } from '../../lab/nodes.ts';
+import { badInput } from '../../model/errors.ts';
 import { type Context, openContext } from '../context.ts';
 import { labCommand, time, type WhichLab } from '../options.ts';
+import { assertResource, type Problem, type Seen, waitForView } from '../wait-for-view.ts';
 
 interface Wanted {
   readonly promoted?: true;
@@ -44,39 +43,20 @@ Examples:
     // With --fenced, only the other guests can tell that this guest is off.
     const others = lab.guests.filter(({ name }) => name !== fenced);
     for (const name of [notOn, fenced]) if (name !== undefined) guestNamed(context.lab, name);
-    const waitFor = (problem: Problem) => waitUntil(context, others, problem, within);
+    const waitFor = (problem: Problem) => waitForView(context, others, problem, within);
     if (fenced !== undefined) await waitFor((view) => notOff(view, fenced));
     else if (resource === undefined) await waitUntilWhole(context, waitFor, within);
     else {
       const { view } = await waitFor((seen) =>
         isUnknown(seen, resource) ? undefined : notRunning(seen, resource, options),
       );
-      if (isUnknown(view, resource))
-        throw badInput(
-          'RESOURCE',
-          `found "${resource}", expected a resource of the cluster: ${idsIn(view).join(', ')}`,
-        );
+      assertResource(view, resource);
       process.stdout.write(`${placesOf(view, resource, promoted).join('\n')}\n`);
     }
   });
 
-/** Says what lab still waits for, as the end of an error message. Undefined if the wait is over. */
-type Problem = (view: ClusterView) => string | undefined;
-
-/** The ids of all resources, groups and clones. */
-const idsIn = ({ runs = new Map(), groups = new Map() }: ClusterView) => [...groups.keys(), ...runs.keys()].toSorted();
-
 /** A guest without quorum may not know the newest configuration. */
 const isUnknown = (view: ClusterView, id: string) => view.quorate && !idsIn(view).includes(id);
-
-/** The guests on which a resource runs, or is promoted. A group or clone runs only if all resources in it run. */
-function placesOf({ runs, promoted, groups, online }: ClusterView, id: string, isPromoted = false): readonly string[] {
-  const resources = groups?.get(id) ?? [id];
-  if (resources.some((one) => !runs?.get(one)?.length)) return [];
-  const places = new Set(resources.flatMap((one) => (isPromoted ? promoted : runs)?.get(one) ?? []));
-  // `runs` may still name a lost guest, until the cluster has fenced it.
-  return online.filter((name) => places.has(name));
-}
 
 function notRunning(view: ClusterView, id: string, { promoted, notOn }: Wanted): string | undefined {
   const places = placesOf(view, id, promoted);
@@ -112,39 +92,4 @@ async function waitUntilWhole(
   // lab exits only after its commands have ended, so this command has the timeout of the wait.
   if (settled) context.hosts.host(guest.name).run(['sh', '-c', settled], { timeoutMs }).then(end, end);
   await waitFor((view) => (isBusy ? 'the cluster is still starting or stopping resources' : notWhole(view, lab)));
-}
-
-interface Seen {
-  readonly guest: Guest;
-  readonly view: ClusterView;
-}
-
-/** Waits until one guest sees no problem. A guest that hangs does not delay the others. @throws LabError */
-async function waitUntil(context: Context, guests: readonly Guest[], problem: Problem, within: number): Promise<Seen> {
-  const { lab, hosts } = context;
-  const { view: read } = driversFor(lab).cluster;
-  if (!read) throw new LabError(`${lab.name} has no cluster`, 'cluster.stack in lab.yaml chooses one');
-  let lastProblem = 'no guest with a running cluster answers';
-  let known: ReadonlySet<string> | undefined;
-  const tellNewFailures = ({ failed = [] }: ClusterView) => {
-    // The first view has the failures from before.
-    const news = known === undefined ? [] : failed.filter((text) => !known?.has(text));
-    for (const text of news) process.stderr.write(`lab: ${text}\n`);
-    known = new Set([...(known ?? []), ...failed]);
-  };
-  const stopper = new AbortController();
-  const watch = (guest: Guest) => {
-    const readOnce = async () => {
-      const view = await read(hosts.host(guest.name));
-      if (view) tellNewFailures(view);
-      const currentProblem = view && problem(view);
-      lastProblem = currentProblem ?? lastProblem;
-      return view && currentProblem === undefined && { guest, view };
-    };
-    return until(readOnce, within, stopper.signal);
-  };
-  const timeout = setTimeout(within, undefined, { signal: stopper.signal }).catch(() => undefined);
-  const seen = await Promise.race([timeout, ...guests.map(watch)]).finally(() => stopper.abort());
-  if (seen) return seen;
-  throw new LabError(`after ${within / 1000} s, ${lastProblem}`);
 }

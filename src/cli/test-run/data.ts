@@ -1,11 +1,12 @@
 import type { ClusterDriver, ClusterView } from '../../drivers/clusters/cluster-driver.ts';
 import { clean } from '../reporters/words.ts';
+import { eventsAtBegin, eventsIn } from './events.ts';
 import type { Entry } from './journal.ts';
-import { eventsAtBegin, type Lane, lanesOf } from './lanes.ts';
+import { type Lane, lanesOf } from './lanes.ts';
 import type { Outcome } from './program.ts';
 import { withoutSecrets } from './without-secrets.ts';
 
-/** A request of a client in `lab fault random`. */
+/** A request of a client (cli/clients/). */
 export interface Request {
   readonly is: 'write' | 'read';
   readonly from: number;
@@ -24,7 +25,7 @@ export interface Trouble {
   readonly says: string;
 }
 
-/** What the clients of `lab fault random` saw. */
+/** What the clients saw. */
 export interface Clients {
   readonly requests: readonly Request[];
   readonly troubles: readonly Trouble[];
@@ -35,6 +36,8 @@ export interface TestData {
   readonly name: string;
   /** Undefined if nobody told lab whether the test passed. */
   readonly passed?: boolean;
+  /** Whether the recording goes on, so that the page loads itself again. */
+  readonly isLive?: true;
   /** What went wrong, one sentence each. */
   readonly wrong: readonly string[];
   /** The command that repeats the run. Empty if lab does not know it. */
@@ -59,7 +62,7 @@ export interface TestData {
 /** What lab knows about a test only when the test has ended. */
 export interface Ended
   extends
-    Pick<TestData, 'passed' | 'wrong' | 'command' | 'seed' | 'clients'>,
+    Pick<TestData, 'passed' | 'isLive' | 'wrong' | 'command' | 'seed' | 'clients'>,
     Pick<Outcome, 'began' | 'ms' | 'output'> {}
 
 /** What lab recorded while the test ran. */
@@ -86,21 +89,12 @@ export function dataOf(
   const log = sorted([...did, ...journals]);
   // The guests may log their last lines after the test has ended.
   const ms = Math.max(test.ms, log.at(-1)?.at ?? 0);
-  // These guests are outside the cluster, or join it later.
-  const others = guests.filter((guest) => !atBegin?.online.includes(guest));
-  const running = others.map((guest) => ({ guest, state: 'running' as const }));
-  const begin = [...running, ...(atBegin ? eventsAtBegin(atBegin) : [])].map((event) => ({ at: 0, ...event }));
-  const events = log.flatMap(({ at, from, text }) => {
-    if (!guests.includes(from)) return [];
-    const isBoot = /^systemd-journald\[\d+\]: Journal started/.test(text);
-    const booting = { guest: from, state: others.includes(from) ? ('running' as const) : ('booting' as const) };
-    const event = isBoot ? booting : eventIn?.(text);
-    return event && guests.includes(event.guest) ? [{ at, ...event }] : [];
-  });
+  const first = eventsAtBegin(guests, atBegin);
+  const events = [...first.map((event) => ({ at: 0, ...event })), ...eventsIn(log, first, eventIn)];
   return {
     ...{ ...test, ...recorded, ms },
     began: new Date(began).toISOString(),
-    lanes: lanesOf(guests, [...begin, ...events], ms),
+    lanes: lanesOf(guests, events, ms),
     did: sorted(did),
     log,
   };

@@ -204,7 +204,7 @@ function fillLog() {
       (showsAll || ofTest(one) || !boring.test(text)) &&
       `${one.from} ${text}`.toLowerCase().includes(word),
   );
-  const rows = lines.slice(0, mostLines).map((one) => {
+  const rows = (data.isLive ? lines.slice(-mostLines) : lines.slice(0, mostLines)).map((one) => {
     const row = document.createElement('div');
     row.dataset.at = one.at;
     row.innerHTML = '<b class="soft"></b><i></i><span></span>';
@@ -263,3 +263,10 @@ const [, a, b] = /^#(\d+)-(\d+)$/.exec(location.hash) ?? [];
 if (a !== undefined) [from, to] = [Number(a), Number(b)];
 draw();
 fillLog();
+
+// While lab watch runs, it writes this file again and again. The page stays as it is while somebody looks at a part of it.
+if (data.isLive && Date.now() < Date.parse(data.began) + data.ms + 60_000) {
+  if (a === undefined) log.scrollTop = log.scrollHeight;
+  const isInUse = () => location.hash || $('input[type=search]').value || start !== undefined || log.matches(':hover');
+  setInterval(() => isInUse() || location.reload(), 2000);
+}

@@ -9,7 +9,8 @@ import { chosenLab } from '../lab-file.ts';
 import type { WhichLab } from '../options.ts';
 import { openSnapshots, restoreSnapshot } from '../snapshots.ts';
 import { readingLine } from '../reading-line.ts';
-import { record, type WriteReport } from './record.ts';
+import { warnIfEmulated } from './emulated.ts';
+import { record, type Recording } from './record.ts';
 import { sharedConnections, type Surroundings, surroundingsOf } from './surroundings.ts';
 
 /*
@@ -19,7 +20,7 @@ import { sharedConnections, type Surroundings, surroundingsOf } from './surround
 /** A cluster as `lab up` made it. */
 export interface FreshCluster extends Pick<Surroundings, 'env' | 'wrap'> {
   /** Begins to record what happens in the cluster. @param name the name of the report */
-  record(name: string): Promise<WriteReport>;
+  record(name: string): Promise<Pick<Recording, 'directory' | 'end'>>;
 }
 
 /** The cluster did not start, so the test did not run. */
@@ -36,7 +37,9 @@ export const labProgram = [process.execPath, process.argv[1] ?? ''] as const;
 /** The name of the snapshot. It changes with lab.yaml, and with each file that lab.yaml names. */
 function snapshotOf(lab: Lab): string {
   // A value with the method `read` is a file that lab.yaml names. Use its content.
-  const text = JSON.stringify(lab, (_, value) => value?.read?.().toString('base64') ?? value);
+  const text = JSON.stringify(lab, (_, value) =>
+    typeof value?.read === 'function' ? value.read().toString('base64') : value,
+  );
   return `test-${createHash('sha256').update(text).digest('hex').slice(0, 12)}`;
 }
 
@@ -53,6 +56,9 @@ export async function savedTests(): Promise<readonly string[]> {
   }
 }
 
+/** lab warns only once, also if there are several clusters. */
+let warning: Promise<void> | undefined;
+
 /**
  * Returns a function that restores the cluster as `lab up` made it. It throws BadInput if lab cannot save this lab.
  * @param start starts the cluster if that fails, or if there is no snapshot yet, and saves it under this name
@@ -60,6 +66,7 @@ export async function savedTests(): Promise<readonly string[]> {
 export function freshClusters(which: WhichLab, start = startFirst): () => Promise<FreshCluster> {
   let context: Context | undefined;
   const prepared = async (opened: Context): Promise<FreshCluster> => {
+    await (warning ??= warnIfEmulated(opened).catch(() => undefined));
     const { env, wrap, calls } = await surroundingsOf(opened, which.env, await sharedConnections());
     return { env: { ...env, LAB_CALLS: calls }, wrap, record: (name) => record(opened, name, which.file, calls) };
   };

@@ -1,4 +1,5 @@
-import type { ClusterEvent, ClusterView } from '../../drivers/clusters/cluster-driver.ts';
+import type { ClusterEvent } from '../../drivers/clusters/cluster-driver.ts';
+import type { TimedEvent } from './events.ts';
 
 /** In milliseconds since the test began. */
 export interface Span {
@@ -15,21 +16,6 @@ export interface Lane {
   readonly spans: readonly Span[];
 }
 
-interface TimedEvent extends ClusterEvent {
-  readonly at: number;
-}
-
-/** Describes the cluster at the beginning of a test as events: each guest in the cluster, and each resource that runs there. */
-export function eventsAtBegin({ online, runs, promoted }: ClusterView): readonly ClusterEvent[] {
-  const resources = [...(runs ?? [])].flatMap(([resource, guests]) =>
-    guests.map((guest): ClusterEvent => {
-      const isPromoted = promoted?.get(resource)?.includes(guest);
-      return { guest, resource, state: isPromoted ? 'promoted' : 'started' };
-    }),
-  );
-  return [...online.map((guest): ClusterEvent => ({ guest, state: 'in the cluster' })), ...resources];
-}
-
 /**
  * Makes the lanes of a picture.
  * @param events sorted by time, in milliseconds since the test began
@@ -37,25 +23,12 @@ export function eventsAtBegin({ online, runs, promoted }: ClusterView): readonly
  */
 export function lanesOf(guests: readonly string[], events: readonly TimedEvent[], end: number): readonly Lane[] {
   const lanes = new Map<string, { guest: string; resource?: string; spans: Span[] }>();
-  for (const guest of guests) lanes.set(guest, { guest, spans: [] });
-
-  function enter({ at, guest, resource, state }: TimedEvent): void {
-    const key = resource === undefined ? guest : `${resource} ${guest}`;
+  for (const { at, guest, resource, state } of events) {
+    const key = `${resource} ${guest}`;
     const lane = lanes.get(key) ?? { guest, resource, spans: [] };
     lanes.set(key, lane);
     const last = lane.spans.pop();
-    // A guest may boot before Pacemaker says that it was fenced.
-    const isSame = last && (last.state === state || (last.state === 'booting' && state === 'fenced'));
-    if (last) lane.spans.push({ ...last, to: isSame ? end : at });
-    if (!isSame) lane.spans.push({ from: at, to: end, state });
-  }
-
-  for (const event of events) {
-    enter(event);
-    // A guest without power runs no resources.
-    if (event.state === 'fenced' || event.state === 'booting')
-      for (const { guest, resource } of [...lanes.values()])
-        if (guest === event.guest && resource !== undefined) enter({ at: event.at, guest, resource, state: 'stopped' });
+    lane.spans.push(...(last ? [{ ...last, to: at }] : []), { from: at, to: end, state });
   }
   return [...lanes.values()]
     .map((lane) => ({ ...lane, spans: lane.spans.filter(({ state }) => state !== 'stopped') }))

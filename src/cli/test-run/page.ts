@@ -8,8 +8,11 @@ const fileHere = (name: string) => readFileSync(new URL(name, import.meta.url), 
 /** Escapes a text for HTML. */
 export const escaped = (text: string) => clean(text).replace(/[&<>"]/g, (one) => `&#${one.charCodeAt(0)};`);
 
+type Summary = Pick<TestData, 'name' | 'passed' | 'isLive' | 'wrong' | 'ms'>;
+
 /** The verdict on a test, in words: `moves passed in 31.0 s`. */
-export function verdictIn({ name, passed, wrong, ms }: Pick<TestData, 'name' | 'passed' | 'wrong' | 'ms'>): string {
+export function verdictIn({ name, passed, isLive, wrong, ms }: Summary): string {
+  if (isLive) return `${name} for ${elapsed(ms)}${wrong.length > 0 ? `: ${wrong[0]}` : ''}`;
   if (passed === undefined) return `${name} ended after ${elapsed(ms)}`;
   return passed ? `${name} passed in ${elapsed(ms)}` : `${name} failed after ${elapsed(ms)}: ${wrong[0]}`;
 }
@@ -20,14 +23,14 @@ export function verdictIn({ name, passed, wrong, ms }: Pick<TestData, 'name' | '
  */
 export function page(data: TestData): string {
   const script = fileHere('draw.js');
-  const { passed, wrong, command, began, seed, versions, labFile } = data;
+  const { wrong, command, began, seed, versions, labFile } = data;
   const facts = [new Date(began).toUTCString(), ...(seed === undefined ? [] : [`seed ${seed}`]), ...versions]
     .map(escaped)
     .join(' · ');
   const parts: Readonly<Record<string, string>> = {
     DIGEST: createHash('sha256').update(script).digest('base64'),
     TITLE: escaped(verdictIn(data)),
-    VERDICT: passed === false ? 'failed' : 'passed',
+    VERDICT: wrong.length > 0 ? 'failed' : 'passed',
     COMMAND: escaped(command),
     DETAILS: [
       ...wrong.slice(1).map((text) => `<div class="wrong">${escaped(text)}</div>`),

@@ -4,18 +4,27 @@ import { join } from 'node:path';
 import { version } from '../../../package.json';
 import { driversFor } from '../../drivers/index.ts';
 import { nodesOnly } from '../../lab/nodes.ts';
-import { ifReachable } from '../../model/errors.ts';
 import type { Argv, HostName } from '../../model/host.ts';
 import type { Context } from '../context.ts';
 import { dataOf, type Ended, timeline } from './data.ts';
+import { eventsAtBegin, eventsIn, type TimedEvent } from './events.ts';
 import { FollowedLogs } from './follow-logs.ts';
 import type { Entry } from './journal.ts';
 import { page } from './page.ts';
 import { newReport, writeIndex } from './reports.ts';
 import { withoutSecrets } from './without-secrets.ts';
 
-/** Writes the report of a test. */
-export type WriteReport = (test: Ended) => Promise<void>;
+/** What lab records while a test runs. */
+export interface Recording {
+  /** The directory of the report. */
+  readonly directory: string;
+  /** The changes of guests and resources until now. Their times are in milliseconds since 1970. */
+  events(): readonly TimedEvent[];
+  /** Writes the picture of what happened until now. */
+  draw(test: Ended): Promise<void>;
+  /** Ends the recording, and writes the whole report. */
+  end(test: Ended): Promise<void>;
+}
 
 /** Prints the distribution, the kernel and the cluster software of a guest. */
 const versionsScript =
@@ -30,12 +39,7 @@ const timeoutMs = 5000;
  * @param file the path of lab.yaml
  * @param calls a file that will contain the commands that the test calls (surroundings.ts)
  */
-export async function record(
-  { lab, hosts }: Context,
-  name: string,
-  file?: string,
-  calls?: string,
-): Promise<WriteReport> {
+export async function record({ lab, hosts }: Context, name: string, file?: string, calls?: string): Promise<Recording> {
   const directory = newReport(name);
   const { view, eventIn } = driversFor(lab).cluster;
   const guests = lab.guests.map(({ name }) => name);
@@ -45,14 +49,20 @@ export async function record(
     ...guests.map((name) => new FollowedLogs(hosts, name, now)),
   ];
   const read = async (name: HostName, ...argv: Argv) => (await hosts.host(name).run(argv, { timeoutMs })).stdout;
-  const first = nodesOnly(lab).guests[0]?.name ?? '';
+  // Any node can tell, and some may be off.
+  const ofAnyNode = <T>(ask: (node: HostName) => Promise<T | undefined>) =>
+    Promise.any(
+      nodesOnly(lab).guests.map(async ({ name }) => (await ask(name)) ?? Promise.reject(new Error('no answer'))),
+    ).catch(() => undefined);
   const [atBegin, versions = ''] = await Promise.all([
-    ifReachable(async () => view?.(hosts.host(first))),
-    ifReachable(() => read(first, 'sh', '-c', versionsScript)),
+    ofAnyNode(async (node) => view?.(hosts.host(node))),
+    ofAnyNode((node) => read(node, 'sh', '-c', versionsScript)),
     calls !== undefined && rm(calls, { force: true }),
   ]);
 
-  return async (test) => {
+  const journals = () => followed.flatMap(({ journal }) => journal);
+
+  async function end(test: Ended): Promise<void> {
     const write = async (name: string, text: string) =>
       text !== '' && writeFile(join(directory, name), withoutSecrets(text));
     const files = lab.guests.flatMap(({ name, host }) => {
@@ -68,6 +78,10 @@ export async function record(
     ]);
     for (const { host, clusterLog } of followed)
       await write(`${host}-cluster.log`, [...clusterLog].map((line) => `${line}\n`).join(''));
+    await draw(test);
+  }
+
+  async function draw(test: Ended): Promise<void> {
     const recorded = {
       name,
       guests,
@@ -75,17 +89,25 @@ export async function record(
       labFile: file !== undefined && existsSync(file) ? withoutSecrets(readFileSync(file, 'utf8')) : '',
       atBegin,
       calls: calls !== undefined && existsSync(calls) ? callsIn(readFileSync(calls, 'utf8')) : [],
-      journals: followed.flatMap(({ journal }) => journal),
+      journals: journals(),
     };
     const data = dataOf(test, recorded, eventIn);
-    await writeFile(join(directory, 'timeline.log'), timeline(data));
-    await writeFile(join(directory, 'report.html'), page(data));
-    // Another test may read all data.json now, to write the index. So this file appears only when it is complete.
-    const complete = join(directory, 'data.json');
-    await writeFile(`${complete}.new`, JSON.stringify(data));
-    await rename(`${complete}.new`, complete);
+    const files = { 'timeline.log': timeline(data), 'report.html': page(data), 'data.json': JSON.stringify(data) };
+    // A browser or another test may read these files now. So each of them appears only when it is complete.
+    for (const [name, text] of Object.entries(files)) {
+      await writeFile(join(directory, `${name}.new`), text);
+      await rename(join(directory, `${name}.new`), join(directory, name));
+    }
     writeIndex();
-  };
+  }
+
+  const events = () =>
+    eventsIn(
+      journals().sort((a, b) => a.at - b.at),
+      eventsAtBegin(guests, atBegin),
+      eventIn,
+    );
+  return { directory, events, draw, end };
 }
 
 /** The commands that a test called, from the file that the scripts in its PATH write. */

@@ -2,6 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { quote } from '../../hosts/quote.ts';
 import { typed } from '../called.ts';
+import { type ClientChoices, usersClients } from '../clients/users-clients.ts';
 import { elapsed } from '../reporters/words.ts';
 import { canOverwrite, withCursor } from '../terminal.ts';
 import type { FreshCluster } from './fresh.ts';
@@ -14,8 +15,10 @@ export interface TestChoices {
   readonly within: number;
   readonly keep?: boolean;
   readonly junit?: string;
-  /** The options that choose the lab: `--file lab.yaml`. */
+  /** The options that choose the lab and the clients: `--file lab.yaml`. */
   readonly labOptions?: readonly string[];
+  /** They write and read during each test. */
+  readonly clients?: ClientChoices;
 }
 
 /**
@@ -25,7 +28,7 @@ export interface TestChoices {
  */
 export async function runTests(
   runs: readonly Run[],
-  { within, keep, junit: file, labOptions = [] }: TestChoices,
+  { within, keep, junit: file, labOptions = [], clients }: TestChoices,
   clusters: readonly (() => Promise<FreshCluster>)[],
 ): Promise<number> {
   const waiting = [...runs];
@@ -47,7 +50,7 @@ export async function runTests(
   async function runOn(cluster: FreshCluster, run: Run): Promise<void> {
     const { path, seed, logs } = run;
     const command = typed(`lab ${quote(['test', path, '--seed', String(seed), ...labOptions])}`);
-    const result = await runOne(cluster, run, { within, command });
+    const result = await runOne(cluster, run, { within, command, clients });
     running.delete(run);
     results.push(result);
     const { failure } = result;
@@ -82,8 +85,6 @@ export async function runTests(
     errors.push(error);
     waiting.length = 0;
   };
-  // Each test that runs listens for signals. Without this, Node warns if there are more than ten.
-  process.setMaxListeners(0);
   showRunning();
   try {
     const works: Promise<void>[] = [];
@@ -99,8 +100,7 @@ export async function runTests(
   return results.some(({ failure }) => failure !== undefined) ? 1 : 0;
 }
 
-interface Repeated {
-  readonly within: number;
+interface Repeated extends Pick<TestChoices, 'within' | 'clients'> {
   /** The command that repeats the test. */
   readonly command: string;
 }
@@ -109,13 +109,27 @@ interface Repeated {
 async function runOne(
   cluster: FreshCluster,
   { path, name, seed, logs }: Run,
-  { within, command }: Repeated,
+  { within, command, clients: chosen }: Repeated,
 ): Promise<TestResult> {
-  const writeReport = await cluster.record(logs);
+  const recording = await cluster.record(logs);
+  const began = Date.now();
+  const clients =
+    chosen &&
+    (await usersClients(chosen, cluster, recording.directory).catch(async (error: Error) => {
+      await recording.end({
+        began,
+        ms: Date.now() - began,
+        output: [],
+        command,
+        passed: false,
+        wrong: [error.message],
+      });
+      throw error;
+    }));
   const env = { ...cluster.env, LAB_SEED: String(seed) };
-  const outcome = await runTest(cluster.wrap([resolve(path)]), env, within);
-  const { failure } = outcome;
-  const wrong = failure === undefined ? [] : [failure];
-  await writeReport({ ...outcome, seed, command, passed: failure === undefined, wrong });
-  return { name, ...outcome };
+  const { failure, output } = await runTest(cluster.wrap([resolve(path)]), env, within);
+  const wrong = [...(failure === undefined ? [] : [failure]), ...((await clients?.stop())?.wrong ?? [])];
+  const outcome = { began, ms: Date.now() - began, output };
+  await recording.end({ ...outcome, seed, command, passed: wrong.length === 0, wrong, clients: clients?.seen() });
+  return { name, ...outcome, failure: wrong[0] };
 }

@@ -42,6 +42,36 @@ export interface ClusterEvent {
   /** Undefined if the guest itself changed its state. */
   readonly resource?: string;
   readonly state: GuestState | ResourceState;
+  /** If the state is `failed`: which operation failed, and its result. */
+  readonly failure?: { readonly operation: string; readonly result: string };
+}
+
+/** A resource on a guest. */
+export interface Instance {
+  readonly resource: string;
+  /** The clone or group that contains the resource, and is in no other. If there is none, the resource itself. */
+  readonly outermost: string;
+  readonly guest: string;
+  readonly isPromoted: boolean;
+}
+
+/** Two scripts for sh on a node. The second one undoes the first. */
+export type Undoable = readonly [begin: string, end: string];
+
+/** What administrators do with a cluster, as scripts for sh on a node. */
+export interface Administration {
+  /** Forbids that the resource runs on its guest, or is promoted there. */
+  ban(instance: Instance): Undoable;
+  /** Moves all resources away from the node that runs the script. */
+  readonly standby: Undoable;
+  /** Stops the cluster software on the node that runs the script. */
+  readonly leave: Undoable;
+  /** Tells the cluster that the resource has failed. The end clears the failure, because the cluster would later stop the resource instead of demoting it. */
+  fail(instance: Instance): Undoable;
+  /** Kills the processes of the resource on the node that runs the script. Fails if it finds none. The end clears the failure. */
+  kill(instance: Instance): Undoable;
+  /** The resources that lab made for the shared disk. */
+  readonly storage: readonly string[];
 }
 
 /** `running`: the guest is not in a cluster. `lost`: the others do not hear the guest any more, and fence it. */
@@ -69,7 +99,9 @@ export interface ClusterDriver {
   /** The cluster as one guest sees it. Undefined if the cluster software does not run there. Without this method, there is no cluster. */
   view?(guest: Reader): Promise<ClusterView | undefined>;
   /** What a line in the journal of a guest tells about the cluster. Undefined if it tells nothing. */
-  eventIn?(line: string): ClusterEvent | undefined;
+  eventIn?(line: string, guest: string): ClusterEvent | undefined;
+  /** For faults such as `lab fault move`. */
+  readonly administration?: Administration;
   /** A script for sh. It ends when the cluster has nothing left to start, stop or fence. */
   readonly settled?: string;
   /** Whether a link of the cluster to another node is lost, as one guest sees it. Missing if the cluster has only one link. */

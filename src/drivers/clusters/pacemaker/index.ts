@@ -12,6 +12,7 @@ import type { FenceAgent } from '../../fencing/fencing-driver.ts';
 import { clusterRuns, sameConfiguration } from '../checks.ts';
 import { type ClusterDriver, quorumKept, stoppedOn } from '../cluster-driver.ts';
 import { gfs2Rules, journalsFor } from '../gfs2.ts';
+import { administration } from './administration.ts';
 import { apply, cibFile, readCib } from './cib.ts';
 import { corosyncConf, isReloadable, nodesOf, withOwnSettings } from './corosync-conf.ts';
 import { allOnline, crmMon, startedAgain } from './crm-mon.ts';
@@ -63,6 +64,7 @@ export const pacemaker: ClusterDriver = {
 
   view: crmMon,
   eventIn,
+  administration,
   // Afterwards, wait up to 10 minutes until crm_mon(8) shows no pending fencing.
   settled: `crm_resource --wait --timeout=600s
 for second in $(seq 600); do crm_mon -1 --output-as=xml | grep -q 'status="pending"' || break; sleep 1; done`,

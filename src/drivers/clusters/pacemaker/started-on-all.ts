@@ -11,4 +11,3 @@ export const startedOnAll = (guests: readonly Guest[], unit: string, after: read
       { unit, running: true },
     );
   });
-

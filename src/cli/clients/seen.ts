@@ -1,6 +1,6 @@
 import { counted, elapsed } from '../reporters/words.ts';
 import type { Clients, Trouble } from '../test-run/data.ts';
-import type { Operation } from './clients.ts';
+import type { Operation } from './start-clients.ts';
 import { activeAtOnce, doubledNumbers, lostWrites, silencesIn } from './verdict.ts';
 
 /** The picture names a time without an answer if it is longer, in milliseconds. */

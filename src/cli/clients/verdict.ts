@@ -1,5 +1,5 @@
 import { counted, elapsed } from '../reporters/words.ts';
-import type { Operation } from './clients.ts';
+import type { Operation } from './start-clients.ts';
 
 /**
  * Checks that the software lost no acknowledged write, returned no number twice, had one active instance, and was not silent for too long.
@@ -19,19 +19,19 @@ export function verdictOf(operations: readonly Operation[], allowed: number) {
     ...activeAtOnce(operations).map(
       ({ from, names }) => `two active instances after ${elapsed(from)}: ${names.join(' and ')}`,
     ),
-    ...(operations.at(-1)?.answered ? [] : ['the last read failed']),
     ...(silence > allowed ? [`no answer for ${elapsed(silence)}, allowed are ${elapsed(allowed)}`] : []),
-  ].flat();
+    ...(operations.at(-1)?.answered ? [] : ['the last read failed']),
+  ];
   return { wrong, silence };
 }
 
 const writesIn = (operations: readonly Operation[]) => operations.filter(({ f, answered }) => f === 'add' && answered);
 const readsIn = (operations: readonly Operation[]) => operations.filter(({ f, answered }) => f === 'read' && answered);
 
-/** The times between two answers. */
+/** The times between two answers, and the time after the last one. */
 export function silencesIn(operations: readonly Operation[]) {
   const answers = operations.filter(({ answered }) => answered).map(({ to }) => to);
-  const ends = [0, ...answers].sort((a, b) => a - b);
+  const ends = [0, ...answers, operations.at(-1)?.to ?? 0].sort((a, b) => a - b);
   return ends.slice(1).map((to, n) => ({ from: ends[n] ?? 0, to }));
 }
 

@@ -33,14 +33,18 @@ export type Ask = (number?: number) => Promise<{ readonly answered: boolean; rea
 /** How many clients write and read at the same time. */
 const clientCount = 3;
 
+/** Each run of the clients writes numbers from a range of this size, which no earlier run has used. So a test can start clients of its own. */
+const rangeSize = 1_000_000;
+
 /** Clients that write numbers and read them back until `stop`. @throws LabError if the first write or read fails */
 export async function startClients(ask: Ask, log: (line: HistoryLine) => void) {
   const began = performance.now();
   const now = () => performance.now() - began;
   const operations: Operation[] = [];
-  // The first number of this run. Smaller numbers are from earlier runs, and lab ignores them.
-  let first = 0;
+  // The range of this run. lab ignores other numbers.
+  let [first, end] = [0, Infinity];
   let next = 0;
+  let nextRead = 0;
   let index = 0;
   let isOver = false;
 
@@ -52,7 +56,7 @@ export async function startClients(ask: Ask, log: (line: HistoryLine) => void) {
       log({ type, f, value: [0, value], process, time: Math.round(now() * 1e6), index: index++ });
     tell('invoke', number);
     const { answered, says } = await ask(number ?? undefined);
-    const read = (says.match(/\d+/g) ?? []).map(Number).filter((one) => one >= first);
+    const read = (says.match(/\d+/g) ?? []).map(Number).filter((one) => one >= first && one < end);
     tell(answered ? 'ok' : 'info', number ?? (answered ? read : null));
     const numbers = number === null ? read : [number];
     operations.push({ f, numbers, from, to: now(), answered, instance: number === null ? '' : says });
@@ -60,9 +64,12 @@ export async function startClients(ask: Ask, log: (line: HistoryLine) => void) {
   }
 
   async function client(process: number): Promise<void> {
-    for (let n = 1; !isOver; n++) {
+    while (!isOver) {
+      const f = next < nextRead ? 'add' : 'read';
+      // Each read returns all numbers. So clients read less often as the numbers grow, or an hour would fill the memory.
+      if (f === 'read') nextRead = next + Math.max(10, (next - first) / 20);
       // Jepsen expects that a process ends after a request without an answer. So the client goes on as another process.
-      if ((await operate(process, n % 10 === 0 ? 'read' : 'add')) !== undefined) process += clientCount;
+      if ((await operate(process, f)) !== undefined) process += clientCount + 1;
       await setTimeout(100);
     }
   }
@@ -71,17 +78,33 @@ export async function startClients(ask: Ask, log: (line: HistoryLine) => void) {
     const failure = await operate(0, f);
     if (failure !== undefined)
       throw new LabError(`the first ${f === 'add' ? 'write' : 'read'} failed, before any fault: ${failure}`);
-    // Begin above all numbers of earlier runs. Remove this read from the operations, because it contains those numbers.
-    if (f === 'read') first = next = 1 + Math.max(-1, ...(operations.pop()?.numbers ?? []));
+    if (f === 'add') break;
+    // Remove this read from the operations, because it contains the numbers of earlier runs.
+    const highest = operations.pop()!.numbers.reduce((a, b) => Math.max(a, b), -1);
+    first = next = Math.ceil((highest + 1) / rangeSize) * rangeSize;
+    end = first + rangeSize;
   }
   const clients = Array.from({ length: clientCount }, (_, n) => client(n));
+  // For Jepsen, `read` is a further client.
+  let reader = clientCount;
+
+  /** Reads all numbers. Tries again until the silence is longer than `allowedMs`. @returns whether there was an answer */
+  async function read(allowedMs: number): Promise<boolean> {
+    for (; (await operate(reader, 'read')) !== undefined; reader += clientCount + 1) {
+      if (now() - operations.findLast(({ answered }) => answered)!.to > allowedMs) return false;
+      await setTimeout(500);
+    }
+    return true;
+  }
+
   return {
     operations,
+    read,
     /** Ends the clients, and reads all numbers for the last time. */
-    async stop(): Promise<void> {
+    async stop(allowedMs: number): Promise<void> {
       isOver = true;
       await Promise.all(clients);
-      await operate(0, 'read');
+      await read(allowedMs);
     },
   };
 }

@@ -1,0 +1,68 @@
+import type { ClusterDriver, ClusterEvent, ClusterView } from '../../drivers/clusters/cluster-driver.ts';
+import type { Entry } from './journal.ts';
+
+export interface TimedEvent extends ClusterEvent {
+  /** In milliseconds, by the same clock as the lines of the log. */
+  readonly at: number;
+}
+
+/** The guests and their resources when a recording begins. @param view undefined if no guest told */
+export function eventsAtBegin(guests: readonly string[], view?: ClusterView): readonly ClusterEvent[] {
+  const resources = [...(view?.runs ?? [])].flatMap(([resource, places]) =>
+    places.map((guest): ClusterEvent => {
+      const isPromoted = view?.promoted?.get(resource)?.includes(guest);
+      return { guest, resource, state: isPromoted ? 'promoted' : 'started' };
+    }),
+  );
+  const stateOf = (guest: string) => (view?.online.includes(guest) ? 'in the cluster' : 'running');
+  return [...guests.map((guest): ClusterEvent => ({ guest, state: stateOf(guest) })), ...resources];
+}
+
+/**
+ * The changes of guests and resources that a log tells. Each change counts once, although many guests log it.
+ * @param log sorted by time
+ * @param atBegin the result of `eventsAtBegin`
+ * @param eventIn undefined if there is no cluster
+ */
+export function eventsIn(
+  log: readonly Entry[],
+  atBegin: readonly ClusterEvent[],
+  eventIn: ClusterDriver['eventIn'],
+): readonly TimedEvent[] {
+  const keyOf = ({ guest, resource }: ClusterEvent) => (resource === undefined ? guest : `${resource} ${guest}`);
+  const states = new Map(atBegin.map((event) => [keyOf(event), event.state]));
+  const events: TimedEvent[] = [];
+  const add = (at: number, event: ClusterEvent) => {
+    if (!event.failure && (states.get(keyOf(event)) ?? 'stopped') === event.state) return;
+    states.set(keyOf(event), event.state);
+    events.push({ at, ...event });
+  };
+  for (const { at, from, text } of log) {
+    if (!states.has(from)) continue;
+    const isBoot = /^systemd-journald\[\d+\]: Journal started/.test(text);
+    const event = isBoot ? { guest: from, state: 'booting' as const } : eventIn?.(text, from);
+    if (!event || !states.has(event.guest)) continue;
+    const [writerIs, guestIs] = [states.get(from), states.get(event.guest)];
+    // A guest outside the cluster just runs.
+    if (event.state === 'booting' && guestIs === 'running') continue;
+    // A guest that was paused believes that it has lost all others. A guest that has left the cluster is not lost.
+    if (event.state === 'lost' && (writerIs !== 'in the cluster' || guestIs !== 'in the cluster')) continue;
+    // After a split, the guest that fences the others is in the cluster.
+    if (event.state === 'fenced' && writerIs === 'lost' && from !== event.guest)
+      add(at, { guest: from, state: 'in the cluster' });
+    // A guest may boot before Pacemaker says that it was fenced.
+    if (event.state === 'fenced' && guestIs === 'booting') continue;
+    add(at, event);
+    // A guest without power runs no resources.
+    if (event.state === 'fenced' || event.state === 'booting')
+      for (const [resource, guest] of [...states.keys()].map((key) => key.split(' ')))
+        if (guest === event.guest) add(at, { guest, resource, state: 'stopped' });
+  }
+  return events;
+}
+
+/** An event in words: `molly: lost`, `db on molly: promoted`, `db on molly: stop failed: error`. */
+export function sayEvent({ guest, resource, state, failure }: ClusterEvent): string {
+  const subject = resource === undefined ? guest : `${resource} on ${guest}`;
+  return `${subject}: ${failure ? `${failure.operation} failed: ${failure.result}` : state}`;
+}

@@ -1,0 +1,64 @@
+import { setTimeout } from 'node:timers/promises';
+import type { ClusterView } from '../drivers/clusters/cluster-driver.ts';
+import { idsIn } from '../drivers/clusters/places.ts';
+import { driversFor } from '../drivers/index.ts';
+import type { Guest } from '../lab/lab.ts';
+import { nodesOnly } from '../lab/nodes.ts';
+import { badInput, LabError } from '../model/errors.ts';
+import { until } from '../model/until.ts';
+import type { Context } from './context.ts';
+
+/** Says what lab still waits for, as the end of an error message. Undefined if the wait is over. */
+export type Problem = (view: ClusterView) => string | undefined;
+
+export interface Seen {
+  readonly guest: Guest;
+  readonly view: ClusterView;
+}
+
+/** Waits until one guest sees no problem. A guest that hangs does not delay the others. @throws LabError */
+export async function waitForView(
+  context: Context,
+  guests: readonly Guest[],
+  problem: Problem,
+  within: number,
+): Promise<Seen> {
+  const { lab, hosts } = context;
+  const { view: read } = driversFor(lab).cluster;
+  if (!read) throw new LabError(`${lab.name} has no cluster`, 'cluster.stack in lab.yaml chooses one');
+  let lastProblem = 'no guest with a running cluster answers';
+  let known: ReadonlySet<string> | undefined;
+  const tellNewFailures = ({ failed = [] }: ClusterView) => {
+    // The first view has the failures from before.
+    const news = known === undefined ? [] : failed.filter((text) => !known?.has(text));
+    for (const text of news) process.stderr.write(`lab: ${text}\n`);
+    known = new Set([...(known ?? []), ...failed]);
+  };
+  const stopper = new AbortController();
+  const watch = (guest: Guest) => {
+    const readOnce = async () => {
+      const view = await read(hosts.host(guest.name));
+      if (view) tellNewFailures(view);
+      const currentProblem = view && problem(view);
+      lastProblem = currentProblem ?? lastProblem;
+      return view && currentProblem === undefined && { guest, view };
+    };
+    return until(readOnce, within, stopper.signal);
+  };
+  const timeout = setTimeout(within, undefined, { signal: stopper.signal }).catch(() => undefined);
+  const seen = await Promise.race([timeout, ...guests.map(watch)]).finally(() => stopper.abort());
+  if (seen) return seen;
+  throw new LabError(`after ${within / 1000} s, ${lastProblem}`);
+}
+
+/** The cluster as a guest with quorum sees it. @throws LabError if no such guest answers within a minute */
+export async function quorateView(context: Context): Promise<ClusterView> {
+  const problem: Problem = ({ quorate }) => (quorate ? undefined : 'the cluster has no quorum');
+  return (await waitForView(context, nodesOnly(context.lab).guests, problem, 60_000)).view;
+}
+
+/** @throws BadInput if the cluster has no such resource, group or clone */
+export function assertResource(view: ClusterView, id: string): void {
+  if (idsIn(view).includes(id)) return;
+  throw badInput('RESOURCE', `found "${id}", expected a resource of the cluster: ${idsIn(view).join(', ')}`);
+}

@@ -1,0 +1,35 @@
+import { element } from '../../../formats/xml.ts';
+import { quote } from '../../../hosts/quote.ts';
+import type { Administration, Instance } from '../cluster-driver.ts';
+import { storageIds } from './wanted-resources.ts';
+
+/**
+ * Kills the processes of the resource $0. If it is a unit of systemd, systemd knows them. Otherwise they have the variable that Pacemaker gave to
+ * their agent (OCF Resource Agent API), unless they have overwritten their environment. The instances of a clone may be named db:0, db:1 …
+ */
+const kill = `unit=$(cibadmin --query --xpath "//primitive[@id='$0'][@class='systemd' or @class='service']" 2> /dev/null |
+  sed -n '1s/.* type="\\([^"]*\\)".*/\\1/p')
+[ -z "$unit" ] || exec systemctl kill --signal=KILL "$unit"
+pids=$(grep -lszxE "OCF_RESOURCE_INSTANCE=$0(:[0-9]+)?" /proc/[0-9]*/environ | cut -d / -f 3)
+[ -n "$pids" ] || { echo "found no process of $0; lab fault kill-process takes the name of a process" >&2; exit 1; }
+kill -KILL $pids 2> /dev/null
+exit 0`;
+
+const crmResource = (action: string, { resource, guest }: Instance) =>
+  quote(['crm_resource', action, '--resource', resource, '--node', guest]);
+
+export const administration: Administration = {
+  // `crm_resource --ban` makes the same constraint. lab uses an id of its own, so that it never removes a constraint of people.
+  ban({ outermost: rsc, guest: node, isPromoted }) {
+    const role = isPromoted ? 'Promoted' : undefined;
+    const constraint = element('rsc_location', { id: `lab-move-${rsc}-${node}`, rsc, node, role, score: '-INFINITY' });
+    const cibadmin = (...options: readonly string[]) =>
+      quote(['cibadmin', ...options, '--scope', 'constraints', '--xml-text', constraint]);
+    return [cibadmin('--modify', '--allow-create'), cibadmin('--delete')];
+  },
+  standby: ['crm_standby --lifetime reboot --update on', 'crm_standby --lifetime reboot --delete'],
+  leave: ['systemctl stop pacemaker corosync', 'systemctl start pacemaker'],
+  fail: (instance) => [crmResource('--fail', instance), crmResource('--cleanup', instance)],
+  kill: (instance) => [quote(['sh', '-c', kill, instance.resource]), crmResource('--cleanup', instance)],
+  storage: Object.values(storageIds),
+};

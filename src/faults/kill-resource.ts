@@ -1,0 +1,12 @@
+import { administrationOf, type Fault, inGuest } from './fault.ts';
+
+export const killResource: Fault = {
+  takes: '<resource>',
+  does: 'the processes of a resource are killed',
+  see: 'the next monitor fails; the cluster stops the resource, and starts it again',
+  needs: 'Pacemaker',
+  isGentle: true,
+  breaksResource: true,
+  atRandom: [],
+  harm: (asked) => inGuest(asked, ...administrationOf(asked).kill(asked.instance!)),
+};

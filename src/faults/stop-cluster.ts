@@ -1,0 +1,11 @@
+import { administrationOf, type Fault, inGuest } from './fault.ts';
+
+export const stopCluster: Fault = {
+  takes: '<guest>',
+  does: 'the cluster software of a guest stops in an orderly way',
+  see: 'the cluster moves its resources to other guests, and fences nobody',
+  needs: 'Pacemaker',
+  isGentle: true,
+  atRandom: [],
+  harm: (asked) => inGuest(asked, ...administrationOf(asked).leave),
+};
