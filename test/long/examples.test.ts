@@ -10,8 +10,14 @@ import { expect, test } from 'vitest';
  */
 
 const all = readdirSync('examples').filter((name) => existsSync(`examples/${name}/lab.yaml`));
-const { LAB_REAL_EXAMPLES: names = 'floating-address' } = process.env;
+const { LAB_REAL_EXAMPLES: names = 'floating-address,pacemaker-cts' } = process.env;
 const chosen = names === 'all' ? all : names.split(',');
+
+function commandsOf(name: string): readonly string[] {
+  // All tests of CTS together take too long. Stonithd fences a guest.
+  if (name === 'pacemaker-cts') return ['./get-cts.sh', "CTS_OPTIONS='--choose Stonithd' lab test"];
+  return existsSync(`examples/${name}/test`) ? ['lab test'] : ['lab up --yes', 'sh try.sh'];
+}
 
 test.each(chosen)('examples/%s', async (name) => {
   const scratch = mkdtempSync(join(tmpdir(), 'labtest-'));
@@ -22,7 +28,7 @@ test.each(chosen)('examples/%s', async (name) => {
   const run = (command: string) =>
     execa('sh', ['-c', command], { cwd: `examples/${name}`, env, all: true, reject: false, stdin: 'ignore' });
   try {
-    for (const command of existsSync(`examples/${name}/test`) ? ['lab test'] : ['lab up --yes', 'sh try.sh']) {
+    for (const command of commandsOf(name)) {
       const { exitCode, all: output, durationMs } = await run(command);
       expect(exitCode, output?.slice(-4000)).toBe(0);
       process.stdout.write(`  ${name}: ${command}: ${(durationMs / 1000).toFixed(1)} s\n`);

@@ -25,9 +25,9 @@ export async function setup(): Promise<void> {
   await sandbox('up');
   await sandbox('destroy');
   await installed('bookworm');
-  // Installs the programs with which box.test.ts reaches the guests.
+  // Installs the programs with which box.test.ts and examples/pacemaker-cts reach the guests.
   const local = new ShellHost('local', async () => localChannel);
-  for (const change of await missingPackages(local, ['ansible-core', 'rsync']))
+  for (const change of await missingPackages(local, ['ansible-core', 'iputils-ping', 'rsync']))
     if (change.is === 'command') await execa(change.argv[0], change.argv.slice(1), { stdio: 'inherit' });
   await local.close();
   rmSync(directory, { recursive: true });
