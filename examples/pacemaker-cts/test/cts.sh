@@ -17,7 +17,7 @@ done
 log=cts-$LAB_SEED.log
 {
   python3 pacemaker/cts/cts/CTSlab.py --nodes "$LAB_GUESTS" --seed "$LAB_SEED" --set LogWatcher=journal \
-    --stonith xvm --stonith-args "pcmk_host_map=$host_map" --test-ip-base 192.168.77.150 --experimental-tests \
+    --stonith xvm --stonith-args "pcmk_host_map=$host_map" --test-ip-base 192.168.77.150 \
     ${CTS_OPTIONS:---once} 2>&1 || echo "CTS FAILED with exit code $?"
 } | tee "$log"
 # CTS exits with 0 even after a failed audit, or an unexpected error in a log (BadNews).
