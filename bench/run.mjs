@@ -17,7 +17,8 @@ const help = `npm run build && npm run bench [NAME…] [-- OPTIONS]
              only runs if it is named
   hosts      lab up with two hosts in containers, with two guests and with three;
              takes as long
-  containers the life of a lab whose guests are containers; also with 16 guests
+  containers the life of a lab whose guests are containers; also with 16 and 32 guests;
+             takes a quarter of an hour
 
   --runs=7        how often each command runs
   --guests=2,16   noop: how many guests the labs have

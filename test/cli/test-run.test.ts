@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import type { Ended } from '../../src/cli/test-run/data.ts';
 import { type TestChoices, runTests } from '../../src/cli/test-run/run.ts';
 import { readShard, runsOf, type WhichRuns } from '../../src/cli/test-run/runs.ts';
 import type { Argv } from '../../src/model/host.ts';
@@ -27,10 +28,10 @@ async function run(
     return {
       env: { ...process.env, LAB_GUESTS: 'molly frederick', CLUSTER: String(n) },
       wrap: (argv: Argv) => argv,
-      record:
-        async (name: string) =>
-        async ({ passed, command }: { passed?: boolean; command: string }) =>
-          void calls.push(`${name} ${passed} ${command}`),
+      record: async (name: string) => ({
+        directory,
+        end: async ({ passed, command }: Ended) => void calls.push(`${name} ${passed} ${command}`),
+      }),
     };
   });
   const all = { ...usual, ...choices };
@@ -79,19 +80,44 @@ test('two clusters run two tests at the same time, and each result is in one pie
   const meet = (own: string, other: string) =>
     `touch ${here}/${own}; until [ -e ${here}/${other} ]; do sleep 0.05; done; echo on $CLUSTER; exit 1`;
   const { code, printed } = await run({ 'a.sh': meet('a', 'b'), 'b.sh': meet('b', 'a') }, { jobs: 2 });
-  const results = printed.replaceAll(/\d s/g, '0 s').match(/FAILED.*\n {8}see.*\n/g);
+  const results = printed.replaceAll(/\d s/g, '0 s').match(/FAILED.*\n {8}.*\n/g);
   expect(results?.toSorted()).toEqual([
-    'FAILED  a.sh    0 s: on 0\n        see lab-report/a/report.html\n',
+    'FAILED  a.sh    0 s: on 0\n        the cluster is kept: lab ssh molly; see lab-report/a/report.html\n',
     'FAILED  b.sh    0 s: on 1\n        see lab-report/b/report.html\n',
   ]);
   expect(code).toBe(1);
+});
+
+test('with a spare, one test runs at a time, and the last one runs on the cluster that is kept', async () => {
+  const here = scratch();
+  const script = `mkdir ${here}/running || exit; sleep 0.1; rmdir ${here}/running; echo on $CLUSTER; exit 1`;
+  const { printed } = await run({ 'a.sh': script }, { jobs: 2, repeat: 6, hasSpare: true });
+  expect(printed.match(/: on \d/g)).toHaveLength(6);
+  expect(printed).toContain(': on 1');
+  expect(printed.match(/the cluster is kept.*/g)).toEqual([
+    'the cluster is kept: lab ssh molly; see lab-report/a-6/report.html',
+  ]);
+});
+
+test('a test that passes by itself fails if the clients lose a write', async () => {
+  const here = scratch();
+  const [write, read] = [join(here, 'write'), join(here, 'read')];
+  writeFileSync(write, `#!/bin/sh\necho $1 >> ${here}/stored\n`, { mode: 0o755 });
+  writeFileSync(read, `#!/bin/sh\ntouch ${here}/stored; cat ${here}/stored\n`, { mode: 0o755 });
+  const clients = { write, read, backWithin: 60_000 };
+  const { printed } = await run({ 'keeps.sh': 'true', 'loses.sh': `: > ${here}/stored` }, { clients });
+  expect(printed).toMatch(/^ok +keeps.sh.*\nFAILED +loses.sh.*: \d+ acknowledged writes? lost/);
 });
 
 test('if a cluster does not start, the tests that run end, and no other begins', async () => {
   const path = join(scratch(), 'a.sh');
   writeFileSync(path, '#!/bin/sh\nsleep 0.5\n', { mode: 0o755 });
   const file = join(scratch(), 'results.xml');
-  const good = async () => ({ env: process.env, wrap: (argv: Argv) => argv, record: async () => async () => {} });
+  const good = async () => ({
+    env: process.env,
+    wrap: (argv: Argv) => argv,
+    record: async () => ({ directory: '', end: async () => {} }),
+  });
   const bad = () => Promise.reject(new Error('no memory'));
   const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
   onTestFinished(() => write.mockRestore());
@@ -135,6 +161,7 @@ test.each([
   ['no tests', [], /test: found no tests/],
   ['a missing file', ['a.sh'], /a\.sh: there is no such file/],
   ['a report outside lab-report', ['--record', '../x'], /--record: found "\.\.\/x"/],
+  ['only one client', ['/bin/true', '--write', '/bin/true'], /--write: found one client, expected both/],
   ['a file that is no program', ['lab.yaml'], /lab\.yaml: is not executable\n {2}chmod \+x/],
 ])('lab test with %s ends with exit code 2', async (_, args, message) => {
   const cwd = scratch();

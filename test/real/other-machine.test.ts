@@ -1,4 +1,5 @@
-import { existsSync } from 'node:fs';
+import { cpSync, existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { quote } from '../../src/hosts/quote.ts';
 import { bootMachine } from './machine.ts';
@@ -89,6 +90,18 @@ describe.sequential.each(releases)('an ordinary user of a new machine with %s', 
   it('changes nothing with another lab up', async () => {
     const summary = (await lab('up --json')).trim().split('\n').at(-1) ?? '';
     expect(JSON.parse(summary)).toMatchObject({ changed: 0, later: 0, failed: 0 });
+  });
+
+  it('makes a cluster of containers too, and tests an agent there', async () => {
+    cpSync('examples/promotable', join(machine.home, 'promotable'), { recursive: true });
+    await machine.root('chown -R ada /home/promotable');
+    const inExample = async (args: string) => {
+      const { exitCode, all, durationMs } = await machine.ada(`cd /home/promotable && lab ${args}`);
+      told(`containers: lab ${args}`, durationMs);
+      expect(exitCode, all.slice(-4000)).toBe(0);
+    };
+    for (const args of ['up', 'fence-test --yes --real frederick', 'test --repeat 5', 'destroy --yes'])
+      await inExample(args);
   });
 
   it('destroys the lab, and keeps only images and reports', async () => {

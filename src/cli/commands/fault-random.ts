@@ -131,6 +131,8 @@ async function suffer({ fault, words }: RandomFault, tell: (text: string) => voi
   }
   // In 30 s, the cluster can notice a fault and fence a guest.
   await setTimeout(fault.isGentle ? 10_000 : 30_000);
+  // `lab up` ends faults too, but first reads the cluster, which may not answer during a fault.
+  await runLab('fault', 'end');
   await runLab('up');
   await runLab('wait');
   return true;

@@ -8,7 +8,7 @@ import { count, labCommand, optionsOf, time, type WhichLab } from '../options.ts
 import { askConsent } from '../questions.ts';
 import { testAlone } from '../test-run/alone.ts';
 import { freshClusters, savedTests } from '../test-run/fresh.ts';
-import { furtherLabs, startFurther } from '../test-run/jobs.ts';
+import { furtherLabs, spareLab, startFurther } from '../test-run/jobs.ts';
 import { assertProgram } from '../test-run/program.ts';
 import { recordInput } from '../test-run/record-input.ts';
 import { type TestChoices, runTests } from '../test-run/run.ts';
@@ -16,7 +16,7 @@ import { readShard, runsOf, type WhichRuns } from '../test-run/runs.ts';
 import { inherited } from '../test-run/surroundings.ts';
 
 interface Options extends WhichLab, WhichRuns, TestChoices, ClientOptions {
-  readonly jobs: number;
+  readonly jobs?: number;
   readonly yes?: boolean;
   readonly record?: string;
 }
@@ -28,6 +28,7 @@ A test reaches the guests by name. It has lab, ssh and scp in its PATH, and the 
 LAB_GUESTS and LAB_ADDRESSES. lab-report/TEST/report.html shows what happened.
 With --write and --read, clients use your software during each test. The test also fails if the software loses what it acknowledged.
 With --jobs 4, lab makes up to three further clusters with the same names and addresses. They run only during the tests.
+With containers and five tests or more, a spare cluster boots while a test runs. --jobs 1 switches that off.
 
 Examples:
   lab test
@@ -49,7 +50,6 @@ Exit codes: 0 all tests passed; 1 a test failed; 2 bad input; 3 the cluster did 
       'run N tests side by side, each on a cluster of its own; fewer if the memory is not enough',
     )
       .argParser(count)
-      .default(1)
       .conflicts('keep'),
   )
   .addOption(new Option('--shard <N/M>', 'run one of M parts of the tests, such as 2/5').argParser(readShard))
@@ -74,10 +74,14 @@ Exit codes: 0 all tests passed; 1 a test failed; 2 bad input; 3 the cluster did 
       return recordInput(record, freshClusters(which));
     }
     const runs = runsOf(paths, options);
-    const further = await furtherLabs(which, Math.min(options.jobs, runs.length));
+    const { jobs, keep } = options;
+    const hasSpare = jobs === undefined && !keep;
+    const further = await (hasSpare
+      ? spareLab(which, runs.length)
+      : furtherLabs(which, Math.min(jobs ?? 1, runs.length)));
     await testAlone(chosenLab(which), further);
     const labOptions = [...clientWords(options), ...optionsOf(options)];
-    process.exitCode = await runTests(runs, { ...options, labOptions, clients }, [
+    process.exitCode = await runTests(runs, { ...options, labOptions, clients, hasSpare }, [
       freshClusters(which),
       ...further.map((lab) => freshClusters(lab, (snapshot) => startFurther(lab, snapshot))),
     ]);

@@ -1,6 +1,8 @@
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { promisify } from 'node:util';
+import { driversFor } from '../../drivers/index.ts';
+import { largeAbove } from '../../lab/nodes.ts';
 import { badInput } from '../../model/errors.ts';
 import { memoryOf } from '../../sandbox/box/machine.ts';
 import { type BoxPaths, furtherBox, furtherState } from '../../sandbox/box/paths.ts';
@@ -55,6 +57,18 @@ export async function furtherLabs(which: WhichLab, jobs: number): Promise<readon
 }
 
 /**
+ * A further cluster that boots while a test runs on the first one, and the other way round. Empty if the guests are machines, which need no boot, or if
+ * the spare would take longer to start than it saves.
+ */
+export async function spareLab(which: WhichLab, runs: number): Promise<readonly FurtherLab[]> {
+  if (runs < 5) return [];
+  const { lab, sandbox } = await openContext(which);
+  const boots = driversFor(lab).hypervisor.snapshots?.(lab).boots;
+  // A large cluster that boots would slow the test down.
+  return boots && sandbox && !sandbox.machine.login && lab.guests.length <= largeAbove ? furtherLabs(which, 2) : [];
+}
+
+/**
  * Starts a further cluster from its snapshot. If that fails, makes the cluster anew, because nobody keeps data there.
  * @param snapshot its name
  * @throws NotStarted
@@ -79,6 +93,6 @@ export async function startFurther({ env, box }: FurtherLab, snapshot: string): 
   } catch (error) {
     const { stdout = '', stderr = '' } = error as { stdout?: string; stderr?: string };
     const lastLines = tidy(`${stdout}${stderr}`).split('\n').slice(-15).join('\n  ');
-    throw new NotStarted(`a further cluster for --jobs did not start:\n  ${lastLines}`);
+    throw new NotStarted(`a further cluster did not start:\n  ${lastLines}`);
   }
 }

@@ -15,6 +15,8 @@ export interface TestChoices {
   readonly within: number;
   readonly keep?: boolean;
   readonly junit?: string;
+  /** Whether the second cluster is only a spare: one test runs at a time, and the other cluster boots meanwhile. */
+  readonly hasSpare?: boolean;
   /** The options that choose the lab and the clients: `--file lab.yaml`. */
   readonly labOptions?: readonly string[];
   /** They write and read during each test. */
@@ -28,7 +30,7 @@ export interface TestChoices {
  */
 export async function runTests(
   runs: readonly Run[],
-  { within, keep, junit: file, labOptions = [], clients }: TestChoices,
+  { within, keep, junit: file, labOptions = [], clients, hasSpare }: TestChoices,
   clusters: readonly (() => Promise<FreshCluster>)[],
 ): Promise<number> {
   const waiting = [...runs];
@@ -47,7 +49,7 @@ export async function runTests(
     process.stdout.write(`${word.padEnd(8)}${text}\n`);
   };
 
-  async function runOn(cluster: FreshCluster, run: Run): Promise<void> {
+  async function runOn(cluster: FreshCluster, run: Run, isFirst: boolean): Promise<void> {
     const { path, seed, logs } = run;
     const command = typed(`lab ${quote(['test', path, '--seed', String(seed), ...labOptions])}`);
     const result = await runOne(cluster, run, { within, command, clients });
@@ -62,20 +64,26 @@ export async function runTests(
     if (keep) waiting.length = 0;
     // If another test follows, it restores the cluster. Further clusters end with lab. So the user can look at the cluster only after the last
     // test, or with --keep.
-    const isKept = clusters.length === 1 && waiting.length === 0;
+    const isKept = isFirst && waiting.length === 0;
     const keptNote = isKept
       ? `the cluster is kept: ${typed(`lab ssh ${cluster.env.LAB_GUESTS?.split(' ')[0]}`)}; `
       : '';
     print('', `${keptNote}see lab-report/${logs}/report.html`);
   }
 
+  let lastTurn = Promise.resolve();
+  const inTurn = (test: () => Promise<void>) => (hasSpare ? (lastTurn = lastTurn.then(test)) : test());
+
   async function work(started: FreshCluster, fresh: () => Promise<FreshCluster>): Promise<void> {
-    let cluster: FreshCluster | undefined = started;
-    for (let run = waiting.shift(); run; run = waiting.shift()) {
+    const isFirst = fresh === clusters[0];
+    // The spare leaves the last test to the first cluster, so that the user can look at it.
+    const left = hasSpare && !isFirst ? 1 : 0;
+    for (let ready: FreshCluster | undefined = started; waiting.length > left; ready = undefined) {
+      const run = waiting.shift()!;
       running.add(run);
       showRunning();
-      await runOn(cluster ?? (await fresh()), run);
-      cluster = undefined;
+      const cluster = ready ?? (await fresh());
+      await inTurn(() => runOn(cluster, run, isFirst));
     }
   }
 
@@ -89,8 +97,12 @@ export async function runTests(
   try {
     const works: Promise<void>[] = [];
     // Start one cluster after the other, because the first one builds the images that all use.
-    for (const fresh of clusters)
-      if (waiting.length > 0) await fresh().then((started) => void works.push(work(started, fresh).catch(stop)), stop);
+    for (const fresh of clusters) {
+      // The tests also run without the spare.
+      const notStarted = hasSpare && works.length > 0 ? () => {} : stop;
+      if (waiting.length > 0)
+        await fresh().then((started) => void works.push(work(started, fresh).catch(stop)), notStarted);
+    }
     await Promise.all(works);
     if (errors.length > 0) throw errors[0];
   } finally {

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { dataOf, type Ended, timeline } from '../../../src/cli/test-run/data.ts';
+import { sayEvent } from '../../../src/cli/test-run/events.ts';
 import type { Lane } from '../../../src/cli/test-run/lanes.ts';
 import { withoutSecrets } from '../../../src/cli/test-run/without-secrets.ts';
 import { eventIn } from '../../../src/drivers/clusters/pacemaker/events.ts';
@@ -58,6 +59,50 @@ test('a guest that is fenced runs no resources, and comes back', () => {
     'web on molly: started 0-3',
     'web on frederick: failed 6-9',
   ]);
+});
+
+const three = { ...recorded, guests: ['molly', 'frederick', 'rei'] };
+const allOnline = { quorate: true, online: three.guests, fencing: {} };
+const fencing = (guest: string) => `pacemaker-fenced[9]:  notice: Operation 'reboot' targeting ${guest} by x for y: OK`;
+
+test.each([
+  [
+    'a guest that was paused calls the others lost',
+    lines([2, 'rei', controld('Node molly state is now lost')], [3, 'molly', controld('Node rei state is now lost')]),
+    ['molly: in the cluster 0-2, lost 2-9', 'frederick: in the cluster 0-9', 'rei: in the cluster 0-9'],
+  ],
+  [
+    'the guest that was called lost first wins a split',
+    lines([2, 'rei', controld('Node molly state is now lost')], [4, 'molly', fencing('rei')]),
+    [
+      'molly: in the cluster 0-2, lost 2-4, in the cluster 4-9',
+      'frederick: in the cluster 0-9',
+      'rei: in the cluster 0-4, fenced 4-9',
+    ],
+  ],
+  [
+    'a guest stops its cluster software',
+    lines(
+      [2, 'rei', 'pacemakerd[7]:  notice: Shutdown complete'],
+      [3, 'molly', controld('Node rei state is now lost')],
+    ),
+    ['molly: in the cluster 0-9', 'frederick: in the cluster 0-9', 'rei: in the cluster 0-2, running 2-9'],
+  ],
+])('the lanes are right if %s', (_, journals, lanes) => {
+  expect(dataOf(ended, { ...three, atBegin: allOnline, journals }, eventIn).lanes.map(shown)).toEqual(lanes);
+});
+
+test.each([
+  ['Result of stop operation for db on molly: error', 'db on molly: stop failed: error'],
+  [
+    "Transition 5 action 4 (db_monitor_3000 on rei): expected 'ok' but got 'promoted'",
+    "db on rei: monitor failed: expected 'ok' but got 'promoted'",
+  ],
+  ["Transition 5 action 4 (db_monitor_0 on rei): expected 'not running' but got 'promoted'", undefined],
+  ['Result of monitor operation for db on molly: Cancelled', undefined],
+])('lab watch tells of: %s', (text, said) => {
+  const event = eventIn(controld(text), 'molly');
+  expect(event && sayEvent(event)).toBe(said);
 });
 
 test('a guest outside the cluster runs', () => {

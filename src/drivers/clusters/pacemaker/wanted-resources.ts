@@ -8,7 +8,7 @@ import { isLarge } from './large-cluster.ts';
  * How many seconds the second guest waits before it fences the first. If both fence each other, the first guest survives. 10 s are
  * usual, but too short in emulated guests, where pacemaker itself takes half a minute to request a fencing.
  */
-const delay = 40;
+const usualDelay = 40;
 
 /**
  * The fencing resources of the cluster: for each agent, one per guest. Their ids are `fence-GUEST` for the first agent, `fence-GUEST_2` for the
@@ -42,6 +42,7 @@ function neverProbed(lab: Lab, agents: readonly FenceAgent[]): string {
 export function wantedFencing(lab: Lab, agents: readonly FenceAgent[], cib = '<cib/>'): string {
   const { guests } = lab;
   const existing = valuesIn(cib);
+  const delay = lab.firstHost.fenceDelay ?? usualDelay;
   const isPair = guests.length === 2;
   const longest = agents.reduce((sum, { timeout }) => sum + timeout, 0);
   const properties = {

@@ -59,6 +59,7 @@ export const container: HypervisorDriver = {
     ...kvm.host(spec),
     token: 3000,
     perFurtherNode: 200,
+    fenceDelay: 10,
     sharesDirectories: true,
   }),
   lacks({ disks, guests, image, hostCluster, cluster, fencing }) {

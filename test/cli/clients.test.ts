@@ -1,8 +1,7 @@
 import { expect, test } from 'vitest';
-import { type HistoryLine, type Operation, startClients } from '../../src/cli/random-faults/clients.ts';
-import { randomFault } from '../../src/cli/commands/fault-random.ts';
-import { seenBy } from '../../src/cli/random-faults/seen.ts';
-import { verdictOf } from '../../src/cli/random-faults/verdict.ts';
+import { type HistoryLine, type Operation, startClients } from '../../src/cli/clients/start-clients.ts';
+import { seenBy } from '../../src/cli/clients/seen.ts';
+import { verdictOf } from '../../src/cli/clients/verdict.ts';
 
 const write = (number: number, from: number, to: number, instance = ''): Operation => ({
   ...{ f: 'add', numbers: [number], from, to, instance, answered: true },
@@ -33,6 +32,11 @@ test.each<[string, readonly Operation[], readonly string[]]>([
     ['no answer for 90.0 s, allowed are 60.0 s'],
   ],
   ['no answer in the end', [write(1, 0, 10), { ...read(20), answered: false }], ['the last read failed']],
+  [
+    'a silence that never ends',
+    [write(1, 0, 10), { ...read(70_009), answered: false }],
+    ['no answer for 70.0 s, allowed are 60.0 s', 'the last read failed'],
+  ],
 ])('the verdict on %s', (_, operations, wrong) => {
   expect(verdictOf(operations, 60_000).wrong).toEqual(wrong);
 });
@@ -56,19 +60,19 @@ test('clients write and read, and the history has the form that Jepsen reads', a
   const [stored, lines]: [number[], HistoryLine[]] = [[5, 6, 6], []];
   const ask = async (number?: number) => {
     if (number !== undefined) stored.push(number);
-    return { answered: number !== 9, says: number === undefined ? stored.join(' ') : 'molly:17' };
+    return { answered: number !== 1_000_002, says: number === undefined ? stored.join(' ') : 'molly:17' };
   };
   const clients = await startClients(ask, (line) => lines.push(line));
   await expect.poll(() => stored.length).toBeGreaterThan(8);
-  await clients.stop();
+  await clients.stop(60_000);
   expect(verdictOf(clients.operations, 60_000).wrong).toEqual([]);
   expect(lines.slice(0, 4)).toMatchObject([
     { type: 'invoke', f: 'read', value: [0, null], process: 0, index: 0 },
     { type: 'ok', f: 'read', value: [0, [5, 6, 6]], process: 0, index: 1 },
-    { type: 'invoke', f: 'add', value: [0, 7], process: 0, index: 2 },
-    { type: 'ok', f: 'add', value: [0, 7], process: 0, index: 3 },
+    { type: 'invoke', f: 'add', value: [0, 1_000_000], process: 0, index: 2 },
+    { type: 'ok', f: 'add', value: [0, 1_000_000], process: 0, index: 3 },
   ]);
-  expect(lines.find(({ type }) => type === 'info')).toMatchObject({ f: 'add', value: [0, 9] });
+  expect(lines.find(({ type }) => type === 'info')).toMatchObject({ f: 'add', value: [0, 1_000_002] });
 });
 
 test('clients do not begin if the software does not work without a fault', async () => {
@@ -78,10 +82,23 @@ test('clients do not begin if the software does not work without a fault', async
   );
 });
 
-test('a seed gives the same random faults again', () => {
-  const guests = ['molly', 'frederick'];
-  const series = (seed: number) => Array.from({ length: 30 }, (_, n) => randomFault(guests, seed, n).join(' '));
-  expect(series(7)).toEqual(series(7));
-  expect(series(7)).not.toEqual(series(8));
-  expect(new Set(series(7).map((fault) => fault.split(' ')[0])).size).toBeGreaterThan(4);
+test('clients that a test starts beside those of lab test do not disturb them', async () => {
+  const stored: number[] = [];
+  const ask = async (number?: number) => {
+    if (number !== undefined) stored.push(number);
+    return { answered: true, says: number === undefined ? stored.join(' ') : '' };
+  };
+  const both = [await startClients(ask, () => {}), await startClients(ask, () => {})];
+  await expect.poll(() => stored.length).toBeGreaterThan(20);
+  for (const clients of both) await clients.stop(0);
+  expect(both.flatMap(({ operations }) => verdictOf(operations, 60_000).wrong)).toEqual([]);
+});
+
+test('the last read waits for software that is still starting', async () => {
+  let refusals = 0;
+  const ask = async (number?: number) => ({ answered: number !== undefined || refusals-- <= 0, says: '' });
+  const clients = await startClients(ask, () => {});
+  refusals = 2;
+  await clients.stop(60_000);
+  expect(clients.operations.at(-1)).toMatchObject({ f: 'read', answered: true });
 });

@@ -1,0 +1,60 @@
+import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { execa } from 'execa';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { directory as parent, environment } from './lab.ts';
+
+const directory = join(parent, 'promotable');
+const agent = join(directory, 'tally');
+const right = readFileSync('examples/promotable/tally', 'utf8');
+
+const lab = (...args: readonly string[]) =>
+  execa(resolve('lab'), args, { cwd: directory, env: environment, reject: false, stdin: 'ignore', all: true });
+
+async function passes(...args: readonly string[]): Promise<string> {
+  const { exitCode, all, stdout } = await lab(...args);
+  expect(exitCode, all.slice(-4000)).toBe(0);
+  return stdout;
+}
+
+describe.sequential('examples/promotable', () => {
+  beforeAll(() => cpSync('examples/promotable', directory, { recursive: true }));
+  afterAll(async () => void (await lab('sandbox', 'destroy')));
+
+  it('passes its test while clients write', async () => {
+    await passes('test');
+    expect(readFileSync(join(directory, 'lab-report/moves/history.jsonl'), 'utf8')).toMatch(/"type":"ok","f":"add"/);
+  });
+
+  it.each([
+    ['standby PRIMARY', /tally on PRIMARY: stopped[^]*: promoted|: promoted[^]*tally on PRIMARY: stopped/],
+    ['stop-cluster PRIMARY', /tally on PRIMARY: stopped[^]*PRIMARY: running/],
+    ['fail-monitor tally', /tally on PRIMARY: asyncmon failed[^]*: stopped[^]*: promoted/],
+    ['kill-resource tally-clone', /tally on PRIMARY: monitor failed: not running[^]*: promoted/],
+  ])('lab watch shows what lab fault %s does, and nobody is fenced', async (fault, seen) => {
+    const primary = await passes('wait', 'tally', '--promoted');
+    const watch = lab('watch');
+    onTestFinished(() => void watch.kill());
+    let printed = '';
+    watch.all.on('data', (chunk) => (printed += chunk));
+    await expect.poll(() => printed, { timeout: 120_000 }).toContain('The picture: file://');
+
+    await passes('fault', ...fault.replace('PRIMARY', primary).split(' '));
+
+    await expect
+      .poll(() => printed, { timeout: 120_000 })
+      .toMatch(new RegExp(seen.source.replaceAll('PRIMARY', primary)));
+    await passes('fault', 'end');
+    await passes('wait');
+    expect(await passes('ssh', primary, '--', 'crm_mon -1f')).not.toMatch(/standby|fail-count/);
+    expect(printed).not.toContain('fenced');
+    expect(existsSync(join(directory, 'lab-report/watch/report.html'))).toBe(true);
+  });
+
+  it('fails its test if demote returns too early', async () => {
+    writeFileSync(agent, right.replace(/.*needed by demote\n/, ''));
+    const { exitCode, all } = await lab('test');
+    expect(all).toMatch(/^FAILED +test\/moves.sh.* acknowledged writes? lost/m);
+    expect(exitCode).toBe(1);
+  });
+});
