@@ -39,3 +39,6 @@ cluster: { stack: pacemaker, tieBreaker: none }
 
 # A GFS2 file system on one of the shared disks. All guests mount it. none: lab leaves the disk empty.
 storage: { disk: shared, directory: /shared }
+
+# Your programs that write and read during lab test, lab fault random and lab watch.
+# clients: { write: write.sh, read: read.sh }
