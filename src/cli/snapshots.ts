@@ -51,7 +51,11 @@ export async function restoreSnapshot(context: Context, name: string, options: R
   const code = await runChapters(context, [chapter], { ...options, yes: true }, command);
   if (!boots || code !== 0 || options.dryRun) return code;
   // The snapshot has no memory. So boot the guests (chapter 6), start the cluster (chapters 7 and 9), and wait for the user's resources.
-  const chapters = context.chapters().filter(({ id }) => ['6', '7', '9', 'resources'].includes(id));
+  const chapters = context
+    .chapters()
+    .filter(({ id }) => ['6', '7', '9', 'resources'].includes(id))
+    // The user's file of resources may have changed since the snapshot.
+    .map((one) => ({ ...one, nodes: one.nodes.filter(({ id }) => id !== 'resources.applied') }));
   return runChapters(context, chapters, { ...options, yes: true }, command);
 }
 

@@ -32,7 +32,7 @@ function onEachHost<L extends LabOnHost>(lab: L, checksOf: (view: L) => readonly
   return [...checksOf(lab), ...further];
 }
 
-/** The checks for everything else that the cluster needs to fence a node. */
+/** The checks of the cluster software and of the clocks. */
 function checksOfCluster(lab: LabOnHost): readonly Check[] {
   const { cluster, fencing } = driversFor(lab);
   return [...cluster.checks(nodesOnly(lab), fencing.agents(lab)), clocksAgree(lab)];

@@ -101,11 +101,11 @@ async function errorIfGone(run: Waiting, what: HostName | Step['id']): Promise<L
   const [host, provider] = [...run.providers].find(([name, { id }]) => name === what || id === what) ?? [];
   if (!host || !provider) return undefined;
   const now = await judge(provider, run.viewpoint);
-  // The machine may run on a host that does not answer either. Then check that host.
+  // The box or virtual machine of `host` may itself run on another host. If that outer host does not answer either, check whether it is gone.
   const unreachableHost = unreachableIn(now);
   if (unreachableHost !== undefined)
     return unreachableHost === host || unreachableHost === provider.id ? undefined : errorIfGone(run, unreachableHost);
-  // Without `lasts`, the host is a guest, which the cluster or a fence device may start again.
+  // Steps that start a box or a dom0 set `settle.lasts`. Steps that start a guest do not, because the cluster or a fence device may start it again.
   if (!provider.settle?.lasts || !hasChanges(now)) return undefined;
   return new LabError(`${host} is gone: the machine under it does not run any more`, 'lab up starts it again');
 }

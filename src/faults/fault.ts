@@ -87,16 +87,12 @@ export function checkedWord(word: string | true | undefined, pattern: RegExp, ex
 export const processNamed = ({ words }: Asked): string =>
   `-x ${checkedWord(words[1], /^[\w.-]+$/, 'the name of a process').slice(0, 15)}`;
 
-/** The command with which a host runs a script in a guest. */
-export function sshTo(lab: Lab, { address }: Guest, script: string): Argv {
-  const options = loginOptions(lab, { BatchMode: 'yes', ConnectTimeout: '60', ServerAliveInterval: '15' });
-  return ['ssh', '-F', '/dev/null', ...options, `root@${address}`, script];
-}
-
 /** Runs commands for sh(1) in a guest. The host logs in to the guest, so that it can end the fault even if lab does not run any more. */
 export function inGuest(asked: Asked, begin: string, end?: string): Harm {
+  const { lab } = asked;
   const guest = guestOf(asked);
-  const ssh = (script: string) => sshTo(asked.lab, guest, script);
+  const options = loginOptions(lab, { BatchMode: 'yes', ConnectTimeout: '60', ServerAliveInterval: '15' });
+  const ssh = (script: string): Argv => ['ssh', '-F', '/dev/null', ...options, `root@${guest.address}`, script];
   return { on: [guest.host], begin: ssh(begin), end: end === undefined ? undefined : ssh(end) };
 }
 

@@ -1,6 +1,4 @@
-import { quote } from '../hosts/quote.ts';
-import { nodesOnly } from '../lab/nodes.ts';
-import { administrationOf, type Fault, inGuest, sshTo } from './fault.ts';
+import { administrationOf, type Fault, inGuest } from './fault.ts';
 
 export const move: Fault = {
   takes: '<resource>',
@@ -9,11 +7,5 @@ export const move: Fault = {
   needs: 'Pacemaker',
   isGentle: true,
   atRandom: [],
-  harm(asked) {
-    const { lab, instance } = asked;
-    const [ban, allow] = administrationOf(asked).ban(instance!);
-    // The cluster keeps the ban if the guest is fenced meanwhile. So the host tries one node after the other.
-    const onEachNode = nodesOnly(lab).guests.map((guest) => quote(sshTo(lab, guest, allow)));
-    return { ...inGuest(asked, ban), end: ['sh', '-c', onEachNode.join(' || ')] };
-  },
+  harm: (asked) => inGuest(asked, ...administrationOf(asked).ban(asked.instance!)),
 };

@@ -102,3 +102,15 @@ test('the last read waits for software that is still starting', async () => {
   await clients.stop(60_000);
   expect(clients.operations.at(-1)).toMatchObject({ f: 'read', answered: true });
 });
+
+test('lab does not wait for ever for a read while the writes are answered', async () => {
+  let canRead = true;
+  const clients = await startClients(
+    async (number) => ({ answered: number !== undefined || canRead, says: '' }),
+    () => {},
+  );
+  canRead = false;
+  expect(await clients.read(200)).toBe(false);
+  await clients.stop(0);
+  expect(verdictOf(clients.operations, 60_000).wrong).toContain('the last read failed');
+});

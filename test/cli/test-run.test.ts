@@ -109,6 +109,12 @@ test('a test that passes by itself fails if the clients lose a write', async () 
   expect(printed).toMatch(/^ok +keeps.sh.*\nFAILED +loses.sh.*: \d+ acknowledged writes? lost/);
 });
 
+test('if the clients get no first answer, the test fails, and the next one runs', async () => {
+  const clients = { write: '/bin/false', read: '/bin/false', backWithin: 60_000 };
+  const { printed } = await run({ 'a.sh': 'true', 'b.sh': 'true' }, { clients });
+  expect(printed.match(/^FAILED.*the first read failed/gm)).toHaveLength(2);
+});
+
 test('if a cluster does not start, the tests that run end, and no other begins', async () => {
   const path = join(scratch(), 'a.sh');
   writeFileSync(path, '#!/bin/sh\nsleep 0.5\n', { mode: 0o755 });

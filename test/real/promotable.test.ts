@@ -23,6 +23,8 @@ describe.sequential('examples/promotable', () => {
 
   it('passes its test while clients write', async () => {
     await passes('test');
+    await passes('fault', 'end');
+    await passes('wait');
     expect(readFileSync(join(directory, 'lab-report/moves/history.jsonl'), 'utf8')).toMatch(/"type":"ok","f":"add"/);
   });
 

@@ -88,10 +88,11 @@ export async function startClients(ask: Ask, log: (line: HistoryLine) => void) {
   // For Jepsen, `read` is a further client.
   let reader = clientCount;
 
-  /** Reads all numbers. Tries again until the silence is longer than `allowedMs`. @returns whether there was an answer */
+  /** Reads all numbers. Tries again for `allowedMs`, counted from the last answer before this call. @returns whether there was an answer */
   async function read(allowedMs: number): Promise<boolean> {
+    const deadline = operations.findLast(({ answered }) => answered)!.to + allowedMs;
     for (; (await operate(reader, 'read')) !== undefined; reader += clientCount + 1) {
-      if (now() - operations.findLast(({ answered }) => answered)!.to > allowedMs) return false;
+      if (now() > deadline) return false;
       await setTimeout(500);
     }
     return true;

@@ -9,13 +9,13 @@ import { assertProgram, runTest } from '../test-run/program.ts';
 import type { Surroundings } from '../test-run/surroundings.ts';
 import { seenBy } from './seen.ts';
 import { type Ask, startClients } from './start-clients.ts';
-import { verdictOf } from './verdict.ts';
+import { longestSilence, verdictOf } from './verdict.ts';
 
 /** The values of the options of `withClientOptions`. */
 export interface ClientOptions {
   readonly write?: string;
   readonly read?: string;
-  /** The longest silence that the software may have, in milliseconds. */
+  /** How long the clients may get no answer from the software under test, in milliseconds. */
   readonly backWithin: number;
 }
 
@@ -29,7 +29,11 @@ export const withClientOptions = (command: Command): Command =>
       'a client: stores its argument, a number; exit code 0: acknowledged; may print who answered',
     )
     .option('--read <program>', 'a client: prints all stored numbers; default of both: clients in lab.yaml')
-    .addOption(new Option('--back-within <time>', 'the longest silence').argParser(time).default(60_000, '60s'));
+    .addOption(
+      new Option('--back-within <time>', 'how long the clients may get no answer')
+        .argParser(time)
+        .default(60_000, '60s'),
+    );
 
 /** The clients that the options or lab.yaml name. Undefined if there are none. @throws BadInput */
 export function chosenClients({ clients }: Lab, options: ClientOptions): ClientChoices | undefined {
@@ -65,7 +69,7 @@ export async function usersClients(
   const ask: Ask = async (number) => {
     const argv = number === undefined ? wrap([resolve(read)]) : wrap([resolve(write), String(number)]);
     // Without LAB_CALLS, the picture does not list each ssh of a client as something that the test did.
-    const { failure, output } = await runTest(argv, { ...env, LAB_CALLS: '' }, requestTimeoutMs);
+    const { failure, output } = await runTest(argv, { ...env, LAB_CALLS: '', LAB_CLIENT: 'yes' }, requestTimeoutMs);
     return { answered: failure === undefined, says: failure ?? output.map(({ text }) => text).join('\n') };
   };
   const clients = await startClients(ask, (line) => appendFileSync(history, `${JSON.stringify(line)}\n`));
@@ -79,9 +83,9 @@ export async function usersClients(
     async areContent(): Promise<boolean> {
       if (!(await clients.read(backWithin))) return false;
       // Earlier calls have checked the earlier reads.
-      const answered = operations.filter(({ f, answered }, n) => answered && (f === 'add' || n >= checked));
+      const unchecked = operations.filter(({ f, answered }, n) => answered && (f === 'add' || n >= checked));
       checked = operations.length;
-      return verdictOf(answered, backWithin).wrong.length === 0;
+      return longestSilence(operations) <= backWithin && verdictOf(unchecked, Infinity).wrong.length === 0;
     },
 
     /** Ends the clients. @returns a sentence for each mistake of the software, and one about all requests */

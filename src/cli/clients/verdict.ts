@@ -7,7 +7,7 @@ import type { Operation } from './start-clients.ts';
  * @returns a sentence for each mistake of the software, and the longest time in which no client got an answer, in milliseconds
  */
 export function verdictOf(operations: readonly Operation[], allowed: number) {
-  const silence = silencesIn(operations).reduce((longest, { from, to }) => Math.max(longest, to - from), 0);
+  const silence = longestSilence(operations);
   const lost = lostWrites(operations);
   const doubled = doubledNumbers(operations);
   const wrong = [
@@ -34,6 +34,9 @@ export function silencesIn(operations: readonly Operation[]) {
   const ends = [0, ...answers, operations.at(-1)?.to ?? 0].sort((a, b) => a - b);
   return ends.slice(1).map((to, n) => ({ from: ends[n] ?? 0, to }));
 }
+
+export const longestSilence = (operations: readonly Operation[]): number =>
+  silencesIn(operations).reduce((longest, { from, to }) => Math.max(longest, to - from), 0);
 
 /** Finds lost writes. Each read must contain all writes that were acknowledged before the read began. */
 export function lostWrites(operations: readonly Operation[]) {

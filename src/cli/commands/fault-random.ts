@@ -125,7 +125,7 @@ async function suffer({ fault, words }: RandomFault, tell: (text: string) => voi
   try {
     await runLab('fault', ...words);
   } catch (error) {
-    // For example, an address has no process to kill, or the kernel lacks a module.
+    // Some faults cannot begin. For example, kill-resource finds no process of an IP address, or the kernel lacks the module for delay.
     tell(`this fault did not begin: ${(error as Error).message.split('\n').at(-1)?.trim()}`);
     return false;
   }
@@ -138,8 +138,12 @@ async function suffer({ fault, words }: RandomFault, tell: (text: string) => voi
   return true;
 }
 
-/** After a gentle fault, no operation may fail. If the fault broke the resource, its monitor may, and demote may say that the resource does not run. */
-function isAgentsMistake({ failure }: TimedEvent, { isGentle, breaksResource }: Fault): boolean {
-  if (!failure || !isGentle) return false;
-  return !(breaksResource && /^(monitor|asyncmon|demote not running)/.test(`${failure.operation} ${failure.result}`));
+/**
+ * After a gentle fault, no operation of the user's agents may fail. A guest may lack an agent. If the fault broke the resource, its monitor may fail, and
+ * demote may say that the resource does not run.
+ */
+function isAgentsMistake({ resource, failure }: TimedEvent, { isGentle, breaksResource }: Fault): boolean {
+  if (!failure || !isGentle || resource?.startsWith('fence-')) return false;
+  const allowed = breaksResource ? /^(probe|monitor|asyncmon|demote not running)/i : /^probe not installed/i;
+  return !allowed.test(`${failure.operation} ${failure.result}`);
 }

@@ -71,7 +71,7 @@ async function pinging(hosts: Hosts, from: HostName, address: string): Promise<(
     // On another host, kill() ends only ssh. ping ends at its next answer, because it can no longer write its output.
     child.stdout.destroy();
     child.kill();
-    // The pings without an answer before each answer: the gaps in the numbers.
+    // Each answer has the number of its ping. So a gap in these numbers tells how many pings got no answer.
     const missing = answers.map((number, n) => number - (answers[n - 1] ?? number - 1) - 1);
     return before === 0 ? undefined : Math.max(0, ...missing) * betweenPings;
   };

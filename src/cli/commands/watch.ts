@@ -30,7 +30,12 @@ Examples:
     await quorateView(context);
     const recording = await record(context, 'watch', which.file);
     const began = Date.now();
-    const clients = chosen && (await usersClients(chosen, await surroundingsOf(context), recording.directory));
+    const clients =
+      chosen &&
+      (await usersClients(chosen, await surroundingsOf(context), recording.directory).catch(async (error: Error) => {
+        await recording.end({ began, ms: Date.now() - began, command: '', output: [], wrong: [error.message] });
+        throw error;
+      }));
     const draw = () =>
       recording.draw({
         began,
@@ -49,8 +54,8 @@ Examples:
         ? JSON.stringify({ at: new Date(at).toISOString(), ...event })
         : `${new Date(at).toLocaleTimeString('en-GB', clock)}  ${sayEvent(event)}`;
     const printed = new Set<string>();
-    // Ends if a pipe is closed: `lab watch | grep -m 1 fenced`.
-    while (process.stdout.writable) {
+    process.stdout.once('error', () => process.exit());
+    for (;;) {
       const now = Date.now();
       for (const line of recording.events().flatMap((event) => (event.at < now - lagMs ? show(event) : []))) {
         if (!printed.has(line)) process.stdout.write(`${line}\n`);
@@ -60,7 +65,6 @@ Examples:
       // A long log takes longer to draw. lab never uses more than a fifth of a processor for it.
       await setTimeout(Math.max(500, 4 * (Date.now() - now)));
     }
-    process.exit();
   });
 
 const clock = { hour: '2-digit', minute: '2-digit', second: '2-digit', fractionalSecondDigits: 3 } as const;

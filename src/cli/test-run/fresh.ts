@@ -61,7 +61,7 @@ let warning: Promise<void> | undefined;
 
 /**
  * Returns a function that restores the cluster as `lab up` made it. It throws BadInput if lab cannot save this lab.
- * @param start starts the cluster if that fails, or if there is no snapshot yet, and saves it under this name
+ * @param start gets the name of the snapshot if the restore fails, or if the snapshot does not exist yet. It starts the cluster, and saves the snapshot
  */
 export function freshClusters(which: WhichLab, start = startFirst): () => Promise<FreshCluster> {
   let context: Context | undefined;

@@ -61,7 +61,8 @@ export async function furtherLabs(which: WhichLab, jobs: number): Promise<readon
  * the spare would take longer to start than it saves.
  */
 export async function spareLab(which: WhichLab, runs: number): Promise<readonly FurtherLab[]> {
-  if (runs < 5) return [];
+  // Only tests have LAB_SEED. The `lab test` that runs such a test may use the spare already.
+  if (runs < 5 || process.env.LAB_SEED !== undefined) return [];
   const { lab, sandbox } = await openContext(which);
   const boots = driversFor(lab).hypervisor.snapshots?.(lab).boots;
   // A large cluster that boots would slow the test down.

@@ -68,7 +68,8 @@ export async function runTests(
     const keptNote = isKept
       ? `the cluster is kept: ${typed(`lab ssh ${cluster.env.LAB_GUESTS?.split(' ')[0]}`)}; `
       : '';
-    print('', `${keptNote}see lab-report/${logs}/report.html`);
+    const spareNote = hasSpare && !isFirst ? 'it ran on the spare cluster, which has only what lab.yaml says; ' : '';
+    print('', `${keptNote}${spareNote}see lab-report/${logs}/report.html`);
   }
 
   let lastTurn = Promise.resolve();
@@ -125,21 +126,13 @@ async function runOne(
 ): Promise<TestResult> {
   const recording = await cluster.record(logs);
   const began = Date.now();
-  const clients =
-    chosen &&
-    (await usersClients(chosen, cluster, recording.directory).catch(async (error: Error) => {
-      await recording.end({
-        began,
-        ms: Date.now() - began,
-        output: [],
-        command,
-        passed: false,
-        wrong: [error.message],
-      });
-      throw error;
-    }));
+  const started = chosen && (await usersClients(chosen, cluster, recording.directory).catch((error: Error) => error));
+  const clients = started instanceof Error ? undefined : started;
   const env = { ...cluster.env, LAB_SEED: String(seed) };
-  const { failure, output } = await runTest(cluster.wrap([resolve(path)]), env, within);
+  const { failure, output } =
+    started instanceof Error
+      ? { failure: started.message, output: [] }
+      : await runTest(cluster.wrap([resolve(path)]), env, within);
   const wrong = [...(failure === undefined ? [] : [failure]), ...((await clients?.stop())?.wrong ?? [])];
   const outcome = { began, ms: Date.now() - began, output };
   await recording.end({ ...outcome, seed, command, passed: wrong.length === 0, wrong, clients: clients?.seen() });

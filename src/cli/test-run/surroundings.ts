@@ -29,6 +29,9 @@ export interface Surroundings {
 const noteCall = (name: string) =>
   `[ -z "$LAB_CALLS" ] || printf '%s ${name} %s\\n' "$(date +%s.%N)" "$*" >> "$LAB_CALLS"`;
 
+/** The clients share no connection, because lab ends all processes of a request, and the shared connection would be one of them. */
+const unshared = '${LAB_CLIENT:+-o ControlPath=none}';
+
 /** Runs "$@" with the file $0 as /etc/hosts. Only this program and its children see that file. */
 const withNames = 'mount --bind "$0" /etc/hosts && exec "$@"';
 
@@ -37,7 +40,8 @@ const withNames = 'mount --bind "$0" /etc/hosts && exec "$@"';
  * connections of its own, because lab resets the guests between two tests. The connection to a fenced guest ends within 15 s.
  */
 export async function sharedConnections(): Promise<readonly string[]> {
-  const { stderr } = await promisify(execFile)('ssh', ['-V']);
+  // The machine may have no ssh. Tests can use `lab ssh` then.
+  const { stderr } = await promisify(execFile)('ssh', ['-V']).catch(() => ({ stderr: '' }));
   // Before 8.5, the shared connection keeps stderr open, so `$(ssh molly ls 2>&1)` would wait until it ends.
   if (/^OpenSSH_([1-7]\.|8\.[0-4])/.test(stderr)) return [];
   const path = `ControlPath="${socketOf(randomBytes(4).toString('hex')).replaceAll('%', '%%')}-%C"`;
@@ -75,10 +79,10 @@ export async function surroundingsOf(
   const directory = join(dirname(config), 'test');
   await mkdir(directory, { recursive: true });
   // The scripts restore the PATH of the user. Otherwise the script `ssh` would find and call itself.
-  for (const [name, argv] of Object.entries(programs))
+  for (const [name, [program = '', ...args]] of Object.entries(programs))
     await writeFile(
       join(directory, name),
-      `#!/bin/sh\n${noteCall(name)}\nPATH=${quote([path])} exec ${quote(argv)} "$@"\n`,
+      `#!/bin/sh\n${noteCall(name)}\nPATH=${quote([path])} exec ${quote([program])} ${name === 'lab' ? '' : unshared} ${quote(args)} "$@"\n`,
       { mode: 0o755 },
     );
   const hostsPath = join(directory, 'hosts');

@@ -60,7 +60,7 @@ export type Undoable = readonly [begin: string, end: string];
 
 /** What administrators do with a cluster, as scripts for sh on a node. */
 export interface Administration {
-  /** Forbids that the resource runs on its guest, or is promoted there. */
+  /** Forbids that the resource runs on the node that runs the script, or is promoted there. */
   ban(instance: Instance): Undoable;
   /** Moves all resources away from the node that runs the script. */
   readonly standby: Undoable;

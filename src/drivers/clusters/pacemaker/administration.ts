@@ -19,13 +19,26 @@ const crmResource = (action: string, { resource, guest }: Instance) =>
   quote(['crm_resource', action, '--resource', resource, '--node', guest]);
 
 export const administration: Administration = {
-  // `crm_resource --ban` makes the same constraint. lab uses an id of its own, so that it never removes a constraint of people.
-  ban({ outermost: rsc, guest: node, isPromoted }) {
+  // The constraint counts only while the node has an attribute. So a restart of the guest ends the ban, also if lab cannot remove the constraint.
+  ban({ outermost: rsc, isPromoted }) {
+    const id = `lab-move-${rsc}`;
+    const hasAttribute = element('expression', { id: `${id}-attribute`, attribute: id, operation: 'defined' });
     const role = isPromoted ? 'Promoted' : undefined;
-    const constraint = element('rsc_location', { id: `lab-move-${rsc}-${node}`, rsc, node, role, score: '-INFINITY' });
+    const rule = element('rule', { id: `${id}-rule`, role, score: '-INFINITY' }, [hasAttribute]);
     const cibadmin = (...options: readonly string[]) =>
-      quote(['cibadmin', ...options, '--scope', 'constraints', '--xml-text', constraint]);
-    return [cibadmin('--modify', '--allow-create'), cibadmin('--delete')];
+      quote([
+        'cibadmin',
+        ...options,
+        '--scope',
+        'constraints',
+        '--xml-text',
+        element('rsc_location', { id, rsc }, [rule]).replace(/\n */g, ''),
+      ]);
+    const attribute = quote(['crm_attribute', '--lifetime', 'reboot', '--name', id]);
+    return [
+      `${cibadmin('--modify', '--allow-create')} && ${attribute} --update yes`,
+      `${attribute} --delete && ${cibadmin('--delete')}`,
+    ];
   },
   standby: ['crm_standby --lifetime reboot --update on', 'crm_standby --lifetime reboot --delete'],
   leave: ['systemctl stop pacemaker corosync', 'systemctl start pacemaker'],

@@ -20,7 +20,7 @@ const meanings: readonly (readonly [
   ],
   // Only the controller knows that a resource has the wrong role.
   [
-    /controld.*\((?<resource>\S+)_(?<word>monitor)_[1-9]\d* on (?<guest>\S+)\): (?<result>expected '\w+' but got '(?:ok|promoted)')/,
+    /controld.*\((?<resource>\S+)_(?<word>monitor)_[1-9]\d* on (?<guest>\S+)\): (?<result>expected '\w+' but got '(?:ok|promoted)')/i,
     'failed',
   ],
   // A probe asks whether a resource runs that should not run. So `not running` is no failure there.

@@ -10,7 +10,7 @@ import { startedOnAll } from './started-on-all.ts';
 export const isLarge = ({ guests }: Lab): boolean => guests.length > largeAbove;
 
 /** How long a node looks for a controller before it begins an election: in `cibFile`, and in a large cluster. */
-const deadtime = { small: '1s', large: '10s' };
+export const deadtime = { small: '1s', large: '10s' };
 
 /**
  * Starts pacemaker on the first node, and on the others when that node is the controller. An election among 32 nodes takes a minute on two

@@ -22,6 +22,7 @@ import {
   within,
 } from './cib.ts';
 import { crmMon, isIdle, settled, startedAgain } from './crm-mon.ts';
+import { deadtime, isLarge } from './large-cluster.ts';
 import { wantedFencing, wantedStorage } from './wanted-resources.ts';
 
 /** Applies the user's file, which contains a `<configuration>` or commands, and waits for its resources. @throws BadInput */
@@ -139,6 +140,8 @@ function usersConfiguration(lab: Lab, agents: readonly FenceAgent[]): Missing {
   const write = (at: Element): string | undefined => {
     const { id = '', name = '', value } = at.attributes;
     if (isStranger(at) || automatic.test(name) || madeByLab.includes(id)) return undefined;
+    // A file that was exported from a small cluster has a dc-deadtime that lab changes in a large one.
+    if (isLarge(lab) && name === 'dc-deadtime' && value === deadtime.small) return undefined;
     const complain = (message: string, hint?: string) =>
       complaints.push({ place: placeAt(text, at.start, file), message, hint });
     const stranger = Object.values(at.attributes).find((one) => strangers.includes(one));
