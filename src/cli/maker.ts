@@ -14,6 +14,9 @@ import { labFile } from './lab-file.ts';
 /** Separates the user from the directory of lab.yaml: `ada@laptop in /home/ada/demo`. Without a lab.yaml, there is only the user. */
 const separator = ' in ';
 
+/** The name of the user. The tests of an ordinary user run as root of the box, so lab gives them the name in LAB_USER. */
+export const userName = (): string => process.env.LAB_USER ?? userInfo().username;
+
 /**
  * A note on the host that tells who made the lab, and in which directory. With it, lab notices that another lab with the same name is
  * already there. For a sandbox, the note is on the machine that runs the sandbox, because the sandbox may be off.
@@ -28,7 +31,7 @@ export class Maker {
   constructor(lab: Lab, box: BoxPaths | undefined, labYaml = labFile) {
     this.#on = box ? box.machine.name : lab.firstHost.name;
     this.path = box ? `${box.state}.made-by` : `${hostPaths(lab).state}/made-by`;
-    const user = `${userInfo().username}@${hostname()}`;
+    const user = `${userName()}@${hostname()}`;
     this.#self = existsSync(labYaml) ? `${user}${separator}${dirname(realpathSync(labYaml))}` : user;
   }
 

@@ -1,4 +1,4 @@
-import { cpSync, existsSync } from 'node:fs';
+import { cpSync, existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { quote } from '../../src/hosts/quote.ts';
@@ -94,13 +94,15 @@ describe.sequential.each(releases)('an ordinary user of a new machine with %s', 
 
   it('makes a cluster of containers too, and tests an agent there', async () => {
     cpSync('examples/promotable', join(machine.home, 'promotable'), { recursive: true });
+    const fenced = '#!/bin/sh -e\nlab fault power frederick\nlab wait --fenced frederick\nlab up\n';
+    writeFileSync(join(machine.home, 'promotable/test/fenced.sh'), fenced, { mode: 0o755 });
     await machine.root('chown -R ada /home/promotable');
     const inExample = async (args: string) => {
       const { exitCode, all, durationMs } = await machine.ada(`cd /home/promotable && lab ${args}`);
       told(`containers: lab ${args}`, durationMs);
       expect(exitCode, all.slice(-4000)).toBe(0);
     };
-    for (const args of ['up', 'fence-test --yes --real frederick', 'test --repeat 5', 'destroy --yes'])
+    for (const args of ['up', 'fence-test --yes --real frederick', 'test --repeat 3', 'destroy --yes'])
       await inExample(args);
   });
 

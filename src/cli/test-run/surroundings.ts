@@ -13,6 +13,7 @@ import type { Argv } from '../../model/host.ts';
 import { intoBox, leaderOf } from '../../sandbox/box/start.ts';
 import type { Context } from '../context.ts';
 import { labFile } from '../lab-file.ts';
+import { userName } from '../maker.ts';
 import type { WhichLab } from '../options.ts';
 import { writeSshConfig } from '../ssh-config.ts';
 
@@ -90,6 +91,7 @@ export async function surroundingsOf(
   const env = {
     ...own,
     PATH: `${directory}:${path}`,
+    LAB_USER: userName(),
     LAB_GUESTS: lab.guests.map(({ name }) => name).join(' '),
     LAB_ADDRESSES: lab.guests.map(({ address }) => address).join(' '),
   };
