@@ -51,7 +51,9 @@ export default ts.config(
     // It runs in a browser.
     files: ['src/cli/test-run/draw.js'],
     languageOptions: {
-      globals: Object.fromEntries(['document', 'history', 'location', 'onresize'].map((name) => [name, 'writable'])),
+      globals: Object.fromEntries(
+        ['document', 'history', 'location', 'onresize', 'setInterval'].map((name) => [name, 'writable']),
+      ),
     },
   },
   {

@@ -113,7 +113,10 @@ function guests(top) {
 /** A resource gets one row, or several if it runs on several guests at once. The colour tells the guest. */
 function resources(top) {
   const rows = [];
-  for (const { resource, guest, spans } of data.lanes.filter((lane) => lane.resource !== undefined)) {
+  // Each guest has a fencing resource. These rows would hide the resources of the user, so they appear only after a failure.
+  const isShown = ({ resource, spans }) =>
+    resource !== undefined && (!resource.startsWith('fence-') || spans.some(({ state }) => state === 'failed'));
+  for (const { resource, guest, spans } of data.lanes.filter(isShown)) {
     const mine = spans.map((one) => ({ ...one, guest }));
     const isFree = (row) => row.spans.every((a) => mine.every((b) => a.to <= b.from || b.to <= a.from));
     const row = rows.find((one) => one.resource === resource && isFree(one));
@@ -189,7 +192,7 @@ function clients(top) {
 // The log.
 
 /** The log shows this many lines at once, so that it stays fast. */
-const mostLines = 2000;
+const mostLines = 1000;
 const boring =
   /^(udevadm|mount|dbus-daemon|kernel|systemd\S*)\b(?!.*(\bfailed|panic|Linux version|Journal started))|\[(KNET|SERV|QB|WD|VOTEQ|MAIN) *\]/i;
 const ofTest = (one) => one.from === 'test' || one.from === 'lab';
@@ -197,14 +200,16 @@ const ofTest = (one) => one.from === 'test' || one.from === 'lab';
 function fillLog() {
   const word = $('input[type=search]').value.toLowerCase();
   const showsAll = !$('input[type=checkbox]').checked;
-  const lines = data.log.filter(
-    ({ at, text, ...one }) =>
-      at >= from &&
-      at <= to &&
-      (showsAll || ofTest(one) || !boring.test(text)) &&
-      `${one.from} ${text}`.toLowerCase().includes(word),
-  );
-  const rows = (data.isLive ? lines.slice(-mostLines) : lines.slice(0, mostLines)).map((one) => {
+  const isWanted = (one) =>
+    one.at >= from &&
+    one.at <= to &&
+    (showsAll || ofTest(one) || !boring.test(one.text)) &&
+    `${one.from} ${one.text}`.toLowerCase().includes(word);
+  const lines = [];
+  // While lab watch runs, the newest lines matter most.
+  for (const one of data.isLive ? data.log.toReversed() : data.log)
+    if (isWanted(one) && lines.push(one) === mostLines) break;
+  const rows = (data.isLive ? lines.reverse() : lines).map((one) => {
     const row = document.createElement('div');
     row.dataset.at = one.at;
     row.innerHTML = '<b class="soft"></b><i></i><span></span>';
@@ -215,7 +220,7 @@ function fillLog() {
     return row;
   });
   log.replaceChildren(...rows);
-  if (lines.length > mostLines) log.append(`${lines.length - mostLines} more lines: choose a shorter time`);
+  if (lines.length === mostLines) log.append(`These are only ${mostLines} lines: choose a shorter time`);
 }
 
 function showInLog(at) {
