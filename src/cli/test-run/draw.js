@@ -71,10 +71,11 @@ function axis() {
   return { svg: ticks.join(''), height: 18 };
 }
 
-/** What the test did in this time. Calls of lab are first, because they get the room for their texts first. */
+/** What the test did in this time. Faults and other calls of lab are first, because they get the room for their texts first. */
 function moments() {
   const shown = data.did.filter(({ at, text }) => at >= from && at <= to && !text.startsWith('lab: reading'));
-  const rank = ({ from: who, text }) => (who !== 'lab' ? 1 : text.startsWith('lab') ? 0 : 2);
+  const rank = ({ from: who, text }) =>
+    /^lab fault (?!end)/.test(text) ? 0 : who !== 'lab' ? 2 : text.startsWith('lab') ? 1 : 3;
   return shown.sort((a, b) => rank(a) - rank(b)).slice(0, 200);
 }
 
