@@ -97,7 +97,9 @@ afterAll(async () => {
   });
 
   it('wrote the domain file and the fencing configuration that the dry run showed', async () => {
-    expect(shown.get('4.domain-file-molly')).toContain((await onHost(`sha256sum < ${domainFiles}/molly`)).slice(0, 64));
+    // If /dev/kvm starts no kernel, the dry run shows that a later step writes the domain file again.
+    const lastWritten = shown.get('6.kvm-host') ?? shown.get('4.domain-file-molly');
+    expect(lastWritten).toContain((await onHost(`sha256sum < ${domainFiles}/molly`)).slice(0, 64));
     expect(shown.get('7.configuration')).toContain((await onHost('sha256sum < /etc/fence_virt.conf')).slice(0, 64));
   });
 

@@ -25,8 +25,8 @@ async function hostWithKvm(): Promise<TestWorld> {
 /** As on a virtual machine with kvm_pvm: the BIOS of a guest runs, its kernel does not. */
 const breakKvm = ({ at }: TestWorld) => writeFileSync(at('', 'trouble.json'), '{"kvm": "bios-only"}');
 
-async function up({ hosts }: TestWorld) {
-  const { steps, failed } = await course(hosts, recipes(lab));
+async function up({ hosts }: TestWorld, adopt?: readonly string[]) {
+  const { steps, failed } = await course(hosts, recipes({ ...lab, adopt }));
   expect(failed).toEqual([]);
   const changes = steps.filter(({ verdict }) => verdict === 'change').flatMap((step) => step.changes);
   return changes.flatMap((change) => ('tells' in change && change.tells ? [change.tells] : []));
@@ -60,6 +60,19 @@ test('if KVM starts the BIOS but no kernel, the first lab up emulates the guests
 
   expect(await typesOf(world)).toEqual(['qemu qemu', 'qemu qemu']);
   expect(await up(world)).toEqual([]);
+});
+
+test('if KVM starts no kernel, a guest that replaces an adopted domain is emulated, too', async () => {
+  const world = await hostWithKvm();
+  await course(world.hosts, recipes(lab).slice(0, 1));
+  const theirs = `<domain type='kvm'><name>frederick</name><uuid>11111111-2222-4333-8444-555555555555</uuid>
+    <memory unit='MiB'>64</memory><os><type>hvm</type></os><devices/></domain>`;
+  expect(await world.sh('dom0', 'virsh define /dev/stdin', theirs)).toMatchObject({ code: 0 });
+  breakKvm(world);
+
+  expect(await up(world, ['frederick'])).toEqual([`QEMU emulates molly, frederick, ${why}`]);
+
+  expect(await typesOf(world)).toEqual(['qemu qemu', 'qemu qemu']);
 });
 
 test.each([

@@ -25,15 +25,15 @@ async function withoutKvm(host: Reader, lab: LabOnHost) {
     ...guests.map(({ domainFile }) => host.readFile(domainFile)),
   ]);
   const found = guests.map((guest, n) => {
-    const definition = definitions.get(guest.name);
-    return { guest, definition, isOn: isAlive(states.get(guest.name)), bytes: files[n], text: textOf(files[n]) };
+    const xml = definitions.get(guest.name);
+    // A domain of others with this name stays as it is. The domain file of the guest counts all the same, because `--adopt` uses it.
+    const isOwn = xml === undefined || readDomainXml(xml).mark?.lab === lab.name;
+    const [definition, state] = isOwn ? [xml, states.get(guest.name)] : [];
+    return { guest, definition, state, isOn: isAlive(state), bytes: files[n], text: textOf(files[n]) };
   });
+  // A guest with saved memory stays as it is, because libvirt restores the memory only with the same processor.
   const withKvm = found.filter(
-    ({ guest, definition, text }) =>
-      (usesKvm(text) || usesKvm(definition)) &&
-      (definition === undefined || readDomainXml(definition).mark?.lab === lab.name) &&
-      // A guest with saved memory stays as it is, because libvirt restores the memory only with the same processor.
-      states.get(guest.name) !== 'saved',
+    ({ definition, state, text }) => (usesKvm(text) || usesKvm(definition)) && state !== 'saved',
   );
   const pings = await Promise.all(
     withKvm.map(({ guest, isOn }) => isOn && host.read(['ping', '-c', '1', '-W', '1', guest.address])),
@@ -45,7 +45,7 @@ async function withoutKvm(host: Reader, lab: LabOnHost) {
   const why = await whyNoKvm(host, kernel);
   if (why !== undefined) return { silent, why };
   // KVM may also fail while a guest runs. QEMU then pauses the guest for good, and writes this into its log.
-  const paused = silent.filter(({ guest }) => states.get(guest.name) === 'paused');
+  const paused = silent.filter(({ state }) => state === 'paused');
   const logs = await Promise.all(
     paused.map(({ guest }) => host.read(['tail', '-n', '30', `${lab.host.consoles}/${guest.name}.log`])),
   );
