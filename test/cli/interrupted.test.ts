@@ -9,11 +9,14 @@ test('a second run is kept out with 4 and told by whom; status and dry-run are n
   const cwd = scratch();
   const first = start(['up', '--host', 'simulated:world'], { cwd });
   await new Promise<void>((resolve) => first.child.stdout.once('data', () => resolve()));
+  // Otherwise the first run may end too early, or change the host between two reads of the dry run.
+  first.child.kill('SIGSTOP');
   const [second, status, plan] = await Promise.all([
     lab(['up', '--host', 'simulated:world'], { cwd }),
     lab(['status', '--host', 'simulated:world'], { cwd }),
     lab(['up', '--dry-run', '--host', 'simulated:world'], { cwd }),
   ]);
+  first.child.kill('SIGCONT');
   expect(second.code).toBe(4);
   expect(second.stderr).toMatch(new RegExp(`another run holds the lab: .*pid ${first.child.pid}, since \\d{4}-`));
   expect(status.code).toBe(0);
