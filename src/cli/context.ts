@@ -5,7 +5,7 @@ import { Journal } from '../engine/journal.ts';
 import { imagesOf, type Lab, type LabHost } from '../lab/lab.ts';
 import { hostPaths } from '../lab/paths.ts';
 import { badInput, ifReachable, type LabError, NotYet } from '../model/errors.ts';
-import type { HostName, Hosts, Lock } from '../model/host.ts';
+import type { HostName, Hosts, Lock, Reader } from '../model/host.ts';
 import type { Chapter } from '../model/step.ts';
 import { assertMachine } from '../sandbox/box/machine.ts';
 import { boxesLackKvm } from '../sandbox/box/kvm.ts';
@@ -104,6 +104,7 @@ export async function openContext(
   const decided = read({ ...known, ...(await readHosts(hosts, lab, answering)) });
   // `hosts` finds the guests in this array, so change the array itself.
   guests.splice(0, guests.length, ...decided.guests, ...decided.leaving);
+  const load = loadEvery5s(() => (box ? machine : hosts.host(decided.firstHost.name)));
   const maker = new Maker(decided, box, which.file);
   const state = where.is === 'simulated' ? where.directory : stateDirectory(lab.name, which.env);
   const journal = where.is === 'simulated' ? 'journal.jsonl' : `${encodeURIComponent(showWhere(where))}.jsonl`;
@@ -119,12 +120,9 @@ export async function openContext(
     maker,
     chapters: (only) => chaptersWith(maker.notedIn(place.chapters(decided)), only),
     // A sandbox gets more time, because it often has no KVM.
-    slowness: async () =>
-      where.is === 'simulated'
-        ? 1
-        : Math.max(box ? 3 : 1, await loadOf(box ? machine : hosts.host(decided.firstHost.name))),
+    slowness: async () => (where.is === 'simulated' ? 1 : Math.max(box ? 3 : 1, await load())),
     // The time of a simulated host advances with each read, so long pauses are not needed.
-    pause: where.is === 'simulated' ? 5 : 250,
+    pause: where.is === 'simulated' ? 1 : 50,
     lock,
     takeLock,
   };
@@ -195,5 +193,14 @@ async function lockOn(hosts: Hosts, names: readonly HostName[], path: string, on
       onRelease();
       await Promise.all(locks.map((lock) => lock.release(gone)));
     },
+  };
+}
+
+/** Reads the load of a host at most every 5 s, because Linux computes it no more often. */
+function loadEvery5s(host: () => Reader): () => Promise<number> {
+  let last = { load: 1, at: -Infinity };
+  return async () => {
+    if (performance.now() - last.at > 5000) last = { load: await loadOf(host()), at: performance.now() };
+    return last.load;
   };
 }

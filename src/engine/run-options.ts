@@ -19,7 +19,7 @@ export interface RunOptions {
   readonly emit: Emit;
   /** Returns how many times slower this machine is than the reference machine. lab multiplies its timeouts by this factor. */
   readonly slowness: () => Promise<number>;
-  /** In milliseconds, default 250. The first pause between two checks during a wait. Later pauses are longer. */
+  /** In milliseconds, default 50. The shortest pause between two checks during a wait. */
   readonly pause?: number;
   readonly fault?: InjectedFault;
   /** When this signal is aborted, no new step starts. The run then ends with the reason of the signal, a LabError. */

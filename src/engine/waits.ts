@@ -31,7 +31,7 @@ export async function untilMet(
   again: (changes: readonly Change[]) => Promise<void>,
   judgeNow = () => judge(step, run.viewpoint),
 ): Promise<void> {
-  const { signal, pause: firstPause = 250 } = run;
+  const { signal, pause: shortestPause = 50 } = run;
   const { settle } = step;
   const readers = readersFor(step, run.viewpoint);
   const slowness = await run.slowness();
@@ -39,8 +39,8 @@ export async function untilMet(
   const timeoutMs = (settle?.timeoutMs ?? 0) * slowness;
   let began = performance.now();
   let repeats = settle?.repeats ?? 0;
-  // On a slow machine, lab reads less often, because each read takes time from the work that lab waits for.
-  for (let pause = firstPause; ; pause = Math.min(pause * 1.5, 4 * firstPause * slowness)) {
+  for (;;) {
+    const checkBegan = performance.now();
     const judged = await judgeNow();
     if (judged.is === 'met') return;
     const mustChange = hasChanges(judged);
@@ -64,8 +64,13 @@ export async function untilMet(
       const error = new DidNotSettle(lateMessage(judged, seconds, hasEnded), settle?.hint);
       throw Object.assign(error, { detail: await settle?.diagnose?.(readers).catch(() => []) });
     }
-    const state = settle?.state ? await settle.state(readers).catch(() => undefined) : problemsOf(judged);
+    // `state` needs further reads, which would delay a short wait.
+    const readState = elapsed > 40 * shortestPause ? settle?.state : undefined;
+    const state = readState ? await readState(readers).catch(() => undefined) : problemsOf(judged);
     says(`waiting, ${seconds} s of ${Math.round(timeoutMs / 1000)} s${state ? `: ${state}` : ''}`);
+    // Pause longer after a slow check and in a long wait, because each check takes time from the work that lab waits for.
+    const wanted = Math.max(shortestPause, performance.now() - checkBegan, elapsed / 10);
+    const pause = Math.min(wanted, 20 * shortestPause * slowness);
     await setTimeout(pause, undefined, { signal }).catch(() => signal?.throwIfAborted());
   }
 }
