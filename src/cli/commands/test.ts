@@ -8,7 +8,7 @@ import { count, labCommand, optionsOf, time, type WhichLab } from '../options.ts
 import { askConsent } from '../questions.ts';
 import { testAlone } from '../test-run/alone.ts';
 import { freshClusters, savedTests } from '../test-run/fresh.ts';
-import { furtherLabs, spareLab, startFurther } from '../test-run/jobs.ts';
+import { furtherLabs, spareLabs, startFurther } from '../test-run/jobs.ts';
 import { assertProgram } from '../test-run/program.ts';
 import { recordInput } from '../test-run/record-input.ts';
 import { type TestChoices, runTests } from '../test-run/run.ts';
@@ -77,7 +77,7 @@ Exit codes: 0 all tests passed; 1 a test failed; 2 bad input; 3 the cluster did 
     const { jobs, keep } = options;
     const hasSpare = jobs === undefined && !keep;
     const further = await (hasSpare
-      ? spareLab(which, runs.length)
+      ? spareLabs(which, runs.length)
       : furtherLabs(which, Math.min(jobs ?? 1, runs.length)));
     await testAlone(chosenLab(which), further);
     const labOptions = [...clientWords(options), ...optionsOf(options)];

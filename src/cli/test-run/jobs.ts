@@ -57,16 +57,17 @@ export async function furtherLabs(which: WhichLab, jobs: number): Promise<readon
 }
 
 /**
- * A further cluster that boots while a test runs on the first one, and the other way round. Empty if the guests are machines, which need no boot, or if
- * the spare would take longer to start than it saves.
+ * Further clusters that boot while a test runs on another one. Empty if the guests are machines, which need no boot, or if a spare would take
+ * longer to start than it saves.
  */
-export async function spareLab(which: WhichLab, runs: number): Promise<readonly FurtherLab[]> {
-  // Only tests have LAB_SEED. The `lab test` that runs such a test may use the spare already.
+export async function spareLabs(which: WhichLab, runs: number): Promise<readonly FurtherLab[]> {
+  // Only tests have LAB_SEED. The `lab test` that runs such a test may use the spares already.
   if (runs < 5 || process.env.LAB_SEED !== undefined) return [];
   const { lab, sandbox } = await openContext(which);
   const boots = driversFor(lab).hypervisor.snapshots?.(lab).boots;
   // A large cluster that boots would slow the test down.
-  return boots && sandbox && !sandbox.machine.login && lab.guests.length <= largeAbove ? furtherLabs(which, 2) : [];
+  if (!boots || !sandbox || sandbox.machine.login || lab.guests.length > largeAbove) return [];
+  return furtherLabs(which, runs < 20 ? 2 : 3);
 }
 
 /**

@@ -15,7 +15,7 @@ export interface TestChoices {
   readonly within: number;
   readonly keep?: boolean;
   readonly junit?: string;
-  /** Whether the second cluster is only a spare: one test runs at a time, and the other cluster boots meanwhile. */
+  /** Whether the further clusters are only spares: one test runs at a time, and the other clusters boot meanwhile. */
   readonly hasSpare?: boolean;
   /** The options that choose the lab and the clients: `--file lab.yaml`. */
   readonly labOptions?: readonly string[];
@@ -68,7 +68,7 @@ export async function runTests(
     const keptNote = isKept
       ? `the cluster is kept: ${typed(`lab ssh ${cluster.env.LAB_GUESTS?.split(' ')[0]}`)}; `
       : '';
-    const spareNote = hasSpare && !isFirst ? 'it ran on the spare cluster, which has only what lab.yaml says; ' : '';
+    const spareNote = hasSpare && !isFirst ? 'it ran on a spare cluster, which has only what lab.yaml says; ' : '';
     print('', `${keptNote}${spareNote}see lab-report/${logs}/report.html`);
   }
 
@@ -77,7 +77,7 @@ export async function runTests(
 
   async function work(started: FreshCluster, fresh: () => Promise<FreshCluster>): Promise<void> {
     const isFirst = fresh === clusters[0];
-    // The spare leaves the last test to the first cluster, so that the user can look at it.
+    // A spare leaves the last test to the first cluster, so that the user can look at it.
     const left = hasSpare && !isFirst ? 1 : 0;
     for (let ready: FreshCluster | undefined = started; waiting.length > left; ready = undefined) {
       const run = waiting.shift()!;
@@ -99,7 +99,7 @@ export async function runTests(
     const works: Promise<void>[] = [];
     // Start one cluster after the other, because the first one builds the images that all use.
     for (const fresh of clusters) {
-      // The tests also run without the spare.
+      // The tests also run without a spare.
       const notStarted = hasSpare && works.length > 0 ? () => {} : stop;
       if (waiting.length > 0)
         await fresh().then((started) => void works.push(work(started, fresh).catch(stop)), notStarted);
