@@ -14,7 +14,7 @@ export const newFiles = '.cluster-lab';
 
 /** Binds the file or directory $1 to the path $2, and makes this path. */
 const bind = `bind() {
-  if [ -d "$1" ]; then mkdir -p "$2"; else mkdir -p "\${2%/*}" && : >> "$2"; fi
+  if [ -d "$1" ]; then mkdir -p "$2"; else { [ -d "\${2%/*}" ] || mkdir -p "\${2%/*}"; } && : >> "$2"; fi
   mount --bind "$1" "$2"
 }`;
 
@@ -25,7 +25,8 @@ const devices = 'null zero full random urandom tty net/tun kvm';
  * pairs: a path on the machine, and its path in the box. Then runs the arguments after `--`.
  *
  * For root, this script runs with root's own id, because the ids of a box can open neither root's directories nor some devices. Root makes new
- * devices that everybody may open. An ordinary user cannot use mknod(1), so the box gets the devices of the machine.
+ * devices that everybody may open. An ordinary user cannot use mknod(1), so the box gets the devices of the machine. So does a container
+ * (`inside_box`), but without /dev/kvm.
  */
 export const gather = `set -e
 ${bind}
@@ -38,8 +39,12 @@ done
 mkdir -p machine/dev/net
 for device in ${devices}; do
   [ -r "/dev/$device" ] || continue
-  mknod -m 666 "machine/dev/$device" c $(stat -c '0x%t 0x%T' "/dev/$device") 2> /dev/null ||
-    bind "/dev/$device" "machine/dev/$device"
+  if [ -n "$inside_box" ]; then
+    [ $device = kvm ] || bind "/dev/$device" "machine/dev/$device"
+  else
+    mknod -m 666 "machine/dev/$device" c $(stat -c '0x%t 0x%T' "/dev/$device") 2> /dev/null ||
+      bind "/dev/$device" "machine/dev/$device"
+  fi
 done
 while [ "$1" != -- ]; do
   bind "$1" "machine/files$2"
@@ -106,7 +111,8 @@ done
 # Without -P, sh would use the absolute path, which root may have closed.
 cd -P root
 mount -t proc proc proc
-mount -t sysfs sysfs sys
+# If /sys is read-only, systemd starts no udev, which has no work in a container.
+mount -t sysfs \${inside_box:+-r} sysfs sys
 mount -t cgroup2 cgroup2 sys/fs/cgroup
 mount -t tmpfs -o mode=755 tmpfs run
 # systemd makes keyrings for each service. Linux allows a user only 200 keys, and all boxes and containers of a user share these.

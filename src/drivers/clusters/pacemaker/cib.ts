@@ -196,7 +196,7 @@ export const cibFile = {
   <configuration>
     <crm_config>
       <cluster_property_set id="cib-bootstrap-options">
-        <nvpair id="cib-bootstrap-options-dc-deadtime" name="dc-deadtime" value="1s"/>
+        <nvpair id="cib-bootstrap-options-dc-deadtime" name="dc-deadtime" value="250ms"/>
         <nvpair id="cib-bootstrap-options-load-threshold" name="load-threshold" value="1000%"/>
       </cluster_property_set>
     </crm_config>

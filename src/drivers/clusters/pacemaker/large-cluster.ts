@@ -10,10 +10,10 @@ import { startedOnAll } from './started-on-all.ts';
 export const isLarge = ({ guests }: Lab): boolean => guests.length > largeAbove;
 
 /** How long a node looks for a controller before it begins an election: in `cibFile`, and in a large cluster. */
-export const deadtime = { small: '1s', large: '10s' };
+export const deadtime = { small: '250ms', large: '10s' };
 
 /**
- * Starts pacemaker on the first node, and on the others when that node is the controller. An election among 32 nodes takes a minute on two
+ * Starts pacemaker on the first node, and on the others in groups when that node is the controller. An election among 32 nodes takes a minute on two
  * cores. The controller needs several seconds to answer all nodes, so they get a longer dc-deadtime.
  */
 export function controllerFirst(lab: Lab, after: readonly Node[]): readonly Step[] {
@@ -37,5 +37,22 @@ export function controllerFirst(lab: Lab, after: readonly Node[]): readonly Step
         : [],
     ),
   );
-  return [...started, online, inCluster, ...inFiles, ...startedOnAll(others, 'pacemaker', [inCluster, ...inFiles])];
+  return [...started, online, inCluster, ...inFiles, ...inGroups(lab, 1, firstGroup, [inCluster, ...inFiles])];
+}
+
+/**
+ * How many nodes are online after the first group, and how many join in each further group. If 31 nodes start together on two cores, corosync loses
+ * its token. The nodes then hear nothing of the controller, and begin an election that never ends.
+ */
+const [firstGroup, furtherGroup] = [16, 8];
+
+/** Starts pacemaker on the guests with the indexes `from` to `to - 1`, and on the next group when these are online. */
+function inGroups(lab: Lab, from: number, to: number, after: readonly Node[]): readonly Step[] {
+  const started = startedOnAll(lab.guests.slice(from, to), 'pacemaker', after);
+  if (to >= lab.guests.length) return started;
+  const online = {
+    ...allOnline(`9.online-${to}`, lab.guests.slice(0, to), firstGuest(lab).name, started),
+    title: `Wait for ${to} nodes to be online`,
+  };
+  return [...started, online, ...inGroups(lab, to, to + furtherGroup, [online])];
 }

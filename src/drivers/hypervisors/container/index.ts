@@ -51,6 +51,9 @@ const domain = (uuid: string) => `<domain type='qemu'>
 </domain>
 `;
 
+/** libvirt needs a second to examine QEMU before it defines the first domain. `capabilities` lets it do that in the background. */
+const restartLibvirt = `systemctl daemon-reload && systemctl restart libvirtd && systemd-run --quiet --collect ${quote(libvirt.virsh('capabilities'))}`;
+
 /** Guests that share the kernel of their host. They boot within a second, also without KVM. */
 export const container: HypervisorDriver = {
   ...kvm,
@@ -85,7 +88,7 @@ export const container: HypervisorDriver = {
       ]);
       const changed = files.filter(({ bytes }, n) => !found[n] || Buffer.compare(bytes, found[n]) !== 0);
       if (changed.length === 0) return missing;
-      const restart: Change = command(['sh', '-c', 'systemctl daemon-reload && systemctl restart libvirtd'], {
+      const restart: Change = command(['sh', '-c', restartLibvirt], {
         why: 'systemctl restart libvirtd, which finds new hooks only when it starts',
       });
       return [...missing, ...changed.map(({ path, mode, bytes }) => file(path, mode, bytes)), restart];

@@ -72,20 +72,24 @@ RestartForceExitStatus=SIGHUP
 
 /**
  * Copies the new files of lab to their places in the container, before its systemd starts. After the first time, cp keeps each replaced file as
- * NAME.before-lab, because somebody may have edited it. If the container is a node and joins its cluster, pacemaker
- * starts in this boot only. In a large cluster only corosync starts, because lab starts pacemaker in an order (pacemaker/large-cluster.ts).
+ * NAME.before-lab, because somebody may have edited it. If the container is a node and joins its cluster, pacemaker starts in this boot only.
+ *
+ * In a large cluster only corosync starts, because lab starts pacemaker in an order (pacemaker/large-cluster.ts). The first node does not wait
+ * for lab at its first boot, because a cluster without resources fences nobody.
  */
 const apply = `#!/bin/sh
 [ ! -e /var/lib/cluster-lab ] || backup=--suffix=.before-lab
 cd /${newFiles}/files && find . -type f | while read -r file; do
-  cmp -s "$file" "/$file" && continue
-  mkdir -p "/\${file%/*}"
+  [ -e "/$file" ] && cmp -s "$file" "/$file" && continue
+  [ -d "/\${file%/*}" ] || mkdir -p "/\${file%/*}"
   cp -a $backup --remove-destination "$file" "/$file"
 done
 mkdir -p /var/lib/cluster-lab && touch /var/lib/cluster-lab
 if [ -e /${newFiles}/joins ] && [ -e /etc/corosync/authkey ]; then
   mkdir -p /run/systemd/system/multi-user.target.wants
-  [ "$(grep -c nodeid: /etc/corosync/corosync.conf)" -gt ${largeAbove} ] && unit=corosync || unit=pacemaker
+  conf=/etc/corosync/corosync.conf unit=pacemaker
+  [ "$(grep -c nodeid: $conf)" -le ${largeAbove} ] || unit=corosync
+  if [ -z "$backup" ] && grep -m 1 -w name: $conf | grep -q " $(hostname)$"; then unit=pacemaker; fi
   ln -s /lib/systemd/system/$unit.service /run/systemd/system/multi-user.target.wants
 fi
 rm -rf /${newFiles}
@@ -119,6 +123,8 @@ inside_box=yes exec ${quote(['sh', '-c', gather])} "$home/" "$@" -- ${quote(['sh
  * Connects the container with the bridges of its domain, as soon as unshare(1) has made its network namespace. QEMU keeps the tap device that
  * libvirt made, vnet0, so the script renames it to qvnet0. The network card of the container gets the name vnet0, because libvirt names it in
  * its answers. After a reboot of the container, the tap device has its new name already.
+ *
+ * The host repeats its ARP requests after 0.1 s instead of 1 s (arp(7)), because lab tries to log in before the container has its address.
  */
 const connect = `until [ "$(readlink "/proc/$MAINPID/ns/net")" != "$(readlink /proc/self/ns/net)" ]; do sleep 0.01; done
 n=0
@@ -131,6 +137,7 @@ sed -n "/<interface /,/<.interface>/{
     ip link set "$card" down nomaster && ip link set "$card" name "q$card" || exit
   fi
   ip link add "$card" type veth peer name "eth$n" address "$mac" netns "$MAINPID" && ip link set "$card" master "$bridge" up || exit
+  echo 100 > "/proc/sys/net/ipv4/neigh/$bridge/retrans_time_ms"
   n=$((n + 1))
 done
 `;

@@ -57,6 +57,10 @@ ExecStart=-udevadm trigger --type=devices --action=add --subsystem-match=tty --s
 const needlessUnits =
   'modprobe@dm_mod.service modprobe@fuse.service modprobe@loop.service proc-sys-fs-binfmt_misc.automount sys-fs-fuse-connections.mount';
 
+/** Units that fail or do nothing in a container, because it has no kernel of its own. */
+const kernelUnits =
+  'modprobe@configfs.service sys-kernel-debug.mount sys-kernel-tracing.mount systemd-modules-load.service systemd-network-generator.service systemd-remount-fs.service systemd-tmpfiles-setup-dev.service';
+
 /** Generators of systemd (systemd.generator(7)) that lab switches off, because a guest does not need them. */
 const generators = 'debug getty gpt-auto hibernate-resume integritysetup run ssh system-update tpm2 veritysetup';
 
@@ -109,6 +113,7 @@ export function guestImage({ archive }: Lab, { install, packages }: Image, needs
     disable: [...needs.offAtBoot, 'logd.service', 'rsync.service'],
     // console-getty offers a login on the console. Unlike serial-getty, it does not wait until udev has found the terminal.
     enable: ['systemd-networkd.service', 'console-getty.service'],
+    mask: isContainer ? kernelUnits.split(' ') : undefined,
     hooks: [
       ...(isContainer ? [] : ['ln "$1"/boot/initrd.img-* "$1"/boot/initrd.img']),
       'install -d -m 0700 "$1"/root/.ssh',
