@@ -126,11 +126,11 @@ export function decideLab(spec: Spec, hosts: Lab['hosts'], unchecked: Found): Om
 function decideStorage(
   { name, storage }: Spec,
   disks: readonly Disk[],
-  { sharesDirectories }: LabHost,
+  { sharesKernel }: LabHost,
 ): Pick<Lab, 'storage' | 'sharedDirectory'> {
   if (storage === 'none') return {};
   const { disk: wanted = 'shared', directory = '/shared' } = storage ?? {};
-  if (sharesDirectories) return { sharedDirectory: directory };
+  if (sharesKernel) return { sharedDirectory: directory };
   const disk = disks.find((one) => one.name === wanted);
   return disk ? { storage: { disk, directory, table: `${name}:${wanted}` }, sharedDirectory: directory } : {};
 }

@@ -112,8 +112,8 @@ export interface LabHost {
   readonly bridge?: string;
   /** How the guests' disks are called: xvda, xvdb … or vda, vdb … */
   readonly disks: 'xvd' | 'vd';
-  /** Whether guests share a directory of the host instead of disks. */
-  readonly sharesDirectories?: true;
+  /** Whether guests use the kernel of the host. They then share a directory instead of disks. */
+  readonly sharesKernel?: true;
   /** The URI of libvirt: qemu:///system or xen:///system. */
   readonly libvirt: string;
   /** The host's own address in the subnet of the lab, from lab.yaml or read on the host. Undefined if unknown. */

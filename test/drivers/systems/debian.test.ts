@@ -15,6 +15,28 @@ test('a Debian guest has its address on the card with its MAC', () => {
   expect(files).toContainEqual(expect.objectContaining({ path: '/etc/systemd/network/10-cluster-lab.network', text }));
 });
 
+/** The file for the network card of the first guest, in a lab with this many guests. */
+function firstCard(hypervisor: string, guests: number, more = '') {
+  const names = Array.from({ length: guests }, (_, n) => `n${n + 1}: {}`).join(', ');
+  const lab = readLab(`hypervisor: ${hypervisor}\nguests: {${names}}\n${more}`, 'lab.yaml');
+  const [card] = driversFor(lab).system.identity(lab, lab.guests[0]!);
+  if (!card || !('text' in card)) throw new Error('the guest has no card');
+  return { ...card, last: lab.guests.at(-1)! };
+}
+
+test('a container in a large lab knows the MAC of each other guest, and a machine does not', () => {
+  const { text, last } = firstCard('container', 32);
+  expect(text.match(/\[Neighbor\]/g)).toHaveLength(31);
+  expect(text).toContain(`[Neighbor]\nAddress=${last.address}\nLinkLayerAddress=${last.mac}\n`);
+  expect(firstCard('kvm', 32).text).not.toContain('Neighbor');
+});
+
+test('a running container takes new neighbours, but no new address', () => {
+  const { text } = firstCard('container', 8);
+  expect(firstCard('container', 9).live?.(text)).toBe(true);
+  expect(firstCard('container', 9, 'network: {subnet: 10.1.1.0/24}').live?.(text)).toBe(false);
+});
+
 /** The command that installs the default image of a lab. */
 function installation(yaml: string, work = '/work'): CommandChange {
   const lab = readLab(`guests: {molly: {setup: {packages: [strace]}}}\n${yaml}`, 'lab.yaml');

@@ -10,11 +10,11 @@ import { startedOnAll } from './started-on-all.ts';
 export const isLarge = ({ guests }: Lab): boolean => guests.length > largeAbove;
 
 /** How long a node looks for a controller before it begins an election: in `cibFile`, and in a large cluster. */
-export const deadtime = { small: '250ms', large: '10s' };
+export const deadtime = { small: '250ms', large: ({ guests }: Lab) => `${guests.length}s` };
 
 /**
  * Starts pacemaker on the first node, and on the others in groups when that node is the controller. An election among 32 nodes takes a minute on two
- * cores. The controller needs several seconds to answer all nodes, so they get a longer dc-deadtime.
+ * cores. The controller may need more than 10 s to answer a node, so they get a longer dc-deadtime.
  */
 export function controllerFirst(lab: Lab, after: readonly Node[]): readonly Step[] {
   const first = firstGuest(lab);
@@ -26,14 +26,14 @@ export function controllerFirst(lab: Lab, after: readonly Node[]): readonly Step
   };
   const inCluster = step(placed(first.name, [online]), async ({ host }) =>
     property(valuesIn(await readCib(host)), 'dc-deadtime') === deadtime.small
-      ? [command(['crm_attribute', '--name', 'dc-deadtime', '--update', deadtime.large])]
+      ? [command(['crm_attribute', '--name', 'dc-deadtime', '--update', deadtime.large(lab)])]
       : [],
   );
   // A new node uses its own file until it has joined. Pacemaker writes the file anew when it starts.
   const inFiles = others.map(({ name }) =>
     step(placed(name, after), async ({ host }) =>
       textOf(await host.readFile(cibFile.path))?.trim() === cibFile.text
-        ? [command(['sed', '-i', `s/"${deadtime.small}"/"${deadtime.large}"/`, cibFile.path])]
+        ? [command(['sed', '-i', `s/"${deadtime.small}"/"${deadtime.large(lab)}"/`, cibFile.path])]
         : [],
     ),
   );
@@ -41,10 +41,10 @@ export function controllerFirst(lab: Lab, after: readonly Node[]): readonly Step
 }
 
 /**
- * How many nodes are online after the first group, and how many join in each further group. If 31 nodes start together on two cores, corosync loses
+ * How many nodes are online after the first group, and how many join in each further group. If 16 nodes join 16 others on two cores, corosync loses
  * its token. The nodes then hear nothing of the controller, and begin an election that never ends.
  */
-const [firstGroup, furtherGroup] = [16, 8];
+const [firstGroup, furtherGroup] = [16, 4];
 
 /** Starts pacemaker on the guests with the indexes `from` to `to - 1`, and on the next group when these are online. */
 function inGroups(lab: Lab, from: number, to: number, after: readonly Node[]): readonly Step[] {

@@ -30,7 +30,7 @@ const kvm = kvmWith({
 
 /**
  * The libvirt domain of a container. Its QEMU runs no system, and needs no processor time. programs.ts tells why there is one. The domain starts
- * faster without the capability cpu-unavailable-features (kvm/emulation.ts).
+ * faster without the capability cpu-unavailable-features (kvm/emulation.ts). The timer of a PC (PIT) would wake QEMU 36 times a second.
  */
 const domain = (uuid: string) => `<domain type='qemu'>
   <name>Default</name>
@@ -48,6 +48,10 @@ const domain = (uuid: string) => `<domain type='qemu'>
   <qemu:capabilities xmlns:qemu='http://libvirt.org/schemas/domain/qemu/1.0'>
     <qemu:del capability='cpu-unavailable-features'/>
   </qemu:capabilities>
+  <qemu:commandline xmlns:qemu='http://libvirt.org/schemas/domain/qemu/1.0'>
+    <qemu:arg value='-machine'/>
+    <qemu:arg value='pit=off'/>
+  </qemu:commandline>
 </domain>
 `;
 
@@ -63,7 +67,7 @@ export const container: HypervisorDriver = {
     token: 3000,
     perFurtherNode: 200,
     fenceDelay: 10,
-    sharesDirectories: true,
+    sharesKernel: true,
   }),
   lacks({ disks, guests, image, hostCluster, cluster, fencing }) {
     if (hostCluster !== 'none') return ['hostCluster'];

@@ -1,6 +1,8 @@
 import { guestImage } from './guest-image.ts';
 import { markLine } from '../../../formats/seal.ts';
+import type { Guest, Lab } from '../../../lab/lab.ts';
 import { cardsOf, wayOut } from '../../../lab/networks.ts';
+import { largeAbove } from '../../../lab/nodes.ts';
 import { bootState } from '../../../facts/machine.ts';
 import { initrdFiles } from '../../../steps/debian-image.ts';
 import { cloudIdentity, cloudImage, type Distribution } from '../cloud.ts';
@@ -26,6 +28,19 @@ mkinitramfs -o /boot/initrd.img "$version"`,
   files: (modules) => initrdFiles({ is: 'full', modules: [...modules, 'ext4'] }),
 };
 
+/**
+ * Sections that tell a container in a large lab the MACs of the other guests in one network (systemd.network(5)). Linux remembers only 1024 MACs for
+ * all containers together (gc_thresh3 in arp(7)), and 32 guests need more. These permanent entries do not count.
+ */
+function neighbours(lab: Lab, guest: Guest, network: number): string {
+  if (!lab.firstHost.sharesKernel || lab.guests.length <= largeAbove) return '';
+  return lab.guests
+    .filter(({ name }) => name !== guest.name)
+    .flatMap((other) => cardsOf(lab, other)[network] ?? [])
+    .map(({ address, mac }) => `[Neighbor]\nAddress=${address}\nLinkLayerAddress=${mac}\n\n`)
+    .join('');
+}
+
 /** Debian as lab installs it (one file system on the whole disk, systemd, systemd-networkd), or from a cloud image. */
 export const debian: SystemDriver = {
   stacks: ['pacemaker', 'none'],
@@ -38,19 +53,23 @@ export const debian: SystemDriver = {
   identity(lab, guest) {
     if (guest.image.install.by === 'cloud') return cloudIdentity(lab, guest);
     const { gateway, dns } = wayOut(lab);
-    const cards = cardsOf(lab, guest).map(({ network, mac, address }, n) => ({
-      path: `/etc/systemd/network/10-cluster-lab${n === 0 ? '' : `-${network.name}`}.network`,
-      mode: 0o644,
-      text: `${markLine(lab.name)}
-[Match]
+    const cards = cardsOf(lab, guest).map(({ network, mac, address }, n) => {
+      const own = `[Match]
 MACAddress=${mac}
 
 [Network]
 Address=${address}/${network.prefix}
 LinkLocalAddressing=no
 IPv6AcceptRA=no
-${gateway?.network === network ? `Gateway=${gateway.address}\n` : ''}`,
-    }));
+${gateway?.network === network ? `Gateway=${gateway.address}\n` : ''}`;
+      return {
+        path: `/etc/systemd/network/10-cluster-lab${n === 0 ? '' : `-${network.name}`}.network`,
+        mode: 0o644,
+        text: `${markLine(lab.name)}\n${neighbours(lab, guest, n)}${own}`,
+        // Other guests may come and go while this one runs.
+        live: (found: string) => found.endsWith(own),
+      };
+    });
     const resolvConf = [markLine(lab.name), ...dns.map((server) => `nameserver ${server}`)];
     return [
       ...cards,

@@ -18,7 +18,7 @@ test.each([
   [9, { '9.deadtime-n1': 8 }],
   [16, { '9.deadtime-n1': 15 }],
   [17, { '9.deadtime-n1': 15, '9.online-16': 1 }],
-  [32, { '9.deadtime-n1': 15, '9.online-16': 8, '9.online-24': 8 }],
+  [32, { '9.deadtime-n1': 15, '9.online-16': 4, '9.online-20': 4, '9.online-24': 4, '9.online-28': 4 }],
 ])('%i nodes start in groups, and each group waits for the one before', (nodes, groups) => {
   expect(groupsOf(nodes)).toEqual({ nothing: 1, ...groups });
 });
