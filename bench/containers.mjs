@@ -23,6 +23,7 @@ export async function containers({ directory, runs }) {
   const results = Object.fromEntries(Object.keys(goals).map((what) => [what, []]));
   const memory = {};
   const inLab = (work, guests) => inBox(directory, cache, work, { hypervisor: 'container', guests });
+  const before = processorTimes();
 
   await inLab(async (up, run) => {
     await run('test', '/bin/true');
@@ -38,16 +39,30 @@ export async function containers({ directory, runs }) {
   for (const what of large) {
     const guests = Array.from({ length: Number(what.split(' ').at(-1)) }, (_, n) => `n${n + 1}`);
     await inLab(async (up, run) => {
-      const before = usedMemory();
-      results[what].push((await up()).seconds);
-      memory[what] = { 'MiB per guest': Math.round((usedMemory() - before) / guests.length) };
+      const used = usedMemory();
+      const { seconds } = await up();
+      memory[what] = { 'MiB per guest': Math.round((usedMemory() - used) / guests.length) };
       await run('fence-test', '--real', 'n5', '--yes');
-    }, guests);
+      results[what].push(seconds);
+    }, guests).catch((error) => {
+      // Keep the other results.
+      console.error(error.message);
+      results[what].push(Infinity);
+    });
   }
+  const after = processorTimes();
+  const stolen = (100 * (after.stolen - before.stolen)) / (after.all - before.all);
+  console.error(`The host of this virtual machine took ${stolen.toFixed(1)} % of its processor time.`);
   return Object.entries(goals).map(([what, goal]) => {
     const measured = row('containers', what, results);
     return { ...measured, runs: results[what].length, goal, met: measured.seconds <= goal, ...memory[what] };
   });
+}
+
+/** The time of all processors since the boot, and the part of it that a hypervisor gave to other machines (steal in proc(5)). */
+function processorTimes() {
+  const times = readFileSync('/proc/stat', 'utf8').split(/\s+/).slice(1, 9).map(Number);
+  return { all: times.reduce((sum, time) => sum + time), stolen: times[7] };
 }
 
 /** The memory of all processes on this machine, in MiB, without the cache of files. */

@@ -1,7 +1,8 @@
 import { spawn } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import process from 'node:process';
 import { fileURLToPath, URL } from 'node:url';
 import { $ } from 'zx';
 
@@ -18,7 +19,9 @@ export async function inScratch(work) {
   try {
     return await work(directory);
   } finally {
-    rmSync(directory, { recursive: true, force: true });
+    // The images of an ordinary user belong to his subordinate ids (subuid(5)).
+    const asOwner = process.getuid() === 0 ? [] : ['unshare', '--map-auto', '--map-root-user'];
+    $.sync({ nothrow: true })`${asOwner} rm -rf ${directory} || rm -rf ${directory}`;
   }
 }
 
