@@ -28,7 +28,7 @@ A test reaches the guests by name. It has lab, ssh and scp in its PATH, and the 
 LAB_GUESTS and LAB_ADDRESSES. lab-report/TEST/report.html shows what happened.
 With --write and --read, clients use your software during each test. The test also fails if the software loses what it acknowledged.
 With --jobs 4, lab makes up to three further clusters with the same names and addresses. They run only during the tests.
-With containers and five tests or more, a spare cluster boots while a test runs. --jobs 1 switches that off.
+With containers and five tests or more, spare clusters boot while a test runs. --jobs 1 switches that off.
 
 Examples:
   lab test
