@@ -21,7 +21,7 @@ export async function inScratch(work) {
   } finally {
     // The images of an ordinary user belong to his subordinate ids (subuid(5)).
     const asOwner = process.getuid() === 0 ? [] : ['unshare', '--map-auto', '--map-root-user'];
-    $.sync({ nothrow: true })`${asOwner} rm -rf ${directory} || rm -rf ${directory}`;
+    await $({ nothrow: true })`${asOwner} rm -rf ${directory} || rm -rf ${directory}`;
   }
 }
 
