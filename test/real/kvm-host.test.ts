@@ -185,8 +185,8 @@ describe('a KVM host with domains and networks of others', () => {
     const dump = `${virsh} dumpxml --inactive molly`;
     await onHost(`${dump} | sed ${added.join(' ')} > /tmp/xml; ${virsh} define /tmp/xml; rm /tmp/xml`);
     const edited = (await onHost(dump)).split('\n');
-    // lab refuses to give a running guest other memory.
-    await onHost(`${virsh} destroy molly`);
+    // lab refuses to give a running guest other memory. frederick stops too, because it would fence molly in the middle of this test.
+    await onHost(`${virsh} destroy frederick && ${virsh} destroy molly`);
     write(guests.replace('molly: {}', 'molly: {memory: 520M}'), ...rest);
     expectDone(await lab('up', '--only', '4', '--only', '6'));
     const lines = (await onHost(dump)).split('\n');
