@@ -237,6 +237,9 @@ describe('a KVM host with domains and networks of others', () => {
     await onHost(`for verb in net-destroy net-start; do ${virsh} $verb guests; done`);
     expectDone(await up('--only', '0'));
     expect(await onHost('ls /sys/class/net/virbr8/brif')).toContain('vnet');
+    // The bridge runs the spanning tree protocol, so a new port forwards nothing in its first seconds.
+    const login = async () => expect((await lab('ssh', 'frederick', '--', 'true')).code).toBe(0);
+    await vi.waitFor(login, { timeout: 120_000, interval: 500 });
   });
 
   it('lab asks before it overwrites a file that people edited in a guest, and keeps a backup', async () => {
@@ -244,7 +247,7 @@ describe('a KVM host with domains and networks of others', () => {
     const readHostname = () => onHost('cat /etc/hostname || echo none');
     const hostname = await readHostname();
     const link = 'ln -sf /proc/1/root/etc/hostname /etc/hostname';
-    await lab('ssh', 'frederick', '--', `sed -i 's/localhost/& printer/' /etc/hosts; ${link}; sync`);
+    expectDone(await lab('ssh', 'frederick', '--', `sed -i 's/localhost/& printer/' /etc/hosts; ${link}; sync`));
     await onHost(`${virsh} destroy frederick`);
     expect(await lab('up', '--only', '5')).toMatchObject({
       code: 1,
