@@ -196,7 +196,7 @@ async function lockOn(hosts: Hosts, names: readonly HostName[], path: string, on
   };
 }
 
-/** Reads the load of a host at most every 5 s, because Linux computes it no more often. */
+/** Returns a function that tells the load of a host. The function reuses its answer for 5 s, because Linux updates /proc/loadavg only that often. */
 function loadEvery5s(host: () => Reader): () => Promise<number> {
   let last = { load: 1, at: -Infinity };
   return async () => {

@@ -64,11 +64,11 @@ export async function untilMet(
       const error = new DidNotSettle(lateMessage(judged, seconds, hasEnded), settle?.hint);
       throw Object.assign(error, { detail: await settle?.diagnose?.(readers).catch(() => []) });
     }
-    // `state` needs further reads, which would delay a short wait.
+    // lab reads `settle.state` only after about 2 s, because these reads would make a short wait longer.
     const readState = elapsed > 40 * shortestPause ? settle?.state : undefined;
     const state = readState ? await readState(readers).catch(() => undefined) : problemsOf(judged);
     says(`waiting, ${seconds} s of ${Math.round(timeoutMs / 1000)} s${state ? `: ${state}` : ''}`);
-    // Pause longer after a slow check and in a long wait, because each check takes time from the work that lab waits for.
+    // The pause grows with the time of the last check and with the time waited, because checks slow down the work that lab waits for.
     const wanted = Math.max(shortestPause, performance.now() - checkBegan, elapsed / 10);
     const pause = Math.min(wanted, 20 * shortestPause * slowness);
     await setTimeout(pause, undefined, { signal }).catch(() => signal?.throwIfAborted());

@@ -25,8 +25,8 @@ const devices = 'null zero full random urandom tty net/tun kvm';
  * pairs: a path on the machine, and its path in the box. Then runs the arguments after `--`.
  *
  * For root, this script runs with root's own id, because the ids of a box can open neither root's directories nor some devices. Root makes new
- * devices that everybody may open. An ordinary user cannot use mknod(1), so the box gets the devices of the machine. So does a container
- * (`inside_box`), but without /dev/kvm.
+ * devices that everybody may open. An ordinary user cannot use mknod(1), so the box gets the devices of the machine. A container
+ * (`inside_box` is set) gets the devices of its box, except /dev/kvm.
  */
 export const gather = `set -e
 ${bind}

@@ -14,7 +14,7 @@ export const deadtime = { small: '250ms', large: ({ guests }: Lab) => `${guests.
 
 /**
  * Starts pacemaker on the first node, and on the others in groups when that node is the controller. An election among 32 nodes takes a minute on two
- * cores. The controller may need more than 10 s to answer a node, so they get a longer dc-deadtime.
+ * cores. All nodes get a longer dc-deadtime, because a busy controller may need more than 10 s to answer a new node.
  */
 export function controllerFirst(lab: Lab, after: readonly Node[]): readonly Step[] {
   const first = firstGuest(lab);
@@ -41,8 +41,8 @@ export function controllerFirst(lab: Lab, after: readonly Node[]): readonly Step
 }
 
 /**
- * How many nodes are online after the first group, and how many join in each further group. If 16 nodes join 16 others on two cores, corosync loses
- * its token. The nodes then hear nothing of the controller, and begin an election that never ends.
+ * The first group has 16 nodes, including the controller. Each further group has 4. With larger groups on two cores, corosync may lose its
+ * token, and the cluster does not come up.
  */
 const [firstGroup, furtherGroup] = [16, 4];
 

@@ -30,7 +30,8 @@ const kvm = kvmWith({
 
 /**
  * The libvirt domain of a container. Its QEMU runs no system, and needs no processor time. programs.ts tells why there is one. The domain starts
- * faster without the capability cpu-unavailable-features (kvm/emulation.ts). The timer of a PC (PIT) would wake QEMU 36 times a second.
+ * faster without the capability cpu-unavailable-features (kvm/emulation.ts). `pit=off` removes the machine's timer, because the timer
+ * keeps waking QEMU.
  */
 const domain = (uuid: string) => `<domain type='qemu'>
   <name>Default</name>
@@ -55,7 +56,7 @@ const domain = (uuid: string) => `<domain type='qemu'>
 </domain>
 `;
 
-/** libvirt needs a second to examine QEMU before it defines the first domain. `capabilities` lets it do that in the background. */
+/** Restarts libvirtd. Then `virsh capabilities` makes libvirt examine QEMU in the background. Otherwise the first `virsh define` waits a second for that. */
 const restartLibvirt = `systemctl daemon-reload && systemctl restart libvirtd && systemd-run --quiet --collect ${quote(libvirt.virsh('capabilities'))}`;
 
 /** Guests that share the kernel of their host. They boot within a second, also without KVM. */

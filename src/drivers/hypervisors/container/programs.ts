@@ -74,8 +74,8 @@ RestartForceExitStatus=SIGHUP
  * Copies the new files of lab to their places in the container, before its systemd starts. After the first time, cp keeps each replaced file as
  * NAME.before-lab, because somebody may have edited it. If the container is a node and joins its cluster, pacemaker starts in this boot only.
  *
- * In a large cluster only corosync starts, because lab starts pacemaker in an order (pacemaker/large-cluster.ts). The first node does not wait
- * for lab at its first boot, because a cluster without resources fences nobody.
+ * In a large cluster only corosync starts, because lab starts pacemaker in an order (pacemaker/large-cluster.ts). The first node is an
+ * exception: it starts pacemaker in its first boot. This is safe, because a new cluster has no resources, and so fences no late node.
  */
 const apply = `#!/bin/sh
 [ ! -e /var/lib/cluster-lab ] || backup=--suffix=.before-lab

@@ -26,7 +26,7 @@ async function withoutKvm(host: Reader, lab: LabOnHost) {
   ]);
   const found = guests.map((guest, n) => {
     const xml = definitions.get(guest.name);
-    // A domain of others with this name stays as it is. The domain file of the guest counts all the same, because `--adopt` uses it.
+    // lab ignores another person's domain with this name. lab still checks the guest's domain file, because `--adopt` defines the guest from it.
     const isOwn = xml === undefined || readDomainXml(xml).mark?.lab === lab.name;
     const [definition, state] = isOwn ? [xml, states.get(guest.name)] : [];
     return { guest, definition, state, isOn: isAlive(state), bytes: files[n], text: textOf(files[n]) };
