@@ -5,21 +5,18 @@ import type { Guest, Lab, LabOnHost } from '../lab/lab.ts';
 import { hostPaths } from '../lab/paths.ts';
 import { hasAddress } from '../facts/host-address.ts';
 import type { Broken } from '../steps/step.ts';
-import { type Cause, broken, type Check, check, type Cure, firstLine, holds, type Result, unknown } from './check.ts';
+import { type Cause, broken, check, type Cure, firstLine, holds, orFailure, type Result, unknown } from './check.ts';
 import { lostOnHost } from './routes.ts';
 
 type IsRunning = (readers: Readers, guest: Guest) => Promise<boolean>;
 
 /** Checks that lab reaches the host. @param judge checks what kind of host it is */
-export const hostAnswers = (lab: LabOnHost, judge: (host: Reader) => Promise<Result>): Check =>
+export const hostAnswers = (lab: LabOnHost, judge: (host: Reader) => Promise<Result>) =>
   check(lab.host.name, lab, async ({ host }) => {
-    try {
-      return await judge(host);
-    } catch (error) {
-      if (!(error instanceof LabError)) throw error;
-      const says = firstLine(error.message);
-      return broken(says, { name: 'host-unreachable', says, cure: howToReach(lab.host.name, error) });
-    }
+    const result = await orFailure(() => judge(host));
+    if (!(result instanceof LabError)) return result;
+    const says = firstLine(result.message);
+    return broken(says, { name: 'host-unreachable', says, cure: howToReach(lab.host.name, result) });
   });
 
 /** What to do if the host does not answer. `lab up` makes a missing sandbox. For any other host, the error contains the command to try. */
@@ -30,7 +27,7 @@ function howToReach(host: string, error: LabError): Cure {
 }
 
 /** Checks that host and guests reach each other, because the fencing daemon calls the guest back. */
-export const guestsAnswer = (lab: LabOnHost, isRunning: IsRunning): Check =>
+export const guestsAnswer = (lab: LabOnHost, isRunning: IsRunning) =>
   check('addresses', lab, async (readers) => {
     const seen = await Promise.all(lab.guests.map((guest) => checkAddress(readers, lab, guest, isRunning)));
     const saw = seen.map((one) => one.saw).join(', ');
@@ -95,16 +92,10 @@ async function checkAddress(
   const { host } = readers;
   if (!(await isRunning(readers, guest))) return { saw: `${name} is off`, off: true };
   const isAnswering = (await answeringGuests(host, lab)).has(address);
-  let refused: LabError | undefined;
   // Log in only if sshd answers. Otherwise each ssh would wait for a minute.
-  if (isAnswering)
-    try {
-      if (await hasAddress(readers.on(name), address)) return { saw: `${name} has ${address}` };
-      return { saw: `${name} answers without ${address}`, cause: withoutAddress(guest) };
-    } catch (error) {
-      if (!(error instanceof LabError)) throw error;
-      refused = error;
-    }
+  const answer = isAnswering ? await orFailure(() => hasAddress(readers.on(name), address)) : undefined;
+  if (answer === true) return { saw: `${name} has ${address}` };
+  if (answer === false) return { saw: `${name} answers without ${address}`, cause: withoutAddress(guest) };
   const [wrongRoute, ping, console] = await Promise.all([
     lostOnHost(host, lab, guest),
     host.read(['ping', '-c', '1', '-W', '2', address]),
@@ -114,7 +105,8 @@ async function checkAddress(
   const { mac } = ping.code === 0 ? await neighbour(host, address) : {};
   if (mac !== undefined && mac !== guest.mac.toLowerCase())
     return { saw: `${address} has the MAC ${mac}, not that of ${name}`, cause: taken(guest, mac) };
-  if (ping.code === 0 && refused) return { saw: firstLine(refused.message), cause: noLogin(guest, refused) };
+  if (ping.code === 0 && answer instanceof LabError)
+    return { saw: firstLine(answer.message), cause: noLogin(guest, answer) };
   if (ping.code === 0) return { saw: `${name} answers ping, but not on TCP 22`, cause: booting(guest) };
   const booted = console.stdout.trimEnd().endsWith(' login:');
   return {

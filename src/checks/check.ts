@@ -50,20 +50,24 @@ export interface Check {
   run(readers: Readers): Promise<Finding>;
 }
 
-/** Makes a check. If `read` fails, the result is `unknown`, so that the other checks of a broken lab still run. */
-export function check(layer: string, lab: Pick<LabOnHost, 'host'>, read: (readers: Readers) => Promise<Result>): Check {
-  return {
-    layer,
-    async run({ on }) {
-      try {
-        return { layer, ...(await read({ on, host: on(lab.host.name) })) };
-      } catch (error) {
-        if (!(error instanceof LabError)) throw error;
-        return { layer, ...unknown(firstLine(error.message)) };
-      }
-    },
-  };
+/** The result of a read, or the LabError that it throws. */
+export async function orFailure<T>(read: () => Promise<T>): Promise<T | LabError> {
+  try {
+    return await read();
+  } catch (error) {
+    if (error instanceof LabError) return error;
+    throw error;
+  }
 }
+
+/** Makes a check. If `read` fails, the result is `unknown`, so that the other checks of a broken lab still run. */
+export const check = (layer: string, lab: LabOnHost, read: (readers: Readers) => Promise<Result>): Check => ({
+  layer,
+  async run({ on }) {
+    const result = await orFailure(() => read({ on, host: on(lab.host.name) }));
+    return { layer, ...(result instanceof LabError ? unknown(firstLine(result.message)) : result) };
+  },
+});
 
 export const holds = (saw: string, proves?: string): Result => ({ state: 'holds', saw, proves });
 export const broken = (saw: string, cause: Cause): Result => ({ state: 'broken', saw, cause });
@@ -72,18 +76,14 @@ export const unknown = (saw: string): Result => ({ state: 'unknown', saw });
 export const firstLine = (text: string): string => text.trim().split('\n')[0] ?? '';
 
 /** Reads from all guests at the same time. `silent` are the guests that did not answer. The check `addresses` reports them. */
-export async function readGuests<T>(lab: Lab, readers: Readers, ask: (reader: Reader, guest: Guest) => Promise<T>) {
-  const asked = await Promise.all(
-    lab.guests.map(async (guest) => {
-      try {
-        return [{ guest, answer: await ask(readers.on(guest.name), guest) }];
-      } catch (error) {
-        if (!(error instanceof LabError)) throw error;
-        return [];
-      }
-    }),
+export async function readGuests<T>(lab: Lab, readers: Readers, read: (guest: Reader) => Promise<T>) {
+  const results = await Promise.all(
+    lab.guests.map(async (guest) => ({ guest, answer: await orFailure(() => read(readers.on(guest.name))) })),
   );
-  return { answers: asked.flat(), silent: lab.guests.filter((_, n) => asked[n]?.length === 0) };
+  return {
+    answers: results.flatMap(({ guest, answer }) => (answer instanceof LabError ? [] : { guest, answer })),
+    silent: results.flatMap(({ guest, answer }) => (answer instanceof LabError ? guest : [])),
+  };
 }
 
 /** The result if nothing is wrong in the guests that answered: `unknown` if others did not answer. */

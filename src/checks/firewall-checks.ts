@@ -47,13 +47,11 @@ export async function fateOnHost(host: Reader, { fencing: { port } }: Lab): Prom
  * The cure for a firewall that drops a packet. `--fix` changes no firewall, because the rules may be there on purpose.
  * @param packet the chain, and the options of iptables(8) that match the packet
  */
-function letThrough(where: HostName, packet: string): Cure {
-  return {
-    says: 'let it through (with firewalld, ufw or nft: in their words)',
-    command: `iptables -I ${packet} -j ACCEPT`,
-    where,
-  };
-}
+const letThrough = (where: HostName, packet: string): Cure => ({
+  says: 'let it through (with firewalld, ufw or nft: in their words)',
+  command: `iptables -I ${packet} -j ACCEPT`,
+  where,
+});
 
 export const hostBlocks = ({ host, fencing: { port }, network: { bridge } }: LabOnHost): Cause => ({
   name: 'host-firewall',
@@ -84,7 +82,7 @@ export const portsFree = (lab: LabOnHost): Check =>
       const line = answer.stdout.split('\n').find((text) => new RegExp(`^LISTEN\\s.*?[:\\]]${port}\\s`).test(text));
       const [, program, pid] = /users:\(\("([^"]+)",pid=(\d+)/.exec(line ?? '') ?? [];
       // fence_xvm itself may use the port, because the cluster runs it once a minute for some seconds.
-      if (line === undefined || program === undefined || program === 'fence_xvm') continue;
+      if (program === undefined || program === 'fence_xvm') continue;
       return broken(`${guest.name}: TCP ${port} is taken by ${program}`, portTaken(lab, guest.name, program, pid));
     }
     return holdsExcept(

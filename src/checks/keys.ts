@@ -1,17 +1,6 @@
 import { unitState } from '../facts/unit-state.ts';
 import type { Guest, Lab, LabOnHost } from '../lab/lab.ts';
-import {
-  readGuests,
-  type Cause,
-  type Cure,
-  broken,
-  chaptersAgain,
-  holds,
-  namesOf,
-  type Check,
-  check,
-  unknown,
-} from './check.ts';
+import { broken, type Cause, chaptersAgain, check, type Cure, holds, namesOf, readGuests, unknown } from './check.ts';
 
 const short = (digest: string | undefined) => digest?.slice(0, 12) ?? 'no key';
 
@@ -20,7 +9,7 @@ const short = (digest: string | undefined) => digest?.slice(0, 12) ?? 'no key';
  * @param daemon the systemd unit of the fencing daemon, and the cure that restarts it. The daemon reads the key only when it starts.
  * Undefined for fence_xvmd. Then lab does not check whether the daemon still uses an older key.
  */
-export const keysAreEqual = (lab: LabOnHost, daemon?: { readonly unit: string; readonly again: Cure }): Check =>
+export const keysAreEqual = (lab: LabOnHost, daemon?: { readonly unit: string; readonly again: Cure }) =>
   check('keys', lab, async (readers) => {
     const { host } = readers;
     const path = lab.fencing.key;
@@ -31,11 +20,8 @@ export const keysAreEqual = (lab: LabOnHost, daemon?: { readonly unit: string; r
       daemon && unitState(host, daemon.unit),
     ]);
     if (hostDigest === undefined) return broken(`${lab.host.name} has no ${path}`, keyMissingOnHost(lab));
-    const saw = [
-      `${lab.host.name} ${short(hostDigest)}`,
-      ...guests.answers.map(({ guest, answer }) => `${guest.name} ${short(answer)}`),
-    ];
-    const said = `sha256 ${saw.join(', ')}`;
+    const inGuests = guests.answers.map(({ guest, answer }) => `${guest.name} ${short(answer)}`);
+    const said = [`sha256 ${lab.host.name} ${short(hostDigest)}`, ...inGuests].join(', ');
     const withoutKey = guests.answers.find(({ answer }) => answer === undefined);
     if (withoutKey) return broken(said, keyMissingInGuest(lab, withoutKey.guest));
     const withOtherKey = guests.answers.find(({ answer }) => answer !== hostDigest);

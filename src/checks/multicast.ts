@@ -2,12 +2,21 @@ import type { LabOnHost } from '../lab/lab.ts';
 import { textOf } from '../model/change.ts';
 import { broken, type Check, check, commandCure, type Cure, holds, unknown } from './check.ts';
 import { portsFree } from './firewall-checks.ts';
+import { keysAreEqual } from './keys.ts';
 
-/** Checks that a guest's multicast request can reach the host, and that the host's answer can reach the guest. */
-export const multicastPath = (lab: LabOnHost): readonly Check[] => [multicastKept(lab), portsFree(lab)];
+/**
+ * Checks that a guest's multicast request can reach the fencing daemon, and that its answer can reach the guest.
+ * @param again restarts the daemon @param unit the daemon's systemd unit, if it has one
+ */
+export const multicastPath = (lab: LabOnHost, again: Cure, unit?: string): readonly Check[] => [
+  groupJoined(lab, again),
+  keysAreEqual(lab, unit === undefined ? undefined : { unit, again }),
+  multicastKept(lab),
+  portsFree(lab),
+];
 
 /** Without a querier, a bridge with multicast snooping stops forwarding fencing requests after about four minutes. */
-export const multicastKept = (lab: LabOnHost): Check =>
+const multicastKept = (lab: LabOnHost): Check =>
   check('multicast', lab, async ({ host }) => {
     const { bridge } = lab.network;
     const directory = `/sys/class/net/${bridge}/bridge`;
@@ -42,7 +51,7 @@ export const cardsInGroup = (group: string, shown: string): readonly string[] =>
  * Checks that the fencing daemon has joined its multicast group on the bridge. If its configuration names a wrong interface, it joins the
  * group on the card of the default route.
  */
-export const groupJoined = (lab: LabOnHost, again: Cure): Check =>
+const groupJoined = (lab: LabOnHost, again: Cure): Check =>
   check('listener', lab, async ({ host }) => {
     const { address } = lab.fencing;
     const { bridge } = lab.network;

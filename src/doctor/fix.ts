@@ -1,4 +1,4 @@
-import { type Change, wait } from '../model/change.ts';
+import { wait } from '../model/change.ts';
 import type { Chapter, Step } from '../model/step.ts';
 import type { Cause, Check } from '../checks/check.ts';
 
@@ -19,15 +19,14 @@ export function doctorChapter(checks: readonly Check[], layer: string, cause: Ca
     // The layer `path` has no check, because lab tests it by sending a fencing request.
     once: check ? undefined : true,
     settle: { timeoutMs, hint: `by hand, on ${where}: ${command}` },
-    async check(readers): Promise<readonly Change[]> {
+    async check(readers) {
       const now = await check?.run(readers);
       if (!now) return [change];
       // Use the new change, because it may differ from the earlier one: it may set a clock to a later time.
       if (now.state === 'broken' && now.cause?.name === cause.name) return [now.cause.cure.change ?? change];
       // The check no longer reports this cause. Now wait while the check that the cure names (`until`) is broken.
       const then = await checkOf(until)?.run(readers);
-      if (then?.state !== 'broken') return [];
-      return [wait(then.saw)];
+      return then?.state === 'broken' ? [wait(then.saw)] : [];
     },
   };
   return { id: 'doctor', title: 'The cure', nodes: [step] };

@@ -57,17 +57,13 @@ export function causeOf(daemon: Daemon, lab: LabOnHost, attempt: Attempt): Cause
 }
 
 /** The cause that the output of fence_xvm in the guest shows. Undefined if it shows none. */
-function clientCause(
-  { reinstall }: Daemon,
-  lab: LabOnHost,
-  { from, output, code, log = '' }: Attempt,
-): Cause | undefined {
+function clientCause(daemon: Daemon, lab: LabOnHost, { from, output, code, log = '' }: Attempt): Cause | undefined {
   // The shell could not run fence_xvm (126, 127), or a signal ended it (128 and more). 255 is an error of fence_xvm itself.
   if (code >= 126 && code < 255)
     return {
       name: 'fence_xvm-missing',
       says: `fence_xvm cannot be run in ${from.name}: ${output.trim().split('\n').at(-1)}`,
-      cure: { says: 'install its package again', command: reinstall, where: from.name },
+      cure: { says: 'install its package again', command: daemon.reinstall, where: from.name },
     };
   if (/Invalid key file|trying without authentication/.test(output)) return keyMissingInGuest(lab, from);
   if (/Failed to listen|Address already in use/.test(output)) return portTaken(lab, from.name);

@@ -6,31 +6,17 @@ import { parseSubnet, type Subnet, toAddress } from '../../lab/addresses.ts';
 import type { Guest, Lab } from '../../lab/lab.ts';
 import { hostPaths } from '../../lab/paths.ts';
 import { command, textOf } from '../../model/change.ts';
-import type { Argv } from '../../model/host.ts';
-import type { Node } from '../../model/step.ts';
 import { missingOwnFile } from '../../steps/own-file.ts';
-import type { Package } from '../../steps/package-names.ts';
 import { service } from '../../steps/service.ts';
 import { step } from '../../steps/step.ts';
-import {
-  agentFor,
-  type AgentOptions,
-  deviceCause,
-  type FenceAgent,
-  type FencingDriver,
-  requestWith,
-} from './fencing-driver.ts';
+import { type AgentOptions, byAgent, deviceCause, type FenceAgent, type FencingDriver } from './fencing-driver.ts';
 import { pathTrials, transcriptOf } from './null-test.ts';
 import { misbehaviour, power } from './power.ts';
 
 /** A kind of fence device that real machines have, such as a BMC. lab emulates it on the host, where it switches guests on and off. */
-export interface EmulatedDevice {
+interface EmulatedDevice extends Pick<FencingDriver, 'says' | 'packages'> {
   /** Its name in lab.yaml, which is also part of the names of its service and files. */
   readonly name: string;
-  /** What powers a guest off, for the description of `fencing.device` in lab.yaml. */
-  readonly says: string;
-  /** Packages on the host. */
-  readonly packages: readonly Package[];
   /** The fence agent for the device. */
   readonly agent: string;
   /** Whether one device powers all guests, as a power strip does. If not, each guest has a device of its own. */
@@ -93,9 +79,6 @@ export function emulated(device: EmulatedDevice): FencingDriver {
     options: (lab, guest) => ({ ip: deviceOf(lab, guest), ...device.options(lab, guest) }),
   };
 
-  const request: FencingDriver['request'] = (lab, guest, action) =>
-    requestWith(agentFor(lab, usual), lab, guest, action);
-
   const again = (lab: Lab) =>
     commandCure('start the fence devices again', lab.firstHost.name, ['systemctl', 'restart', unitOf(lab)]);
 
@@ -134,14 +117,11 @@ Restart=always
     rules({ fencing, network, guests }, hosts) {
       const path = ['fencing', 'device'];
       if (hosts > 1) return [{ path, found: `${name} with ${hosts} hosts`, expected: 'xvm, or a lab with one host' }];
-      if (network.bridge !== undefined)
-        return [
-          {
-            path: [...network.path, 'bridge'],
-            found: `${network.bridge} with fencing.device: ${fencing.device.join(', ')}`,
-            expected: 'no bridge, because lab gives the devices addresses in a network of its own',
-          },
-        ];
+      if (network.bridge !== undefined) {
+        const found = `${network.bridge} with fencing.device: ${fencing.device.join(', ')}`;
+        const expected = 'no bridge, because lab gives the devices addresses in a network of its own';
+        return [{ path: [...network.path, 'bridge'], found, expected }];
+      }
       const taken = new Map(Object.entries(guests).map(([guest, { address }]) => [address, guest]));
       return Object.entries(guests).flatMap(([owner, { nodeId = 0 }]) => {
         const guest = taken.get(addressIn(network.subnet, nodeId));
@@ -150,14 +130,14 @@ Restart=always
         return [{ path: ['guests', guest, 'address'], expected }];
       });
     },
-    agents: (lab) => [agentFor(lab, usual)],
+    ...byAgent(() => usual),
     packages,
     claims: ({ network: { subnet } }) => [
       { what: `the fence devices (${name}) in ${subnet}`, instead: () => 'network: another bridge, with its subnet' },
     ],
     files: (lab) => files(lab).map(({ path }) => path),
 
-    steps(lab, after): readonly Node[] {
+    steps(lab, after) {
       const [on, unit] = [lab.firstHost.name, unitOf(lab)];
       const title = `Write the programs of the fence devices (${name})`;
       const written = step({ id: `7.${name}-files`, title, on, after }, async (readers) => {
@@ -195,20 +175,18 @@ Restart=always
       keysAreEqual(lab, { unit: unitOf(lab), again: again(lab) }),
     ],
 
-    request,
-    run: (guest, argv) => guest.run(argv, { timeoutMs: 600_000 }),
     powersOn: true,
     async test(lab, on, pair) {
       const { from, at } = pair;
-      const ran = await driver.run(on(from.name), request(lab, at, 'status'));
+      const ran = await driver.run(on(from.name), driver.request(lab, at, 'status'));
       const fault = textOf(await on(lab.firstHost.name).readFile(`${faultsPath(lab)}/${at.name}`))?.trim();
       return { cause: deviceCause(ran, pair, fault), transcript: transcriptOf(from.name, ran) };
     },
-    trials: (lab, after) => pathTrials(lab, after, driver, (_, { at }) => request(lab, at, 'status'), name),
+    trials: (lab, after) => pathTrials(lab, after, driver, (_, { at }) => driver.request(lab, at, 'status'), name),
 
     misbehaviour: {
       kinds: misbehaviour,
-      argv(lab, { name: guest }, kind): Argv {
+      argv(lab, { name: guest }, kind) {
         const [directory, unit] = [faultsPath(lab), unitOf(lab)];
         // $0: the directory of the faults; $1: guest; $2: unit; $3: kind. The files of a guest are GUEST and GUEST.claims-off (power.ts).
         const write = kind === undefined ? 'rm -f "$0/$1" "$0/$1.claims-off"' : 'mkdir -p "$0" && echo "$3" > "$0/$1"';

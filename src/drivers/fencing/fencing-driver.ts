@@ -96,8 +96,15 @@ export function agentFor({ fencing }: Lab, usual: FenceAgent): FenceAgent {
   };
 }
 
+/** The part of a driver that runs an agent of the package fence-agents. @param usual the agent without the settings of lab.yaml */
+export const byAgent = (usual: (lab: Lab) => FenceAgent): Pick<FencingDriver, 'agents' | 'request' | 'run'> => ({
+  agents: (lab) => [agentFor(lab, usual(lab))],
+  request: (lab, guest, action) => requestWith(agentFor(lab, usual(lab)), lab, guest, action),
+  run: (guest, argv) => guest.run(argv, { timeoutMs: 600_000 }),
+});
+
 /** The command line of an agent, with the options that the cluster uses. `--plug` is the name of the guest on the device (FenceAgentAPI). */
-export function requestWith({ name, options }: FenceAgent, lab: Lab, guest: Guest, action: string): Argv {
+function requestWith({ name, options }: FenceAgent, lab: Lab, guest: Guest, action: string): Argv {
   const allOptions: AgentOptions = { ...options(lab, guest), action };
   const flags = Object.entries(allOptions).map(([option, value]) => {
     // The value is GUEST:PLUG.

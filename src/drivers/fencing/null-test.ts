@@ -5,7 +5,7 @@ import type { Lab, LabOnHost } from '../../lab/lab.ts';
 import type { LabOfNodes } from '../../lab/nodes.ts';
 import { command } from '../../model/change.ts';
 import type { Argv, Host, HostName, Ran } from '../../model/host.ts';
-import type { Evidence, Node, Trial } from '../../model/step.ts';
+import type { Node, Trial } from '../../model/step.ts';
 import { causeOf, type Daemon } from './causes.ts';
 import { fenceXvm, runFenceXvm } from './fence-xvm.ts';
 import type { FencingDriver, Pair, Tested } from './fencing-driver.ts';
@@ -77,7 +77,7 @@ export function pathTrials(
         const basis = [lab.fencing, lab.network.bridge, from.mac, from.address, at.name, at.uuid, ...digests];
         return createHash('sha256').update(JSON.stringify(basis)).digest('hex');
       },
-      async run(on): Promise<Evidence> {
+      async run(on) {
         const { cause, transcript } = await test(lab, on, pair);
         if (!cause) return { passed: true, says: `${from.name} can fence ${at.name}`, transcript };
         return { passed: false, layer: cause.name, says: cause.says, hint: hintOf(cause.cure), transcript };

@@ -1,6 +1,6 @@
 import { broken, type Cause, type Check, check, holds } from '../../../checks/check.ts';
-import { keyMissingOnHost, keysAreEqual } from '../../../checks/keys.ts';
-import { groupJoined, multicastPath } from '../../../checks/multicast.ts';
+import { keyMissingOnHost } from '../../../checks/keys.ts';
+import { multicastPath } from '../../../checks/multicast.ts';
 import { type LabOnHost, unknownAddress } from '../../../lab/lab.ts';
 import { textOf } from '../../../model/change.ts';
 import { unitState } from '../../../facts/unit-state.ts';
@@ -11,9 +11,7 @@ import { again, systemctl, virtdOf } from './unit.ts';
 export const fenceVirtdChecks = (lab: LabOnHost): readonly Check[] => [
   virtdConfigured(lab),
   virtdRuns(lab),
-  groupJoined(lab, again(lab)),
-  keysAreEqual(lab, { unit: virtdOf(lab).unit, again: again(lab) }),
-  ...multicastPath(lab),
+  ...multicastPath(lab, again(lab), virtdOf(lab).unit),
 ];
 
 /** Checks that fence_virt.conf agrees with lab.yaml, and that fence_virtd has read it. */

@@ -1,15 +1,9 @@
 import { broken, chaptersAgain, type Check, check, holds } from '../../../checks/check.ts';
-import { keysAreEqual } from '../../../checks/keys.ts';
-import { groupJoined, multicastPath } from '../../../checks/multicast.ts';
+import { multicastPath } from '../../../checks/multicast.ts';
 import type { LabOnHost } from '../../../lab/lab.ts';
 import { daemonOn } from './process.ts';
 
-export const fenceXvmdChecks = (lab: LabOnHost): readonly Check[] => [
-  daemonRuns(lab),
-  groupJoined(lab, again),
-  keysAreEqual(lab),
-  ...multicastPath(lab),
-];
+export const fenceXvmdChecks = (lab: LabOnHost): readonly Check[] => [daemonRuns(lab), ...multicastPath(lab, again)];
 
 export const again = chaptersAgain('start it with the options of the lab', '7');
 

@@ -6,6 +6,7 @@ import { Refused } from '../../../model/errors.ts';
 import type { Node, Readers, Step, Trial } from '../../../model/step.ts';
 import { keptBefore, missingOwnFile, withoutOwnFile } from '../../../steps/own-file.ts';
 import { requirement, step } from '../../../steps/step.ts';
+import { confPath } from '../../clusters/cman/configuration.ts';
 import { serviceState, startCman } from '../../clusters/cman/init-service.ts';
 import { type Daemon, noAnswer } from '../causes.ts';
 import { request, runFenceXvm, says, xvmAgent } from '../fence-xvm.ts';
@@ -13,8 +14,6 @@ import type { FencingDriver } from '../fencing-driver.ts';
 import { nullRequest, nullTest, pathTrials } from '../null-test.ts';
 import { again, fenceXvmdChecks } from './checks.ts';
 import { daemonArgv, daemonOn, inForeground, knownFlags, needKey, runningDaemon, withoutRoute } from './process.ts';
-
-const confPath = '/etc/cluster/cluster.conf';
 
 const daemon: Daemon = { name: 'fence_xvmd', reinstall: 'yum reinstall cman', again: () => again, silent: noAnswer };
 

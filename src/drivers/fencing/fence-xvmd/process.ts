@@ -32,7 +32,7 @@ export async function daemonArgv(host: Reader, lab: Lab, ...foreground: readonly
 }
 
 /** The fence_xvmd that runs, and its command line without the path of the program, as in daemonArgv. Undefined if none runs. */
-export async function runningDaemon(host: Reader): Promise<{ pid: string; line: string } | undefined> {
+export async function runningDaemon(host: Reader) {
   const { code, stdout } = await host.read(['pidof', 'fence_xvmd']);
   const [pid = ''] = stdout.trim().split(/\s+/);
   if (code !== 0) return undefined;

@@ -1,7 +1,7 @@
 import type { Lab } from '../../../lab/lab.ts';
 import { tokenOf } from '../../../lab/token.ts';
 import { sbdTimes } from '../../clusters/pacemaker/quorum-disk.ts';
-import { agentFor, deviceCause, type FenceAgent, type FencingDriver, requestWith } from '../fencing-driver.ts';
+import { byAgent, deviceCause, type FenceAgent, type FencingDriver } from '../fencing-driver.ts';
 import { transcriptOf } from '../null-test.ts';
 
 function agentOf(lab: Lab): FenceAgent {
@@ -27,15 +27,13 @@ export const sbd: FencingDriver = {
   stacks: ['pacemaker'],
   usesQuorumDisk: true,
   keepsDomain: true,
-  agents: (lab) => [agentFor(lab, agentOf(lab))],
+  ...byAgent(agentOf),
   // The cluster driver installs and configures sbd (clusters/pacemaker/quorum-disk.ts).
   packages: [],
   claims: () => [],
   files: () => [],
   steps: () => [],
   checks: () => [],
-  request: (lab, guest, action) => requestWith(agentFor(lab, agentOf(lab)), lab, guest, action),
-  run: (guest, argv) => guest.run(argv, { timeoutMs: 600_000 }),
   async test(lab, on, pair) {
     const ran = await sbd.run(on(pair.from.name), sbd.request(lab, pair.at, 'status'));
     return { cause: deviceCause(ran, pair), transcript: transcriptOf(pair.from.name, ran) };
