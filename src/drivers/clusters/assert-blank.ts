@@ -21,15 +21,10 @@ export async function assertBlank(
   ]);
   const type = /\bTYPE="?([^"\s]+)/.exec(blkid.stdout)?.[1];
   if (cmp.code === 0 && type === undefined) return;
+  const hint = `look at it: lab ssh ${host.name} -- od -A d -c -N 4096 ${device}; ${instead} in lab.yaml leaves the disk alone`;
+  if (type !== undefined) throw new Refused(`${device} holds something else: ${type}`, hint);
   // cmp(1) also ends with 1 if the disk is too short, but then it prints nothing to stdout.
-  const differs = cmp.code === 1 && cmp.stdout !== '';
-  const why = cmp.stderr.trim() || `cmp ended with ${cmp.code}`;
-  throw new Refused(
-    type !== undefined
-      ? `${device} holds something else: ${type}`
-      : differs
-        ? `${device} is not blank, and no ${wanted}: ${cmp.stdout.trim()}`
-        : `what is on ${device} cannot be told: ${why}`,
-    `look at it: lab ssh ${host.name} -- od -A d -c -N 4096 ${device}; ${instead} in lab.yaml leaves the disk alone`,
-  );
+  if (cmp.code === 1 && cmp.stdout !== '')
+    throw new Refused(`${device} is not blank, and no ${wanted}: ${cmp.stdout.trim()}`, hint);
+  throw new Refused(`what is on ${device} cannot be told: ${cmp.stderr.trim() || `cmp ended with ${cmp.code}`}`, hint);
 }

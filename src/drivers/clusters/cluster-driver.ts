@@ -14,6 +14,9 @@ import type { HypervisorDriver } from '../hypervisors/hypervisor-driver.ts';
 /** Tells whether a guest runs. */
 export type Running = Pick<HypervisorDriver, 'isRunning'>;
 
+/** A guest of lab.yaml, or a former guest. */
+type AnyGuest = Pick<Guest, 'name' | 'host' | 'cluster'>;
+
 /** The cluster as one guest sees it. */
 export interface ClusterView {
   readonly quorate: boolean;
@@ -56,7 +59,7 @@ export interface Instance {
 }
 
 /** Two scripts for sh on a node. The second one undoes the first. */
-export type Undoable = readonly [begin: string, end: string];
+type Undoable = readonly [begin: string, end: string];
 
 /** What administrators do with a cluster, as scripts for sh on a node. */
 export interface Administration {
@@ -75,10 +78,9 @@ export interface Administration {
 }
 
 /** `running`: the guest is not in a cluster. `lost`: the others do not hear the guest any more, and fence it. */
-export type GuestState = 'running' | 'in the cluster' | 'lost' | 'fenced' | 'booting';
+type GuestState = 'running' | 'in the cluster' | 'lost' | 'fenced' | 'booting';
 
-export type ResourceState =
-  'starting' | 'started' | 'promoting' | 'promoted' | 'demoting' | 'stopping' | 'stopped' | 'failed';
+type ResourceState = 'starting' | 'started' | 'promoting' | 'promoted' | 'demoting' | 'stopping' | 'stopped' | 'failed';
 
 /** Everything in lab that depends on the cluster software. */
 export interface ClusterDriver {
@@ -130,11 +132,7 @@ export interface ClusterDriver {
   /** Adds the resources of `cluster.resources` to the running cluster. @throws BadInput */
   resources?(lab: LabOfNodes, agents: readonly FenceAgent[], after: readonly Node[]): readonly Node[];
   /** Stops the cluster software on all running guests. Otherwise the others would fence a guest that shuts down. */
-  stop(
-    lab: { readonly guests: readonly Pick<Guest, 'name' | 'host' | 'cluster'>[] },
-    guests: Running,
-    after?: readonly Node[],
-  ): readonly Step[];
+  stop(lab: { readonly guests: readonly AnyGuest[] }, guests: Running, after?: readonly Node[]): readonly Step[];
 }
 
 /**
@@ -144,7 +142,7 @@ export interface ClusterDriver {
  */
 export async function quorumKept(readers: Readers, lab: Lab, { isRunning }: Running): Promise<Broken | undefined> {
   const { leaving } = lab;
-  const countRunning = async (guests: readonly Pick<Guest, 'name' | 'host'>[]) =>
+  const countRunning = async (guests: readonly AnyGuest[]) =>
     (await Promise.all(guests.map((guest) => isRunning(readers, guest)))).filter(Boolean).length;
   const [going, staying] = await Promise.all([countRunning(leaving), countRunning(lab.guests)]);
   const all = leaving.length + staying;
@@ -157,7 +155,7 @@ export async function quorumKept(readers: Readers, lab: Lab, { isRunning }: Runn
 
 /** Steps that stop something on each node. They do nothing on guests that are off. */
 export const stoppedOn = (
-  guests: readonly Pick<Guest, 'name' | 'host' | 'cluster'>[],
+  guests: readonly AnyGuest[],
   { isRunning }: Running,
   name: string,
   after: readonly Node[],

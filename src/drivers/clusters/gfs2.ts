@@ -167,9 +167,7 @@ export function storageProof(lab: Lab, { directory, table, disk }: Storage, afte
     after,
     // For the dry run, one command stands for all that `run` does with a file.
     changes: names.map((name) =>
-      command(['cat', fileOf(name)], {
-        why: `write ${fileOf(name)} on ${name}, read it on the others, remove it`,
-      }),
+      command(['cat', fileOf(name)], { why: `write ${fileOf(name)} on ${name}, read it on the others, remove it` }),
     ),
     async basis(readers) {
       const superblock = await superblockOn(readers.host, `/dev/${disk.device}`);

@@ -5,11 +5,7 @@ export const idsIn = ({ runs = new Map(), groups = new Map() }: ClusterView) =>
   [...groups.keys(), ...runs.keys()].toSorted();
 
 /** The guests on which a resource runs, or is promoted. A group or clone runs only if all resources in it run. */
-export function placesOf(
-  { runs, promoted, groups, online }: ClusterView,
-  id: string,
-  isPromoted = false,
-): readonly string[] {
+export function placesOf({ runs, promoted, groups, online }: ClusterView, id: string, isPromoted = false) {
   const resources = groups?.get(id) ?? [id];
   if (resources.some((one) => !runs?.get(one)?.length)) return [];
   const places = new Set(resources.flatMap((one) => (isPromoted ? promoted : runs)?.get(one) ?? []));
@@ -27,10 +23,6 @@ export function activeInstances(view: ClusterView, id: string): readonly Instanc
   const [outermost = resource] = [...(view.groups ?? [])].find(([, ids]) => ids.includes(resource)) ?? [];
   const promoted = placesOf(view, resource, true);
   const isPromoted = promoted.length > 0;
-  return (isPromoted ? promoted : placesOf(view, resource)).map((guest) => ({
-    resource,
-    outermost,
-    guest,
-    isPromoted,
-  }));
+  const guests = isPromoted ? promoted : placesOf(view, resource);
+  return guests.map((guest) => ({ resource, outermost, guest, isPromoted }));
 }

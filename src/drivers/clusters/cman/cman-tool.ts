@@ -5,9 +5,8 @@ import type { ClusterView } from '../cluster-driver.ts';
 export async function cmanStatus(host: Reader): Promise<ReadonlyMap<string, string> | undefined> {
   const { code, stdout } = await host.read(['cman_tool', 'status']);
   if (code !== 0) return undefined;
-  return new Map(
-    [...stdout.matchAll(/^([^:\n]+):[ \t]*(.*)$/gm)].map(([, key = '', value = '']) => [key.trim(), value]),
-  );
+  const lines = [...stdout.matchAll(/^([^:\n]+):[ \t]*(.*)$/gm)];
+  return new Map(lines.map(([, key = '', value = '']) => [key.trim(), value]));
 }
 
 /** The cluster as one guest sees it. Undefined if cman does not run there, or has not joined its cluster. */

@@ -25,15 +25,9 @@ export const administration: Administration = {
     const hasAttribute = element('expression', { id: `${id}-attribute`, attribute: id, operation: 'defined' });
     const role = isPromoted ? 'Promoted' : undefined;
     const rule = element('rule', { id: `${id}-rule`, role, score: '-INFINITY' }, [hasAttribute]);
+    const constraint = element('rsc_location', { id, rsc }, [rule]).replace(/\n */g, '');
     const cibadmin = (...options: readonly string[]) =>
-      quote([
-        'cibadmin',
-        ...options,
-        '--scope',
-        'constraints',
-        '--xml-text',
-        element('rsc_location', { id, rsc }, [rule]).replace(/\n */g, ''),
-      ]);
+      quote(['cibadmin', ...options, '--scope', 'constraints', '--xml-text', constraint]);
     const attribute = quote(['crm_attribute', '--lifetime', 'reboot', '--name', id]);
     return [
       `${cibadmin('--modify', '--allow-create')} && ${attribute} --update yes`,

@@ -56,17 +56,19 @@ export function primitive(
   ]);
 }
 
-/** The configuration in the output of `cibadmin -Q`. @throws BadInput if it is no CIB */
-export function configurationOf(cibXml: string): Element | undefined {
-  return children(parseXml(cibXml, 'cib', 'cibadmin -Q'), 'configuration')[0];
-}
+/** Parses the output of `cibadmin -Q`. @throws BadInput if it is no CIB */
+const parseCib = (cibXml: string) => parseXml(cibXml, 'cib', 'cibadmin -Q');
+
+/** The configuration in the output of `cibadmin -Q`. Empty if there is none. @throws BadInput if it is no CIB */
+export const configurationOf = (cibXml: string): Element =>
+  children(parseCib(cibXml), 'configuration')[0] ?? new XmlElement('configuration');
 
 /** An element and all elements in it. */
 export const within = (item: Element): readonly Element[] => [item, ...children(item).flatMap(within)];
 
 /** The values in a CIB, by the ids of their nvpairs. @throws BadInput if it is no CIB */
 export function valuesIn(cibXml: string): ReadonlyMap<string, string> {
-  const pairs = within(parseXml(cibXml, 'cib', 'cibadmin -Q')).filter(({ name }) => name === 'nvpair');
+  const pairs = within(parseCib(cibXml)).filter(({ name }) => name === 'nvpair');
   return new Map(pairs.map(({ attributes: { id = '', value = '' } }) => [id, value]));
 }
 
@@ -125,7 +127,7 @@ function applied(cluster: Element, wanted = '<configuration/>', lastKeys: Readon
 
 /** The lines of a wanted `<configuration>` that a CIB lacks. Additional elements do not count. @throws BadInput if it is no CIB */
 export function missingFromCib(currentXml: string, wanted: string): readonly string[] {
-  const found = configurationOf(currentXml) ?? new XmlElement('configuration');
+  const found = configurationOf(currentXml);
   const lines = (xml: string) => xml.split('\n').map((line) => line.trim());
   // Without a file, `applied` only formats the XML.
   const now = lines(applied(found));
@@ -149,15 +151,13 @@ export const elementsIn = (wanted: string): readonly string[] =>
  * @throws BadInput if it is no CIB
  */
 export function apply(name: string, wanted: string, cib = '<cib/>', secret?: true): readonly Change[] {
-  const root = parseXml(cib, 'cib', 'cibadmin -Q');
-  const found = configurationOf(cib) ?? new XmlElement('configuration');
+  const { attributes } = parseCib(cib);
+  const found = configurationOf(cib);
   const lastKeys = property(valuesIn(cib), `lab-${name}`) || undefined;
   const withRecord = applied(found, configuration({ [`lab-${name}`]: elementsIn(wanted).join(' ') }));
-  const cibWith = (text: string) => element('cib', root.attributes, [text, '<status/>']);
-  const [before, after] = [
-    cibWith(applied(found)),
-    cibWith(applied(parsed(withRecord), wanted, new Set(lastKeys?.split(' ')))),
-  ];
+  const cibWith = (text: string) => element('cib', attributes, [text, '<status/>']);
+  const before = cibWith(applied(found));
+  const after = cibWith(applied(parsed(withRecord), wanted, new Set(lastKeys?.split(' '))));
   const path = '/run/lab-cib.xml';
   // crm_verify(8) names what is wrong. cibadmin(8) does not.
   const replace = 'cibadmin --replace -o configuration --xml-file "$0" || { crm_verify --xml-file "$0"; exit 1; }';
@@ -187,7 +187,7 @@ export const configure = (xml: string): Change =>
  *
  * Without dc-deadtime, each node looks for a controller for 20 s, although lab starts all nodes together. Without load-threshold, pacemaker
  * pauses between resources if the load is above 80 %. A guest with one virtual CPU is always above that while its cluster starts. Pacemaker's
- * timeout of 20 s is too short for resources in emulated guests. With the low score, every other default that people set counts.
+ * timeout of 20 s is too short for resources in emulated guests. The score of lab's default is -1, so that defaults of people override it.
  */
 export const cibFile = {
   path: '/var/lib/pacemaker/cib/cib.xml',

@@ -3,7 +3,7 @@ import type { Lab } from '../../../lab/lab.ts';
 import { cardsOf } from '../../../lab/networks.ts';
 import { perFurtherNode } from '../../../lab/token.ts';
 
-export interface CorosyncNode {
+interface CorosyncNode {
   readonly name: string;
   /** The first node has 1. */
   readonly nodeId: number;

@@ -1,10 +1,9 @@
 import type { ClusterEvent } from '../cluster-driver.ts';
 
+type State = ClusterEvent['state'];
+
 /** What the lines of Pacemaker mean, in the journal of a guest. The named groups are the parts of the event. */
-const meanings: readonly (readonly [
-  RegExp,
-  ClusterEvent['state'] | Readonly<Record<string, ClusterEvent['state']>>,
-])[] = [
+const meanings: readonly (readonly [RegExp, State | Readonly<Record<string, State>>])[] = [
   // Each daemon of Pacemaker logs that a node is lost, some of them a second earlier. The controller is the last to say that a node is a member.
   [/pacemaker-.*: Node (?<guest>\S+) state is now lost/, 'lost'],
   [/controld.*: Node (?<guest>\S+) state is now member/, 'in the cluster'],

@@ -34,11 +34,8 @@ export const fencersKnow = (lab: Lab, after: readonly Node[]): readonly Step[] =
   lab.guests.map(({ name: on }) => {
     // On a busy guest, the restarted fencer may give up too. Then only another restart helps, so there are many repeats. Each restart waits
     // until the node is online, because the guest is then less busy.
-    const settle = {
-      timeoutMs: 180_000,
-      repeats: 20,
-      hint: `look at: lab ssh ${on} -- journalctl -b -t pacemaker-fenced`,
-    };
+    const hint = `look at: lab ssh ${on} -- journalctl -b -t pacemaker-fenced`;
+    const settle = { timeoutMs: 180_000, repeats: 20, hint };
     const title = `Check that ${on}’s fencer has its configuration`;
     return step({ id: `9.fencer-${on}`, title, on, after, settle }, async ({ host }) => {
       const [isLost, state] = await Promise.all([fencerIsLost(host), crmMon(host)]);

@@ -78,11 +78,8 @@ export function sbdWatches(lab: Lab, after: readonly Node[]): readonly Step[] {
   const device = deviceOf(lab);
   if (device === undefined) return [];
   return lab.guests.map(({ name: on }) => {
-    const settle = {
-      timeoutMs: 120_000,
-      repeats: 2,
-      hint: `look at: lab ssh ${on} -- 'ls /dev/watchdog; journalctl -u sbd; sbd -d ${device} list'`,
-    };
+    const hint = `look at: lab ssh ${on} -- 'ls /dev/watchdog; journalctl -u sbd; sbd -d ${device} list'`;
+    const settle = { timeoutMs: 120_000, repeats: 2, hint };
     const title = `Wait for sbd to watch the quorum disk on ${on}`;
     return step({ id: `9.sbd-watches-${on}`, title, on, after, settle }, async ({ host }) => {
       const { active } = await unitState(host, 'sbd');

@@ -31,8 +31,7 @@ export function allMounted(id: string, guests: readonly Guest[], { name: on }: G
     // Nothing runs on a guest in standby, so lab does not wait for it.
     const mounted = [...(state?.runs.get(storageIds.fileSystem) ?? []), ...(state?.standby ?? [])];
     const missing = guests.map(({ name }) => name).filter((name) => !mounted.includes(name));
-    return missing.length === 0
-      ? []
-      : startedAgain(state, Object.values(storageIds), `not mounted on ${missing.join(', ')}`);
+    if (missing.length === 0) return [];
+    return startedAgain(state, Object.values(storageIds), `not mounted on ${missing.join(', ')}`);
   });
 }

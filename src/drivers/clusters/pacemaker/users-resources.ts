@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { children, type Element, element, parseXml, XmlElement } from '../../../formats/xml.ts';
+import { children, type Element, element, parseXml } from '../../../formats/xml.ts';
 import { firstGuest, isSecret, type Lab } from '../../../lab/lab.ts';
 import { type Change, note, textOf, wait } from '../../../model/change.ts';
 import { BadInput, CommandFailed, type Complaint, placeAt, Refused } from '../../../model/errors.ts';
@@ -82,8 +82,8 @@ function started(lab: Lab, after: readonly Node[]): Step {
   const title = 'Wait for your own resources to start';
   return step({ id: 'resources.started', title, on, after, settle }, async ({ host }) => {
     const [cib, isSettled] = await Promise.all([readCib(host), isIdle(host)]);
-    const configured = within(configurationOf(cib) ?? new XmlElement('configuration'));
-    // The configuration has no element for a part of a bundle, such as web-podman-0. It may be in the file.
+    const configured = within(configurationOf(cib));
+    // A part of a bundle, such as web-podman-0, has no element of its own. So lab cannot tell whether the file made it.
     const mayBeInFile = (id: string) =>
       !inFile || inFile.includes(id) || !configured.some(({ attributes }) => attributes.id === id);
     const state = await crmMon(host);
