@@ -69,9 +69,7 @@ export function beforeYouBegin(lab: LabOnHost, sandbox: readonly Node[]): Chapte
     );
   };
   const bridge = withRepairs(lab, bridgeStep(lab.network));
-  const otherBridges = lab.networks.slice(1).map((network) => {
-    return { ...bridgeStep(network), id: `0.bridge-${network.name}` };
-  });
+  const otherBridges = lab.networks.slice(1).map((other) => ({ ...bridgeStep(other), id: `0.bridge-${other.name}` }));
   const multicast = multicastHeard(lab, [bridge, claims]);
   const connectable = [faults, tools, bridge];
   // lab connects the hosts that it made. The user's own hosts must be connected already.

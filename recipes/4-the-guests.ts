@@ -15,11 +15,9 @@ export function theGuests(lab: Lab, after: readonly Node[]): Chapter {
   const perGuest = lab.guests.flatMap((guest) => {
     const place = placesOn('4', hostOfDisks(lab, guest));
     const placed = place(`clone-${guest.name}`, `Clone the image for ${guest.name}`, ready);
-    const { disk, uuid } = guest;
-    const from = guest.image.path;
-    const clone = isDevice(disk)
-      ? systemOnDevice(placed, { from, device: disk, uuid })
-      : clonedDisk(placed, { from, to: disk, owner: lab, users: [guest], copy: toolstack.copy });
+    const clone = isDevice(guest.disk)
+      ? systemOnDevice(placed, { from: guest.image.path, device: guest.disk, uuid: guest.uuid })
+      : clonedDisk(placed, lab, guest, toolstack.copy);
     // The domain file comes after the disk. So if only the domain file exists, lab knows that the guest has lost its disk.
     return [clone, editedDomainFile(lab, guest, [clone])];
   });

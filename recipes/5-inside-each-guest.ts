@@ -19,22 +19,16 @@ export function insideEachGuest(lab: Lab, after: readonly Node[]): Chapter {
   const { keyType: type } = paths;
   const [first, ...others] = lab.hosts;
   const place = placesOn('5', first.name);
-  const login = sshKeyPair(place('login-key', 'Make the ssh key for the guests', after), {
-    path: paths.loginKey,
-    comment: `lab ${lab.name}`,
-    type,
+  const loginKey = { path: paths.loginKey, comment: `lab ${lab.name}`, type };
+  const login = sshKeyPair(place('login-key', 'Make the ssh key for the guests', after), loginKey);
+  const hostKeys = lab.guests.map(({ name }) => {
+    const key = { path: paths.hostKey({ name }), comment: name, type };
+    return sshKeyPair(place(`host-key-${name}`, `Make the ssh host key of ${name}`, [login]), key);
   });
-  const hostKeys = lab.guests.map((guest) =>
-    sshKeyPair(place(`host-key-${guest.name}`, `Make the ssh host key of ${guest.name}`, [login]), {
-      path: paths.hostKey(guest),
-      comment: guest.name,
-      type,
-    }),
-  );
   const secrets = cluster.secrets?.(lab, after) ?? [];
   const made = [...after, login, ...hostKeys, ...secrets];
   const copies = others.map(({ name }) => keysCopied(lab, name, login, made));
-  const knownHosts = lab.hosts.map(({ name }, n) => knownHostsOn(lab, name, n, [...after, ...hostKeys]));
+  const knownHosts = lab.hosts.map(({ name }) => knownHostsOn(lab, name, [...after, ...hostKeys]));
   const filesOf = guestFiles(lab);
   const disks = lab.guests.map((guest) => {
     const directory = hypervisor.filesFrom?.(guest);
@@ -43,11 +37,8 @@ export function insideEachGuest(lab: Lab, after: readonly Node[]): Chapter {
     const isOff = (readers: Readers) => hypervisor.isOff(readers, lab, guest);
     const all = { guest: guest.name, files: filesOf(guest), isOff };
     if (directory !== undefined) return filesInDirectory(placed, { ...all, directory });
-    const {
-      disk: image,
-      image: { path: original },
-    } = guest;
-    return filesOnGuestDisk(placed, { ...all, image, original, staging: paths.staging(guest) });
+    const disk = { image: guest.disk, original: guest.image.path, staging: paths.staging(guest) };
+    return filesOnGuestDisk(placed, { ...all, ...disk });
   });
   return {
     id: '5',
@@ -64,10 +55,10 @@ function keysCopied(lab: Lab, on: string, login: Node, after: readonly Node[]): 
   return copiedKeys(placed, { paths: [...paths], made: login, owner: lab });
 }
 
-/** Writes the guests' ssh host keys to known_hosts, so that ssh never asks whether to trust a guest. @param n the host's number, from 0 */
-function knownHostsOn(lab: Lab, on: string, n: number, after: readonly Node[]): Step {
+/** Writes the guests' ssh host keys to known_hosts, so that ssh never asks whether to trust a guest. */
+function knownHostsOn(lab: Lab, on: string, after: readonly Node[]): Step {
   const paths = hostPaths(lab);
-  const id = `5.known-hosts${n === 0 ? '' : `@${on}`}`;
+  const id = `5.known-hosts${on === lab.firstHost.name ? '' : `@${on}`}`;
   return step({ id, title: 'Write the guests’ ssh host keys to known_hosts', on, after }, async (readers) => {
     const first = readers.on(lab.firstHost.name);
     const keys = await Promise.all(lab.guests.map((guest) => first.readFile(`${paths.hostKey(guest)}.pub`)));

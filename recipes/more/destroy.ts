@@ -1,5 +1,6 @@
 import { driversFor } from '../../src/drivers/index.ts';
 import { endFaults } from '../../src/faults/begun.ts';
+import { filterAsync, flatMapAsync } from '../../src/model/at-once.ts';
 import { type Change, command, textOf } from '../../src/model/change.ts';
 import { ifReachable } from '../../src/model/errors.ts';
 import type { HostName, Reader } from '../../src/model/host.ts';
@@ -7,7 +8,7 @@ import type { Chapter, Readers, Node, Step } from '../../src/model/step.ts';
 import { isDevice, type Lab, type LabOnHost } from '../../src/lab/lab.ts';
 import { hostPaths, labsDirectory } from '../../src/lab/paths.ts';
 import { readClaims } from '../../src/steps/claims.ts';
-import { directoryOf, markOn, marksOn, unfinished, withoutMarked } from '../../src/steps/marks.ts';
+import { directoriesTo, directoryOf, markOn, unfinished, withoutMarked } from '../../src/steps/marks.ts';
 import { isCopy, withoutOwnFile } from '../../src/steps/own-file.ts';
 import { withoutServices } from '../../src/steps/own-services.ts';
 import { placesOn, step } from '../../src/steps/step.ts';
@@ -43,25 +44,14 @@ export function destroy(lab: Lab, silent: ReadonlyMap<HostName, unknown> = new M
     return [remove('host-cluster', 'Stop the cluster of the hosts', domains, (on) => hostCluster.remove(on, view))];
   });
   // The hosts may share the disks. So lab removes the domains of all hosts before it removes a disk.
-  const files = onEach((view) => {
-    const isFirst = view.host === lab.firstHost;
-    return filesGone(view, [...domains, ...hosts], {
-      disks: !lab.image.shared || (isFirst && silent.size === 0),
-      state: !isFirst || silent.size === 0,
-    });
-  });
+  const files = onEach((view) => filesGone(view, [...domains, ...hosts], silent.size === 0));
   return { id: 'destroy', title: 'Destroy the lab', nodes: [...ended, ...cluster, ...domains, ...hosts, ...files] };
 }
 
-/**
- * Removes the files of a lab from its host. The lab's own directory goes last, because lab needs it to find everything else.
- * `disks` and `state` tell whether to remove the disks and the lab's own directory too.
- */
-function filesGone(
-  lab: LabOnHost,
-  domains: readonly Node[],
-  { disks, state }: { readonly disks: boolean; readonly state: boolean },
-): readonly Node[] {
+/** Removes the files of a lab from its host. The lab's own directory goes last, because lab needs it to find everything else. */
+function filesGone(lab: LabOnHost, domains: readonly Node[], allHostsAnswer: boolean): readonly Node[] {
+  const isFirst = lab.host === lab.firstHost;
+  const removesDisks = !lab.image.shared || (isFirst && allHostsAnswer);
   const remove = removerOn(lab.host.name);
   const { fencing } = driversFor(lab);
   const service = remove('fencing-host', 'Stop the fencing daemon and remove its files', domains, async (readers) => [
@@ -70,11 +60,11 @@ function filesGone(
   ]);
   /** The paths of the lab's files, also those that only an earlier lab.yaml named. */
   const pathsOn = async ({ host }: Readers) => {
-    if (!disks) return [lab.fencing.key];
+    if (!removesDisks) return [lab.fencing.key];
     const claims = readClaims(textOf(await host.readFile(hostPaths(lab).claims)));
     return [lab.image.path, lab.fencing.key, ...claims.filter((what) => what.startsWith('/') && !isDevice(what))];
   };
-  const title = `Remove its ${disks ? 'disks, ' : ''}domain files and keys`;
+  const title = `Remove its ${removesDisks ? 'disks, ' : ''}domain files and keys`;
   const files = remove('files', title, [...domains, service], async (readers) =>
     markedFiles(readers, lab, [...new Set((await pathsOn(readers)).map(directoryOf))]),
   );
@@ -85,7 +75,7 @@ function filesGone(
   const labDirectory = remove('state', 'Remove its own directory', [bridge, directories], (readers) =>
     ownDirectory(readers, lab),
   );
-  return [service, files, bridge, directories, ...(state ? [labDirectory] : [])];
+  return [service, files, bridge, directories, ...(!isFirst || allHostsAnswer ? [labDirectory] : [])];
 }
 
 const removerOn =
@@ -99,8 +89,7 @@ const asFarAsItAnswers = (stop: Step): Step =>
 
 /** Removes the lab's files in these directories, its systems on block devices, and its domain files. */
 async function markedFiles({ host }: Readers, lab: Lab, directories: readonly string[]): Promise<readonly Change[]> {
-  const pathLists = await Promise.all(directories.map((path) => pathsIn(host, path)));
-  const paths = [...new Set(pathLists.flat())];
+  const paths = [...new Set(await flatMapAsync(directories, (path) => pathsIn(host, path)))];
   const begun = paths.filter((path) => isUnfinished(path, lab));
   const finished = paths.filter((path) => !begun.includes(path));
   const defaultFile = defaultDomainFile(lab.firstHost, lab.image);
@@ -109,7 +98,7 @@ async function markedFiles({ host }: Readers, lab: Lab, directories: readonly st
     host.readFile(defaultFile),
     markOn(host, lab.image.path),
     withoutMarked(host, lab.name, finished),
-    Promise.all(guestsOnDevices.map(({ disk, uuid }) => withoutSystem(host, disk, uuid))),
+    flatMapAsync(guestsOnDevices, ({ disk, uuid }) => withoutSystem(host, disk, uuid)),
     ownDomainFiles(host, lab),
   ]);
   // virt-install writes the default domain file without a mark. The file belongs to this lab if the lab made the image, and the file has the uuid of the image.
@@ -118,7 +107,7 @@ async function markedFiles({ host }: Readers, lab: Lab, directories: readonly st
     ...(isOurs ? [command(['rm', '-f', defaultFile], { destroys: defaultFile })] : []),
     ...begun.map((path) => command(['rm', '-rf', '--one-file-system', path])),
     ...files,
-    ...devices.flat(),
+    ...devices,
     ...domainFiles,
   ];
 }
@@ -155,24 +144,21 @@ async function withoutQueriers(host: Reader, lab: Lab): Promise<readonly Change[
 
 /** Removes empty directories that a lab made for these files and for its fencing daemon, the deepest first. */
 async function unusedDirectories({ host }: Readers, lab: Lab, files: readonly string[]): Promise<readonly Change[]> {
-  const directories = [
-    lab.firstHost.domainFiles,
-    ...[...files, ...driversFor(lab).fencing.files(lab)].map(directoryOf),
-  ];
-  const above = (path: string): readonly string[] => (path === '/' ? [] : [path, ...above(directoryOf(path))]);
-  const paths = [...new Set(directories.flatMap(above))].sort((a, b) => b.length - a.length);
+  const directories = [...files, ...driversFor(lab).fencing.files(lab)].map(directoryOf);
+  const paths = [...new Set([lab.firstHost.domainFiles, ...directories].flatMap(directoriesTo))];
+  paths.sort((a, b) => b.length - a.length);
   // A killed run may have left directories with temporary names.
   const unfinishedPaths = paths.map((path) => unfinished(path, lab.name));
-  const [marks, names, stats] = await Promise.all([
-    marksOn(host, paths, 'directory'),
+  const [marked, names, leftovers] = await Promise.all([
+    filterAsync(paths, async (path) => (await markOn(host, path, 'directory')) !== undefined),
     Promise.all(paths.map((path) => host.list(path))),
-    Promise.all(unfinishedPaths.map((path) => host.stat(path))),
+    filterAsync(unfinishedPaths, (path) => host.stat(path)),
   ]);
   const removable = new Set<string>();
   // A directory also counts as empty if lab removes everything in it. The paths are sorted, so its subdirectories came before.
   for (const [n, path] of paths.entries())
-    if (marks.has(path) && names[n]?.every((name) => removable.has(`${path}/${name}`))) removable.add(path);
-  return [...unfinishedPaths.filter((_, n) => stats[n]), ...removable].map((path) => command(['rmdir', path]));
+    if (marked.includes(path) && names[n]?.every((name) => removable.has(`${path}/${name}`))) removable.add(path);
+  return [...leftovers, ...removable].map((path) => command(['rmdir', path]));
 }
 
 /** Removes the lab's own directory, or the directory of all labs if there is no other lab. */

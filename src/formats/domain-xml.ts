@@ -97,13 +97,7 @@ function setDisks(
 const BUSES: Readonly<Record<string, string>> = { hd: 'ide', sd: 'scsi', vd: 'virtio' };
 
 /** Adds a disk with the driver qemu, because qemu lets guests share a file. */
-function addDisk(
-  xml: XmlEditor,
-  devices: Element,
-  kind: string,
-  { device, shared }: DiskSpec,
-  below?: Element,
-): Element {
+function addDisk(xml: XmlEditor, devices: Element, kind: string, { device, shared }: DiskSpec, below?: Element) {
   const bus = BUSES[device.slice(0, 2)];
   const disk = xml.add(devices, new XmlElement('disk', { type: 'file', device: kind }), below);
   // The host must not cache a disk that guests share. Xen's disks have no `bus` here, and get no cache mode.

@@ -1,5 +1,5 @@
 import { parseXml as parse, XmlComment, XmlElement, XmlError, type XmlNode, XmlText } from '@rgrove/parse-xml';
-import { BadInput, badInput, type TextPlace, placeAt } from '../model/errors.ts';
+import { BadInput, badInput, placeAt } from '../model/errors.ts';
 
 /** An XML element. Names keep their namespace prefixes. */
 export type Element = XmlElement;
@@ -45,22 +45,22 @@ export function element(
 
 /**
  * Parses XML 1.0. Refuses entities that a DTD defines.
- * @param root the name that the root element must have. Default: any name
+ * @param root the name that the root element must have
  * @param file describes the text in messages: "the XML of domain molly"
  * @throws BadInput with line and column
  */
-export function parseXml(text: string, root: string | undefined, file: string): Element {
-  const errorAt = (place: TextPlace, message: string) => new BadInput([{ place, message }]);
-  let parsed: Element | null;
+export function parseXml(text: string, root: string, file: string): Element {
+  let parsed: Element;
   try {
-    parsed = parse(text, { includeOffsets: true, preserveComments: true }).root;
+    // The parser throws if there is no root element.
+    parsed = parse(text, { includeOffsets: true, preserveComments: true }).root!;
   } catch (error) {
     const place = error instanceof XmlError ? { file, line: error.line, column: error.column } : { file };
-    throw errorAt(place, `not well-formed XML: ${whyOf(error)}`);
+    throw new BadInput([{ place, message: `not well-formed XML: ${whyOf(error)}` }]);
   }
-  if (parsed && (root === undefined || parsed.name === root)) return parsed;
-  const name = parsed ? parsed.name.slice(0, 40) : 'nothing';
-  throw errorAt(parsed ? placeAt(text, parsed.start, file) : { file }, `<${root}> was expected, not <${name}>`);
+  if (parsed.name === root) return parsed;
+  const message = `<${root}> was expected, not <${parsed.name.slice(0, 40)}>`;
+  throw new BadInput([{ place: placeAt(text, parsed.start, file), message }]);
 }
 
 /** The parser's error message without the line, the column and the excerpt at its end. BadInput shows the place already. */

@@ -5,7 +5,7 @@ import { imagesOf, type LabOnHost } from '../lab/lab.ts';
 import { linesWith, merged, type Values, valuesOf } from '../lab/line.ts';
 import { cardsOf } from '../lab/networks.ts';
 import { claimsFile, hostPaths, labsDirectory } from '../lab/paths.ts';
-import { type Change, file, textOf } from '../model/change.ts';
+import { file, textOf } from '../model/change.ts';
 import { OfAnotherLab } from '../model/errors.ts';
 import type { Step } from '../model/step.ts';
 import { type Placed, step } from './step.ts';
@@ -17,7 +17,7 @@ import { type Placed, step } from './step.ts';
  */
 export function claimed(placed: Placed, lab: LabOnHost, daemons: readonly DaemonClaim[]): Step {
   const path = hostPaths(lab).claims;
-  return step(placed, async ({ host }): Promise<readonly Change[]> => {
+  return step(placed, async ({ host }) => {
     const labs = ((await host.list(labsDirectory)) ?? []).filter((name) => name !== lab.name);
     const files = labs.map((name) => host.readFile(`${labsDirectory}/${name}/${claimsFile}`));
     const [before, ...others] = await Promise.all([host.readFile(path), ...files]);
@@ -60,11 +60,7 @@ const NAMESPACE = '0b0f2c0c-6c5e-4f3e-8a61-1a0c1f9f7b52';
  * labs can share a bridge. The MAC and the port depend only on the name of the lab, so lab suggests the same ones each time.
  * @param taken the claims of all other labs
  */
-function claimsOf(
-  lab: LabOnHost,
-  daemons: readonly DaemonClaim[],
-  taken: readonly string[],
-): ReadonlyMap<string, Values | string> {
+function claimsOf(lab: LabOnHost, daemons: readonly DaemonClaim[], taken: readonly string[]) {
   const { name, guests, disks, fencing, network } = lab;
   const hex = v5(name, NAMESPACE).replaceAll('-', '');
   const used = taken.flatMap((what) => /^the address (.+)$/.exec(what)?.[1] ?? []);

@@ -6,11 +6,8 @@ export interface DebianImage {
   readonly suite: string;
   readonly archive: Archive;
   readonly packages: readonly string[];
-  /**
-   * The kind of the initrd and its kernel modules. `tiny` (tiny-initramfs) mounts the root file system at once, without udev and a shell. `full`
-   * (initramfs-tools) also runs scripts. `packages` must contain the package for this kind. Undefined if the system has no kernel.
-   */
-  readonly initrd?: { readonly is: 'full' | 'tiny'; readonly modules: readonly string[] };
+  /** The kernel modules in the initrd. `packages` must contain tiny-initramfs, which needs no udev and no shell. Undefined without a kernel. */
+  readonly initrdModules?: readonly string[];
   /** Files that lab writes before any package is configured. */
   readonly files: readonly { readonly path: string; readonly mode: number; readonly text: string }[];
   /** Units to disable, and units to enable. */
@@ -65,17 +62,11 @@ const slow = [
 const blacklist = slow.map((name) => `blacklist ${name}\n`).join('');
 
 /** The configuration of the initrd. It must exist before the kernel package is configured. */
-export function initrdFiles({ is, modules }: NonNullable<DebianImage['initrd']>): DebianImage['files'] {
-  if (is === 'tiny') {
-    const text = `AUTO_MODULES=no\nMICROCODE=no\nINCLUDE_MODULES=${modules.join(',')}\n`;
-    return [{ path: '/etc/tiny-initramfs/tiny-initramfs.conf', mode: 0o644, text }];
-  }
-  const text = 'MODULES=list\nCOMPRESS=zstd\nCOMPRESSLEVEL=1\nRESUME=none\n';
-  return [
-    { path: '/etc/initramfs-tools/conf.d/cluster-lab', mode: 0o644, text },
-    { path: '/usr/share/initramfs-tools/modules.d/cluster-lab', mode: 0o644, text: `${modules.join('\n')}\n` },
-  ];
-}
+const initrdConf = (modules: readonly string[]) => ({
+  path: '/etc/tiny-initramfs/tiny-initramfs.conf',
+  mode: 0o644,
+  text: `AUTO_MODULES=no\nMICROCODE=no\nINCLUDE_MODULES=${modules.join(',')}\n`,
+});
 
 /**
  * The PATH for mmdebstrap(1), without the directories of pyenv. mmdebstrap runs a Python script for each essential package, and the
@@ -104,7 +95,7 @@ export interface BuildDirectories {
 export function installDebian(image: DebianImage, { work, root }: BuildDirectories): readonly Change[] {
   const skeleton = `${work}/skeleton`;
   const newFiles = [
-    ...(image.initrd ? initrdFiles(image.initrd) : []),
+    ...(image.initrdModules ? [initrdConf(image.initrdModules)] : []),
     { path: '/etc/modprobe.d/cluster-lab.conf', mode: 0o644, text: blacklist },
     ...image.files,
   ];

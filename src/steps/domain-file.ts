@@ -79,14 +79,8 @@ export async function readExistingGuests(host: Reader, lab: Pick<Lab, 'name' | '
     // grep(1) prints `DIRECTORY/NAME:TEXT`.
     const [name = '', text = ''] = line.slice(directory.length + 1).split(/:(.*)/);
     const [, owner, word, nodeId, address, mac] = ownerPattern.exec(`${withoutSeal(text)}\n`) ?? [];
-    if (
-      !guestName.safeParse(name).success ||
-      isCopy(name) ||
-      owner?.replaceAll(' ', '') !== lab.name || // ownerLine writes `--` as `- -`.
-      !address ||
-      !mac
-    )
-      return [];
+    const isOwn = owner?.replaceAll(' ', '') === lab.name; // ownerLine writes `--` as `- -`.
+    if (!isOwn || !address || !mac || !guestName.safeParse(name).success || isCopy(name)) return [];
     return [[name, { nodeId: Number(nodeId), address, mac, cluster: word === 'node' }]];
   });
   return new Map(existing);

@@ -1,9 +1,11 @@
 import { filesIn, rootOffset } from '../facts/image-root.ts';
-import { type Change, command } from '../model/change.ts';
+import { flatMapAsync } from '../model/at-once.ts';
+import { command } from '../model/change.ts';
 import { CommandFailed, Refused } from '../model/errors.ts';
 import type { Argv, FileReader, Reader } from '../model/host.ts';
 import type { Readers, Step } from '../model/step.ts';
 import { type GuestFile, type GuestPlace, missingIn, unwantedIn } from './guest-files.ts';
+import { directoriesTo, directoryOf } from './marks.ts';
 import { type Placed, step } from './step.ts';
 
 interface FilesForGuest {
@@ -13,7 +15,7 @@ interface FilesForGuest {
   isOff(readers: Readers): Promise<boolean>;
 }
 
-export interface GuestDisk extends FilesForGuest {
+interface GuestDisk extends FilesForGuest {
   readonly image: string;
   /** The path of the default image, from which `image` was cloned. */
   readonly original: string;
@@ -37,7 +39,7 @@ export const filesInDirectory = (placed: Placed, { guest, directory, files, isOf
       list: (path) => host.list(directory + path),
     };
     const place = { guest, root: directory, host, files: inDirectory };
-    return (await Promise.all(files.map((file) => ('absent' in file ? [] : missingIn(place, file))))).flat();
+    return flatMapAsync(files, (file) => missingIn(place, file));
   });
 
 /**
@@ -64,9 +66,7 @@ rm -rf "$2"`;
 
 /** @throws Refused if a directory of these files is a link, because it may lead to a place that exists only while the guest runs */
 async function refuseLinks(host: Reader, { guest, files }: GuestPlace, image: string, wanted: readonly GuestFile[]) {
-  const directories = wanted.map(({ path }) => path.split('/').slice(1, -1));
-  // All directories above the files: /etc, /etc/ssh …
-  const paths = [...new Set(directories.flatMap((all) => all.map((_, n) => `/${all.slice(0, n + 1).join('/')}`)))];
+  const paths = [...new Set(wanted.flatMap(({ path }) => directoriesTo(directoryOf(path))))];
   const stats = await Promise.all(paths.map((path) => files.stat(path)));
   const link = paths.find((_, n) => stats[n] && stats[n].kind !== 'directory');
   if (link === undefined) return;
@@ -81,17 +81,15 @@ async function refuseLinks(host: Reader, { guest, files }: GuestPlace, image: st
  * @throws Refused (from the check) if a guest has replaced a directory by a link
  */
 export function filesOnGuestDisk(placed: Placed, { guest, image, original, staging, files, isOff }: GuestDisk): Step {
-  return step(placed, async (readers): Promise<readonly Change[]> => {
+  return step(placed, async (readers) => {
     const { host } = readers;
     const [off, unfinished] = await Promise.all([isOff(readers), host.stat(staging)]);
     if (!off) return [];
     const place = { guest, root: staging, host, original: filesIn(host, original), files: filesIn(host, image) };
-    const [missing, unwanted] = await Promise.all([
-      Promise.all(files.map(async (file) => ('absent' in file ? [] : missingIn(place, file)))),
-      Promise.all(files.map(async (file) => ('absent' in file ? unwantedIn(place, file) : []))),
+    const [changes, requests] = await Promise.all([
+      flatMapAsync(files, (file) => missingIn(place, file)),
+      flatMapAsync(files, (file) => unwantedIn(place, file)),
     ]);
-    const changes = missing.flat();
-    const requests = unwanted.flat();
     if (changes.length + requests.length === 0 && !unfinished) return [];
     await refuseLinks(host, place, image, files);
     const sayRequests = requests.map((request) => `; ${request}`).join('');

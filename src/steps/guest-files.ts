@@ -52,10 +52,9 @@ export interface GuestPlace {
  * @returns the paths of wrong files that lab can write only while the guest is off, and the changes for the others
  */
 export async function missingInGuest(place: GuestPlace, files: readonly GuestFile[]) {
-  const wantedFiles = files.flatMap((wanted) => ('absent' in wanted ? [] : [wanted]));
-  const missing = await Promise.all(wantedFiles.map((wanted) => missingIn(place, wanted)));
+  const missing = await Promise.all(files.map((wanted) => missingIn(place, wanted)));
   const [wrong, live]: [string[], Change[]] = [[], []];
-  for (const [n, wanted] of wantedFiles.entries()) {
+  for (const [n, wanted] of files.entries()) {
     const changes = missing[n] ?? [];
     const before = changes.find((change) => change.is === 'file')?.before;
     if (before && 'live' in wanted && wanted.live?.(withoutAdded(before))) live.push(...changes);
@@ -68,7 +67,8 @@ const copyCommand = ({ from, mode }: CopiedFile, to: string) =>
   command(['install', '-D', '-o', 'root', '-g', 'root', '-m', `0${mode.toString(8)}`, from, to]);
 
 /** The changes that write a file in a guest. [] if the file is right already. Lines that people added below lab's own lines stay. */
-export async function missingIn(place: GuestPlace, wanted: TextFile | CopiedFile): Promise<readonly Change[]> {
+export async function missingIn(place: GuestPlace, wanted: GuestFile): Promise<readonly Change[]> {
+  if ('absent' in wanted) return [];
   const { files, host, root } = place;
   const path = root + wanted.path;
   if ('from' in wanted && !wanted.isPublic) {
@@ -92,13 +92,12 @@ export async function missingIn(place: GuestPlace, wanted: TextFile | CopiedFile
   }
   // Empty if nobody added lines. Undefined if somebody edited lab's own lines.
   const added = before && addedBytes(ownBytes, before);
-  const write = file(path, wanted.mode, Buffer.concat([ownBytes, added ?? empty]), before);
+  const write = file(path, wanted.mode, Buffer.concat([ownBytes, added ?? new Uint8Array()]), before);
   if (before === undefined) return [write];
   // If lab was killed while it wrote the file, the file contains only the beginning.
   const isBeginning = Buffer.from(write.after).indexOf(before) === 0;
   if (isBeginning && before.length === write.after.length && stat?.mode === wanted.mode) return [];
-  const ownLinesAreIntact = added !== undefined;
-  if (isBeginning || ownLinesAreIntact || !(await isEdited(place, wanted, before))) return [write];
+  if (isBeginning || added !== undefined || !(await isEdited(place, wanted, before))) return [write];
   // The path of the backup begins with `root`, but `files` needs the path in the guest.
   const inGuest: Pick<FileReader, 'stat'> = { stat: (backup) => files.stat(backup.slice(root.length)) };
   const changes = await overwriteEdited(write, inGuest, `${place.guest}:${wanted.path}`);
@@ -108,10 +107,9 @@ export async function missingIn(place: GuestPlace, wanted: TextFile | CopiedFile
 }
 
 /** The requests for debugfs(8) that remove a file, or keep services from starting at boot. */
-export async function unwantedIn(
-  { files, original }: GuestPlace,
-  { path, absent }: Unwanted,
-): Promise<readonly string[]> {
+export async function unwantedIn({ files, original }: GuestPlace, file: GuestFile): Promise<readonly string[]> {
+  if (!('absent' in file)) return [];
+  const { path, absent } = file;
   if (absent === true) {
     const [found, inImage] = await Promise.all([files.digest(path), original?.digest(path)]);
     return found !== undefined && found === inImage ? [`rm ${path}`] : [];
@@ -124,8 +122,6 @@ export async function unwantedIn(
     return [`rm ${kill}`, `ln ${start} ${kill}`, `unlink ${start}`];
   });
 }
-
-const empty = new Uint8Array();
 
 /** The text of a file without the lines that people added below lab's own lines. */
 function withoutAdded(bytes: Uint8Array): string {

@@ -29,35 +29,33 @@ export function guestSetup(placed: Placed, { packages, packageFiles, files, run 
     return { line: lineOf(text, why.replaceAll(/\s+/g, ' ')), change: command(runScript(text), { why, timeoutMs }) };
   });
   const wanted = [...debs, ...copies.map(({ after, path }) => ({ line: lineOf(after, path) })), ...commands];
-  return step(
-    { ...placed, foreseen: [...debs.map(({ upload }) => upload), ...copies, ...commands.map(({ change }) => change)] },
-    async ({ host }) => {
-      const found = await host.readFile(record);
-      const recorded = textOf(found) ?? '';
-      const isNew = ({ line }: { line: string }) => !recorded.includes(line);
-      const uploads = debs.filter(isNew).map(({ upload }) => upload);
-      const paths = uploads.map(({ path }) => path);
-      const [installs, writes] = await Promise.all([
-        missingPackages(host, packages, { files: paths }),
-        Promise.all(copies.map((copy) => missingCopy(host, copy, recorded))),
-      ]);
-      const newCommands = commands.filter(isNew);
-      /** Writes the record as it must be after the first `done` of the new commands. */
-      const recordOf = (done: number, before: Uint8Array | undefined) => {
-        const pending = newCommands.slice(done).map(({ line }) => line);
-        return file(record, 0o600, wanted.flatMap(({ line }) => (pending.includes(line) ? [] : line)).join(''), before);
-      };
-      const firstRecord = recordOf(0, found);
-      return [
-        ...uploads,
-        ...installs,
-        ...writes.flat(),
-        ...(textOf(firstRecord.after) === recorded ? [] : [firstRecord]),
-        // Record each command at once, so that it does not run again if lab is killed during the next one.
-        ...newCommands.flatMap(({ change }, n) => [change, recordOf(n + 1, recordOf(n, found).after)]),
-      ];
-    },
-  );
+  const foreseen = [...debs.map(({ upload }) => upload), ...copies, ...commands.map(({ change }) => change)];
+  return step({ ...placed, foreseen }, async ({ host }) => {
+    const found = await host.readFile(record);
+    const recorded = textOf(found) ?? '';
+    const isNew = ({ line }: { line: string }) => !recorded.includes(line);
+    const uploads = debs.filter(isNew).map(({ upload }) => upload);
+    const paths = uploads.map(({ path }) => path);
+    const [installs, writes] = await Promise.all([
+      missingPackages(host, packages, { files: paths }),
+      Promise.all(copies.map((copy) => missingCopy(host, copy, recorded))),
+    ]);
+    const newCommands = commands.filter(isNew);
+    /** Writes the record as it must be after the first `done` of the new commands. */
+    const recordOf = (done: number, before: Uint8Array | undefined) => {
+      const pending = newCommands.slice(done).map(({ line }) => line);
+      return file(record, 0o600, wanted.flatMap(({ line }) => (pending.includes(line) ? [] : line)).join(''), before);
+    };
+    const firstRecord = recordOf(0, found);
+    return [
+      ...uploads,
+      ...installs,
+      ...writes.flat(),
+      ...(textOf(firstRecord.after) === recorded ? [] : [firstRecord]),
+      // Record each command at once, so that it does not run again if lab is killed during the next one.
+      ...newCommands.flatMap(({ change }, n) => [change, recordOf(n + 1, recordOf(n, found).after)]),
+    ];
+  });
 }
 
 const timeoutMs = 1_800_000;

@@ -1,9 +1,10 @@
+import { filterAsync } from '../model/at-once.ts';
 import { command, textOf } from '../model/change.ts';
 import { NotYet } from '../model/errors.ts';
 import type { Node, Step } from '../model/step.ts';
 import { type Lab, type LabOnHost, linkPrefix } from '../lab/lab.ts';
 import { directoryOf, newFile } from './marks.ts';
-import { type Placed, requirement, step } from './step.ts';
+import { type Placed, placesOn, requirement, step } from './step.ts';
 
 /* The conditions under which several hosts can run the guests of one lab. */
 
@@ -31,31 +32,24 @@ export const sshToOthers = (placed: Placed, { host: thisHost, hosts, hostCluster
 export function imagesShared(lab: LabOnHost, after: readonly Node[]): readonly Step[] {
   const directory = directoryOf(lab.image.path);
   const path = `${directory}/${lab.name}.shared`;
-  const written: Step = {
-    id: '2.shared',
-    title: `Write ${path}, to check that all hosts share ${directory}`,
-    on: lab.host.name,
-    after,
-    settle: { timeoutMs: 10_000, hint: `${directory} must support extended attributes, as NFS 4.2 does` },
-    async check({ host }) {
-      if (await host.stat(path)) return [];
-      return newFile(path, lab.name, (fresh) => [command(['cp', '/proc/sys/kernel/random/uuid', fresh])]);
-    },
-  };
-  const checks = lab.hosts.slice(1).map(({ name }) =>
-    requirement(
-      { id: `2.shared-${name}`, title: `Check that ${name} shares ${directory}`, on: name, after: [written] },
-      async ({ host, on }) => {
-        const wanted = await on(lab.host.name).digest(path);
-        if (wanted === undefined) throw new NotYet(written.id);
-        if ((await host.digest(path)) === wanted) return undefined;
-        return {
-          says: `${name} does not share ${directory} with ${lab.host.name}, so it cannot run guests of this lab`,
-          hint: `mount the same file system there on both hosts, for example with NFS 4.2; or set image.path in lab.yaml`,
-        };
-      },
-    ),
-  );
+  const title = `Write ${path}, to check that all hosts share ${directory}`;
+  const settle = { timeoutMs: 10_000, hint: `${directory} must support extended attributes, as NFS 4.2 does` };
+  const written = step({ id: '2.shared', title, on: lab.host.name, after, settle }, async ({ host }) => {
+    if (await host.stat(path)) return [];
+    return newFile(path, lab.name, (fresh) => [command(['cp', '/proc/sys/kernel/random/uuid', fresh])]);
+  });
+  const checks = lab.hosts.slice(1).map(({ name }) => {
+    const placed = placesOn('2', name)(`shared-${name}`, `Check that ${name} shares ${directory}`, [written]);
+    return requirement(placed, async ({ host, on }) => {
+      const wanted = await on(lab.host.name).digest(path);
+      if (wanted === undefined) throw new NotYet(written.id);
+      if ((await host.digest(path)) === wanted) return undefined;
+      return {
+        says: `${name} does not share ${directory} with ${lab.host.name}, so it cannot run guests of this lab`,
+        hint: `mount the same file system there on both hosts, for example with NFS 4.2; or set image.path in lab.yaml`,
+      };
+    });
+  });
   return [written, ...checks];
 }
 
@@ -63,18 +57,12 @@ export function imagesShared(lab: LabOnHost, after: readonly Node[]): readonly S
 export function linksAttached(placed: Placed, { network: { bridge } }: Lab): Step {
   return step(placed, async ({ host }) => {
     const links = ((await host.list('/sys/class/net')) ?? []).filter((card) => card.startsWith(linkPrefix));
-    // The first flag is IFF_UP (netdevice(7)).
-    const isConnected = async (card: string) => {
-      const directory = `/sys/class/net/${card}`;
-      const [master, flags] = await Promise.all([
-        host.stat(`${directory}/master`),
-        host.readFile(`${directory}/flags`),
-      ]);
-      return master !== undefined && (Number(textOf(flags)) & 1) !== 0;
-    };
-    const connected = await Promise.all(links.map(isConnected));
-    return links
-      .filter((_, n) => !connected[n])
-      .map((card) => command(['ip', 'link', 'set', 'dev', card, 'master', bridge, 'up']));
+    const detached = await filterAsync(links, async (card) => {
+      const path = `/sys/class/net/${card}`;
+      const [master, flags] = await Promise.all([host.stat(`${path}/master`), host.readFile(`${path}/flags`)]);
+      // The first flag is IFF_UP (netdevice(7)).
+      return master === undefined || (Number(textOf(flags)) & 1) === 0;
+    });
+    return detached.map((card) => command(['ip', 'link', 'set', 'dev', card, 'master', bridge, 'up']));
   });
 }

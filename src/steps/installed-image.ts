@@ -28,7 +28,7 @@ interface Wanted {
 export function installedImage(placed: Placed, wanted: Wanted): Step {
   const { owner, image } = wanted;
   const { path, install } = image;
-  return step(placed, async (readers): Promise<readonly Change[]> => {
+  return step(placed, async (readers) => {
     const stat = await readers.host.stat(path);
     if (install.by === 'none') {
       if (stat?.kind === 'file') return [];

@@ -16,7 +16,7 @@ export function randomKey(
 ): Step {
   const { path, bytes, mode, owner, instead } = wanted;
   const octal = `0${mode.toString(8)}`;
-  return step(placed, async ({ host }): Promise<readonly Change[]> => {
+  return step(placed, async ({ host }) => {
     const [stat, whose] = await Promise.all([host.stat(path), markOn(host, path)]);
     const isUsable = stat?.kind === 'file' && (whose === owner.name || owner.adopt?.includes(path));
     if (stat && !isUsable) throw foreign(path, whose, path, instead);
@@ -72,7 +72,7 @@ export function sshKeyPair(
 ): Step {
   const fresh = `${path}.new`;
   const newFiles = [fresh, `${fresh}.pub`];
-  return step(placed, async ({ host }): Promise<readonly Change[]> => {
+  return step(placed, async ({ host }) => {
     const [key, ...leftovers] = await Promise.all([path, ...newFiles].map((half) => host.stat(half)));
     if (key) return key.mode === 0o600 ? [] : [command(['chmod', '0600', path])];
     return [

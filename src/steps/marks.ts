@@ -1,3 +1,4 @@
+import { filterAsync, flatMapAsync } from '../model/at-once.ts';
 import { type Change, type CommandChange, command } from '../model/change.ts';
 import { Foreign } from '../model/errors.ts';
 import type { Reader } from '../model/host.ts';
@@ -32,19 +33,8 @@ export function mark(path: string, value: string, what: Attribute = 'owner'): Co
 }
 
 export async function markOn(host: Reader, path: string, what: Attribute = 'owner'): Promise<string | undefined> {
-  const options = ['-n', attributes[what], path] as const;
-  const { code, stdout } = await host.read(['getfattr', '--only-values', '--absolute-names', ...options]);
-  return code === 0 ? stdout : undefined;
-}
-
-/** The marks of files by their paths. Files without a mark are left out. */
-export async function marksOn(
-  host: Reader,
-  paths: readonly string[],
-  what: Attribute = 'owner',
-): Promise<ReadonlyMap<string, string>> {
-  const marks = await Promise.all(paths.map(async (path) => [path, await markOn(host, path, what)] as const));
-  return new Map(marks.flatMap(([path, value]) => (value === undefined ? [] : [[path, value]])));
+  const ran = await host.read(['getfattr', '--only-values', '--absolute-names', '-n', attributes[what], path]);
+  return ran.code === 0 ? ran.stdout : undefined;
 }
 
 /**
@@ -87,15 +77,12 @@ function givenBack(path: string, before: string): readonly Change[] {
 }
 
 /** The changes that remove the files with a lab's mark, and give adopted ones back. Other files stay. */
-export async function withoutMarked(host: Reader, lab: string, paths: readonly string[]): Promise<readonly Change[]> {
-  const [owners, before] = await Promise.all([marksOn(host, paths), marksOn(host, paths, 'before')]);
-  return paths
-    .filter((path) => owners.get(path) === lab)
-    .flatMap((path) => {
-      const former = before.get(path);
-      return former === undefined ? command(['rm', '-f', path], { destroys: path }) : givenBack(path, former);
-    });
-}
+export const withoutMarked = (host: Reader, lab: string, paths: readonly string[]): Promise<readonly Change[]> =>
+  flatMapAsync(paths, async (path) => {
+    const [owner, before] = await Promise.all([markOn(host, path), markOn(host, path, 'before')]);
+    if (owner !== lab) return [];
+    return before === undefined ? [command(['rm', '-f', path], { destroys: path })] : givenBack(path, before);
+  });
 
 /** The name that a file has until lab has finished it. This name also shows which lab the file belongs to. */
 export const unfinished = (path: string, lab: string): string => `${path}.${lab}-new`;
@@ -114,17 +101,19 @@ export function newFile(path: string, lab: string, write: (fresh: string) => rea
 export async function missingDirectories(host: Reader, directory: string, lab: string): Promise<readonly Change[]> {
   // The directory of a lab needs no mark, because `lab destroy` removes it with everything in it. It is made with the first file there.
   if (`${directory}/`.startsWith(`${labsDirectory}/`)) return [];
-  const parts = directory.split('/').filter(Boolean);
-  const directories = parts.map((_, n) => `/${parts.slice(0, n + 1).join('/')}`);
-  const found = await Promise.all(directories.map((path) => host.stat(path)));
-  return directories
-    .filter((_, n) => found[n] === undefined)
-    .flatMap((path) => [
-      command(['mkdir', '-p', unfinished(path, lab)]),
-      mark(unfinished(path, lab), 'made', 'directory'),
-      // Another run may have made the directory in between.
-      command(['mv', '-i', '-T', unfinished(path, lab), path]),
-    ]);
+  const missing = await filterAsync(directoriesTo(directory), async (path) => !(await host.stat(path)));
+  return missing.flatMap((path) => [
+    command(['mkdir', '-p', unfinished(path, lab)]),
+    mark(unfinished(path, lab), 'made', 'directory'),
+    // Another run may have made the directory in between.
+    command(['mv', '-i', '-T', unfinished(path, lab), path]),
+  ]);
 }
 
 export const directoryOf = (path: string): string => path.slice(0, path.lastIndexOf('/')) || '/';
+
+/** The directories on the way to this one, without `/`. For /etc/ssh: /etc and /etc/ssh. */
+export function directoriesTo(directory: string): readonly string[] {
+  const parts = directory.split('/').filter(Boolean);
+  return parts.map((_, n) => `/${parts.slice(0, n + 1).join('/')}`);
+}

@@ -24,13 +24,13 @@ export async function withoutServices(host: Reader, lab: string): Promise<readon
   const services = await Promise.all(
     paths.map(async (path) => {
       const unit = path.slice(units.length + 1).replace(/\.service(\.d\/.*)?$/, '');
-      const [bytes, { active }, removed] = await Promise.all([
+      const [bytes, { isOff }, removed] = await Promise.all([
         host.readFile(path),
         unitState(host, unit),
         withoutOwnFile(host, lab, path),
       ]);
       const ran = textOf(bytes)?.includes(wasLine(unit, 'active')) === true;
-      return { path, unit, bytes, ran, isOff: ['inactive', 'failed', ''].includes(active), removed };
+      return { path, unit, bytes, ran, isOff, removed };
     }),
   );
   const confs = names.filter((name) => /^fence_virt.*\.conf$/.test(name));

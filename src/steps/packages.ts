@@ -150,10 +150,7 @@ async function lackingOn(host: Reader, names: readonly Package[], sudo = '') {
     host.read(['which', ...programs]),
     Promise.all(wanted.map(({ file }) => (file.startsWith('/') ? host.stat(file) : undefined))),
   ]);
-  const inPath = found.stdout
-    .trim()
-    .split('\n')
-    .map((path) => basename(path));
+  const inPath = found.stdout.trim().split('\n');
   const output = installed?.stdout.split('\n') ?? [];
   // After an interrupted installation, programs of unfinished packages exist too. So a program alone does not prove that its package is installed.
   const isInterrupted = output.some((line) => /^(unpacked|half-)/.test(line));
@@ -161,20 +158,16 @@ async function lackingOn(host: Reader, names: readonly Package[], sudo = '') {
   const byHand: string[] = [];
   for (const [n, { packages, file }] of wanted.entries()) {
     const lacking = packages.filter((name) => manager?.isMissing(output, name));
-    const isThere = stats[n] !== undefined || inPath.includes(basename(file));
+    const isThere = stats[n] !== undefined || inPath.some((path) => basename(path) === basename(file));
     // The program came without a package.
     if (isThere && !isInterrupted && lacking.length === packages.length) continue;
     missing.push(...lacking);
     if (packages.length === 0 && file) byHand.push(file);
   }
   const lacking = [...new Set(missing)];
-  const commands =
-    manager && lacking.length > 0
-      ? [manager.update, manager.repository?.(release), [...manager.install, ...lacking]].filter(
-          (argv) => argv !== undefined,
-        )
-      : [];
-  const typed = commands.map((argv) => sudo + argv.join(' ')).join(' && ');
+  const commands = manager ? [manager.update, manager.repository?.(release), [...manager.install, ...lacking]] : [];
+  const typed =
+    lacking.length === 0 ? '' : commands.flatMap((argv) => (argv ? sudo + argv.join(' ') : [])).join(' && ');
   if (byHand.length > 0)
     throw new Refused(
       `${sayHost(host.name)} needs ${byHand.join(' ')}, and lab knows no package with it there`,

@@ -6,6 +6,6 @@ code=$?
 rm -f "$file"
 exit $code`;
 
-/** Runs a script of the user: with the interpreter in its first line (`#!/bin/bash`), else with sh. @param options for sh */
-export const runScript = (text: string, ...options: readonly string[]): Argv =>
-  text.startsWith('#!') ? ['sh', '-c', asProgram, 'sh', text] : ['sh', ...options, '-c', text];
+/** Runs a script of the user: with the interpreter in its first line (`#!/bin/bash`), else with sh. */
+export const runScript = (text: string): Argv =>
+  text.startsWith('#!') ? ['sh', '-c', asProgram, 'sh', text] : ['sh', '-c', text];

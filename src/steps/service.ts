@@ -15,11 +15,9 @@ export function service(
 ): Step {
   const start = command(['systemctl', 'start', unit]);
   return step({ ...work, foreseen: running ? [start] : [] }, async ({ host }) => {
-    const stats = Promise.all(
-      staleAfter.map(async (path) => ({ path, modified: (await host.stat(path))?.modified ?? 0 })),
-    );
-    const [{ active, started }, files] = await Promise.all([unitState(host, unit), stats]);
-    if (!running) return ['inactive', 'failed', ''].includes(active) ? [] : [command(['systemctl', 'stop', unit])];
+    const times = staleAfter.map(async (path) => ({ path, modified: (await host.stat(path))?.modified ?? 0 }));
+    const [{ active, isOff, started }, ...files] = await Promise.all([unitState(host, unit), ...times]);
+    if (!running) return isOff ? [] : [command(['systemctl', 'stop', unit])];
     if (active === 'activating') return [wait(`${unit} has not started`, `wait for ${unit}`)];
     // systemd refuses to start a unit that has failed several times within seconds.
     const reset = active === 'failed' ? [command(['systemctl', 'reset-failed', unit])] : [];

@@ -21,7 +21,7 @@ export function systemOnDevice(
   placed: Placed,
   { from, device, uuid }: { from: string; device: string; uuid: string },
 ): Step {
-  return step(placed, async ({ host }): Promise<readonly Change[]> => {
+  return step(placed, async ({ host }) => {
     const [deviceUuid, imageUuid, zeros] = await Promise.all([
       uuidOn(host, device),
       uuidOn(host, from),

@@ -40,7 +40,7 @@ export function dom0Image(packages: readonly string[], archive: Archive): Debian
     archive,
     packages: [...new Set([...basics.split(' '), ...packages])],
     // Load the driver of the network card in the initrd. udev may load it too late, and networking.service does not wait for the card.
-    initrd: { is: 'tiny', modules: ['virtio_pci', 'virtio_blk', 'virtio_net', 'ext4'] },
+    initrdModules: ['virtio_pci', 'virtio_blk', 'virtio_net', 'ext4'],
     files: [
       { path: '/etc/network/interfaces', mode: 0o644, text: interfaces },
       sshdReadsOnce,

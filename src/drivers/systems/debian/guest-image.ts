@@ -91,7 +91,7 @@ export function guestImage({ archive }: Lab, { install, packages }: Image, needs
       ...needs.packages,
       ...packages,
     ],
-    initrd: isContainer ? undefined : { is: 'tiny', modules: [...needs.modules, 'ext4'] },
+    initrdModules: isContainer ? undefined : [...needs.modules, 'ext4'],
     files: [
       // Empty, because the kernel mounts the root file system with its final options.
       emptyFile('/etc/fstab'),

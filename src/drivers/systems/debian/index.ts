@@ -4,9 +4,10 @@ import type { Guest, Lab } from '../../../lab/lab.ts';
 import { cardsOf, wayOut } from '../../../lab/networks.ts';
 import { largeAbove } from '../../../lab/nodes.ts';
 import { bootState } from '../../../facts/machine.ts';
-import { initrdFiles } from '../../../steps/debian-image.ts';
 import { cloudIdentity, cloudImage, type Distribution } from '../cloud.ts';
 import { type SystemDriver, systemdFiles } from '../system-driver.ts';
+
+const initramfsConf = 'MODULES=list\nCOMPRESS=zstd\nCOMPRESSLEVEL=1\nRESUME=none\n';
 
 /**
  * Debian's cloud images. `install` removes grub.cfg, because otherwise the kernel package runs update-grub, which fails outside of a
@@ -25,7 +26,10 @@ apt-get clean
 rm /usr/sbin/policy-rc.d`,
   boot: `cp "/boot/vmlinuz-$version" /boot/vmlinux
 mkinitramfs -o /boot/initrd.img "$version"`,
-  files: (modules) => initrdFiles({ is: 'full', modules: [...modules, 'ext4'] }),
+  files: (modules) => [
+    { path: '/etc/initramfs-tools/conf.d/cluster-lab', mode: 0o644, text: initramfsConf },
+    { path: '/usr/share/initramfs-tools/modules.d/cluster-lab', mode: 0o644, text: [...modules, 'ext4\n'].join('\n') },
+  ],
 };
 
 /**
