@@ -132,34 +132,22 @@ export interface Identity {
   readonly macs: readonly string[];
 }
 
-/** Tells which name, uuid or MAC a foreign domain shares with a guest. Undefined if it shares none, or if `--adopt` names the domain. */
-export function clash(lab: Lab, facts: Identity): string | undefined {
-  const macs = facts.macs.map((mac) => mac.toLowerCase());
-  const clashing = lab.guests.filter(
-    (guest) =>
-      guest.name === facts.name ||
-      guest.uuid === facts.uuid ||
-      cardsOf(lab, guest).some(({ mac }) => macs.includes(mac.toLowerCase())),
-  );
-  const guest = clashing.find(({ name }) => !(name === facts.name && lab.adopt?.includes(name)));
-  if (!guest) return undefined;
-  if (guest.name === facts.name) return `the name of a guest`;
-  return guest.uuid === facts.uuid
-    ? `the uuid of ${guest.name} (${guest.uuid})`
-    : `the MAC of ${guest.name} (${guest.mac})`;
-}
-
 /**
- * The error for a foreign domain that shares `what` with a guest. It proposes `--adopt` only if they share the name, because lab cannot
- * take over other domains.
- * @param domain the name of the domain, perhaps with the place where lab found it
- * @param name only the name
+ * @param shown the domain in messages: its name, perhaps with the place where lab found it
+ * @throws Foreign if a foreign domain shares a name, uuid or MAC with a guest, unless `--adopt` names the domain
  */
-export function clashWith(domain: string, owner: string | undefined, what: string, name = domain): Foreign {
-  const whose = owner === undefined ? "which is not this lab's" : `which belongs to the lab ${owner}`;
-  const adopt = what === 'the name of a guest' ? `; or take it over: lab up --adopt ${name}` : '';
-  return new Foreign(
-    `the domain ${domain}, ${whose}, has ${what}`,
-    `name the guest otherwise, or set network.mac, in lab.yaml${adopt}`,
+export function refuseClash(lab: Lab, { name, uuid, macs }: Identity, owner: string | undefined, shown = name): void {
+  const hasMac = ({ mac }: { mac: string }) => macs.some((other) => other.toLowerCase() === mac.toLowerCase());
+  const guest = lab.guests.find((guest) =>
+    guest.name === name ? !lab.adopt?.includes(name) : guest.uuid === uuid || cardsOf(lab, guest).some(hasMac),
   );
+  if (!guest) return;
+  const whose = owner === undefined ? "which is not this lab's" : `which belongs to the lab ${owner}`;
+  const has = `the domain ${shown}, ${whose}, has`;
+  const hint = 'name the guest otherwise, or set network.mac, in lab.yaml';
+  // lab can take over only a domain that has the name of a guest.
+  if (guest.name === name)
+    throw new Foreign(`${has} the name of a guest`, `${hint}; or take it over: lab up --adopt ${name}`);
+  if (guest.uuid === uuid) throw new Foreign(`${has} the uuid of ${guest.name} (${guest.uuid})`, hint);
+  throw new Foreign(`${has} the MAC of ${guest.name} (${guest.mac})`, hint);
 }

@@ -2,7 +2,7 @@ import { broken, type Cause, chaptersAgain, type Check, check, commandCure, hold
 import type { Guest, Lab, LabOnHost } from '../../lab/lab.ts';
 import type { Reader } from '../../model/host.ts';
 import type { Readers } from '../../model/step.ts';
-import { type HypervisorDriver, isAlive } from './hypervisor-driver.ts';
+import { type HypervisorDriver, isAlive, type Verb } from './hypervisor-driver.ts';
 
 type Tool = Pick<HypervisorDriver, 'argv' | 'stateOf'>;
 
@@ -31,7 +31,9 @@ function causeOf({ argv }: Tool, guest: Guest, state: string | undefined): Cause
     const says = `${where} has no domain ${name}`;
     return { name: 'guest-not-defined', number: 9, says, cure: { says: 'create it', command: 'lab up' } };
   }
-  if (isAlive(state) && state !== 'paused') return undefined;
+  const cureBy = (verb: Verb) => ({ ...commandCure(`${verb} it`, where, argv(verb, guest)), until: 'addresses' });
+  if (state === 'paused') return { name: 'guest-paused', says: `${name} is paused`, cure: cureBy('resume') };
+  if (isAlive(state)) return undefined;
   if (state === 'crashed') {
     const cure = chaptersAgain('power it off, and start it', '6');
     return { name: 'guest-crashed', says: `${name} crashed (its console: lab console ${name})`, cure };
@@ -39,13 +41,7 @@ function causeOf({ argv }: Tool, guest: Guest, state: string | undefined): Cause
   // The cure is `lab up` and not `virsh start`, because only `lab up` checks whether the guest may continue with its saved memory.
   if (state === 'saved')
     return { name: 'guest-off', says: `${name} is saved`, cure: { says: 'start it', command: 'lab up' } };
-  const isPaused = state === 'paused';
-  const cure = commandCure(isPaused ? 'resume it' : 'start it', where, argv(isPaused ? 'resume' : 'start', guest));
-  return {
-    name: isPaused ? 'guest-paused' : 'guest-off',
-    says: `${name} is ${isPaused ? 'paused' : 'off'}`,
-    cure: { ...cure, until: 'addresses' },
-  };
+  return { name: 'guest-off', says: `${name} is off`, cure: cureBy('start') };
 }
 
 /**

@@ -15,9 +15,7 @@ export const hardwareOf = (lab: Lab, guest: Guest) =>
     disks: [
       // `lab.firstHost.disks` is the prefix of device names: vd or xvd.
       { path: guest.disk, device: `${lab.firstHost.disks}a` },
-      ...disksOf(lab, guest).map((disk) => {
-        return { path: disk.path, device: disk.device, shared: lab.disks.includes(disk) };
-      }),
+      ...disksOf(lab, guest).map((disk) => ({ ...disk, shared: lab.disks.includes(disk) })),
     ],
     vifs: cardsOf(lab, guest).map(({ mac, network: { bridge } }) => ({ mac, bridge })),
   }) satisfies Hardware;
@@ -44,14 +42,14 @@ export function changedSince(given: string, lab: Lab, guest: Guest): ReadonlyMap
 }
 
 /**
- * The disks that somebody gave to a guest in place of those of lab. `virsh snapshot-create-as --disk-only` does this: from then on the
+ * The first disk that somebody gave to a guest in place of one of lab. `virsh snapshot-create-as --disk-only` does this: from then on the
  * guest writes to a new file, which is worthless as soon as lab's own image changes. `virsh blockcopy --pivot` does it too.
  */
-export function exchangedDisks(lab: Lab, guest: Guest, found: DomainFacts): DomainFacts['disks'] {
+export function exchangedDisk(lab: Lab, guest: Guest, found: DomainFacts | undefined) {
   // Without this lab's mark, the domain is one that lab is about to adopt. It has other disks from the start.
-  if (found.mark?.lab !== lab.name) return [];
+  if (found?.mark?.lab !== lab.name) return undefined;
   const before = valuesIn(found.mark.given ?? givenTo(lab, guest));
-  return found.disks.filter(({ device, path }) => before.has(device) && before.get(device) !== path);
+  return found.disks.find(({ device, path }) => before.has(device) && before.get(device) !== path);
 }
 
 /**

@@ -54,12 +54,12 @@ export function setRole(guest: string, role: 'Started' | 'Stopped'): Argv {
 }
 
 /** Gives a guest a new home, and waits until the guest runs there. A guest that is off only gets the new home. */
-export const moveHome = (guest: string, host: HostName): Argv => {
+export function moveHome(guest: string, host: HostName): Argv {
   const script =
     'set_rule() { cibadmin --modify -o constraints --xml-text "$1"; }; set_rule "$1" && crm_resource --wait --timeout=600 && set_rule "$2"';
   // The score of 1000 is higher than the resource-stickiness, so the guest moves. Afterwards the rule gets its usual score.
   return ['sh', '-c', script, 'sh', homeRule(guest, host, 1000), homeRule(guest, host)];
-};
+}
 
 /** Removes a guest from the cluster, after it has stopped. */
 export const removeGuest = (guest: string): readonly Argv[] => [

@@ -1,12 +1,13 @@
 import { markLine } from '../../../formats/seal.ts';
 import type { Lab, LabHost } from '../../../lab/lab.ts';
+import { filterAsync } from '../../../model/at-once.ts';
 import { type Change, command } from '../../../model/change.ts';
 import type { Node, Readers, Step } from '../../../model/step.ts';
 import { copiedKeys, randomKey } from '../../../steps/keys.ts';
 import { withoutMarked } from '../../../steps/marks.ts';
 import { ownFile, withoutOwnFile } from '../../../steps/own-file.ts';
 import { service } from '../../../steps/service.ts';
-import { requirement, step } from '../../../steps/step.ts';
+import { placesOn, requirement, step } from '../../../steps/step.ts';
 import { cibFile, configuration, missingConfiguration, primitive, readCib } from '../../clusters/pacemaker/cib.ts';
 import { corosyncConf } from '../../clusters/pacemaker/corosync-conf.ts';
 import { allOnline } from '../../clusters/pacemaker/crm-mon.ts';
@@ -32,57 +33,37 @@ export function hostCluster(lab: Lab, after: readonly Node[]): readonly Step[] {
     { path: authkey, bytes: 256, mode: 0o400, owner: lab },
   );
   const nodes = lab.hosts.map(({ name, address = '' }, n) => ({ name, address, nodeId: n + 1 }));
-  const text = corosyncConf({ name: `${lab.name}-hosts`, guests: nodes, cluster: { token: hostsToken } });
-  const perHost = lab.hosts.map(({ name: on }) => {
-    const starting = (unit: string) => {
+  const corosyncText = corosyncConf({ name: `${lab.name}-hosts`, guests: nodes, cluster: { token: hostsToken } });
+  const confFile = { path: conf, mode: 0o644, text: `${markLine(lab.name)}\n${corosyncText}`, broughtBy: 'corosync' };
+  const agentFile = { path: agentPath, mode: 0o755, text: agentText(markLine(lab.name)) };
+  const keys = { paths: [authkey], made: key, owner: lab };
+  // Each host must be able to fence every other host.
+  const agents = [...new Set(lab.hosts.map((host) => fenceOf(host).agent))];
+  const perHost = lab.hosts.flatMap(({ name: on }) => {
+    const place = (name: string, title: string, after: readonly Node[]) =>
+      placesOn('hosts', on)(`${name}-${on}`, title, after);
+    const started = (unit: string, after: readonly Node[], staleAfter?: readonly string[]) => {
       const settle = { timeoutMs: 120_000, hint: `on ${on}: journalctl -u ${unit}` };
-      return { id: `hosts.${unit}-${on}`, title: `Start ${unit} on ${on}`, on, settle };
+      return service({ ...place(unit, `Start ${unit} on ${on}`, after), settle }, { unit, running: true, staleAfter });
     };
-    const copied =
-      on === first
-        ? key
-        : copiedKeys(
-            { id: `hosts.key-${on}`, title: `Copy the key to ${on}`, on, after: [key] },
-            { paths: [authkey], made: key, owner: lab },
-          );
-    const configured = ownFile({ id: `hosts.conf-${on}`, title: `Write ${conf}`, on, after }, lab, {
-      path: conf,
-      mode: 0o644,
-      text: `${markLine(lab.name)}\n${text}`,
-      broughtBy: 'corosync',
+    const copied = on === first ? key : copiedKeys(place('key', `Copy the key to ${on}`, [key]), keys);
+    const configured = ownFile(place('conf', `Write ${conf}`, after), lab, confFile);
+    const agentsChecked = requirement(place('fence', `Check the fence agents of ${on}`, after), async ({ host }) => {
+      const [missing] = await filterAsync(agents, async (agent) => !(await host.stat(`/usr/sbin/${agent}`)));
+      const hint = `install it on ${on}; most agents are in the package fence-agents`;
+      return missing === undefined ? undefined : { says: `${on} has no ${missing}`, hint };
     });
-    // Each host must be able to fence every other host.
-    const agents = [...new Set(lab.hosts.map((host) => fenceOf(host).agent))];
-    const agentsChecked = requirement(
-      { id: `hosts.fence-${on}`, title: `Check the fence agents of ${on}`, on, after },
-      async ({ host }) => {
-        const found = await Promise.all(agents.map((agent) => host.stat(`/usr/sbin/${agent}`)));
-        const missing = agents.find((_, n) => found[n] === undefined);
-        const hint = `install it on ${on}; most agents are in the package fence-agents`;
-        return missing === undefined ? undefined : { says: `${on} has no ${missing}`, hint };
-      },
-    );
-    const agent = ownFile({ id: `hosts.agent-${on}`, title: 'Write the agent that runs the guests', on, after }, lab, {
-      path: agentPath,
-      mode: 0o755,
-      text: agentText(markLine(lab.name)),
-    });
-    const corosync = service(
-      { ...starting('corosync'), after: [copied, configured] },
-      { unit: 'corosync', running: true, staleAfter: [conf, authkey] },
-    );
-    const pacemaker = service(
-      { ...starting('pacemaker'), after: [corosync, agent, agentsChecked] },
-      { unit: 'pacemaker', running: true },
-    );
+    const agent = ownFile(place('agent', 'Write the agent that runs the guests', after), lab, agentFile);
+    const corosync = started('corosync', [copied, configured], [conf, authkey]);
+    const pacemaker = started('pacemaker', [corosync, agent, agentsChecked]);
     return [...(copied === key ? [] : [copied]), configured, agentsChecked, agent, corosync, pacemaker];
   });
-  const online = allOnline('hosts.online', lab.hosts, first, perHost.flat(), `${first}#`);
+  const online = allOnline('hosts.online', lab.hosts, first, perHost, `${first}#`);
   const fencing = step(
     { id: 'hosts.fencing', title: 'Configure the fencing of the hosts', on: first, after: [online] },
     async ({ host }) => missingConfiguration(await readCib(host, 'hosts.online'), hostFencing(lab)),
   );
-  return [key, ...perHost.flat(), online, fencing];
+  return [key, ...perHost, online, fencing];
 }
 
 /**

@@ -15,10 +15,9 @@ import { kvmSnapshots } from './snapshots.ts';
 import { emulatedWithoutKvm, kvmRunsGuests } from './without-kvm.ts';
 
 /** The driver for KVM. On hosts without KVM, QEMU emulates the guests. `own` replaces commands of virsh(1). */
-export function kvmWith({ cluster, own }: Pick<LibvirtSpecial, 'cluster' | 'own'> = {}): HypervisorDriver {
+export function kvmWith(special: Pick<LibvirtSpecial, 'cluster' | 'own'> = {}): HypervisorDriver {
   const driver = libvirtDriver(libvirt, {
-    cluster,
-    own,
+    ...special,
     async freeMemory(host) {
       const kibibytes = /^MemAvailable:\s*(\d+) kB/m.exec(textOf(await host.readFile('/proc/meminfo')) ?? '')?.[1];
       return Math.floor(Number(kibibytes) / 1024);
@@ -60,13 +59,12 @@ export function kvmWith({ cluster, own }: Pick<LibvirtSpecial, 'cluster' | 'own'
     modules: ['virtio_pci', 'virtio_blk', 'virtio_net', 'virtio_rng', 'button'],
     bootFiles,
     defaultDomainFile: defaultDomainXml,
-    emulated: (lab, after) => emulatedWithoutKvm(lab, after, cluster),
+    emulated: (lab, after) => emulatedWithoutKvm(lab, after, special.cluster),
 
     async accelerator(host, lab) {
       const definitions = await libvirt.definitions(host);
-      const xml = lab.guests.map(({ name }) => definitions.get(name)).find((text) => text !== undefined);
-      if (xml === undefined) return undefined;
-      return usesKvm(xml) ? 'kvm' : 'emulation';
+      const domain = lab.guests.map(({ name }) => definitions.get(name)).find(Boolean);
+      return domain && (usesKvm(domain.xml) ? 'kvm' : 'emulation');
     },
     moves: kvmMoves,
     snapshots: kvmSnapshots,

@@ -1,6 +1,5 @@
 import { diskSpace } from '../../../facts/machine.ts';
 import { refuseHalfRestored, unfinishedRestore } from '../../../facts/unfinished-restore.ts';
-import { readDomainXml } from '../../../formats/domain-facts.ts';
 import { isDevice, type Lab } from '../../../lab/lab.ts';
 import { hostPaths } from '../../../lab/paths.ts';
 import { command } from '../../../model/change.ts';
@@ -9,7 +8,7 @@ import type { Reader } from '../../../model/host.ts';
 import type { Snapshot, Snapshots } from '../../../model/snapshots.ts';
 import { step } from '../../../steps/step.ts';
 import { isAlive, isShutOff } from '../hypervisor-driver.ts';
-import { exchangedDisks } from '../hardware.ts';
+import { exchangedDisk } from '../hardware.ts';
 import { libvirtOfKvm as libvirt } from '../libvirt/connection.ts';
 import { common, copyTimeoutMs, restored } from './restore.ts';
 
@@ -41,21 +40,19 @@ export function kvmSnapshots(lab: Lab): Snapshots {
   const disks = [...lab.guests.map(({ disk }) => disk), ...otherDisks.map(({ path }) => path)];
   const on = lab.firstHost.name;
   const placed = (name: string, title: string) => ({ id: `snapshot.${name}`, title, on, after: [] });
-  const provides = lab.guests.map(({ name }) => name);
+  const names = lab.guests.map(({ name }) => name);
 
   /** The names of the guests that run. @throws Refused if a guest is neither on nor simply off, or writes to another disk than that of lab */
   async function running(host: Reader): Promise<readonly string[]> {
     const [states, definitions] = await Promise.all([libvirt.states(host), libvirt.definitions(host)]);
     for (const guest of lab.guests) {
-      const xml = definitions.get(guest.name);
-      const disk = xml && exchangedDisks(lab, guest, readDomainXml(xml))[0];
+      const disk = exchangedDisk(lab, guest, definitions.get(guest.name));
       if (disk)
         throw new Refused(
           `${guest.name} writes to ${disk.path}, which lab did not make`,
           `if it is a snapshot, merge it while ${guest.name} runs: ${libvirt.virsh('blockcommit', guest.name, disk.device, '--active', '--pivot').join(' ')}`,
         );
     }
-    const names = lab.guests.map(({ name }) => name);
     const neither = names.find((name) => !isAlive(states.get(name)) && !isShutOff(states.get(name)));
     if (neither !== undefined) throw new Refused(`${neither} is ${states.get(neither)}`, 'start it first: lab up');
     return names.filter((name) => isAlive(states.get(name)));
@@ -64,26 +61,25 @@ export function kvmSnapshots(lab: Lab): Snapshots {
   return {
     async list(on) {
       const host = on(lab.firstHost.name);
-      const names = ((await host.list(directory)) ?? []).filter((name) => !name.startsWith('.'));
-      const found = await Promise.all(names.map((name) => readSnapshot(host, directory, name)));
+      const saved = ((await host.list(directory)) ?? []).filter((name) => !name.startsWith('.'));
+      const found = await Promise.all(saved.map((name) => readSnapshot(host, directory, name)));
       return found.sort((a, b) => a.at.localeCompare(b.at));
     },
 
     save: (name) =>
-      step({ ...placed('save', `Save all guests as ${name}`), provides }, async ({ host }) => {
+      step({ ...placed('save', `Save all guests as ${name}`), provides: names }, async ({ host }) => {
         if (await host.stat(`${directory}/${name}`)) return [];
         await refuseHalfRestored(host, lab);
         assertComplete(lab, disks, 'lab up');
         const guests = await running(host);
         await assertSpace(host, lab, disks, guests);
         const argv = ['sh', '-c', saveScript, 'sh', directory, name, guests.join(' '), ...disks] as const;
-        return [
-          command(argv, { timeoutMs: copyTimeoutMs, why: `virsh save ${guests.join(', ')}; copy ${disks.join(', ')}` }),
-        ];
+        const why = `virsh save ${guests.join(', ')}; copy ${disks.join(', ')}`;
+        return [command(argv, { timeoutMs: copyTimeoutMs, why })];
       }),
 
     restore: (name) =>
-      step({ ...placed('restore', `Go back to ${name}`), provides, once: true }, async ({ host }) => {
+      step({ ...placed('restore', `Go back to ${name}`), provides: names, once: true }, async ({ host }) => {
         const hint = 'lab.yaml must name the guests and disks of that time: change it, then lab up';
         assertComplete(lab, disks, hint);
         const from = `${directory}/${name}`;
@@ -91,12 +87,9 @@ export function kvmSnapshots(lab: Lab): Snapshots {
         const then = files.flatMap((file) => /^(.+)\.save$/.exec(file)?.[1] ?? []);
         const copies = files.filter((file) => !file.endsWith('.save'));
         const wanted = disks.map((path) => path.slice(path.lastIndexOf('/') + 1)).sort();
-        if (copies.join() !== wanted.join())
-          throw new Refused(
-            `the snapshot ${name} has the disks ${copies.join(', ')}, and the lab has ${wanted.join(', ')}`,
-            hint,
-          );
-        return [restored(lab, name, { now, then, disks: copies })];
+        if (copies.join() === wanted.join()) return [restored(lab, name, { now, then, disks: copies })];
+        const says = `the snapshot ${name} has the disks ${copies.join(', ')}, and the lab has ${wanted.join(', ')}`;
+        throw new Refused(says, hint);
       }),
 
     remove: (name) =>

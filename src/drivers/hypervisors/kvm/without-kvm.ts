@@ -1,8 +1,8 @@
 import { broken, type Check, check, holds, namesOf } from '../../../checks/check.ts';
 import { whyNoKvm } from '../../../facts/kvm-works.ts';
-import { readDomainXml } from '../../../formats/domain-facts.ts';
 import { readMark, withSeal } from '../../../formats/seal.ts';
-import type { Guest, LabOnHost } from '../../../lab/lab.ts';
+import type { LabOnHost } from '../../../lab/lab.ts';
+import { filterAsync } from '../../../model/at-once.ts';
 import { type Change, command, file, textOf } from '../../../model/change.ts';
 import type { Reader } from '../../../model/host.ts';
 import type { Node, Step } from '../../../model/step.ts';
@@ -25,36 +25,32 @@ async function withoutKvm(host: Reader, lab: LabOnHost) {
     ...guests.map(({ domainFile }) => host.readFile(domainFile)),
   ]);
   const found = guests.map((guest, n) => {
-    const xml = definitions.get(guest.name);
+    const domain = definitions.get(guest.name);
     // lab ignores another person's domain with this name. lab still checks the guest's domain file, because `--adopt` defines the guest from it.
-    const isOwn = xml === undefined || readDomainXml(xml).mark?.lab === lab.name;
-    const [definition, state] = isOwn ? [xml, states.get(guest.name)] : [];
-    return { guest, definition, state, isOn: isAlive(state), bytes: files[n], text: textOf(files[n]) };
+    const isOwn = domain === undefined || domain.mark?.lab === lab.name;
+    const [definition, state] = isOwn ? [domain?.xml, states.get(guest.name)] : [];
+    return { ...guest, definition, state, isOn: isAlive(state), bytes: files[n], text: textOf(files[n]) };
   });
   // A guest with saved memory stays as it is, because libvirt restores the memory only with the same processor.
   const withKvm = found.filter(
     ({ definition, state, text }) => (usesKvm(text) || usesKvm(definition)) && state !== 'saved',
   );
-  const pings = await Promise.all(
-    withKvm.map(({ guest, isOn }) => isOn && host.read(['ping', '-c', '1', '-W', '1', guest.address])),
+  const silent = await filterAsync(
+    withKvm,
+    async ({ isOn, address }) => !isOn || (await host.read(['ping', '-c', '1', '-W', '1', address])).code !== 0,
   );
-  // lab does not ping guests that are off, so their entry in `pings` is false.
-  const silent = withKvm.filter((_, n) => !pings[n] || pings[n].code !== 0);
   if (silent.length === 0) return undefined;
   const kernel = /<kernel>(.+?)<\/kernel>/.exec(silent[0]?.text ?? '')?.[1];
   const why = await whyNoKvm(host, kernel);
   if (why !== undefined) return { silent, why };
   // KVM may also fail while a guest runs. QEMU then pauses the guest for good, and writes this into its log.
   const paused = silent.filter(({ state }) => state === 'paused');
-  const logs = await Promise.all(
-    paused.map(({ guest }) => host.read(['tail', '-n', '30', `${lab.host.consoles}/${guest.name}.log`])),
-  );
-  const failed = paused.filter((_, n) => /KVM internal error|KVM: entry failed/.test(logs[n]?.stdout ?? ''));
+  const failed = await filterAsync(paused, async ({ name }) => {
+    const log = await host.read(['tail', '-n', '30', `${lab.host.consoles}/${name}.log`]);
+    return /KVM internal error|KVM: entry failed/.test(log.stdout);
+  });
   return failed.length === 0 ? undefined : { silent: failed, why: `KVM on ${host.name} had an internal error` };
 }
-
-const namesIn = ({ silent }: { readonly silent: readonly { readonly guest: Guest }[] }) =>
-  namesOf(silent.map(({ guest }) => guest));
 
 /** Lets QEMU emulate the guests of a host that cannot use KVM there. Guests that answer keep running as they are. */
 export function emulatedWithoutKvm(lab: LabOnHost, after: readonly Node[], cluster?: GuestsCluster): Step {
@@ -63,17 +59,17 @@ export function emulatedWithoutKvm(lab: LabOnHost, after: readonly Node[], clust
   return step(placed, async ({ host }) => {
     const found = await withoutKvm(host, lab);
     if (!found) return [];
-    const tells = `QEMU emulates ${namesIn(found)}, because ${found.why}`;
-    const changes = found.silent.flatMap(({ guest, definition, isOn, bytes, text }): readonly Change[] => [
+    const tells = `QEMU emulates ${namesOf(found.silent)}, because ${found.why}`;
+    const changes = found.silent.flatMap(({ name, domainFile, definition, isOn, bytes, text }): readonly Change[] => [
       // Stop the guest in the cluster of the hosts first, because the cluster would start it again.
-      ...(isOn && cluster ? [command(cluster.argv('shutdown', guest))] : []),
-      ...(isOn ? [command(libvirt.virsh('destroy', guest.name), { destroys: `what runs in ${guest.name}` })] : []),
+      ...(isOn && cluster ? [command(cluster.argv('shutdown', { name }))] : []),
+      ...(isOn ? [command(libvirt.virsh('destroy', name), { destroys: `what runs in ${name}` })] : []),
       ...(usesKvm(definition) && !cluster
         ? [command(libvirt.virsh('define', '/dev/stdin'), { input: emulate(definition) })]
         : []),
       // Change the domain file last, because it shows that the guest uses KVM. If lab dies before, the next run finds the guest again.
       ...(usesKvm(text)
-        ? [file(guest.domainFile, 0o644, readMark(text)?.intact ? withSeal(emulate(text)) : emulate(text), bytes)]
+        ? [file(domainFile, 0o644, readMark(text)?.intact ? withSeal(emulate(text)) : emulate(text), bytes)]
         : []),
     ]);
     // Tell the reason only once.
@@ -86,7 +82,7 @@ export const kvmRunsGuests = (lab: LabOnHost): Check =>
   check('kvm', lab, async ({ host }) => {
     const found = await withoutKvm(host, lab);
     if (!found) return holds('no guest needs it in vain');
-    const says = `${namesIn(found)} cannot use KVM: ${found.why}`;
+    const says = `${namesOf(found.silent)} cannot use KVM: ${found.why}`;
     const cure = { says: 'let QEMU emulate the guests', command: 'lab up', chapters: ['6'] };
     return broken(says, { name: 'kvm-does-not-work', says, cure });
   });

@@ -1,6 +1,5 @@
 import { bridgeThere } from '../../../checks/bridge.ts';
 import { broken, type Check, check, commandCure, firstLine, holds, namesOf, unknown } from '../../../checks/check.ts';
-import { readDomainXml } from '../../../formats/domain-facts.ts';
 import type { Guest, LabOnHost } from '../../../lab/lab.ts';
 import type { Reader } from '../../../model/host.ts';
 import { guestsRun } from '../guests-run.ts';
@@ -63,8 +62,7 @@ async function specialCauses(host: Reader, libvirt: Libvirt, { cards }: Tool) {
         cure: { says: 'shut it down, then define and start it in libvirt', command: restart },
       };
     }
-    const xml = definitions.get(name);
-    const found = xml === undefined ? uuid : readDomainXml(xml).uuid;
+    const found = definitions.get(name)?.uuid ?? uuid;
     if (found === uuid) return undefined;
     return {
       name: 'uuid-differs',
@@ -86,9 +84,9 @@ const cardsOnBridge = (lab: LabOnHost, libvirt: Libvirt, { cards }: Tool): Check
     ]);
     const alive = lab.guests.filter(({ name }) => running.has(name));
     for (const { name, mac } of alive) {
-      const xml = definitions.get(name);
+      const interfaces = definitions.get(name)?.interfaces;
       // If libvirt does not know the domain, lab cannot tell its bridge, and assumes the right one.
-      const card = xml === undefined ? { bridge } : cardIn(xml, mac);
+      const card = interfaces ? interfaces.find((one) => one.mac === mac.toLowerCase()) : { bridge };
       if (card?.bridge !== bridge) {
         const says = `${name} was started with ${card ? `its card on ${card.bridge}, not on ${bridge}` : `no card with the MAC ${mac}`}`;
         const cure = { says: 'define its domain again while it is off', command: 'lab down && lab up' };
@@ -105,6 +103,3 @@ const cardsOnBridge = (lab: LabOnHost, libvirt: Libvirt, { cards }: Tool): Check
     if (alive.length === 0) return unknown('no guest runs');
     return holds(`${namesOf(alive)} on ${bridge}`, 'their requests reach the bridge');
   });
-
-const cardIn = (xml: string, wanted: string) =>
-  readDomainXml(xml).interfaces.find(({ mac }) => mac === wanted.toLowerCase());

@@ -1,9 +1,12 @@
-import { readDomainXml } from '../../../formats/domain-facts.ts';
+import { type DomainFacts, readDomainXml } from '../../../formats/domain-facts.ts';
 import { LabError } from '../../../model/errors.ts';
 import type { Argv, Reader } from '../../../model/host.ts';
 import { savedToFile } from '../hypervisor-driver.ts';
 
 const libvirtdHint = 'is libvirtd running there? systemctl status libvirtd';
+
+/** The XML of a domain, and the facts in it. */
+type Definition = DomainFacts & { readonly xml: string };
 
 export class Libvirt {
   readonly uri: string;
@@ -18,15 +21,6 @@ export class Libvirt {
   }
 
   /**
-   * The command that removes a domain. Without these options, libvirt refuses if the domain has saved memory, snapshots or UEFI variables.
-   * On Xen, libvirt knows only the first option.
-   */
-  undefineWhole(name: string): Argv {
-    const qemuOptions = this.uri.startsWith('qemu') ? ['--snapshots-metadata', '--nvram'] : [];
-    return this.virsh('undefine', name, '--managed-save', ...qemuOptions);
-  }
-
-  /**
    * Returns the output of three virsh commands: why each domain is off (only for QEMU), a table of the states, and the uuids.
    * lab needs the uuids to name domains in commands, because names may have spaces, and virsh changes names that are not ASCII.
    */
@@ -36,10 +30,8 @@ export class Libvirt {
     const ran = await host.read(this.virsh(`${reasons}list --all --managed-save; list --all --uuid`));
     // Exit code 127: virsh is not installed yet, so libvirt has no domains.
     if (ran.code === 0 || ran.code === 127) return ran.stdout;
-    throw new LabError(
-      `on ${host.name}: virsh list --all: ${ran.stderr.trim() || `exit code ${ran.code}`}`,
-      libvirtdHint,
-    );
+    const why = ran.stderr.trim() || `exit code ${ran.code}`;
+    throw new LabError(`on ${host.name}: virsh list --all: ${why}`, libvirtdHint);
   }
 
   /**
@@ -61,8 +53,8 @@ export class Libvirt {
     return new Map(rows.map(([, id = '', name = '', state = '']) => [name, stateOf(id, name, state)]));
   }
 
-  /** The XML of each domain except dom0, by name. One virsh process prints them all, because starting virsh is slow. */
-  async definitions(host: Reader, which: 'defined' | 'running' = 'defined'): Promise<ReadonlyMap<string, string>> {
+  /** Each domain except dom0, by name. One virsh process prints them all, because starting virsh is slow. */
+  async definitions(host: Reader, which: 'defined' | 'running' = 'defined'): Promise<ReadonlyMap<string, Definition>> {
     const uuids = (await this.#list(host)).match(/^[\da-f]{8}-[\da-f-]{27}$/gm) ?? [];
     // The uuid of dom0 has only zeros.
     const guests = uuids.filter((uuid) => /[1-9a-f]/.test(uuid));
@@ -75,14 +67,8 @@ export class Libvirt {
     const answered = printedDomains.join('') + stderr;
     if (!guests.every((uuid) => answered.includes(uuid)))
       throw new LabError(`on ${host.name}: virsh dumpxml did not print all domains`, libvirtdHint);
-    return new Map(printedDomains.map((xml) => [readDomainXml(xml).name, xml]));
-  }
-
-  /** The network cards of each running domain on the host, by the domain's name. libvirt names them vnet0, vnet1 … */
-  async cards(host: Reader): Promise<ReadonlyMap<string, readonly string[]>> {
-    const running = [...(await this.definitions(host, 'running'))];
-    const cardsIn = (xml: string) => [...xml.matchAll(/<interface [^]*?<target dev='([^']+)'/g)];
-    return new Map(running.map(([name, xml]) => [name, cardsIn(xml).map(([, device = '']) => device)]));
+    const domains = printedDomains.map((xml) => ({ ...readDomainXml(xml), xml }));
+    return new Map(domains.map((domain) => [domain.name, domain]));
   }
 }
 

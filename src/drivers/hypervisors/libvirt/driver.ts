@@ -9,8 +9,8 @@ import type { Argv, Reader } from '../../../model/host.ts';
 import { foreign } from '../../../steps/marks.ts';
 import { packages } from '../../../steps/packages.ts';
 import { step } from '../../../steps/step.ts';
-import { clash, clashWith, type DomainTool, domainsBy } from '../domains.ts';
-import { changedHardware, exchangedDisks, givenTo, hardwareOf } from '../hardware.ts';
+import { type DomainTool, domainsBy, refuseClash } from '../domains.ts';
+import { changedHardware, exchangedDisk, givenTo, hardwareOf } from '../hardware.ts';
 import { type HypervisorDriver, isShutOff, isStopped, type Verb } from '../hypervisor-driver.ts';
 import type { Libvirt } from './connection.ts';
 
@@ -62,17 +62,11 @@ export function libvirtDriver(libvirt: Libvirt, { freeMemory, refuseUnknown, clu
         ? cluster.argv(verb, { name })
         : (own[verb]?.(name) ?? libvirt.virsh(verb === 'pause' ? 'suspend' : verb, name)),
     stateOf: async (host, { name }) => (await libvirt.states(host)).get(name),
-    async ownerOf(host, { name }) {
-      const xml = (await libvirt.definitions(host)).get(name);
-      return xml === undefined ? undefined : readDomainXml(xml).mark?.lab;
-    },
+    ownerOf: async (host, { name }) => (await libvirt.definitions(host)).get(name)?.mark?.lab,
     async refuseOthers(host, lab) {
       const [definitions] = await Promise.all([libvirt.definitions(host), refuseUnknown?.(host, lab)]);
-      for (const facts of [...definitions.values()].map(readDomainXml)) {
-        if (facts.mark?.lab === lab.name) continue;
-        const clashing = clash(lab, { ...facts, macs: facts.interfaces.map(({ mac }) => mac) });
-        if (clashing) throw clashWith(facts.name, facts.mark?.lab, clashing);
-      }
+      for (const { name, uuid, interfaces, mark } of definitions.values())
+        if (mark?.lab !== lab.name) refuseClash(lab, { name, uuid, macs: interfaces.map(({ mac }) => mac) }, mark?.lab);
     },
   });
 
@@ -92,13 +86,13 @@ export function libvirtDriver(libvirt: Libvirt, { freeMemory, refuseUnknown, clu
     if (cluster) return cluster.missing(host, lab, guest, wanted);
     const define = (input: string, why?: string) => command(libvirt.virsh('define', '/dev/stdin'), { input, why });
     if (current === undefined) return [define(wanted)];
-    const currentFacts = readDomainXml(current);
-    if (currentFacts.mark?.lab === lab.name) {
-      const edited = withLabMark(editDomainXml(current, changedHardware(lab, guest, currentFacts), name), mark);
-      const changedLines = edited.split('\n').filter((line) => !current.includes(line));
-      return edited === current ? [] : [define(edited, `change ${changedLines.map((line) => line.trim()).join(' ')}`)];
+    if (current.mark?.lab === lab.name) {
+      const { xml } = current;
+      const edited = withLabMark(editDomainXml(xml, changedHardware(lab, guest, current), name), mark);
+      const changedLines = edited.split('\n').filter((line) => !xml.includes(line));
+      return edited === xml ? [] : [define(edited, `change ${changedLines.map((line) => line.trim()).join(' ')}`)];
     }
-    if (!lab.adopt?.includes(name)) throw foreign(`a domain ${name}`, currentFacts.mark?.lab, name);
+    if (!lab.adopt?.includes(name)) throw foreign(`a domain ${name}`, current.mark?.lab, name);
     const state = (await libvirt.states(host)).get(name);
     if (!isShutOff(state)) {
       const stop = `shutdown ${name}`;
@@ -108,21 +102,36 @@ export function libvirtDriver(libvirt: Libvirt, { freeMemory, refuseUnknown, clu
       );
     }
     return [
-      file(hostPaths(lab).adoptedDomain(guest), 0o600, current),
+      file(hostPaths(lab).adoptedDomain(guest), 0o600, current.xml),
       // Remove the adopted domain first, because libvirt refuses a second domain with the same name and another uuid.
       command(libvirt.virsh('undefine', name)),
       define(wanted),
     ];
   }
 
+  /** The changes that power a domain off, and remove it with its console log. */
+  function removal(name: string, xml: string, state: string | undefined): readonly Change[] {
+    const log = /<log file='([^']+)'/.exec(xml)?.[1];
+    // Without these options, libvirt refuses if the domain has saved memory, snapshots or UEFI variables. On Xen, it knows only the first one.
+    const options = ['--managed-save', ...(libvirt.uri.startsWith('qemu') ? ['--snapshots-metadata', '--nvram'] : [])];
+    return [
+      ...(isStopped(state) ? [] : [command(libvirt.virsh('destroy', name), { destroys: `what runs in ${name}` })]),
+      // libvirt renames a full console log to LOG.0, and keeps up to three old ones.
+      ...(log === undefined ? [] : [command(['rm', '-f', log, ...[0, 1, 2].map((n) => `${log}.${n}`)])]),
+      command(libvirt.virsh('undefine', name, ...options), { destroys: `the domain ${name}` }),
+    ];
+  }
+
   return {
     ...guests,
     tools: packages,
-    cards: (host) => libvirt.cards(host),
-    async startedWith(host, { name }) {
-      const xml = (await libvirt.definitions(host, 'running')).get(name);
-      return xml && readDomainXml(xml).mark?.given;
+    /** libvirt names the cards vnet0, vnet1 … */
+    async cards(host) {
+      const running = [...(await libvirt.definitions(host, 'running'))];
+      const cardsIn = (xml: string) => [...xml.matchAll(/<interface [^]*?<target dev='([^']+)'/g)];
+      return new Map(running.map(([name, { xml }]) => [name, cardsIn(xml).map(([, device = '']) => device)]));
     },
+    startedWith: async (host, { name }) => (await libvirt.definitions(host, 'running')).get(name)?.mark?.given,
     copy: ['--reflink=auto', '--sparse=always'],
     editDomain: (text, lab, guest, path) => editDomainXml(text, hardwareOf(lab, guest), path),
 
@@ -130,17 +139,12 @@ export function libvirtDriver(libvirt: Libvirt, { freeMemory, refuseUnknown, clu
       const { name, disk } = guest;
       const host = on(guest.host);
       const [states, definitions] = await Promise.all([libvirt.states(host), libvirt.definitions(host)]);
-      const ownDefinition = definitions.get(name);
       // A domain whose XML mentions the guest's disk must be off, and must use this disk directly. Otherwise the domain writes to a
       // snapshot, which is only valid as long as the disk below it does not change.
-      const isUnused = ([other, xml]: readonly [string, string]) =>
-        !xml.includes(`'${disk}'`) ||
-        (states.has(other) &&
-          isShutOff(states.get(other)) &&
-          readDomainXml(xml).disks.some(({ path }) => path === disk));
-      const hasOwnDisks =
-        ownDefinition === undefined || exchangedDisks(lab, guest, readDomainXml(ownDefinition)).length === 0;
-      return isShutOff(states.get(name)) && hasOwnDisks && [...definitions].every(isUnused);
+      const isUnused = [...definitions]
+        .filter(([, { xml }]) => xml.includes(`'${disk}'`))
+        .every(([other, { disks }]) => states.get(other) === 'shut off' && disks.some(({ path }) => path === disk));
+      return isShutOff(states.get(name)) && isUnused && !exchangedDisk(lab, guest, definitions.get(name));
     },
 
     boot(lab, guest, system, after) {
@@ -164,30 +168,17 @@ export function libvirtDriver(libvirt: Libvirt, { freeMemory, refuseUnknown, clu
           ...backupPaths.map((path) => host.readFile(path)),
         ]);
         const removed = [...definitions].filter(
-          ([name, xml]) => readDomainXml(xml).mark?.lab === lab.name && (!only || name === only.name),
+          ([name, { mark }]) => mark?.lab === lab.name && (!only || name === only.name),
         );
         const remaining = new Set([...states.keys()].filter((name) => !removed.some(([other]) => other === name)));
         // lab restores an adopted domain only if no other domain has its name now.
         const restorable = backupPaths.filter(
           (_, n) => backups[n] && !remaining.has(readDomainXml(textOf(backups[n]) ?? '').name),
         );
+        const why = (path: string) => `define the domain in ${path}, as it was before lab adopted it`;
         return [
-          ...removed.flatMap(([name, xml]) => {
-            const log = /<log file='([^']+)'/.exec(xml)?.[1];
-            return [
-              ...(isStopped(states.get(name))
-                ? []
-                : [command(libvirt.virsh('destroy', name), { destroys: `what runs in ${name}` })]),
-              // libvirt renames a full console log to LOG.0, and keeps up to three old ones.
-              ...(log === undefined ? [] : [command(['rm', '-f', log, ...[0, 1, 2].map((n) => `${log}.${n}`)])]),
-              command(libvirt.undefineWhole(name), { destroys: `the domain ${name}` }),
-            ];
-          }),
-          ...restorable.map((path) =>
-            command(libvirt.virsh('define', path), {
-              why: `define the domain in ${path}, as it was before lab adopted it`,
-            }),
-          ),
+          ...removed.flatMap(([name, { xml }]) => removal(name, xml, states.get(name))),
+          ...restorable.map((path) => command(libvirt.virsh('define', path), { why: why(path) })),
         ];
       });
     },

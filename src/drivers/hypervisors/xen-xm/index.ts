@@ -68,9 +68,9 @@ export const xenXm: HypervisorDriver = {
   tools: rpms,
   checks: (lab) => [dom0Answers(lab), bridgeThere(lab), guestsRun(lab, xm)],
   async startedWith(host, { name }) {
+    const { stdout } = await host.read(['xm', 'list']);
     // The columns of `xm list` are name, ID, memory in MiB, and VCPUs.
-    const [, memory, vcpus] =
-      new RegExp(`^${name} +\\d+ +(\\d+) +(\\d+) `, 'm').exec((await host.read(['xm', 'list'])).stdout) ?? [];
+    const [, memory, vcpus] = new RegExp(`^${name} +\\d+ +(\\d+) +(\\d+) `, 'm').exec(stdout) ?? [];
     // The format of `givenTo` (hardware.ts). `xm list` does not tell the cards and disks.
     return memory && `memory=${memory}M vcpus=${vcpus}`;
   },

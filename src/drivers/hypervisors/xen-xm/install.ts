@@ -5,16 +5,13 @@ import { rootOffset } from '../../../facts/image-root.ts';
 import { markOn, newFile } from '../../../steps/marks.ts';
 import { awaited, step } from '../../../steps/step.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
-import { readXmLong } from './xm-list.ts';
+import { xmDomains } from './xm-list.ts';
 
 /** The name of the domain in which virt-install runs the installer. */
 const name = 'Default';
 
 /** The domain of an installer that runs now, perhaps of another lab. Undefined if none runs. */
-export async function installerOn(host: Reader) {
-  const { stdout } = await host.read(['xm', 'list', '--long']);
-  return readXmLong(stdout).find((domain) => domain.name === name);
-}
+export const installerOn = async (host: Reader) => (await xmDomains(host)).find((domain) => domain.name === name);
 
 /**
  * Installs the default image with virt-install(1). The virt-install of RHEL 5 returns while the installer still runs in the domain
@@ -26,13 +23,9 @@ export const xmInstall: NonNullable<HypervisorDriver['install']> = (
   placed,
 ) => {
   // lab creates this file after a successful installation.
-  const finishedMark = `${image.path}.installed`;
+  const finished = `${image.path}.installed`;
   const readProgress = async (host: Reader) => {
-    const [done, disk, installer] = await Promise.all([
-      host.stat(finishedMark),
-      host.stat(image.path),
-      installerOn(host),
-    ]);
+    const [done, disk, installer] = await Promise.all([host.stat(finished), host.stat(image.path), installerOn(host)]);
     return { done, isWritten: (disk?.allocated ?? 0) > 0, installer };
   };
   const started = step(placed, async ({ host }) => {
@@ -60,21 +53,19 @@ export const xmInstall: NonNullable<HypervisorDriver['install']> = (
       return isWritten ? undefined : 'nothing was installed yet';
     },
   );
-  const verified = step(
-    { ...placed, id: `${placed.id}-finished`, title: 'See that the image can boot', after: [ended] },
-    async ({ host }) => {
-      const [done, owner, { isWritten, installer }] = await Promise.all([
-        markOn(host, finishedMark),
-        markOn(host, image.path),
-        readProgress(host),
-      ]);
-      if (done === lab) return [];
-      if (isWritten && owner !== lab && !adopt.includes(image.path))
-        throw new Foreign(`${image.path} is not this lab's`, 'image: {install: none} in lab.yaml uses it as it is');
-      // Throws if the image has no root file system.
-      if (isWritten && !installer) await rootOffset(host, image.path);
-      return newFile(finishedMark, lab, (fresh) => [command(['touch', fresh])]);
-    },
-  );
+  const last = { ...placed, id: `${placed.id}-finished`, title: 'See that the image can boot', after: [ended] };
+  const verified = step(last, async ({ host }) => {
+    const [done, owner, { isWritten, installer }] = await Promise.all([
+      markOn(host, finished),
+      markOn(host, image.path),
+      readProgress(host),
+    ]);
+    if (done === lab) return [];
+    if (isWritten && owner !== lab && !adopt.includes(image.path))
+      throw new Foreign(`${image.path} is not this lab's`, 'image: {install: none} in lab.yaml uses it as it is');
+    // Throws if the image has no root file system.
+    if (isWritten && !installer) await rootOffset(host, image.path);
+    return newFile(finished, lab, (fresh) => [command(['touch', fresh])]);
+  });
   return [started, ended, verified];
 };

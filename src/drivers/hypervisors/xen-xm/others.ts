@@ -1,10 +1,11 @@
 import type { Lab } from '../../../lab/lab.ts';
+import { flatMapAsync } from '../../../model/at-once.ts';
 import { Foreign } from '../../../model/errors.ts';
 import type { Reader } from '../../../model/host.ts';
 import { textOf } from '../../../model/change.ts';
 import { readMark } from '../../../formats/seal.ts';
-import { clash, clashWith } from '../domains.ts';
-import { readXmLong } from './xm-list.ts';
+import { refuseClash } from '../domains.ts';
+import { xmDomains } from './xm-list.ts';
 
 /** The directory of the domain files. It also contains Xen's own configuration, examples, and lab's backups, which `notDomains` matches. */
 const directory = '/etc/xen';
@@ -15,27 +16,14 @@ const notDomains = /\.(sxp|conf|rpmnew|rpmsave|before-lab|by-hand-\w+)$|^xmexamp
  * @throws Foreign if another domain has a name, uuid or MAC of this lab
  */
 export async function refuseOthers(dom0: Reader, lab: Lab): Promise<void> {
-  const [{ stdout }, inFiles] = await Promise.all([dom0.read(['xm', 'list', '--long']), domainsInFiles(dom0, lab)]);
+  const [all, inFiles] = await Promise.all([xmDomains(dom0), domainsInFiles(dom0, lab)]);
   // A domain with the name and the uuid of a guest is this lab's own.
-  const running = readXmLong(stdout).filter(
-    ({ name, uuid }) => !lab.guests.some((guest) => guest.name === name && guest.uuid === uuid),
-  );
-  const adopted = running.find(
-    ({ name }) => lab.adopt?.includes(name) && lab.guests.some((guest) => guest.name === name),
-  );
-  if (adopted)
-    throw new Foreign(
-      `the domain ${adopted.name}, which is to be adopted, runs`,
-      `stop it first: xm shutdown ${adopted.name}`,
-    );
-  const otherDomains = [
-    ...running.map((domain) => ({ ...domain, where: 'that xm runs', owner: undefined })),
-    ...inFiles,
-  ];
-  for (const { where, owner, ...domain } of otherDomains) {
-    const clashing = clash(lab, domain);
-    if (clashing) throw clashWith(`${domain.name} ${where}`, owner, clashing, domain.name);
-  }
+  const running = all.filter(({ name, uuid }) => !lab.guests.some((one) => one.name === name && one.uuid === uuid));
+  for (const { name } of running)
+    if (lab.adopt?.includes(name) && lab.guests.some((guest) => guest.name === name))
+      throw new Foreign(`the domain ${name}, which is to be adopted, runs`, `stop it first: xm shutdown ${name}`);
+  for (const domain of running) refuseClash(lab, domain, undefined, `${domain.name} that xm runs`);
+  for (const domain of inFiles) refuseClash(lab, domain, domain.owner, `${domain.name} in ${domain.path}`);
 }
 
 /**
@@ -47,16 +35,16 @@ async function domainsInFiles(dom0: Reader, lab: Lab) {
     .filter((name) => !notDomains.test(name))
     .map((name) => `${directory}/${name}`)
     .filter((path) => !lab.guests.some(({ domainFile }) => domainFile === path));
-  const stats = await Promise.all(paths.map((path) => dom0.stat(path)));
-  // A domain file is small, so lab does not read large files.
-  const files = paths.filter((_, n) => stats[n]?.kind === 'file' && stats[n].size < 65_536);
-  const texts = (await Promise.all(files.map((path) => dom0.readFile(path)))).map((bytes) => textOf(bytes) ?? '');
-  return texts.flatMap((text, n) => {
+  return flatMapAsync(paths, async (path) => {
+    const stat = await dom0.stat(path);
+    // A domain file is small, so lab does not read large files.
+    if (stat?.kind !== 'file' || stat.size >= 65_536) return [];
+    const text = textOf(await dom0.readFile(path)) ?? '';
     const value = (key: string) => new RegExp(`^${key}\\s*=\\s*["']([^"']+)`, 'm').exec(text)?.[1];
     const [name, uuid, owner] = [value('name'), value('uuid'), readMark(text)?.lab];
     if (name === undefined || owner === lab.name) return [];
     // Skips MACs in comments.
     const macs = text.match(/(?<=^[^#]*\bmac=)[\da-f:]+/gim) ?? [];
-    return [{ name, macs, owner, uuid, where: `in ${files[n]}` }];
+    return [{ name, macs, owner, uuid, path }];
   });
 }

@@ -23,9 +23,7 @@ export function readXmList(stdout: string): ReadonlyMap<string, string> {
   // Skips everything above the header.
   const [, ...table] = stdout.split(header);
   const stateOf = (stateLetters: string) => letters.find(([letter]) => stateLetters.includes(letter))?.[1] ?? 'running';
-  return new Map(
-    [...table.join('').matchAll(row)].map(([, name = '', stateColumn = '']) => [name, stateOf(stateColumn)]),
-  );
+  return new Map([...table.join('').matchAll(row)].map(([, name = '', state = '']) => [name, stateOf(state)]));
 }
 
 /** The domains of `xm list --long`: `(domain (domid 1) (uuid …) (name molly) … (device (vif (mac …) …)) …)`, one after the other. */
@@ -38,12 +36,12 @@ export function readXmLong(stdout: string): readonly Identity[] {
   });
 }
 
+export const xmDomains = async (dom0: Reader) => readXmLong((await dom0.read(['xm', 'list', '--long'])).stdout);
+
 export async function xmStates(dom0: Reader): Promise<ReadonlyMap<string, string>> {
   const { code, stdout, stderr } = await dom0.read(['xm', 'list']);
   // Exit code 127: xm is not installed. A step of chapter 0 reports that.
   if (code === 0 || code === 127) return readXmList(stdout);
-  throw new LabError(
-    `on ${dom0.name}: xm list: ${stderr.trim() || `exit code ${code}`}`,
-    'is xend running there? service xend status',
-  );
+  const why = stderr.trim() || `exit code ${code}`;
+  throw new LabError(`on ${dom0.name}: xm list: ${why}`, 'is xend running there? service xend status');
 }
