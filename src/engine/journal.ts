@@ -9,23 +9,16 @@ import type { Evidence } from '../model/step.ts';
 const text = z.string();
 const evidence = z.looseObject({ passed: z.boolean(), says: text, transcript: z.array(text) });
 
-/** One line of the journal, as JSON. It never contains a secret. */
-const entrySchema = z.discriminatedUnion('is', [
-  z.object({ is: z.literal('run'), at: text, command: text }),
-  z.object({ is: z.enum(['started', 'done']), at: text, id: text }),
-  z.object({ is: z.literal('ended'), at: text }),
-  z.object({
-    is: z.literal('evidence'),
-    at: text,
-    id: text,
-    basis: text,
-    evidence: evidence as unknown as z.ZodType<Evidence>,
-  }),
+const newEntrySchema = z.discriminatedUnion('is', [
+  z.object({ is: z.literal('run'), command: text }),
+  z.object({ is: z.enum(['started', 'done']), id: text }),
+  z.object({ is: z.literal('ended') }),
+  z.object({ is: z.literal('evidence'), id: text, basis: text, evidence: evidence as unknown as z.ZodType<Evidence> }),
 ]);
-type Entry = z.infer<typeof entrySchema>;
 
-/** An entry of the journal without the time, which the journal adds itself. The condition applies Omit to each kind of entry. */
-type NewEntry = Entry extends infer E ? (E extends Entry ? Omit<E, 'at'> : never) : never;
+/** One line of the journal, as JSON. It never contains a secret. The journal adds the time `at` itself. */
+const entrySchema = newEntrySchema.and(z.object({ at: text }));
+type Entry = z.infer<typeof entrySchema>;
 
 /** A run that has not ended, or was interrupted. */
 export interface Unfinished {
@@ -75,8 +68,8 @@ export class Journal {
   }
 
   /** Adds an entry. Returns only after the entry is on disk. @throws LabError */
-  async add(newEntry: NewEntry): Promise<void> {
-    const added = { ...newEntry, at: new Date().toISOString() } as Entry;
+  async add(newEntry: z.infer<typeof newEntrySchema>): Promise<void> {
+    const added = { ...newEntry, at: new Date().toISOString() };
     this.#entries = [...this.#read(), added];
     await appendFile(this.path, asLine(added), { mode: 0o600, flush: true }).catch((error: Error) => {
       throw unusable(this.path, error);

@@ -1,10 +1,17 @@
+import type { Change } from '../model/change.ts';
 import { NotYet } from '../model/errors.ts';
 import type { HostName, Hosts } from '../model/host.ts';
-import type { Node, Verdict } from '../model/step.ts';
-import { type Answers, gateOf, type Overlay, type Proofs, providersOf, readersFor, type Viewpoint } from './readers.ts';
+import type { Node } from '../model/step.ts';
+import { gateOf, type Overlay, type Proofs, providersOf, readersFor, type Viewpoint } from './readers.ts';
 
-/** The state of a step in the plan, or the error that prevented lab from finding out. */
-export type Judged = Verdict | { readonly is: 'failed'; readonly error: unknown };
+/** The state of a step or trial in the plan. */
+export type Judged = { readonly changes: readonly Change[] } & (
+  | { readonly is: 'met' } // The step is up to date. `changes` contains only notes for the user (`note` in model/change.ts).
+  | { readonly is: 'change' }
+  // lab cannot check the step before `waitsFor` is done. `changes` are the changes that are certain already.
+  | { readonly is: 'later'; readonly waitsFor: string; readonly says: string }
+  | { readonly is: 'failed'; readonly error: unknown }
+);
 
 export type Plan = ReadonlyMap<Node, Judged>;
 
@@ -23,32 +30,24 @@ interface PlanOptions {
  * @param nodes steps and trials, in an order in which each comes after those in its `after`
  */
 export async function plan(nodes: readonly Node[], options: PlanOptions): Promise<Plan> {
-  const answers: Answers = new Map();
-  const firstPlan = await planAtOnce(nodes, options, answers);
-  return [...firstPlan.values()].every(({ is }) => is === 'met')
-    ? firstPlan
-    : planInOrder(nodes, firstPlan, options, answers);
+  const planning = { ...options, answers: new Map() };
+  const firstPlan = await planAtOnce(nodes, planning);
+  return [...firstPlan.values()].every(({ is }) => is === 'met') ? firstPlan : planInOrder(nodes, firstPlan, planning);
 }
 
-async function planAtOnce(nodes: readonly Node[], { hosts, proofs }: PlanOptions, answers: Answers): Promise<Plan> {
-  const verdicts = new Map<Node, Promise<Judged>>();
-  const gate = gateOf(providersOf(nodes), async (step) => (await verdicts.get(step))?.is === 'met');
+/** Both passes of a plan share their answers. */
+type Planning = PlanOptions & Pick<Viewpoint, 'answers'>;
+
+async function planAtOnce(nodes: readonly Node[], { hosts, proofs, answers }: Planning): Promise<Plan> {
+  const gate = gateOf(providersOf(nodes), async (step): Promise<boolean> => (await verdicts.get(step))?.is === 'met');
   const viewpoint = { hosts, proofs, answers, gate };
-  // `Promise.resolve().then` delays each check until `verdicts` contains all steps, because `gate` looks there for the step that starts a host.
-  for (const node of nodes)
-    verdicts.set(
-      node,
-      Promise.resolve().then(() => judge(node, viewpoint)),
-    );
+  // `Promise.resolve().then` delays each check until `verdicts` exists, because `gate` looks there for the step that starts a host.
+  const verdicts = new Map(nodes.map((node) => [node, Promise.resolve().then(() => judge(node, viewpoint))]));
   return new Map(await Promise.all([...verdicts].map(async ([node, judged]) => [node, await judged] as const)));
 }
 
-async function planInOrder(
-  nodes: readonly Node[],
-  firstPlan: Plan,
-  { hosts, proofs, foresee }: PlanOptions,
-  answers: Answers,
-): Promise<Plan> {
+async function planInOrder(nodes: readonly Node[], firstPlan: Plan, planning: Planning): Promise<Plan> {
+  const { hosts, proofs, answers, foresee } = planning;
   const providers = providersOf(nodes);
   const finalPlan = new Map<Node, Judged>();
   const overlay: Overlay = new Map();
@@ -71,8 +70,7 @@ async function planInOrder(
       if (futureVerdict.is === 'change') judged = { ...judged, changes: futureVerdict.changes };
     }
     finalPlan.set(node, judged);
-    for (const change of 'changes' in judged ? judged.changes : [])
-      if (change.is === 'file') overlay.set(`${node.on}:${change.path}`, change);
+    for (const change of judged.changes) if (change.is === 'file') overlay.set(`${node.on}:${change.path}`, change);
   }
   return finalPlan;
 }
@@ -91,7 +89,7 @@ export async function judge(node: Node, viewpoint: Viewpoint): Promise<Judged> {
     const isMet = changes.every((change) => change.is === 'wait' && change.tells !== undefined);
     return { is: isMet ? 'met' : 'change', changes };
   } catch (error) {
-    if (!(error instanceof NotYet)) return { is: 'failed', error };
+    if (!(error instanceof NotYet)) return { is: 'failed', error, changes: [] };
     const certainChanges = 'run' in node ? node.changes : (node.foreseen ?? []);
     return { is: 'later', waitsFor: error.waitsFor, says: error.message, changes: certainChanges };
   }

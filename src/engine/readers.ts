@@ -8,9 +8,6 @@ import type { Journal } from './journal.ts';
 /** Files that earlier steps of a plan will write, by `host:path`. Later steps read them as if they existed. */
 export type Overlay = Map<string, FileChange>;
 
-/** The results of earlier reads. They are kept so that a plan reads everything only once. */
-export type Answers = Map<string, Promise<unknown>>;
-
 /** The part of the journal that knows the results of earlier trials. */
 export type Proofs = Pick<Journal, 'evidence'>;
 
@@ -21,7 +18,8 @@ export interface Viewpoint {
   /** Resolves if the step `asker` can read the host. @throws NotYet if another step must start the host first */
   readonly gate: (host: HostName, asker: Node) => Promise<void>;
   readonly overlay?: Overlay;
-  readonly answers?: Answers;
+  /** The results of earlier reads, so that a plan reads everything only once. */
+  readonly answers?: Map<string, Promise<unknown>>;
 }
 
 export function readersFor(node: Node, viewpoint: Omit<Viewpoint, 'proofs'>): Readers {

@@ -1,19 +1,16 @@
 import { type Change, editedFiles, type EditedFile, lossesOf, sayChange } from '../model/change.ts';
 import { CommandFailed, LabError, NotYet, Unreachable } from '../model/errors.ts';
+import type { StepEvent } from '../model/event.ts';
 import type { Evidence, Node, Step, Trial } from '../model/step.ts';
 import { makeChange } from './apply.ts';
-import { type Judged, judge } from './plan.ts';
+import { judge } from './plan.ts';
 import { breakable, readersFor, withRetries } from './readers.ts';
 import type { RunOptions } from './run-options.ts';
 import { type Says, untilBack, untilMet, type Waiting } from './waits.ts';
 
 const maxAttempts = 3;
 
-export interface Done {
-  readonly verdict: 'met' | 'change';
-  readonly changes: readonly Change[];
-  readonly evidence?: Evidence;
-}
+export type Result = Pick<StepEvent, 'verdict'> & Partial<StepEvent>;
 
 export interface CurrentRun extends RunOptions, Waiting {
   /** How many changes lab has made, for LAB_FAULT. */
@@ -22,44 +19,38 @@ export interface CurrentRun extends RunOptions, Waiting {
 
 /**
  * Does the work of a step or trial. If lab loses a guest and the guest comes back, lab repeats the work once.
- * @param planned what the plan showed to the user. Other losses and edited files need a new agreement
+ * @param planned the changes that the plan showed to the user. Other losses and edited files need a new agreement
  * @throws LabError
  */
-export async function work(run: CurrentRun, node: Node, planned: Judged | undefined): Promise<Done> {
+export async function work(run: CurrentRun, node: Node, planned: readonly Change[]): Promise<Result> {
   const says = (text: string) => run.emit({ event: 'doing', id: node.id, says: text });
   try {
     return await workOnce(run, node, planned, says);
   } catch (error) {
     // ssh exits with 255 if it loses the guest during a command.
     const isLost = error instanceof Unreachable || (error instanceof CommandFailed && error.code === 255);
-    if (run.signal?.aborted || !isLost) throw error;
-    if (!(await untilBack(run, error.host, node, says))) throw error;
+    if (run.signal?.aborted || !isLost || !(await untilBack(run, error.host, node, says))) throw error;
     return workOnce(run, node, planned, says);
   }
 }
 
-async function workOnce(run: CurrentRun, node: Node, planned: Judged | undefined, says: Says): Promise<Done> {
+async function workOnce(run: CurrentRun, node: Node, planned: readonly Change[], says: Says): Promise<Result> {
   const judged = await judge(node, run.viewpoint);
   if (judged.is === 'met') return { verdict: 'met', changes: judged.changes };
   if (judged.is === 'failed') throw judged.error;
   if (judged.is === 'later') throw new NotYet(judged.waitsFor, `an earlier step is missing: ${judged.says}`);
   const { changes } = judged;
-  const { journal } = run;
-  await journal.add({ is: 'started', id: node.id });
+  await run.journal.add({ is: 'started', id: node.id });
   const evidence = 'run' in node ? await runTrial(run, node, says) : undefined;
-  if ('check' in node) await makeChanges(run, node, changes, planned, says);
-  await journal.add({ is: 'done', id: node.id });
+  if ('check' in node) {
+    await assertAgreed(run, node, changes, planned);
+    await makeChanges(run, node, changes, says);
+  }
+  await run.journal.add({ is: 'done', id: node.id });
   return { verdict: 'change', changes, evidence };
 }
 
-async function makeChanges(
-  run: CurrentRun,
-  step: Step,
-  changes: readonly Change[],
-  planned: Judged | undefined,
-  says: Says,
-) {
-  await assertAgreed(run, step, changes, planned);
+async function makeChanges(run: CurrentRun, step: Step, changes: readonly Change[], says: Says) {
   const slowness = await run.slowness();
   const applyAll = async (missing: readonly Change[]) => {
     for (const change of missing) {
@@ -126,14 +117,13 @@ async function runTrial(run: CurrentRun, trial: Trial, says: Says): Promise<Evid
 }
 
 /** @throws LabError if a change would destroy something or overwrite an edited file, and the user has not agreed to this */
-async function assertAgreed({ consent, yes }: CurrentRun, step: Step, changes: readonly Change[], planned?: Judged) {
-  const plannedChanges = planned?.is === 'change' ? planned.changes : [];
+async function assertAgreed(run: CurrentRun, step: Step, changes: readonly Change[], planned: readonly Change[]) {
   // The name of a backup contains a digest of the edited file. So another edit after the plan needs a new agreement.
-  const agreed = editedFiles(plannedChanges).map((change) => change.byHand.backup);
+  const agreed = editedFiles(planned).map((change) => change.byHand.backup);
   for (const change of editedFiles(changes))
-    if (!agreed.includes(change.byHand.backup) && !(await consent?.([change]))) throw editedByHand(change.byHand);
-  const unseenLoss = lossesOf(changes).find((loss) => !lossesOf(plannedChanges).includes(loss));
-  if (unseenLoss === undefined || yes) return;
+    if (!agreed.includes(change.byHand.backup) && !(await run.consent?.([change]))) throw editedByHand(change.byHand);
+  const unseenLoss = lossesOf(changes).find((loss) => !lossesOf(planned).includes(loss));
+  if (unseenLoss === undefined || run.yes) return;
   throw new LabError(
     `${step.title} would destroy ${unseenLoss}, which the plan did not show`,
     'run it again with --yes to agree',

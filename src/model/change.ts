@@ -106,6 +106,6 @@ export function editedFiles(changes: readonly Change[]): readonly (FileChange & 
 
 /** A text that identifies a change. Two changes with the same text do the same thing. */
 export function showable(change: Change): string {
-  if (change.is === 'file') return `${change.path} ${change.mode} ${new TextDecoder().decode(change.after)}`;
+  if (change.is === 'file') return `${change.path} ${change.mode} ${textOf(change.after)}`;
   return change.is === 'act' || change.is === 'wait' ? change.says : JSON.stringify([change.argv, change.input]);
 }

@@ -79,14 +79,6 @@ export interface Trial extends Work {
 /** A node in the graph of steps: a step has `check`, a trial has `run`. It is no cluster node. The code calls those guests. */
 export type Node = Step | Trial;
 
-/** The state of a step or trial in the plan. */
-export type Verdict =
-  /** The step is up to date. `changes` contains only notes for the user (`note` in change.ts). */
-  | { readonly is: 'met'; readonly changes: readonly Change[] }
-  | { readonly is: 'change'; readonly changes: readonly Change[] }
-  /** lab cannot check the step before `waitsFor` is done. `changes` are the changes that are certain already. */
-  | { readonly is: 'later'; readonly waitsFor: string; readonly says: string; readonly changes: readonly Change[] };
-
 export interface Chapter {
   /** The number of the chapter in the cookbook, 0 to 10, or `sandbox`. */
   readonly id: string;
