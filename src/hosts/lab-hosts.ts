@@ -81,11 +81,7 @@ export class LabHosts implements Hosts {
     const lock = host.channel().then((channel) => takeLock(channel, name, { path, owner, onWait }));
     this.#locks.push(lock);
     const end = this.#observe?.(name, `flock ${path}`);
-    try {
-      await lock;
-    } finally {
-      end?.({ stderr: '' });
-    }
+    await lock.finally(() => end?.({ stderr: '' }));
     host.lockFile = path;
     return lock;
   }

@@ -50,7 +50,7 @@ export class ShellHost implements Host {
   /** The channel over which a read failed. The next read or command opens a new one. Until then, `close` must still close this one. */
   #failed: Promise<Channel> | undefined;
   #shell: Shell | undefined;
-  #pending: Pending[] = [];
+  readonly #pending: Pending[] = [];
   /** The answers to the pending reads, by the text of the scriptlet. So the same read runs only once in a batch. */
   readonly #answers = new Map<string, Promise<scripts.Answer>>();
   /** Resolves when the current batch has ended. The next batch waits for it, because all answers arrive on the same stream. */
@@ -92,6 +92,7 @@ export class ShellHost implements Host {
   stat = async (path: string) => this.#read(scripts.statScript(path));
   digest = async (path: string) => this.#read(scripts.digestScript(path));
   list = async (path: string) => this.#read(scripts.listScript(path));
+  lockHolder = async (path: string) => this.#read(lockHolderScript(path));
 
   disk(image: string): FileReader {
     return {
@@ -160,8 +161,6 @@ export class ShellHost implements Host {
     await (await channel?.catch(() => undefined))?.close();
   }
 
-  lockHolder = async (path: string) => this.#read(lockHolderScript(path));
-
   async #openShell(): Promise<Shell> {
     const channel = await this.channel();
     if (!this.#channel) return this.#openShell(); // `close` was called while the channel was opening, so start again.
@@ -187,21 +186,13 @@ export class ShellHost implements Host {
   }
 
   #flush(): void {
-    const previous = this.#batch;
-    this.#batch = (async () => {
-      await previous;
+    this.#batch = this.#batch.then(async () => {
       // Wait one turn, because callers that just received answers may start new reads. These reads join the batch.
       await setImmediate();
-      const batch = this.#pending;
-      this.#pending = [];
+      const batch = this.#pending.splice(0);
       this.#answers.clear();
-      if (batch.length === 0) return;
-      try {
-        await this.#send(batch);
-      } catch (error) {
-        for (const { reject } of batch) reject(error);
-      }
-    })();
+      await this.#send(batch).catch((error) => batch.forEach(({ reject }) => reject(error)));
+    });
   }
 
   /** Sends a batch. If the connection worked before and now breaks, sends the batch once more. This is safe, because it only reads. */

@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { brief, CommandHangs, Unreachable } from '../model/errors.ts';
 import type { Argv } from '../model/host.ts';
 import type { Answer } from './scriptlets.ts';
@@ -49,8 +50,6 @@ export class Shell {
   #length = 0;
   /** The scriptlet whose answer lab is waiting for. Error messages name it. */
   #waiting = '';
-  /** Tells `#take` that more output has arrived. */
-  #wake = () => {};
   /** Whether the shell has answered a scriptlet. */
   #answered = false;
   /** Rejects with Unreachable or NotTrusted when the shell has ended. */
@@ -71,7 +70,6 @@ export class Shell {
       child.stdout.on('data', (chunk: Buffer) => {
         this.#chunks.push(chunk);
         this.#length += chunk.length;
-        this.#wake();
         if (this.#length <= longestAnswer * 1e6) return;
         reject(new CommandHangs(host, `\`${brief(this.#waiting)}\` prints more than ${longestAnswer} MB`));
         this.close();
@@ -131,16 +129,11 @@ export class Shell {
   /** Takes the output before a boundary. Searches each chunk only once, because a long answer has thousands. */
   async #take(boundary: string): Promise<Buffer> {
     let searched: Buffer = Buffer.alloc(0);
-    for (let n = 0; !searched.includes(boundary);) {
-      const chunk = this.#chunks[n];
-      if (chunk) {
-        // The boundary may begin in the chunk before.
-        searched = Buffer.concat([searched.subarray(-boundary.length), chunk]);
-        n++;
-      } else
-        await new Promise<void>((resolve) => {
-          this.#wake = resolve;
-        });
+    for (let n = 0; !searched.includes(boundary); n++) {
+      // The listener of the constructor comes first, and adds the chunk.
+      if (n === this.#chunks.length) await once(this.#child.stdout, 'data');
+      // The boundary may begin in the chunk before.
+      searched = Buffer.concat([searched.subarray(-boundary.length), this.#chunks[n]!]);
     }
     const all = Buffer.concat(this.#chunks);
     const at = all.indexOf(boundary);

@@ -27,30 +27,21 @@ export function sshError(host: string, stderr: string, exitCode: number | undefi
       `if you installed ${host} again, remove the old key: ssh-keygen -R ${quoteWord(name)}${login ? `, and connect once by hand: ssh ${login}` : ''}; otherwise somebody may be intercepting the connection`,
     );
   }
+  const unreachable = (why: string, hint: string) => new Unreachable(host, why, login && hint);
   const unknownName = /No \S+ host key is known for (\S+) and you have requested strict checking/.exec(stderr)?.[1];
   if (unknownName !== undefined) {
-    return new Unreachable(
-      host,
-      `the host key of ${unknownName} is not in known_hosts`,
-      login && `connect once by hand and compare the fingerprint: ssh ${login}`,
-    );
+    const hint = `connect once by hand and compare the fingerprint: ssh ${login}`;
+    return unreachable(`the host key of ${unknownName} is not in known_hosts`, hint);
   }
   const [mismatch] = /no matching (key exchange method|host key type) found.*/.exec(stderr) ?? [];
   if (mismatch !== undefined) {
     // Takes the host from `login`: `-p 2222 ada@server` → `server`.
     const lines = [`  Host ${login?.replace(/^.*[ @]/, '')}`, ...allowOld.map((line) => `    ${line}`)];
-    return new Unreachable(
-      host,
-      mismatch,
-      login && `for an old server, write at the top of ~/.ssh/config:\n${lines.join('\n')}`,
-    );
+    return unreachable(mismatch, `for an old server, write at the top of ~/.ssh/config:\n${lines.join('\n')}`);
   }
   if (stderr.includes('Session open refused by peer')) {
-    return new Unreachable(
-      host,
-      'its ssh server allows too few sessions over one connection',
-      `write into its /etc/ssh/sshd_config: MaxSessions 100; then restart its ssh server`,
-    );
+    const hint = 'write into its /etc/ssh/sshd_config: MaxSessions 100; then restart its ssh server';
+    return new Unreachable(host, 'its ssh server allows too few sessions over one connection', hint);
   }
   const lines = stderr.split(/[\r\n]+/).filter(Boolean);
   const says = [...new Set(lines)].slice(-3).join('; ') || `ssh ended with exit code ${exitCode}`;
@@ -59,5 +50,5 @@ export function sshError(host: string, stderr: string, exitCode: number | undefi
     exitCode === 255
       ? `try: ssh ${login} true; if that asks you for something, start lab in a terminal`
       : `try: ssh ${login}; if the host does not let root in by ssh, run lab on the host itself, with sudo`;
-  return new Unreachable(host, says, login && hint);
+  return unreachable(says, hint);
 }
