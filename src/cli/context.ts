@@ -11,7 +11,7 @@ import { assertMachine } from '../sandbox/box/machine.ts';
 import { boxesLackKvm } from '../sandbox/box/kvm.ts';
 import { type BoxPaths, boxesOf } from '../sandbox/box/paths.ts';
 import { boxTools } from '../sandbox/box/steps.ts';
-import { stateDirectory } from '../sandbox/paths.ts';
+import { stateDirectory } from '../sandbox/machines.ts';
 import { runningPid } from '../sandbox/running-pid.ts';
 import { loadOf } from '../facts/machine.ts';
 import { openHosts } from './exit.ts';

@@ -252,6 +252,9 @@ export function imagesOf({ image, guests }: Pick<Lab, 'image' | 'guests'>): read
   return [...new Map([image, ...guests.map((guest) => guest.image)].map((one) => [one.path, one])).values()];
 }
 
+/** The memory of all guests, in MiB. */
+export const guestsMemory = ({ guests }: Pick<Lab, 'guests'>) => guests.reduce((sum, one) => sum + one.memoryMiB, 0);
+
 /** Adds to a lab the host that a step or a check is for. @param name Default: the first host */
 export const onHost = <L extends Lab>(lab: L, name: HostName = lab.firstHost.name): L & LabOnHost => ({
   ...lab,

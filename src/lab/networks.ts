@@ -1,6 +1,6 @@
 import { isIn, overlap, parseSubnet, showSubnet, type Subnet, toAddress, toNumber, usualSubnet } from './addresses.ts';
 import type { Mistake } from './mistakes.ts';
-import { addressOfMadeHost, type Guest, type Lab, onHost } from './lab.ts';
+import { addressOfMadeHost, type Guest, type Lab, type Network, onHost } from './lab.ts';
 import type { Spec, SpecNetwork, WrittenLab } from './schema.ts';
 
 /** The networks of lab.yaml with their defaults. `network: X` is short for `networks: {lan: X}`. */
@@ -70,16 +70,13 @@ export function* networkRules({ network, otherNetworks, networks }: Spec): Gener
 
 /** The network cards of a guest, in the order of the networks. Their MACs differ only in the first byte. */
 export function cardsOf({ networks }: Pick<Lab, 'networks'>, guest: Pick<Guest, 'mac' | 'address'>) {
-  const [first] = networks.map(({ subnet }) => parseSubnet(subnet) as Subnet);
+  const subnetOf = ({ subnet }: Network) => parseSubnet(subnet) as Subnet;
   return networks.map((network, n) => {
-    if (n === 0 || !first) return { network, mac: guest.mac, address: guest.address };
+    if (n === 0) return { network, mac: guest.mac, address: guest.address };
     // The bit with the value 2 marks a MAC that no vendor assigned. The next higher bits are different in each network.
     const byte = (Number.parseInt(guest.mac.slice(0, 2), 16) ^ (4 * n)) | 2;
-    return {
-      network,
-      mac: `${byte.toString(16).padStart(2, '0')}${guest.mac.slice(2)}`,
-      address: sameHostIn(parseSubnet(network.subnet) as Subnet, first, guest.address),
-    };
+    const mac = `${byte.toString(16).padStart(2, '0')}${guest.mac.slice(2)}`;
+    return { network, mac, address: sameHostIn(subnetOf(network), subnetOf(networks[0]), guest.address) };
   });
 }
 

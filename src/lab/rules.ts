@@ -60,14 +60,9 @@ function* quorumDisk({ disks, guests, storage, cluster, fencing }: Spec): Findin
   if (!Object.hasOwn(disks, QUORUM)) {
     const hint = `disks: {${QUORUM}: {size: 10M}}`;
     const expected = `a shared disk called ${QUORUM}`;
-    if (cluster.tieBreaker !== 'none') yield { path, found: `quorum-disk without disks.${QUORUM}`, expected, hint };
-    else
-      yield {
-        path: ['fencing', 'device'],
-        found: `${fencing.device.join(', ')} without disks.${QUORUM}`,
-        expected,
-        hint,
-      };
+    const isTieBreaker = cluster.tieBreaker !== 'none';
+    const found = `${isTieBreaker ? 'quorum-disk' : fencing.device.join(', ')} without disks.${QUORUM}`;
+    yield { path: isTieBreaker ? path : ['fencing', 'device'], found, expected, hint };
   } else if ((disks[QUORUM]?.size ?? leastQuorum) < leastQuorum)
     yield { path: ['disks', QUORUM, 'size'], expected: `at least ${leastQuorum / MiB}M, for a quorum disk` };
   if (storage !== undefined && storage !== 'none' && storage.disk === QUORUM)

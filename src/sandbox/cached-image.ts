@@ -53,15 +53,9 @@ export function cachedImage(placed: Placed, { directory, build }: Build, wanted:
   });
 }
 
-/** Prints the current directory as an archive. It has no device nodes, because each box makes its own. */
-const tar = [
-  'tar',
-  '-cS',
-  '--use-compress-program=gzip -1',
-  '--exclude=./dev/*',
-  '--exclude=./var/lib/*/root/dev/*',
-  '.',
-] as const;
+/** An archive has no device nodes, because each box makes its own. */
+const noDevices = ['--exclude=./dev/*', '--exclude=./var/lib/*/root/dev/*'];
+const tar = ['tar', '-cS', '--use-compress-program=gzip -1', ...noDevices, '.'] as const;
 /**
  * Prints the system in the directory $1 as an archive. tar(1) runs in a user namespace, so that the files have the owners that they have in
  * a box. If tar fails, the word at the end damages the archive, so that unpacking it fails too.

@@ -1,14 +1,33 @@
+import { statSync } from 'node:fs';
+import { homedir, userInfo } from 'node:os';
 import { join } from 'node:path/posix';
 import type { Machine } from '../lab/lab.ts';
 import type { Reader } from '../model/host.ts';
-import { cacheDirectory, ownLabsDirectory } from './paths.ts';
+
+/**
+ * The home directory of the user. With `sudo -E`, HOME is still the directory of the user who called sudo. That user could not use files
+ * that root makes there, so lab uses the home directory of root instead.
+ */
+function ownHome(): string {
+  const user = userInfo();
+  const owner = statSync(homedir(), { throwIfNoEntry: false })?.uid ?? user.uid;
+  return owner === user.uid ? homedir() : user.homedir;
+}
+
+/** The directories `lab` in the directories of the XDG Base Directory Specification. `given` is the value of the XDG variable. */
+const stateIn = (given: string | undefined, home = ownHome) => join(given || join(home(), '.local/state'), 'lab');
+const cacheIn = (given: string | undefined, home = ownHome) => join(given || join(home(), '.cache'), 'lab');
+
+/** The directory for a lab's journal, its ssh configuration, and the boxes on this machine. */
+export const stateDirectory = (lab: string, environment = process.env) =>
+  join(stateIn(environment.XDG_STATE_HOME), lab);
 
 /** The machine that runs lab. */
 export const thisMachine = (environment: NodeJS.ProcessEnv = process.env): Machine => ({
   name: 'local',
   isRoot: process.getuid?.() === 0,
-  state: ownLabsDirectory(environment),
-  cache: cacheDirectory(environment),
+  state: stateIn(environment.XDG_STATE_HOME),
+  cache: cacheIn(environment.XDG_CACHE_HOME),
   buildsImages: true,
 });
 
@@ -23,8 +42,8 @@ export async function otherMachine(host: Reader, local: Reader, login: Machine['
     name: host.name,
     login,
     isRoot: uid === '0',
-    state: join(state || join(home, '.local/state'), 'lab'),
-    cache: join(cache || join(home, '.cache'), 'lab'),
+    state: stateIn(state, () => home),
+    cache: cacheIn(cache, () => home),
     // If neither machine has mmdebstrap, the other machine builds the images, and lab asks the user to install mmdebstrap there.
     buildsImages: haveMmdebstrap[0] === true || haveMmdebstrap[1] !== true,
   };

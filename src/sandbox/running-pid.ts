@@ -1,11 +1,12 @@
 import { dirname } from 'node:path';
+import { textOf } from '../model/change.ts';
 import { CannotRead } from '../model/errors.ts';
 import type { Reader } from '../model/host.ts';
 
 /** The text of a file below /proc. Empty if the process has ended, also if it ended while lab was reading the file. */
 export async function readProc(local: Reader, path: string): Promise<string> {
   try {
-    return new TextDecoder().decode(await local.readFile(`/proc/${path}`));
+    return textOf(await local.readFile(`/proc/${path}`)) ?? '';
   } catch (error) {
     if (error instanceof CannotRead) return '';
     throw error;
@@ -17,7 +18,7 @@ export async function readProc(local: Reader, path: string): Promise<string> {
  * so lab also looks for the directory of the pid file in the arguments of the process.
  */
 export async function runningPid(local: Reader, paths: { readonly pid: string }): Promise<number | undefined> {
-  const pid = Number(new TextDecoder().decode(await local.readFile(paths.pid)).trim());
+  const pid = Number(textOf(await local.readFile(paths.pid)));
   if (!Number.isInteger(pid) || pid <= 0) return undefined;
   const line = await readProc(local, `${pid}/cmdline`);
   return line.includes(`${dirname(paths.pid)}/`) ? pid : undefined;

@@ -4,7 +4,7 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { localChannel } from '../../src/hosts/channel.ts';
 import { ShellHost } from '../../src/hosts/shell-host.ts';
-import { cacheDirectory } from '../../src/sandbox/paths.ts';
+import { thisMachine } from '../../src/sandbox/machines.ts';
 import { missingPackages } from '../../src/steps/packages.ts';
 import { bootMachine } from '../real/machine.ts';
 
@@ -26,7 +26,7 @@ describe.runIf(process.env.LAB_REAL_CLOUD)('guests from a cloud image, for an or
     await local.close();
 
     machine = await bootMachine('bookworm');
-    const [built, image] = [join(cacheDirectory(), 'cloud.qcow2'), join(machine.home, 'cloud.qcow2')];
+    const [built, image] = [join(thisMachine().cache, 'cloud.qcow2'), join(machine.home, 'cloud.qcow2')];
     if (!existsSync(built)) await execa(resolve('test/long/cloud-image.sh'), [built]);
     copyFileSync(built, image);
     const { stdout } = await execa('sha256sum', [image]);

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { execa } from 'execa';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { cacheDirectory } from '../../src/sandbox/paths.ts';
+import { thisMachine } from '../../src/sandbox/machines.ts';
 import { installed } from '../real/machine.ts';
 
 /* `lab` in a container of podman, as in a CI service. Root runs it there. */
@@ -37,7 +37,7 @@ test('with privileges and a volume, a box starts', async () => {
   const { exitCode, all } = await inContainer(
     'lab sandbox up && lab sandbox ssh -- virsh list && lab sandbox destroy',
     ...['--privileged', '--volume', `${volume}:/volume`, '--env', 'XDG_STATE_HOME=/volume'],
-    ...['--volume', `${dirname(cacheDirectory())}:/cache`, '--env', 'XDG_CACHE_HOME=/cache'],
+    ...['--volume', `${dirname(thisMachine().cache)}:/cache`, '--env', 'XDG_CACHE_HOME=/cache'],
   );
   expect(exitCode, all).toBe(0);
 });

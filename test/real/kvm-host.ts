@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
-import { stateDirectory } from '../../src/sandbox/paths.ts';
+import { stateDirectory } from '../../src/sandbox/machines.ts';
 import { directory as parent, type Ended, environment, expectDone, lab as run } from './lab.ts';
 
 /*

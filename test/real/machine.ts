@@ -7,7 +7,7 @@ import { quote } from '../../src/hosts/quote.ts';
 import { systemdIn } from '../../src/sandbox/box/start.ts';
 import { powerCut } from '../../src/sandbox/box/stop.ts';
 import { inUserNamespace } from '../../src/sandbox/namespaces.ts';
-import { cacheDirectory } from '../../src/sandbox/paths.ts';
+import { thisMachine } from '../../src/sandbox/machines.ts';
 
 /** These units would change settings and devices of the machine that runs the test. */
 const masked = ['systemd-sysctl', 'systemd-modules-load', 'systemd-udevd', 'systemd-udev-trigger'];
@@ -22,7 +22,7 @@ exec "$@"`;
 
 /** Installs a Debian server, which stays in the cache. @returns the directory that contains its root directory */
 export async function installed(release: string): Promise<string> {
-  const directory = join(cacheDirectory(), `machine-${release}`);
+  const directory = join(thisMachine().cache, `machine-${release}`);
   if (existsSync(directory)) return directory;
   const fresh = `${directory}.new`;
   rmSync(fresh, { recursive: true, force: true });
@@ -88,7 +88,7 @@ export async function bootMachine(release: string) {
       // The images belong to the users of root's boxes. tar(1) must see them as a box does.
       const tar = ['tar', '-cS', '--exclude=./dev/*', '.'] as const;
       for (const kind of kinds) {
-        const newest = `ls -td ${cacheDirectory()}/${kind}-????????????????/root`;
+        const newest = `ls -td ${thisMachine().cache}/${kind}-????????????????/root`;
         // The images for containers have this directory. The guests of this machine are no containers.
         const ofMachines = 'while read -r root; do [ -e "$root/var/lib/cluster-lab-systems" ] || echo "$root"; done';
         const cwd = (await execa('sh', ['-c', `${newest} | ${ofMachines}`])).stdout.split('\n')[0] ?? '';

@@ -1,15 +1,15 @@
 import { chownSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
-import { cacheDirectory } from '../../src/sandbox/paths.ts';
+import { thisMachine } from '../../src/sandbox/machines.ts';
 import { scratch } from '../cli/process.ts';
 
 test.runIf(process.getuid?.() === 0)('with `sudo -E`, root keeps its files out of the home of the user', () => {
   const home = scratch();
   vi.stubEnv('HOME', home);
   try {
-    expect(cacheDirectory({})).toBe(`${home}/.cache/lab`);
+    expect(thisMachine({}).cache).toBe(`${home}/.cache/lab`);
     chownSync(home, 1000, 1000);
-    expect(cacheDirectory({})).not.toContain(home);
+    expect(thisMachine({}).cache).not.toContain(home);
   } finally {
     vi.unstubAllEnvs();
   }

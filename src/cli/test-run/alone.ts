@@ -5,7 +5,7 @@ import type { Lab } from '../../lab/lab.ts';
 import { Held } from '../../model/errors.ts';
 import type { BoxPaths } from '../../sandbox/box/paths.ts';
 import { endBox } from '../../sandbox/box/stop.ts';
-import { stateDirectory } from '../../sandbox/paths.ts';
+import { stateDirectory } from '../../sandbox/machines.ts';
 import { sharedConnection } from '../places/users-hosts.ts';
 import { sshDirectory } from '../ssh-config.ts';
 

@@ -1,7 +1,7 @@
 import { dirname } from 'node:path/posix';
-import type { Lab, Machine } from '../../lab/lab.ts';
+import { guestsMemory, type Lab, type Machine } from '../../lab/lab.ts';
 import { LabError, Refused } from '../../model/errors.ts';
-import { type Host, type Reader, sayHost } from '../../model/host.ts';
+import { type Argv, type Host, type Reader, sayHost } from '../../model/host.ts';
 import { textOf } from '../../model/change.ts';
 import type { Broken } from '../../steps/step.ts';
 import { installCommands } from '../../steps/packages.ts';
@@ -13,8 +13,7 @@ import { whyNoBox } from './trial.ts';
 const boxMemory = 256;
 
 /** The memory that a box needs with all its guests, in MiB. */
-export const memoryOf = ({ guests }: Pick<Lab, 'guests'>): number =>
-  boxMemory + guests.reduce((sum, { memoryMiB }) => sum + memoryMiB, 0);
+export const memoryOf = (lab: Lab): number => boxMemory + guestsMemory(lab);
 
 /** The free disk space that a new lab needs, in bytes: for the images in the cache, and the first files of the guests. */
 const firstFiles = 4 * 1024 ** 3;
@@ -35,12 +34,10 @@ const appArmorProfile = '/etc/apparmor.d/unshare-userns-restrict';
 const asRoot = ({ login }: Machine) =>
   login ? `log in as root: --host ${login.at.replace(/\/\/(.*@)?/, '//root@')}` : `run lab as root: ${sudoLab()}`;
 
+const outputOf = async (host: Reader, ...argv: Argv) => (await host.read(argv)).stdout.trim();
+
 /** The name of the user on a machine, and the user id. */
-const userOf = async (host: Reader) =>
-  (await Promise.all([host.read(['id', '-un']), host.read(['id', '-u'])])).map(({ stdout }) => stdout.trim()) as [
-    string,
-    string,
-  ];
+const userOf = (host: Reader) => Promise.all([outputOf(host, 'id', '-un'), outputOf(host, 'id', '-u')]);
 
 const otherDisk = 'set XDG_STATE_HOME and XDG_CACHE_HOME to directories on another disk; in a container, on a volume';
 const allowNesting =
@@ -70,14 +67,14 @@ export async function assertMachine(host: Host, tools: readonly string[], lab: L
 }
 
 async function processor(host: Reader): Promise<Broken | undefined> {
-  const machine = (await host.read(['uname', '-m'])).stdout.trim();
+  const machine = await outputOf(host, 'uname', '-m');
   const says = `its processor is ${machine}, and guests need x86_64`;
   return machine === 'x86_64' ? undefined : { says, hint: 'use another: lab up --host ssh://HOST' };
 }
 
 /** Checks the version of Linux. The box needs an overlay in a user namespace (`userxattr`), and Linux can mount one only since 5.11. */
 async function kernel(host: Reader): Promise<Broken | undefined> {
-  const release = (await host.read(['uname', '-r'])).stdout.trim();
+  const release = await outputOf(host, 'uname', '-r');
   const [major = 0, minor = 0] = release.split('.').map(Number);
   if (!(major < 5 || (major === 5 && minor < 11))) return undefined;
   const hint = 'boot a newer kernel; or use another machine: lab up --host ssh://HOST';
@@ -85,11 +82,8 @@ async function kernel(host: Reader): Promise<Broken | undefined> {
 }
 
 /** Names the missing packages. If root runs lab on this machine, lab installs them itself, so nothing is wrong. */
-async function packagesOf(
-  host: Reader,
-  { isRoot, login }: Machine,
-  tools: readonly string[],
-): Promise<Broken | undefined> {
+async function packagesOf(host: Reader, machine: Machine, tools: readonly string[]): Promise<Broken | undefined> {
+  const { isRoot, login } = machine;
   try {
     const commands = await installCommands(host, tools, isRoot ? '' : 'sudo ');
     return commands && (login || !isRoot) ? { says: 'packages are missing', hint: `type: ${commands}` } : undefined;
@@ -133,10 +127,10 @@ async function room(host: Reader, state: string, memory: number): Promise<readon
   let path = state;
   while ((await host.stat(path)) === undefined) path = dirname(path);
   const [disk, meminfo] = await Promise.all([
-    host.read(['stat', '-f', '-c', '%a %S', path]),
+    outputOf(host, 'stat', '-f', '-c', '%a %S', path),
     host.readFile('/proc/meminfo'),
   ]);
-  const [blocks, size] = disk.stdout.trim().split(' ');
+  const [blocks, size] = disk.split(' ');
   const free = Number(blocks) * Number(size);
   const available = Number(/^MemAvailable:\s*(\d+) kB/m.exec(textOf(meminfo) ?? '')?.[1]) / 1024;
   const gib = (bytes: number) => `${(bytes / 1024 ** 3).toFixed(1)} GiB`;
@@ -154,22 +148,18 @@ async function room(host: Reader, state: string, memory: number): Promise<readon
  */
 async function ids(host: Reader): Promise<Broken | undefined> {
   const [username, uid] = await userOf(host);
-  const tables = await Promise.all(
-    [[], ['-g']].map(async (group, n) => {
-      const found = await Promise.all([
-        host.read(['getsubids', ...group, username]),
-        host.readFile(n === 0 ? '/etc/subuid' : '/etc/subgid'),
-      ]);
-      const lines = `${found[0].stdout}\n${textOf(found[1]) ?? ''}`.split('\n');
-      return lines.map((line) => line.split(/[: ]+/).slice(-3));
-    }),
-  );
+  const rowsOf = async (file: string, ...options: readonly string[]) => {
+    const [{ stdout }, bytes] = await Promise.all([
+      host.read(['getsubids', ...options, username]),
+      host.readFile(file),
+    ]);
+    return `${stdout}\n${textOf(bytes) ?? ''}`.split('\n').map((line) => line.split(/[: ]+/).slice(-3));
+  };
+  const tables = await Promise.all([rowsOf('/etc/subuid'), rowsOf('/etc/subgid', '-g')]);
   const isEnough = ([who = '', , count]: readonly string[]) => [username, uid].includes(who) && Number(count) >= 65_536;
   if (tables.every((rows) => rows.some(isEnough))) return undefined;
-  const firstFree = Math.max(
-    100_000,
-    ...tables.flat().map(([, start, count]) => (Number(start) || 0) + (Number(count) || 0)),
-  );
+  const ends = tables.flat().map(([, start, count]) => (Number(start) || 0) + (Number(count) || 0));
+  const firstFree = Math.max(100_000, ...ends);
   const range = `${firstFree}-${firstFree + 65_535}`;
   const hint = `type: sudo usermod --add-subuids ${range} --add-subgids ${range} ${username}`;
   return { says: `${username} has fewer than 65536 subordinate ids in /etc/subuid or /etc/subgid`, hint };

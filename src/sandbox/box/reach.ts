@@ -9,7 +9,7 @@ import type { Argv } from '../../model/host.ts';
 import { boxElsewhere } from '../elsewhere.ts';
 import type { BoxPaths } from './paths.ts';
 import { withoutLogin } from '../../steps/boot-in-namespaces.ts';
-import { intoBox, leaderOf } from './start.ts';
+import { boxNamespaces, intoBox, leaderOf } from './start.ts';
 
 /**
  * Runs a command in a new terminal, which script(1) makes. In the user's own terminal, root in the box could type commands for the user's
@@ -41,7 +41,7 @@ export async function boxChannel(host: ShellHost, paths: BoxPaths): Promise<Chan
     wrap(argv, tty, lock) {
       const enter: Argv = [
         ...withoutLogin,
-        ...['nsenter', ...into, '--mount', '--uts', '--ipc', '--net', '--pid', '--'],
+        ...['nsenter', ...into, ...boxNamespaces, '--'],
         ...['env', '-i', ...environment, ...(tty ? [`TERM=${process.env.TERM ?? 'dumb'}`] : []), ...argv],
       ];
       const locked = lock === undefined ? enter : withWorkLock(lock, enter);

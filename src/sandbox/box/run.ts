@@ -93,23 +93,19 @@ tail --pid="$leader" -s 0.2 -f /dev/null | exec "$@" --exit-fd=0 --userns-path="
  */
 export function connected(placed: Placed, box: Box, { mirror = '', proxy = '' }: Archive): Step {
   return step({ ...placed, settle: { timeoutMs: 30_000, hint: `read its log: ${box.network}` } }, async (readers) => {
-    const leader = await leaderOf(readers.host, box);
-    if (leader === undefined) throw new NotYet('sandbox.run');
-    if (await readers.on(box.name).stat('/sys/class/net/tap0')) return [];
+    const { leader, exists, ip } = await cardIn(readers, box, 'tap0');
+    if (exists) return [];
     const { stdout } = await readers.host.read(['ip', '-4', '-o', 'address', 'show', 'scope', 'global']);
     const addresses = [...stdout.matchAll(/ inet ([\d.]+)/g)].map(([, address = '']) => address);
     const servers = [mirror, proxy].flatMap((url) => (URL.canParse(url) ? new URL(url).hostname : []));
     const blocked = [...metadataServers, ...addresses.filter((address) => !servers.includes(address))];
-    const program: Argv = [
-      ...(['slirp4netns', '--configure', '--mtu=65520'] as const),
-      ...['--disable-host-loopback', '--netns-type=path'],
-    ];
+    const program: Argv = ['slirp4netns', '--configure', '--mtu=65520', '--disable-host-loopback', '--netns-type=path'];
     return [
-      command(['nsenter', ...intoBox(box.machine, leader), '--net', 'ip', '-batch', '-'], {
+      command([...ip, '-batch', '-'], {
         input: blocked.map((address) => `route replace prohibit ${address}\n`).join(''),
         why: `keep the guests away from ${sayHost(box.machine.name)}, and from the servers where clouds hand out its credentials`,
       }),
-      command(['setsid', '--fork', 'sh', '-c', slirp, box.network, String(leader), ...withTun(box.machine, program)], {
+      command(['setsid', '--fork', 'sh', '-c', slirp, box.network, leader, ...withTun(box.machine, program)], {
         why: program.join(' '),
       }),
     ];
@@ -122,7 +118,8 @@ export function connected(placed: Placed, box: Box, { mirror = '', proxy = '' }:
  */
 export function linked(placed: Placed, first: Box, other: Box): Step {
   return step(placed, async (readers) => {
-    const [one, two] = await Promise.all([cardTo(readers, first, other), cardTo(readers, other, first)]);
+    const cardTo = (from: Box, to: Box) => cardIn(readers, from, `${linkPrefix}${to.name}`);
+    const [one, two] = await Promise.all([cardTo(first, other), cardTo(other, first)]);
     if (one.exists && two.exists) return [];
     return [
       ...[one, two].filter(({ exists }) => exists).map(({ ip, card }) => command([...ip, 'link', 'delete', card])),
@@ -131,11 +128,10 @@ export function linked(placed: Placed, first: Box, other: Box): Step {
   });
 }
 
-/** The network card in `box` that leads to `other`, and the beginning of ip(8) commands for the network of `box`. */
-async function cardTo(readers: Readers, box: Box, other: Box) {
+/** Reads whether a box has a network card. `ip` is the beginning of ip(8) commands for the network of the box. */
+async function cardIn(readers: Readers, box: Box, card: string) {
   const leader = await leaderOf(readers.host, box);
   if (leader === undefined) throw new NotYet('sandbox.run');
-  const card = `${linkPrefix}${other.name}`;
   const exists = (await readers.on(box.name).stat(`/sys/class/net/${card}`)) !== undefined;
   const ip: Argv = ['nsenter', ...intoBox(box.machine, leader), '--net', 'ip'];
   return { leader: String(leader), card, exists, ip };

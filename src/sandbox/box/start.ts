@@ -56,6 +56,9 @@ for cgroup in /sys/fs/cgroup /sys/fs/cgroup/unified; do
 done
 exec "$@"`;
 
+/** The namespaces that unshare(1) makes for a box, and that nsenter(1) joins. */
+export const boxNamespaces = ['--mount', '--uts', '--ipc', '--net', '--pid'];
+
 interface BoxOptions {
   /** The directory of the images in the box. */
   readonly images: string;
@@ -82,17 +85,7 @@ export function systemdIn(
   // This argument marks the process: runningPid and end_box look for the directory with a slash at its end.
   const state = `${directory}/`;
   const gathering = (script: string) => ['sh', '-c', script, state, ...binds, '--'] as const;
-  const newNamespaces = [
-    'unshare',
-    '--mount',
-    '--uts',
-    '--ipc',
-    '--net',
-    '--pid',
-    '--cgroup',
-    '--fork',
-    '--kill-child',
-  ] as const;
+  const newNamespaces = ['unshare', ...boxNamespaces, '--cgroup', '--fork', '--kill-child'] as const;
   const booting = ['sh', '-c', boot, state, host, ...binds];
   return [
     ...(['sh', '-c', inBackground, state, inOwnCgroup] as const),
@@ -136,12 +129,9 @@ export function boxStarted(placed: Placed, box: Box, { images, copied, others }:
         const inNamespace = (argv: Argv): Argv =>
           sibling === undefined ? inUserNamespace(argv) : ['nsenter', ...intoBox(box.machine, sibling), ...argv];
         // Pairs for `gather`: a path on the machine, and its path in the box.
-        const shared = [box.ssh, '/root/.ssh', box.names, '/etc/hosts', box.power, powerDirectory];
-        const binds = [
-          ...[box.images, images],
-          ...(others.length > 0 ? shared : []),
-          ...copies.flatMap(({ binds }) => binds),
-        ];
+        const shared =
+          others.length > 0 ? [box.ssh, '/root/.ssh', box.names, '/etc/hosts', box.power, powerDirectory] : [];
+        const binds = [box.images, images, ...shared, ...copies.flatMap(({ binds }) => binds)];
         const why = `start systemd in namespaces of its own, with ${join(box.host, 'root')} and ${box.changes}`;
         return [
           ...copies.flatMap(({ changes }) => changes),

@@ -41,22 +41,16 @@ export function boxChapter({ lab, hostPackages, guestImages, dom0 }: Wanted): Ch
   const { machine } = first;
   const place = placesOn('sandbox', machine.name);
   const hasOthers = others.length > 0;
+  const labImages = guestImages.map(({ image }) => image);
   const rootIn = (cache: string) => hostRoot(cache, boxImage(hostPackages, lab.archive));
   const root = rootIn(machine.cache);
-  const guests = guestImages.map((guest) => ({
-    ...guest.image,
-    isLayer: guest.directory !== undefined,
-    ...guestsRoot(machine.cache, guest),
-  }));
-  const layers = guests.flatMap(({ isLayer, directory }) => (isLayer ? [join(directory, 'root')] : []));
+  const cachedRoot = (guest: GuestImage) => join(guestsRoot(machine.cache, guest).directory, 'root');
+  const layers = guestImages.filter(({ directory }) => directory !== undefined).map(cachedRoot);
   const xenIn = (cache: string) => dom0Files(cache, dom0Image(dom0?.packages ?? [], lab.archive));
   const xen = dom0 && xenIn(machine.cache);
 
   // lab installs packages only on the machine that it runs on. On others, assertMachine (machine.ts) names the missing ones.
-  const tools = boxTools(
-    machine,
-    guestImages.map(({ image }) => image),
-  );
+  const tools = boxTools(machine, labImages);
   const installed = machine.login ? [] : [packages(place('packages', 'Install mmdebstrap and slirp4netns', []), tools)];
   const builder = machine.buildsImages ? machine : thisMachine();
   // The steps that build an image, and copy it if the boxes are on another machine than the builder. If the path `used` exists, the boxes
@@ -85,11 +79,11 @@ export function boxChapter({ lab, hostPackages, guestImages, dom0 }: Wanted): Ch
   const images = imagesCopied(
     place('images', 'Copy the images', [...guestsBuilt, ...xenBuilt, made]),
     boxes,
-    guests.map(({ directory, path }) => join(directory, 'root', dirname(path))),
+    guestImages.map((guest) => join(cachedRoot(guest), dirname(guest.image.path))),
     xen && ((fresh) => lab.disks.flatMap((disk) => forDom0(fresh, xen.directory, disk, machine))),
   );
   const power = hasOthers ? [powerSwitched(place('power', 'Start the power switch of the hosts', [made]), boxes)] : [];
-  const copied = guestImages.flatMap(({ image: { install } }) => (install.by === 'copy' ? [install.from] : []));
+  const copied = labImages.flatMap(({ install }) => (install.by === 'copy' ? [install.from] : []));
   const runs: Step[] = [];
   for (const box of boxes) {
     // The first box makes the user namespace, which the other boxes join.

@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import type { Lab } from '../../lab/lab.ts';
 import { command } from '../../model/change.ts';
 import type { Chapter, Step } from '../../model/step.ts';
+import { placesOn, step } from '../../steps/step.ts';
 import { withOwnMounts } from '../namespaces.ts';
 import { runningPid } from '../running-pid.ts';
 import { boxesOf, type BoxPaths, furtherBox } from './paths.ts';
@@ -44,29 +45,22 @@ export const powerCut = ({ state }: Pick<BoxPaths, 'state'>) =>
 /** Ends all boxes of a lab, and those of its further clusters. For running guests, this is like a power failure. */
 export function boxesStopped(lab: Lab): Step {
   const [first, ...others] = boxesOf(lab);
-  return {
-    id: 'sandbox.stop',
-    title: 'Stop the box',
-    on: first.machine.name,
-    after: [],
-    async check({ host }) {
-      const [switchPid, clusters = []] = await Promise.all([
-        runningPid(host, { pid: first.powerPid }),
-        host.list(first.jobs),
-      ]);
-      const boxes = [first, ...others, ...clusters.map((cluster) => furtherBox(lab.name, first, cluster))];
-      // If somebody deleted the directory of a box, there is no pid file. The box can then be found only by the arguments of its processes.
-      // In the regular expression for pgrep(1), a dot stands for any special character.
-      const argument = (state: string) => ` ${state.replace(/[^\w/-]/g, '.')}/ `;
-      const started = await Promise.all(
-        boxes.map(async ({ pid, state }) =>
-          (await host.stat(pid)) ? true : (await host.read(['pgrep', '-f', argument(state)])).code === 0,
-        ),
-      );
-      const end = command(['kill', String(switchPid)], { why: 'end the power switch of the boxes' });
-      return [...(switchPid === undefined ? [] : [end]), ...boxes.filter((_, n) => started[n]).map(powerCut)];
-    },
-  };
+  const place = placesOn('sandbox', first.machine.name);
+  return step(place('stop', 'Stop the box', []), async ({ host }) => {
+    const [switchPid, clusters = []] = await Promise.all([
+      runningPid(host, { pid: first.powerPid }),
+      host.list(first.jobs),
+    ]);
+    const boxes = [first, ...others, ...clusters.map((cluster) => furtherBox(lab.name, first, cluster))];
+    // If somebody deleted the directory of a box, there is no pid file. The box can then be found only by the arguments of its processes.
+    // In the regular expression for pgrep(1), a dot stands for any special character.
+    const argument = (state: string) => ` ${state.replace(/[^\w/-]/g, '.')}/ `;
+    const isStarted = async ({ pid, state }: BoxPaths) =>
+      (await host.stat(pid)) !== undefined || (await host.read(['pgrep', '-f', argument(state)])).code === 0;
+    const started = await Promise.all(boxes.map(isStarted));
+    const end = command(['kill', String(switchPid)], { why: 'end the power switch of the boxes' });
+    return [...(switchPid === undefined ? [] : [end]), ...boxes.filter((_, n) => started[n]).map(powerCut)];
+  });
 }
 
 /** Removes everything that belongs to the sandbox of a lab. Finished images stay in the cache for other sandboxes. */
@@ -74,23 +68,18 @@ export function sandboxDestroyed(lab: Lab): Chapter {
   const [{ state, jobs, cache, machine }] = boxesOf(lab);
   const stop = boxesStopped(lab);
   const destroys = `the sandbox of ${lab.name}, with all its guests`;
-  const removed: Step = {
-    id: 'sandbox.destroy',
-    title: `Remove ${state}`,
-    on: machine.name,
-    after: [stop],
-    async check({ host }) {
-      const [stateExists, jobsExist, images = []] = await Promise.all([
-        host.stat(state),
-        host.stat(jobs),
-        host.list(cache),
-      ]);
-      // Until an image is complete, its name ends with the name of the lab that builds it (cached-image.ts).
-      const unfinished = images.filter((name) => name.endsWith(`.${lab.name}`)).map((name) => join(cache, name));
-      return [...(stateExists ? [state] : []), ...(jobsExist ? [jobs] : []), ...unfinished].map((path) =>
-        command(withOwnMounts(machine, ['rm', '-rf', '--one-file-system', path]), { why: `rm -rf ${path}`, destroys }),
-      );
-    },
-  };
+  const place = placesOn('sandbox', machine.name);
+  const removed = step(place('destroy', `Remove ${state}`, [stop]), async ({ host }) => {
+    const [stateExists, jobsExist, images = []] = await Promise.all([
+      host.stat(state),
+      host.stat(jobs),
+      host.list(cache),
+    ]);
+    // Until an image is complete, its name ends with the name of the lab that builds it (cached-image.ts).
+    const unfinished = images.filter((name) => name.endsWith(`.${lab.name}`)).map((name) => join(cache, name));
+    return [...(stateExists ? [state] : []), ...(jobsExist ? [jobs] : []), ...unfinished].map((path) =>
+      command(withOwnMounts(machine, ['rm', '-rf', '--one-file-system', path]), { why: `rm -rf ${path}`, destroys }),
+    );
+  });
   return { id: 'sandbox', title: 'Destroy the sandbox', nodes: [stop, removed] };
 }

@@ -1,5 +1,5 @@
 import { dirname } from 'node:path';
-import type { Guest, Lab } from '../../lab/lab.ts';
+import { type Guest, guestsMemory, type Lab } from '../../lab/lab.ts';
 import { boxAddress } from './image.ts';
 
 /** The memory of dom0, in MiB. */
@@ -10,13 +10,7 @@ const linuxOptions =
   'root=/dev/vda rw console=hvc0 net.ifnames=0 mitigations=off norandmaps cryptomgr.notests systemd.default_timeout_start_sec=900';
 
 /** The memory of the virtual machine that runs Xen, in MiB: for dom0, 1 GiB for Xen itself, and at least 2 GiB for the guests. */
-export const machineMemory = ({ guests }: Pick<Lab, 'guests'>): number =>
-  dom0Memory +
-  1024 +
-  Math.max(
-    2048,
-    guests.reduce((sum, { memoryMiB }) => sum + memoryMiB, 0),
-  );
+export const machineMemory = (lab: Lab): number => dom0Memory + 1024 + Math.max(2048, guestsMemory(lab));
 
 /**
  * The virtual machine in which Xen and dom0 run (libvirt, Domain XML format). QEMU boots them with its multiboot loader. libvirt has no

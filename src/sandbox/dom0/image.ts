@@ -1,6 +1,6 @@
 import { basename, join } from 'node:path';
 import type { Archive, Disk, Machine } from '../../lab/lab.ts';
-import { type Change, command } from '../../model/change.ts';
+import { command } from '../../model/change.ts';
 import { type DebianImage, sshdReadsOnce } from '../../steps/debian-image.ts';
 import { buildImage, ext4Of, imageKey } from '../../steps/system-image.ts';
 import type { Build } from '../cached-image.ts';
@@ -76,21 +76,12 @@ export function dom0Files(cache: string, image: DebianImage): Build {
  * Makes a disk for dom0 with the images of the guests, which are in `fresh`. Then `fresh` gets this disk and the files of dom0 instead.
  * @param dom0 the directory in the cache with the files of dom0
  */
-export function forDom0(
-  fresh: string,
-  dom0: string,
-  { name, path, bytes = 0 }: Disk,
-  machine: Machine,
-): readonly Change[] {
+export function forDom0(fresh: string, dom0: string, { name, path, bytes = 0 }: Disk, machine: Machine) {
   const disk = `${fresh}.${name}`;
+  // dom0 has no user namespace, so its images belong to root.
+  const makeDisk = ['sh', '-c', 'chown -R 0:0 "$0" && exec "$@"', fresh, ...ext4Of(fresh, disk, bytes)] as const;
   return [
-    // dom0 has no user namespace, so its images belong to root.
-    command(
-      withOwnMounts(machine, ['sh', '-c', 'chown -R 0:0 "$0" && exec "$@"', fresh, ...ext4Of(fresh, disk, bytes)]),
-      {
-        why: `make a disk for dom0 with the images in ${fresh}`,
-      },
-    ),
+    command(withOwnMounts(machine, makeDisk), { why: `make a disk for dom0 with the images in ${fresh}` }),
     command(['rm', '-rf', fresh]),
     command(['cp', '-aT', '--reflink=auto', '--sparse=always', dom0, fresh]),
     command(['mv', disk, join(fresh, basename(path))]),
