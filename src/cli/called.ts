@@ -18,6 +18,9 @@ export const typed = (hint: string): string =>
 /** The path of the program that the user started. It may be a symbolic link. */
 const script = process.argv[1] ?? '';
 
+/** The paths of Node and of the lab program. */
+export const labProgram = [process.execPath, script] as const;
+
 /** How somebody started lab: `lab`, `./lab`, `../lab/lab`, `npx lab` or `node dist/lab.js`. */
 function asCalled(): string {
   const { PATH = '' } = process.env;
@@ -49,6 +52,6 @@ function asRoot(): string {
     'sudo',
     ...(secretNames.length > 0 ? [`--preserve-env=${secretNames.join()}`] : []),
     ...(assignments.length > 0 ? ['env', ...assignments] : []),
-    ...[process.execPath, script],
+    ...labProgram,
   ]);
 }

@@ -4,9 +4,13 @@ import type { Hosts } from '../model/host.ts';
 /** The hosts to which lab has connections. `main` closes these at the end, because open connections keep the process running. */
 export const openHosts = new Set<Hosts>();
 
-export async function closeOpenHosts(): Promise<void> {
-  await Promise.all([...openHosts].map((hosts) => hosts.close()));
-  openHosts.clear();
+/** Ctrl-C, kill(1), and a closed terminal. */
+export const endingSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+
+/** Handles signals until somebody calls the returned function. */
+export function onSignals(signals: readonly NodeJS.Signals[], handle: (signal: NodeJS.Signals) => void): () => void {
+  for (const signal of signals) process.on(signal, handle);
+  return () => signals.forEach((signal) => process.off(signal, handle));
 }
 
 let isTerminalGone = false;

@@ -1,4 +1,5 @@
 import { type ChildProcess, spawn, type StdioOptions } from 'node:child_process';
+import { once } from 'node:events';
 import { isatty } from 'node:tty';
 import { answeringGuests } from '../checks/addresses.ts';
 import { killGroup } from '../hosts/shell-host.ts';
@@ -6,6 +7,7 @@ import type { Guest } from '../lab/lab.ts';
 import type { Argv, HostName, Hosts } from '../model/host.ts';
 import { typed } from './called.ts';
 import type { Context } from './context.ts';
+import { onSignals } from './exit.ts';
 
 /**
  * The command for the words after `--` in `lab ssh molly -- ls`. As with ssh(1), a single word can be a whole command line. Without words, the
@@ -31,12 +33,8 @@ export async function shellOn(hosts: Hosts, host: HostName, words: readonly stri
   if (child.stdin) process.stdin.pipe(child.stdin);
   child.stdout?.pipe(process.stdout, { end: false });
   child.stderr?.pipe(process.stderr, { end: false });
-  try {
-    return await ended(child);
-  } finally {
-    // Otherwise lab would keep running until the user ends the input.
-    if (child.stdin) process.stdin.destroy();
-  }
+  // Stop reading stdin. Otherwise lab would keep running until the user ends the input.
+  return ended(child).finally(() => child.stdin && process.stdin.destroy());
 }
 
 /**
@@ -45,12 +43,8 @@ export async function shellOn(hosts: Hosts, host: HostName, words: readonly stri
  */
 export function startApart([program, ...args]: Argv, stdio: StdioOptions): ChildProcess {
   const child = spawn(program, args, { stdio, detached: true });
-  for (const signal of ['SIGINT', 'SIGHUP'] as const) {
-    const passOn = () => killGroup(child.pid, signal);
-    process.on(signal, passOn);
-    child.once('close', () => process.off(signal, passOn));
-  }
-  return child;
+  const stopPassingOn = onSignals(['SIGINT', 'SIGHUP'], (signal) => killGroup(child.pid, signal));
+  return child.once('close', stopPassingOn);
 }
 
 /**
@@ -63,25 +57,14 @@ export async function tellIfSilent({ hosts, lab }: Context, guest: Guest): Promi
   process.stderr.write(`lab: ${guest.name} does not answer yet; to see why: ${typed(`lab console ${guest.name}`)}\n`);
 }
 
-/** Runs a program that uses lab's stdin, stdout and stderr. @returns the exit code */
-export const handOver = ([program, ...args]: Argv): Promise<number> =>
-  leavingCtrlC(() => ended(spawn(program, args, { stdio: 'inherit' })));
-
-/** Ignores Ctrl-C in lab during `run`, because the program that `run` starts gets it too. */
-export async function leavingCtrlC<T>(run: () => Promise<T>): Promise<T> {
-  const ignore = () => {};
-  process.on('SIGINT', ignore);
-  try {
-    return await run();
-  } finally {
-    process.off('SIGINT', ignore);
-  }
+/** Runs a program that uses lab's stdin, stdout and stderr. lab ignores Ctrl-C meanwhile, because the program gets it too. @returns the exit code */
+export function handOver([program, ...args]: Argv): Promise<number> {
+  const stopIgnoring = onSignals(['SIGINT'], () => {});
+  return ended(spawn(program, args, { stdio: 'inherit' })).finally(stopIgnoring);
 }
 
 /** Waits until a program has ended and its output is complete. @returns the exit code */
-export function ended(child: ChildProcess): Promise<number> {
-  return new Promise((resolve, reject) => {
-    child.on('error', reject);
-    child.on('close', (code, signal) => resolve(code ?? (signal === 'SIGINT' ? 130 : 1)));
-  });
+export async function ended(child: ChildProcess): Promise<number> {
+  const [code, signal] = await once(child, 'close');
+  return code ?? (signal === 'SIGINT' ? 130 : 1);
 }

@@ -38,7 +38,7 @@ export function labReaderFor({ file, hypervisor, host: at, adopt = [] }: WhichLa
 }
 
 /** The domains and files of a lab. With `--adopt`, lab takes them over if somebody made them by hand. */
-export function thingsOf(lab: Lab): readonly string[] {
+function thingsOf(lab: Lab): readonly string[] {
   const perGuest = lab.guests.flatMap(({ name, domainFile, disk }) => [name, domainFile, disk]);
   const shared = [lab.image, ...lab.disks].map(({ path }) => path);
   return [...perGuest, ...shared, lab.fencing.key, ...driversFor(lab).fencing.files(lab)];

@@ -3,7 +3,7 @@ import { Command, CommanderError } from 'commander';
 import { version } from '../../package.json';
 import { LabError } from '../model/errors.ts';
 import { typed } from './called.ts';
-import { closeOpenHosts, outputFailed } from './exit.ts';
+import { openHosts, outputFailed } from './exit.ts';
 import { readingLine } from './reading-line.ts';
 import { cleanAll } from './terminal.ts';
 
@@ -91,7 +91,7 @@ export async function main(argv: readonly string[]): Promise<void> {
       process.exitCode = error.exitCode;
     } else throw error;
   } finally {
-    await closeOpenHosts();
+    await Promise.all([...openHosts].map((hosts) => hosts.close()));
   }
 }
 

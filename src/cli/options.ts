@@ -1,5 +1,6 @@
 import { Command, Option } from 'commander';
 import { hypervisors } from '../drivers/index.ts';
+import { quoteWord } from '../hosts/quote.ts';
 import { WHERE_EXPECTED } from '../lab/values.ts';
 import { badInput } from '../model/errors.ts';
 
@@ -19,18 +20,32 @@ export interface WhichLab {
 
 /** Makes a command with the options that all commands for labs have. @param help the text after the options in `--help` */
 export function labCommand(help = ''): Command {
+  const file = 'the lab; default: lab.yaml here, else a lab with two guests, molly and frederick';
   return new Command()
     .addHelpText('after', help)
-    .addOption(file('the lab; default: lab.yaml here, else a lab with two guests, molly and frederick'))
-    .addOption(host())
-    .addOption(hypervisor());
+    .addOption(new Option('-f, --file <lab.yaml>', file).env('LAB_FILE'))
+    .addOption(new Option('--host <WHERE>', `the host: ${WHERE_EXPECTED}`).env('LAB_HOST'))
+    .addOption(
+      new Option('--hypervisor <NAME>', 'what runs the guests; default: xen if the host is a Xen dom0, else kvm')
+        .choices(Object.keys(hypervisors))
+        .env('LAB_HYPERVISOR'),
+    );
 }
 
-/** The options that choose the same lab again: `--file trixie.yaml --host local`. */
-export const optionsOf = ({ file, host, hypervisor }: WhichLab): readonly string[] =>
-  Object.entries({ file, host, hypervisor }).flatMap(([name, value]) =>
-    value === undefined ? [] : [`--${name}`, value],
-  );
+/** Adds a command for labs below another command: `lab sandbox up`. */
+export function subcommand(parent: Command, name: string, description: string): Command {
+  const command = labCommand().name(name).description(description);
+  parent.addCommand(command);
+  return command;
+}
+
+/** Writes values as options: `--file trixie.yaml --host local`. Leaves out those that are undefined. */
+export const asOptions = (values: Readonly<Record<string, string | number | undefined>>): readonly string[] =>
+  Object.entries(values).flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, String(value)]));
+
+/** Adds the options that choose the same lab again to a command. */
+export const resumeCommand = (command: string, { file, host, hypervisor, hosts }: WhichLab): string =>
+  [command, ...asOptions({ file, host, hypervisor, hosts }).map(quoteWord)].join(' ');
 
 /** Separates the two meanings of `--host`: a host of the lab (`host2`), or the place of the lab (`ssh://root@ayanami`). */
 export function splitHost<T extends WhichLab>(options: T): { readonly which: T; readonly hostName?: string } {
@@ -38,15 +53,6 @@ export function splitHost<T extends WhichLab>(options: T): { readonly which: T; 
   if (host === undefined || ['local', 'sandbox'].includes(host) || host.includes(':')) return { which: options };
   return { which: rest as T, hostName: host };
 }
-
-const file = (description: string) => new Option('-f, --file <lab.yaml>', description).env('LAB_FILE');
-
-const host = () => new Option('--host <WHERE>', `the host: ${WHERE_EXPECTED}`).env('LAB_HOST');
-
-const hypervisor = () =>
-  new Option('--hypervisor <NAME>', 'what runs the guests; default: xen if the host is a Xen dom0, else kvm')
-    .choices(Object.keys(hypervisors))
-    .env('LAB_HYPERVISOR');
 
 export const json = () => new Option('--json', 'print JSON, one object per line');
 
@@ -67,3 +73,7 @@ export function time(text: string): number {
   if (unit) return Number(number) * units[unit as keyof typeof units];
   throw badInput('TIME', `found "${text}", expected a time: 200ms, 90s, 2m or 1h`);
 }
+
+/** An option whose value is a time, in milliseconds. @param byDefault such as `90s` */
+export const timeOption = (flags: string, description: string, byDefault: string) =>
+  new Option(flags, description).argParser(time).default(time(byDefault), byDefault);

@@ -1,8 +1,5 @@
-import { type Plan, plan } from '../engine/plan.ts';
 import { editedFiles, type FileChange } from '../model/change.ts';
 import { badInput, Declined } from '../model/errors.ts';
-import type { Chapter } from '../model/step.ts';
-import type { Context } from './context.ts';
 import { diffOf } from './reporters/changes.ts';
 import { clean, tidy } from './reporters/words.ts';
 import { withCursor } from './terminal.ts';
@@ -20,12 +17,6 @@ export async function askConsent(yes: boolean | undefined, command: string, ques
   if (yes) return true;
   if (process.stdin.isTTY) return ask(question);
   throw badInput(command, 'there is no terminal to ask on', 'agree beforehand: --yes');
-}
-
-/** Plans a run without printing anything. */
-export function planOf({ hosts, journal }: Context, chapters: readonly Chapter[]): Promise<Plan> {
-  const nodes = chapters.flatMap((chapter) => chapter.nodes);
-  return plan(nodes, { hosts, proofs: journal });
 }
 
 /** Prints what a run would destroy, and asks whether to go on. @throws Declined; BadInput if there is no terminal for the question */

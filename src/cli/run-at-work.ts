@@ -2,7 +2,7 @@ import type { Unfinished } from '../engine/journal.ts';
 import type { Context } from './context.ts';
 
 /** A run that holds the lock of the lab. */
-export interface RunAtWork extends Partial<Unfinished> {
+interface RunAtWork extends Partial<Unfinished> {
   /** The text in the lock file: `root@ayanami, pid 4711, since 2026-12-20T19:13:49.664Z`. */
   readonly who: string;
 }

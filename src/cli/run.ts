@@ -2,7 +2,6 @@ import { writeFile } from 'node:fs/promises';
 import { readFault } from '../engine/apply.ts';
 import type { RunOptions } from '../engine/run-options.ts';
 import { dryRun, up } from '../engine/up.ts';
-import { quote } from '../hosts/quote.ts';
 import { badInput, Interrupted, LabError, NotYet } from '../model/errors.ts';
 import type { Hosts, Lock } from '../model/host.ts';
 import type { Chapter } from '../model/step.ts';
@@ -10,9 +9,9 @@ import { boxesGetKvm } from '../sandbox/box/kvm.ts';
 import { runningPid } from '../sandbox/running-pid.ts';
 import type { Context } from './context.ts';
 import { withCause } from './diagnosis.ts';
-import { terminalIsGone } from './exit.ts';
+import { endingSignals, onSignals, terminalIsGone } from './exit.ts';
 import { labFile } from './lab-file.ts';
-import type { WhichLab } from './options.ts';
+import { resumeCommand, type WhichLab } from './options.ts';
 import { newBox } from './places/sandbox.ts';
 import { askToLose, mayOverwrite } from './questions.ts';
 import { readingLine } from './reading-line.ts';
@@ -146,7 +145,7 @@ function untilInterrupted(hosts: Hosts, lock: Lock | undefined, note: (says: str
     note('the connection that held the lock of the lab is lost; waiting for running steps to end');
     stopping.abort(new LabError('the lock of the lab was lost: another run may hold it now', 'run it again'));
   });
-  const onSignal = (name: NodeJS.Signals) => {
+  const stopListening = onSignals(endingSignals, (name) => {
     if (name === 'SIGHUP') terminalIsGone();
     if (breaking.signal.aborted) process.exit(130);
     if (stopping.signal.aborted) {
@@ -157,19 +156,6 @@ function untilInterrupted(hosts: Hosts, lock: Lock | undefined, note: (says: str
     }
     note('waiting for running steps to end; press Ctrl-C again to interrupt them');
     stopping.abort(new Interrupted('interrupted'));
-  };
-  const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-  for (const name of signals) process.on(name, onSignal);
-  const stopListening = () => {
-    for (const name of signals) process.off(name, onSignal);
-  };
+  });
   return { signal: stopping.signal, broken: breaking.signal, stopListening };
-}
-
-/** The command with the options of this run that choose the lab. */
-export function resumeCommand(command: string, which: WhichLab): string {
-  const options = (['file', 'host', 'hypervisor', 'hosts'] as const).flatMap((name) =>
-    which[name] === undefined ? [] : [`--${name}`, String(which[name])],
-  );
-  return options.length > 0 ? `${command} ${quote(options)}` : command;
 }

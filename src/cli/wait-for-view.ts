@@ -9,23 +9,17 @@ import { until } from '../model/until.ts';
 import type { Context } from './context.ts';
 
 /** Says what lab still waits for, as the end of an error message. Undefined if the wait is over. */
-export type Problem = (view: ClusterView) => string | undefined;
+type Problem = (view: ClusterView) => string | undefined;
 
-export interface Seen {
-  readonly guest: Guest;
-  readonly view: ClusterView;
-}
-
-/** Waits until one guest sees no problem. A guest that hangs does not delay the others. @throws LabError */
-export async function waitForView(
-  context: Context,
-  guests: readonly Guest[],
-  problem: Problem,
-  within: number,
-): Promise<Seen> {
-  const { lab, hosts } = context;
+/**
+ * Waits until one node sees no problem. A node that hangs does not delay the others.
+ * @param except a node that lab does not read
+ * @throws LabError
+ */
+export async function waitForView({ lab, hosts }: Context, problem: Problem, timeoutMs: number, except?: string) {
   const { view: read } = driversFor(lab).cluster;
   if (!read) throw new LabError(`${lab.name} has no cluster`, 'cluster.stack in lab.yaml chooses one');
+  const guests = nodesOnly(lab).guests.filter(({ name }) => name !== except);
   let lastProblem = 'no guest with a running cluster answers';
   let known: ReadonlySet<string> | undefined;
   const tellNewFailures = ({ failed = [] }: ClusterView) => {
@@ -43,18 +37,18 @@ export async function waitForView(
       lastProblem = currentProblem ?? lastProblem;
       return view && currentProblem === undefined && { guest, view };
     };
-    return until(readOnce, within, stopper.signal);
+    return until(readOnce, timeoutMs, stopper.signal);
   };
-  const timeout = setTimeout(within, undefined, { signal: stopper.signal }).catch(() => undefined);
+  const timeout = setTimeout(timeoutMs, undefined, { signal: stopper.signal }).catch(() => undefined);
   const seen = await Promise.race([timeout, ...guests.map(watch)]).finally(() => stopper.abort());
   if (seen) return seen;
-  throw new LabError(`after ${within / 1000} s, ${lastProblem}`);
+  throw new LabError(`after ${timeoutMs / 1000} s, ${lastProblem}`);
 }
 
 /** The cluster as a guest with quorum sees it. @throws LabError if no such guest answers within a minute */
 export async function quorateView(context: Context): Promise<ClusterView> {
   const problem: Problem = ({ quorate }) => (quorate ? undefined : 'the cluster has no quorum');
-  return (await waitForView(context, nodesOnly(context.lab).guests, problem, 60_000)).view;
+  return (await waitForView(context, problem, 60_000)).view;
 }
 
 /** @throws BadInput if the cluster has no such resource, group or clone */

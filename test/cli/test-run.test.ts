@@ -30,7 +30,7 @@ async function run(
       wrap: (argv: Argv) => argv,
       record: async (name: string) => ({
         directory,
-        end: async ({ passed, command }: Ended) => void calls.push(`${name} ${passed} ${command}`),
+        end: async ({ passed, command }: Partial<Ended>) => void calls.push(`${name} ${passed} ${command}`),
       }),
     };
   });

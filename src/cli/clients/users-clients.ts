@@ -1,9 +1,9 @@
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { type Command, Option } from 'commander';
+import type { Command } from 'commander';
 import type { Lab } from '../../lab/lab.ts';
 import { badInput } from '../../model/errors.ts';
-import { time } from '../options.ts';
+import { asOptions, timeOption } from '../options.ts';
 import { counted, elapsed } from '../reporters/words.ts';
 import { assertProgram, runTest } from '../test-run/program.ts';
 import type { Surroundings } from '../test-run/surroundings.ts';
@@ -29,11 +29,7 @@ export const withClientOptions = (command: Command): Command =>
       'a client: stores its argument, a number; exit code 0: acknowledged; may print who answered',
     )
     .option('--read <program>', 'a client: prints all stored numbers; default of both: clients in lab.yaml')
-    .addOption(
-      new Option('--back-within <time>', 'how long the clients may get no answer')
-        .argParser(time)
-        .default(60_000, '60s'),
-    );
+    .addOption(timeOption('--back-within <time>', 'how long the clients may get no answer', '60s'));
 
 /** The clients that the options or lab.yaml name. Undefined if there are none. @throws BadInput */
 export function chosenClients({ clients }: Lab, options: ClientOptions): ClientChoices | undefined {
@@ -46,10 +42,8 @@ export function chosenClients({ clients }: Lab, options: ClientOptions): ClientC
 }
 
 /** The options that choose the same clients again. */
-export const clientWords = ({ write, read, backWithin }: ClientOptions): readonly string[] => [
-  ...Object.entries({ write, read }).flatMap(([name, path]) => (path === undefined ? [] : [`--${name}`, path])),
-  ...(backWithin === 60_000 ? [] : ['--back-within', `${backWithin / 1000}s`]),
-];
+export const clientWords = ({ write, read, backWithin = 60_000 }: Partial<ClientOptions>): readonly string[] =>
+  asOptions({ write, read, 'back-within': backWithin === 60_000 ? undefined : `${backWithin / 1000}s` });
 
 /** How long a program of the user may take for one request, in milliseconds. */
 const requestTimeoutMs = 10_000;

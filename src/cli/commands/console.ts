@@ -16,8 +16,7 @@ export const command = labCommand()
         `its log, on ${guest.host}: ${lab.firstHost.consoles}/guest-${name}.log`,
       );
     process.stderr.write(`lab: the console of ${name}; leave it with Ctrl-]\n`);
+    const argv = driversFor(lab).hypervisor.argv('console', guest);
     // `true` gives the command a terminal.
-    process.exitCode = await handOver(
-      await hosts.argv(guest.host, driversFor(lab).hypervisor.argv('console', guest), true),
-    );
+    process.exitCode = await handOver(await hosts.argv(guest.host, argv, true));
   });

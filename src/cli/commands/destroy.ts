@@ -5,7 +5,6 @@ import { labReader } from '../../drivers/read-lab.ts';
 import { hostPaths } from '../../lab/paths.ts';
 import { BadInput } from '../../model/errors.ts';
 import { boxElsewhere } from '../../sandbox/elsewhere.ts';
-import { sandboxDestroyed } from '../../sandbox/box/stop.ts';
 import { textOf } from '../../model/change.ts';
 import { directoryOf } from '../../steps/marks.ts';
 import { typed } from '../called.ts';
@@ -26,7 +25,6 @@ export const command = labCommand()
     const { name } = options;
     const context = await openContext(options, {}, name === undefined ? undefined : await labOnHost(name, options));
     const { sandbox } = context;
-    const chapters = [sandbox ? sandboxDestroyed(context.lab) : destroy(context.lab, context.silent)];
     const choices = {
       ...options,
       losses: `lab destroy removes from ${context.lab.name}`,
@@ -40,7 +38,7 @@ export const command = labCommand()
       process.exitCode = await destroySandbox({ ...context, sandbox }, choices, resume);
       return;
     }
-    // With `last`, lab also deletes the lock files.
+    const chapters = [destroy(context.lab, context.silent)];
     process.exitCode = await runChapters(context, chapters, { ...choices, last: true }, resume);
     if (context.silent.size > 0) {
       tellWhatIsLeft(context);

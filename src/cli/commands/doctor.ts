@@ -9,9 +9,9 @@ import { findingsOf } from '../diagnosis.ts';
 import { changeAsJson } from '../reporters/changes.ts';
 import { type Paint, painter, tidy } from '../reporters/words.ts';
 import { showHosts } from '../where.ts';
-import { json, labCommand, type WhichLab } from '../options.ts';
+import { json, labCommand, resumeCommand, type WhichLab } from '../options.ts';
 import { showsColours, withColours } from '../terminal.ts';
-import { resumeCommand, runChapters } from '../run.ts';
+import { runChapters } from '../run.ts';
 import { runAtWork, showRunAtWork } from '../run-at-work.ts';
 
 export const command = labCommand(`
@@ -31,9 +31,9 @@ Examples:
 type DoctorOptions = WhichLab & { readonly json?: boolean; readonly fix?: boolean };
 
 export async function doctorCommand(options: DoctorOptions): Promise<number> {
-  const diagnosis = await examination(options);
-  if (!options.fix || !diagnosis.cause || diagnosis.layer === undefined) return diagnosis.allHold ? 0 : 1;
-  if (!(await cure(options, diagnosis))) return 1;
+  const { cause, layer, allHold } = await examination(options);
+  if (!options.fix || !cause || layer === undefined) return allHold ? 0 : 1;
+  if (!(await cure(options, cause, layer))) return 1;
   return (await examination(options)).allHold ? 0 : 1;
 }
 
@@ -60,8 +60,7 @@ function withOptions(cause: Cause, { file, host }: DoctorOptions): Cause {
 }
 
 /** Removes the cause with a normal run, which takes the lock. @returns whether the run succeeded */
-async function cure(options: DoctorOptions, { cause, layer = '' }: Diagnosis): Promise<boolean> {
-  if (!cause) return false;
+async function cure(options: DoctorOptions, cause: Cause, layer: string): Promise<boolean> {
   const context = await openContext(options);
   const { chapters } = cause.cure;
   const repair = doctorChapter(checksOf(onHost(context.lab)), layer, cause);
@@ -110,6 +109,6 @@ const words = {
 
 function line({ state, layer, saw, proves }: Finding, width: number, paint: Paint): string {
   const [word, colour] = words[state];
-  const text = [tidy(saw).replaceAll('\n', ' '), ...(proves ? [paint('dim', `(${proves})`)] : [])].join(' ');
+  const text = tidy(saw).replaceAll('\n', ' ') + (proves ? ` ${paint('dim', `(${proves})`)}` : '');
   return `  ${paint(colour, word.padEnd(7))}  ${layer.padEnd(width)}  ${text}`;
 }

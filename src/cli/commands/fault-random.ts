@@ -1,7 +1,4 @@
-import { execFile } from 'node:child_process';
 import { setTimeout } from 'node:timers/promises';
-import { promisify } from 'node:util';
-import { Option } from 'commander';
 import type { Fault } from '../../faults/fault.ts';
 import { type RandomFault, randomFault } from '../../faults/random.ts';
 import { quote } from '../../hosts/quote.ts';
@@ -15,12 +12,11 @@ import {
   withClientOptions,
 } from '../clients/users-clients.ts';
 import { openContext } from '../context.ts';
-import { count, labCommand, optionsOf, time, type WhichLab } from '../options.ts';
+import { count, labCommand, resumeCommand, timeOption, type WhichLab } from '../options.ts';
 import { elapsed } from '../reporters/words.ts';
 import { warnIfEmulated } from '../test-run/emulated.ts';
 import { sayEvent, type TimedEvent } from '../test-run/events.ts';
-import { labProgram } from '../test-run/fresh.ts';
-import type { Line } from '../test-run/program.ts';
+import { type Line, runLab } from '../test-run/program.ts';
 import { record } from '../test-run/record.ts';
 import { inherited, surroundingsOf } from '../test-run/surroundings.ts';
 import { quorateView } from '../wait-for-view.ts';
@@ -45,7 +41,7 @@ Exit codes: 0 the software kept all that it acknowledged; 1 it did not, its agen
 )
   .name('random')
   .description('random faults while clients write and read: does your software keep what it acknowledged?')
-  .addOption(new Option('--for <time>', 'how long new faults begin').argParser(time).default(300_000, '5m'))
+  .addOption(timeOption('--for <time>', 'how long new faults begin', '5m'))
   .option('--seed <N>', 'the same number gives the same faults', count, 1)
   .action((_: unknown, called: { optsWithGlobals(): Options }) => run(called.optsWithGlobals()));
 
@@ -60,7 +56,7 @@ async function run(options: Options): Promise<void> {
   const surroundings = await surroundingsOf(context);
   await warnIfEmulated(context);
   const recording = await record(context, `random-${seed}`, which.file);
-  const began = Date.now();
+  const { began } = recording;
   const output: Line[] = [];
   const tell = (text: string) => {
     output.push({ at: Date.now(), text });
@@ -91,17 +87,8 @@ async function run(options: Options): Promise<void> {
   for (const text of wrong) process.stdout.write(`FAILED  ${text}\n`);
   if (summary) process.stdout.write(`${passed ? 'ok      ' : '        '}${summary}\n`);
   const choices = [...clientWords(options), '--for', `${duration / 1000}s`, '--seed', String(seed)];
-  const command = typed(`lab fault random ${quote([...choices, ...optionsOf(options)])}`);
-  await recording.end({
-    seed,
-    command,
-    passed,
-    wrong,
-    began,
-    ms: Date.now() - began,
-    output,
-    clients: clients?.seen(),
-  });
+  const command = typed(resumeCommand(`lab fault random ${quote(choices)}`, options));
+  await recording.end({ seed, command, passed, wrong, output, clients: clients?.seen() });
   if (!passed) process.exitCode = 1;
   process.stdout.write(`        see ${recording.directory}/report.html\n`);
 }
@@ -113,17 +100,15 @@ async function run(options: Options): Promise<void> {
  * @throws LabError if the cluster does not become whole
  */
 async function suffer({ fault, words }: RandomFault, tell: (text: string) => void): Promise<boolean> {
-  const runLab = async (...args: readonly string[]) => {
+  const lab = async (...args: readonly string[]) => {
     const text = `lab ${args.join(' ')}`;
     tell(text);
-    await promisify(execFile)(labProgram[0], [labProgram[1], ...args], { maxBuffer: 2 ** 28 }).catch(
-      ({ stdout, stderr }: { stdout: string; stderr: string }) => {
-        throw new LabError(`${text} failed: ${`${stdout}${stderr}`.trim().split('\n').slice(-3).join('\n')}`);
-      },
-    );
+    await runLab(args).catch(({ message }: Error) => {
+      throw new LabError(`${text} failed: ${message.trim().split('\n').slice(-3).join('\n')}`);
+    });
   };
   try {
-    await runLab('fault', ...words);
+    await lab('fault', ...words);
   } catch (error) {
     // Some faults cannot begin. For example, kill-resource finds no process of an IP address, or the kernel lacks the module for delay.
     tell(`this fault did not begin: ${(error as Error).message.split('\n').at(-1)?.trim()}`);
@@ -132,9 +117,9 @@ async function suffer({ fault, words }: RandomFault, tell: (text: string) => voi
   // In 30 s, the cluster can notice a fault and fence a guest.
   await setTimeout(fault.isGentle ? 10_000 : 30_000);
   // `lab up` ends faults too, but first reads the cluster, which may not answer during a fault.
-  await runLab('fault', 'end');
-  await runLab('up');
-  await runLab('wait');
+  await lab('fault', 'end');
+  await lab('up');
+  await lab('wait');
   return true;
 }
 

@@ -1,4 +1,4 @@
-import { type Command, Option } from 'commander';
+import type { Command } from 'commander';
 import type { Instance } from '../../drivers/clusters/cluster-driver.ts';
 import { activeInstances } from '../../drivers/clusters/places.ts';
 import { driversFor, machinesInstead } from '../../drivers/index.ts';
@@ -8,7 +8,7 @@ import { type Fault, takesResource } from '../../faults/fault.ts';
 import { badInput, ifReachable, LabError } from '../../model/errors.ts';
 import { mustRun } from '../../model/must-run.ts';
 import { type Context, openContext } from '../context.ts';
-import { labCommand, time, type WhichLab } from '../options.ts';
+import { labCommand, subcommand, time, type WhichLab } from '../options.ts';
 import { assertOurs } from '../run.ts';
 import { assertResource, quorateView } from '../wait-for-view.ts';
 import { command as random } from './fault-random.ts';
@@ -27,18 +27,15 @@ Examples:
   .action(list);
 
 for (const [name, fault] of Object.entries(faults)) {
-  const faultCommand = labCommand()
-    .name(name)
-    .description(fault.does)
-    .addOption(new Option('--for <time>', 'how long: 90s, 10m').argParser(time))
+  const faultCommand = subcommand(command, name, fault.does)
+    .option('--for <time>', 'how long: 90s, 10m', time)
     .addHelpText('after', `\nWhat to see: ${fault.see}.${fault.needs ? `\nIt needs ${fault.needs}.` : ''}`)
     .action(() => begin(name, fault, faultCommand));
   if (fault.takes) faultCommand.arguments(fault.takes);
   for (const [flags, description] of Object.entries(fault.options ?? {})) faultCommand.option(flags, description);
-  command.addCommand(faultCommand);
 }
 command.addCommand(random);
-command.addCommand(labCommand().name('end').description('end all faults').action(end));
+subcommand(command, 'end', 'end all faults').action(end);
 
 /** Begins a fault. @throws BadInput */
 async function begin(name: string, fault: Fault, called: Command): Promise<void> {

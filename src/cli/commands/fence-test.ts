@@ -1,6 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { Option } from 'commander';
+import { plan } from '../../engine/plan.ts';
 import { nodesOnly } from '../../lab/nodes.ts';
 import { LabError } from '../../model/errors.ts';
 import { choosesTrial, crashes, losses, type TrialChoice, trialOf } from '../../fence-trials/fence-trial.ts';
@@ -8,7 +9,7 @@ import { trialRun } from '../../fence-trials/trial-run.ts';
 import { endOfFaults } from '../../faults/begun.ts';
 import { type Context, openContext } from '../context.ts';
 import { json, labCommand, splitHost } from '../options.ts';
-import { askConsent, planOf } from '../questions.ts';
+import { askConsent } from '../questions.ts';
 import { assertOurs, type RunChoices, runChapters } from '../run.ts';
 import { onStartedHosts } from '../started-hosts.ts';
 
@@ -41,22 +42,18 @@ Examples:
   .addOption(json())
   .action(async (given: RunChoices & TrialChoice) => {
     const { which, hostName } = splitHost(given);
-    const options: Options = { ...which, power: hostName };
-    process.exitCode = await (choosesTrial(options) ? realFenceTest(options) : nullFenceTest(options));
+    const options = { ...which, power: hostName };
+    // `choosesTrial` refuses wrong options, so call it before lab connects to a host.
+    const isReal = choosesTrial(options);
+    const context = await openContext(options);
+    // With `again`, chapter 8 runs even if the journal says that it succeeded before.
+    process.exitCode = isReal
+      ? await realFenceTest(context, options)
+      : await runChapters(context, context.chapters(['8']), { ...options, again: true }, 'lab fence-test');
   });
 
-type Options = RunChoices & TrialChoice;
-
-/** Runs chapter 8, even if the journal says that it succeeded before. */
-async function nullFenceTest(options: Options): Promise<number> {
-  const context = await openContext(options);
-  return runChapters(context, context.chapters(['8']), { ...options, again: true }, 'lab fence-test');
-}
-
 /** Really fences a guest, brings it back with `lab up`, and writes a report. @throws BadInput */
-async function realFenceTest(options: Options): Promise<number> {
-  const context = await openContext(options);
-  const { journal } = context;
+async function realFenceTest(context: Context, options: RunChoices & TrialChoice): Promise<number> {
   const lab = nodesOnly(context.lab);
   const trial = trialOf(lab, options);
   const run = trialRun(lab, trial);
@@ -88,7 +85,7 @@ async function realFenceTest(options: Options): Promise<number> {
     return runChapters(newContext, [...chapters, ...rejoined], choices, 'lab up');
   });
   const { report, text } = run.report(at);
-  const path = join(dirname(journal.path), 'reports', `${report.at.replaceAll(/[:.]/g, '-')}-${report.ordeal}`);
+  const path = join(context.state, 'reports', `${report.at.replaceAll(/[:.]/g, '-')}-${report.ordeal}`);
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
   writeFileSync(`${path}.json`, `${JSON.stringify(report, null, 2)}\n`);
   writeFileSync(`${path}.txt`, text);
@@ -104,8 +101,9 @@ async function realFenceTest(options: Options): Promise<number> {
  * Checks that `lab up` has nothing to do. lab runs it after the trial to bring the fenced guest back, and it must not change anything else.
  * @throws LabError
  */
-async function assertComplete(context: Context): Promise<void> {
-  const planned = await planOf(context, context.chapters());
+async function assertComplete({ lab, hosts, journal, chapters }: Context): Promise<void> {
+  const nodes = chapters().flatMap((chapter) => chapter.nodes);
+  const planned = await plan(nodes, { hosts, proofs: journal });
   // Faults of `lab fault` may continue, so that users can test whether fencing works in spite of them.
   const missing = [...planned].flatMap(([{ id, title }, { is }]) =>
     is === 'met' || id === endOfFaults ? [] : [title],
@@ -113,6 +111,6 @@ async function assertComplete(context: Context): Promise<void> {
   if (missing.length === 0) return;
   const more = missing.length > 3 ? `, and ${missing.length - 3} more` : '';
   const steps = `${missing.slice(0, 3).join('; ')}${more}`;
-  const message = `${context.lab.name} is not as lab.yaml says, and nobody is fenced. lab up would still: ${steps}`;
+  const message = `${lab.name} is not as lab.yaml says, and nobody is fenced. lab up would still: ${steps}`;
   throw new LabError(message, 'first: lab up');
 }

@@ -20,10 +20,7 @@ interface InitOptions {
 }
 
 /** The terminal on which lab asks its questions. */
-export interface InitIo {
-  readonly stdin: NodeJS.ReadStream;
-  readonly stdout: NodeJS.WriteStream;
-}
+export type InitIo = Pick<typeof process, 'stdin' | 'stdout'>;
 
 /** Asks questions and writes a lab.yaml with comments. @throws BadInput if the file exists, or without a terminal */
 export async function init({ yes = false, file }: InitOptions, io: InitIo = process): Promise<void> {

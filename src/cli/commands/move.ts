@@ -5,8 +5,7 @@ import { guestNamed, hostNamed } from '../../lab/named.ts';
 import { move } from '../../../recipes/more/move.ts';
 import { driversFor } from '../../drivers/index.ts';
 import { LabError } from '../../model/errors.ts';
-import type { HostName, Hosts } from '../../model/host.ts';
-import { openContext } from '../context.ts';
+import { type Context, openContext } from '../context.ts';
 import { json, labCommand } from '../options.ts';
 import { type RunChoices, runChapters } from '../run.ts';
 
@@ -21,7 +20,7 @@ Example:
   .addOption(json())
   .action(async (name: string, hostName: string, options: RunChoices) => {
     const context = await openContext(options, { locked: !options.dryRun });
-    const { lab, hosts } = context;
+    const { lab } = context;
     const guest = guestNamed(lab, name);
     const host = hostNamed(lab, hostName);
     if (guest.host === host.name) {
@@ -35,29 +34,24 @@ Example:
       );
     const { moves } = driversFor(lab).hypervisor;
     if (!moves) throw new LabError(`lab cannot move guests of ${lab.hypervisor} with ${lab.toolstack}`);
-    const run = () => runChapters(context, [move(lab, moves, guest, host)], options, `lab move ${name} ${host.name}`);
-    if (options.dryRun || options.json) {
-      process.exitCode = await run();
-      return;
-    }
-    const longestPause = await pinging(hosts, lab.firstHost.name, guest.address);
+    const longestPause = options.dryRun || options.json ? undefined : await pinging(context, guest.address);
     let pause: number | undefined;
-    const code = await run().finally(async () => (pause = await longestPause()));
-    process.exitCode = code;
+    const run = runChapters(context, [move(lab, moves, guest, host)], options, `lab move ${name} ${host.name}`);
+    process.exitCode = await run.finally(async () => (pause = await longestPause?.()));
     const pauseText = pause === undefined ? 'it is off, and lab up starts it' : `it did not answer for ${pause} ms`;
-    if (code === 0) process.stdout.write(`${name} is on ${host.name}; ${pauseText}\n`);
+    if (longestPause && process.exitCode === 0) process.stdout.write(`${name} is on ${host.name}; ${pauseText}\n`);
   });
 
 /** The time between two pings, in milliseconds. */
 const betweenPings = 50;
 
 /**
- * Pings a guest 20 times a second from a host of the lab.
+ * Pings a guest 20 times a second from the first host of the lab.
  * @returns a function that stops the pings. It returns the longest time without an answer, in milliseconds; undefined without any
  */
-async function pinging(hosts: Hosts, from: HostName, address: string): Promise<() => Promise<number | undefined>> {
+async function pinging({ lab, hosts }: Context, address: string): Promise<() => Promise<number | undefined>> {
   const ping = ['ping', '-i', String(betweenPings / 1000), '-w', '3600', address] as const;
-  const [program, ...args] = await hosts.argv(from, ping, false);
+  const [program, ...args] = await hosts.argv(lab.firstHost.name, ping, false);
   const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'ignore'] });
   const answers: number[] = [];
   createInterface({ input: child.stdout }).on('line', (line) => {

@@ -8,12 +8,10 @@ import type { BoxPaths } from '../../sandbox/box/paths.ts';
 import { boxesStopped, sandboxDestroyed } from '../../sandbox/box/stop.ts';
 import { type Context, openContext } from '../context.ts';
 import { shellOn } from '../guests.ts';
-import { json, labCommand } from '../options.ts';
+import { json, subcommand } from '../options.ts';
 import { type RunChoices, runChapters } from '../run.ts';
 import { sshDirectory } from '../ssh-config.ts';
 import { showHosts } from '../where.ts';
-
-const subcommand = (name: string, description: string) => labCommand().name(name).description(description);
 
 type InSandbox = Context & { readonly sandbox: BoxPaths };
 
@@ -29,7 +27,9 @@ async function open(options: RunChoices, builds = false): Promise<InSandbox> {
   );
 }
 
-const up = subcommand('up', 'build and start the host')
+export const command = new Command();
+
+subcommand(command, 'up', 'build and start the host')
   .option('--dry-run', 'print what would be done, change nothing')
   .addOption(json())
   .action(async (options: RunChoices) => {
@@ -37,7 +37,7 @@ const up = subcommand('up', 'build and start the host')
     process.exitCode = await runChapters(context, context.chapters(['sandbox']), options, 'lab sandbox up');
   });
 
-const stop = subcommand('down', 'stop the guests, then the host')
+subcommand(command, 'down', 'stop the guests, then the host')
   .addOption(json())
   .action(async (options: RunChoices) => {
     const context = await open(options);
@@ -49,42 +49,33 @@ const stop = subcommand('down', 'stop the guests, then the host')
     process.exitCode = await runChapters(context, chapters, options, 'lab sandbox down');
   });
 
-const ssh = subcommand('ssh', 'open a shell on the host, or run one command')
+subcommand(command, 'ssh', 'open a shell on the host, or run one command')
   .argument('[command...]')
   .action(async (words: readonly string[], options: RunChoices) => {
     const context = await open(options);
     process.exitCode = await shellOn(context.hosts, context.lab.firstHost.name, words);
   });
 
-const destroy = subcommand('destroy', 'delete the sandbox with all its guests; downloaded images stay')
+subcommand(command, 'destroy', 'delete the sandbox with all its guests; downloaded images stay')
   .addOption(json())
   .action(async (options: RunChoices) => {
     process.exitCode = await destroySandbox(await open(options), options, 'lab sandbox destroy');
   });
 
-const status = subcommand('status', 'tell whether it runs (exit code 0, else 1), and where its files are')
+subcommand(command, 'status', 'tell whether it runs (exit code 0, else 1), and where its files are')
   .addOption(json())
   .action(async (options: RunChoices) => {
-    const context = await open(options);
-    const { state, serial, cache } = context.sandbox;
-    const pid = await runningPid(context.hosts.host(context.sandbox.machine.name), context.sandbox);
-    const host = context.hosts.host(context.lab.firstHost.name);
+    const { lab, hosts, sandbox } = await open(options);
+    const { state, serial, cache } = sandbox;
+    const pid = await runningPid(hosts.host(sandbox.machine.name), sandbox);
+    const host = hosts.host(lab.firstHost.name);
     const uname = pid === undefined ? undefined : await ifReachable(() => host.read(['uname', '-n']));
-    const info = {
-      lab: context.lab.name,
-      running: pid !== undefined,
-      ...(pid !== undefined && { pid, answers: uname?.code === 0 }),
-      state,
-      serial,
-      cache,
-    };
+    const whileRunning = pid !== undefined && { pid, answers: uname?.code === 0 };
+    const info = { lab: lab.name, running: pid !== undefined, ...whileRunning, state, serial, cache };
     const text = Object.entries(info).map(([key, value]) => `${key.padEnd(8)} ${value}\n`);
     process.stdout.write(options.json ? `${JSON.stringify(info)}\n` : text.join(''));
     process.exitCode = info.running ? 0 : 1;
   });
-
-export const command = new Command();
-for (const each of [up, stop, ssh, destroy, status]) command.addCommand(each);
 
 /** Deletes a sandbox, and what lab remembers of it on this machine. @returns the exit code */
 export async function destroySandbox(context: InSandbox, options: RunChoices, resume: string): Promise<number> {

@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import { clocksSet } from '../../../recipes/more/clocks.ts';
-import { json, labCommand } from '../options.ts';
+import { json, subcommand } from '../options.ts';
 import { askConsent } from '../questions.ts';
 import { assertOurs, type RunChoices, runChapters } from '../run.ts';
 import { bad, openSnapshots, restoreSnapshot } from '../snapshots.ts';
@@ -14,12 +14,16 @@ function checked(name: string): string {
   );
 }
 
-const subcommand = (name: string, description: string) =>
-  labCommand().name(name).description(description).addOption(json());
+export const command = new Command().addHelpText(
+  'after',
+  '\nExamples:\n  lab snapshot save clean\n  lab fence-test --split --yes\n  lab snapshot restore clean --yes',
+);
 
-const save = subcommand('save', 'save memory and disks of all guests as they are now')
-  .argument('<name>', 'the name of the snapshot', checked)
-  .action(async (name: string, options: RunChoices) => {
+const forOneSnapshot = (name: string, description: string) =>
+  subcommand(command, name, description).addOption(json()).argument('<name>', 'the name of the snapshot', checked);
+
+forOneSnapshot('save', 'save memory and disks of all guests as they are now').action(
+  async (name: string, options: RunChoices) => {
     const { context, snapshots, existing } = await openSnapshots(options);
     if (existing.some((one) => one.name === name))
       throw bad(`there is a snapshot ${name} already`, `delete it first: lab snapshot delete ${name}`);
@@ -28,21 +32,21 @@ const save = subcommand('save', 'save memory and disks of all guests as they are
     const clocks = snapshots.boots ? [] : clocksSet(context.lab, saved);
     const chapter = { id: 'snapshot', title: 'Save the lab', nodes: [saved, ...clocks] };
     process.exitCode = await runChapters(context, [chapter], options, `lab snapshot save ${name}`);
+  },
+);
+
+subcommand(command, 'list', 'list what was saved, the oldest first')
+  .addOption(json())
+  .action(async (options: RunChoices) => {
+    const { existing } = await openSnapshots(options);
+    const width = Math.max(0, ...existing.map(({ name }) => name.length));
+    for (const snapshot of existing) {
+      const { name, at, size } = snapshot;
+      process.stdout.write(options.json ? `${JSON.stringify(snapshot)}\n` : `${name.padEnd(width)}  ${at}  ${size}\n`);
+    }
   });
 
-const list = subcommand('list', 'list what was saved, the oldest first').action(async (options: RunChoices) => {
-  const { existing } = await openSnapshots(options);
-  const width = Math.max(0, ...existing.map(({ name }) => name.length));
-  for (const snapshot of existing)
-    process.stdout.write(
-      options.json
-        ? `${JSON.stringify(snapshot)}\n`
-        : `${snapshot.name.padEnd(width)}  ${snapshot.at}  ${snapshot.size}\n`,
-    );
-});
-
-const restore = subcommand('restore', 'go back to what was saved; everything that happened since is lost')
-  .argument('<name>', 'the name of the snapshot', checked)
+forOneSnapshot('restore', 'go back to what was saved; everything that happened since is lost')
   .option('--yes', 'do not ask')
   .option('--dry-run', 'print what would be done, change nothing')
   .action(async (name: string, options: RunChoices) => {
@@ -53,16 +57,8 @@ const restore = subcommand('restore', 'go back to what was saved; everything tha
     process.exitCode = await restoreSnapshot(context, name, options);
   });
 
-const remove = subcommand('delete', 'delete what was saved')
-  .argument('<name>', 'the name of the snapshot', checked)
-  .action(async (name: string, options: RunChoices) => {
-    const { context, snapshots } = await openSnapshots(options, name);
-    const chapter = { id: 'snapshot', title: 'Delete a snapshot', nodes: [snapshots.remove(name)] };
-    process.exitCode = await runChapters(context, [chapter], { ...options, yes: true }, `lab snapshot delete ${name}`);
-  });
-
-export const command = new Command().addHelpText(
-  'after',
-  '\nExamples:\n  lab snapshot save clean\n  lab fence-test --split --yes\n  lab snapshot restore clean --yes',
-);
-for (const each of [save, list, restore, remove]) command.addCommand(each);
+forOneSnapshot('delete', 'delete what was saved').action(async (name: string, options: RunChoices) => {
+  const { context, snapshots } = await openSnapshots(options, name);
+  const chapter = { id: 'snapshot', title: 'Delete a snapshot', nodes: [snapshots.remove(name)] };
+  process.exitCode = await runChapters(context, [chapter], { ...options, yes: true }, `lab snapshot delete ${name}`);
+});

@@ -10,8 +10,7 @@ import { boxesLackKvm } from '../../sandbox/box/kvm.ts';
 import { boxElsewhere } from '../../sandbox/elsewhere.ts';
 import { typed } from '../called.ts';
 import { type Context, openContext } from '../context.ts';
-import { json, labCommand, type WhichLab } from '../options.ts';
-import { resumeCommand } from '../run.ts';
+import { json, labCommand, resumeCommand, type WhichLab } from '../options.ts';
 import { runAtWork, showRunAtWork } from '../run-at-work.ts';
 import { interruptedRestore } from '../snapshots.ts';
 import { showHosts } from '../where.ts';
@@ -115,52 +114,25 @@ function fencingByHand(lab: Lab, which: WhichLab): readonly string[] {
   const [from, target] = nodesOnly(lab).guests;
   if (!from || !target) return [];
   const login = resumeCommand(`lab ssh ${from.name}`, which);
-  return (
-    fenceDevicesOf(lab)
-      // Only devices with `powersOn` know the operation `status`.
-      .filter(({ powersOn }) => powersOn)
-      .map((device) => `ask a fence device: ${typed(login)} -- ${quote(device.request(lab, target, 'status'))}`)
-  );
+  // Only devices with `powersOn` know the operation `status`.
+  return fenceDevicesOf(lab)
+    .filter(({ powersOn }) => powersOn)
+    .map((device) => `ask a fence device: ${typed(login)} -- ${quote(device.request(lab, target, 'status'))}`);
 }
 
 function show(status: Status, lab: Lab, which: WhichLab): string {
-  const { hosts } = lab;
-  const {
-    where,
-    dom0,
-    unreachable = [],
-    accelerator,
-    whyEmulated: why,
-    guests,
-    quorate,
-    fencing,
-    atWork,
-    unfinished,
-    restoring,
-    elsewhere,
-  } = status;
-  const answering = hosts.map(({ name }) => name).filter((name) => !unreachable.includes(name));
+  const { where, dom0, unreachable = [], accelerator, whyEmulated: why, guests } = status;
+  const { atWork, unfinished, restoring, elsewhere } = status;
+  const answering = lab.hosts.map(({ name }) => name).filter((name) => !unreachable.includes(name));
   const states = [
     `${answering.join(', ')} ${answering.length === 1 ? 'is' : 'are'} ${dom0}`,
     ...unreachable.map((name) => `${name} ${where === 'sandbox' ? 'is off' : 'does not answer'}`),
   ];
   const processors = why ? `, guests are emulated, because ${why}` : accelerator ? ', guests run with KVM' : '';
-  const cells = [
-    ['guest', 'host', 'address', 'domain', 'system', 'cluster node'],
-    ...guests.map(({ name, host: on, address, domain, system, node }) => {
-      const booted = ['running', 'unknown'].includes(domain) ? system : '';
-      return [name, on, address, domain, booted, node];
-    }),
-  ];
-  // With only one host, the column `host` is left out.
-  const rows =
-    guests.length === 0 ? [] : hosts.length > 1 ? cells : cells.map(([name = '', , ...rest]) => [name, ...rest]);
-  const widths = rows[0]?.map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0))) ?? [];
-  const aligned = (row: readonly string[]) => row.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join('  ');
   return [
     `${lab.name} on ${where}: ${states.join(', ')}${processors}`,
-    ...rows.map((row) => `  ${aligned(row)}`.trimEnd()),
-    ...(dom0 === 'up' && guests.some(({ node }) => node !== 'none') ? [showCluster(quorate, fencing)] : []),
+    ...(guests.length > 0 ? guestTable(guests, lab) : []),
+    ...(dom0 === 'up' && guests.some(({ node }) => node !== 'none') ? [showCluster(status)] : []),
     ...(dom0 === 'up' ? fencingByHand(lab, which) : []),
     ...(elsewhere === undefined ? [] : [typed(elsewhere)]),
     ...(atWork ? [showRunAtWork(atWork)] : []),
@@ -172,7 +144,20 @@ function show(status: Status, lab: Lab, which: WhichLab): string {
   ].join('\n');
 }
 
-function showCluster(quorate: Status['quorate'], fencing: Status['fencing'] = {}): string {
+function guestTable(guests: Status['guests'], { hosts }: Lab): readonly string[] {
+  const rows = [
+    ['guest', 'host', 'address', 'domain', 'system', 'cluster node'],
+    ...guests.map(({ name, host, address, domain, system, node }) => {
+      const booted = ['running', 'unknown'].includes(domain) ? system : '';
+      return [name, host, address, domain, booted, node];
+    }),
+    // With only one host, the column `host` is left out.
+  ].map((row) => (hosts.length > 1 ? row : row.toSpliced(1, 1)));
+  const width = (column: number) => Math.max(...rows.map((row) => row[column]?.length ?? 0));
+  return rows.map((row) => `  ${row.map((cell, column) => cell.padEnd(width(column))).join('  ')}`.trimEnd());
+}
+
+function showCluster({ quorate, fencing = {} }: Status): string {
   if (quorate === undefined) return 'cluster and fencing: unknown, because a guest does not answer';
   const devices = Object.entries(fencing).map(([id, node]) => `${id} on ${node}`);
   return `cluster: ${quorate ? 'quorate' : 'not quorate'}; fencing: ${devices.join(', ') || 'none'}`;

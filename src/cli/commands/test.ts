@@ -2,9 +2,9 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { Option } from 'commander';
 import { badInput } from '../../model/errors.ts';
-import { chosenClients, type ClientOptions, clientWords, withClientOptions } from '../clients/users-clients.ts';
+import { chosenClients, type ClientOptions, withClientOptions } from '../clients/users-clients.ts';
 import { chosenLab } from '../lab-file.ts';
-import { count, labCommand, optionsOf, time, type WhichLab } from '../options.ts';
+import { count, labCommand, timeOption } from '../options.ts';
 import { askConsent } from '../questions.ts';
 import { testAlone } from '../test-run/alone.ts';
 import { freshClusters, savedTests } from '../test-run/fresh.ts';
@@ -15,7 +15,7 @@ import { type TestChoices, runTests } from '../test-run/run.ts';
 import { readShard, runsOf, type WhichRuns } from '../test-run/runs.ts';
 import { inherited } from '../test-run/surroundings.ts';
 
-interface Options extends WhichLab, WhichRuns, TestChoices, ClientOptions {
+interface Options extends WhichRuns, Omit<TestChoices, keyof ClientOptions>, ClientOptions {
   readonly jobs?: number;
   readonly yes?: boolean;
   readonly record?: string;
@@ -43,7 +43,7 @@ Exit codes: 0 all tests passed; 1 a test failed; 2 bad input; 3 the cluster did 
   .argument('[test...]', 'programs that end with exit code 0 if they pass; default: each file in test/')
   .option('--repeat <N>', 'run each test N times', count, 1)
   .option('--seed <N>', 'the variable LAB_SEED of the first run; each further run gets the next number', count, 1)
-  .addOption(new Option('--within <TIME>', 'how long a test may take').argParser(time).default(600_000, '10m'))
+  .addOption(timeOption('--within <TIME>', 'how long a test may take', '10m'))
   .addOption(
     new Option(
       '--jobs <N>',
@@ -52,7 +52,7 @@ Exit codes: 0 all tests passed; 1 a test failed; 2 bad input; 3 the cluster did 
       .argParser(count)
       .conflicts('keep'),
   )
-  .addOption(new Option('--shard <N/M>', 'run one of M parts of the tests, such as 2/5').argParser(readShard))
+  .option('--shard <N/M>', 'run one of M parts of the tests, such as 2/5', readShard)
   .option('--keep', 'stop after the first failure, and keep the cluster as the test left it')
   .option('--yes', 'do not ask before the guests go back to how they were after lab up')
   .option('--junit <FILE>', 'also write the results as JUnit XML')
@@ -80,8 +80,7 @@ Exit codes: 0 all tests passed; 1 a test failed; 2 bad input; 3 the cluster did 
       ? spareLabs(which, runs.length)
       : furtherLabs(which, Math.min(jobs ?? 1, runs.length)));
     await testAlone(chosenLab(which), further);
-    const labOptions = [...clientWords(options), ...optionsOf(options)];
-    process.exitCode = await runTests(runs, { ...options, labOptions, clients, hasSpare }, [
+    process.exitCode = await runTests(runs, { ...options, clients, hasSpare }, [
       freshClusters(which),
       ...further.map((lab) => freshClusters(lab, (snapshot) => startFurther(lab, snapshot))),
     ]);

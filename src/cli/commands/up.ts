@@ -6,8 +6,8 @@ import type { Lab } from '../../lab/lab.ts';
 import { nodesOnly } from '../../lab/nodes.ts';
 import { typed } from '../called.ts';
 import type { Context } from '../context.ts';
-import { json, labCommand, repeated, type WhichLab } from '../options.ts';
-import { resumeCommand, type RunChoices, runChapters } from '../run.ts';
+import { json, labCommand, repeated, resumeCommand, type WhichLab } from '../options.ts';
+import { type RunChoices, runChapters } from '../run.ts';
 import { onStartedHosts } from '../started-hosts.ts';
 
 export const command = labCommand(`
@@ -65,12 +65,8 @@ async function up(context: Context, options: UpOptions): Promise<number> {
   // Without `losses`, lab does not ask. The user has named the guests that lose their power.
   const losses = without.length > 0 ? undefined : `${why}lab up removes from ${lab.name}`;
   const flags = [...adopt.flatMap((name) => ['--adopt', name]), ...without.flatMap((name) => ['--without', name])];
-  const code = await runChapters(
-    context,
-    chaptersFor(context, options),
-    { ...options, losses },
-    ['lab up', ...flags].join(' '),
-  );
+  const resume = ['lab up', ...flags].join(' ');
+  const code = await runChapters(context, chaptersFor(context, options), { ...options, losses }, resume);
   if (code === 0 && !dryRun && !options.json && !options.only) printNext(lab, options);
   return code;
 }

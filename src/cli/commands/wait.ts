@@ -1,4 +1,3 @@
-import { Option } from 'commander';
 import type { ClusterView } from '../../drivers/clusters/cluster-driver.ts';
 import { idsIn, placesOf } from '../../drivers/clusters/places.ts';
 import { driversFor } from '../../drivers/index.ts';
@@ -6,8 +5,8 @@ import { guestNamed } from '../../lab/named.ts';
 import { type LabOfNodes, nodesOnly } from '../../lab/nodes.ts';
 import { badInput } from '../../model/errors.ts';
 import { type Context, openContext } from '../context.ts';
-import { labCommand, time, type WhichLab } from '../options.ts';
-import { assertResource, type Problem, type Seen, waitForView } from '../wait-for-view.ts';
+import { labCommand, timeOption, type WhichLab } from '../options.ts';
+import { assertResource, waitForView } from '../wait-for-view.ts';
 
 interface Wanted {
   readonly promoted?: true;
@@ -31,7 +30,7 @@ Examples:
   .option('--promoted', 'wait until the resource is promoted, and print that guest')
   .option('--not-on <guest>', 'wait until the resource runs on another guest than this')
   .option('--fenced <guest>', 'wait until the cluster knows that this guest is off')
-  .addOption(new Option('--within <time>', 'how long to wait').argParser(time).default(time('10m'), '10m'))
+  .addOption(timeOption('--within <time>', 'how long to wait', '10m'))
   .action(async (resource: string | undefined, options: WhichLab & Wanted) => {
     const { promoted, notOn, fenced, within } = options;
     const aboutResource = promoted ?? notOn;
@@ -39,26 +38,20 @@ Examples:
     if (fenced === undefined ? aboutResource && resource === undefined : (resource ?? aboutResource) !== undefined)
       throw badInput('lab wait', 'expected RESOURCE [--promoted] [--not-on GUEST], --fenced GUEST, or nothing');
     const context = await openContext(options);
-    const lab = nodesOnly(context.lab);
-    // With --fenced, only the other guests can tell that this guest is off.
-    const others = lab.guests.filter(({ name }) => name !== fenced);
     for (const name of [notOn, fenced]) if (name !== undefined) guestNamed(context.lab, name);
-    const waitFor = (problem: Problem) => waitForView(context, others, problem, within);
-    if (fenced !== undefined) await waitFor((view) => notOff(view, fenced));
-    else if (resource === undefined) await waitUntilWhole(context, waitFor, within);
+    // Only the other guests can tell that a guest is off.
+    if (fenced !== undefined) await waitForView(context, (view) => notOff(view, fenced), within, fenced);
+    else if (resource === undefined) await waitUntilWhole(context, within);
     else {
-      const { view } = await waitFor((seen) =>
-        isUnknown(seen, resource) ? undefined : notRunning(seen, resource, options),
-      );
+      const { view } = await waitForView(context, (seen) => notRunning(seen, resource, options), within);
       assertResource(view, resource);
       process.stdout.write(`${placesOf(view, resource, promoted).join('\n')}\n`);
     }
   });
 
-/** A guest without quorum may not know the newest configuration. */
-const isUnknown = (view: ClusterView, id: string) => view.quorate && !idsIn(view).includes(id);
-
 function notRunning(view: ClusterView, id: string, { promoted, notOn }: Wanted): string | undefined {
+  // Do not wait for a resource that does not exist. A guest without quorum may not know the newest configuration.
+  if (view.quorate && !idsIn(view).includes(id)) return undefined;
   const places = placesOf(view, id, promoted);
   const state = promoted ? 'is promoted' : 'runs';
   if (places.length === 0) return `${id} ${state} on no guest`;
@@ -77,19 +70,16 @@ function notWhole({ online, quorate, broken = [] }: ClusterView, { guests }: Lab
   return broken.length > 0 ? `these resources failed: ${broken.join(', ')}` : undefined;
 }
 
-async function waitUntilWhole(
-  context: Context,
-  waitFor: (problem: Problem) => Promise<Seen>,
-  timeoutMs: number,
-): Promise<void> {
+async function waitUntilWhole(context: Context, timeoutMs: number): Promise<void> {
   const lab = nodesOnly(context.lab);
   const { settled } = driversFor(lab).cluster;
-  const { guest } = await waitFor((view) => notWhole(view, lab));
+  const { guest } = await waitForView(context, (view) => notWhole(view, lab), timeoutMs);
   // The cluster starts resources on a guest only after the guest has joined. Wait for that, and then check for failures.
   let isBusy = settled !== undefined;
   // If the guest is lost meanwhile, the cluster is not whole.
   const end = () => void (isBusy = false);
   // lab exits only after its commands have ended, so this command has the timeout of the wait.
   if (settled) context.hosts.host(guest.name).run(['sh', '-c', settled], { timeoutMs }).then(end, end);
-  await waitFor((view) => (isBusy ? 'the cluster is still starting or stopping resources' : notWhole(view, lab)));
+  const busy = 'the cluster is still starting or stopping resources';
+  await waitForView(context, (view) => (isBusy ? busy : notWhole(view, lab)), timeoutMs);
 }

@@ -29,23 +29,13 @@ Examples:
     // Fails if the lab has no cluster that runs.
     await quorateView(context);
     const recording = await record(context, 'watch', which.file);
-    const began = Date.now();
     const clients =
       chosen &&
       (await usersClients(chosen, await surroundingsOf(context), recording.directory).catch(async (error: Error) => {
-        await recording.end({ began, ms: Date.now() - began, command: '', output: [], wrong: [error.message] });
+        await recording.end({ wrong: [error.message] });
         throw error;
       }));
-    const draw = () =>
-      recording.draw({
-        began,
-        ms: Date.now() - began,
-        isLive: true,
-        command: '',
-        wrong: [],
-        output: [],
-        clients: clients?.seen(),
-      });
+    const draw = () => recording.draw({ isLive: true, clients: clients?.seen() });
     await draw();
     process.stderr.write(`The picture: ${pathToFileURL(resolve(recording.directory, 'report.html'))}\n`);
 

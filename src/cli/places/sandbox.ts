@@ -172,7 +172,7 @@ export function newBox(lab: Lab, hasKvm: boolean): Foresight {
     ...emptyFiles,
     readFile: async (path) => (path === imageMark ? new Uint8Array() : undefined),
   };
-  const box: Pick<Host, keyof FileReader | 'name' | 'list' | 'disk' | 'read'> = {
+  const box: Reader = {
     ...emptyFiles,
     name: lab.firstHost.name,
     disk: (image) => (images.has(image) ? builtImage : emptyFiles),

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { recipes } from '../../../recipes/index.ts';
 import { hypervisorOf } from '../../drivers/index.ts';
 import { type Channel, localChannel } from '../../hosts/channel.ts';
@@ -29,23 +29,17 @@ export const usersHosts: Place = {
       const found = await Promise.all(reads).catch((error) => {
         if (!(error instanceof LabError)) throw error;
         silent.set(host.name, error);
-        return undefined;
       });
-      // This host does not answer.
       if (!found) return [];
       const [capabilities, user] = found;
       if (user !== undefined) throw notRoot(user, labHost);
       return [hypervisorOf(textOf(capabilities))];
     };
-    try {
-      const found = (await Promise.all(lab.hosts.map(read))).flat();
-      // If no host answered, throw now, because all later reads would fail too.
-      const [error] = silent.values();
-      if (error && found.length === 0) throw error;
-      return { usersHosts: true, hypervisor: found[0], silent };
-    } finally {
-      await hosts.close();
-    }
+    const found = (await Promise.all(lab.hosts.map(read)).finally(() => hosts.close())).flat();
+    // If no host answered, throw now, because all later reads would fail too.
+    const [error] = silent.values();
+    if (error && found.length === 0) throw error;
+    return { usersHosts: true, hypervisor: found[0], silent };
   },
   async open(lab, guests, observe) {
     const hosts = new Map(lab.hosts.map((host) => [host.name, () => open(lab, host)]));
@@ -95,10 +89,7 @@ function notRoot(user: string, labHost: LabHost): LabError {
 
 /** The name of the shared ssh connection to a host. This connection stays open, so that the next lab command starts faster. */
 export const sharedConnection = ({ name }: Lab, host: LabHost) =>
-  createHash('sha256')
-    .update(`${name} ${showWhere(whereIs(host))}`)
-    .digest('hex')
-    .slice(0, 12);
+  hash('sha256', `${name} ${showWhere(whereIs(host))}`).slice(0, 12);
 
 /** Closes the shared connections to the hosts. @returns whether there was one */
 export async function endSharedConnections(lab: Lab): Promise<boolean> {

@@ -1,4 +1,5 @@
-import { createHash } from 'node:crypto';
+import { isUtf8 } from 'node:buffer';
+import { hash } from 'node:crypto';
 import { createTwoFilesPatch, FILE_HEADERS_ONLY } from 'diff';
 import { quote } from '../../hosts/quote.ts';
 import type { Change, FileChange } from '../../model/change.ts';
@@ -6,17 +7,8 @@ import { clean, indented } from './words.ts';
 
 const showMode = (mode: number) => mode.toString(8).padStart(4, '0');
 
-const sha256 = (bytes: Uint8Array) => createHash('sha256').update(bytes).digest('hex');
-
-/** Decodes a text. Returns undefined if the bytes are not text. */
-function textOf(bytes: Uint8Array): string | undefined {
-  try {
-    const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
-    return text.includes('\0') ? undefined : text;
-  } catch {
-    return undefined;
-  }
-}
+/** Undefined if the bytes are not text. */
+const textOf = (bytes: Uint8Array) => (isUtf8(bytes) && !bytes.includes(0) ? Buffer.from(bytes).toString() : undefined);
 
 /** Hides the values of passwords in XML for Pacemaker. */
 function withoutPasswords(text: string): string {
@@ -43,7 +35,7 @@ export function diffOf({ path, before, after, secret }: FileChange): string | un
 export function changeAsJson(change: Change): Record<string, unknown> {
   if (change.is === 'file') {
     const { is, path, mode, after, secret } = change;
-    return { is, path, mode: showMode(mode), sha256: sha256(after), secret, diff: diffOf(change) };
+    return { is, path, mode: showMode(mode), sha256: hash('sha256', after), secret, diff: diffOf(change) };
   }
   const shown = ['is', 'argv', 'input', 'why', 'says', 'destroys'];
   const entries = Object.entries(change).filter(([key]) => shown.includes(key));
@@ -67,7 +59,7 @@ function changeInWords(change: Change): string {
 function fileInWords(change: FileChange): string {
   const { path, mode, before, after, secret } = change;
   const line = `write ${path} (mode ${showMode(mode)})`;
-  const digest = `sha256 ${sha256(after)}`;
+  const digest = `sha256 ${hash('sha256', after)}`;
   if (secret) return `${line}: secret, ${digest}`;
   const diff = diffOf(change);
   if (diff === undefined) return `${line}: ${after.length} bytes that are not text, ${digest}`;

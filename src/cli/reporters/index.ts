@@ -52,11 +52,7 @@ export function reporterFor({ json, tty, colours, stdout, stderr, resume }: Repo
 }
 
 /** Resolves when all output is written, or when the reader has closed the pipe (`| head`). */
-function flushed(output: Output): Promise<void> {
-  return new Promise((resolve) => {
-    output.write('', () => resolve());
-  });
-}
+const flushed = (output: Output) => new Promise((resolve) => output.write('', resolve));
 
 const jsonView = (stdout: Output) => ({
   tell(event: Event) {

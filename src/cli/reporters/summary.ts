@@ -5,12 +5,6 @@ import { counted, elapsed, heading, indented, type Outline, type Paint, tidy, ti
 /** If more steps than this remain, lab prints only their number in each chapter. */
 const FEW = 5;
 
-interface RunningStep {
-  readonly node: NodeInfo;
-  readonly began: number;
-  says: string;
-}
-
 /** A step that has ended, and when, in milliseconds since the run began. */
 export interface Ended extends StepEvent {
   readonly at: number;
@@ -21,7 +15,7 @@ export class History {
   readonly #began = performance.now();
   outline: Outline | undefined;
   readonly ended: Ended[] = [];
-  readonly running = new Map<string, RunningStep>();
+  readonly running = new Map<string, { readonly node: NodeInfo; readonly began: number; says: string }>();
 
   note(event: Event): void {
     if (event.event === 'outline') this.outline = event;

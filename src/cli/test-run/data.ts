@@ -66,7 +66,7 @@ export interface Ended
     Pick<Outcome, 'began' | 'ms' | 'output'> {}
 
 /** What lab recorded while the test ran. */
-export interface Recorded extends Pick<TestData, 'name' | 'guests' | 'versions' | 'labFile'> {
+interface Recorded extends Pick<TestData, 'name' | 'guests' | 'versions' | 'labFile'> {
   /** The cluster when the test began. Undefined if no guest told. */
   readonly atBegin?: ClusterView;
   /** The commands that the test called. */

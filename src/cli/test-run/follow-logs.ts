@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { setTimeout } from 'node:timers/promises';
 import { killGroup } from '../../hosts/shell-host.ts';
-import type { HostName, Hosts } from '../../model/host.ts';
+import type { Argv, HostName, Hosts } from '../../model/host.ts';
 import { type Entry, Journal } from './journal.ts';
 
 /**
@@ -37,7 +37,7 @@ export class FollowedLogs {
   readonly clusterLog = new Set<string>();
   readonly host: HostName;
   readonly #journal: Journal;
-  readonly #argv: (secondsAgo: number) => Promise<readonly string[]>;
+  readonly #argv: (secondsAgo: number) => Promise<Argv>;
   readonly #stopper = new AbortController();
   readonly #ended: Promise<void>;
   #child: ChildProcess | undefined;
@@ -61,10 +61,7 @@ export class FollowedLogs {
   /** Reads what is left, and ends. */
   async stop(): Promise<void> {
     this.#stopper.abort();
-    const timeout = new AbortController();
-    const late = setTimeout(stopTimeoutMs, undefined, timeout).catch(() => undefined);
-    await Promise.race([this.#ended, late]);
-    timeout.abort();
+    await Promise.race([this.#ended, setTimeout(stopTimeoutMs, undefined, { ref: false })]);
     this.#gaveUp = true;
     this.disconnect();
   }
@@ -78,7 +75,7 @@ export class FollowedLogs {
   /** Reads the logs until the connection or the script ends. @returns whether the script ended, so that the logs are complete */
   async #connect(): Promise<boolean> {
     const secondsAgo = Math.ceil((Date.now() - this.#journal.last) / 1000);
-    const [program = '', ...args] = await this.#argv(secondsAgo);
+    const [program, ...args] = await this.#argv(secondsAgo);
     const child = spawn(program, args, { detached: true });
     this.#child = child;
     const ended = new Promise<boolean>((resolve) => {

@@ -1,8 +1,8 @@
-import { execFile, spawn } from 'node:child_process';
-import { createHash } from 'node:crypto';
-import { promisify } from 'node:util';
+import { spawn } from 'node:child_process';
+import { hash } from 'node:crypto';
 import type { Lab } from '../../lab/lab.ts';
 import { BadInput, Interrupted, LabError } from '../../model/errors.ts';
+import { labProgram } from '../called.ts';
 import type { Context } from '../context.ts';
 import { ended } from '../guests.ts';
 import { chosenLab } from '../lab-file.ts';
@@ -10,14 +10,11 @@ import type { WhichLab } from '../options.ts';
 import { openSnapshots, restoreSnapshot } from '../snapshots.ts';
 import { readingLine } from '../reading-line.ts';
 import { warnIfEmulated } from './emulated.ts';
+import { runLab } from './program.ts';
 import { record, type Recording } from './record.ts';
 import { sharedConnections, type Surroundings, surroundingsOf } from './surroundings.ts';
 
-/*
- * Each test begins with the cluster as it was after `lab up`. lab saves it as a snapshot, and restores it before each test.
- */
-
-/** A cluster as `lab up` made it. */
+/** A cluster as `lab up` made it. lab saves it as a snapshot, and restores it before each test. */
 export interface FreshCluster extends Pick<Surroundings, 'env' | 'wrap'> {
   /** Begins to record what happens in the cluster. @param name the name of the report */
   record(name: string): Promise<Pick<Recording, 'directory' | 'end'>>;
@@ -28,27 +25,20 @@ export class NotStarted extends LabError {
   override readonly exitCode = 3;
 }
 
-/**
- * The paths of Node and of the lab program. With them, this process starts other lab commands, such as `lab up`. These get the lab from
- * LAB_FILE and similar variables (`inherited` in surroundings.ts).
- */
-export const labProgram = [process.execPath, process.argv[1] ?? ''] as const;
-
 /** The name of the snapshot. It changes with lab.yaml, and with each file that lab.yaml names. */
 function snapshotOf(lab: Lab): string {
   // A value with the method `read` is a file that lab.yaml names. Use its content.
   const text = JSON.stringify(lab, (_, value) =>
     typeof value?.read === 'function' ? value.read().toString('base64') : value,
   );
-  return `test-${createHash('sha256').update(text).digest('hex').slice(0, 12)}`;
+  return `test-${hash('sha256', text).slice(0, 12)}`;
 }
 
 /** The snapshots of earlier tests of this lab. */
 export async function savedTests(): Promise<readonly string[]> {
   const endLine = readingLine.begin('local');
   try {
-    const { stdout } = await promisify(execFile)(labProgram[0], [labProgram[1], 'snapshot', 'list']);
-    return stdout.match(/^test-\w+/gm) ?? [];
+    return (await runLab(['snapshot', 'list'])).stdout.match(/^test-\w+/gm) ?? [];
   } catch {
     return []; // The host does not run yet.
   } finally {

@@ -1,6 +1,4 @@
-import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { promisify } from 'node:util';
 import { driversFor } from '../../drivers/index.ts';
 import { largeAbove } from '../../lab/nodes.ts';
 import { badInput } from '../../model/errors.ts';
@@ -11,7 +9,8 @@ import type { WhichLab } from '../options.ts';
 import { labOfBoxes } from '../places/sandbox.ts';
 import { counted, tidy } from '../reporters/words.ts';
 import { showHosts } from '../where.ts';
-import { labProgram, NotStarted } from './fresh.ts';
+import { NotStarted } from './fresh.ts';
+import { runLab } from './program.ts';
 
 /*
  * `lab test --jobs 4` uses four clusters. The first one is the cluster of `lab up`. Each further one is the same lab with another
@@ -19,7 +18,7 @@ import { labProgram, NotStarted } from './fresh.ts';
  */
 
 /** A further cluster. Its `env` names its directory. */
-export interface FurtherLab extends WhichLab {
+interface FurtherLab extends WhichLab {
   readonly env: NodeJS.ProcessEnv;
   readonly box: BoxPaths;
 }
@@ -44,15 +43,13 @@ export async function furtherLabs(which: WhichLab, jobs: number): Promise<readon
     const cluster = String(n + 2);
     // Without LAB_HYPERVISOR, a new cluster would not get the hypervisor of the first one.
     const env = {
+      ...process.env,
       XDG_STATE_HOME: furtherState(sandbox, cluster),
       LAB_HYPERVISOR: lab.hypervisor,
       // Marks all programs of this run, so that none outlives lab (alone.ts).
       LAB_JOB: String(process.pid),
     };
-    return {
-      ...{ ...which, hypervisor: lab.hypervisor, env: { ...process.env, ...env } },
-      box: furtherBox(lab.name, sandbox, cluster),
-    };
+    return { ...which, hypervisor: lab.hypervisor, env, box: furtherBox(lab.name, sandbox, cluster) };
   });
 }
 
@@ -76,14 +73,13 @@ export async function spareLabs(which: WhichLab, runs: number): Promise<readonly
  * @throws NotStarted
  */
 export async function startFurther({ env, box }: FurtherLab, snapshot: string): Promise<void> {
-  const lab = async (...args: readonly string[]) => {
-    await promisify(execFile)(labProgram[0], [labProgram[1], ...args], { env, maxBuffer: 2 ** 28 });
-  };
+  const lab = (...args: readonly string[]) => runLab(args, env);
   if (existsSync(box.state)) {
     try {
       // The box is off since the last `lab test`. Chapter 7 starts the fencing daemon in it.
       await lab('up', '--only', 'sandbox', '--only', '7');
-      return await lab('snapshot', 'restore', snapshot, '--yes');
+      await lab('snapshot', 'restore', snapshot, '--yes');
+      return;
     } catch {
       // lab.yaml has changed, or an earlier run was killed while it made the cluster.
     }
@@ -93,8 +89,8 @@ export async function startFurther({ env, box }: FurtherLab, snapshot: string): 
     await lab('up');
     await lab('snapshot', 'save', snapshot);
   } catch (error) {
-    const { stdout = '', stderr = '' } = error as { stdout?: string; stderr?: string };
-    const lastLines = tidy(`${stdout}${stderr}`).split('\n').slice(-15).join('\n  ');
+    const { message } = error as Error;
+    const lastLines = tidy(message).split('\n').slice(-15).join('\n  ');
     throw new NotStarted(`a further cluster did not start:\n  ${lastLines}`);
   }
 }

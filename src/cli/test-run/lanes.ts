@@ -2,7 +2,7 @@ import type { ClusterEvent } from '../../drivers/clusters/cluster-driver.ts';
 import type { TimedEvent } from './events.ts';
 
 /** In milliseconds since the test began. */
-export interface Span {
+interface Span {
   readonly from: number;
   readonly to: number;
   readonly state: ClusterEvent['state'];

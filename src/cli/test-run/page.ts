@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { clean, elapsed } from '../reporters/words.ts';
 import type { TestData } from './data.ts';
@@ -28,7 +28,7 @@ export function page(data: TestData): string {
     .map(escaped)
     .join(' · ');
   const parts: Readonly<Record<string, string>> = {
-    DIGEST: createHash('sha256').update(script).digest('base64'),
+    DIGEST: hash('sha256', script, 'base64'),
     TITLE: escaped(verdictIn(data)),
     VERDICT: wrong.length > 0 ? 'failed' : 'passed',
     COMMAND: escaped(command),
@@ -41,8 +41,5 @@ export function page(data: TestData): string {
     SCRIPTS: `<script type="application/json" id="data">${JSON.stringify(data).replaceAll('<', '\\u003c')}</script>
 <script>${script}</script>`,
   };
-  return fileHere('page.html').replace(
-    /\b(DIGEST|TITLE|VERDICT|COMMAND|DETAILS|SCRIPTS)\b/g,
-    (part) => parts[part] ?? '',
-  );
+  return fileHere('page.html').replace(/\b[A-Z]+\b/g, (word) => parts[word] ?? word);
 }

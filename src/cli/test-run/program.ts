@@ -1,9 +1,13 @@
-import { spawn } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { accessSync, constants, existsSync } from 'node:fs';
 import { createInterface } from 'node:readline';
+import { promisify } from 'node:util';
 import { killGroup } from '../../hosts/shell-host.ts';
 import { badInput } from '../../model/errors.ts';
 import type { Argv } from '../../model/host.ts';
+import { labProgram } from '../called.ts';
+import { endingSignals, onSignals } from '../exit.ts';
 import { elapsed } from '../reporters/words.ts';
 
 /** A line of output, and when it came, in milliseconds since 1970. */
@@ -31,9 +35,7 @@ export async function runTest([program, ...args]: Argv, env: NodeJS.ProcessEnv, 
     createInterface({ input: stream }).on('line', (text) => output.push({ at: Date.now(), text }));
   const killTest = () => killGroup(child.pid, 'SIGKILL');
   // At exit, `killTest` runs.
-  const exitOnSignal = () => process.exit(130);
-  const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-  for (const signal of signals) process.once(signal, exitOnSignal);
+  const stopListening = onSignals(endingSignals, () => process.exit(130));
   process.once('exit', killTest);
   let isLate = false;
   const timer = setTimeout(() => {
@@ -41,14 +43,23 @@ export async function runTest([program, ...args]: Argv, env: NodeJS.ProcessEnv, 
     killTest();
   }, timeoutMs);
   child.once('exit', killTest);
-  const code = await new Promise((resolve, reject) => child.once('error', reject).once('close', resolve));
+  const [code] = await once(child, 'close');
   clearTimeout(timer);
-  for (const signal of signals) process.off(signal, exitOnSignal);
+  stopListening();
   process.off('exit', killTest);
   const lastLine = output.findLast(({ text }) => text.trim() !== '')?.text.trim();
   const failure = isLate ? `did not end within ${elapsed(timeoutMs)}` : (lastLine ?? `exit code ${code}`);
   return { began, ms: Date.now() - began, output, failure: code === 0 ? undefined : failure };
 }
+
+/**
+ * Runs another command of lab. It gets the lab from LAB_FILE and similar variables (`inherited` in surroundings.ts).
+ * @throws Error whose message is the output of the command
+ */
+export const runLab = (args: readonly string[], env = process.env) =>
+  promisify(execFile)(labProgram[0], [labProgram[1], ...args], { env, maxBuffer: 2 ** 28 }).catch(
+    ({ stdout, stderr }) => Promise.reject(new Error(`${stdout}${stderr}`)),
+  );
 
 /** @throws BadInput if lab cannot run this file */
 export function assertProgram(path: string): void {

@@ -12,9 +12,8 @@ export async function recordInput(name: string, fresh: () => Promise<FreshCluste
   if (!/^[^./][^/]*$/.test(name)) throw badInput('--record', `found "${name}", expected the name of a directory`);
   const cluster = await fresh();
   const recording = await cluster.record(name);
-  const began = Date.now();
   const output: Line[] = [];
   process.stdout.write('ready\n');
   for await (const text of createInterface({ input: process.stdin })) output.push({ at: Date.now(), text });
-  await recording.end({ began, ms: Date.now() - began, output, command: '', wrong: [] });
+  await recording.end({ output });
 }

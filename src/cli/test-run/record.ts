@@ -7,24 +7,14 @@ import { nodesOnly } from '../../lab/nodes.ts';
 import type { Argv, HostName } from '../../model/host.ts';
 import type { Context } from '../context.ts';
 import { dataOf, type Ended, timeline } from './data.ts';
-import { eventsAtBegin, eventsIn, type TimedEvent } from './events.ts';
+import { eventsAtBegin, eventsIn } from './events.ts';
 import { FollowedLogs } from './follow-logs.ts';
 import type { Entry } from './journal.ts';
 import { page } from './page.ts';
 import { newReport, writeIndex } from './reports.ts';
 import { withoutSecrets } from './without-secrets.ts';
 
-/** What lab records while a test runs. */
-export interface Recording {
-  /** The directory of the report. */
-  readonly directory: string;
-  /** The changes of guests and resources until now. Their times are in milliseconds since 1970. */
-  events(): readonly TimedEvent[];
-  /** Writes the picture of what happened until now. */
-  draw(test: Ended): Promise<void>;
-  /** Ends the recording, and writes the whole report. */
-  end(test: Ended): Promise<void>;
-}
+export type Recording = Awaited<ReturnType<typeof record>>;
 
 /** Prints the distribution, the kernel and the cluster software of a guest. */
 const versionsScript =
@@ -39,7 +29,7 @@ const timeoutMs = 5000;
  * @param file the path of lab.yaml
  * @param calls a file that will contain the commands that the test calls (surroundings.ts)
  */
-export async function record({ lab, hosts }: Context, name: string, file?: string, calls?: string): Promise<Recording> {
+export async function record({ lab, hosts }: Context, name: string, file?: string, calls?: string) {
   const directory = newReport(name);
   const { view, eventIn } = driversFor(lab).cluster;
   const guests = lab.guests.map(({ name }) => name);
@@ -59,10 +49,14 @@ export async function record({ lab, hosts }: Context, name: string, file?: strin
     ofAnyNode((node) => read(node, 'sh', '-c', versionsScript)),
     calls !== undefined && rm(calls, { force: true }),
   ]);
+  const began = Date.now();
 
-  const journals = () => followed.flatMap(({ journal }) => journal);
+  const journals = () => followed.flatMap(({ journal }) => journal).sort((a, b) => a.at - b.at);
 
-  async function end(test: Ended): Promise<void> {
+  /** Ends the recording, and writes the whole report. */
+  async function end(test: Partial<Ended>): Promise<void> {
+    // The time that lab needs for the report does not count.
+    const ms = Date.now() - began;
     const write = async (name: string, text: string) =>
       text !== '' && writeFile(join(directory, name), withoutSecrets(text));
     const files = lab.guests.flatMap(({ name, host }) => {
@@ -78,10 +72,12 @@ export async function record({ lab, hosts }: Context, name: string, file?: strin
     ]);
     for (const { host, clusterLog } of followed)
       await write(`${host}-cluster.log`, [...clusterLog].map((line) => `${line}\n`).join(''));
-    await draw(test);
+    await draw({ ms, ...test });
   }
 
-  async function draw(test: Ended): Promise<void> {
+  /** Writes the picture of what happened until now. */
+  async function draw(known: Partial<Ended>): Promise<void> {
+    const test = { began, ms: Date.now() - began, output: [], command: '', wrong: [], ...known };
     const recorded = {
       name,
       guests,
@@ -101,13 +97,9 @@ export async function record({ lab, hosts }: Context, name: string, file?: strin
     writeIndex();
   }
 
-  const events = () =>
-    eventsIn(
-      journals().sort((a, b) => a.at - b.at),
-      eventsAtBegin(guests, atBegin),
-      eventIn,
-    );
-  return { directory, events, draw, end };
+  /** The changes of guests and resources until now. Their times are in milliseconds since 1970. */
+  const events = () => eventsIn(journals(), eventsAtBegin(guests, atBegin), eventIn);
+  return { directory, began, events, draw, end };
 }
 
 /** The commands that a test called, from the file that the scripts in its PATH write. */

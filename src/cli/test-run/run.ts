@@ -2,7 +2,8 @@ import { writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { quote } from '../../hosts/quote.ts';
 import { typed } from '../called.ts';
-import { type ClientChoices, usersClients } from '../clients/users-clients.ts';
+import { type ClientChoices, type ClientOptions, clientWords, usersClients } from '../clients/users-clients.ts';
+import { resumeCommand, type WhichLab } from '../options.ts';
 import { elapsed } from '../reporters/words.ts';
 import { canOverwrite, withCursor } from '../terminal.ts';
 import type { FreshCluster } from './fresh.ts';
@@ -10,15 +11,13 @@ import { junit, type TestResult } from './junit.ts';
 import { runTest } from './program.ts';
 import type { Run } from './runs.ts';
 
-export interface TestChoices {
+export interface TestChoices extends WhichLab, Partial<ClientOptions> {
   /** The timeout of each test, in milliseconds. */
   readonly within: number;
   readonly keep?: boolean;
   readonly junit?: string;
   /** Whether the further clusters are only spares: one test runs at a time, and the other clusters boot meanwhile. */
   readonly hasSpare?: boolean;
-  /** The options that choose the lab and the clients: `--file lab.yaml`. */
-  readonly labOptions?: readonly string[];
   /** They write and read during each test. */
   readonly clients?: ClientChoices;
 }
@@ -30,9 +29,10 @@ export interface TestChoices {
  */
 export async function runTests(
   runs: readonly Run[],
-  { within, keep, junit: file, labOptions = [], clients, hasSpare }: TestChoices,
+  choices: TestChoices,
   clusters: readonly (() => Promise<FreshCluster>)[],
 ): Promise<number> {
+  const { keep, junit: file, hasSpare } = choices;
   const waiting = [...runs];
   const running = new Set<Run>();
   const results: TestResult[] = [];
@@ -50,15 +50,13 @@ export async function runTests(
   };
 
   async function runOn(cluster: FreshCluster, run: Run, isFirst: boolean): Promise<void> {
-    const { path, seed, logs } = run;
-    const command = typed(`lab ${quote(['test', path, '--seed', String(seed), ...labOptions])}`);
-    const result = await runOne(cluster, run, { within, command, clients });
+    const result = await runOne(cluster, run, choices);
     running.delete(run);
     results.push(result);
     const { failure } = result;
     // Whole seconds: `12 s`, not `12.0 s`.
     const time = elapsed(1000 * Math.round(result.ms / 1000)).replace('.0', '');
-    const line = `${path.padEnd(width)}    ${time}`;
+    const line = `${run.path.padEnd(width)}    ${time}`;
     print(failure === undefined ? 'ok' : 'FAILED', failure === undefined ? line : `${line}: ${failure}`);
     if (failure === undefined) return;
     if (keep) waiting.length = 0;
@@ -69,7 +67,7 @@ export async function runTests(
       ? `the cluster is kept: ${typed(`lab ssh ${cluster.env.LAB_GUESTS?.split(' ')[0]}`)}; `
       : '';
     const spareNote = hasSpare && !isFirst ? 'it ran on a spare cluster, which has only what lab.yaml says; ' : '';
-    print('', `${keptNote}${spareNote}see lab-report/${logs}/report.html`);
+    print('', `${keptNote}${spareNote}see lab-report/${run.logs}/report.html`);
   }
 
   let lastTurn = Promise.resolve();
@@ -113,17 +111,11 @@ export async function runTests(
   return results.some(({ failure }) => failure !== undefined) ? 1 : 0;
 }
 
-interface Repeated extends Pick<TestChoices, 'within' | 'clients'> {
-  /** The command that repeats the test. */
-  readonly command: string;
-}
-
 /** Runs one test, and writes its report. */
-async function runOne(
-  cluster: FreshCluster,
-  { path, name, seed, logs }: Run,
-  { within, command, clients: chosen }: Repeated,
-): Promise<TestResult> {
+async function runOne(cluster: FreshCluster, { path, name, seed, logs }: Run, choices: TestChoices) {
+  const { within, clients: chosen } = choices;
+  const words = ['lab', 'test', path, '--seed', String(seed), ...clientWords(choices)];
+  const command = typed(resumeCommand(quote(words), choices));
   const recording = await cluster.record(logs);
   const began = Date.now();
   const started = chosen && (await usersClients(chosen, cluster, recording.directory).catch((error: Error) => error));

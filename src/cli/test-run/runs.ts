@@ -17,7 +17,7 @@ export interface WhichRuns {
   readonly repeat: number;
   /** The seed of the first run of each test. */
   readonly seed: number;
-  readonly shard?: Shard;
+  readonly shard?: ReturnType<typeof readShard>;
 }
 
 /** The runs of all tests, or those of one shard. The names do not depend on the shard, so the results of all shards can be merged. */
@@ -40,14 +40,8 @@ export function runsOf(paths: readonly string[], { repeat, seed: first, shard }:
   return shard ? runs.filter((_, n) => n % shard.of === shard.number - 1) : runs;
 }
 
-/** One part of all tests: `2/5` is the second of five. */
-export interface Shard {
-  readonly number: number;
-  readonly of: number;
-}
-
-/** Reads the value of `--shard`. @throws BadInput */
-export function readShard(text: string): Shard {
+/** Reads the value of `--shard`: `2/5` is the second of five parts of all tests. @throws BadInput */
+export function readShard(text: string) {
   const [number = 0, of = 0] = /^\d{1,6}\/\d{1,6}$/.test(text) ? text.split('/').map(Number) : [];
   if (number >= 1 && number <= of) return { number, of };
   throw badInput('--shard', `found "${text}", expected two numbers, such as 2/5 for the second of five parts`);

@@ -11,6 +11,7 @@ import { socketOf } from '../../hosts/ssh.ts';
 import { addressOfMadeHost, type Lab, onHost } from '../../lab/lab.ts';
 import type { Argv } from '../../model/host.ts';
 import { intoBox, leaderOf } from '../../sandbox/box/start.ts';
+import { labProgram } from '../called.ts';
 import type { Context } from '../context.ts';
 import { labFile } from '../lab-file.ts';
 import { userName } from '../maker.ts';
@@ -76,7 +77,7 @@ export async function surroundingsOf(
   const path = process.env.PATH ?? '';
   // In the network of the box, ssh reaches the guests directly.
   const ssh = ['-F', config, ...(leader ? ['-o', 'ProxyCommand=none'] : []), ...sshOptions];
-  const programs = { lab: [process.execPath, process.argv[1] ?? ''], ssh: ['ssh', ...ssh], scp: ['scp', ...ssh] };
+  const programs = { lab: labProgram, ssh: ['ssh', ...ssh], scp: ['scp', ...ssh] };
   const directory = join(dirname(config), 'test');
   await mkdir(directory, { recursive: true });
   // The scripts restore the PATH of the user. Otherwise the script `ssh` would find and call itself.
