@@ -10,7 +10,7 @@ import type { Context } from './context.ts';
 
 /** Runs all checks. lab does not contact silent guests, because each ssh would wait for a minute. */
 export function findingsOf({ lab, hosts }: Pick<Context, 'lab' | 'hosts'>): Promise<readonly Finding[]> {
-  // The readers need only the host of a step. So this is not a complete one.
+  // This step is incomplete, because the readers need only its host.
   const node = { id: 'doctor', on: lab.firstHost.name } as Node;
   const readers: Readers = readersFor(node, {
     hosts,

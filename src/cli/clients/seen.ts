@@ -3,7 +3,7 @@ import type { Clients, Trouble } from '../test-run/data.ts';
 import type { Operation } from './start-clients.ts';
 import { activeAtOnce, doubledNumbers, lostWrites, silencesIn } from './verdict.ts';
 
-/** The picture names a time without an answer if it is longer, in milliseconds. */
+/** In milliseconds. The picture marks only longer times without an answer. */
 const shortSilence = 2000;
 
 /** What the clients saw, for the picture of a run. */

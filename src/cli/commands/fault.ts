@@ -65,7 +65,7 @@ async function begin(name: string, fault: Fault, called: Command): Promise<void>
     for (const [host, argv] of commands.end) await hosts.host(host).run(argv);
     throw error;
   }
-  // The cluster does not react to guests outside.
+  // The cluster does not react to the fault of a guest with `cluster: false`.
   const isOutside = lab.guests.some((guest) => !guest.cluster && words.includes(guest.name));
   process.stdout.write(`${says}\n${isOutside ? '' : `What to see: ${fault.see}\n`}`);
 }

@@ -40,7 +40,7 @@ async function read(context: Context) {
   const nodeOf = (guest: string, answers: boolean) => {
     if (!hasCluster || !nodes.includes(guest)) return 'none';
     if (cluster?.online.includes(guest)) return 'online';
-    // A guest that does not answer may still be in the cluster. A guest that is off is not: its `answers` is true too.
+    // A guest that does not answer may still be in the cluster. A guest that is off is offline, so `readGuest` sets its `answers` to true.
     return cluster || answers ? 'offline' : 'unknown';
   };
   const allAnswer = found !== undefined && guests.every(({ answers, guest }) => answers || !nodes.includes(guest.name));

@@ -34,7 +34,7 @@ Examples:
   .action(async (resource: string | undefined, options: WhichLab & Wanted) => {
     const { promoted, notOn, fenced, within } = options;
     const aboutResource = promoted ?? notOn;
-    // --fenced allows neither a resource nor the options of a resource. These need a resource.
+    // --promoted and --not-on need a resource. --fenced allows neither these options nor a resource.
     if (fenced === undefined ? aboutResource && resource === undefined : (resource ?? aboutResource) !== undefined)
       throw badInput('lab wait', 'expected RESOURCE [--promoted] [--not-on GUEST], --fenced GUEST, or nothing');
     const context = await openContext(options);

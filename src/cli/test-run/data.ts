@@ -67,7 +67,7 @@ export interface Ended
 
 /** What lab recorded while the test ran. */
 interface Recorded extends Pick<TestData, 'name' | 'guests' | 'versions' | 'labFile'> {
-  /** The cluster when the test began. Undefined if no guest told. */
+  /** The cluster when the test began. Undefined if no guest answered. */
   readonly atBegin?: ClusterView;
   /** The commands that the test called. */
   readonly calls: readonly Entry[];

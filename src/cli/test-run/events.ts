@@ -6,7 +6,7 @@ export interface TimedEvent extends ClusterEvent {
   readonly at: number;
 }
 
-/** The guests and their resources when a recording begins. @param view undefined if no guest told */
+/** The guests and their resources when a recording begins. @param view undefined if no guest answered */
 export function eventsAtBegin(guests: readonly string[], view?: ClusterView): readonly ClusterEvent[] {
   const resources = [...(view?.runs ?? [])].flatMap(([resource, places]) =>
     places.map((guest): ClusterEvent => {

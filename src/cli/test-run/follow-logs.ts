@@ -7,7 +7,7 @@ import { type Entry, Journal } from './journal.ts';
 
 /**
  * Follows the journal on stdout, and the log files of the cluster software on stderr. $0: how many seconds ago the journal begins. The arguments are
- * options of journalctl(1). With them, lab reads no cluster software.
+ * options of journalctl(1). If there are any, the script leaves out the log files.
  *
  * For each line of stdin, the script prints the time of the host. When stdin ends, it prints the last seconds again, because `--follow` may be late. stdin
  * also ends if lab is killed, so that nothing is left in the guest.

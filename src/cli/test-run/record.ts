@@ -39,7 +39,7 @@ export async function record({ lab, hosts }: Context, name: string, file?: strin
     ...guests.map((name) => new FollowedLogs(hosts, name, now)),
   ];
   const read = async (name: HostName, ...argv: Argv) => (await hosts.host(name).run(argv, { timeoutMs })).stdout;
-  // Any node can tell, and some may be off.
+  // Read all nodes and use the first answer, because some nodes may be off.
   const ofAnyNode = <T>(ask: (node: HostName) => Promise<T | undefined>) =>
     Promise.any(
       nodesOnly(lab).guests.map(async ({ name }) => (await ask(name)) ?? Promise.reject(new Error('no answer'))),

@@ -18,7 +18,7 @@ export interface TestChoices extends WhichLab, Partial<ClientOptions> {
   readonly junit?: string;
   /** Whether the further clusters are only spares: one test runs at a time, and the other clusters boot meanwhile. */
   readonly hasSpare?: boolean;
-  /** They write and read during each test. */
+  /** The programs that write and read during each test. */
   readonly clients?: ClientChoices;
 }
 
