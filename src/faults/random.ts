@@ -14,7 +14,7 @@ export interface RandomFault {
 }
 
 /**
- * Chooses the N-th fault of a run, from 0 on. Two gentle faults are followed by another one. Each kind comes once before any kind comes again, so that
+ * Chooses the N-th fault of a run, from 0 on. Of every three faults, the first two are gentle. Each kind comes once before any kind comes again, so that
  * a short run calls every action of an agent. The same seed gives the same faults, as long as the resources run on the same guests.
  * @param view the cluster now. Most faults hit a guest on which a resource of the user runs
  */
