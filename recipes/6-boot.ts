@@ -17,7 +17,7 @@ export function boot(lab: Lab, after: readonly Node[]): Chapter {
   const filesOf = guestFiles(lab);
   // The steps that make guests run without KVM on hosts where KVM does not work.
   const emulation = lab.hosts.flatMap(({ name }) => hypervisor.emulated?.(onHost(lab, name), after) ?? []);
-  const nodes = lab.guests.flatMap((guest) => {
+  const perGuest = lab.guests.map((guest) => {
     const steps = hypervisor
       .boot(lab, guest, system, [...after, ...emulation])
       .map((step) => hintingAtWithout(lab, guest, refusingSavedMemory(lab, guest, step)));
@@ -33,6 +33,8 @@ export function boot(lab: Lab, after: readonly Node[]): Chapter {
     });
     return [...steps, verified];
   });
+  // First the first step of each guest, then the second one. Steps of one kind then run together, and share their reads of the host.
+  const nodes = (perGuest[0] ?? []).flatMap((_, n) => perGuest.flatMap((steps) => steps[n] ?? []));
   return { id: '6', title: 'Boot', nodes: [...emulation, ...nodes, ...setups(lab, nodes)] };
 }
 

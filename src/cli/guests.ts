@@ -2,7 +2,7 @@ import { type ChildProcess, spawn, type StdioOptions } from 'node:child_process'
 import { once } from 'node:events';
 import { isatty } from 'node:tty';
 import { answeringGuests } from '../checks/addresses.ts';
-import { killGroup } from '../hosts/shell-host.ts';
+import { killGroup } from '../hosts/shell.ts';
 import type { Guest } from '../lab/lab.ts';
 import type { Argv, HostName, Hosts } from '../model/host.ts';
 import { typed } from './called.ts';

@@ -9,6 +9,8 @@ export interface Channel {
    * work lock of this file (lock.ts)
    */
   wrap(argv: Argv, tty?: boolean, lock?: string): Argv;
+  /** Whether commands may share open shells (command-shells.ts). Over ssh they must not, because sshd allows only ten sessions. */
+  readonly sharesShells?: boolean;
   /** Whether the connection is lost. lab then has to open a new channel. */
   isLost(): boolean;
   close(): Promise<void>;

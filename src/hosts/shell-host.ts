@@ -2,11 +2,12 @@ import { setImmediate } from 'node:timers/promises';
 import { execa } from 'execa';
 import type { Argv, FileReader, Host, HostName, Ran, CommandOptions } from '../model/host.ts';
 import type { Channel } from './channel.ts';
+import { CommandShells, fitsShell } from './command-shells.ts';
 import { lockHolderScript, withWorkLock } from './lock.ts';
 import { quote } from './quote.ts';
 import { assertReadOnly } from './read-only.ts';
 import * as scripts from './scriptlets.ts';
-import { Shell } from './shell.ts';
+import { killGroup, Shell } from './shell.ts';
 import { writeFile } from './write-file.ts';
 
 /** How a read or a command ended. `code` is the exit code. It is undefined if lab lost the connection. */
@@ -34,7 +35,7 @@ const batchTimeoutMs = 180_000;
 /** Runs a program with a pipe as stdin. Node would give it a socket, and no program can open /dev/stdin if that is a socket. */
 const piped = ['sh', '-c', 'cat | "$@"', 'sh'];
 
-/** lab sends reads in batches to one open shell on the host. Each command has its own process, so that reads do not wait for commands. */
+/** lab sends reads in batches to one open shell on the host. Commands run in other processes, so that reads do not wait for them. */
 export class ShellHost implements Host {
   readonly name: string;
   /** The number of batches and commands that were sent to the host. */
@@ -43,6 +44,7 @@ export class ShellHost implements Host {
   lockFile: string | undefined;
   /** The process ids of the running commands, on the machine that runs lab. */
   readonly #running = new Set<number>();
+  readonly #commandShells: CommandShells;
   readonly #open: () => Promise<Channel>;
   readonly #observe: Observer;
   readonly #lockBelow: () => string | undefined;
@@ -64,6 +66,7 @@ export class ShellHost implements Host {
     lockBelow = (): string | undefined => undefined,
   ) {
     this.name = name;
+    this.#commandShells = new CommandShells(name);
     this.#open = open;
     this.#observe = observe;
     this.#lockBelow = lockBelow;
@@ -113,12 +116,17 @@ export class ShellHost implements Host {
     return work;
   }
 
-  async #run(argv: Argv, { input, timeoutMs, midway }: CommandOptions): Promise<Ran> {
+  async #run(argv: Argv, options: CommandOptions): Promise<Ran> {
+    const { input, timeoutMs, midway } = options;
     this.roundTrips++;
+    const channel = await this.channel();
+    const locked = (inner: Argv) =>
+      channel.wrap(this.lockFile === undefined ? inner : withWorkLock(this.lockFile, inner), false, this.#lockBelow());
+    // After 30 ms, the command is probably in the middle of its work (CommandOptions.midway).
+    if (midway) setTimeout(midway, 30);
+    if (channel.sharesShells && fitsShell(argv, options)) return this.#commandShells.run(locked(['sh']), argv, options);
     // Programs must print English, because lab looks for words in their output.
-    const english: Argv = ['env', 'LC_ALL=C', ...(input === undefined ? [] : piped), ...argv];
-    const locked = this.lockFile === undefined ? english : withWorkLock(this.lockFile, english);
-    const [program, ...rest] = (await this.channel()).wrap(locked, false, this.#lockBelow());
+    const [program, ...rest] = locked(['env', 'LC_ALL=C', ...(input === undefined ? [] : piped), ...argv]);
     const child = execa(program, rest, {
       ...(input === undefined ? { stdin: 'ignore' } : { input }),
       stripFinalNewline: false,
@@ -127,8 +135,6 @@ export class ShellHost implements Host {
     });
     const { pid } = child;
     if (pid !== undefined) this.#running.add(pid);
-    // After 30 ms, the command is probably in the middle of its work (CommandOptions.midway).
-    if (midway) setTimeout(midway, 30);
     let timedOut = false;
     const onTimeout = () => {
       timedOut = true;
@@ -150,12 +156,14 @@ export class ShellHost implements Host {
 
   kill(): void {
     this.#shell?.close();
+    this.#commandShells.kill();
     for (const pid of this.#running) killGroup(pid);
   }
 
   async close(): Promise<void> {
     this.#shell?.close();
     this.#shell = undefined;
+    this.#commandShells.close();
     const channel = this.#channel;
     this.#channel = undefined;
     await (await channel?.catch(() => undefined))?.close();
@@ -209,14 +217,5 @@ export class ShellHost implements Host {
         if (attempt === 2 || !shell.mayRetry) throw error;
       }
     }
-  }
-}
-
-/** Ends a process that lab started, and its children on this machine. */
-export function killGroup(pid: number | undefined, signal: NodeJS.Signals = 'SIGTERM'): void {
-  try {
-    if (pid !== undefined) process.kill(-pid, signal);
-  } catch {
-    // The process has already ended.
   }
 }

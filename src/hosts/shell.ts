@@ -7,14 +7,15 @@ import type { Answer } from './scriptlets.ts';
 import { sshError } from './ssh-error.ts';
 
 /**
- * The first lines that lab sends to the shell. When lab closes its stdin, the shell ends the commands that it started, and exits.
- * `kill 0` signals the whole process group, also the shell itself. So the shell survives TERM.
+ * The first lines that lab sends to the shell. The shell survives TERM, because lab and `kill 0` signal its whole process group.
  * Programs must print English, because lab looks for words in their output.
  */
 const prologue = `export LC_ALL=C
 trap : TERM HUP
-trap 'kill -TERM 0 2> /dev/null' EXIT
 `;
+
+/** What the shell does with its running programs when lab closes its stdin. */
+const atExit = { end: `trap 'kill -TERM 0 2> /dev/null' EXIT`, wait: 'trap wait EXIT' };
 
 /**
  * A script that runs scriptlets and prints their results. For each scriptlet, it prints its output, a line with the random word and the scriptlet's
@@ -59,7 +60,7 @@ export class Shell {
   /** Whether a new shell may succeed, because the connection worked before it broke. */
   mayRetry = false;
 
-  constructor([program, ...rest]: Argv, host: string) {
+  constructor([program, ...rest]: Argv, host: string, atClose: keyof typeof atExit = 'end') {
     this.#host = host;
     const child = spawn(program, rest, { stdio: 'pipe', detached: true });
     this.#child = child;
@@ -88,7 +89,7 @@ export class Shell {
       child.once('close', end);
     });
     this.#end.catch(() => {});
-    child.stdin.write(`${prologue}printf '\\n%s.start\\n' ${this.#word}\n`);
+    child.stdin.write(`${prologue}${atExit[atClose]}\nprintf '\\n%s.start\\n' ${this.#word}\n`);
   }
 
   /**
@@ -143,10 +144,24 @@ export class Shell {
     return Buffer.from(all.subarray(0, at));
   }
 
+  /** Ends the programs of a shell on this machine. */
+  kill(): void {
+    killGroup(this.#child.pid);
+  }
+
   close(): void {
     this.ended = true;
     this.#child.stdin.end();
     this.#child.kill('SIGTERM');
     for (const stream of [this.#child.stdout, this.#child.stderr]) stream.destroy();
+  }
+}
+
+/** Ends a process that lab started, and its children on this machine. */
+export function killGroup(pid: number | undefined, signal: NodeJS.Signals = 'SIGTERM'): void {
+  try {
+    if (pid !== undefined) process.kill(-pid, signal);
+  } catch {
+    // The process has already ended.
   }
 }

@@ -80,9 +80,11 @@ Exit codes: 0 all tests passed; 1 a test failed; 2 bad input; 3 the cluster did 
       ? spareLabs(which, runs.length)
       : furtherLabs(which, Math.min(jobs ?? 1, runs.length)));
     await testAlone(chosenLab(which), further);
+    // With three clusters or more, lab reads a starting cluster less often, because the others need the processors.
+    const pause = further.length > 1 ? 500 : undefined;
     process.exitCode = await runTests(runs, { ...options, clients, hasSpare }, [
-      freshClusters(which),
-      ...further.map((lab) => freshClusters(lab, (snapshot) => startFurther(lab, snapshot))),
+      freshClusters(which, undefined, pause),
+      ...further.map((lab) => freshClusters(lab, (snapshot) => startFurther(lab, snapshot), pause)),
     ]);
   });
 

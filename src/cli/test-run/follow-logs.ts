@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { setTimeout } from 'node:timers/promises';
-import { killGroup } from '../../hosts/shell-host.ts';
+import { killGroup } from '../../hosts/shell.ts';
 import type { Argv, HostName, Hosts } from '../../model/host.ts';
 import { type Entry, Journal } from './journal.ts';
 

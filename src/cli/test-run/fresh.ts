@@ -52,8 +52,9 @@ let warning: Promise<void> | undefined;
 /**
  * Returns a function that restores the cluster as `lab up` made it. It throws BadInput if lab cannot save this lab.
  * @param start gets the name of the snapshot if the restore fails, or if the snapshot does not exist yet. It starts the cluster, and saves the snapshot
+ * @param pause the shortest pause between two reads while the cluster starts, in milliseconds
  */
-export function freshClusters(which: WhichLab, start = startFirst): () => Promise<FreshCluster> {
+export function freshClusters(which: WhichLab, start = startFirst, pause?: number): () => Promise<FreshCluster> {
   let context: Context | undefined;
   const prepared = async (opened: Context): Promise<FreshCluster> => {
     await (warning ??= warnIfEmulated(opened).catch(() => undefined));
@@ -64,7 +65,7 @@ export function freshClusters(which: WhichLab, start = startFirst): () => Promis
     const name = snapshotOf(chosenLab(which));
     try {
       context ??= (await openSnapshots(which)).context;
-      const restored = restoreSnapshot(context, name, { quiet: true });
+      const restored = restoreSnapshot({ ...context, pause: pause ?? context.pause }, name, { quiet: true });
       const [code, cluster] = await Promise.all([restored, prepared(context)]);
       if (code === 0) return cluster;
     } catch (error) {

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { accessSync, constants, existsSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
-import { killGroup } from '../../hosts/shell-host.ts';
+import { killGroup } from '../../hosts/shell.ts';
 import { badInput } from '../../model/errors.ts';
 import type { Argv } from '../../model/host.ts';
 import { labProgram } from '../called.ts';

@@ -83,6 +83,8 @@ export function guestsRoot(cache: string, { image: { path, bytes }, system, boot
         const mark = `${work}/mark`;
         return [
           command(['install', '-d', '-m', '0755', root + dirname(path), dirname(installed)]),
+          // libvirtd looks for its hook only when it starts. lab writes the content later (container/programs.ts).
+          command(['install', '-D', '/dev/null', `${root}/etc/libvirt/hooks/qemu`]),
           ...installDebian(system, { work, root: installed }),
           command(['install', '-D', '-m', '0644', installed + imageMark, mark + imageMark]),
           command(ext4Of(mark, root + path, bytes)),

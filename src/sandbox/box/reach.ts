@@ -47,6 +47,7 @@ export async function boxChannel(host: ShellHost, paths: BoxPaths): Promise<Chan
       const locked = lock === undefined ? enter : withWorkLock(lock, enter);
       return machine.wrap(tty ? inNewTerminal(locked) : locked, tty);
     },
+    sharesShells: paths.machine.login === undefined,
     // If the box is on another machine, only the connection is checked here. The next read notices whether the box has ended.
     isLost: () => machine.isLost() || (paths.machine.login === undefined && !existsSync(`/proc/${leader}`)),
     close: async () => {},

@@ -1,5 +1,5 @@
 import { quote } from '../../../hosts/quote.ts';
-import { type Change, command, file } from '../../../model/change.ts';
+import { command, file } from '../../../model/change.ts';
 import type { Argv } from '../../../model/host.ts';
 import { packages } from '../../../steps/packages.ts';
 import { step } from '../../../steps/step.ts';
@@ -56,8 +56,8 @@ const domain = (uuid: string) => `<domain type='qemu'>
 </domain>
 `;
 
-/** Restarts libvirtd. Then `virsh capabilities` makes libvirt examine QEMU in the background. Otherwise the first `virsh define` waits a second for that. */
-const restartLibvirt = `systemctl daemon-reload && systemctl restart libvirtd && systemd-run --quiet --collect ${quote(libvirt.virsh('capabilities'))}`;
+/** Makes libvirt examine QEMU in the background. Otherwise the first `virsh define` waits a second for that. */
+const examineQemu = command(['systemd-run', '--quiet', '--collect', ...libvirt.virsh('domcapabilities')]);
 
 /** Guests that share the kernel of their host. They boot within a second, also without KVM. */
 export const container: HypervisorDriver = {
@@ -93,17 +93,14 @@ export const container: HypervisorDriver = {
       ]);
       const changed = files.filter(({ bytes }, n) => !found[n] || Buffer.compare(bytes, found[n]) !== 0);
       if (changed.length === 0) return missing;
-      const restart: Change = command(['sh', '-c', restartLibvirt], {
-        why: 'systemctl restart libvirtd, which finds new hooks only when it starts',
-      });
-      return [...missing, ...changed.map(({ path, mode, bytes }) => file(path, mode, bytes)), restart];
+      return [examineQemu, ...missing, ...changed.map(({ path, mode, bytes }) => file(path, mode, bytes))];
     }),
   modules: [],
   bootFiles: undefined,
   systemOf: ({ install }) => `${systems}/${'suite' in install ? install.suite : ''}`,
   filesFrom: (guest) => filesOf(guest),
   defaultDomainFile: async (_, { image }) => domain(image.uuid),
-  // ...machines would bring these features of KVM guests.
+  // Containers have none of these features of KVM guests.
   emulated: undefined,
   accelerator: undefined,
   moves: undefined,

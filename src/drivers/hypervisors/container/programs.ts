@@ -75,7 +75,8 @@ RestartForceExitStatus=SIGHUP
  * NAME.before-lab, because somebody may have edited it. If the container is a node and joins its cluster, pacemaker starts in this boot only.
  *
  * In a large cluster only corosync starts, because lab starts pacemaker in an order (pacemaker/large-cluster.ts). The first node is an
- * exception: it starts pacemaker in its first boot. This is safe, because a new cluster has no resources, and so fences no late node.
+ * exception: it starts pacemaker in its first boot. This is safe, because a new cluster has no resources, and so fences no late node. The other
+ * new nodes get the dc-deadtime of a large cluster here, which saves lab a login to each of them.
  */
 const apply = `#!/bin/sh
 [ ! -e /var/lib/cluster-lab ] || backup=--suffix=.before-lab
@@ -88,8 +89,11 @@ mkdir -p /var/lib/cluster-lab && touch /var/lib/cluster-lab
 if [ -e /${newFiles}/joins ] && [ -e /etc/corosync/authkey ]; then
   mkdir -p /run/systemd/system/multi-user.target.wants
   conf=/etc/corosync/corosync.conf unit=pacemaker
-  [ "$(grep -c nodeid: $conf)" -le ${largeAbove} ] || unit=corosync
-  if [ -z "$backup" ] && grep -m 1 -w name: $conf | grep -q " $(hostname)$"; then unit=pacemaker; fi
+  nodes=$(grep -c nodeid: $conf)
+  if [ $nodes -gt ${largeAbove} ] && { [ -n "$backup" ] || ! grep -m 1 -w name: $conf | grep -q " $(hostname)$"; }; then
+    unit=corosync
+    [ -n "$backup" ] || sed -i "/dc-deadtime/s/250ms/\${nodes}s/" /var/lib/pacemaker/cib/cib.xml
+  fi
   ln -s /lib/systemd/system/$unit.service /run/systemd/system/multi-user.target.wants
 fi
 rm -rf /${newFiles}
