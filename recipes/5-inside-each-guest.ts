@@ -74,7 +74,7 @@ function knownHostsOn(lab: Lab, on: string, after: readonly Node[]): Step {
 
 /** The files that lab writes into a guest: its own settings, and the cluster's files, which are the same in all nodes. */
 export function guestFiles(lab: Lab): (guest: Guest) => readonly GuestFile[] {
-  const { system, cluster } = driversFor(lab);
-  const shared = cluster.guestFiles?.(nodesOnly(lab)) ?? [];
+  const { system, cluster, fencing } = driversFor(lab);
+  const shared = cluster.guestFiles?.(nodesOnly(lab), fencing.agents(lab)) ?? [];
   return (guest) => [...system.identity(lab, guest), ...(guest.cluster ? shared : [])];
 }

@@ -9,7 +9,10 @@ const lab = (networks: string, guests = '{molly: {}, frederick: {}}') =>
   readLab(`hypervisor: kvm\nguests: ${guests}\nnetworks: ${networks}\n`, 'lab.yaml');
 const fileOf = (of: Lab, path: string) => {
   const { cluster, system } = driversFor(of);
-  const files = [...system.identity(of, of.guests[0] as Lab['guests'][number]), ...cluster.guestFiles!(nodesOnly(of))];
+  const files = [
+    ...system.identity(of, of.guests[0] as Lab['guests'][number]),
+    ...cluster.guestFiles!(nodesOnly(of), []),
+  ];
   const found = files.find((file) => file.path === path);
   return found && 'text' in found ? found.text : undefined;
 };

@@ -118,7 +118,7 @@ export interface ClusterDriver {
   /** Makes the cluster's secrets on the host, before lab copies them into the guests. */
   secrets?(lab: Lab, after: readonly Node[]): readonly Step[];
   /** The files with the cluster's configuration. They are the same in each guest. */
-  guestFiles?(lab: LabOfNodes): readonly GuestFile[];
+  guestFiles?(lab: LabOfNodes, agents: readonly FenceAgent[]): readonly GuestFile[];
   /** Why the running cluster cannot change to what lab.yaml says. Undefined if it can. lab calls this before it changes anything. */
   changeable?(readers: Readers, lab: LabOfNodes, guests: Running): Promise<Broken | undefined>;
   /** What `lab doctor` checks of the cluster, in causal order. */

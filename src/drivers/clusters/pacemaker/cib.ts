@@ -145,6 +145,18 @@ const neverRemoved =
 export const elementsIn = (wanted: string): readonly string[] =>
   within(parsed(wanted)).flatMap((item) => (neverRemoved.test(keyOf(item)) ? [] : keyOf(item)));
 
+const recordOf = (name: string, wanted: string) => configuration({ [`lab-${name}`]: elementsIn(wanted).join(' ') });
+
+/**
+ * `cibFile` with the cluster properties that `apply(name, wanted)` would set. It has no resources, because Pacemaker would then fence a node that
+ * starts late.
+ */
+export function withPropertiesOf(name: string, wanted: string): string {
+  const withRecord = applied(configurationOf(cibFile.text), recordOf(name, wanted));
+  const properties = wanted.replace(/<\/crm_config>[^]*/, '</crm_config></configuration>');
+  return element('cib', parseCib(cibFile.text).attributes, [applied(parsed(withRecord), properties), '<status/>']);
+}
+
 /**
  * The changes that apply a `<configuration>` to the cluster of the guests. The cluster remembers its elements in the property `lab-NAME`.
  * @param cib output of `cibadmin -Q`
@@ -154,7 +166,7 @@ export function apply(name: string, wanted: string, cib = '<cib/>', secret?: tru
   const { attributes } = parseCib(cib);
   const found = configurationOf(cib);
   const lastKeys = property(valuesIn(cib), `lab-${name}`) || undefined;
-  const withRecord = applied(found, configuration({ [`lab-${name}`]: elementsIn(wanted).join(' ') }));
+  const withRecord = applied(found, recordOf(name, wanted));
   const cibWith = (text: string) => element('cib', attributes, [text, '<status/>']);
   const before = cibWith(applied(found));
   const after = cibWith(applied(parsed(withRecord), wanted, new Set(lastKeys?.split(' '))));

@@ -4,7 +4,8 @@ import { MiB } from '../../../lab/sizes.ts';
 import { type Change, command, textOf, wait } from '../../../model/change.ts';
 import type { Reader } from '../../../model/host.ts';
 import type { Node, Readers } from '../../../model/step.ts';
-import { markLine } from '../../../formats/seal.ts';
+import { markLine, markWords } from '../../../formats/seal.ts';
+import type { GuestFile } from '../../../steps/guest-files.ts';
 import { randomKey } from '../../../steps/keys.ts';
 import { service } from '../../../steps/service.ts';
 import { awaited, step } from '../../../steps/step.ts';
@@ -13,7 +14,7 @@ import { clusterRuns, sameConfiguration } from '../checks.ts';
 import { type ClusterDriver, quorumKept, stoppedOn } from '../cluster-driver.ts';
 import { gfs2Rules, journalsFor } from '../gfs2.ts';
 import { administration } from './administration.ts';
-import { apply, cibFile, readCib } from './cib.ts';
+import { apply, cibFile, readCib, withPropertiesOf } from './cib.ts';
 import { corosyncConf, isReloadable, nodesOf, withOwnSettings } from './corosync-conf.ts';
 import { allOnline, crmMon, startedAgain } from './crm-mon.ts';
 import { eventIn } from './events.ts';
@@ -80,13 +81,13 @@ for second in $(seq 600); do crm_mon -1 --output-as=xml | grep -q 'status="pendi
     ),
   ],
 
-  guestFiles(lab) {
+  guestFiles(lab, agents) {
     const text = `${markLine(lab.name)}\n${corosyncConf({ ...lab, guests: nodesOf(lab) })}`;
     const keep = (found: string) => withOwnSettings(found, text);
     // Whether corosync can load the change while it runs.
     const live = (found: string) => isReloadable(found, keep(found));
     const key = { path: keyPath, mode: 0o400, from: hostPaths(lab).authkey };
-    return [...sbdFiles(lab), { path: confPath, mode: 0o644, text, keep, live }, key];
+    return [...sbdFiles(lab), ...firstCib(lab, agents), { path: confPath, mode: 0o644, text, keep, live }, key];
   },
 
   changeable: quorumKept,
@@ -169,6 +170,16 @@ for second in $(seq 600); do crm_mon -1 --output-as=xml | grep -q 'status="pendi
     return [...pacemakers, ...stopped('corosync', pacemakers)];
   },
 };
+
+/**
+ * A new container copies this file to its cib.xml (container/programs.ts). Its cluster then starts the fencing resources a second earlier, because
+ * Pacemaker's controller sleeps for a second after a change of the cluster properties.
+ */
+function firstCib(lab: Lab, agents: readonly FenceAgent[]): readonly GuestFile[] {
+  if (!lab.firstHost.sharesKernel) return [];
+  const text = `<!-- ${markWords(lab.name)} -->\n${withPropertiesOf('fencing', wantedFencing(lab, agents))}\n`;
+  return [{ path: '/var/lib/pacemaker/first-cib.xml', mode: 0o644, text, live: () => true }];
+}
 
 /** Tells that the cluster has no quorum, or that votes of guests are missing. Undefined if all guests vote. */
 async function missingQuorum({ host }: Readers, lab: Lab): Promise<string | undefined> {

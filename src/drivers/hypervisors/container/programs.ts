@@ -75,8 +75,10 @@ RestartForceExitStatus=SIGHUP
  * NAME.before-lab, because somebody may have edited it. If the container is a node and joins its cluster, pacemaker starts in this boot only.
  *
  * In a large cluster only corosync starts, because lab starts pacemaker in an order (pacemaker/large-cluster.ts). The first node is an
- * exception: it starts pacemaker in its first boot. This is safe, because a new cluster has no resources, and so fences no late node. The other
- * new nodes get the dc-deadtime of a large cluster here, which saves lab a login to each of them.
+ * exception: it starts pacemaker in its first boot. This is safe, because a new cluster has no resources, and so fences no late node.
+ *
+ * In its first boot, a node gets lab's first configuration for Pacemaker. In a large cluster, all but the first node get the longer dc-deadtime
+ * here, which saves a login to each of them.
  */
 const apply = `#!/bin/sh
 [ ! -e /var/lib/cluster-lab ] || backup=--suffix=.before-lab
@@ -88,11 +90,13 @@ done
 mkdir -p /var/lib/cluster-lab && touch /var/lib/cluster-lab
 if [ -e /${newFiles}/joins ] && [ -e /etc/corosync/authkey ]; then
   mkdir -p /run/systemd/system/multi-user.target.wants
-  conf=/etc/corosync/corosync.conf unit=pacemaker
+  conf=/etc/corosync/corosync.conf cib=/var/lib/pacemaker/cib/cib.xml unit=pacemaker
   nodes=$(grep -c nodeid: $conf)
-  if [ $nodes -gt ${largeAbove} ] && { [ -n "$backup" ] || ! grep -m 1 -w name: $conf | grep -q " $(hostname)$"; }; then
-    unit=corosync
-    [ -n "$backup" ] || sed -i "/dc-deadtime/s/250ms/\${nodes}s/" /var/lib/pacemaker/cib/cib.xml
+  [ $nodes -le ${largeAbove} ] || unit=corosync
+  if [ -z "$backup" ]; then
+    if grep -m 1 -w name: $conf | grep -q " $(hostname)$"; then unit=pacemaker; fi
+    [ $unit = pacemaker ] || deadtime="/dc-deadtime/s/250ms/\${nodes}s/"
+    sed "$deadtime" /var/lib/pacemaker/first-cib.xml > $cib
   fi
   ln -s /lib/systemd/system/$unit.service /run/systemd/system/multi-user.target.wants
 fi
