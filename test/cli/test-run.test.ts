@@ -2,6 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Ended } from '../../src/cli/test-run/data.ts';
+import { runTest } from '../../src/cli/test-run/program.ts';
 import { type TestChoices, runTests } from '../../src/cli/test-run/run.ts';
 import { readShard, runsOf, type WhichRuns } from '../../src/cli/test-run/runs.ts';
 import type { Argv } from '../../src/model/host.ts';
@@ -166,6 +167,7 @@ test('--junit writes what CI services read', async () => {
 test.each([
   ['no tests', [], /test: found no tests/],
   ['a missing file', ['a.sh'], /a\.sh: there is no such file/],
+  ['a directory', ['.'], /\.: is a directory/],
   ['a report outside lab-report', ['--record', '../x'], /--record: found "\.\.\/x"/],
   ['only one client', ['/bin/true', '--write', '/bin/true'], /--write: found one client, expected both/],
   ['a file that is no program', ['lab.yaml'], /lab\.yaml: is not executable\n {2}chmod \+x/],
@@ -173,4 +175,10 @@ test.each([
   const cwd = scratch();
   writeFileSync(join(cwd, 'lab.yaml'), 'guests: {molly: {}}\n');
   expect(await lab(['test', ...args], { cwd })).toMatchObject({ code: 2, stderr: expect.stringMatching(message) });
+});
+
+test('a test whose interpreter does not exist fails, and the message tells why', async () => {
+  const path = join(scratch(), 'a.sh');
+  writeFileSync(path, '#!/no/such/shell\n', { mode: 0o755 });
+  expect((await runTest([path], process.env, 60_000)).failure).toMatch(/did not start.*its first line/);
 });

@@ -203,19 +203,25 @@ describe.skipIf(!hasSshd)('a real sshd', () => {
     await onHost(async (hosts) => expect((await hosts.host('dom0').read(['uname'])).stdout).toBe('Linux\n'));
   }, 120_000);
 
-  test('for a server as old as that of RHEL 5, the hint has the lines of ~/.ssh/config that let lab in', async () => {
-    const kex = 'KexAlgorithms diffie-hellman-group14-sha1,diffie-hellman-group1-sha1';
-    const host = `HostKey ${at('old')}\n${kex}\nHostKeyAlgorithms ssh-rsa`;
-    people('old', { host });
-    const uname = () => onHost((hosts) => hosts.host('dom0').read(['uname']));
-    const { message, hint = '' } = await uname().then(
-      () => expect.unreachable(),
-      (error: LabError) => error,
-    );
-    expect(message).toContain('no matching key exchange method found');
-    people('old', { host, config: `${hint.replace(/^.*\n/, '')}\nHost *` });
-    expect((await uname()).stdout).toBe('Linux\n');
-  }, 120_000);
+  test.each([
+    ['RHEL 5', 'diffie-hellman-group14-sha1,diffie-hellman-group1-sha1', 'key exchange method'],
+    ['RHEL 6', 'diffie-hellman-group-exchange-sha256,diffie-hellman-group14-sha1', 'host key type'],
+  ])(
+    'for a server as old as that of %s, the hint has the lines of ~/.ssh/config that let lab in',
+    async (_, kex, missing) => {
+      const host = `HostKey ${at('old')}\nKexAlgorithms ${kex}\nHostKeyAlgorithms ssh-rsa`;
+      people('old', { host });
+      const uname = () => onHost((hosts) => hosts.host('dom0').read(['uname']));
+      const { message, hint = '' } = await uname().then(
+        () => expect.unreachable(),
+        (error: LabError) => error,
+      );
+      expect(message).toContain(`no matching ${missing} found`);
+      people('old', { host, config: `${hint.replace(/^.*\n/, '')}\nHost *` });
+      expect((await uname()).stdout).toBe('Linux\n');
+    },
+    120_000,
+  );
 });
 
 test.each(['sh', 'bash', 'zsh', 'fish', 'tcsh'])('the login shell may be %s', async (shell) => {

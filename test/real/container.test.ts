@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { directory as parent, environment } from './lab.ts';
 
 const directory = join(parent, 'container');
@@ -80,9 +80,25 @@ lab ssh molly -- ls /root/used
     await vi.waitUntil(() => !existsSync(join(further, 'pid')), 20_000);
   });
 
+  it('gives each of 20 tests a fresh cluster, also on the spares', async () => {
+    expect(await lab('test', 'fresh.sh', '--repeat', '20')).toMatch(/^(ok .*\n?){20}$/);
+    expect(existsSync(join(environment.XDG_STATE_HOME ?? '', 'lab/containers/jobs/3/lab/containers/box'))).toBe(true);
+  });
+
   it('goes down, and comes up again', async () => {
     await lab('down');
     expect(await lab('status')).toMatch(/molly +192\.168\.77\.11 +shut off/);
     await lab('up');
+  });
+
+  it('is one cluster with nine nodes too, which start in another way', async () => {
+    const guests = Array.from({ length: 9 }, (_, n) => `n${n + 1}: {}`).join(', ');
+    writeFileSync(join(directory, 'nine.yaml'), `name: nine\nhypervisor: container\nguests: {${guests}}\n`);
+    const nine = (command: string, ...args: readonly string[]) => lab(command, '--file', 'nine.yaml', ...args);
+    onTestFinished(async () => void (await lab('sandbox', 'destroy', '--file', 'nine.yaml')));
+    await nine('up');
+    expect((await nine('status')).match(/running +\w+ +online/g)).toHaveLength(9);
+    expect(await nine('ssh', 'n9', '--', 'crm_attribute --name dc-deadtime --quiet')).toBe('9s');
+    await nine('fence-test', '--yes', '--real', 'n5');
   });
 });

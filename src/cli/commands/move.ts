@@ -24,7 +24,7 @@ Example:
     const guest = guestNamed(lab, name);
     const host = hostNamed(lab, hostName);
     if (guest.host === host.name) {
-      process.stdout.write(`${name} is on ${host.name} already\n`);
+      (options.json ? process.stderr : process.stdout).write(`${name} is on ${host.name} already\n`);
       return;
     }
     if (!lab.image.shared)

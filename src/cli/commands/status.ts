@@ -138,7 +138,7 @@ function show(status: Status, lab: Lab, which: WhichLab): string {
     ...(atWork ? [showRunAtWork(atWork)] : []),
     ...(unfinished ? [showUnfinished(unfinished)] : []),
     ...(restoring
-      ? [`the disks are only partly restored from ${restoring}; to finish: ${resumeCommand('lab up', which)}`]
+      ? [`the disks are only partly restored from ${restoring}; to finish: ${typed(resumeCommand('lab up', which))}`]
       : []),
     '',
   ].join('\n');

@@ -1,6 +1,6 @@
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { accessSync, constants, existsSync } from 'node:fs';
+import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import { killGroup } from '../../hosts/shell.ts';
@@ -43,7 +43,10 @@ export async function runTest([program, ...args]: Argv, env: NodeJS.ProcessEnv, 
     killTest();
   }, timeoutMs);
   child.once('exit', killTest);
-  const [code] = await once(child, 'close');
+  const [code] = await once(child, 'close').catch(({ message }: Error) => {
+    output.push({ at: Date.now(), text: `did not start (${message}); does the program in its first line exist?` });
+    return [127];
+  });
   clearTimeout(timer);
   stopListening();
   process.off('exit', killTest);
@@ -70,4 +73,5 @@ export function assertProgram(path: string): void {
       ? badInput(path, 'is not executable', `chmod +x ${path}`)
       : badInput(path, 'there is no such file', 'name a program');
   }
+  if (statSync(path).isDirectory()) throw badInput(path, 'is a directory', 'name the programs in it');
 }

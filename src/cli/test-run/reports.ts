@@ -9,7 +9,7 @@ const labReport = 'lab-report';
 /** How many earlier runs of a test lab keeps, besides the last one that passed. */
 const earlierRuns = 5;
 
-type Run = Pick<TestData, 'name' | 'passed' | 'wrong' | 'ms' | 'began'> & { readonly directory: string };
+type Run = Pick<TestData, 'name' | 'passed' | 'isLive' | 'wrong' | 'ms' | 'began'> & { readonly directory: string };
 
 /** All runs whose reports exist, the newest first. */
 function allRuns(reports: string): readonly Run[] {
@@ -18,8 +18,8 @@ function allRuns(reports: string): readonly Run[] {
     .flatMap((directory) => {
       const file = join(reports, directory, 'data.json');
       if (!existsSync(file)) return [];
-      const { name, passed, wrong, ms, began } = JSON.parse(readFileSync(file, 'utf8')) as TestData;
-      return [{ directory, name, passed, wrong, ms, began }];
+      const { name, passed, isLive, wrong, ms, began } = JSON.parse(readFileSync(file, 'utf8')) as TestData;
+      return [{ directory, name, passed, isLive, wrong, ms, began }];
     })
     .sort((a, b) => b.began.localeCompare(a.began));
 }

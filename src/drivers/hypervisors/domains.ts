@@ -149,5 +149,5 @@ export function refuseClash(lab: Lab, { name, uuid, macs }: Identity, owner: str
   if (guest.name === name)
     throw new Foreign(`${has} the name of a guest`, `${hint}; or take it over: lab up --adopt ${name}`);
   if (guest.uuid === uuid) throw new Foreign(`${has} the uuid of ${guest.name} (${guest.uuid})`, hint);
-  throw new Foreign(`${has} the MAC of ${guest.name} (${guest.mac})`, hint);
+  throw new Foreign(`${has} the MAC of ${guest.name} (${cardsOf(lab, guest).find(hasMac)?.mac})`, hint);
 }

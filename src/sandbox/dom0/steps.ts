@@ -69,7 +69,7 @@ export function dom0Steps(lab: Lab, outer: Lab, after: readonly Node[]): readonl
       // If dom0 crashes while it boots, start it once more.
       repeats: 1,
       lasts: true,
-      hint: `read its console: ${boxPaths(lab.name).changes}${console}`,
+      hint: `read its console: ${boxPaths(lab.name, outer.machine).changes}${console}`,
       state: async ({ host }) => (await lastLines(host, 1))[0]?.trim().slice(0, 80) ?? '',
       diagnose: async ({ host }) => ['last lines of its console:', ...(await lastLines(host, 15))],
     },

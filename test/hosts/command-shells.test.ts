@@ -1,0 +1,92 @@
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { execa } from 'execa';
+import { expect, onTestFinished, test } from 'vitest';
+import { withWorkLock } from '../../src/hosts/lock.ts';
+import { Shell } from '../../src/hosts/shell.ts';
+import { ShellHost } from '../../src/hosts/shell-host.ts';
+import type { Argv } from '../../src/model/host.ts';
+
+/** A host whose commands share shells. `started` lists the processes that lab starts for it, `seen` what --debug would print. */
+function sharing() {
+  const directory = mkdtempSync(join(tmpdir(), 'lab-shells-'));
+  const [started, seen]: [string[], string[]] = [[], []];
+  const wrap = (argv: Argv): Argv => {
+    started.push(argv.join(' '));
+    return ['sh', '-c', 'echo >> "$0"; exec "$@"', join(directory, 'starts'), ...argv];
+  };
+  const channel = { wrap, sharesShells: true, isLost: () => false, close: async () => {} };
+  const host = new ShellHost(
+    'box',
+    async () => channel,
+    (_, what) =>
+      ({ stderr }) =>
+        seen.push(what, stderr),
+  );
+  onTestFinished(async () => {
+    host.kill();
+    await host.close();
+    rmSync(directory, { recursive: true });
+  });
+  const at = (name: string) => join(directory, name);
+  return { host, at, started, seen, processes: () => readFileSync(at('starts'), 'utf8').length };
+}
+
+test('short commands share one shell, and each has its own exit code and output', async () => {
+  const { host, at, processes } = sharing();
+  expect(await host.run(['mkdir', '-v', at("it's a")])).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(/created/),
+  });
+  expect(await host.run(['mkdir', at("it's a")])).toMatchObject({
+    code: 1,
+    stdout: '',
+    stderr: expect.stringMatching(/exists/),
+  });
+  expect(processes()).toBe(1);
+});
+
+test('a file gets each possible byte, also before a digit, and its content is in no command line or log', async () => {
+  const { host, at, started, seen } = sharing();
+  const bytes = Buffer.concat([
+    Buffer.from([...Array(256).keys()].flatMap((byte) => [byte, 0x31])),
+    Buffer.from('sesame'),
+  ]);
+  await host.writeFile(at('key'), bytes, 0o600);
+  expect(readFileSync(at('key'))).toEqual(bytes);
+  expect([...started, ...seen].join()).not.toMatch(/sesame|\\163\\145/);
+});
+
+test('a command that hangs ends after its timeout, and does not hold up other commands', async () => {
+  const { host, at } = sharing();
+  await execa('mkfifo', [at('fifo')]);
+  const hanging = host.run(['cp', at('fifo'), at('copy')], { timeoutMs: 500 });
+  expect((await host.run(['mkdir', at('other')])).code).toBe(0);
+  expect(await hanging).toMatchObject({ code: 124, timedOut: true });
+  await expect.poll(async () => (await execa('pgrep', ['-f', at('fifo')], { reject: false })).exitCode).toBe(1);
+});
+
+test('an idle shell gives the work lock back, so that the next run does not wait', async () => {
+  const { host, at } = sharing();
+  host.lockFile = at('lock');
+  await host.run(['mkdir', at('a')]);
+  expect(existsSync(at('lock.work'))).toBe(true);
+  expect((await execa('flock', ['-w', '30', at('lock.work'), 'true'])).exitCode).toBe(0);
+});
+
+test('if lab dies, a running command goes on, and holds the work lock until it ends', async () => {
+  const { at } = sharing();
+  await execa('mkfifo', [at('fifo')]);
+  const open = withWorkLock(at('lock'), ['sh']);
+  const shell = new Shell(open, 'box', 'wait');
+  const copy = `touch ${at('begun')}; cp ${at('fifo')} ${at('copy')}`;
+  const lost = shell.read([copy], 60_000, () => {}).catch(() => {});
+  await expect.poll(() => existsSync(at('begun')), { timeout: 30_000 }).toBe(true);
+  shell.close();
+  expect((await execa('flock', ['-w', '0.5', at('lock.work'), 'true'], { reject: false })).exitCode).toBe(1);
+  await execa('sh', ['-c', 'echo whole > "$0"', at('fifo')]);
+  await execa('flock', ['-w', '30', at('lock.work'), 'true']);
+  expect(readFileSync(at('copy'), 'utf8')).toBe('whole\n');
+  await lost;
+});
