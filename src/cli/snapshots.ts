@@ -40,6 +40,9 @@ export async function openSnapshots(options: RunChoices, name?: string) {
   return { context, snapshots, existing };
 }
 
+/** The steps that a restore leaves out, because lab.yaml may have changed since the snapshot. */
+const comparesWithLabFile = /^(6\.define-|6\.verify-|9\.nodes-|9\.former$|resources\.applied$)/;
+
 /** Takes a lab back to a snapshot. @returns the exit code */
 export async function restoreSnapshot(context: Context, name: string, options: RunChoices): Promise<number> {
   const { restore, boots } = snapshotsOf(context);
@@ -54,8 +57,7 @@ export async function restoreSnapshot(context: Context, name: string, options: R
   const chapters = context
     .chapters()
     .filter(({ id }) => ['6', '7', '9', 'resources'].includes(id))
-    // The user's file of resources may have changed since the snapshot.
-    .map((one) => ({ ...one, nodes: one.nodes.filter(({ id }) => id !== 'resources.applied') }));
+    .map((one) => ({ ...one, nodes: one.nodes.filter(({ id }) => !comparesWithLabFile.test(id)) }));
   return runChapters(context, chapters, { ...options, yes: true }, command);
 }
 

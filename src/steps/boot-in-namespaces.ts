@@ -36,15 +36,11 @@ bind host/root machine/system
 for layer in layers/*; do
   [ ! -d "$layer" ] || bind "$layer" "machine/$layer"
 done
-mkdir -p machine/dev/net
+if [ -n "$inside_box" ]; then ln -s /dev machine/dev; else mkdir -p machine/dev/net; fi
 for device in ${devices}; do
-  [ -r "/dev/$device" ] || continue
-  if [ -n "$inside_box" ]; then
-    [ $device = kvm ] || bind "/dev/$device" "machine/dev/$device"
-  else
-    mknod -m 666 "machine/dev/$device" c $(stat -c '0x%t 0x%T' "/dev/$device") 2> /dev/null ||
-      bind "/dev/$device" "machine/dev/$device"
-  fi
+  [ -r "/dev/$device" ] && [ -z "$inside_box" ] || continue
+  mknod -m 666 "machine/dev/$device" c $(stat -c '0x%t 0x%T' "/dev/$device") 2> /dev/null ||
+    bind "/dev/$device" "machine/dev/$device"
 done
 while [ "$1" != -- ]; do
   bind "$1" "machine/files$2"
@@ -127,6 +123,7 @@ fi
 mount -t tmpfs tmpfs tmp
 mount -t tmpfs -o mode=755 tmpfs dev
 for device in ${devices}; do
+  [ $device != kvm ] || [ -z "$inside_box" ] || continue
   [ ! -e "../machine/dev/$device" ] || bind "../machine/dev/$device" "dev/$device"
 done
 mkdir dev/pts dev/shm

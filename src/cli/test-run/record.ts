@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { version } from '../../../package.json';
 import { driversFor } from '../../drivers/index.ts';
 import { nodesOnly } from '../../lab/nodes.ts';
@@ -19,6 +20,9 @@ export type Recording = Awaited<ReturnType<typeof record>>;
 /** Prints the distribution, the kernel and the cluster software of a guest. */
 const versionsScript =
   '. /etc/os-release; echo "$PRETTY_NAME"; uname -sr; corosync -v | head -1; pacemakerd --version | head -1';
+
+/** The output of `versionsScript` for each cluster. All tests of a cluster begin with the same software, so one login is enough. */
+const knownVersions = new WeakMap<Context['hosts'], string | undefined>();
 
 /** How long a guest may take to answer, in milliseconds. The test may have left it off. */
 const timeoutMs = 5000;
@@ -39,6 +43,18 @@ export async function record({ lab, hosts }: Context, name: string, file?: strin
     ...guests.map((name) => new FollowedLogs(hosts, name, now)),
   ];
   const read = async (name: HostName, ...argv: Argv) => (await hosts.host(name).run(argv, { timeoutMs })).stdout;
+  // This read needs no new login, because the shell for reads is open.
+  const cibOf = (name: HostName) =>
+    Promise.race([
+      hosts
+        .host(name)
+        .read(['cibadmin', '--query'])
+        .then(
+          ({ stdout }) => stdout,
+          () => '',
+        ),
+      setTimeout(timeoutMs, '', { ref: false }),
+    ]);
   // Read all nodes and use the first answer, because some nodes may be off.
   const ofAnyNode = <T>(ask: (node: HostName) => Promise<T | undefined>) =>
     Promise.any(
@@ -46,9 +62,10 @@ export async function record({ lab, hosts }: Context, name: string, file?: strin
     ).catch(() => undefined);
   const [atBegin, versions = ''] = await Promise.all([
     ofAnyNode(async (node) => view?.(hosts.host(node))),
-    ofAnyNode((node) => read(node, 'sh', '-c', versionsScript)),
+    knownVersions.get(hosts) ?? ofAnyNode((node) => read(node, 'sh', '-c', versionsScript)),
     calls !== undefined && rm(calls, { force: true }),
   ]);
+  knownVersions.set(hosts, versions || undefined);
   const began = Date.now();
 
   const journals = () => followed.flatMap(({ journal }) => journal).sort((a, b) => a.at - b.at);
@@ -62,7 +79,7 @@ export async function record({ lab, hosts }: Context, name: string, file?: strin
     const files = lab.guests.flatMap(({ name, host }) => {
       const consoles = lab.hosts.find((one) => one.name === host)?.consoles;
       return [
-        [`${name}-cib.xml`, read(name, 'cibadmin', '--query')],
+        [`${name}-cib.xml`, cibOf(name)],
         [`${name}-console.log`, read(host, 'tail', '-n', '+1', `${consoles}/guest-${name}.log`)],
       ] as const;
     });

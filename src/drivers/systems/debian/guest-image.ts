@@ -103,8 +103,8 @@ export function guestImage({ archive }: Lab, { install, packages }: Image, needs
       ...generators.split(' ').map((name) => emptyFile(`/etc/systemd/system-generators/systemd-${name}-generator`)),
       // Do not mount configfs at boot. It is mounted when dlm_controld starts.
       emptyFile('/etc/systemd/system/sysinit.target.wants/sys-kernel-config.mount'),
-      // Do not start systemd-logind at boot. D-Bus starts it when a program needs it.
-      emptyFile('/etc/systemd/system/multi-user.target.wants/systemd-logind.service'),
+      // A container does not start systemd-logind at boot. D-Bus starts it when a program needs it.
+      ...(isContainer ? [emptyFile('/etc/systemd/system/multi-user.target.wants/systemd-logind.service')] : []),
       // `virsh shutdown` presses the power button of a KVM guest. acpid must handle it, because systemd-logind does not see the button
       // without a full coldplug.
       { path: '/etc/acpi/events/power', mode: 0o644, text: 'event=button/power.*\naction=/sbin/poweroff\n' },
@@ -120,7 +120,7 @@ export function guestImage({ archive }: Lab, { install, packages }: Image, needs
       ...(isContainer ? [] : ['ln "$1"/boot/initrd.img-* "$1"/boot/initrd.img']),
       'install -d -m 0700 "$1"/root/.ssh',
       // With this directory, pam_motd(8) would start four programs for each login.
-      'rm -r "$1"/etc/update-motd.d',
+      'rm -rf "$1"/etc/update-motd.d',
       ...(usesHttps ? [copyCertificates] : []),
       ...needs.hooks,
     ],
