@@ -33,7 +33,7 @@ export function boot(lab: Lab, after: readonly Node[]): Chapter {
     });
     return [...steps, verified];
   });
-  // First the first step of each guest, then the second one. Steps of one kind then run together, and share their reads of the host.
+  // lab sorts the steps by their kind, not by their guest, because steps that run together share their reads of the host.
   const nodes = (perGuest[0] ?? []).flatMap((_, n) => perGuest.flatMap((steps) => steps[n] ?? []));
   return { id: '6', title: 'Boot', nodes: [...emulation, ...nodes, ...setups(lab, nodes)] };
 }

@@ -166,7 +166,7 @@ async function ownDirectory({ host }: Readers, lab: Lab): Promise<readonly Chang
   const { state } = hostPaths(lab);
   const labs = await host.list(labsDirectory);
   const others = labs?.filter((name) => name !== lab.name) ?? [];
-  // Also remove the directory of all labs if it is empty, because a killed run may have left it.
+  // lab removes nothing if only other labs have a directory there. lab does remove an empty directory of all labs, because a killed run may have left it.
   if (labs === undefined || (labs.length > 0 && labs.length === others.length)) return [];
   const path = others.length === 0 ? labsDirectory : state;
   return [command(['rm', '-rf', '--one-file-system', path], { destroys: state })];

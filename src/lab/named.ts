@@ -1,7 +1,7 @@
 import { badInput, LabError } from '../model/errors.ts';
 import type { Guest, Lab, LabHost } from './lab.ts';
 
-/** @param what what the guests of this lab are, for the message @throws BadInput if the lab has no guest with this name */
+/** @param what the word for a guest in the error message @throws BadInput if the lab has no guest with this name */
 export function guestNamed({ guests, name: lab }: Lab, name = '', what: 'guest' | 'node' = 'guest'): Guest {
   const guest = guests.find((one) => one.name === name);
   if (guest) return guest;

@@ -70,15 +70,15 @@ function notWhole({ online, quorate, broken = [] }: ClusterView, { guests }: Lab
   return broken.length > 0 ? `these resources failed: ${broken.join(', ')}` : undefined;
 }
 
+/** Waits until all nodes have joined. Then waits until the cluster is idle and still whole, because it starts resources on a guest only after the guest has joined. */
 async function waitUntilWhole(context: Context, timeoutMs: number): Promise<void> {
   const lab = nodesOnly(context.lab);
   const { settled } = driversFor(lab).cluster;
   const { guest } = await waitForView(context, (view) => notWhole(view, lab), timeoutMs);
-  // The cluster starts resources on a guest only after the guest has joined. Wait for that, and then check for failures.
+  // The script `settled` ends when the cluster is idle. It runs in the background, while the second wait watches the cluster.
   let isBusy = settled !== undefined;
-  // If the guest is lost meanwhile, the cluster is not whole.
   const end = () => void (isBusy = false);
-  // lab exits only after its commands have ended, so this command has the timeout of the wait.
+  // lab ignores an error of the script, because `notWhole` notices a lost guest. The script has a timeout, because lab cannot exit while it runs.
   if (settled) context.hosts.host(guest.name).run(['sh', '-c', settled], { timeoutMs }).then(end, end);
   const busy = 'the cluster is still starting or stopping resources';
   await waitForView(context, (view) => (isBusy ? busy : notWhole(view, lab)), timeoutMs);

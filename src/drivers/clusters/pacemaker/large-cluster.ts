@@ -9,7 +9,7 @@ import { startedOnAll } from './started-on-all.ts';
 
 export const isLarge = ({ guests }: Lab): boolean => guests.length > largeAbove;
 
-/** How long a node looks for a controller before it begins an election: in `cibFile`, and in a large cluster. */
+/** Values of dc-deadtime: how long a node looks for a controller before it begins an election. `cibFile` has `small`. A large cluster gets `large`. */
 export const deadtime = { small: '250ms', large: ({ guests }: Lab) => `${guests.length}s` };
 
 /**
