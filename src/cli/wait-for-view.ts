@@ -12,7 +12,7 @@ import type { Context } from './context.ts';
 type Problem = (view: ClusterView) => string | undefined;
 
 /**
- * Waits until one node sees no problem. A node that hangs does not delay the others.
+ * Reads the cluster on all nodes at the same time, until `problem` finds nothing in the view of one node. A node that hangs does not delay the wait.
  * @param except a node that lab does not read
  * @throws LabError
  */

@@ -14,7 +14,7 @@ const prologue = `export LC_ALL=C
 trap : TERM HUP
 `;
 
-/** What the shell does with its running programs when lab closes its stdin. */
+/** When lab closes the stdin of a shell, the shell exits. Before that, it ends its running programs (`end`), or waits for them (`wait`). */
 const atExit = { end: `trap 'kill -TERM 0 2> /dev/null' EXIT`, wait: 'trap wait EXIT' };
 
 /**

@@ -46,7 +46,7 @@ Examples:
     // `choosesTrial` refuses wrong options, so call it before lab connects to a host.
     const isReal = choosesTrial(options);
     const context = await openContext(options);
-    // With `again`, chapter 8 runs even if the journal says that it succeeded before.
+    // Chapter 8 is the fencing test. With `again`, it runs even if the journal says that it passed before.
     process.exitCode = isReal
       ? await realFenceTest(context, options)
       : await runChapters(context, context.chapters(['8']), { ...options, again: true }, 'lab fence-test');
