@@ -6,11 +6,13 @@ import { storageIds } from './wanted-resources.ts';
 /**
  * Kills the processes of the resource $0. If it is a unit of systemd, systemd knows them. Otherwise they have the variable that Pacemaker gave to
  * their agent (OCF Resource Agent API), unless they have overwritten their environment. The instances of a clone may be named db:0, db:1 …
+ * A monitor that is running has this variable too, and also an interval. The script spares it, because the monitor shall notice the kill.
  */
 const kill = `unit=$(cibadmin --query --xpath "//primitive[@id='$0'][@class='systemd' or @class='service']" 2> /dev/null |
   sed -n '1s/.* type="\\([^"]*\\)".*/\\1/p')
 [ -z "$unit" ] || exec systemctl kill --signal=KILL "$unit"
-pids=$(grep -lszxE "OCF_RESOURCE_INSTANCE=$0(:[0-9]+)?" /proc/[0-9]*/environ | cut -d / -f 3)
+pids=$(grep -lszxE "OCF_RESOURCE_INSTANCE=$0(:[0-9]+)?" /proc/[0-9]*/environ |
+  xargs -r grep -Lsz '^OCF_RESKEY_CRM_meta_interval=[1-9]' | cut -d / -f 3)
 [ -n "$pids" ] || { echo "found no process of $0; lab fault kill-process takes the name of a process" >&2; exit 1; }
 kill -KILL $pids 2> /dev/null
 exit 0`;
