@@ -14,9 +14,15 @@ type Problem = (view: ClusterView) => string | undefined;
 /**
  * Reads the cluster on all nodes at the same time, until `problem` finds nothing in the view of one node. A node that hangs does not delay the wait.
  * @param except a node that lab does not read
+ * @param spentMs the part of the timeout that an earlier wait has used
  * @throws LabError
  */
-export async function waitForView({ lab, hosts }: Context, problem: Problem, timeoutMs: number, except?: string) {
+export async function waitForView(
+  { lab, hosts }: Context,
+  problem: Problem,
+  timeoutMs: number,
+  { except = '', spentMs = 0 } = {},
+) {
   const { view: read } = driversFor(lab).cluster;
   if (!read) throw new LabError(`${lab.name} has no cluster`, 'cluster.stack in lab.yaml chooses one');
   const guests = nodesOnly(lab).guests.filter(({ name }) => name !== except);
@@ -39,7 +45,9 @@ export async function waitForView({ lab, hosts }: Context, problem: Problem, tim
     };
     return until(readOnce, timeoutMs, stopper.signal);
   };
-  const timeout = setTimeout(timeoutMs, undefined, { signal: stopper.signal }).catch(() => undefined);
+  const timeout = setTimeout(Math.max(0, timeoutMs - spentMs), undefined, { signal: stopper.signal }).catch(
+    () => undefined,
+  );
   const seen = await Promise.race([timeout, ...guests.map(watch)]).finally(() => stopper.abort());
   if (seen) return seen;
   throw new LabError(`after ${timeoutMs / 1000} s, ${lastProblem}`);

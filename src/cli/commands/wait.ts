@@ -40,7 +40,7 @@ Examples:
     const context = await openContext(options);
     for (const name of [notOn, fenced]) if (name !== undefined) guestNamed(context.lab, name);
     // Only the other guests can tell that a guest is off.
-    if (fenced !== undefined) await waitForView(context, (view) => notOff(view, fenced), within, fenced);
+    if (fenced !== undefined) await waitForView(context, (view) => notOff(view, fenced), within, { except: fenced });
     else if (resource === undefined) await waitUntilWhole(context, within);
     else {
       const { view } = await waitForView(context, (seen) => notRunning(seen, resource, options), within);
@@ -74,12 +74,18 @@ function notWhole({ online, quorate, broken = [] }: ClusterView, { guests }: Lab
 async function waitUntilWhole(context: Context, timeoutMs: number): Promise<void> {
   const lab = nodesOnly(context.lab);
   const { settled } = driversFor(lab).cluster;
+  const began = performance.now();
   const { guest } = await waitForView(context, (view) => notWhole(view, lab), timeoutMs);
+  const spentMs = Math.floor(performance.now() - began);
   // The script `settled` ends when the cluster is idle. It runs in the background, while the second wait watches the cluster.
   let isBusy = settled !== undefined;
   const end = () => void (isBusy = false);
   // lab ignores an error of the script, because `notWhole` notices a lost guest. The script has a timeout, because lab cannot exit while it runs.
-  if (settled) context.hosts.host(guest.name).run(['sh', '-c', settled], { timeoutMs }).then(end, end);
+  if (settled)
+    context.hosts
+      .host(guest.name)
+      .run(['sh', '-c', settled], { timeoutMs: Math.max(1, timeoutMs - spentMs) })
+      .then(end, end);
   const busy = 'the cluster is still starting or stopping resources';
-  await waitForView(context, (view) => (isBusy ? busy : notWhole(view, lab)), timeoutMs);
+  await waitForView(context, (view) => (isBusy ? busy : notWhole(view, lab)), timeoutMs, { spentMs });
 }
