@@ -16,7 +16,7 @@ const goals = {
   'from images to a cluster of 32': 120,
 };
 
-/** Labs with containers as guests. It first builds the images, which does not count. The 100 tests and the large clusters run once. */
+/** Labs with containers as guests. It first builds the images, which does not count. The 100 tests and the early demote run once. */
 export async function containers({ directory, runs }) {
   const cache = join(directory, 'cache');
   const [first, again, destroyed, fresh, found, ...large] = Object.keys(goals);
@@ -36,7 +36,7 @@ export async function containers({ directory, runs }) {
       results[destroyed].push(await run('destroy', '--yes'));
     });
   results[found].push(await earlyDemote(directory, cache));
-  for (const what of large) {
+  for (const what of Array.from({ length: runs }, () => large).flat()) {
     const guests = Array.from({ length: Number(what.split(' ').at(-1)) }, (_, n) => `n${n + 1}`);
     await inLab(async (up, run) => {
       const used = usedMemory();

@@ -4,8 +4,7 @@ import { MiB } from '../../../lab/sizes.ts';
 import { type Change, command, textOf, wait } from '../../../model/change.ts';
 import type { Reader } from '../../../model/host.ts';
 import type { Node, Readers } from '../../../model/step.ts';
-import { markLine, markWords } from '../../../formats/seal.ts';
-import type { GuestFile } from '../../../steps/guest-files.ts';
+import { markLine } from '../../../formats/seal.ts';
 import { randomKey } from '../../../steps/keys.ts';
 import { service } from '../../../steps/service.ts';
 import { awaited, step } from '../../../steps/step.ts';
@@ -14,12 +13,13 @@ import { clusterRuns, sameConfiguration } from '../checks.ts';
 import { type ClusterDriver, quorumKept, stoppedOn } from '../cluster-driver.ts';
 import { gfs2Rules, journalsFor } from '../gfs2.ts';
 import { administration } from './administration.ts';
-import { apply, cibFile, readCib, withPropertiesOf } from './cib.ts';
+import { apply, cibFile, readCib } from './cib.ts';
 import { corosyncConf, isReloadable, nodesOf, withOwnSettings } from './corosync-conf.ts';
 import { allOnline, crmMon, startedAgain } from './crm-mon.ts';
 import { eventIn } from './events.ts';
 import { fencersKnow } from './fencer.ts';
 import { delaysAndTimeOuts, fencingRuns, stoppedFencing } from './fencing-checks.ts';
+import { joinAtBoot } from './join-at-boot.ts';
 import { controllerFirst, isLarge } from './large-cluster.ts';
 import { formerForgotten, nodesTold } from './nodes.ts';
 import { usersResources } from './users-resources.ts';
@@ -87,7 +87,8 @@ for second in $(seq 600); do crm_mon -1 --output-as=xml | grep -q 'status="pendi
     // Whether corosync can load the change while it runs.
     const live = (found: string) => isReloadable(found, keep(found));
     const key = { path: keyPath, mode: 0o400, from: hostPaths(lab).authkey };
-    return [...sbdFiles(lab), ...firstCib(lab, agents), { path: confPath, mode: 0o644, text, keep, live }, key];
+    const join = lab.firstHost.sharesKernel ? [joinAtBoot(lab, agents)] : [];
+    return [...sbdFiles(lab), ...join, { path: confPath, mode: 0o644, text, keep, live }, key];
   },
 
   changeable: quorumKept,
@@ -170,16 +171,6 @@ for second in $(seq 600); do crm_mon -1 --output-as=xml | grep -q 'status="pendi
     return [...pacemakers, ...stopped('corosync', pacemakers)];
   },
 };
-
-/**
- * A new container copies this file to its cib.xml (container/programs.ts). Its cluster then starts the fencing resources a second earlier, because
- * Pacemaker's controller sleeps for a second after a change of the cluster properties.
- */
-function firstCib(lab: Lab, agents: readonly FenceAgent[]): readonly GuestFile[] {
-  if (!lab.firstHost.sharesKernel) return [];
-  const text = `<!-- ${markWords(lab.name)} -->\n${withPropertiesOf('fencing', wantedFencing(lab, agents))}\n`;
-  return [{ path: '/var/lib/pacemaker/first-cib.xml', mode: 0o644, text, live: () => true }];
-}
 
 /** Tells that the cluster has no quorum, or that votes of guests are missing. Undefined if all guests vote. */
 async function missingQuorum({ host }: Readers, lab: Lab): Promise<string | undefined> {

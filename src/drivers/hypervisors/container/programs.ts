@@ -1,6 +1,6 @@
 import { quote, quoteWord } from '../../../hosts/quote.ts';
 import type { Guest, Lab } from '../../../lab/lab.ts';
-import { largeAbove } from '../../../lab/nodes.ts';
+import { joinScript } from '../../../lab/paths.ts';
 import type { Argv } from '../../../model/host.ts';
 import { boot, gather, newFiles } from '../../../steps/boot-in-namespaces.ts';
 import { imageMark } from '../../../steps/installed-image.ts';
@@ -72,34 +72,17 @@ RestartForceExitStatus=SIGHUP
 
 /**
  * Copies the new files of lab to their places in the container, before its systemd starts. After the first time, cp keeps each replaced file as
- * NAME.before-lab, because somebody may have edited it. If the container is a node and joins its cluster, pacemaker starts in this boot only.
- *
- * In a large cluster only corosync starts, because lab starts pacemaker in an order (pacemaker/large-cluster.ts). The first node is an
- * exception: it starts pacemaker in its first boot. This is safe, because a new cluster has no resources, and so fences no late node.
- *
- * In its first boot, a node gets lab's first configuration for Pacemaker. In a large cluster, all but the first node get the longer dc-deadtime
- * here, which saves a login to each of them.
+ * NAME.before-lab, because somebody may have edited it.
  */
 const apply = `#!/bin/sh
-[ ! -e /var/lib/cluster-lab ] || backup=--suffix=.before-lab
+if [ -e /var/lib/cluster-lab ]; then backup=--suffix=.before-lab; else boot=first; fi
 cd /${newFiles}/files && find . -type f | while read -r file; do
   [ -e "/$file" ] && cmp -s "$file" "/$file" && continue
   [ -d "/\${file%/*}" ] || mkdir -p "/\${file%/*}"
   cp -a $backup --remove-destination "$file" "/$file"
 done
 mkdir -p /var/lib/cluster-lab && touch /var/lib/cluster-lab
-if [ -e /${newFiles}/joins ] && [ -e /etc/corosync/authkey ]; then
-  mkdir -p /run/systemd/system/multi-user.target.wants
-  conf=/etc/corosync/corosync.conf cib=/var/lib/pacemaker/cib/cib.xml unit=pacemaker
-  nodes=$(grep -c nodeid: $conf)
-  [ $nodes -le ${largeAbove} ] || unit=corosync
-  if [ -z "$backup" ]; then
-    if grep -m 1 -w name: $conf | grep -q " $(hostname)$"; then unit=pacemaker; fi
-    [ $unit = pacemaker ] || deadtime="/dc-deadtime/s/250ms/\${nodes}s/"
-    sed "$deadtime" /var/lib/pacemaker/first-cib.xml > $cib
-  fi
-  ln -s /lib/systemd/system/$unit.service /run/systemd/system/multi-user.target.wants
-fi
+[ ! -e /${newFiles}/joins ] || [ ! -e ${joinScript} ] || sh ${joinScript} "$boot"
 rm -rf /${newFiles}
 `;
 
