@@ -139,7 +139,7 @@ const provoked: readonly (readonly [string, string, number | undefined, (world: 
       put(world, 'dom0', '/sys/class/net/xenbr1/bridge/multicast_snooping', '0\n');
       const xml = (await sh('dom0', 'virsh dumpxml --inactive frederick')).stdout;
       await sh('dom0', 'virsh destroy frederick');
-      await sh('dom0', 'virsh define /dev/stdin', xml.replace('xenbr0', 'xenbr1'));
+      await sh('dom0', 'virsh define /dev/stdin', xml.replace("'xenbr0'", "'xenbr1'"));
       await sh('dom0', 'virsh start frederick');
       await aMoment();
     },

@@ -1,3 +1,4 @@
+import { appendFileSync, cpSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { recipes } from '../../recipes/index.ts';
 import type { Guest, Lab } from '../../src/lab/lab.ts';
@@ -92,6 +93,19 @@ test.each<readonly [string, string, (guest: Guest) => Guest]>([
 
   await sh('dom0', 'virsh destroy molly');
   expect(await verified()).toEqual([]);
+});
+
+test('a running guest needs a restart for another bridge, and lab up says so', async () => {
+  const { at, hosts } = await labThatIsUp();
+  cpSync(at('dom0', 'sys/class/net/xenbr0'), at('dom0', 'sys/class/net/br1'), { recursive: true });
+  const interfaces = at('dom0', 'etc/network/interfaces');
+  appendFileSync(interfaces, readFileSync(interfaces, 'utf8').replaceAll('xenbr0', 'br1'));
+  const network = { ...lab.network, bridge: 'br1' };
+  const changed: Lab = { ...lab, network, networks: [network] };
+
+  const { failed } = await course(hosts, recipes(changed));
+
+  expect(failed).toContainEqual(expect.stringContaining('it needs a restart for bridges=br1'));
 });
 
 test('lab up makes no claims about a value that an older lab did not record', async () => {

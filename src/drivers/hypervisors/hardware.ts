@@ -21,13 +21,14 @@ export const hardwareOf = (lab: Lab, guest: Guest) =>
   }) satisfies Hardware;
 
 /**
- * What lab gives a domain: memory, processors, the number of network cards, and the disks by their devices. lab records this text in the
- * domain's mark, so that it later changes only what has changed in lab.yaml: `memory=512M vcpus=1 cards=1 vda=/guests/molly.img`.
+ * What lab gives a domain: memory, processors, network cards with their bridges, and the disks by their devices. lab records this text in the
+ * domain's mark, so that it later changes only what has changed in lab.yaml: `memory=512M vcpus=1 cards=1 bridges=br0 vda=/guests/molly.img`.
  */
 export const givenTo = (lab: Lab, guest: Guest): string => {
   const { memory, vcpus, vifs, disks } = hardwareOf(lab, guest);
   const paths = disks.map(({ device, path }) => `${device}=${path}`);
-  return [`memory=${memory}M`, `vcpus=${vcpus}`, `cards=${vifs.length}`, ...paths].join(' ');
+  const cards = `cards=${vifs.length} bridges=${vifs.map(({ bridge }) => bridge).join(',')}`;
+  return [`memory=${memory}M`, `vcpus=${vcpus}`, cards, ...paths].join(' ');
 };
 
 const valuesIn = (given: string) => new Map(given.split(' ').map((value) => value.split('=') as [string, string]));
