@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
-import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { cibFile } from '../../src/drivers/clusters/pacemaker/cib.ts';
 import { driversFor } from '../../src/drivers/index.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
@@ -252,6 +252,8 @@ const rest = {
   'a ticket': '<rsc_ticket id="why" rsc="vip" ticket="A" loss-policy="stop"/>',
   'a time rule':
     '<rsc_location id="why" rsc="vip"><rule id="r" score="-INFINITY"><date_expression id="d" operation="gt" start="2001-01-01"/></rule></rsc_location>',
+  'an attribute that no node has':
+    '<rsc_location id="why" rsc="vip"><rule id="r" score="-INFINITY"><expression id="e" attribute="site" operation="not_defined"/></rule></rsc_location>',
   'another resource': '<rsc_colocation id="why" rsc="vip" with-rsc="off" score="INFINITY"/>',
 };
 const off = '<meta_attributes id="off-m"><nvpair id="off-r" name="target-role" value="Stopped"/></meta_attributes>';
@@ -273,6 +275,39 @@ test('lab up waits for a resource that is still starting', async () => {
   expect(await up(file)).toBe(0);
   expect([...told]).toEqual([]);
   expect(await sh('crm_resource --locate --resource slow')).toContain('running on');
+});
+
+/** An agent that writes down the timeout that Pacemaker gives to its start and to its recurring monitor. */
+const timed = `#!/bin/sh
+case $1 in
+  meta-data) echo '<resource-agent name="timed"><parameters/><actions/></resource-agent>' ;;
+  start) echo "$OCF_RESKEY_CRM_meta_timeout" > /run/timed.start ;;
+  stop) rm -f /run/timed.* ;;
+  monitor) [ -e /run/timed.start ] || exit 7; echo "$OCF_RESKEY_CRM_meta_timeout" > /run/timed.monitor ;;
+esac`;
+const timedResource = (id: string, timeout = '') =>
+  `<primitive id="${id}" class="ocf" provider="pacemaker" type="timed"><operations><op id="${id}-m" name="monitor" interval="1s" ${timeout}/></operations></primitive>`;
+const ownDefault =
+  '<op_defaults><meta_attributes id="mine"><nvpair id="t" name="timeout" value="70s"/></meta_attributes></op_defaults>';
+
+test.each([
+  ['a resource of the file', resources(timedResource('t1')), [180, 180]],
+  ['a resource that a command made', `cibadmin --create -o resources --xml-text '${timedResource('t2')}'`, [180, 180]],
+  ['a monitor with its own timeout', resources(timedResource('t3', 'timeout="10s"')), [180, 10]],
+  ['a file with its own default', resources(timedResource('t4')).replace('</conf', `${ownDefault}</conf`), [70, 70]],
+])('operations have 180 s unless the user chose a timeout: %s', async (_, text, seconds) => {
+  for (const one of hosts.values()) {
+    await one.writeFile('/usr/lib/ocf/resource.d/pacemaker/timed', Buffer.from(timed), 0o755);
+    await sh('crm_resource --wait; rm -f /run/timed.*', one.name);
+  }
+  onTestFinished(async () => void (await up(resources())));
+
+  await up(text);
+
+  const written = await Promise.all(
+    [...hosts.keys()].map((name) => sh('cat /run/timed.start /run/timed.monitor || true', name)),
+  );
+  expect(written.join('').trim().split('\n').map(Number)).toEqual(seconds.map((time) => time * 1000));
 });
 
 const missing = '<primitive id="db" class="ocf" provider="heartbeat" type="podman"/>';

@@ -15,8 +15,8 @@ const lab = readLab(
 beforeEach(() => vi.stubEnv('LAB_ACCEL', undefined));
 afterEach(() => vi.unstubAllEnvs());
 
-async function hostWithKvm(): Promise<TestWorld> {
-  const world = await freshWorld(lab);
+async function hostWithKvm(wanted = lab): Promise<TestWorld> {
+  const world = await freshWorld(wanted);
   mkdirSync(world.at('dom0', 'dev'), { recursive: true });
   writeFileSync(world.at('dom0', 'dev/kvm'), '');
   return world;
@@ -121,4 +121,24 @@ test('LAB_ACCEL=tcg leaves guests alone that answer', async () => {
   vi.stubEnv('LAB_ACCEL', 'tcg');
   expect(await up(world)).toEqual([]);
   expect(await typesOf(world)).toEqual(['kvm kvm', 'kvm kvm']);
+});
+
+test.each<readonly [string, (world: TestWorld) => void]>([
+  ['LAB_ACCEL=tcg is set', () => void vi.stubEnv('LAB_ACCEL', 'tcg')],
+  ['/dev/kvm is gone', ({ at }) => rmSync(at('dom0', 'dev/kvm'))],
+  ['KVM starts no kernel', breakKvm],
+])('corosync.conf stays the same if %s at the next start', async (_, change) => {
+  const read = () =>
+    readLab('hypervisor: kvm\nguests: {molly: {}, frederick: {}}\nimage: {size: 1G}\nstorage: none', 'lab.yaml');
+  const world = await hostWithKvm(read());
+  const conf = () => readFileSync(world.at('molly', 'etc/corosync/corosync.conf'), 'utf8');
+  expect((await course(world.hosts, recipes(read()))).failed).toEqual([]);
+  const before = conf();
+  for (const { name } of lab.guests) await world.sh('dom0', `virsh destroy ${name}`);
+
+  change(world);
+
+  expect((await course(world.hosts, recipes(read()))).failed).toEqual([]);
+  expect(await typesOf(world)).toEqual(['qemu qemu', 'qemu qemu']);
+  expect(conf()).toBe(before);
 });

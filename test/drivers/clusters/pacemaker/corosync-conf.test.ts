@@ -32,12 +32,18 @@ test.each([
   ['the votes of a node', withLine('nodeid: 2', 'quorum_votes: 2')],
   ['a second address of a node', withLine('nodeid: 2', 'ring1_addr: 10.1.0.2')],
   ['wait_for_all, which lab.yaml does not name', withLine('two_node: 1', 'wait_for_all: 0')],
+  ['debug: off, which is the default', withLine('timestamp: on', 'debug: off')],
   ['two loggers', withLine('timestamp: on', 'logger_subsys {\nsubsys: QUORUM\n}\nlogger_subsys {\nsubsys: TOTEM\n}')],
   [
     'another spelling',
     conf('a', 'b').replace('token: 4000', 'token:04000').replace('nodelist {', '# nodes\nnodelist{'),
   ],
 ])('%s in corosync.conf stays as it is', (_, found) => expect(withOwnSettings(found, conf('a', 'b'))).toBe(found));
+
+test('two_node: 0, which crmsh also writes for three guests, stays', () => {
+  const found = conf('a', 'b', 'c').replace('quorum {\n', 'quorum {\n\ttwo_node: 0\n');
+  expect(withOwnSettings(found, conf('a', 'b', 'c'))).toBe(found);
+});
 
 test('what people added stays beside a setting that lab changes', () => {
   const found = withLine('linknumber: 0', 'mcastport: 5505').replace('token: 4000', 'token: 1000');

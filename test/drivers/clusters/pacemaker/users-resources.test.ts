@@ -105,11 +105,18 @@ test('lab up clears the failures of the resources in the file, and of no others'
   expect(await waits(stopped('others'), failure('others'))).toEqual([]);
 });
 
-test('a device to fence with belongs to the user, whatever its name', async () => {
+test.each([
+  ['fence-molly-spare', 'fence_xvm'],
+  ['fence-molly_delayed', 'fence_xvm'],
+  ['fence-remote1', 'fence_xvm'],
+  ['fence-production', 'fence_ipmilan'],
+])('the fence device %s belongs to the user, although its name begins like those of lab', async (id, type) => {
   const { directory, sh } = await labThatIsUp();
-  const spare = '<primitive id="fence-molly-spare" class="stonith" type="fence_xvm"/>';
-  await up(directory, `<configuration><resources>${spare}</resources></configuration>`);
-  expect((await sh('molly', 'cibadmin -Q')).stdout).toContain(spare);
+  const device = `<primitive id="${id}" class="stonith" type="${type}"/>`;
+  const xml = `<configuration><resources>${device}</resources></configuration>`;
+  await up(directory, xml);
+  expect(await up(directory, xml)).toBe(0);
+  expect((await sh('molly', 'cibadmin -Q')).stdout).toContain(device);
 });
 
 test('if lab sets the same property, the value in the file counts', async () => {
@@ -175,6 +182,12 @@ test.each([
     '<group id="locking"><primitive id="dlm" class="ocf" provider="pacemaker" type="controld"/></group>',
     /storage: none/,
   ],
+  [
+    'dlm-clone',
+    '<clone id="dlm-clone"><primitive id="o2cb" class="ocf" provider="ocfs2" type="o2cb"/></clone>',
+    /storage: none/,
+  ],
+  ['shared-storage', '<primitive id="shared-storage" class="ocf" provider="heartbeat" type="LVM"/>', /storage: none/],
   ['fence-molly', '<primitive id="fence-molly" class="stonith" type="fence_ipmilan"/>', /choose another id/],
 ])('%s is an error with its place, because lab makes it', (id, resource, hint) => {
   const read = () => Buffer.from(`<configuration><resources>\n${resource}</resources></configuration>`);
