@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { cruise, type ICruiseResult } from 'dependency-cruiser';
 import { ESLint } from 'eslint';
@@ -28,6 +28,25 @@ test('each chapter of the cookbook has a file in recipes/', () => {
   const numbers = chapters.filter((id) => /^\d+$/.test(id));
   expect(files.toSorted()).toEqual([...new Set(numbers)].toSorted());
 });
+
+const chapterFiles = readdirSync('recipes').filter((name) => /^\d/.test(name));
+
+test('beside the chapters, recipes/ has only its table of contents and the folder more', () => {
+  expect(readdirSync('recipes').filter((name) => !chapterFiles.includes(name))).toEqual(['index.ts', 'more']);
+});
+
+test.each(['examples/lab.yaml', 'examples/document.yaml'])(
+  'with %s, the id and the title of each step’s chapter lead to its file in recipes/',
+  (file) => {
+    const chapters = recipes(readLab(readFileSync(file, 'utf8'), file)).filter(({ id }) => /^\d+$/.test(id));
+
+    const names = chapters.map(({ id, title }) => `${id}-${title.replace(/,.*/, '').replaceAll(' ', '-')}.ts`);
+    const misplaced = chapters.flatMap(({ id, nodes }) => nodes.filter((node) => !node.id.startsWith(`${id}.`)));
+
+    expect(names.map((name) => name.toLowerCase()).toSorted()).toEqual(chapterFiles.toSorted());
+    expect(misplaced.map(({ id }) => id)).toEqual([]);
+  },
+);
 
 test('every room imports only what .dependency-cruiser.cjs allows', async () => {
   expect(await broken(['src', 'recipes'])).toEqual([]);

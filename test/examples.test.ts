@@ -5,11 +5,23 @@ import { driversFor } from '../src/drivers/index.ts';
 import { loadLab } from '../src/cli/lab-file.ts';
 
 const files = readdirSync('examples')
-  .map((name) => `examples/${name}/lab.yaml`)
+  .map((name) => (name.endsWith('.yaml') ? `examples/${name}` : `examples/${name}/lab.yaml`))
   .filter((file) => existsSync(file));
 
 test.each(files)('%s is valid, with all files that it names', (file) => {
-  expect(() => recipes(loadLab(file)())).not.toThrow();
+  const lab = loadLab(file)();
+
+  expect(() => [recipes(lab), lab.resources?.read()]).not.toThrow();
+  expect(Object.values(lab.clients ?? {}).filter((path) => !existsSync(path))).toEqual([]);
+});
+
+test.each(files)('%s names no server, or tells the reader to replace its name', (file) => {
+  const text = readFileSync(file, 'utf8');
+
+  const servers = text.replaceAll(/#.*/g, '').match(/(?<=:\/\/(\w+@)?)[\w.-]+(?![\w.-]*@)/g) ?? [];
+
+  const advice = /^# Replace .*/m.exec(text)?.[0] ?? '';
+  expect(servers.filter((server) => !advice.includes(server))).toEqual([]);
 });
 
 test('the kickstart file for the guests of the cookbook installs all that lab needs there', () => {

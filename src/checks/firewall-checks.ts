@@ -101,7 +101,7 @@ export const portTaken = (
   name: 'guest-port-taken',
   says: `TCP ${port} of ${guest} is taken by ${program ?? 'another program'}, so the answer of ${host.name} does not reach fence_xvm`,
   cure: {
-    says: `stop it, or give fencing another port in lab.yaml (fencing.port)`,
+    says: 'stop it; with Pacemaker, you can also give fencing another port in lab.yaml (fencing.port)',
     command: pid === undefined ? `ss -ltnp` : `kill ${pid}`,
     where: guest,
   },

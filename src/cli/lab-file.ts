@@ -3,7 +3,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { driversFor } from '../drivers/index.ts';
 import { labReader } from '../drivers/read-lab.ts';
 import type { Found } from '../lab/decide.ts';
-import { DEFAULT_LAB, type Lab } from '../lab/lab.ts';
+import { DEFAULT_LAB, imagesOf, type Lab } from '../lab/lab.ts';
 import { readRegular } from '../lab/setup.ts';
 import { badInput } from '../model/errors.ts';
 import type { WhichLab } from './options.ts';
@@ -40,8 +40,8 @@ export function labReaderFor({ file, hypervisor, host: at, adopt = [] }: WhichLa
 /** The domains and files of a lab. With `--adopt`, lab takes them over if somebody made them by hand. */
 function thingsOf(lab: Lab): readonly string[] {
   const perGuest = lab.guests.flatMap(({ name, domainFile, disk }) => [name, domainFile, disk]);
-  const shared = [lab.image, ...lab.disks].map(({ path }) => path);
-  return [...perGuest, ...shared, lab.fencing.key, ...driversFor(lab).fencing.files(lab)];
+  const files = [...imagesOf(lab), ...lab.disks, ...lab.guests.flatMap(({ disks }) => disks)].map(({ path }) => path);
+  return [...perGuest, ...files, lab.fencing.key, ...driversFor(lab).fencing.files(lab)];
 }
 
 /** Reads lab.yaml, or the cookbook's lab if there is neither `--file` nor a lab.yaml. @throws BadInput */

@@ -41,8 +41,11 @@ function unsupported(written: WrittenLab & { readonly hypervisor: string }): rea
   return driver ? driver.lacks?.(written) : ['hostCluster'];
 }
 
-/** The mistakes that the chosen drivers find in lab.yaml, for example two drivers that do not work together. */
-export function driverRules(spec: Spec): readonly Mistake[] {
+/**
+ * The mistakes that the chosen drivers find in lab.yaml, for example two drivers that do not work together.
+ * @param network the key `network` without its defaults
+ */
+export function driverRules(spec: Spec, network: WrittenLab['network']): readonly Mistake[] {
   const { hypervisor, toolstack, system } = spec;
   const { stack } = spec.cluster;
   const toolstacks = known(hypervisors[hypervisor]);
@@ -59,7 +62,7 @@ export function driverRules(spec: Spec): readonly Mistake[] {
     const path = ['image', 'install', 'virtInstall'];
     return [{ path, at: 'key', found: `virtInstall with toolstack ${toolstack}`, expected: 'debian, cloud or copy' }];
   }
-  const path = unsupported(spec);
+  const path = unsupported({ ...spec, network });
   if (path)
     return [{ path, at: 'key', found: `${path.at(-1)} with hypervisor ${hypervisor}`, expected: 'hypervisor: kvm' }];
   for (const name of spec.fencing.device) {

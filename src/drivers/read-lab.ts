@@ -33,7 +33,7 @@ export function labReader(text: string, file: string, chosen?: string): (found?:
     const drivers = withDrivers(written, chosen ?? written.hypervisor ?? found.hypervisor);
     // `hostAddresses` gets its value below, after `decideHosts`.
     const partialSpec = { ...drivers, network, otherNetworks, hostAddresses: [] };
-    const driverMistakes = driverRules(partialSpec);
+    const driverMistakes = driverRules(partialSpec, written.network);
     const hosts =
       driverMistakes.length > 0
         ? undefined

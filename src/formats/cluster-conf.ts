@@ -21,6 +21,8 @@ export interface ClusterConfInput {
   };
   /** Fence each node with fence_xvm. The node's domain must have the same name as the node. */
   readonly fencing?: 'fence_xvm';
+  /** Options of the fence agent. `undefined` removes an option. */
+  readonly agentOptions?: Attributes;
   /** Makes cman's init script start fence_xvmd too. Only for dom0's own cluster, which has one node. */
   readonly fenceXvmd?: boolean;
   readonly services?: Readonly<Record<string, { readonly autostart: boolean }>>;
@@ -36,7 +38,7 @@ const FILE = 'cluster.conf';
  * @throws BadInput for values that XML cannot hold
  */
 export function clusterConf(input: ClusterConfInput, existing?: string): string {
-  const { name, version, nodes, token, twoNode, quorumd, fencing, services, comment } = input;
+  const { name, version, nodes, token, twoNode, quorumd, fencing, agentOptions, services, comment } = input;
   const commentAbove = comment === undefined ? '' : `<!-- ${comment} -->\n`;
   const xml = new XmlEditor(existing ?? `<?xml version="1.0"?>\n${commentAbove}<cluster/>\n`, 'cluster', FILE, '"');
   const { root } = xml;
@@ -66,7 +68,7 @@ export function clusterConf(input: ClusterConfInput, existing?: string): string 
     const method = putNamed(xml.put(element, 'fence'), 'method', { name: 1 });
     putNamed(method, 'device', { domain: node.name, name: 'xvm' });
   }
-  if (fencing) putNamed(xml.put(root, 'fencedevices'), 'fencedevice', { agent: fencing, name: 'xvm' });
+  if (fencing) putNamed(xml.put(root, 'fencedevices'), 'fencedevice', { agent: fencing, name: 'xvm', ...agentOptions });
   if (input.fenceXvmd) xml.put(root, 'fence_xvmd');
   // <rm> configures the resource manager, rgmanager.
   if (services && children(root, 'rm').length === 0)

@@ -2,13 +2,19 @@ import { type LabError, NotTrusted, Unreachable } from '../model/errors.ts';
 import { quoteWord } from './quote.ts';
 
 /**
- * The lines of ~/.ssh/config with which ssh reaches the sshd of RHEL 5. All versions of ssh know PubkeyAcceptedKeyTypes, the old name of
- * PubkeyAcceptedAlgorithms.
+ * What ssh says about an old server, and the lines of ~/.ssh/config that allow this server. The first row is for RHEL 5 and 6. All versions
+ * of ssh know PubkeyAcceptedKeyTypes, the old name of PubkeyAcceptedAlgorithms.
  */
-const allowOld = [
-  'KexAlgorithms +diffie-hellman-group14-sha1',
-  'HostKeyAlgorithms +ssh-rsa',
-  'PubkeyAcceptedKeyTypes +ssh-rsa',
+const oldServers: readonly (readonly [RegExp, ...string[]])[] = [
+  [
+    /no matching (key exchange method|host key type) found.*/,
+    'KexAlgorithms +diffie-hellman-group14-sha1',
+    'HostKeyAlgorithms +ssh-rsa',
+    'PubkeyAcceptedKeyTypes +ssh-rsa',
+  ],
+  [/no matching cipher found.*/, 'Ciphers +aes128-cbc,aes256-cbc'],
+  [/no matching MAC found.*/, 'MACs +hmac-sha1,hmac-sha1-96,hmac-md5'],
+  [/Bad server host key: Invalid key length/, 'RequiredRSASize 1024'],
 ];
 
 /**
@@ -33,8 +39,9 @@ export function sshError(host: string, stderr: string, exitCode: number | undefi
     const hint = `connect once by hand and compare the fingerprint: ssh ${login}`;
     return unreachable(`the host key of ${unknownName} is not in known_hosts`, hint);
   }
-  const [mismatch] = /no matching (key exchange method|host key type) found.*/.exec(stderr) ?? [];
-  if (mismatch !== undefined) {
+  for (const [pattern, ...allowOld] of oldServers) {
+    const [mismatch] = pattern.exec(stderr) ?? [];
+    if (mismatch === undefined) continue;
     // Takes the host from `login`: `-p 2222 ada@server` → `server`.
     const lines = [`  Host ${login?.replace(/^.*[ @]/, '')}`, ...allowOld.map((line) => `    ${line}`)];
     return unreachable(mismatch, `for an old server, write at the top of ~/.ssh/config:\n${lines.join('\n')}`);

@@ -286,8 +286,12 @@ export const labSchema = ({ hypervisors, toolstacks, fenceDevices, stacks, syste
       most: 256,
     }).describe('New guests get node ids, MACs and addresses in this order. Existing guests keep theirs.'),
     setup: setup.prefault({}).describe('Packages, files and commands for all guests. lab up does only what is new.'),
-    mirror: is.packageServer.optional().describe('Where Debian’s packages come from. Default: deb.debian.org.'),
-    proxy: is.packageServer.optional().describe('The proxy for packages. Default: that of the host, only for images.'),
+    mirror: is.packageServer
+      .optional()
+      .describe('Where Debian’s packages come from. Default: deb.debian.org. Not for red-hat-5.'),
+    proxy: is.packageServer
+      .optional()
+      .describe('The proxy for packages. Default: that of the host, only for images. Not for red-hat-5.'),
     image: image.prefault({}).describe('The default image. Each guest gets a copy of it.'),
     // At most 25, because their devices are vdb to vdz.
     disks: named(is.fileName, disk, 'up to 25 disks, such as {shared: {size: 10G}}, or {} for none', { most: 25 })

@@ -6,7 +6,7 @@ import type { ExistingGuests, GuestIdentity } from '../lab/existing-guests.ts';
 import type { Guest, Lab } from '../lab/lab.ts';
 import { guestName } from '../lab/values.ts';
 import { textOf } from '../model/change.ts';
-import { foreign, type Owner } from './marks.ts';
+import { alsoAdopted, foreign, type Owner } from './marks.ts';
 import { isCopy, missingOwnFile } from './own-file.ts';
 import { type Placed, step } from './step.ts';
 
@@ -31,7 +31,7 @@ export function domainFile(
     // If `--adopt` names the guest, lab may also take over its domain file.
     const adopt = owner.adopt?.includes(name) ? [...owner.adopt, path] : (owner.adopt ?? []);
     const whose = text === undefined ? owner.name : readMark(text)?.lab;
-    if (whose !== owner.name && !adopt.includes(path)) throw foreign(path, whose, name);
+    if (whose !== owner.name && !adopt.includes(path)) throw foreign(path, whose, alsoAdopted(adopt, name));
     const source = text ?? textOf(baseBytes);
     if (source === undefined) throw new NotYet(base, `${path} is made from ${base}, which is not there`);
     const isOwn = text !== undefined && whose === owner.name;

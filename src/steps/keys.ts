@@ -1,7 +1,17 @@
 import { type Change, command } from '../model/change.ts';
 import { NotYet } from '../model/errors.ts';
 import type { Node, Readers, Step } from '../model/step.ts';
-import { directoryOf, foreign, missingDirectories, mark, markOn, newFile, type Owner, owned } from './marks.ts';
+import {
+  alsoAdopted,
+  directoryOf,
+  foreign,
+  missingDirectories,
+  mark,
+  markOn,
+  newFile,
+  type Owner,
+  owned,
+} from './marks.ts';
 import { type Placed, step } from './step.ts';
 
 /**
@@ -19,7 +29,7 @@ export function randomKey(
   return step(placed, async ({ host }) => {
     const [stat, whose] = await Promise.all([host.stat(path), markOn(host, path)]);
     const isUsable = stat?.kind === 'file' && (whose === owner.name || owner.adopt?.includes(path));
-    if (stat && !isUsable) throw foreign(path, whose, path, instead);
+    if (stat && !isUsable) throw foreign(path, whose, alsoAdopted(owner.adopt, path), instead);
     const modeChanges = stat?.mode === mode ? [] : [command(['chmod', octal, path])];
     if (stat) return [...(await owned(host, path, owner)), ...modeChanges];
     return [

@@ -45,9 +45,12 @@ export async function markOn(host: Reader, path: string, what: Attribute = 'owne
 export async function owned(host: Reader, path: string, { name, adopt = [] }: Owner): Promise<readonly Change[]> {
   const owner = await markOn(host, path);
   if (owner === name) return [];
-  if (!adopt.includes(path)) throw foreign(path, owner, path);
+  if (!adopt.includes(path)) throw foreign(path, owner, alsoAdopted(adopt, path));
   return [mark(path, owner ?? 'nobody', 'before'), mark(path, name)];
 }
+
+/** The words after `--adopt` in a hint. They repeat the names of this run, because a run that stops early adopts nothing. */
+export const alsoAdopted = (names: Owner['adopt'] = [], name: string) => [...names, name].join(' --adopt ');
 
 /**
  * The error if something that lab did not make is in the way.

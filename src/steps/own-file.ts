@@ -3,7 +3,7 @@ import { readMark, withSeal, withoutSeal } from '../formats/seal.ts';
 import { type Change, command, file, type FileChange, textOf } from '../model/change.ts';
 import type { FileReader, Reader } from '../model/host.ts';
 import type { Readers, Step } from '../model/step.ts';
-import { directoryOf, foreign, missingDirectories, type Owner } from './marks.ts';
+import { alsoAdopted, directoryOf, foreign, missingDirectories, type Owner } from './marks.ts';
 import { fromPackage } from './packages.ts';
 import { type Placed, step } from './step.ts';
 
@@ -55,7 +55,7 @@ export async function missingOwnFile(
     return isEdited ? overwriteEdited(write, host) : [write];
   }
   const isStock = mark === undefined && (await fromItsPackage()) === true;
-  if (!isStock && !owner.adopt?.includes(path)) throw foreign(path, mark?.lab, path, instead);
+  if (!isStock && !owner.adopt?.includes(path)) throw foreign(path, mark?.lab, alsoAdopted(owner.adopt, path), instead);
   const before = textOf(await host.readFile(keptBefore(path)));
   // An earlier run made the backup, but was killed before it wrote the file.
   if (before === now) return [write];

@@ -48,6 +48,7 @@ const input: fc.Arbitrary<ClusterConfInput> = fc
       }),
       twoNode: fc.boolean(),
       fencing: fc.constant('fence_xvm' as const),
+      agentOptions: fc.constant({ key_file: '/etc/cluster/lolcats.key', multicast_address: '225.0.0.13' }),
       fenceXvmd: fc.boolean(),
       services: fc.dictionary(word, fc.record({ autostart: fc.boolean() })),
       comment: fc.stringMatching(/^[a-z <>&"']*$/),

@@ -133,6 +133,7 @@ describe('the next cluster.conf', () => {
   test.each([
     ['two contents with one config_version', [at(44), at(44, other)], 'the same config_version 44'],
     ['a file that cannot be read', ['<cluster', at(44)], 'not well-formed XML'],
+    ['a comment before <?xml', [`<!-- ask Ann first -->\n${at(44)}`], 'cluster.conf:2:1: not well-formed XML'],
   ])('is refused: %s', (_name, found, says) => expect(() => versionOf(found)).toThrow(says));
 
   /** What people add to cluster.conf. */

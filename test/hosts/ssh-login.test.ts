@@ -31,7 +31,8 @@ describe.skipIf(!hasSshd)('a real sshd', () => {
     const keygen = (name: string, type = 'ed25519', passphrase = '') =>
       execa('ssh-keygen', ['-q', '-t', type, '-N', passphrase, '-f', at(name)]);
     await Promise.all([keygen('host'), keygen('login'), keygen('locked', 'ed25519', 'sesame'), keygen('old', 'rsa')]);
-    const known = ['host', 'old'].map((name) => `ayanami,rei ${readFileSync(at(`${name}.pub`), 'utf8')}`);
+    await execa('ssh-keygen', ['-q', '-t', 'rsa', '-b', '1024', '-N', '', '-f', at('short')]);
+    const known = ['host', 'old', 'short'].map((name) => `ayanami,rei ${readFileSync(at(`${name}.pub`), 'utf8')}`);
     writeFileSync(at('known'), known.join(''));
     writeFileSync(at('ssh'), `#!/bin/sh\nPATH=\${PATH#*:} exec ssh -F ${at('config')} "$@"\n`, { mode: 0o755 });
     writeFileSync(at('log'), '');
@@ -203,21 +204,27 @@ describe.skipIf(!hasSshd)('a real sshd', () => {
     await onHost(async (hosts) => expect((await hosts.host('dom0').read(['uname'])).stdout).toBe('Linux\n'));
   }, 120_000);
 
+  const oldServer = (kex: string) => `KexAlgorithms ${kex},diffie-hellman-group14-sha1\nHostKeyAlgorithms ssh-rsa`;
   test.each([
-    ['RHEL 5', 'diffie-hellman-group14-sha1,diffie-hellman-group1-sha1', 'key exchange method'],
-    ['RHEL 6', 'diffie-hellman-group-exchange-sha256,diffie-hellman-group14-sha1', 'host key type'],
+    ['RHEL 5', oldServer('diffie-hellman-group1-sha1'), 'no matching key exchange method found'],
+    ['RHEL 6', oldServer('diffie-hellman-group-exchange-sha256'), 'no matching host key type found'],
+    ['a server with CBC ciphers only', 'Ciphers aes128-cbc,3des-cbc', 'no matching cipher found'],
+    ['a server with old MACs only', 'Ciphers aes128-ctr\nMACs hmac-md5,hmac-sha1-96', 'no matching MAC found'],
+    ['a host key of 1024 bits', 'HostKeyAlgorithms rsa-sha2-256', 'Invalid key length', 'short'],
   ])(
-    'for a server as old as that of %s, the hint has the lines of ~/.ssh/config that let lab in',
-    async (_, kex, missing) => {
-      const host = `HostKey ${at('old')}\nKexAlgorithms ${kex}\nHostKeyAlgorithms ssh-rsa`;
-      people('old', { host });
+    'for %s, the hint has the lines of ~/.ssh/config that let lab in',
+    async (_, settings, reason, hostKey = 'old') => {
+      const host = `HostKey ${at(hostKey)}\n${settings}`;
+      // The ssh of RHEL 9 and Fedora has this setting.
+      const usual = hostKey === 'short' ? 'RequiredRSASize 2048' : '';
+      people('old', { host, config: usual });
       const uname = () => onHost((hosts) => hosts.host('dom0').read(['uname']));
       const { message, hint = '' } = await uname().then(
         () => expect.unreachable(),
         (error: LabError) => error,
       );
-      expect(message).toContain(`no matching ${missing} found`);
-      people('old', { host, config: `${hint.replace(/^.*\n/, '')}\nHost *` });
+      expect(message).toContain(reason);
+      people('old', { host, config: `${hint.replace(/^.*\n/, '')}\nHost *\n${usual}` });
       expect((await uname()).stdout).toBe('Linux\n');
     },
     120_000,

@@ -412,6 +412,20 @@ describe('values that do not go together', () => {
   ])('%j', (text, found) => {
     expect(complaints(text)[0]).toContain(found);
   });
+
+  const cman = `${old}cluster: {stack: cman}\n`;
+  it.each([
+    ['consensus', `${old}cluster: {stack: cman, consensus: 30000}`],
+    ['fencing.agent', `${cman}fencing: {agent: ./fence_mine}`],
+    ['fencing.options', `${cman}fencing: {options: {timeout: 60}}`],
+    ['fencing.port', `${cman}fencing: {port: 1230}`],
+    ['setup.packages', `${cman}setup: {packages: [strace]}`],
+    ['guests.molly.setup.packages', cman.replace('molly: ', 'molly: {setup: {packages: [foo_2.0_all.deb]}}')],
+    ['internet', `${cman}hypervisor: xen\nnetwork: {internet: true}`],
+    ['internet', `${guests}hypervisor: xen\nnetworks: {lan: {internet: true}}`],
+  ])('%s is refused where the driver would ignore it: %j', (key, text) => {
+    expect(complaints(text)[0]).toContain(key);
+  });
 });
 
 describe('several complaints', () => {

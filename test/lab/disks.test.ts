@@ -1,5 +1,9 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { chosenLab } from '../../src/cli/lab-file.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
+import { scratch } from '../cli/process.ts';
 
 test('a guest has its own disks after the shared ones, as files or as block devices of the host', () => {
   const lab = readLab(
@@ -51,3 +55,13 @@ test.each([
     'with hypervisor xen, expected hypervisor: kvm',
   ),
 );
+
+test.each([
+  ['disks: {data: 1G}', '/guests/data@a.dsk'],
+  [`image: {install: {copy: /srv/a.img, sha256: ${'a'.repeat(64)}}}`, '/guests/default_aaaaaaaa.img'],
+])('--adopt takes the file of a guest with %s, because a hint may name it', (setting, path) => {
+  const file = join(scratch(), 'lab.yaml');
+  writeFileSync(file, `hypervisor: kvm\nguests: {a: {${setting}}}`);
+
+  for (const name of [path, 'all']) expect(chosenLab({ file, adopt: [name] }).adopt).toContain(path);
+});

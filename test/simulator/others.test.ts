@@ -9,7 +9,7 @@ import { readMark, withSeal } from '../../src/formats/seal.ts';
 import type { Guest, Lab } from '../../src/lab/lab.ts';
 import { readDomain } from './host/domain-xml.ts';
 import { documentLab, freshWorld as oldWorld } from './red-hat/world.ts';
-import { course, dom0Tree } from './trees.ts';
+import { type Course, course, dom0Tree } from './trees.ts';
 import { freshWorld, lab, labThatIsUp, startWithXl, type TestWorld } from './world.ts';
 
 // Things of others in the way of `lab up`: an error before anything is touched, with a way to take them over.
@@ -190,6 +190,25 @@ describe.each(foreign)('%s of somebody else', (_, of, plant, says, adopt) => {
     const changed = adopted.steps.filter(({ verdict }) => verdict !== 'met').map((step) => step.id);
     expect(changed).toContain(id === '4.unique' ? (of === old ? '4.domain-file-molly' : '6.define-molly') : id);
   });
+});
+
+test.each([
+  ['libvirt', lab, (world: TestWorld) => name(world, domain('molly'))],
+  ['xm', old, (world: TestWorld) => put(world, '/etc/xen/molly', 'name = "molly"\nmemory = 64\nbootloader = "x"\n')],
+])('%s: somebody who always types the command of the first hint adopts a domain and its disk', async (_, of, plant) => {
+  const world = await worldOf(of);
+  await plant(world);
+  await put(world, '/guests/molly.img', 'mine');
+  const dryRun = (adopt: readonly string[]) => course(world.hosts, recipes({ ...of, adopt }), { dry: true });
+  const advised = ({ steps }: Course) =>
+    steps.find(({ failure }) => failure)?.failure?.hint?.match(/(?<=--adopt )\S+/g) ?? [];
+
+  const first = await dryRun([]);
+  const second = await dryRun(advised(first));
+  const third = await dryRun(advised(second));
+
+  expect(second.failed).not.toEqual([]);
+  expect(third.failed).toEqual([]);
 });
 
 test('a guest of this lab that was started with xl stops lab up, which says how to stop it', async () => {

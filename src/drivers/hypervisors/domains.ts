@@ -6,7 +6,7 @@ import { command, wait } from '../../model/change.ts';
 import { Foreign, ifReachable } from '../../model/errors.ts';
 import type { Reader } from '../../model/host.ts';
 import type { Readers, Settle } from '../../model/step.ts';
-import { foreign } from '../../steps/marks.ts';
+import { alsoAdopted, foreign } from '../../steps/marks.ts';
 import { requirement, step } from '../../steps/step.ts';
 import type { SystemDriver } from '../systems/system-driver.ts';
 import { type HypervisorDriver, isAlive, isShutOff, isStopped, savedToFile } from './hypervisor-driver.ts';
@@ -147,7 +147,10 @@ export function refuseClash(lab: Lab, { name, uuid, macs }: Identity, owner: str
   const hint = 'name the guest otherwise, or set network.mac, in lab.yaml';
   // lab can take over only a domain that has the name of a guest.
   if (guest.name === name)
-    throw new Foreign(`${has} the name of a guest`, `${hint}; or take it over: lab up --adopt ${name}`);
+    throw new Foreign(
+      `${has} the name of a guest`,
+      `${hint}; or take it over: lab up --adopt ${alsoAdopted(lab.adopt, name)}`,
+    );
   if (guest.uuid === uuid) throw new Foreign(`${has} the uuid of ${guest.name} (${guest.uuid})`, hint);
   throw new Foreign(`${has} the MAC of ${guest.name} (${cardsOf(lab, guest).find(hasMac)?.mac})`, hint);
 }

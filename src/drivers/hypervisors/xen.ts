@@ -34,14 +34,16 @@ export const xenDriver = (tool: 'xl' | 'xm') =>
     modules: ['xen-blkfront', 'xen-netfront'],
 
     /**
-     * With Xen, lab supports one host, one network, and the cookbook's disks. It does not support cloud images, because lab
+     * With Xen, lab supports one host, one network without NAT, and the cookbook's disks. It does not support cloud images, because lab
      * installs them without a boot loader. A Xen host needs the boot loader's configuration to find the kernel.
      * @returns the path of the first key in lab.yaml that is not supported
      */
-    lacks({ image, hosts = {}, networks = {}, disks, guests }: WrittenLab) {
+    lacks({ image, hosts = {}, network, networks = {}, disks, guests }: WrittenLab) {
       if (image.install.by === 'cloud') return ['image', 'install', 'cloud'];
       if (Object.keys(hosts).length > 1) return ['hosts'];
       if (Object.keys(networks).length > 1) return ['networks'];
+      if (network?.internet) return ['network', 'internet'];
+      for (const [name, { internet }] of Object.entries(networks)) if (internet) return ['networks', name, 'internet'];
       const device = Object.keys(disks).find((name) => disks[name]?.device !== undefined);
       if (device !== undefined) return ['disks', device, 'device'];
       for (const [name, { disk, disks: ownDisks, image: ownImage }] of Object.entries(guests)) {

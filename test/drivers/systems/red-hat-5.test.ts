@@ -20,3 +20,16 @@ network: {gateway: 192.168.77.1, dns: [192.0.2.53]}`,
   expect(textOf('/etc/resolv.conf')).toContain('\nnameserver 192.0.2.53\n');
   expect(textOf('/etc/selinux/config')).toContain('\nSELINUX=permissive\n');
 });
+
+test.each(['none', `{copy: /srv/rhel6.img, sha256: ${'a'.repeat(64)}}`])(
+  'SELinux does not lock lab out of a guest whose image lab did not install: %s',
+  (install) => {
+    const text = `toolstack: xm\nguests: {molly: {}}\ncluster: {stack: cman}\nimage: {install: ${install}}`;
+    const lab = readLab(text, 'lab.yaml');
+
+    const files = driversFor(lab).system.identity(lab, lab.guests[0]!);
+
+    const config = files.find(({ path }) => path === '/etc/selinux/config');
+    expect(config).toMatchObject({ text: expect.stringContaining('\nSELINUX=permissive\n') });
+  },
+);

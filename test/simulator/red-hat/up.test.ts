@@ -5,7 +5,9 @@ import { down } from '../../../recipes/more/down.ts';
 import { course, dom0Tree } from '../trees.ts';
 import { labReaderFor } from '../../../src/cli/lab-file.ts';
 import { recipes } from '../../../recipes/index.ts';
-import { documentLab, freshWorld, guestsThatRun } from './world.ts';
+import { readLab } from '../../../src/drivers/read-lab.ts';
+import type { Lab } from '../../../src/lab/lab.ts';
+import { documentLab, freshWorld, guestsThatRun, install, type TestWorld } from './world.ts';
 
 // http://ayanami.example/rhel5/os is test/document's and storage.test.ts's.
 test.each(['http://ayanami.example/lvm', 'http://ayanami.example/rhel6'])(
@@ -75,3 +77,69 @@ test('a lab whose first chapters somebody typed by hand is taken over by `--adop
   // Without --adopt, the lab is lab's own from now on.
   expect((await world.up()).failed).toEqual([]);
 }, 60_000);
+
+/** The cookbook's lab with a change in its lab.yaml. */
+const labWith = (from: string | RegExp, to: string) => readLab(documentLab().source.replace(from, to), 'lab.yaml');
+
+test.each(['key: /etc/cluster/lolcats.key', 'address: 225.0.0.13'])(
+  'with fencing: {%s}, the cluster itself can fence a guest',
+  async (setting) => {
+    const world = await freshWorld({}, labWith(/$/, `fencing: {${setting}}`));
+
+    expect((await world.up()).failed).toEqual([]);
+
+    expect(await world.sh('molly', 'fence_node frederick')).toMatchObject({ code: 0 });
+  },
+);
+
+test.each([
+  ['an element that the schema does not know', '<clusternodes>', '<gulm/><clusternodes>'],
+  [
+    'an option of the user’s own agent',
+    '</fencedevices>',
+    '<fencedevice agent="a" name="a" my_rack="7"/></fencedevices>',
+  ],
+])('a running cluster of RHEL 6 takes a new cluster.conf with %s', async (_, from, to) => {
+  const world = await freshWorld({}, documentLab('http://ayanami.example/rhel6'));
+  expect((await world.up()).failed).toEqual([]);
+  const edited = readFileSync(world.at('molly', 'etc/cluster/cluster.conf'), 'utf8').replace(from, to);
+  writeFileSync(world.at('molly', 'etc/cluster/cluster.conf'), edited.replace('version="41"', 'version="42"'));
+  expect(await world.sh('molly', 'ccs_config_validate')).toMatchObject({ code: 1 });
+
+  expect((await world.up()).failed).toEqual([]);
+
+  expect((await world.sh('frederick', 'cman_tool status')).stdout).toContain('Config Version: 42');
+});
+
+/** Runs `lab up --yes`. @returns the hints of the steps that failed */
+async function hintsOf({ hosts }: TestWorld, lab: Lab, adopt: readonly string[] = []) {
+  const { steps } = await course(hosts, recipes({ ...lab, adopt }), { consent: async () => true });
+  return steps.flatMap(({ failure }) => (failure ? [failure.hint ?? failure.message] : []));
+}
+
+test('an adopted quorum disk of another cluster: the command in the hint lets lab up finish', async () => {
+  const lab = labWith('stack: cman', 'stack: cman, tieBreaker: quorum-disk');
+  const world = await freshWorld({}, lab);
+  expect(await hintsOf(world, lab)).toEqual([]);
+  await world.sh('molly', 'mkqdisk -c /dev/xvdb -l catlols', 'y\n');
+  await course(world.hosts, [down(lab)]);
+  await world.sh('dom0', 'setfattr -x user.cluster-lab /guests/quorum.dsk');
+
+  const [hint = ''] = await hintsOf(world, lab, ['/guests/quorum.dsk']);
+  const [, guest = '', command = ''] = /lab ssh (\S+) -- (mkqdisk .*)/.exec(hint) ?? [];
+  await world.sh(guest, command, 'y\n');
+
+  expect(await hintsOf(world, lab)).toEqual([]);
+});
+
+test('lab clones a default image that somebody installed, and leaves their /etc/xen/Default with its other uuid', async () => {
+  const lab = documentLab();
+  const world = await freshWorld({}, lab, 0);
+  await install(world, 'http://ayanami.example/rhel5/os');
+  const theirs = readFileSync(world.at('dom0', 'etc/xen/Default'), 'utf8');
+  expect(theirs).not.toContain(lab.image.uuid);
+
+  expect(await hintsOf(world, lab, ['/guests/default.img'])).toEqual([]);
+
+  expect(readFileSync(world.at('dom0', 'etc/xen/Default'), 'utf8')).toBe(theirs);
+});

@@ -4,6 +4,7 @@ import { command, file, textOf } from '../../../model/change.ts';
 import { ifReachable } from '../../../model/errors.ts';
 import type { Node, Readers, Step } from '../../../model/step.ts';
 import { type Broken, step } from '../../../steps/step.ts';
+import { usual } from '../../fencing/fence-xvm.ts';
 import { quorumKept, type Running } from '../cluster-driver.ts';
 import { cmanStatus } from './cman-tool.ts';
 import { QUORUMD } from './rules.ts';
@@ -13,7 +14,7 @@ export const confPath = '/etc/cluster/cluster.conf';
 export const isTwoNode = ({ guests, cluster }: Lab): boolean => guests.length === 2 && !cluster.tieBreaker;
 
 function wantedConf(lab: Lab) {
-  const { name, guests, cluster } = lab;
+  const { name, guests, cluster, fencing } = lab;
   const { token, services, tieBreaker } = cluster;
   return {
     name,
@@ -22,6 +23,10 @@ function wantedConf(lab: Lab) {
     ...(tieBreaker ? { quorumd: { label: name, ...QUORUMD } } : { twoNode: isTwoNode(lab) }),
     nodes: guests.map(({ name: node, nodeId }) => ({ name: node, id: nodeId })),
     fencing: 'fence_xvm' as const,
+    agentOptions: {
+      key_file: fencing.key === usual.key ? undefined : fencing.key,
+      multicast_address: fencing.address === usual.address ? undefined : fencing.address,
+    },
     services,
   };
 }

@@ -9,7 +9,7 @@ import { requirement, step } from '../../../steps/step.ts';
 import { confPath } from '../../clusters/cman/configuration.ts';
 import { serviceState, startCman } from '../../clusters/cman/init-service.ts';
 import { type Daemon, noAnswer } from '../causes.ts';
-import { request, runFenceXvm, says, xvmAgent } from '../fence-xvm.ts';
+import { request, runFenceXvm, says, usual, xvmAgent } from '../fence-xvm.ts';
 import type { FencingDriver } from '../fencing-driver.ts';
 import { nullRequest, nullTest, pathTrials } from '../null-test.ts';
 import { again, fenceXvmdChecks } from './checks.ts';
@@ -23,8 +23,11 @@ export const fenceXvmd: FencingDriver = {
   says,
   daemonPid: () => 'pidof fence_xvmd',
   stacks: ['cman'],
-  rules: ({ fencing: { agent } }) =>
-    agent === undefined ? [] : [{ path: ['fencing', 'agent'], expected: 'it with pacemaker only' }],
+  // cluster.conf cannot name a port, because the option `port` of fence_xvm means the IP port in RHEL 5, and the domain in RHEL 6.
+  rules: ({ fencing: { agent, options, port } }) =>
+    Object.entries({ agent, options: Object.keys(options).length > 0, port: port !== usual.port })
+      .filter(([, isSet]) => isSet)
+      .map(([key]) => ({ path: ['fencing', key], expected: 'it with pacemaker only' })),
   agents: () => [{ ...xvmAgent, packages: ['cman'] }],
   packages: ['cman'],
   // fence_xvmd uses the cluster of its host, and a host can be in only one cluster.

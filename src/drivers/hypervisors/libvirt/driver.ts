@@ -6,7 +6,7 @@ import { hostPaths, labsDirectory } from '../../../lab/paths.ts';
 import { type Change, command, file, textOf } from '../../../model/change.ts';
 import { Foreign, NotYet } from '../../../model/errors.ts';
 import type { Argv, Reader } from '../../../model/host.ts';
-import { foreign } from '../../../steps/marks.ts';
+import { alsoAdopted, foreign } from '../../../steps/marks.ts';
 import { packages } from '../../../steps/packages.ts';
 import { step } from '../../../steps/step.ts';
 import { type DomainTool, domainsBy, refuseClash } from '../domains.ts';
@@ -92,7 +92,7 @@ export function libvirtDriver(libvirt: Libvirt, { freeMemory, refuseUnknown, clu
       const changedLines = edited.split('\n').filter((line) => !xml.includes(line));
       return edited === xml ? [] : [define(edited, `change ${changedLines.map((line) => line.trim()).join(' ')}`)];
     }
-    if (!lab.adopt?.includes(name)) throw foreign(`a domain ${name}`, current.mark?.lab, name);
+    if (!lab.adopt?.includes(name)) throw foreign(`a domain ${name}`, current.mark?.lab, alsoAdopted(lab.adopt, name));
     const state = (await libvirt.states(host)).get(name);
     if (!isShutOff(state)) {
       const stop = `shutdown ${name}`;

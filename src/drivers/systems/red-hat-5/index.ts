@@ -1,21 +1,31 @@
 import ipaddr from 'ipaddr.js';
 import { markLine } from '../../../formats/seal.ts';
 import { wayOut } from '../../../lab/networks.ts';
+import type { Spec } from '../../../lab/schema.ts';
 import { installsIn, loginFiles, type SystemDriver } from '../system-driver.ts';
 
 /** rc.local, the last script of a boot, creates this file (initscripts of Red Hat 5 and 6). So the boot is done if the file exists. */
 const bootedMark = '/var/lock/subsys/local';
 
+/** lab installs no packages on these old systems. @param path the keys that lead to `setup` in lab.yaml */
+function packageRules({ packages }: Spec['setup'], path: readonly string[]) {
+  const hint = 'name them in the kickstart file, or write: run: [yum -y install NAME]';
+  return packages.length > 0 ? [{ path: [...path, 'setup', 'packages'], expected: 'none with red-hat-5', hint }] : [];
+}
+
 /** Red Hat Enterprise Linux 5 and 6 as their installer leaves them: partitions, perhaps LVM, init scripts, ifcfg files. */
 export const redHat5: SystemDriver = {
   stacks: ['cman'],
-  rules: (spec) =>
-    installsIn(spec).flatMap(({ by, path }) => {
+  rules: (spec) => [
+    ...installsIn(spec).flatMap(({ by, path }) => {
       if (by !== 'debian' && by !== 'cloud') return [];
       const expected = path[0] === 'image' ? 'virtInstall, copy or none' : 'copy';
       const hint = 'Debian has no cman: name the installation tree of a Red Hat system of its day';
       return [{ path, found: `${by} with stack cman`, expected, hint }];
     }),
+    ...packageRules(spec.setup, []),
+    ...Object.entries(spec.guests).flatMap(([name, { setup }]) => packageRules(setup, ['guests', name])),
+  ],
   // lab makes no image itself, because Red Hat's installer does that (HypervisorDriver.install).
   image: () => undefined,
 

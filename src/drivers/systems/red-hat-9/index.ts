@@ -1,4 +1,4 @@
-import { bootByDracut, cloudSystem } from '../cloud.ts';
+import { bootByDracut, cloudSystem, withoutSelinux } from '../cloud.ts';
 
 /**
  * Cloud images of Red Hat Enterprise Linux 9 and its rebuilds. Not tested. The names of the packages come from "Clusters from Scratch",
@@ -10,6 +10,5 @@ export const redHat9 = cloudSystem({
   install: `dnf --assumeyes --setopt=install_weak_deps=False --enablerepo=highavailability,resilientstorage install "$@"
 dnf clean all`,
   boot: bootByDracut,
-  // The files that lab writes have no SELinux labels, so SELinux would keep programs from reading them.
-  files: () => [{ path: '/etc/selinux/config', mode: 0o644, text: 'SELINUX=disabled\n' }],
+  files: withoutSelinux,
 });

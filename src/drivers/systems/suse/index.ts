@@ -1,4 +1,4 @@
-import { bootByDracut, cloudSystem } from '../cloud.ts';
+import { bootByDracut, cloudSystem, withoutSelinux } from '../cloud.ts';
 
 /** Cloud images of openSUSE. Not tested. */
 export const suse = cloudSystem({
@@ -8,5 +8,5 @@ export const suse = cloudSystem({
   install: `zypper --non-interactive install --no-recommends --force-resolution "$@"
 zypper clean --all`,
   boot: bootByDracut,
-  files: () => [],
+  files: withoutSelinux,
 });

@@ -14,6 +14,8 @@ export interface ClusterConf {
   readonly postJoinDelay: number;
   readonly quorumd?: Quorumd;
   readonly fenceXvmd: boolean;
+  /** The attributes of the fence device whose agent is fence_xvm. */
+  readonly xvm: Readonly<Record<string, string | undefined>>;
   readonly services: readonly string[];
   /** Errors that a check against cluster.rng reports. */
   readonly invalid: readonly string[];
@@ -44,6 +46,7 @@ function confOf(root: XmlElement): ClusterConf {
     votes: Number(text(node, 'votes') || 1),
     domain: domainOf(root, node),
   }));
+  const devices = descendants(root, 'fencedevice');
   const votes = nodes.reduce((sum, node) => sum + node.votes, 0);
   return {
     name: text(root, 'name'),
@@ -54,6 +57,7 @@ function confOf(root: XmlElement): ClusterConf {
     postJoinDelay: Number(text(fenceDaemon, 'post_join_delay') || 3),
     quorumd: disk && { label: text(disk, 'label'), votes: Number(text(disk, 'votes') || 1) },
     fenceXvmd: children(root, 'fence_xvmd').length > 0,
+    xvm: devices.find((device) => text(device, 'agent') === 'fence_xvm')?.attributes ?? {},
     services: children(children(root, 'rm')[0], 'service').map((service) => text(service, 'name')),
     invalid: wrongIn(root),
   };
@@ -93,5 +97,9 @@ function wrongIn(root: XmlElement): readonly string[] {
   for (const device of descendants(root, 'device'))
     if (!devices.includes(text(device, 'name')))
       wrong.push(`IDREF attribute name references an unknown ID "${text(device, 'name')}"`);
+  // The schema knows only the options of Red Hat's agents. In tests, the options of other agents begin with `my_`.
+  for (const device of descendants(root, 'fencedevice'))
+    for (const name of Object.keys(device.attributes))
+      if (name.startsWith('my_')) wrong.push(`Invalid attribute ${name} for element fencedevice`);
   return wrong;
 }

@@ -70,10 +70,7 @@ function version(world: World, machine: Machine, cman: Cman, args: readonly stri
     );
   const conf = readConf(machine.tree);
   const number = Number(options.value('-r'));
-  if (
-    /<cluster [^>]*alias=/.test(machine.tree.text('/etc/cluster/cluster.conf') ?? '') &&
-    options.value('-D') !== 'warn'
-  )
+  if (typeof conf === 'object' && conf.invalid.length > 0 && options.value('-D') !== 'warn')
     return fail(1, 'cman_tool: Not reloading, configuration is not valid');
   if (typeof conf !== 'object' || conf.version !== number || number <= cman.version)
     return fail(1, 'cman_tool: Error loading configuration in corosync/cman');

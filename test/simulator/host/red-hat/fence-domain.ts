@@ -1,3 +1,4 @@
+import { readConf } from './cman-conf.ts';
 import { cmanOf, membersOf, quorumOf } from './cman.ts';
 import { guestsOf } from '../guests.ts';
 import { request } from '../fence-requests.ts';
@@ -44,11 +45,13 @@ export function startupFencing(world: World): void {
   }
 }
 
-/** Fences a domain as `fence_xvm -o reboot` does. @returns whether it succeeded */
+/** Fences a domain as `fence_xvm -o reboot` does, with the options in cluster.conf. @returns whether it succeeded */
 export function fenceNode(world: World, machine: Machine, domain: string | undefined, at?: number): boolean {
-  const key = machine.tree.read(keyPath)?.subarray(0, 4096);
+  const conf = readConf(machine.tree);
+  const { key_file = keyPath, multicast_address = '225.0.0.12' } = typeof conf === 'object' ? conf.xvm : {};
+  const key = machine.tree.read(key_file)?.subarray(0, 4096);
   if (domain === undefined || !key) return false;
-  const asked = { address: '225.0.0.12', port: 1229, key: sha256(key), operation: 'reboot', domain };
+  const asked = { address: multicast_address, port: 1229, key: sha256(key), operation: 'reboot', domain };
   return request(world, machine, at === undefined ? asked : { ...asked, at })?.code === 0;
 }
 

@@ -1,0 +1,81 @@
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import type { Command } from 'commander';
+import { expect, test } from 'vitest';
+import { recipes } from '../recipes/index.ts';
+import { readLab } from '../src/drivers/read-lab.ts';
+
+/* What the pages name must exist. */
+
+const filesIn = (directory: string) =>
+  readdirSync(directory, { encoding: 'utf8', recursive: true }).map((name) => `${directory}/${name}`);
+const pages = ['README.md', ...filesIn('docs'), ...filesIn('examples')].filter((path) => path.endsWith('.md'));
+const found = (page: string, pattern: RegExp) => readFileSync(page, 'utf8').match(pattern) ?? [];
+
+test.each(pages)('the links of %s lead to files', (page) => {
+  const links = found(page, /(?<=\]\()(?!\w+:)[^)#\s]+/g);
+
+  expect(links.filter((link) => !existsSync(join(dirname(page), link)))).toEqual([]);
+});
+
+const code = ['src', 'recipes', 'test'].flatMap(filesIn);
+
+test.each(pages)('the examples and source files that %s names exist', (page) => {
+  const examples = found(page, /(?<![\w/.])examples\/[\w/.-]*\w/g);
+  // Pages leave out the first folders of a source file. A word in capitals, as in commands/NAME.ts, stands for any name.
+  const sources = found(page, /(?<=`)[a-z\d][a-z\d/.-]*\.ts(?=`)/g);
+
+  expect(examples.filter((path) => !existsSync(path))).toEqual([]);
+  expect(sources.filter((name) => !existsSync(name) && !code.some((path) => `/${path}`.endsWith(`/${name}`)))).toEqual(
+    [],
+  );
+});
+
+const optionsOf = ({ options, commands }: Command): readonly (string | undefined)[] => [
+  ...options.map(({ long }) => long),
+  ...commands.flatMap(optionsOf),
+];
+
+test.each(pages)('lab has the commands and options that %s names', async (page) => {
+  // A command begins a line or a piece of code. The words after `--` are for another program.
+  const lines = found(page, /(?<=(?:`|^\$ |^)(?:\.\/)?lab )[a-z][^`#|&;\n]*/gm).map((line) =>
+    line.replace(/ -- .*/, ''),
+  );
+
+  for (const line of lines) {
+    const [name, ...words] = line.split(/[ =]/);
+    const { command } = (await import(`../src/cli/commands/${name}.ts`)) as { command: Command };
+    const known = [...optionsOf(command), '--help', '--debug'];
+    expect(
+      words.filter((word) => word.startsWith('--') && !known.includes(word)),
+      `lab ${line}`,
+    ).toEqual([]);
+  }
+});
+
+const cookbook = readFileSync('examples/document.yaml', 'utf8');
+const today = 'guests: {molly: {}, frederick: {}}\ncluster: {tieBreaker: quorum-disk}\n';
+
+test.each([
+  [
+    'xm + cman',
+    2,
+    [
+      cookbook.replace('stack: cman', '$&\n  tieBreaker: quorum-disk'),
+      cookbook.replace(/^dom0Cluster:.*/m, 'dom0Cluster: none'),
+    ],
+  ],
+  ['libvirt + pacemaker', 3, [`${today}hypervisor: xen`, `${today}hypervisor: kvm`]],
+])('lab up has each step that docs/document.md names for %s', (_, column, texts) => {
+  const ids = texts
+    .flatMap((text) => recipes(readLab(text, 'lab.yaml')))
+    .flatMap(({ nodes }) => nodes.map(({ id }) => id));
+  const cells = found('docs/document.md', /^\|.*/gm).map((row) => row.split('|')[column]);
+
+  const named = cells.join().match(/(?<=`)\d+\.[a-zA-Z][\w-]*(?=`)/g) ?? [];
+
+  // GUEST stands for the name of a guest. The page leaves it out after a last hyphen.
+  const exists = (id: string) => ids.includes(id.replace(/(GUEST|(?<=-))$/, 'frederick').replace('GUEST', 'molly'));
+  expect(named.length).toBeGreaterThan(20);
+  expect(named.filter((id) => !exists(id))).toEqual([]);
+});
