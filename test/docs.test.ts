@@ -37,7 +37,7 @@ const optionsOf = ({ options, commands }: Command): readonly (string | undefined
 ];
 
 test.each(pages)('lab has the commands and options that %s names', async (page) => {
-  // A command begins a line or a piece of code. The words after `--` are for another program.
+  // A page writes a command of lab at the start of a line, or after a backtick. The words after `--` are for another program.
   const lines = found(page, /(?<=(?:`|^\$ |^)(?:\.\/)?lab )[a-z][^`#|&;\n]*/gm).map((line) =>
     line.replace(/ -- .*/, ''),
   );
@@ -74,7 +74,7 @@ test.each([
 
   const named = cells.join().match(/(?<=`)\d+\.[a-zA-Z][\w-]*(?=`)/g) ?? [];
 
-  // GUEST stands for the name of a guest. The page leaves it out after a last hyphen.
+  // GUEST stands for the name of a guest. An id that ends with a hyphen, such as `9.corosync-`, also lacks this name.
   const exists = (id: string) => ids.includes(id.replace(/(GUEST|(?<=-))$/, 'frederick').replace('GUEST', 'molly'));
   expect(named.length).toBeGreaterThan(20);
   expect(named.filter((id) => !exists(id))).toEqual([]);

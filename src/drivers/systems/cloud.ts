@@ -27,7 +27,7 @@ export interface Distribution {
 export const bootByDracut = `cp "/lib/modules/$version/vmlinuz" /boot/vmlinux
 dracut --force --no-hostonly /boot/initrd.img "$version"`;
 
-/** A value of `Distribution.files`. The files that lab writes have no SELinux labels, so SELinux would keep programs from reading them. */
+/** The file that disables SELinux in an image. Programs could not read lab's files otherwise, because these have no SELinux labels. */
 export const withoutSelinux = () => [{ path: '/etc/selinux/config', mode: 0o644, text: 'SELINUX=disabled\n' }];
 
 /** A cloud image with the cluster's packages, which do not start at boot. Undefined if lab.yaml names no cloud image. */

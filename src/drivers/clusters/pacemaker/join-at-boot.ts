@@ -8,7 +8,7 @@ import { deadtime, isLarge } from './large-cluster.ts';
 import { wantedFencing } from './wanted-resources.ts';
 
 /**
- * The `joinScript` of a container. It starts pacemaker in this boot only.
+ * The script with which a container joins its cluster (`joinScript` in lab/paths.ts). It enables pacemaker below /run, so only for one boot.
  *
  * In its first boot, a node gets the cluster properties for fencing. The fencing resources then start a second earlier, because Pacemaker's
  * controller sleeps for a second after a change of these properties.

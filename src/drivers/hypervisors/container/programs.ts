@@ -72,7 +72,7 @@ RestartForceExitStatus=SIGHUP
 
 /**
  * Copies the new files of lab to their places in the container, before its systemd starts. After the first time, cp keeps each replaced file as
- * NAME.before-lab, because somebody may have edited it. Then a node that lab has started runs its `joinScript`.
+ * NAME.before-lab, because somebody may have edited it. If lab started the container, and the container is a node, it then joins its cluster.
  */
 const apply = `#!/bin/sh
 if [ -e /var/lib/cluster-lab ]; then backup=--suffix=.before-lab; else boot=first; fi
