@@ -16,6 +16,9 @@ export const showsColours = (stream: NodeJS.WriteStream) => isSmart(stream) && !
 /** Whether lab can overwrite lines of a terminal. Serial consoles and some containers report 0 columns. */
 export const canOverwrite = (stream: NodeJS.WriteStream) => isSmart(stream) && !process.env.CI && stream.columns > 0;
 
+/** listr2 hides and shows the cursor with these texts. It writes them to stderr, whichever stream lab gives it. */
+const cursorSwitches = ['\x1b[?25l', '\x1b[?25h'];
+
 /**
  * Removes escape sequences from each text that lab writes to a stream. Otherwise texts of guests and hosts could move the cursor, and
  * overwrite what lab says. Bytes pass unchanged: the output of `lab ssh --all`, and all output of `withColours` and `withCursor`.
@@ -23,7 +26,7 @@ export const canOverwrite = (stream: NodeJS.WriteStream) => isSmart(stream) && !
 export function cleanAll(stream: NodeJS.WriteStream): void {
   const write = stream.write as (chunk: string | Uint8Array, ...more: unknown[]) => boolean;
   stream.write = (chunk: string | Uint8Array, ...more: unknown[]) =>
-    write.call(stream, typeof chunk === 'string' ? clean(chunk) : chunk, ...more);
+    write.call(stream, typeof chunk === 'string' && !cursorSwitches.includes(chunk) ? clean(chunk) : chunk, ...more);
 }
 
 /** The escape sequences of `painter`. They are in a group, so that split() keeps them, at the odd indexes. */
