@@ -48,20 +48,25 @@ export const filesInDirectory = (placed: Placed, { guest, directory, files, isOf
  *
  * - e2fsck(8) first replays the journal, because the journal could undo the changes later. It also repairs what a killed debugfs left. It
  *   needs 0.3 s.
- * - debugfs exits with 0 even if a request fails, so the script looks for error messages. `grep -v` drops the line with
- *   the version of debugfs. The script ignores the messages of the first debugfs, because
- *   `mkdir` fails for existing directories, and `rm` for new files.
+ * - debugfs exits with 0 even if a request fails, so `ask` prints its error messages. `grep -v` drops the line with the version of debugfs.
+ * - No request that writes may fail. In e2fsprogs 1.47.0, `mkdir` of an existing directory damages the file system. So the script first reads
+ *   which paths are missing.
  * - `write` copies the mode of a file, and gives the file to root. Old versions write only to the current directory, so `cd` comes first.
  */
 const copyIntoImage = `e2fsck -fp "$1" >&2
 [ $? -lt 4 ] || exit 4
 cd "$2" || exit
-{
+image=$1
+ask() { debugfs "$@" -f - "$image" 2>&1 > /dev/null | grep -v '^debugfs '; }
+missing=$(find . -mindepth 1 -printf 'stat "/%P"\\n' | ask | sed -n 's/: File not found by ext2_lookup *$//p')
+errors=$({
   cat
-  find . -mindepth 1 -type d -printf 'mkdir "/%P"\\n' -o -type f -printf 'rm "/%P"\\n'
-} | debugfs -w -f - "$1" > /dev/null 2>&1
-errors=$(find . -type f -printf 'cd /\\ncd "%h"\\nwrite "%p" "%f"\\n' | debugfs -w -f - "$1" 2>&1 > /dev/null | grep -v '^debugfs ')
+  find . -mindepth 1 -type d -printf '/%P\\n' | grep -xF -e "$missing" | sed 's/.*/mkdir "&"/'
+  find . -type f -printf '/%P\\n' | grep -vxF -e "$missing" | sed 's/.*/rm "&"/'
+  find . -type f -printf 'cd /\\ncd "%h"\\nwrite "%p" "%f"\\n'
+} | ask -w)
 [ -z "$errors" ] || { echo "$errors" >&2; exit 1; }
+e2fsck -fn "$image" >&2 || exit 4
 rm -rf "$2"`;
 
 /** @throws Refused if a directory of these files is a link, because it may lead to a place that exists only while the guest runs */

@@ -116,10 +116,12 @@ export async function unwantedIn({ files, original }: GuestPlace, file: GuestFil
   }
   // Rename S21cman to K21cman. If chkconfig(8) found neither, it would turn the service on again. debugfs cannot rename, so `ln` adds the
   // new name and `unlink` removes the old one. Neither changes the link count of the file.
-  const started = (await files.list(path))?.filter((name) => /^S\d\d/.test(name) && absent.includes(name.slice(3)));
-  return (started ?? []).flatMap((name) => {
-    const [start, kill] = [`${path}/${name}`, `${path}/K${name.slice(1)}`];
-    return [`rm ${kill}`, `ln ${start} ${kill}`, `unlink ${start}`];
+  const names = (await files.list(path)) ?? [];
+  const started = names.filter((name) => /^S\d\d/.test(name) && absent.includes(name.slice(3)));
+  return started.flatMap((name) => {
+    const killName = `K${name.slice(1)}`;
+    const [start, kill] = [`${path}/${name}`, `${path}/${killName}`];
+    return [...(names.includes(killName) ? [`rm ${kill}`] : []), `ln ${start} ${kill}`, `unlink ${start}`];
   });
 }
 

@@ -58,6 +58,7 @@ async function write(image: string, files = wanted) {
   for (const change of changes) await makeChange(change, host, () => {});
   expect(await stepFor(image, files).check(readers)).toEqual([]);
   expect(fs.existsSync(join(directory, 'staging'))).toBe(false);
+  fsck(image);
 }
 
 const fsck = (image: string) => execFileSync('e2fsck', ['-fn', image], { stdio: 'pipe' });
@@ -79,7 +80,6 @@ asRoot('files get their content and mode, belong to root, and replace files and 
   const { stdout } = await host.run(['debugfs', '-R', 'stat /etc/linked', image]);
   expect(stdout).toMatch(/Type: regular +Mode: +0600[^]*User: +0 +Group: +0 .*Size: 6\n[^]*Links: 1 /);
   expect(fs.readFileSync(join(victim, 'authorized_keys'), 'utf8')).toBe('key of the administrator');
-  fsck(image);
 });
 
 asRoot.each([
@@ -108,6 +108,17 @@ asRoot.each([
   expect(fs.readFileSync(join(victim, 'authorized_keys'), 'utf8')).toBe('key of the administrator');
 });
 
+asRoot('the file system is clean after each write that only replaces files', async () => {
+  const image = imageWith(() => {});
+  const key = { path: '/etc/a directory/key', mode: 0o600, from: '' };
+
+  for (const secret of ['first', 'second', 'third']) {
+    fs.writeFileSync(join(directory, 'key'), secret);
+    await write(image, [key]);
+    expect(await read(image, key.path)).toBe(secret);
+  }
+});
+
 asRoot('a run that was killed is completed by the next one', async () => {
   const image = imageWith(() => {});
   const changes = await stepFor(image).check(readers);
@@ -119,7 +130,6 @@ asRoot('a run that was killed is completed by the next one', async () => {
   await write(image);
 
   expect(await host.disk(image).stat('/etc/stale')).toBeUndefined();
-  fsck(image);
 });
 
 asRoot('a disk that is full is an error', async () => {
@@ -146,5 +156,4 @@ asRoot('services do not start at boot', async () => {
   await write(image, [{ path: '/etc/rc.d/rc3.d', absent: ['cman', 'clvmd'] }]);
 
   expect(await host.disk(image).list('/etc/rc.d/rc3.d')).toEqual(['.', '..', 'K21cman', 'K79clvmd', 'S10network']);
-  fsck(image);
 });
