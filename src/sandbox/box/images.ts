@@ -24,7 +24,7 @@ const onlyWithKey = `[Unit]\nConditionPathExists=${sharedKey}\n`;
 /** A Debian system with libvirt, QEMU and fence_virtd, but without a kernel. It is the same for every lab. */
 export function boxImage(packages: readonly string[], archive: Archive): DebianImage {
   const cluster = packages.includes('pacemaker') ? ['corosync.service', 'pacemaker.service'] : [];
-  const basics = ['systemd-sysv', 'dbus', 'procps', 'netbase', 'kmod', 'nftables', 'openssh-server'];
+  const basics = ['systemd-sysv', 'dbus', 'procps', 'netbase', 'kmod', 'nftables', 'openssh-server', 'socat'];
   return {
     suite: 'bookworm',
     archive,

@@ -8,7 +8,7 @@ import type { HypervisorDriver } from '../hypervisor-driver.ts';
 import { kvmWith } from '../kvm/index.ts';
 import { libvirtOfKvm as libvirt } from '../libvirt/connection.ts';
 import { containerSnapshots } from './snapshots.ts';
-import { filesOf, firmware, programsFor, start, systems, unitOf } from './programs.ts';
+import { filesOf, firmware, namespaces, programsFor, start, systems, unitOf } from './programs.ts';
 
 const script = (...commands: readonly Argv[]): Argv => ['sh', '-c', commands.map(quote).join(' && ')];
 /** Runs a script, for which $leader is the process id of the container's systemd. */
@@ -17,6 +17,14 @@ const withLeader = (name: string, run: string): Argv => [
   unitOf(name),
 ];
 
+/**
+ * Logs in to the container with the systemd $leader. nsenter(1) joins only the namespaces that the container has for itself, because Linux refuses
+ * the others. script(1) makes a terminal in the container, which login(1) needs. socat(1) ends at Ctrl-], as `virsh console` does.
+ */
+const openConsole = `export leader size="$(stty size | sed 's/ / cols /')" &&
+export enter='nsenter --target "$leader" ${namespaces.join(' ')} script -qec "stty rows $size; exec login -f root" /dev/null' &&
+exec socat -t 0 STDIO,rawer,escape=0x1d 'SYSTEM:eval exec $enter,pty,rawer,setsid,ctty,stderr'`;
+
 const kvm = kvmWith({
   own: {
     start,
@@ -24,7 +32,7 @@ const kvm = kvmWith({
     resume: (name) => script(['systemctl', 'thaw', unitOf(name)], libvirt.virsh('resume', name)),
     // systemd(1): this signal starts poweroff.target.
     shutdown: (name) => withLeader(name, 'kill -s RTMIN+4 "$leader"'),
-    console: (name) => withLeader(name, 'exec nsenter --target "$leader" --all login -f root'),
+    console: (name) => withLeader(name, openConsole),
   },
 });
 

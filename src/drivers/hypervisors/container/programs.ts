@@ -18,6 +18,9 @@ export const systems = '/var/lib/cluster-lab-systems';
 /** The unit of systemd that runs a container. */
 export const unitOf = (name: string) => `container@${name}.service`;
 
+/** The namespaces that a container has for itself, as options of unshare(1) and nsenter(1). */
+export const namespaces = ['--mount', '--uts', '--ipc', '--net', '--pid', '--cgroup'];
+
 /** The directory beside the images with the files that all guests share. The name of a guest cannot contain @. */
 export const sharedFiles = '@shared';
 
@@ -61,7 +64,7 @@ StartLimitIntervalSec=0
 [Service]
 Type=exec
 Delegate=yes
-ExecStart=unshare --mount --uts --ipc --net --pid --cgroup --fork --kill-child sh ${directory}/boot %i
+ExecStart=unshare ${namespaces.join(' ')} --fork --kill-child sh ${directory}/boot %i
 ExecStartPost=sh ${directory}/connect %i
 ExecStopPost=sh -c '[ "$EXIT_STATUS" != INT ] || systemd-run --quiet --collect virsh -c qemu:///system destroy %i'
 StandardOutput=append:/var/log/libvirt/qemu/guest-%i.log
