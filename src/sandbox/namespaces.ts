@@ -50,6 +50,16 @@ export const withOwnMounts = ({ isRoot }: Pick<Machine, 'isRoot'>, argv: Argv): 
   isRoot ? ['unshare', '--mount', ...argv] : inUserNamespace(['unshare', '--mount', ...argv]);
 
 /**
+ * Removes a directory that may contain files of the users of a box. Only those files need a user namespace. The errors of the first rm(1) are
+ * dropped, because the second one reports what really stays.
+ */
+export function removal(machine: Pick<Machine, 'isRoot'>, directory: string): Argv {
+  const remove: Argv = ['rm', '-rf', '--one-file-system', directory];
+  if (machine.isRoot) return remove;
+  return ['sh', '-c', `${quote(remove)} 2> /dev/null || exec "$@"`, 'sh', ...inUserNamespace(remove)];
+}
+
+/**
  * The shell function `to_box DIRECTORY` gives the files in a directory to the boxes of root: it adds `firstId` to the ids of their owners.
  * So a file of user 5 belongs to user 5 of a box. The function skips files that belong to boxes already. chown(1) removes the setuid bit of
  * programs, so the function sets their modes again.

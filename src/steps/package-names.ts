@@ -26,6 +26,7 @@ export const packageNames: Readonly<Record<string, Row>> = {
   'openssh-client': ['/usr/bin/ssh', 'openssh-clients', 'openssh-clients', 'openssh'],
   'pacemaker-cli-utils': ['/usr/sbin/crm_mon', 'pacemaker-cli', 'pacemaker-cli', ''],
   'perl-base': ['/usr/bin/perl', 'perl-interpreter', 'perl-base', 'perl'],
+  procps: ['/usr/bin/pgrep', 'procps-ng', 'procps', 'procps-ng'],
   'qemu-system-x86': ['/usr/bin/qemu-system-x86_64', 'qemu-kvm', 'qemu-x86', 'qemu-base'],
   'qemu-utils': ['/usr/bin/qemu-img', 'qemu-img', 'qemu-tools', 'qemu-img'],
   slirp4netns: ['/usr/bin/slirp4netns', 'slirp4netns', 'slirp4netns', 'slirp4netns'],

@@ -16,7 +16,7 @@ import { boxStarted } from './start.ts';
 /** The packages that the boxes need on their machine. @param images the images of the guests */
 export const boxTools = ({ isRoot, buildsImages }: Machine, images: readonly Image[]): readonly string[] => [
   ...(buildsImages ? ['mmdebstrap', 'debian-archive-keyring', 'e2fsprogs'] : []),
-  'slirp4netns',
+  ...['slirp4netns', 'iproute2', 'procps', 'openssh-client'],
   ...(isRoot ? [] : ['uidmap']),
   ...(buildsImages && images.some(({ install }) => install.by === 'cloud') ? ['curl', 'qemu-utils', 'fuse2fs'] : []),
 ];
@@ -51,7 +51,7 @@ export function boxChapter({ lab, hostPackages, guestImages, dom0 }: Wanted): Ch
 
   // lab installs packages only on the machine that it runs on. On others, assertMachine (machine.ts) names the missing ones.
   const tools = boxTools(machine, labImages);
-  const installed = machine.login ? [] : [packages(place('packages', 'Install mmdebstrap and slirp4netns', []), tools)];
+  const installed = machine.login ? [] : [packages(place('packages', 'Install the tools for the box', []), tools)];
   const builder = machine.buildsImages ? machine : thisMachine();
   // The steps that build an image, and copy it if the boxes are on another machine than the builder. If the path `used` exists, the boxes
   // already have such an image, and lab builds none.

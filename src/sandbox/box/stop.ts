@@ -3,7 +3,7 @@ import type { Lab } from '../../lab/lab.ts';
 import { command } from '../../model/change.ts';
 import type { Chapter, Step } from '../../model/step.ts';
 import { placesOn, step } from '../../steps/step.ts';
-import { withOwnMounts } from '../namespaces.ts';
+import { removal } from '../namespaces.ts';
 import { runningPid } from '../running-pid.ts';
 import { boxesOf, type BoxPaths, furtherBox } from './paths.ts';
 
@@ -78,7 +78,7 @@ export function sandboxDestroyed(lab: Lab): Chapter {
     // Until an image is complete, its name ends with the name of the lab that builds it (cached-image.ts).
     const unfinished = images.filter((name) => name.endsWith(`.${lab.name}`)).map((name) => join(cache, name));
     return [...(stateExists ? [state] : []), ...(jobsExist ? [jobs] : []), ...unfinished].map((path) =>
-      command(withOwnMounts(machine, ['rm', '-rf', '--one-file-system', path]), { why: `rm -rf ${path}`, destroys }),
+      command(removal(machine, path), { why: `rm -rf ${path}`, destroys }),
     );
   });
   return { id: 'sandbox', title: 'Destroy the sandbox', nodes: [stop, removed] };
