@@ -67,9 +67,29 @@ export function loginFiles(lab: Lab, guest: Guest, otherKeyTypes: readonly strin
   ];
 }
 
+/**
+ * The files with which root logs in from a node to all guests of the lab, as crmsh and the guides of Pacemaker expect. The key is not in
+ * /root/.ssh, so that people can make their own there. ssh tries its default keys only if no IdentityFile is set, so the file names them too.
+ */
+function sshBetweenGuests(lab: Lab): readonly GuestFile[] {
+  const key = '/etc/ssh/cluster-lab_key';
+  const guests = lab.guests.flatMap(({ name, address }) => [name, address]);
+  const lines = [
+    markLine(lab.name),
+    `Match localuser root host ${guests.join(',')}`,
+    ...[key, '~/.ssh/id_ed25519', '~/.ssh/id_ecdsa', '~/.ssh/id_rsa'].map((path) => `  IdentityFile ${path}`),
+    '  StrictHostKeyChecking accept-new',
+  ];
+  return [
+    { path: key, mode: 0o600, from: hostPaths(lab).loginKey },
+    { path: '/etc/ssh/ssh_config.d/cluster-lab.conf', mode: 0o644, text: `${lines.join('\n')}\n`, live: () => true },
+  ];
+}
+
 /** The files of `loginFiles`, and those in which systemd keeps the identity of a machine. */
 export const systemdFiles = (lab: Lab, guest: Guest): readonly GuestFile[] => [
   { path: '/etc/hostname', mode: 0o644, text: `${guest.name}\n` },
   { path: '/etc/machine-id', mode: 0o444, text: `${guest.uuid.replaceAll('-', '')}\n` },
   ...loginFiles(lab, guest, ['rsa', 'ecdsa']),
+  ...(guest.cluster ? sshBetweenGuests(lab) : []),
 ];

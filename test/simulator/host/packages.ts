@@ -97,6 +97,7 @@ const known = new Set([
   ...['linux-image-amd64', 'netbase', 'procps', 'qemu-system-xen', 'resource-agents', 'udev', 'zstd', 'xfsprogs'],
   ...['dnsmasq-base', 'iptables', 'perl-base', 'qemu-utils'],
   ...['bridge-utils', 'ifupdown', 'psmisc', 'rsync', 'uuid-runtime', 'iputils-arping', 'sbd', 'virtinst', 'curl'],
+  ...['less', 'nano', 'vim-tiny'],
 ]);
 
 /** The state of each package in dpkg's status file. */

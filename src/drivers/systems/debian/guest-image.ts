@@ -7,6 +7,8 @@ import type { Needs } from '../system-driver.ts';
 /** Packages that every guest needs. The cloud kernel lacks gfs2 and dlm, so this is the full kernel. */
 const basics =
   'linux-image-amd64 systemd-sysv udev dbus openssh-server rsync iproute2 iputils-ping netbase kmod procps tiny-initramfs xz-utils acpid';
+/** Packages for people who work in a guest. */
+const forPeople = ['less', 'nano', 'vim-tiny'];
 /** The packages of `basics` that a container does not need, because it has no kernel. */
 const kernelPackages = ['linux-image-amd64', 'tiny-initramfs', 'xz-utils', 'acpid'];
 
@@ -87,6 +89,7 @@ export function guestImage({ archive }: Lab, { install, packages }: Image, needs
     archive,
     packages: [
       ...basics.split(' ').filter((name) => !(isContainer && kernelPackages.includes(name))),
+      ...forPeople,
       ...(usesHttps ? ['ca-certificates'] : []),
       ...needs.packages,
       ...packages,
