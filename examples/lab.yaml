@@ -31,6 +31,7 @@ disks:
 network: { subnet: 192.168.77.0/24, mac: "00:16:3e:00:cf:fd" }
 
 # Guests send fencing requests to this multicast address and port. Guests and host share the key.
+# replace: true puts lab's own device in the place of each fence device of cluster.resources that reaches outside the lab.
 fencing: { key: /etc/cluster/fence_xvm.key, address: 225.0.0.12, port: 1229 }
 
 # stack: pacemaker | cman (the cookbook's) | none.

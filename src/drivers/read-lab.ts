@@ -4,6 +4,7 @@ import { type ExistingGuests, withIdentities } from '../lab/existing-guests.ts';
 import { asBadInput, mistakesOf } from '../lab/mistakes.ts';
 import type { Lab } from '../lab/lab.ts';
 import { networksIn } from '../lab/networks.ts';
+import { optionsOutside } from '../lab/outside.ts';
 import { brokenRules } from '../lab/rules.ts';
 import { jsonSchemaWith, labSchema } from '../lab/schema.ts';
 import { localFiles, withSetup } from '../lab/setup.ts';
@@ -46,6 +47,8 @@ export function labReader(text: string, file: string, chosen?: string): (found?:
     const mistakes = [...driverMistakes, ...brokenRules(spec, areHostsKnown ? hosts : undefined), ...deviceMistakes];
     if (mistakes.length > 0 || !hosts) throw asBadInput(source, mistakes);
     const lab = decideLab(spec, hosts, found);
+    const outside = optionsOutside(lab);
+    if (outside.length > 0) throw asBadInput(source, outside);
     const { resources } = spec.cluster;
     const { clients } = spec;
     const beside = (path: string) => resolve(dirname(file), path);

@@ -45,11 +45,11 @@ export function element(
 
 /**
  * Parses XML 1.0. Refuses entities that a DTD defines.
- * @param root the name that the root element must have
+ * @param root the name that the root element must have, or the names that it may have
  * @param file describes the text in messages: "the XML of domain molly"
  * @throws BadInput with line and column
  */
-export function parseXml(text: string, root: string, file: string): Element {
+export function parseXml(text: string, root: string | readonly string[], file: string): Element {
   let parsed: Element;
   try {
     // The parser throws if there is no root element.
@@ -58,8 +58,9 @@ export function parseXml(text: string, root: string, file: string): Element {
     const place = error instanceof XmlError ? { file, line: error.line, column: error.column } : { file };
     throw new BadInput([{ place, message: `not well-formed XML: ${whyOf(error)}` }]);
   }
-  if (parsed.name === root) return parsed;
-  const message = `<${root}> was expected, not <${parsed.name.slice(0, 40)}>`;
+  const names = [root].flat();
+  if (names.includes(parsed.name)) return parsed;
+  const message = `<${names.join('> or <')}> was expected, not <${parsed.name.slice(0, 40)}>`;
   throw new BadInput([{ place: placeAt(text, parsed.start, file), message }]);
 }
 

@@ -183,6 +183,9 @@ function fencing(devices: DriverNames['fenceDevices']) {
       })
       .default({})
       .describe('Further options of the agent: {power_wait: 5}.'),
+    replace: flag
+      .optional()
+      .describe('true: lab’s own device replaces each fence device of cluster.resources that reaches outside the lab.'),
     key: is.path.default('/etc/cluster/fence_xvm.key').describe('Its path, on the host and in the guests.'),
     address: is.multicast.default('225.0.0.12').describe('The multicast address for the requests of the guests.'),
     port: is.port.default(1229).describe('UDP from the guest to the host, TCP back to the guest.'),

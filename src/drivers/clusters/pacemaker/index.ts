@@ -42,9 +42,12 @@ const keyPath = '/etc/corosync/authkey';
 export const pacemaker: ClusterDriver = {
   // CPG_MEMBERS_MAX in corosync 3.1.7. Pacemaker and dlm_controld read the members into arrays of this size.
   mostNodes: 128,
-  ownKeys: ['consensus', 'wait_for_all', 'last_man_standing', 'auto_tie_breaker', 'resources'].map(
-    (key) => `cluster.${key}`,
-  ),
+  ownKeys: [
+    ...['consensus', 'wait_for_all', 'last_man_standing', 'auto_tie_breaker', 'resources'].map(
+      (key) => `cluster.${key}`,
+    ),
+    'fencing.replace',
+  ],
   // mkfs.gfs2 3.5 makes 2 journals in 40 MiB, and 16 in 320 MiB (measured). It allows names of 30 characters (mkfs.gfs2(8)).
   rules: (spec) => gfs2Rules(spec, { perJournal: 20 * MiB, longestName: 30 }),
 

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { children, type Element, element, parseXml } from '../../../formats/xml.ts';
 import { firstGuest, isSecret, type Lab } from '../../../lab/lab.ts';
 import { type Change, note, textOf, wait } from '../../../model/change.ts';
-import { BadInput, CommandFailed, type Complaint, placeAt, Refused } from '../../../model/errors.ts';
+import { BadInput, badInput, CommandFailed, type Complaint, placeAt, Refused } from '../../../model/errors.ts';
 import type { Host } from '../../../model/host.ts';
 import { mustRun } from '../../../model/must-run.ts';
 import type { Node, Step } from '../../../model/step.ts';
@@ -23,24 +23,47 @@ import {
 } from './cib.ts';
 import { crmMon, isIdle, settled, startedAgain } from './crm-mon.ts';
 import { deadtime, isLarge } from './large-cluster.ts';
+import {
+  deviceOf,
+  devicesInCommands,
+  devicesOutside,
+  replacement,
+  setsOfReplaced,
+  whyOutside,
+} from './users-devices.ts';
 import { wantedFencing, wantedStorage } from './wanted-resources.ts';
 
 /** Applies the user's file, which contains a `<configuration>` or commands, and waits for its resources. @throws BadInput */
 export function usersResources(lab: Lab, agents: readonly FenceAgent[], after: readonly Node[]): readonly Node[] {
   const text = usersText(lab);
   if (text.trim() === '') return [];
-  const changes = isXml(text) ? usersConfiguration(lab, agents) : usersCommands(lab, agents);
+  const wanted = isXml(text) ? usersConfiguration(lab, agents) : undefined;
+  const changes = wanted === undefined ? usersCommands(lab, agents) : missingOf(lab, wanted);
   const title = `Apply ${lab.resources?.name}`;
   const work = { id: 'resources.applied', title, on: firstGuest(lab).name, after, foreseen: changes() };
   const done = step(work, async ({ host }) => changes(await readCib(host)));
-  return [done, started(lab, [done])];
+  return [done, started(lab, wanted, [done])];
 }
 
 /** Returns the changes that a cluster still needs. @param cib output of `cibadmin -Q`. Default: the cluster is empty */
 type Missing = (cib?: string) => readonly Change[];
 
-/** lab runs the commands again when the file has changed. The cluster remembers a digest of the file. */
+/** The hints for a fence device outside the lab. lab replaces devices only in XML, because a script can keep a password anywhere. */
+const replaceIt = 'to let lab put its own device in this place, write in lab.yaml: fencing: {replace: true}';
+const replaceInXml =
+  'remove the device. Or use the XML of the cluster as this file (pcs cluster cib, or cibadmin -Q), and write in lab.yaml: fencing: {replace: true}';
+
+/**
+ * lab runs the commands again when the file has changed. The cluster remembers a digest of the file.
+ * @throws BadInput if the commands name a fence device outside the lab
+ */
 function usersCommands(lab: Lab, agents: readonly FenceAgent[]): Missing {
+  const complaints = devicesInCommands(usersText(lab)).flatMap((device) => {
+    const message = whyOutside(lab, device);
+    const place = placeAt(usersText(lab), device.start, lab.resources?.name ?? '');
+    return message === undefined ? [] : [{ place, message, hint: replaceInXml }];
+  });
+  if (complaints.length > 0) throw new BadInput(complaints);
   const digest = createHash('sha256').update(usersText(lab)).digest('hex');
   const says = `run the commands in ${lab.resources?.name}`;
   const run = { is: 'act', says, act: (host: Host) => runAll(host, lab, agents) } as const;
@@ -48,7 +71,10 @@ function usersCommands(lab: Lab, agents: readonly FenceAgent[]): Missing {
   return (cib = '<cib/>') => (property(valuesIn(cib), 'lab-resources') === digest ? [] : changes);
 }
 
-/** Runs the commands. If they fail, or damage the fencing or the shared disk, the cluster gets back its configuration. */
+/**
+ * Runs the commands. The cluster gets back its configuration if they fail, damage the fencing or the shared disk, or make a fence device outside the
+ * lab that their text did not show.
+ */
 async function runAll(host: Host, lab: Lab, agents: readonly FenceAgent[]): Promise<void> {
   const cibadmin = ['cibadmin', '-o', 'configuration'] as const;
   const before = await mustRun(host, [...cibadmin, '-Q']);
@@ -62,8 +88,14 @@ async function runAll(host: Host, lab: Lab, agents: readonly FenceAgent[]): Prom
   const cib = await readCib(host);
   const needed = [wantedFencing(lab, agents, cib), ...(lab.storage ? [wantedStorage(lab, lab.storage)] : [])];
   const [damage] = needed.flatMap((wanted) => missingFromCib(cib, wanted));
-  if (code === 0 && damage === undefined) return;
+  const earlier = devicesOutside(lab, parseXml(before.stdout, 'configuration', 'cibadmin -Q'));
+  const outside = devicesOutside(lab, configurationOf(cib)).find((one) => !earlier.includes(one));
+  if (code === 0 && damage === undefined && outside === undefined) return;
   await mustRun(host, [...cibadmin, '--replace', '--xml-pipe'], { input: before.stdout });
+  if (outside !== undefined) {
+    const hint = `the commands have run, and the cluster has its earlier configuration again. Now ${replaceInXml}`;
+    throw badInput(lab.resources?.name ?? '', outside, hint);
+  }
   const hint =
     'the cluster has its earlier configuration again. Correct the file, then run lab up: all commands run again, so each must also work if its resource exists (pcs resource config ID || pcs resource create ID …)';
   if (code !== 0) throw new CommandFailed({ host: host.name, argv, code, stderr: stderr || stdout, hint });
@@ -73,12 +105,13 @@ async function runAll(host: Host, lab: Lab, agents: readonly FenceAgent[]): Prom
 /**
  * Waits until each resource of the user's file runs, or has failed. A resource that its configuration keeps off has not failed. If the file has
  * commands, lab does not know what they made, and waits for all resources of the cluster.
+ * @param wanted the `<configuration>` of the file. Undefined if the file has commands
  */
-function started(lab: Lab, after: readonly Node[]): Step {
+function started(lab: Lab, wanted: string | undefined, after: readonly Node[]): Step {
   const on = firstGuest(lab).name;
   // A resource may take as long as its own timeout. If it fails again, lab does not wait any more (`lasts`).
   const settle = { timeoutMs: 600_000, lasts: true, hint: `look at: lab ssh ${on} -- crm_mon -1rf` } as const;
-  const inFile = isXml(usersText(lab)) ? elementsIn(usersText(lab)) : undefined;
+  const inFile = wanted === undefined ? undefined : elementsIn(wanted);
   const title = 'Wait for your own resources to start';
   return step({ id: 'resources.started', title, on, after, settle }, async ({ host }) => {
     const [cib, isSettled] = await Promise.all([readCib(host), isIdle(host)]);
@@ -110,21 +143,30 @@ function whatBinds(id: string, cib: string): string {
 /** The text of the file that `cluster.resources` names. @throws BadInput if lab cannot read it */
 const usersText = ({ resources }: Lab): string => textOf(resources?.read()) ?? '';
 
-/** Whether the file has a `<configuration>`, and no commands. */
+/** Whether the file has XML, and no commands. */
 const isXml = (text: string) => text.trimStart().startsWith('<');
+
+/** The `<configuration>` of the user's file. The file may be a whole `<cib>`, as `pcs cluster cib` prints it. @throws BadInput */
+function configurationIn(text: string, file: string): Element {
+  const root = parseXml(text, ['configuration', 'cib'], file);
+  const [found] = root.name === 'cib' ? children(root, 'configuration') : [root];
+  if (found) return found;
+  throw new BadInput([{ place: placeAt(text, root.start, file), message: 'found a <cib> without a <configuration>' }]);
+}
 
 /** Properties that Pacemaker or lab sets. lab skips them in the user's file, because an exported configuration contains them. */
 const automatic = /^(dc-version|cluster-infrastructure|cluster-name|have-watchdog|last-lrm-refresh|lab-\w+|standby)$/;
 
 /**
  * Removes three things from the user's `<configuration>`: nodes that are not guests, properties that Pacemaker sets, and elements that lab made. An
- * exported file contains them, and would bring former guests back.
+ * exported file contains them, and would bring former guests back. Refuses or replaces the fence devices outside the lab.
+ * @returns the XML of the `<configuration>` to apply
  * @throws BadInput
  */
-function usersConfiguration(lab: Lab, agents: readonly FenceAgent[]): Missing {
+function usersConfiguration(lab: Lab, agents: readonly FenceAgent[]): string {
   const text = usersText(lab);
   const file = lab.resources?.name ?? '';
-  const root = parseXml(text, 'configuration', file);
+  const root = configurationIn(text, file);
   const all = within(root);
   const isStranger = ({ name, attributes: { type, uname } }: Element) =>
     name === 'node' && type !== 'remote' && !lab.guests.some((guest) => guest.name === uname);
@@ -136,10 +178,13 @@ function usersConfiguration(lab: Lab, agents: readonly FenceAgent[]): Missing {
   const idsOfLab = new Map(elementsIn(wantedFencing(lab, agents)).map((id) => [id, 'choose another id']));
   for (const id of lab.storage ? elementsIn(wantedStorage(lab, lab.storage)) : [])
     idsOfLab.set(id, 'your resources can use that of lab: remove this one; or write storage: none in lab.yaml');
+  const unused = lab.fencing.replace ? setsOfReplaced(lab, root) : [];
   const complaints: Complaint[] = [];
   const write = (at: Element): string | undefined => {
     const { id = '', name = '', value } = at.attributes;
-    if (isStranger(at) || automatic.test(name) || madeByLab.includes(id)) return undefined;
+    if (isStranger(at) || automatic.test(name) || madeByLab.includes(id) || unused.includes(at)) return undefined;
+    // With this property, Pacemaker ends on each node on which sbd does not run.
+    if (name === 'stonith-watchdog-timeout' && !lab.cluster.tieBreaker) return undefined;
     // A file that was exported from a small cluster has a dc-deadtime that lab changes in a large one.
     if (isLarge(lab) && name === 'dc-deadtime' && value === deadtime.small) return undefined;
     const complain = (message: string, hint?: string) =>
@@ -149,10 +194,21 @@ function usersConfiguration(lab: Lab, agents: readonly FenceAgent[]): Missing {
     if (idsOfLab.has(id)) complain(`found ${id}, which lab makes itself`, idsOfLab.get(id));
     if (lab.storage && name === 'stonith-enabled' && isFalse(value))
       complain('found fencing switched off, which the shared disk needs', 'remove this line, or write storage: none');
-    return element(at.name, at.attributes, children(at).map(write));
+    const device = deviceOf(root, at);
+    const outside = device && whyOutside(lab, device);
+    if (!device || outside === undefined) return element(at.name, at.attributes, children(at).map(write));
+    const own = lab.fencing.replace ? replacement(lab, agents, device) : { message: outside, hint: replaceIt };
+    if (typeof own === 'string') return own;
+    complain(own.message, own.hint);
+    return undefined;
   };
   const wanted = write(root) ?? '';
   if (complaints.length > 0) throw new BadInput(complaints);
+  return wanted;
+}
+
+/** The changes that apply the `<configuration>` of the user's file. */
+function missingOf(lab: Lab, wanted: string): Missing {
   const secret = (lab.resources && isSecret(lab.resources)) || undefined;
   return (cib) => {
     const missing = apply('resources', wanted, cib, secret);

@@ -19,6 +19,12 @@ export const fencingResources = ({ guests }: Lab, agents: readonly FenceAgent[])
     guests.map((guest) => ({ id: `fence-${guest.name}${n === 0 ? '' : `_${n + 1}`}`, guest, agent, level: n + 1 })),
   );
 
+/** The timeouts of a fencing resource by operation, in seconds. They have a reserve of 40 s for the agent. */
+export function timeoutsOf({ timeout, slowStart }: FenceAgent): Readonly<Record<string, number>> {
+  const time = timeout + 40;
+  return { ...(slowStart && { start: time }), monitor: time };
+}
+
 /**
  * A constraint that keeps Pacemaker from asking each node whether each fencing resource runs there. With 32 nodes, the 1024 answers would keep two
  * processors busy for minutes. A fencing resource does no harm if it runs twice (Pacemaker Explained, resource-discovery).
@@ -59,11 +65,8 @@ export function wantedFencing(lab: Lab, agents: readonly FenceAgent[], cib = '<c
       ...agent.options(lab, guest),
     };
     const notOnItself = { id: `${id}-not-on-${guest.name}`, rsc: id, node: guest.name, score: '-INFINITY' };
-    // In seconds. The 40 s are a reserve for the agent, and have nothing to do with `delay`.
-    const time = agent.timeout + 40;
-    const timeouts = { ...(agent.slowStart && { start: time }), monitor: time };
     return {
-      resource: primitive({ id, class: 'stonith', type: agent.name }, options, timeouts),
+      resource: primitive({ id, class: 'stonith', type: agent.name }, options, timeoutsOf(agent)),
       location: element('rsc_location', notOnItself),
       level: element('fencing-level', { id: `${id}-level`, target: guest.name, index: level, devices: id }),
     };

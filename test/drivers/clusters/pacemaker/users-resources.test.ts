@@ -109,7 +109,7 @@ test.each([
   ['fence-molly-spare', 'fence_xvm'],
   ['fence-molly_delayed', 'fence_xvm'],
   ['fence-remote1', 'fence_xvm'],
-  ['fence-production', 'fence_ipmilan'],
+  ['fence-production', 'fence_dummy'],
 ])('the fence device %s belongs to the user, although its name begins like those of lab', async (id, type) => {
   const { directory, sh } = await labThatIsUp();
   const device = `<primitive id="${id}" class="stonith" type="${type}"/>`;
@@ -135,7 +135,8 @@ test.each([
     /lab\.yaml:2:22: cluster\.resources: found "own\.xml", expected a file that lab can read\n.*own\.xml does not exist$/,
   ],
   ['broken XML', '<configuration>\n  <resources>\n</configuration>', /own\.xml:3:\d+: not well-formed XML/],
-  ['a whole CIB', '\n<cib/>', /own\.xml:2:1: <configuration> was expected, not <cib>/],
+  ['other XML', '\n<resources/>', /own\.xml:2:1: <configuration> or <cib> was expected, not <resources>/],
+  ['an empty CIB', '\n<cib/>', /own\.xml:2:1: found a <cib> without a <configuration>/],
 ])('%s is an error with its place', (_, xml, message) => {
   const directory = scratch();
   if (xml !== undefined) writeFileSync(join(directory, 'own.xml'), xml);
@@ -211,4 +212,15 @@ test('commands that switch fencing off are undone', async () => {
     /^the commands in own\.sh remove what .* needs: .*name="stonith-enabled" value="true"/,
   );
   expect((await sh('molly', 'cibadmin -Q')).stdout).toContain('name="stonith-enabled" value="true"');
+});
+
+test('commands that load a fence device outside the lab from another file are undone', async () => {
+  const { directory, hosts, sh } = await labThatIsUp();
+  const xml = '<resources><primitive id="cloud" class="stonith" type="fence_aws"/></resources>';
+  await hosts.host('molly').writeFile('/root/cloud.xml', Buffer.from(xml), 0o600);
+  const read = () => Buffer.from('cibadmin --modify --allow-create -o resources --xml-file /root/cloud.xml');
+  const resources = { name: 'own.sh', read, mode: () => 0o644 };
+  const { failed } = await openWorld(directory, 40, { ...lab, resources }).up();
+  expect(failed[0]?.failure?.message).toMatch(/^own\.sh: found the fence device cloud \(fence_aws\)/);
+  expect((await sh('molly', 'cibadmin -Q')).stdout).not.toContain('fence_aws');
 });

@@ -1,0 +1,129 @@
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { driversFor } from '../../../../src/drivers/index.ts';
+import { readLab } from '../../../../src/drivers/read-lab.ts';
+import { nodesOnly } from '../../../../src/lab/nodes.ts';
+import { textOf } from '../../../../src/model/change.ts';
+import type { Step } from '../../../../src/model/step.ts';
+
+const exported = readFileSync(new URL('export.xml', import.meta.url), 'utf8');
+
+/** What lab would write into a guest for a file of resources. @param more further lines of lab.yaml */
+function sent(text: string, more = '', usersHosts = false): string {
+  const resources = { name: 'own', read: () => Buffer.from(text), mode: () => 0o644 };
+  const lab = {
+    ...nodesOnly(readLab(`hypervisor: kvm\nguests: {db1: {}, db2: {}}\n${more}`, 'lab.yaml')),
+    resources,
+    usersHosts,
+  };
+  const { cluster, fencing } = driversFor(lab);
+  const [applied] = cluster.resources?.(lab, fencing.agents(lab), []) ?? [];
+  const changes = (applied as Step).foreseen ?? [];
+  return changes.map((change) => (change.is === 'file' ? textOf(change.after) : '')).join('');
+}
+
+const set = (id: string, options: Readonly<Record<string, string>>) => {
+  const pairs = Object.entries(options).map(
+    ([name, value]) => `<nvpair id="${id}-${name}" name="${name}" value="${value}"/>`,
+  );
+  return `<instance_attributes id="${id}">${pairs.join('')}</instance_attributes>`;
+};
+const device = (type: string, options = {}) =>
+  `<primitive id="power" class="stonith" type="${type}">${set('p', options)}</primitive>`;
+const file = (resources: string) => `<configuration><resources>${resources}</resources></configuration>`;
+const replace = 'fencing: {replace: true}';
+
+test('the export of a cluster is refused with the place of each device outside the lab, and the message offers to replace it', () => {
+  const message = expect.stringMatching(
+    /^own:18:7: found the fence device bmc-db1 \(fence_ipmilan\) at 10\.99\.0\.11, .*\n.*fencing: \{replace: true\}\nown:30:7: .*bmc-db2.*\n.*\nown:41:7: .*vcenter/,
+  );
+  expect(() => sent(exported)).toThrow(expect.objectContaining({ exitCode: 2, message }));
+});
+
+const secret = { ip: '10.99.0.12', password: 'hunter2' };
+
+const outside = {
+  'a cloud': device('fence_aws', { secret_key: 'hunter2' }),
+  'an agent that lab does not know': device('external/vcenter', { VI_SERVER: 'vcenter' }),
+  'a BMC with a name': device('fence_ilo4', { ipaddr: 'db2-ilo', passwd: 'hunter2' }),
+  'a BMC with IPv6': device('fence_redfish', { ip: 'fd00::12' }),
+  'a URL': device('fence_dummy', { url: 'https://ada:hunter2@10.99.0.12/' }),
+  'fence_xvm for other hosts': device('fence_xvm', { multicast_address: '225.0.1.12' }),
+  'a template': `<template id="t" class="stonith" type="fence_ipmilan">${set('s', secret)}</template><primitive id="power" template="t"/>`,
+  'options of its group': `<group id="g">${set('s', secret)}${device('fence_ipmilan', { ip: 'db1' })}</group>`,
+};
+
+test.each(Object.entries(outside))(
+  'a fence device outside the lab is refused, or replaced without a trace: %s',
+  (_, xml) => {
+    expect(() => sent(file(xml))).toThrow(/^(?![^]*hunter2)own:1:\d+: found the fence device power /);
+    expect(sent(file(xml), replace)).toContain('<primitive id="power" class="stonith" type="fence_xvm">');
+    expect(sent(file(xml), replace)).not.toMatch(/hunter2|10\.99|fd00|db2-ilo|225\.0\.1|vcenter/);
+  },
+);
+
+test.each([
+  ['fence_xvm', {}, ''],
+  ['fence_sbd', { devices: '/dev/vdb' }, ''],
+  ['fence_scsi', {}, ''],
+  ['fence_ipmilan', { ip: '192.168.77.253' }, ''],
+  ['fence_virsh', { ip: 'db1' }, ''],
+  ['fence_mine', {}, 'setup: {files: [{from: mine, to: /usr/sbin/fence_mine}]}'],
+])('a fence device inside the lab stays as it is: %s', (type, options, more) => {
+  for (const yaml of [more, `${more}\n${replace}`])
+    expect(sent(file(device(type, options)), yaml)).toContain(`<primitive id="power" class="stonith" type="${type}">`);
+});
+
+test('on hosts of the user, an address in the subnet of the guests is outside the lab', () => {
+  const bmc = file(device('fence_ipmilan', { ip: '192.168.77.253' }));
+  expect(() => sent(bmc, '', true)).toThrow('at 192.168.77.253');
+});
+
+test('a replaced device keeps its id, nodes, delay, constraints and levels, and nothing else of the export reaches a guest', () => {
+  const cib = sent(exported, replace);
+  expect(cib).toContain('id="bmc-db1-instance_attributes-pcmk_delay_base" name="pcmk_delay_base" value="7s"');
+  expect(cib).toContain('id="bmc-db2-instance_attributes-pcmk_host_map" name="pcmk_host_map" value="db2:db2"');
+  expect(cib).toContain('id="vcenter-instance_attributes-pcmk_host_map" name="pcmk_host_map" value="db1:db1;db2:db2"');
+  expect(cib).toContain('<rsc_location id="bmc-db2-not-on-db2" rsc="bmc-db2"');
+  expect(cib).toContain('<fencing-level id="level-db2-2" target="db2" index="2" devices="vcenter"/>');
+  expect(cib).not.toMatch(/hunter2|10\.99|production|ipmilan|watchdog/);
+});
+
+test('a device that lab cannot replace is an error with its place', () => {
+  expect(() => sent(exported, 'fencing: {device: ipmi, replace: true}')).toThrow(
+    /^own:41:7: .* vcenter for several nodes/,
+  );
+  const other = file(device('fence_aws', { pcmk_host_list: 'db3' }));
+  expect(() => sent(other, replace)).toThrow(/^own:1:\d+: .* power for other machines/);
+});
+
+test.each([
+  ['pcs', 'true\npcs stonith create power fence_ipmilan ip=10.99.0.12 password=hunter2'],
+  ['pcs with a cloud', 'true\npcs -f cib stonith create power fence_aws region=eu'],
+  ['pcs with a variable', 'BMC=10.99.0.12\npcs stonith create power fence_ipmilan ip="$BMC"'],
+  ['an export of pcs', 'true\npcs stonith create --no-default-ops --force -- power fence_xvm \\\n  ip=10.99.0.12;'],
+  [
+    'crm configure show',
+    'node 1: db1\nprimitive power stonith:external/ipmi \\\n\tparams hostname=db1 ipaddr=10.99.0.12',
+  ],
+  ['a command of crm', 'true\ncrm configure primitive power stonith:fence_azure_arm'],
+  ['cibadmin', `true\ncibadmin -C -o resources -X '${device('fence_ipmilan', secret)}'`],
+])('commands with a fence device outside the lab are refused before they run, also with replace: %s', (_, script) => {
+  for (const more of ['', replace])
+    expect(() => sent(script, more)).toThrow(/^own:2:\d+: found the fence device power /);
+});
+
+test.each([
+  'pcs stonith create power fence_ipmilan ip="192.168.77.253" && pcs resource create vip IPaddr2 ip=10.0.0.1',
+  'crm configure primitive power stonith:fence_sbd',
+  '# pcs stonith create power fence_aws',
+  `cibadmin -C -o resources -X '${device('fence_ipmilan', { ip: 'db1' })}'`,
+])('commands with fence devices inside the lab are accepted: %s', (script) => {
+  expect(() => sent(script)).not.toThrow();
+});
+
+test('fencing.options cannot lead the device of the lab to another machine', () => {
+  expect(() => sent('', 'fencing: {device: ipmi, options: {ip: 10.99.0.12}}')).toThrow(
+    /^lab\.yaml:3:39: fencing\.options\.ip: found 10\.99\.0\.12, expected an address in the lab/,
+  );
+});
