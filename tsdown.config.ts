@@ -1,6 +1,38 @@
+import { spawnSync } from 'node:child_process';
+import { existsSync, writeFileSync } from 'node:fs';
+import { relative } from 'node:path';
 import { defineConfig, type UserConfig } from 'tsdown';
+import { sourceIn, sourcesFile } from './src/cli/build.ts';
 
-const common = { platform: 'node', target: 'node20.19', fixedExtension: false, logLevel: 'warn' } satisfies UserConfig;
+const common = {
+  checks: { pluginTimings: false },
+  platform: 'node',
+  target: 'node20.19',
+  fixedExtension: false,
+  logLevel: 'warn',
+} satisfies UserConfig;
+
+/** The files of the picture of a test (src/cli/test-run/page.ts). */
+const copied = ['src/cli/test-run/page.html', 'src/cli/test-run/draw.js'];
+
+/** The commit of this clone, for `lab --version`. Empty without git, and in a copy of the sources. */
+function commit(): string {
+  if (!existsSync('.git')) return '';
+  const { status, stdout } = spawnSync('git', ['rev-parse', '--short=8', 'HEAD'], { encoding: 'utf8' });
+  return status === 0 ? stdout.trim() : '';
+}
+
+/** Writes the list of the sources, so that lab can tell when its build is old. package-lock.json stands for the libraries. */
+function listSources(modules: readonly string[]): void {
+  const own = modules.filter((id) => existsSync(id)).map((id) => relative('', id));
+  const paths = [
+    'package-lock.json',
+    'tsdown.config.ts',
+    ...copied,
+    ...own.filter((path) => !path.includes('node_modules/')),
+  ];
+  writeFileSync(sourcesFile, JSON.stringify([...new Set(paths)].map((path) => sourceIn('.', path))));
+}
 
 export default defineConfig([
   // The libraries are bundled, because Node takes twice as long to load them from node_modules. tsdown does that with devDependencies.
@@ -11,8 +43,12 @@ export default defineConfig([
     external: ['#simulator'],
     dts: false,
     inlineOnly: false,
-    // The picture of a test (src/cli/test-run/page.ts).
-    copy: ['src/cli/test-run/page.html', 'src/cli/test-run/draw.js'],
+    define: { BUILT_COMMIT: JSON.stringify(commit()) },
+    copy: copied,
+    hooks: {
+      'build:done': ({ chunks }) =>
+        listSources(chunks.flatMap((chunk) => (chunk.type === 'chunk' ? chunk.moduleIds : []))),
+    },
   },
   // What tests import, with its types.
   { ...common, entry: ['src/index.ts'], dts: true, clean: false },

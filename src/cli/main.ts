@@ -1,11 +1,11 @@
 import { inspect } from 'node:util';
 import { Command, CommanderError } from 'commander';
-import { version } from '../../package.json';
 import { LabError } from '../model/errors.ts';
 import { typed } from './called.ts';
 import { openHosts, outputFailed } from './exit.ts';
 import { readingLine } from './reading-line.ts';
 import { cleanAll } from './terminal.ts';
+import { version } from './version.ts';
 
 /** All commands, in the order of `lab --help`. lab loads the file of a command only when somebody calls the command. */
 const commands: Readonly<Record<string, readonly [string, () => Promise<{ readonly command: Command }>]>> = {

@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { version } from '../../../package.json';
+import { version } from '../version.ts';
 import { driversFor } from '../../drivers/index.ts';
 import { nodesOnly } from '../../lab/nodes.ts';
 import type { Argv, HostName } from '../../model/host.ts';

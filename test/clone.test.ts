@@ -1,0 +1,37 @@
+import { appendFileSync, cpSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { execa } from 'execa';
+import { expect, test } from 'vitest';
+import { scratch } from './cli/process.ts';
+
+/** A copy of this clone with its build, but without git. All its files have new times. */
+function builtClone(): string {
+  const clone = scratch();
+  const names = ['lab', 'package.json', 'package-lock.json', 'tsdown.config.ts', 'dist', 'src', 'recipes'];
+  for (const name of [...names, 'test/simulator/host']) cpSync(name, join(clone, name), { recursive: true });
+  return clone;
+}
+
+test('./lab says that its build is old if the content of a source has changed, and only then', async () => {
+  const clone = builtClone();
+  const version = () => execa(join(clone, 'lab'), ['--version']);
+  expect(await version()).toMatchObject({ stderr: '' });
+
+  appendFileSync(join(clone, 'src/cli/options.ts'), '// git pull\n');
+
+  expect((await version()).stderr).toBe(`lab: this is an old build, because src/cli/options.ts has changed since.
+  The owner of the clone types: cd ${clone} && npm ci && npm run build`);
+
+  rmSync(join(clone, 'package-lock.json'));
+
+  expect((await version()).stderr).toContain('because package-lock.json has changed');
+});
+
+test('npm ci installs the tools of the build also with NODE_ENV=production', async () => {
+  const { stdout } = await execa('npm', ['config', 'get', 'include'], { env: { NODE_ENV: 'production' } });
+  expect(stdout).toBe('dev');
+});
+
+test('git checks out all texts with the line ends of Linux, also with core.autocrlf=true', () => {
+  expect(readFileSync('.gitattributes', 'utf8')).toMatch(/^\* text=auto eol=lf$/m);
+});
