@@ -1,5 +1,5 @@
 # The lab of the VM cluster cookbook, in the software of its day: a Red Hat dom0 with xm, guests with cman, fence_xvmd.
-# Read what it would do, chapter by chapter:  lab up --dry-run --file examples/document.yaml --host simulated:DIR
+# Read what it would do, chapter by chapter:  lab up --cookbook --dry-run
 # Replace ayanami with your dom0, and ayanami.example with a web server that has the installation tree and guest.ks.
 name: lolcats
 host: ssh://root@ayanami

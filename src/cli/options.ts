@@ -1,14 +1,18 @@
+import { createRequire } from 'node:module';
 import { Command, Option } from 'commander';
 import { hypervisors } from '../drivers/index.ts';
 import { quoteWord } from '../hosts/quote.ts';
 import { WHERE_EXPECTED } from '../lab/values.ts';
 import { badInput } from '../model/errors.ts';
+import { stateDirectory } from '../sandbox/machines.ts';
 
 /** The options that choose a lab. All commands for labs have them. */
 export interface WhichLab {
   readonly file?: string;
   readonly host?: string;
   readonly hypervisor?: string;
+  /** Whether `file` and `host` come from `--cookbook`. */
+  readonly cookbook?: boolean;
   /** How many hosts lab makes on this machine. */
   readonly hosts?: number;
   /** Domains and files that lab takes over, although it did not make them. */
@@ -16,6 +20,14 @@ export interface WhichLab {
   readonly debug?: boolean;
   /** The environment variables of this lab, if they differ from those of lab. XDG_STATE_HOME names the directory of its files. */
   readonly env?: NodeJS.ProcessEnv;
+}
+
+/** Gives a command with `--cookbook` the `--file` and the `--host` of the rehearsal. */
+function chooseCookbook(command: Command): void {
+  if (!command.getOptionValue('cookbook')) return;
+  command.setOptionValue('file', createRequire(import.meta.url).resolve('#cookbook'));
+  // No lab can have this directory, because its name has a dot.
+  command.setOptionValue('host', `simulated:${stateDirectory('cookbook.simulated')}`);
 }
 
 /** Makes a command with the options that all commands for labs have. @param help the text after the options in `--help` */
@@ -29,7 +41,15 @@ export function labCommand(help = ''): Command {
       new Option('--hypervisor <NAME>', 'what runs the guests; default: xen if the host is a Xen dom0, else kvm')
         .choices(Object.keys(hypervisors))
         .env('LAB_HYPERVISOR'),
-    );
+    )
+    .addOption(
+      new Option('--cookbook', "the cookbook's own lab (xm, cman, fence_xvmd), on a simulated host").conflicts([
+        'file',
+        'host',
+        'hypervisor',
+      ]),
+    )
+    .hook('preAction', chooseCookbook);
 }
 
 /** Adds a command for labs below another command: `lab sandbox up`. */
@@ -44,8 +64,10 @@ export const asOptions = (values: Readonly<Record<string, string | number | unde
   Object.entries(values).flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, String(value)]));
 
 /** Adds the options that choose the same lab again to a command. */
-export const resumeCommand = (command: string, { file, host, hypervisor, hosts }: WhichLab): string =>
-  [command, ...asOptions({ file, host, hypervisor, hosts }).map(quoteWord)].join(' ');
+export function resumeCommand(command: string, { file, host, hypervisor, hosts, cookbook }: WhichLab): string {
+  const options = cookbook ? ['--cookbook'] : asOptions({ file, host, hypervisor, hosts });
+  return [command, ...options.map(quoteWord)].join(' ');
+}
 
 /** Separates the two meanings of `--host`: a host of the lab (`host2`), or the place of the lab (`ssh://root@ayanami`). */
 export function splitHost<T extends WhichLab>(options: T): { readonly which: T; readonly hostName?: string } {

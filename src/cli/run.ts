@@ -29,6 +29,8 @@ export interface RunChoices extends WhichLab {
   readonly json?: boolean;
   /** Whether to hide the steps and the summary. */
   readonly quiet?: boolean;
+  /** Whether the output for pipes shows only the steps that change something. For repairs, and for a run that continues another one. */
+  readonly brief?: boolean;
   readonly trace?: boolean;
   /** Set if the run deletes the lab. lab then also deletes the lock files. */
   readonly last?: boolean;
@@ -65,6 +67,7 @@ export async function runChapters(
     // Do not overwrite lines in a dry run, because people scroll and search its output. With --debug, log lines would break the display.
     tty: canOverwrite(stdout) && !isDryRun && !choices.debug && !choices.quiet,
     colours: showsColours(stdout),
+    brief: choices.brief,
     stdout: choices.quiet ? nowhere : withColours(stdout),
     stderr: choices.quiet ? nowhere : withColours(stderr),
     resume,

@@ -58,7 +58,7 @@ export async function restoreSnapshot(context: Context, name: string, options: R
     .chapters()
     .filter(({ id }) => ['6', '7', '9', 'resources'].includes(id))
     .map((one) => ({ ...one, nodes: one.nodes.filter(({ id }) => !comparesWithLabFile.test(id)) }));
-  return runChapters(context, chapters, { ...options, yes: true }, command);
+  return runChapters(context, chapters, { ...options, yes: true, brief: true }, command);
 }
 
 /** The name of the snapshot whose restore was interrupted. */

@@ -24,6 +24,12 @@ describe('a guest that was really fenced is brought back in', { timeout: 60_000 
     expect(run.code, run.stderr + run.stdout).toBe(0);
     expect(run.stdout).toContain('frederick was fenced, molly stayed quorate and wrote on');
     expect(run.stdout).toMatch(/frederick booted again and is back in the cluster, \d+ s after it began/);
+    // The repair shows only what it changed, below one heading.
+    expect(run.stdout).not.toMatch(/^ {2}ok /m);
+    expect(run.stdout.match(/(?<=\n\n)[^\n]+(?=\n {2}(changed|…))/g)).toEqual([
+      'A real fencing',
+      'Back in the cluster',
+    ]);
     const [, path = ''] = /^Report: .*, (.*\.json)$/m.exec(run.stdout) ?? [];
     const report = JSON.parse(readFileSync(path, 'utf8'));
     expect(report).toMatchObject({ lab: 'lolcats', passed: true, fenced: 'frederick' });

@@ -132,7 +132,7 @@ To resume: lab up --file x.yaml
   it('tells what takes long: soon, then every 30 s, and at once what is new', async () => {
     const stdout = collector();
     const reporter = reporterFor({ ...usual, stdout, stderr: stdout });
-    reporter.emit(outline());
+    reporter.emit(outline(false, chapters.slice(2)));
     reporter.emit({ event: 'started', ...boot });
     for (let second = 0; second < 40; second++) {
       const state = second < 35 ? 'no answer to ARP' : 'ssh refused';
@@ -148,6 +148,32 @@ To resume: lab up --file x.yaml
   …        Start molly: waiting, 31 s of 60 s: no answer to ARP
   …        Start molly: waiting, 35 s of 60 s: ssh refused
   changed  Start molly                           dom0   40.0 s
+`);
+    await reporter.end();
+  });
+
+  it('tells each chapter once and in order, in whatever order the steps end', async () => {
+    const steps = uniform('change').filter(({ event }) => event === 'step');
+    const inOrder = await plainly([outline(), ...steps]);
+    expect(await plainly([outline(), ...steps.toReversed()])).toEqual(inOrder);
+    expect(inOrder.stdout.match(/^\d(?= )/gm)).toEqual(['0', '4', '6', '7']);
+  });
+
+  it('shows a sign of life without leaving its chapter', async () => {
+    const stdout = collector();
+    const reporter = reporterFor({ ...usual, stdout, stderr: stdout });
+    reporter.emit(outline(false, chapters.slice(1)));
+    for (const of of [clone, boot]) reporter.emit({ event: 'started', ...of });
+    reporter.emit({ event: 'doing', id: boot.id, says: 'no answer to ARP' });
+    await vi.advanceTimersByTimeAsync(30_000);
+    reporter.emit(step(clone, 'failed'));
+    await vi.advanceTimersByTimeAsync(1000);
+    expect(stdout.text()).toBe(`Lab lolcats on sandbox
+
+4 The guests
+  …        Clone the image for molly: still running
+  FAILED   Clone the image for molly             dom0
+  …        meanwhile, in a later chapter: Start molly: no answer to ARP
 `);
     await reporter.end();
   });

@@ -2,6 +2,8 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Ended } from '../../src/cli/test-run/data.ts';
+import { NotStarted } from '../../src/cli/test-run/fresh.ts';
+import { newReport, writeIndex } from '../../src/cli/test-run/reports.ts';
 import { runTest } from '../../src/cli/test-run/program.ts';
 import { type TestChoices, runTests } from '../../src/cli/test-run/run.ts';
 import { readShard, runsOf, type WhichRuns } from '../../src/cli/test-run/runs.ts';
@@ -130,7 +132,66 @@ test('if a cluster does not start, the tests that run end, and no other begins',
   onTestFinished(() => write.mockRestore());
   const running = runTests(runsOf([path], { repeat: 5, seed: 1 }), { within: 60_000, junit: file }, [good, bad]);
   await expect(running).rejects.toThrow('no memory');
-  expect(readFileSync(file, 'utf8')).toContain('tests="1" failures="0"');
+  expect(readFileSync(file, 'utf8')).toContain('tests="5" failures="0" errors="4"');
+});
+
+test('if the cluster does not start, each test is an error in the JUnit file', async () => {
+  const file = join(scratch(), 'results.xml');
+  const cluster = () => Promise.reject(new NotStarted('the cluster did not start:\nno memory'));
+
+  const running = runTests(runsOf(['a.sh'], usual), { ...usual, junit: file }, [cluster]);
+
+  await expect(running).rejects.toThrow(NotStarted);
+  expect(readFileSync(file, 'utf8')).toBe(`<testsuite name="lab test" tests="1" failures="0" errors="1" skipped="0">
+  <testcase classname="lab" name="a.sh">
+    <error message="the cluster did not start: no memory"/>
+  </testcase>
+</testsuite>
+`);
+});
+
+test('lab makes the directory of the JUnit file, and the file is true while a test runs', async () => {
+  const file = join(scratch(), 'results/of/today.xml');
+
+  const { code } = await run({ 'a.sh': `grep 'tests="1" failures="0" errors="1"' ${file}` }, { junit: file });
+
+  expect(code).toBe(0);
+  expect(readFileSync(file, 'utf8')).toContain('tests="1" failures="0" errors="0"');
+});
+
+test('tests that --keep leaves out are skipped in the JUnit file', async () => {
+  const file = join(scratch(), 'results.xml');
+  await run({ 'a.sh': 'false', 'b.sh': 'true' }, { junit: file, keep: true });
+  expect(readFileSync(file, 'utf8')).toContain('tests="2" failures="1" errors="0" skipped="1"');
+});
+
+test.each(['', '{}'])(
+  'a report whose data.json is %j is named once, and the other reports stay in the list',
+  (text) => {
+    const reports = scratch();
+    const good = { name: 'good', passed: true, wrong: [], ms: 1, began: '2026-01-01T00:00:00Z' };
+    writeFileSync(join(newReport('good', reports), 'data.json'), JSON.stringify(good));
+    writeFileSync(join(newReport('broken', reports), 'data.json'), text);
+    const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+    onTestFinished(() => write.mockRestore());
+
+    writeIndex(reports);
+    newReport('broken', reports);
+
+    expect(write.mock.calls).toEqual([[expect.stringContaining(`${reports}/broken/data.json is broken`)]]);
+    expect(readFileSync(join(reports, 'index.html'), 'utf8')).toContain('good passed');
+  },
+);
+
+test.each([
+  [['test', '/bin/true', '--junit', 'file/r.xml'], 'file', '--junit: found "file/r.xml", expected a file that lab can'],
+  [['test', '/bin/true'], 'lab-report', 'lab-report: expected a directory where lab can write'],
+  [['up', '--timeline', 'file/t.svg'], 'file', '--timeline: found "file/t.svg", expected a file that lab can'],
+])('lab %j ends with exit code 2 before its work if %s is a file', async (args, file, message) => {
+  const cwd = scratch();
+  writeFileSync(join(cwd, file), '');
+  const run = await lab([...args, '--host', 'simulated:world'], { cwd });
+  expect(run).toMatchObject({ code: 2, stdout: '', stderr: expect.stringContaining(message) });
 });
 
 test('all shards together run each test once, and their names differ', () => {
@@ -154,7 +215,7 @@ test('--junit writes what CI services read', async () => {
   await run({ 'a.sh': 'true', 'b.sh': "printf 'a < b\\t\\033[1m'; exit 1" }, { junit: file });
   const text = readFileSync(file, 'utf8').replaceAll(/time="[^"]*"|name="[^"]*\//g, '…');
   expect(text).toMatchInlineSnapshot(`
-    "<testsuite name="lab test" tests="2" failures="1">
+    "<testsuite name="lab test" tests="2" failures="1" errors="0" skipped="0">
       <testcase classname="lab" …a.sh" …/>
       <testcase classname="lab" …b.sh" …>
         <failure message="a &lt; b \\u001b[1m"/>

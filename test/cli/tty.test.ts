@@ -5,6 +5,8 @@ import type { Event } from '../../src/model/event.ts';
 import { boot, clone, failure, node, other, outline, step, uniform } from './runs.ts';
 import { terminal } from './screen.ts';
 
+const patiently = { timeout: 20_000 };
+
 function watched(columns = 80, rows = 24) {
   const screen = terminal(columns, rows);
   const { stream } = screen;
@@ -47,17 +49,17 @@ Remaining: 5 steps
 To resume: lab up`);
   });
 
-  it('shows what is running, and which chapters come', async () => {
+  it('shows each running step below its own chapter, and which chapters come', async () => {
     const { reporter, text } = watched();
     for (const event of failure.slice(0, 14)) reporter.emit(event);
     reporter.emit({ event: 'doing', id: boot.id, says: '/guests/molly.img: 300 MiB of\n800 MiB' });
-    await pause(2300);
-    expect(await text()).toMatch(
-      /^✔ 0 Before you begin · 4 up to date\n. 4 The guests · 1 changed, 2 to go\n {4}● Start molly [12] s: \/guests\/molly\.img: 300 MiB of 800 MiB\n {4}● Edit \/etc\/xen\/molly [12] s\n◼ 6 Boot · 3 to go\n◼ 7 The fencing host · 4 to go$/,
-    );
+    await expect
+      .poll(text, patiently)
+      .toMatch(
+        /^✔ 0 Before you begin · 4 up to date\n. 4 The guests · 1 changed, 2 to go\n {4}● Edit \/etc\/xen\/molly [1-9]\d* s\n[^◼] 6 Boot · 3 to go\n {4}● Start molly [1-9]\d* s: \/guests\/molly\.img: 300 MiB of 800 MiB\n◼ 7 The fencing host · 4 to go$/,
+      );
     reporter.note('waiting for running steps to end');
-    await pause(300);
-    expect(await text()).toMatch(/to go\n {4}waiting for running steps to end\n {4}● Start molly/);
+    await expect.poll(text, patiently).toMatch(/to go\n {4}waiting for running steps to end\n {4}● Edit/);
     await reporter.end();
     expect(await text()).not.toContain('●');
   });

@@ -71,7 +71,7 @@ async function cure(options: DoctorOptions, cause: Cause, layer: string): Promis
   }
   const chaptersToRun = repair ? [repair] : context.chapters(chapters);
   // `yes`, because --fix agrees to the cure. This is safe: no cure runs a chapter that removes guests or makes their disks.
-  return (await runChapters(context, chaptersToRun, { ...options, yes: true }, 'lab doctor --fix')) === 0;
+  return (await runChapters(context, chaptersToRun, { ...options, yes: true, brief: true }, 'lab doctor --fix')) === 0;
 }
 
 function asJson(findings: readonly Finding[], { cause, layer, says, allHold }: Diagnosis): string {

@@ -74,15 +74,16 @@ async function realFenceTest(context: Context, options: RunChoices & TrialChoice
   // The fault has not begun, for example in a dry run. So there is nothing to repair or to report.
   if (run.results.length === 0) return code;
 
-  const repaired = await onStartedHosts(options, (newContext) => {
-    const chapters = newContext.chapters();
-    const nodes = [run.rejoining(chapters.flatMap((chapter) => chapter.nodes))];
+  const repaired = await onStartedHosts({ ...options, brief: true }, (newContext, choices) => {
+    const steps = newContext.chapters().flatMap((chapter) => chapter.nodes);
     // If the cluster should have fenced a guest and did not, lab need not wait for a guest to come back.
     const lacksFencing = lost !== undefined && run.measured.fenced === undefined;
-    const rejoined = lacksFencing ? [] : [{ id: 'back', title: 'Back in the cluster', nodes }];
+    // The repair is one chapter of this story, although it runs all steps of `lab up`.
+    const nodes = lacksFencing ? steps : [...steps, run.rejoining(steps)];
+    const back = { id: 'back', title: 'Back in the cluster', nodes };
     // The user agreed only to the fencing. So `lab up` asks again before it removes something.
-    const choices = { ...options, yes: false, losses: `lab up removes from ${lab.name}` };
-    return runChapters(newContext, [...chapters, ...rejoined], choices, 'lab up');
+    const asking = { ...choices, yes: false, losses: `lab up removes from ${lab.name}` };
+    return runChapters(newContext, [back], asking, 'lab up');
   });
   const { report, text } = run.report(at);
   const path = join(context.state, 'reports', `${report.at.replaceAll(/[:.]/g, '-')}-${report.ordeal}`);

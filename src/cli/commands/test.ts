@@ -11,6 +11,7 @@ import { freshClusters, savedTests } from '../test-run/fresh.ts';
 import { furtherLabs, spareLabs, startFurther } from '../test-run/jobs.ts';
 import { assertProgram } from '../test-run/program.ts';
 import { recordInput } from '../test-run/record-input.ts';
+import { prepareReports } from '../test-run/reports.ts';
 import { type TestChoices, runTests } from '../test-run/run.ts';
 import { readShard, runsOf, type WhichRuns } from '../test-run/runs.ts';
 import { inherited } from '../test-run/surroundings.ts';
@@ -69,6 +70,7 @@ Exit codes: 0 all tests passed; 1 a test failed; 2 bad input; 3 the cluster did 
     // Without a terminal, nobody could answer. Before the first test, there is no snapshot to go back to.
     const asks = process.stdin.isTTY && (await savedTests()).length > 0;
     if (asks && !(await askConsent(options.yes, 'lab test', question))) return;
+    prepareReports();
     if (record !== undefined) {
       await testAlone(chosenLab(which), []);
       return recordInput(record, freshClusters(which));

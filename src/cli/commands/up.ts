@@ -7,11 +7,14 @@ import { nodesOnly } from '../../lab/nodes.ts';
 import { typed } from '../called.ts';
 import type { Context } from '../context.ts';
 import { json, labCommand, repeated, resumeCommand, type WhichLab } from '../options.ts';
+import { prepareOutput } from '../output-file.ts';
 import { type RunChoices, runChapters } from '../run.ts';
 import { onStartedHosts } from '../started-hosts.ts';
+import { readWhere } from '../where.ts';
 
 export const command = labCommand(`
 Examples:
+  lab up --cookbook --dry-run  # every command and file of the cookbook's own lab
   lab up --dry-run --host simulated:/tmp/world
   lab up --only 7 --only 8
   lab up --host ssh://root@ayanami --file mylab.yaml
@@ -24,6 +27,7 @@ Examples:
     'take over a domain or a file that lab did not make, or a lab of somebody else (repeatable); all: whatever is there',
     repeated,
   )
+  .option('--brief', 'in a pipe or a log, print only the steps that change something')
   .addOption(json())
   .option('--hosts <N>', 'make several hosts on one machine, and spread the guests over them', hostCount)
   .option('--only <CHAPTER>', 'run one chapter of the cookbook, e.g. 4 (repeatable)', repeated)
@@ -42,7 +46,8 @@ Examples:
       .conflicts('dryRun'),
   )
   .action(async (options: UpOptions) => {
-    process.exitCode = await onStartedHosts(options, (context) => up(context, options));
+    if (typeof options.timeline === 'string') prepareOutput('--timeline', options.timeline);
+    process.exitCode = await onStartedHosts(options, up);
   });
 
 /** @throws BadInput */
@@ -75,7 +80,8 @@ function printNext(lab: Lab, { hosts: _onlyForUp, ...which }: WhichLab): void {
   const { guests, cluster } = nodesOnly(lab);
   const name = guests[0]?.name ?? '';
   const next = [
-    ['Log in:', `lab ssh ${name}`],
+    // A simulated guest has no shell.
+    ...(readWhere(lab.firstHost.at, '--host').is === 'simulated' ? [] : [['Log in:', `lab ssh ${name}`]]),
     ['See the state:', 'lab status'],
     ...(guests.length > 1 && cluster.stack !== 'none' ? [['Fence a guest:', `lab fence-test --real ${name}`]] : []),
   ];

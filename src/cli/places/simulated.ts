@@ -5,15 +5,8 @@ import { LabError } from '../../model/errors.ts';
 import { readWhere } from '../where.ts';
 import type { Place } from './place.ts';
 
-/** Loads the simulator. @throws LabError if it is missing, because lab's npm package does not contain it */
-async function simulator() {
-  try {
-    return await import('#simulator');
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ERR_MODULE_NOT_FOUND') throw error;
-    throw new LabError('only a clone of lab has simulated hosts', 'use another host: lab up --help');
-  }
-}
+/** Loads the simulator only when a lab needs it, because it is large. */
+const simulator = () => import('#simulator');
 
 /** The directory DIR of `--host simulated:DIR`. Never empty, because lab uses this file only for such hosts. */
 function directoryOf({ firstHost: host }: Lab): string {

@@ -11,6 +11,8 @@ interface ReporterOptions {
   /** Whether to overwrite the lines of stdout. */
   readonly tty: boolean;
   readonly colours: boolean;
+  /** Whether the output for pipes leaves out its first line and the steps that are up to date. */
+  readonly brief?: boolean;
   readonly stdout: Output;
   readonly stderr: Output;
   /** The command that resumes the run after a failure: `lab up --file x.yaml`. */
@@ -24,11 +26,11 @@ interface View {
 }
 
 /** Shows a run to the user. */
-export function reporterFor({ json, tty, colours, stdout, stderr, resume }: ReporterOptions) {
+export function reporterFor({ json, tty, colours, brief = false, stdout, stderr, resume }: ReporterOptions) {
   const paint = painter(colours);
   const history = new History();
   const textView = () =>
-    tty ? terminalView(history, paint, stdout as NodeJS.WriteStream) : plainView(history, paint, stdout);
+    tty ? terminalView(history, paint, stdout as NodeJS.WriteStream) : plainView(history, paint, stdout, brief);
   const view: View = json ? jsonView(stdout) : textView();
   return {
     history,

@@ -1,8 +1,8 @@
-import type { Event, StepEvent } from '../../model/event.ts';
+import type { Event, NodeInfo, StepEvent } from '../../model/event.ts';
 import type { Output } from '../terminal.ts';
 import { changeAsText } from './changes.ts';
 import type { History } from './summary.ts';
-import { elapsed, heading, indented, type Outline, type Paint, tidy } from './words.ts';
+import { type Chapter, elapsed, heading, indented, type Outline, type Paint, tidy } from './words.ts';
 
 /** The greatest width of the column with titles, in characters. */
 const TITLE_WIDTH = 58;
@@ -12,76 +12,98 @@ const FEW = 3;
 /** Removes numbers, because `12 s of 60 s: no answer` and `13 s of 60 s: no answer` are the same news. */
 const withoutNumbers = (says: string) => says.replace(/\d+/g, '');
 
-/** The output for pipes, logs and dry runs: a heading for each chapter, and a line for each step. */
-export function plainView(history: History, paint: Paint, stdout: Output) {
-  /** The chapters that lab has begun to print. For any other chapter, one line is enough if all its steps are up to date. */
-  const open = new Set<string>();
+/**
+ * The output for pipes, logs and dry runs: a heading for each chapter, and a line for each step. Steps run side by side, but their lines
+ * come in the order of the outline: the line of a step waits until all steps before it have ended.
+ * @param isBrief whether to leave out the first line and the steps that are up to date
+ */
+export function plainView(history: History, paint: Paint, stdout: Output, isBrief: boolean) {
+  /** The chapters that lab has not printed to their end. The first one is the current chapter. */
+  let chapters: Chapter[] = [];
+  /** How many steps of the current chapter lab has printed, and whether it has printed the heading. */
+  let done = { steps: 0, heading: false };
+  const ended = new Map<string, StepEvent>();
   /** What lab last printed about each running step, and when. */
   const printed = new Map<string, { readonly says: string; readonly at: number }>();
   const widths = { title: 0, host: 0 };
-  /** The chapter to which the last printed line belongs. */
-  let current: string | undefined;
   const timer = setInterval(printProgress, 1000).unref();
 
   const write = (text: string) => void stdout.write(`${text}\n`);
-  const chapterOf = (id: string) => history.outline?.chapters.find((chapter) => chapter.id === id);
-  const metIn = (chapter: string) => history.of('met').filter((step) => step.chapter === chapter);
+  const isMet = ({ id }: NodeInfo) => ended.get(id)?.verdict === 'met';
 
-  function begin({ lab, where, dryRun, chapters }: Outline): void {
+  function begin(outline: Outline): void {
+    chapters = [...outline.chapters];
     const nodes = chapters.flatMap((chapter) => chapter.nodes);
     const width = (texts: string[]) => Math.max(0, ...texts.map((text) => text.length));
     widths.title = Math.min(TITLE_WIDTH, width(nodes.map(({ title }) => title)));
     widths.host = width(nodes.map(({ host }) => host));
-    write(`Lab ${lab} on ${where}${dryRun ? ': what lab would do' : ''}`);
+    if (!isBrief) write(`Lab ${outline.lab} on ${outline.where}${outline.dryRun ? ': what lab would do' : ''}`);
   }
 
-  /** Prints what slow steps are doing: soon if it is new, else every 30 seconds, so that nobody thinks that lab hangs. */
-  function printProgress(): void {
-    const now = performance.now();
-    for (const { node, began, says } of history.running.values()) {
-      const before = printed.get(node.id) ?? { says: '', at: began };
-      const pause = withoutNumbers(says) === withoutNumbers(before.says) ? 30_000 : 2000;
-      if (says === '' || now - before.at < pause) continue;
-      printed.set(node.id, { says, at: now });
-      openChapter(node.chapter);
-      print(node.chapter, `  ${paint('dim', `…        ${node.title}: ${tidy(says)}`)}`);
+  /** Prints all lines that need not wait any longer. @param isOver whether the run has ended, so that nothing waits */
+  function printEnded(isOver: boolean): void {
+    for (const chapter of [...chapters]) {
+      const { nodes } = chapter;
+      const isComplete = isOver || nodes.every(({ id }) => ended.has(id));
+      // One line may still be enough for the whole chapter.
+      const mayShareLine = !done.heading && nodes.every((node) => isMet(node) || !ended.has(node.id));
+      if (mayShareLine && !isComplete) return;
+      if (mayShareLine && nodes.every(isMet) && nodes.length > FEW && !isBrief)
+        print(chapter, `  ${paint('dim', `ok       all ${nodes.length} steps`)}`);
+      else printSteps(chapter, isOver);
+      if (!isComplete) return;
+      chapters.shift();
+      done = { steps: 0, heading: false };
     }
   }
 
-  function tellStep(step: StepEvent): void {
-    const { chapter, verdict, changes } = step;
+  /** Prints the next steps of the current chapter, up to the first step that has not ended. */
+  function printSteps(chapter: Chapter, isOver: boolean): void {
+    for (const { id } of chapter.nodes.slice(done.steps)) {
+      const step = ended.get(id);
+      if (!step && !isOver) return;
+      if (step) printStep(chapter, step);
+      done.steps++;
+    }
+  }
+
+  function printStep(chapter: Chapter, step: StepEvent): void {
+    const { verdict, changes } = step;
     const dryRun = history.outline?.dryRun ?? false;
     // lab has not decided this step yet. Only a dry run prints it. After a real run, the summary lists what remains.
     if (verdict === 'later' && !dryRun) return;
-    if (verdict === 'met' && !open.has(chapter)) return collapse(chapter);
-    openChapter(chapter);
+    if (verdict === 'met' && isBrief) return;
     print(chapter, lineOf(step, dryRun));
     if (!dryRun) return;
     if (verdict === 'later' && changes.length > 0) write(paint('dim', '           foreseen, and decided then:'));
     for (const change of changes) write(coloured(indented(changeAsText(change), 11)));
   }
 
-  /** Prints one line for a whole chapter if all its steps are up to date. */
-  function collapse(chapter: string): void {
-    const all = chapterOf(chapter)?.nodes.length ?? 0;
-    // Wait for the other steps of the chapter. If one is not up to date, `openChapter` prints this step too.
-    if (metIn(chapter).length < all) return;
-    if (all <= FEW) return openChapter(chapter);
-    open.add(chapter);
-    print(chapter, `  ${paint('dim', `ok       all ${all} steps`)}`);
+  /**
+   * Prints what slow steps are doing: soon if it is new, else every 30 seconds, so that nobody thinks that lab hangs. Steps of later
+   * chapters appear only while no step of the current chapter runs.
+   */
+  function printProgress(): void {
+    const [chapter] = chapters;
+    if (!chapter) return;
+    const now = performance.now();
+    const running = [...history.running.values()];
+    const own = running.filter(({ node }) => node.chapter === chapter.id);
+    for (const { node, began, says } of own.length > 0 ? own : running) {
+      const before = printed.get(node.id) ?? { says: '', at: began };
+      const pause = withoutNumbers(says) === withoutNumbers(before.says) ? 30_000 : 2000;
+      if (now - before.at < pause) continue;
+      printed.set(node.id, { says, at: now });
+      printSteps(chapter, false);
+      const title = own.length > 0 ? node.title : `meanwhile, in a later chapter: ${node.title}`;
+      print(chapter, `  ${paint('dim', `…        ${title}: ${tidy(says) || 'still running'}`)}`);
+    }
   }
 
-  /** Prints the steps of a chapter that were up to date so far. */
-  function openChapter(chapter: string): void {
-    if (open.has(chapter)) return;
-    open.add(chapter);
-    for (const step of metIn(chapter)) print(chapter, lineOf(step, false));
-  }
-
-  /** Prints a line below the heading of its chapter. Repeats the heading if the line before belongs to another chapter. */
-  function print(chapter: string, text: string): void {
-    if (current !== chapter) write(`\n${paint('bold', heading(chapterOf(chapter) ?? { id: '', title: chapter }))}`);
-    current = chapter;
+  /** Prints a line of the current chapter. The heading comes before the first line. */
+  function print(chapter: Chapter, text: string): void {
+    if (!done.heading) write(`\n${paint('bold', heading(chapter))}`);
+    done.heading = true;
     write(text);
   }
 
@@ -112,12 +134,13 @@ export function plainView(history: History, paint: Paint, stdout: Output) {
   return {
     tell(event: Event): void {
       if (event.event === 'outline') begin(event);
-      if (event.event === 'step') tellStep(event);
+      if (event.event !== 'step') return;
+      ended.set(event.id, event);
+      printEnded(false);
     },
     close(): void {
       clearInterval(timer);
-      // Print the steps for which `collapse` still waits.
-      for (const { id } of history.outline?.chapters ?? []) openChapter(id);
+      printEnded(true);
     },
   };
 }

@@ -1,18 +1,22 @@
-import { DefaultRenderer, Listr, ListrLogger, type ListrTaskWrapper, ProcessOutput } from 'listr2';
+import { color, DefaultRenderer, figures, Listr, ListrLogger, type ListrTaskWrapper, ProcessOutput } from 'listr2';
 import type { Event } from '../../model/event.ts';
 import { withCursor } from '../terminal.ts';
 import type { History } from './summary.ts';
-import { elapsed, heading, type Outline, type Paint, tidy, titleAndHost } from './words.ts';
+import { type Chapter, elapsed, heading, type Paint, tidy, titleAndHost } from './words.ts';
 
 /** A renderer for listr2 that does not check again whether stdout is a terminal. */
 class Renderer extends DefaultRenderer {
   static override nonTTY = true as const;
+
+  /** All tasks start at once. A task gets the spinner only while a step of its chapter runs. */
+  protected override style(...[task, isOutput]: Parameters<DefaultRenderer['style']>): string {
+    if (task.isStarted() && !task.output) return color.dim(figures.squareSmallFilled);
+    return super.style(task, isOutput);
+  }
 }
 
 // eslint-disable-next-line @typescript-eslint/no-explicit-any -- listr2 gives its renderers' types no other name here
 type Task = ListrTaskWrapper<unknown, any, any>;
-
-type Chapter = Outline['chapters'][number];
 
 const verdicts = { change: 'changed', met: 'up to date', failed: 'failed' } as const;
 
@@ -21,8 +25,8 @@ export function terminalView(history: History, paint: Paint, stdout: NodeJS.Writ
   const screen = withCursor(stdout);
   /** The last message of `note`. Empty before the first one. */
   let lastNote: readonly string[] = [];
-  /** The chapter whose task listr2 runs now. `end` ends the task. */
-  let current: { readonly chapter: Chapter; readonly task: Task; readonly end: () => void } | undefined;
+  /** The tasks of the chapters that have not ended, in their order. `end` ends the task. */
+  const open = new Map<Chapter, { readonly task: Task; readonly end: () => void }>();
   let list: Promise<unknown> = Promise.resolve();
   let isClosed = false;
   // Draw every second, because the elapsed times change even without events.
@@ -37,7 +41,7 @@ export function terminalView(history: History, paint: Paint, stdout: NodeJS.Writ
       title: titleOf(chapter),
       task: async (_: unknown, task: Task) => {
         await new Promise<void>((end) => {
-          current = { chapter, task, end };
+          open.set(chapter, { task, end });
           draw();
         });
         const failed = endedIn(chapter).filter(({ verdict }) => verdict === 'failed');
@@ -48,6 +52,7 @@ export function terminalView(history: History, paint: Paint, stdout: NodeJS.Writ
     }));
     const logger = new ListrLogger({ useIcons: true, processOutput: new ProcessOutput(screen, screen) });
     list = new Listr(tasks, {
+      concurrent: true,
       exitOnError: false,
       // The code in run.ts handles Ctrl-C.
       registerSignalListeners: false,
@@ -66,25 +71,35 @@ export function terminalView(history: History, paint: Paint, stdout: NodeJS.Writ
     return heading(chapter) + paint('dim', ` · ${shownCounts.map((words) => words.join(' ')).join(', ')}`);
   }
 
-  function draw(): void {
-    if (!current) return;
-    const { chapter, task, end } = current;
-    task.title = titleOf(chapter);
-    if (isClosed || remaining(chapter) === 0) {
-      // Forget the task, because listr2 ignores the output of a task that has ended.
-      current = undefined;
-      return end();
-    }
-    const lines = [...history.running.values()].map(({ node, began, says }) => {
+  /** A line for each running step of a chapter. */
+  function runningIn({ id }: Chapter): string[] {
+    const running = [...history.running.values()].filter(({ node }) => node.chapter === id);
+    return running.map(({ node, began, says }) => {
       const seconds = Math.floor((performance.now() - began) / 1000);
       const time = seconds < 100 ? `${seconds} s` : elapsed(seconds * 1000);
       const doing = says && `: ${tidy(says).replace(/\s+/g, ' ')}`;
       return `${paint('cyan', '●')} ${titleAndHost(node)} ${paint('dim', time)}${doing}`;
     });
+  }
+
+  function draw(): void {
     // Leave a line for each chapter and one for the cursor.
-    const chapters = history.outline?.chapters.length ?? 0;
-    const room = Math.max(3, (stdout.rows || 24) - chapters - lastNote.length - 1);
-    task.output = [...lastNote, ...lines.slice(0, room)].join('\n');
+    let room = Math.max(3, (stdout.rows || 24) - (history.outline?.chapters.length ?? 0) - 1);
+    // The note stands below the first chapter that has not ended.
+    let note = lastNote;
+    for (const [chapter, { task, end }] of open) {
+      // listr2 draws the whole screen after each assignment, so assign only what has changed.
+      if (task.title !== titleOf(chapter)) task.title = titleOf(chapter);
+      if (isClosed || remaining(chapter) === 0) {
+        open.delete(chapter);
+        end();
+        continue;
+      }
+      const lines = [...note, ...runningIn(chapter)].slice(0, room);
+      if ((task.output ?? '') !== lines.join('\n')) task.output = lines.join('\n');
+      room -= lines.length;
+      note = [];
+    }
   }
 
   return {

@@ -87,7 +87,7 @@ async function startFirst(name: string): Promise<void> {
   // Restore any earlier snapshot first, because a test may have damaged the cluster so that `lab up` fails.
   const [earlier] = await savedTests();
   if (earlier !== undefined) await restore(earlier, 'ignore');
-  if (!(await run(2, 'up'))) throw new NotStarted('the cluster did not start, so lab ran no test');
+  if (!(await run(2, 'up', '--brief'))) throw new NotStarted('the cluster did not start, so lab ran no test');
   const saved = await savedTests();
   for (const old of saved) if (old !== name) await run('ignore', 'snapshot', 'delete', old);
   // If the snapshot exists, its restore failed before. Try again, because `lab up` may have repaired the cause.

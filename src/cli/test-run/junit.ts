@@ -7,13 +7,30 @@ export interface TestResult extends Outcome {
   readonly name: string;
 }
 
+/** The tests that have no result, and why. They count as errors. With `isSkipped`, the user chose to leave them out. */
+export interface NotRun {
+  readonly names: readonly string[];
+  readonly why: string;
+  readonly isSkipped?: boolean;
+}
+
+/** The value of an attribute cannot have tabs and line ends. */
+const oneLine = (text: string) => clean(text).replace(/[\t\n]/g, ' ');
+
 /** The results as JUnit XML, which CI services show. */
-export function junit(results: readonly TestResult[]): string {
+export function junit(results: readonly TestResult[], { names, why, isSkipped }: NotRun): string {
   const seconds = ({ ms }: Outcome) => (ms / 1000).toFixed(3);
   const cases = results.map((result) => {
-    const failure = result.failure && element('failure', { message: clean(result.failure).replaceAll('\t', ' ') });
+    const failure = result.failure && element('failure', { message: oneLine(result.failure) });
     return element('testcase', { classname: 'lab', name: result.name, time: seconds(result) }, [failure]);
   });
-  const failures = results.filter(({ failure }) => failure !== undefined).length;
-  return `${element('testsuite', { name: 'lab test', tests: results.length, failures }, cases)}\n`;
+  const reason = element(isSkipped ? 'skipped' : 'error', { message: oneLine(why) });
+  const missing = names.map((name) => element('testcase', { classname: 'lab', name }, [reason]));
+  const counts = {
+    tests: results.length + names.length,
+    failures: results.filter(({ failure }) => failure !== undefined).length,
+    errors: isSkipped ? 0 : names.length,
+    skipped: isSkipped ? names.length : 0,
+  };
+  return `${element('testsuite', { name: 'lab test', ...counts }, [...cases, ...missing])}\n`;
 }

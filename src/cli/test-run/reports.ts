@@ -1,6 +1,17 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  accessSync,
+  constants,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
-import type { TestData } from './data.ts';
+import { z } from 'zod';
+import { badInput } from '../../model/errors.ts';
 import { escaped, verdictIn } from './page.ts';
 
 /** The directory with the reports of all tests. Each report is a directory. */
@@ -9,23 +20,54 @@ const labReport = 'lab-report';
 /** How many earlier runs of a test lab keeps, besides the last one that passed. */
 const earlierRuns = 5;
 
-type Run = Pick<TestData, 'name' | 'passed' | 'isLive' | 'wrong' | 'ms' | 'began'> & { readonly directory: string };
+/** What the index needs of a `data.json` (data.ts). */
+const runSchema = z.object({
+  name: z.string(),
+  passed: z.boolean().optional(),
+  isLive: z.literal(true).optional(),
+  wrong: z.array(z.string()),
+  ms: z.number(),
+  began: z.string(),
+});
+
+type Run = z.infer<typeof runSchema> & { readonly directory: string };
+
+/** The broken files that lab has named already. lab reads all reports after each test. */
+const named = new Set<string>();
+
+/** Reads the report in a directory. Undefined if it has no `data.json`, or a broken one, as after a power cut. */
+function runIn(reports: string, directory: string): Run | undefined {
+  const file = join(reports, directory, 'data.json');
+  if (!existsSync(file)) return undefined;
+  try {
+    return { directory, ...runSchema.parse(JSON.parse(readFileSync(file, 'utf8'))) };
+  } catch (error) {
+    const why = error instanceof z.ZodError ? 'it is not a report of lab' : (error as Error).message;
+    if (!named.has(file)) process.stderr.write(`lab: ${file} is broken, so the list of tests leaves it out: ${why}\n`);
+    named.add(file);
+    return undefined;
+  }
+}
+
+/** Makes the directory for all reports. @throws BadInput if lab cannot write there */
+export function prepareReports(reports = labReport): void {
+  try {
+    mkdirSync(reports, { recursive: true });
+    accessSync(reports, constants.W_OK);
+  } catch (error) {
+    throw badInput(reports, `expected a directory where lab can write its reports: ${(error as Error).message}`);
+  }
+}
 
 /** All runs whose reports exist, the newest first. */
 function allRuns(reports: string): readonly Run[] {
   const entries = existsSync(reports) ? readdirSync(reports) : [];
-  return entries
-    .flatMap((directory) => {
-      const file = join(reports, directory, 'data.json');
-      if (!existsSync(file)) return [];
-      const { name, passed, isLive, wrong, ms, began } = JSON.parse(readFileSync(file, 'utf8')) as TestData;
-      return [{ directory, name, passed, isLive, wrong, ms, began }];
-    })
-    .sort((a, b) => b.began.localeCompare(a.began));
+  return entries.flatMap((directory) => runIn(reports, directory) ?? []).sort((a, b) => b.began.localeCompare(a.began));
 }
 
 /** Makes the directory for the report of a test. The report of its last run gets another name: `moves.2026-12-22T11-53-34`. */
 export function newReport(name: string, reports = labReport): string {
+  prepareReports(reports);
   const directory = join(reports, name);
   const [last, ...earlier] = allRuns(reports).filter((run) => run.name === name);
   if (last?.directory === name) renameSync(directory, `${directory}.${last.began.slice(0, 19).replaceAll(':', '-')}`);

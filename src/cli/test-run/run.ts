@@ -1,13 +1,14 @@
-import { writeFile } from 'node:fs/promises';
+import { writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { quote } from '../../hosts/quote.ts';
 import { typed } from '../called.ts';
 import { type ClientChoices, type ClientOptions, clientWords, usersClients } from '../clients/users-clients.ts';
 import { resumeCommand, type WhichLab } from '../options.ts';
+import { prepareOutput } from '../output-file.ts';
 import { elapsed } from '../reporters/words.ts';
 import { canOverwrite, withCursor } from '../terminal.ts';
 import type { FreshCluster } from './fresh.ts';
-import { junit, type TestResult } from './junit.ts';
+import { junit, type NotRun, type TestResult } from './junit.ts';
 import { runTest } from './program.ts';
 import type { Run } from './runs.ts';
 
@@ -26,6 +27,7 @@ export interface TestChoices extends WhichLab, Partial<ClientOptions> {
  * Runs each test on a fresh cluster, and prints the results.
  * @param clusters a function for each cluster, which makes it fresh. The clusters work side by side
  * @returns the exit code: 1 if a test failed
+ * @throws BadInput before the first test, if lab cannot write the JUnit file
  */
 export async function runTests(
   runs: readonly Run[],
@@ -49,10 +51,19 @@ export async function runTests(
     process.stdout.write(`${word.padEnd(8)}${text}\n`);
   };
 
+  const withoutResult = new Set(runs);
+  /** lab writes the JUnit file at the start and after each test, so that the file is true even if somebody kills lab. */
+  function writeJunit(reason: Omit<NotRun, 'names'> = { why: 'lab ended before this test had a result' }): void {
+    const names = [...withoutResult].map(({ name }) => name);
+    if (file !== undefined) writeFileSync(file, junit(results, { names, ...reason }));
+  }
+
   async function runOn(cluster: FreshCluster, run: Run, isFirst: boolean): Promise<void> {
     const result = await runOne(cluster, run, choices);
     running.delete(run);
     results.push(result);
+    withoutResult.delete(run);
+    writeJunit();
     const { failure } = result;
     // Whole seconds: `12 s`, not `12.0 s`.
     const time = elapsed(1000 * Math.round(result.ms / 1000)).replace('.0', '');
@@ -92,6 +103,8 @@ export async function runTests(
     errors.push(error);
     waiting.length = 0;
   };
+  if (file !== undefined) prepareOutput('--junit', file);
+  writeJunit();
   showRunning();
   try {
     const works: Promise<void>[] = [];
@@ -103,11 +116,14 @@ export async function runTests(
         await fresh().then((started) => void works.push(work(started, fresh).catch(stop)), notStarted);
     }
     await Promise.all(works);
-    if (errors.length > 0) throw errors[0];
   } finally {
     overwrite('');
-    if (file !== undefined) await writeFile(file, junit(results));
   }
+  if (errors.length > 0) {
+    writeJunit({ why: errors[0] instanceof Error ? errors[0].message : String(errors[0]) });
+    throw errors[0];
+  }
+  writeJunit({ why: '--keep stops after the first failure', isSkipped: true });
   return results.some(({ failure }) => failure !== undefined) ? 1 : 0;
 }
 
