@@ -18,10 +18,13 @@ export async function lostOnHost(host: Reader, lab: LabOnHost, guest: Guest) {
     const find = { says: 'find the rule or route', command: 'ip rule show; ip route show table all' };
     return { saw, cause: noRoute(lab, guest, saw, { ...find, where: lab.host.name }) };
   }
-  // If the wrong route is not a default route, only a route to the single address surely has priority over it.
-  const isBlocked = routes.some((route) => !route.startsWith('default '));
+  // A route to the subnet has priority over wider routes. Over all others, only a route to the single address surely has priority.
+  const isBlocked = routes.some((route) => prefixOf(route) >= lab.network.prefix);
   return { saw, cause: noRoute(lab, guest, saw, overBridge(lab, isBlocked ? address : lab.network.subnet)) };
 }
+
+/** The length of the prefix in a line of `ip route show`. */
+const prefixOf = (route: string) => (route.startsWith('default ') ? 0 : Number(/\/(\d+)/.exec(route)?.[1] ?? 32));
 
 /**
  * Says what is wrong with the route to an address. Undefined if nothing is.
@@ -39,7 +42,7 @@ function wrongRoute(lab: LabOnHost, address: string, said: string): string | und
 
 /**
  * Sets a route over the bridge. It removes no wrong route.
- * @param to the subnet if the host has no route to the guest except a default route. Otherwise the address of the guest, because a route to a
+ * @param to the subnet if the host has no route to the guest except wider ones. Otherwise the address of the guest, because a route to a
  *   single address has priority over all others
  */
 function overBridge({ host, network: { bridge } }: LabOnHost, to: string): Cure {

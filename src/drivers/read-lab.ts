@@ -3,7 +3,7 @@ import { decideHosts, decideLab, type Found } from '../lab/decide.ts';
 import { type ExistingGuests, withIdentities } from '../lab/existing-guests.ts';
 import { asBadInput, mistakesOf } from '../lab/mistakes.ts';
 import type { Lab } from '../lab/lab.ts';
-import { networksIn } from '../lab/networks.ts';
+import { lanOfUsersHosts, networksIn } from '../lab/networks.ts';
 import { optionsOutside } from '../lab/outside.ts';
 import { brokenRules } from '../lab/rules.ts';
 import { jsonSchemaWith, labSchema } from '../lab/schema.ts';
@@ -45,6 +45,7 @@ export function labReader(text: string, file: string, chosen?: string): (found?:
     const areHostsKnown = found.hosts !== undefined || spec.hosts !== undefined;
     const deviceMistakes = hosts ? fenceDevicesOf(spec).flatMap(({ rules }) => rules?.(spec, hosts.length) ?? []) : [];
     const mistakes = [...driverMistakes, ...brokenRules(spec, areHostsKnown ? hosts : undefined), ...deviceMistakes];
+    if (found.usersHosts) mistakes.push(...lanOfUsersHosts(spec));
     if (mistakes.length > 0 || !hosts) throw asBadInput(source, mistakes);
     const lab = decideLab(spec, hosts, found);
     const outside = optionsOutside(lab);

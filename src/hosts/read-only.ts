@@ -2,7 +2,9 @@ import type { Argv } from '../model/host.ts';
 
 /** Programs that change nothing, whatever their arguments are. */
 const harmless =
-  'cmp df getfattr getsubids grep id od pgrep pidof ping printenv ss ssh-keyscan stat tail test uname which'.split(' ');
+  'cmp df getent getfattr getsubids grep id od pgrep pidof ping printenv ss ssh-keyscan stat tail test uname which'.split(
+    ' ',
+  );
 
 /** Commands of virsh that change nothing. */
 const virshReads = 'list|domstate|domstats|dumpxml|domid|net-dumpxml';

@@ -14,6 +14,9 @@ export interface Subnet {
  */
 export const metadataServers = ['169.254.0.0/16', '168.63.129.16', '100.100.100.200', '192.0.0.192'] as const;
 
+/** The private ranges (RFC 1918), and the range of carriers and of VPNs such as Tailscale (RFC 6598). `metadataServers` has the link-local range. */
+export const privateRanges = ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.0.0/10'] as const;
+
 /** Whether a text is an IPv4 address. Refuses leading zeros, because some programs read such numbers as octal. */
 export function isAddress(text: string): boolean {
   return ipaddr.IPv4.isValidFourPartDecimal(text) && ipaddr.IPv4.parse(text).toString() === text;

@@ -43,12 +43,17 @@ export function* networkRules({ network, otherNetworks, networks }: Spec): Gener
   const all = [network, ...otherNetworks];
   const oneLink = 'true for at least one network, because the cluster needs a link';
   if (!all.some(({ cluster }) => cluster)) yield { path: [...network.path, 'cluster'], expected: oneLink };
-  for (const [n, { name, subnet, bridge, gateway, address, path: networkPath }] of all.entries()) {
+  for (const [n, { name, subnet, bridge, gateway, address, lan, internet, path: networkPath }] of all.entries()) {
     const pathOf = (key: string) => [...networkPath, key];
     const earlier = all.slice(0, n);
     for (const [key, value] of Object.entries({ gateway, address }))
       if (value !== undefined && !isIn(subnet, value))
         yield { path: pathOf(key), expected: `an address of ${showSubnet(subnet)}` };
+    if (lan && !internet)
+      yield {
+        path: pathOf('lan'),
+        expected: 'it in a network with internet: true, because guests have no other way out',
+      };
     if (n === 0) continue; // The rules below compare a network with the earlier ones.
     const clash = earlier.find((other) => overlap(other.subnet, subnet));
     if (clash) {
@@ -67,6 +72,16 @@ export function* networkRules({ network, otherNetworks, networks }: Spec): Gener
       yield { path: pathOf('mac'), expected: `it in the first network only, ${network.name}` };
   }
 }
+
+/** The rule for the user's own hosts: lab cannot keep guests away from the LAN there, because it changes neither routes nor firewall. */
+export const lanOfUsersHosts = ({ network, otherNetworks }: Spec): readonly Mistake[] =>
+  [network, ...otherNetworks]
+    .filter(({ lan }) => lan === false)
+    .map(({ path }) => ({
+      path: [...path, 'lan'],
+      expected: 'it in a sandbox only, because on your own hosts your bridge and firewall decide what guests reach',
+      hint: 'remove this key',
+    }));
 
 /** The network cards of a guest, in the order of the networks. Their MACs differ only in the first byte. */
 export function cardsOf({ networks }: Pick<Lab, 'networks'>, guest: Pick<Guest, 'mac' | 'address'>) {

@@ -146,6 +146,9 @@ const image = section({
 const network = section({
   bridge: is.bridge.optional().describe('A bridge of the host. Default: with KVM, lab makes one; with Xen, xenbr0.'),
   internet: flag.optional().describe('Whether guests reach other networks (NAT). Default: true for the first network.'),
+  lan: flag
+    .optional()
+    .describe('Whether guests of a sandbox reach private addresses, such as your LAN. Default: false.'),
   subnet: is.subnet.optional().describe('Default: 192.168.77.0/24, or 192.168.76.0/23 with more than 128 guests.'),
   address: is.address.optional().describe('The host’s own address. Default: the one it has; in a sandbox the first.'),
   gateway: is.address.optional().describe('The default gateway of the guests. Default: the host, if it does NAT.'),

@@ -21,6 +21,12 @@ const table: readonly (readonly [string, ReturnType<typeof refused>, string, str
   ['all is well', way('192.168.77.12 dev xenbr0 src 192.168.77.1'), otherwise + usual, undefined],
   ['no route at all', refused('Network is unreachable'), '', replaced],
   ['only the default route', over10, otherwise, replaced],
+  [
+    'only the routes of a sandbox',
+    refused('Permission denied'),
+    `${otherwise}prohibit 192.168.0.0/16 metric 1000 \n`,
+    replaced,
+  ],
   ['a blackhole', refused('Invalid argument'), `${usual}blackhole 192.168.77.12 \n`, toGuest],
   ['unreachable', refused('No route to host'), `${usual}unreachable 192.168.77.12 \n`, toGuest],
   ['prohibited', refused('Permission denied'), `${usual}prohibit 192.168.77.12 \n`, toGuest],

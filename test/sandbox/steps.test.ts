@@ -93,21 +93,10 @@ test('slirp4netns runs outside of the box, where no process of the box can take 
 
   // Before the box is online, it loses the way to this machine, and to the servers where clouds hand out credentials.
   expect(before).toContain(' --net ip -batch -\n');
-  expect(before).toContain('prohibit 169.254.0.0/16\n');
-  expect(before).toContain('prohibit 192.0.2.2\n');
+  expect(before).toContain('prohibit 169.254.0.0/16 ');
+  expect(before).toContain('prohibit 192.0.2.2 ');
   expect(connect).toMatch(/^setsid .* 8 .*slirp4netns /s);
   expect(connect).not.toContain('nsenter');
-});
-
-test('the guests reach a mirror on the machine itself, and no other service there', async () => {
-  const running = { [box.pid]: '7\n', '/proc/7/cmdline': `${box.state}/`, ...systemdOf7 };
-  const blocked = async (mirror: string) => {
-    const kvm = readLab(`name: ${lab.name}\nhypervisor: kvm\nguests: {molly: {}}\nmirror: ${mirror}`, 'lab.yaml');
-    const nodes = boxChapter({ lab: kvm, hostPackages: [], guestImages }).nodes as readonly Step[];
-    return (await changes('network', running, nodes))[0]?.includes('prohibit 192.0.2.2\n');
-  };
-  expect(await blocked('http://192.0.2.2/debian')).toBe(false);
-  expect(await blocked('http://192.0.2.22/debian')).toBe(true);
 });
 
 test('the box sees a copy of an image that lab.yaml names, because root in the box could write the original', async () => {

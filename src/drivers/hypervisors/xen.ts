@@ -42,8 +42,10 @@ export const xenDriver = (tool: 'xl' | 'xm') =>
       if (image.install.by === 'cloud') return ['image', 'install', 'cloud'];
       if (Object.keys(hosts).length > 1) return ['hosts'];
       if (Object.keys(networks).length > 1) return ['networks'];
-      if (network?.internet) return ['network', 'internet'];
-      for (const [name, { internet }] of Object.entries(networks)) if (internet) return ['networks', name, 'internet'];
+      for (const key of ['internet', 'lan'] as const) {
+        if (network?.[key]) return ['network', key];
+        for (const [name, values] of Object.entries(networks)) if (values[key]) return ['networks', name, key];
+      }
       const device = Object.keys(disks).find((name) => disks[name]?.device !== undefined);
       if (device !== undefined) return ['disks', device, 'device'];
       for (const [name, { disk, disks: ownDisks, image: ownImage }] of Object.entries(guests)) {

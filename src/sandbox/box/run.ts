@@ -1,11 +1,11 @@
-import { metadataServers } from '../../lab/addresses.ts';
-import { type Archive, type LabHost, linkPrefix } from '../../lab/lab.ts';
-import { type Change, command, file } from '../../model/change.ts';
+import { type Lab, type LabHost, linkPrefix } from '../../lab/lab.ts';
+import { type Change, command, file, wait } from '../../model/change.ts';
 import { NotYet } from '../../model/errors.ts';
 import { type Argv, sayHost } from '../../model/host.ts';
 import type { Readers, Step } from '../../model/step.ts';
 import type { Box, BoxPaths } from './paths.ts';
 import { withTun } from '../namespaces.ts';
+import { closingRoutes, openingRoutes, routesChanged, routesIn } from './routes.ts';
 import { intoBox, leaderOf } from './start.ts';
 import { type Placed, step } from '../../steps/step.ts';
 
@@ -88,27 +88,32 @@ tail --pid="$leader" -s 0.2 -f /dev/null | exec "$@" --exit-fd=0 --userns-path="
  * Connects the box with the network of its machine, without changing the firewall or routes of the machine. slirp4netns(1) runs outside of
  * the box, because it asks the DNS servers of the machine, and so that no process of the box can take it over.
  *
- * For programs on the machine, a connection from a guest looks like one from the machine itself. So lab blocks the addresses of the machine
- * in the box, except those of the mirror and the proxy for packages.
+ * Before the box is online, it gets the routes that keep it away from the machine and from private addresses (routes.ts).
  */
-export function connected(placed: Placed, box: Box, { mirror = '', proxy = '' }: Archive): Step {
+export function connected(placed: Placed, box: Box, lab: Lab): Step {
   return step({ ...placed, settle: { timeoutMs: 30_000, hint: `read its log: ${box.network}` } }, async (readers) => {
     const { leader, exists, ip } = await cardIn(readers, box, 'tap0');
-    if (exists) return [];
-    const { stdout } = await readers.host.read(['ip', '-4', '-o', 'address', 'show', 'scope', 'global']);
-    const addresses = [...stdout.matchAll(/ inet ([\d.]+)/g)].map(([, address = '']) => address);
-    const servers = [mirror, proxy].flatMap((url) => (URL.canParse(url) ? new URL(url).hostname : []));
-    const blocked = [...metadataServers, ...addresses.filter((address) => !servers.includes(address))];
+    const [found, wanted] = await Promise.all([routesIn(readers.on(box.name)), closingRoutes(readers.host, lab)]);
+    const why = `keep the guests away from ${sayHost(box.machine.name)}, and from the networks that lab.yaml does not open`;
+    const closed = routesChanged(ip, found.closing, wanted, why);
+    if (exists) return found.hasDefault ? closed : [...closed, wait('the box has no default route')];
     const program: Argv = ['slirp4netns', '--configure', '--mtu=65520', '--disable-host-loopback', '--netns-type=path'];
     return [
-      command([...ip, '-batch', '-'], {
-        input: blocked.map((address) => `route replace prohibit ${address}\n`).join(''),
-        why: `keep the guests away from ${sayHost(box.machine.name)}, and from the servers where clouds hand out its credentials`,
-      }),
+      ...closed,
       command(['setsid', '--fork', 'sh', '-c', slirp, box.network, leader, ...withTun(box.machine, program)], {
         why: program.join(' '),
       }),
     ];
+  });
+}
+
+/** Opens the way to the DNS servers, the mirror and the proxy of the guests. This comes after `connected`, because the routes need its card. */
+export function serversOpened(placed: Placed, box: Box, lab: Lab): Step {
+  return step(placed, async (readers) => {
+    const { ip } = await cardIn(readers, box, 'tap0');
+    const { opening } = await routesIn(readers.on(box.name));
+    const wanted = await openingRoutes(readers.host, lab, opening);
+    return routesChanged(ip, opening, wanted, 'let the guests reach their DNS servers, mirror and proxy');
   });
 }
 

@@ -10,7 +10,7 @@ import { thisMachine } from '../machines.ts';
 import { boxImage, type GuestImage, guestsRoot, hostRoot } from './images.ts';
 import { boxesOf } from './paths.ts';
 import { powerSwitched } from './power.ts';
-import { boxesMade, connected, imagesCopied, linked } from './run.ts';
+import { boxesMade, connected, imagesCopied, linked, serversOpened } from './run.ts';
 import { boxStarted } from './start.ts';
 
 /** The packages that the boxes need on their machine. @param images the images of the guests */
@@ -98,10 +98,11 @@ export function boxChapter({ lab, hostPackages, guestImages, dom0 }: Wanted): Ch
     linked(place(`link-${other.name}`, `Connect ${first.name} with ${other.name}`, runs), first, other),
   );
   // Only the first box gets this network, because the first host is the default gateway of all guests.
-  const online = connected(
-    place('network', 'Connect the box with the network of its machine', runs),
+  const online = connected(place('network', 'Connect the box with the network of its machine', runs), first, lab);
+  const servers = serversOpened(
+    place('servers', 'Open the way to DNS servers, mirror and proxy', [online]),
     first,
-    lab.archive,
+    lab,
   );
   const single = dom0 ? 'a Xen host in a virtual machine' : 'a host in a container';
   return {
@@ -109,7 +110,7 @@ export function boxChapter({ lab, hostPackages, guestImages, dom0 }: Wanted): Ch
     title: `The sandbox: ${hasOthers ? 'hosts in containers' : single}`,
     nodes: [
       ...[...installed, ...hostBuilt, ...guestsBuilt, ...xenBuilt, made, images, ...power],
-      ...[...runs, ...links, ...(lab.network.made?.internet ? [online] : [])],
+      ...[...runs, ...links, ...(lab.networks.some(({ made }) => made?.internet) ? [online, servers] : [])],
       ...(dom0 ? dom0Steps(dom0.lab, lab, runs) : []),
     ],
   };

@@ -1,0 +1,67 @@
+import { expect, test } from 'vitest';
+import { labReader, readLab } from '../../src/drivers/read-lab.ts';
+import type { Argv, Reader } from '../../src/model/host.ts';
+import { closingRoutes, openingRoutes, routesChanged, routesIn } from '../../src/sandbox/box/routes.ts';
+
+const yaml = (more: string) => `hypervisor: kvm\nguests: {molly: {}}\n${more}`;
+const labWith = (more = '') => readLab(yaml(more), 'lab.yaml');
+
+/** A host whose commands print these texts, by their last arguments. */
+const hostWith = (answers: Readonly<Record<string, string>>) =>
+  ({ read: async (argv: Argv) => ({ argv, code: 0, stdout: answers[argv.at(-1) ?? ''] ?? '', stderr: '' }) }) as Reader;
+
+const machine = hostWith({
+  global: '4: eth0    inet 192.0.2.2/24 brd 192.0.2.255 scope global',
+  'deb.debian.org': '198.51.100.7    STREAM deb.debian.org\n',
+  'cache.example': '10.0.0.8    STREAM cache.example\n10.0.0.8    DGRAM  \n',
+});
+
+const always = ['169.254.0.0/16', '168.63.129.16', '100.100.100.200', '192.0.0.192', '192.0.2.2'];
+
+test.each([
+  ['', ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.0.0/10']],
+  ['network: {subnet: 192.168.0.0/16}', ['10.0.0.0/8', '172.16.0.0/12', '100.64.0.0/10']],
+  ['network: {lan: true}', []],
+])(
+  'a sandbox is kept from its machine and from credentials, and without lan from private addresses: %s',
+  async (more, ranges) => {
+    const closed = (await closingRoutes(machine, labWith(more))).map((route) => route.split(' ')[1]);
+    expect(closed.toSorted()).toEqual([...always, ...ranges].toSorted());
+  },
+);
+
+test.each([
+  ['', []],
+  ['mirror: http://192.0.2.2/debian', ['192.0.2.2']],
+  ['mirror: http://192.0.2.22/debian', []],
+  ['proxy: http://cache.example:3142', ['10.0.0.8']],
+  ['network: {dns: [172.16.0.53, 192.168.77.11]}', ['172.16.0.53']],
+  ['mirror: http://100.100.100.200/', []],
+])('the servers of lab.yaml are open, but never one with credentials: %s', async (more, servers) => {
+  const open = await openingRoutes(machine, labWith(more), ['10.9.9.9 via 10.0.2.2 dev tap0']);
+  expect(open.map((route) => route.split(' ')[0])).toEqual(servers);
+});
+
+test('a mirror stays open while its name has no address', async () => {
+  const found = ['10.0.0.8 via 10.0.2.2 dev tap0'];
+  expect(await openingRoutes(hostWith({}), labWith('mirror: http://cache.example/'), found)).toEqual(found);
+});
+
+test('lab changes only the routes that differ from those in the box', async () => {
+  const show = 'default via 10.0.2.2 dev tap0 \nprohibit 10.0.0.0/8 metric 1000 \nprohibit 192.0.2.9 \n';
+  const { closing } = await routesIn(hostWith({ show }));
+  const wanted = ['prohibit 10.0.0.0/8 metric 1000', 'prohibit 192.0.2.2 metric 1000'];
+  expect(routesChanged(['ip'], closing, wanted, '')).toMatchObject([
+    { input: 'route replace prohibit 192.0.2.2 metric 1000\nroute delete prohibit 192.0.2.9\n' },
+  ]);
+  expect(routesChanged(['ip'], wanted, wanted, '')).toEqual([]);
+});
+
+test('lab refuses a value of lan that it cannot make true', () => {
+  expect(() => labWith('network: {lan: true, internet: false}')).toThrow(/^lab\.yaml:3:16: .* with internet: true/);
+  expect(() => readLab('hypervisor: xen\nguests: {molly: {}}\nnetwork: {lan: true}', 'lab.yaml')).toThrow(
+    'lan with hypervisor xen',
+  );
+  const read = labReader(yaml('network: {lan: false}'), 'lab.yaml');
+  expect(() => read({ usersHosts: true })).toThrow(/^lab\.yaml:3:16: .* in a sandbox only/);
+});
