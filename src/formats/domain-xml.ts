@@ -26,7 +26,7 @@ export interface Hardware {
  * Edits the libvirt XML of a domain, as `virsh dumpxml` prints it. Changes only values that are wrong.
  * - Disks are found by their device. Disks that are not wanted are removed. CD and floppy drives stay.
  * - Network cards are found by their order. Surplus ones are removed. A new one is like the last one.
- * - With another name or uuid, the domain is a copy. It gets UEFI variables of its own, and does not write the logs of the original.
+ * - With another name or uuid, the domain is a copy. It does not share what only one domain can have (`separateCopy`).
  * @throws BadInput for malformed XML, for another root element than `<domain>`, and for a disk that is a CD or floppy drive now
  */
 export function editDomainXml(text: string, wanted: Hardware, file: string): string {
@@ -38,8 +38,14 @@ export function editDomainXml(text: string, wanted: Hardware, file: string): str
     const found = descend(xml.root, child);
     if (!found || mebibytes(found) !== size) put(child, size, { unit: 'MiB' });
   };
-  const differs = (child: string, value = '') => value !== '' && value !== descend(xml.root, child)?.text.trim();
-  if (differs('name', name) || differs('uuid', uuid)) removeUnique(xml);
+  const oldName = descend(xml.root, 'name');
+  const oldUuid = descend(xml.root, 'uuid')?.text ?? '';
+  const isRenamed = name !== undefined && name !== oldName?.text;
+  const hasNewUuid = uuid !== undefined && digitsOf(uuid) !== digitsOf(oldUuid);
+  if (isRenamed || hasNewUuid) separateCopy(xml, (isRenamed ? name : uuid) ?? '');
+  if (hasNewUuid) setSmbiosUuid(xml, oldUuid, uuid);
+  // Blanks are part of a name, and `put` would keep them.
+  if (isRenamed && oldName) oldName.children = [];
   put('name', name);
   put('uuid', uuid);
   putMemory('memory', maxmem);
@@ -56,11 +62,27 @@ export function editDomainXml(text: string, wanted: Hardware, file: string): str
   return xml.toString();
 }
 
+/** libvirt takes a uuid in either case, and with or without hyphens. */
+const digitsOf = (uuid: string) => uuid.replace(/[\s-]/g, '').toLowerCase();
+
+/** Changes the uuid that the guest reads from its firmware, because libvirt refuses a domain in which the two differ. */
+function setSmbiosUuid(xml: XmlEditor, oldUuid: string, uuid: string): void {
+  const entries = children(xml.root, 'sysinfo').flatMap((info) => children(descend(info, 'system'), 'entry'));
+  for (const entry of entries)
+    if (entry.attributes.name === 'uuid' && digitsOf(entry.text) === digitsOf(oldUuid)) xml.set(entry, {}, uuid);
+}
+
 /**
- * Removes what a copy must not share with the original domain: UEFI variables, logs and lab's mark. If <nvram> is empty, libvirt makes new
- * UEFI variables from its template, in a file with the name of the domain.
+ * Changes what a copy must not share with the original domain: UEFI variables, the generation id, ports of displays, sockets, logs and
+ * lab's mark. If <nvram> or <genid> is empty, libvirt makes a new one (https://libvirt.org/formatdomain.html).
+ * @param suffix for the paths of the copy
  */
-function removeUnique(xml: XmlEditor): void {
+function separateCopy(xml: XmlEditor, suffix: string): void {
+  for (const genid of children(xml.root, 'genid')) genid.children = [];
+  for (const device of children(descend(xml.root, 'devices'))) {
+    if (device.name === 'graphics') chooseFreePorts(xml, device);
+    if (['serial', 'console', 'parallel', 'channel'].includes(device.name)) separatePath(xml, device, suffix);
+  }
   for (const nvram of children(descend(xml.root, 'os'), 'nvram')) {
     nvram.children = [];
     xml.set(nvram, { type: undefined });
@@ -68,6 +90,27 @@ function removeUnique(xml: XmlEditor): void {
   const logs = children(descend(xml.root, 'devices')).flatMap((device) => children(device, 'log'));
   const marks = children(descend(xml.root, 'metadata'), 'lab:guest');
   for (const one of [...logs, ...marks]) xml.remove(one);
+}
+
+/** Lets libvirt choose the ports of a display with fixed ports. The port -1 means any free one. */
+function chooseFreePorts(xml: XmlEditor, graphics: Element): void {
+  const { autoport, port, tlsPort, websocket } = graphics.attributes;
+  if (Number(websocket) > 0) xml.set(graphics, { websocket: -1 });
+  if (autoport !== 'yes' && (Number(port) > 0 || Number(tlsPort) > 0))
+    xml.set(graphics, { port: port && -1, tlsPort: tlsPort && -1, autoport: 'yes' });
+}
+
+/** Gives a character device another path if the domain makes a socket or writes a file there. */
+function separatePath(xml: XmlEditor, device: Element, suffix: string): void {
+  const source = descend(device, 'source');
+  const { path, mode } = source?.attributes ?? {};
+  const { type } = device.attributes;
+  const isOwn = type === 'file' || (type === 'unix' && mode === 'bind');
+  if (!source || path === undefined || path.startsWith('/dev/') || !isOwn) return;
+  // libvirt chooses a path itself only for the socket of a virtio channel.
+  const isChosen =
+    type === 'unix' && device.name === 'channel' && descend(device, 'target')?.attributes.type === 'virtio';
+  xml.set(source, { path: isChosen ? undefined : `${path}.${suffix}` });
 }
 
 const deviceOf = (disk: Element) => descend(disk, 'target')?.attributes.dev;

@@ -1,5 +1,8 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { command, type RewriteOptions, rewritten } from '../../src/cli/commands/rewrite.ts';
+import { lab, scratch } from './process.ts';
 
 const uuid = '54a64a64-1db9-4c32-9e0d-0e9d63c4a86c';
 const base = `name = "Default"\nuuid = "${uuid}"\ndisk = [ "tap:aio:/guests/default.img,xvda,w" ]\nvif = [ "" ] # net\n`;
@@ -107,4 +110,44 @@ it('refuses other XML', () => {
 
 it.each([',empty,hdc:cdrom,r', '/dev/vg/guest,raw,xvda,rw'])('writes the disk %s as it is', (disk) => {
   expect(`${edited(base, { disk: [disk] })}`).toContain(`disk = [ "${disk}" ]`);
+});
+
+it.each([
+  [['--disk', 'format=qcow2, vdev=xvda, access=rw, backendtype=qdisk, target=/srv/web2.qcow2']],
+  [['--disk', 'file:/srv/a.img,ioemu:hda,w', '--disk', 'phy:/dev/cdrom,ioemu:hdc:cdrom,r']],
+  [['--uuid', '46fcd834-e5b5-17ba-c3df-a4091fd62955']],
+])('writes %j into a domain file, because Xen takes it', async (words) => {
+  const cwd = scratch();
+  writeFileSync(join(cwd, 'web.cfg'), base);
+  const { code, stdout } = await lab(['rewrite', 'web.cfg', ...words], { cwd });
+  expect(code).toBe(0);
+  for (const value of words.filter((word) => !word.startsWith('--'))) expect(stdout).toContain(`"${value}"`);
+});
+
+it('refuses a part of a disk that it cannot write into libvirt XML', () => {
+  const disk = ['vdev=xvda,script=block-drbd,target=r0'];
+  expect(() => edited('<domain><devices/></domain>', { disk })).toThrow('--disk: found script, expected only target');
+});
+
+it('gives the firmware the new uuid too, because libvirt refuses two different ones', () => {
+  const xml = (id: string) =>
+    `<domain><uuid>${id}</uuid><sysinfo type='smbios'><system><entry name='uuid'>${id}</entry></system></sysinfo></domain>`;
+  expect(`${edited(xml('0c5e42e2-7a4c-4f69-9a20-3f4e3b1f2a11'), { uuid })}`).toBe(xml(uuid));
+});
+
+it.each([
+  ["<graphics type='vnc' port='5901' autoport='no'/>", "<graphics type='vnc' port='-1' autoport='yes'/>"],
+  [
+    "<serial type='unix'><source mode='bind' path='/run/tty'/></serial>",
+    "<serial type='unix'><source mode='bind' path='/run/tty.molly'/></serial>",
+  ],
+  [
+    "<channel type='unix'><source mode='bind' path='/run/agent'/><target type='virtio'/></channel>",
+    "<channel type='unix'><source mode='bind'/><target type='virtio'/></channel>",
+  ],
+])('a copy does not share the generation id and %s with its original', (device, wanted) => {
+  const xml = (name: string, genid: string, devices: string) =>
+    `<domain><name>${name}</name><genid>${genid}</genid><devices>${devices}</devices></domain>`;
+  // `molly ` is another name than `molly`.
+  expect(`${edited(xml('molly ', uuid, device), { name: 'molly' })}`).toBe(xml('molly', '', wanted));
 });

@@ -19,14 +19,24 @@ describe('a disk', () => {
     ['/guests/a.img,,xvda', { ...plain, path: '/guests/a.img', device: 'xvda' }],
     ['/a.qcow2, qcow2, hdb, ro', { ...plain, path: '/a.qcow2', format: 'qcow2', device: 'hdb', readOnly: true }],
     [',empty,hdc:cdrom,r', { ...plain, path: '', device: 'hdc', readOnly: true, cdrom: true }],
+    [
+      'format=qcow2, vdev=xvda, access=ro, target=/a,b',
+      { ...plain, path: '/a,b', format: 'qcow2', device: 'xvda', readOnly: true },
+    ],
+    ['vdev=xvdb,backend=store,backendtype=phy,script=block-drbd,target=r0', { ...plain, path: 'r0', device: 'xvdb' }],
+    ['/dev/vg/lv,raw,xvda,rw,discard', { ...plain, path: '/dev/vg/lv', device: 'xvda' }],
+    ['file:/a.img,ioemu:hda,w', { ...plain, path: '/a.img', device: 'hda' }],
+    ...['phy:/a.iso,ioemu:hdc:cdrom,r', '/a.iso,,hdc,cdrom', '/a.iso,,hdc,,cdrom', '/a.iso,raw,hdc,devtype=cdrom'].map(
+      (text): [string, DiskSpec] => [text, { ...plain, path: '/a.iso', device: 'hdc', readOnly: true, cdrom: true }],
+    ),
   ])('%s', (text, spec) => expect(readDisk(text, where)).toEqual(spec));
 
   test.each([
     ['/guests/a.img', 'the device is missing'],
     ['', 'the device is missing'],
     ['tap:aio:/a,xvda,x', 'access `x` is none of r, ro'],
-    ['/dev/vg/guest,raw,xvda,rw,discard', 'lab does not know `discard`'],
-    ['vdev=xvda,format=iso,target=r0', 'access `target=r0` is none of r, ro'],
+    ['/dev/vg/guest,raw,xvda,rw,fast', 'lab does not know `fast`'],
+    ['vdev=xvda,format=iso,target=r0', 'format `iso` is none of raw, qcow2'],
   ])('%j is refused', (text, message) => {
     expect(() => readDisk(text, where)).toThrow(`--disk: disk \`${text}\`: ${message}`);
   });

@@ -1,13 +1,13 @@
 import { readFile } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import { Command } from 'commander';
-import { NIL, v4, validate } from 'uuid';
-import { readDisk } from '../../formats/disk-spec.ts';
+import { NIL, v4 } from 'uuid';
+import { partsOnlyForXl, readDisk } from '../../formats/disk-spec.ts';
 import { editDomainFile } from '../../formats/domain-file.ts';
 import { editDomainXml } from '../../formats/domain-xml.ts';
 import { readVif } from '../../formats/vif-spec.ts';
 import { badInput } from '../../model/errors.ts';
-import { mac as macSchema } from '../../lab/values.ts';
+import { mac as macSchema, uuid as uuidSchema } from '../../lab/values.ts';
 import { quoted } from '../../lab/words.ts';
 import { readingLine } from '../reading-line.ts';
 
@@ -21,7 +21,9 @@ export const command = new Command()
   .addHelpText(
     'after',
     `
-In libvirt XML, --disk replaces the hard disks. CD drives stay.
+--disk takes the forms of xm and xl. In libvirt XML, it replaces the hard
+disks. CD drives stay. With another name or uuid, the XML describes a copy,
+which gets its own UEFI variables, display port and sockets.
 
 Examples:
   lab rewrite /etc/xen/Default --name molly --uuid new --annotate
@@ -55,6 +57,13 @@ export interface RewriteOptions {
 const diskOf = (spec: string) => readDisk(spec, '--disk');
 const vifOf = (spec: string) => readVif(spec, '--vif');
 
+/** @throws BadInput if the disk has a part that lab cannot write into libvirt XML */
+function diskForXml(spec: string) {
+  const [part] = partsOnlyForXl(spec);
+  if (part === undefined) return diskOf(spec);
+  throw badInput('--disk', `found ${part}, expected only target, format, vdev, access and devtype for libvirt XML`);
+}
+
 /** Edits a Xen domain file or libvirt XML. Keeps the encoding, because comments in old files are often not UTF-8. @throws BadInput */
 export function rewritten(bytes: Buffer, options: RewriteOptions, file: string): Buffer {
   const { name, uuid, disk, vif, annotate = false } = options;
@@ -62,7 +71,7 @@ export function rewritten(bytes: Buffer, options: RewriteOptions, file: string):
   const encoding = isUtf8 ? 'utf8' : 'latin1';
   const text = bytes.toString(encoding);
   if (/^\s*</.test(text)) {
-    const edited = editDomainXml(text, { name, uuid, disks: disk?.map(diskOf), vifs: vif?.map(vifOf) }, file);
+    const edited = editDomainXml(text, { name, uuid, disks: disk?.map(diskForXml), vifs: vif?.map(vifOf) }, file);
     // XML can name a character that the encoding lacks: &#8364; is €.
     const written = isUtf8 ? edited : edited.replace(/[^\0-\xff]/gu, (char) => `&#${char.codePointAt(0)};`);
     return Buffer.from(written, encoding);
@@ -85,7 +94,8 @@ function domainName(name: string): string {
 
 function domainUuid(uuid: string): string {
   if (uuid === 'new') return v4();
-  if (validate(uuid) && uuid !== NIL) return uuid;
+  // Xen takes any 32 digits, also if they name no version of RFC 9562.
+  if (uuidSchema.safeParse(uuid).success && uuid !== NIL) return uuid;
   throw badInput(
     '--uuid',
     `found ${quoted(uuid)}, expected a uuid that is not dom0’s own`,
