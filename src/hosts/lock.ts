@@ -25,7 +25,9 @@ const leftoverTimeoutSeconds = 900;
  */
 const script = `seconds=${leftoverTimeoutSeconds}
 [ -d "\${1%/*}" ] || mkdir -p "\${1%/*}" || exit 1
-exec 9>> "$1" 8>> "$1${workSuffix}" || exit 1
+# Only the owner may open the files, because flock(1) needs no more than the right to read. chmod is for the files of an earlier lab.
+umask 077
+exec 9>> "$1" 8>> "$1${workSuffix}" && chmod 600 "$1" "$1${workSuffix}" || exit 1
 flock -n 9 || { cat "$1"; exit 44; }
 # The previous holder may have deleted the file after we opened it. Then this lock protects nothing.
 [ /proc/self/fd/9 -ef "$1" ] || exit 44
@@ -39,7 +41,8 @@ exec 8>&-
 echo held
 if read -r gone; then
   rm -f "$1" "$1${workSuffix}"
-  rmdir "\${1%/*}" 2> /dev/null
+  # The directory stays if other files are in it.
+  rmdir --ignore-fail-on-non-empty "\${1%/*}"
 else
   : > "$1"
 fi`;

@@ -12,8 +12,10 @@ import { sshDirectory } from '../ssh-config.ts';
 /**
  * Holds flock(1) on the file $0 until stdin ends. The kernel closes this pipe when lab ends, also after SIGKILL. Then the script kills what this run
  * still does on the further clusters: all programs that have LAB_JOB=$1 in their environment (jobs.ts). At last it ends the boxes in the other arguments.
+ * Only the owner may open the file, because everybody who can read it can lock it.
  */
-const script = `${endBox}exec 9>> "$0" && flock -w 20 9 || exit
+const script = `${endBox}umask 077
+exec 9>> "$0" && chmod 600 "$0" && flock -w 20 9 || exit
 echo held
 read -r end
 job=LAB_JOB=$1
