@@ -2,6 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { destroy } from '../../../recipes/more/destroy.ts';
 import { down } from '../../../recipes/more/down.ts';
+import { tree } from '../../cli/process.ts';
 import { course, dom0Tree } from '../trees.ts';
 import { labReaderFor } from '../../../src/cli/lab-file.ts';
 import { recipes } from '../../../recipes/index.ts';
@@ -61,6 +62,8 @@ test('destroy leaves the cookbook’s dom0 as it was', async () => {
   expect(await world.sh('dom0', 'pidof fence_xvmd')).toMatchObject({ code: 1 });
   const { '/var/run/cluster-lab': _, ...left } = dom0Tree(world.at('dom0', ''));
   expect(left).toEqual(dom0Tree(before.at('dom0', '')));
+  // dom0Tree leaves out the logs, and the fencing test has written one.
+  expect(Object.keys(tree(world.at('dom0', ''))).filter((path) => path.includes('fence_xvmd.log'))).toEqual([]);
 }, 60_000);
 
 test('a lab whose first chapters somebody typed by hand is taken over by `--adopt all`, and finished', async () => {

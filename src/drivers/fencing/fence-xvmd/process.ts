@@ -1,4 +1,5 @@
 import { firstGuest, type Lab } from '../../../lab/lab.ts';
+import { hostPaths } from '../../../lab/paths.ts';
 import { type Change, command, textOf } from '../../../model/change.ts';
 import { CommandFailed, NotYet } from '../../../model/errors.ts';
 import type { Argv, Host, Reader } from '../../../model/host.ts';
@@ -89,8 +90,6 @@ export async function needKey(host: Reader, { fencing: { key } }: Lab): Promise<
 
 const timeoutMs = 30_000;
 
-const outputPath = '/var/log/cluster-lab-fence_xvmd.log';
-
 /**
  * Runs fence_xvmd in the foreground during a test, because it logs requests only there. Afterwards lab starts it in the background again,
  * also after a failure. script(1) gives it a terminal. Without a terminal, it keeps its output in a buffer, and versions before October
@@ -103,10 +102,13 @@ export async function inForeground<T>(
   test: (readLog: () => Promise<readonly string[]>) => Promise<T>,
 ): Promise<T> {
   await needKey(dom0, lab);
+  // The file is in the directory of the lab, so that `lab destroy` removes it.
+  const outputPath = `${hostPaths(lab).state}/fence_xvmd.log`;
   try {
     await stop(dom0);
     const argv = await daemonArgv(dom0, lab, '-fdddd');
     // The words need no quotes, because lab.yaml allows no special characters in paths, bridges and addresses (lab/values.ts).
+    // script(1) writes all output to the file too. Its own output must be closed, or the command would not return.
     const line = `nohup script -qfc '${argv.join(' ')}' ${outputPath} > /dev/null 2>&1 < /dev/null &`;
     await mustRun(dom0, ['sh', '-c', line]);
     await until(
