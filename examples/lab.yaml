@@ -3,7 +3,7 @@
 
 name: lolcats # of the cluster: at most 16 of A-Z a-z 0-9 _ -. Other clusters on the network need other names.
 
-# sandbox: lab makes a host on this machine. Others: qemu:///system | qemu+ssh://[user@]host[:port]/system | ssh://[user@]host[:port] | local | simulated:DIR
+# sandbox: lab makes a host on this machine. Others: qemu:///system | qemu+ssh://[user@]host[:port]/system | ssh://[user@]host[:port] | local
 # host: sandbox
 # kvm | xen. Default: xen if the host is a Xen dom0, and kvm on all other hosts.
 # hypervisor: kvm

@@ -1,4 +1,5 @@
 import { type Context, openContext } from './context.ts';
+import { askForOutsideFiles } from './outside-files.ts';
 import { type RunChoices, runChapters } from './run.ts';
 import { interruptedRestore, restoreSnapshot } from './snapshots.ts';
 
@@ -15,6 +16,7 @@ export async function onStartedHosts<T extends RunChoices>(
 ) {
   const opening = { builds: !options.dryRun, locked: !options.dryRun };
   let context = await openContext(options, opening);
+  await askForOutsideFiles(context, options);
   let choices = options;
   if (!options.dryRun && context.isOff) {
     const code = await runChapters(context, context.chapters(['sandbox']), options, 'lab up');

@@ -177,6 +177,8 @@ export interface SetupFile {
 
 /** A file on the machine that runs lab. */
 export interface LocalFile {
+  /** The absolute path. It may lead through links. */
+  readonly path: string;
   /** The name without directories. */
   readonly name: string;
   /** Reads the file, but only once. @throws BadInput with the file's place in lab.yaml if lab cannot read it */

@@ -264,7 +264,7 @@ export interface DriverNames {
 export const labSchema = ({ hypervisors, toolstacks, fenceDevices, stacks, systems }: DriverNames) =>
   mapping({
     name: is.clusterName.default('lolcats').describe('The cluster’s name: at most 16 of A-Z a-z 0-9 _ -.'),
-    host: is.where.optional().describe(`The host: ${is.WHERE_EXPECTED}.`),
+    host: is.where.optional().describe(`The host: ${is.HOST_EXPECTED}.`),
     hosts: named(is.guestName, usersHost, 'your hosts, such as {ayanami: qemu+ssh://root@ayanami/system}', {
       least: 1,
     })

@@ -59,7 +59,7 @@ export function localFiles(labFile: string, source: Source): (path: Path, writte
     let bytes: Uint8Array | undefined;
     const read = () => (bytes ??= readRegular(absolute, refuse));
     // `mode` calls `read` first, because `read` throws BadInput if lab cannot read the file.
-    return { name: basename(absolute), read, mode: () => read() && statSync(absolute).mode & 0o777 };
+    return { path: absolute, name: basename(absolute), read, mode: () => read() && statSync(absolute).mode & 0o777 };
   };
 }
 

@@ -118,13 +118,12 @@ const LOGIN = String.raw`((?:${SSH_NAME}@)?(?:${SSH_NAME}|\[[0-9a-fA-F:]+\]))(?:
 export const sshUrl = new RegExp(`^ssh://${LOGIN}/?$`, 'u');
 /** Matches libvirt's own addresses: `qemu:///system`, or `qemu+ssh://[user@]host[:port]/system` with the same groups. */
 export const libvirtUrl = new RegExp(String.raw`^qemu(?:\+ssh://${LOGIN}|://)/system$`, 'u');
-export const WHERE_EXPECTED =
-  'local, sandbox, ssh://[user@]host[:port], qemu:///system, qemu+ssh://[user@]host[:port]/system or simulated:DIR';
-/** The value of `--host`, and of `host` in lab.yaml. */
-export const where = text(
-  new RegExp(String.raw`^(?:local|sandbox|simulated:[^\p{C}]{1,1000})$|${sshUrl.source}|${libvirtUrl.source}`, 'u'),
-  WHERE_EXPECTED,
-);
+const REAL_HOSTS = 'local, sandbox, ssh://[user@]host[:port], qemu:///system, qemu+ssh://[user@]host[:port]/system';
+/** The values of `--host`. */
+export const WHERE_EXPECTED = `${REAL_HOSTS} or simulated:DIR`;
+export const HOST_EXPECTED = `${REAL_HOSTS}; simulated:DIR works only with --host`;
+/** The value of `host` in lab.yaml. A simulated host writes to its directory even in a dry run, and lab.yaml may come from a stranger. */
+export const where = text(new RegExp(`^(?:local|sandbox)$|${sshUrl.source}|${libvirtUrl.source}`, 'u'), HOST_EXPECTED);
 
 export const usersHost = text(
   new RegExp(`^local$|${sshUrl.source}|${libvirtUrl.source}`, 'u'),

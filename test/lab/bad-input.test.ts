@@ -117,7 +117,7 @@ describe('a single value', () => {
     [
       `${guests}host: ssh://-oProxyCommand=x`,
       [
-        'lab.yaml:2:7: host: found "ssh://-oProxyCommand=x", expected local, sandbox, ssh://[user@]host[:port], qemu:///system, qemu+ssh://[user@]host[:port]/system or simulated:DIR',
+        'lab.yaml:2:7: host: found "ssh://-oProxyCommand=x", expected local, sandbox, ssh://[user@]host[:port], qemu:///system, qemu+ssh://[user@]host[:port]/system; simulated:DIR works only with --host',
       ],
     ],
     [

@@ -246,7 +246,6 @@ it.each([
   'ssh://root@[fe80::1]:22',
   'qemu:///system',
   'qemu+ssh://root@ayanami:2222/system',
-  'simulated:/tmp/x y',
 ])('host: %s', (host) => expect(lab(`guests: {a: }\nhost: "${host}"`).firstHost.at).toBe(host));
 
 const two = 'guests: {molly: , frederick: }\n';

@@ -104,7 +104,7 @@ const told = new Set<string>();
 /** The steps of `lab up` that configure the cluster. @returns the number of changes */
 async function up(text = ''): Promise<number> {
   told.clear();
-  const wanted = { ...lab, resources: { name: 'own', read: () => Buffer.from(text), mode: () => 0o644 } };
+  const wanted = { ...lab, resources: { path: '/own', name: 'own', read: () => Buffer.from(text), mode: () => 0o644 } };
   const steps = [
     ...cluster.start(wanted, fencing.agents(wanted), []),
     ...(cluster.resources?.(wanted, fencing.agents(wanted), []) ?? []),

@@ -11,6 +11,7 @@ import { typed } from '../called.ts';
 import { type Context, openContext } from '../context.ts';
 import type { ReadLab } from '../lab-file.ts';
 import { json, labCommand, type WhichLab } from '../options.ts';
+import { answersPath } from '../outside-files.ts';
 import { endSharedConnections } from '../places/users-hosts.ts';
 import { type RunChoices, runChapters } from '../run.ts';
 import { sshDirectory } from '../ssh-config.ts';
@@ -47,7 +48,8 @@ export const command = labCommand()
     if (process.exitCode === 0 && !options.dryRun) {
       await context.hosts.close();
       await endSharedConnections(context.lab);
-      await rm(sshDirectory(context), { force: true, recursive: true });
+      for (const path of [answersPath(context), sshDirectory(context)])
+        await rm(path, { force: true, recursive: true });
     }
   });
 

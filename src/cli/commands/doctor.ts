@@ -11,6 +11,7 @@ import { type Paint, painter, tidy } from '../reporters/words.ts';
 import { showHosts } from '../where.ts';
 import { json, labCommand, resumeCommand, type WhichLab } from '../options.ts';
 import { showsColours, withColours } from '../terminal.ts';
+import { askForOutsideFiles } from '../outside-files.ts';
 import { runChapters } from '../run.ts';
 import { runAtWork, showRunAtWork } from '../run-at-work.ts';
 
@@ -69,6 +70,7 @@ async function cure(options: DoctorOptions, cause: Cause, layer: string): Promis
     process.stderr.write(`lab: nothing was changed, because lab cannot do this repair; run: ${typed(command)}\n`);
     return false;
   }
+  if (!repair) await askForOutsideFiles(context, options);
   const chaptersToRun = repair ? [repair] : context.chapters(chapters);
   // `yes`, because --fix agrees to the cure. This is safe: no cure runs a chapter that removes guests or makes their disks.
   return (await runChapters(context, chaptersToRun, { ...options, yes: true, brief: true }, 'lab doctor --fix')) === 0;

@@ -9,6 +9,7 @@ import { boxesStopped, sandboxDestroyed } from '../../sandbox/box/stop.ts';
 import { type Context, openContext } from '../context.ts';
 import { shellOn } from '../guests.ts';
 import { json, subcommand } from '../options.ts';
+import { answersPath, askForOutsideFiles } from '../outside-files.ts';
 import { type RunChoices, runChapters } from '../run.ts';
 import { sshDirectory } from '../ssh-config.ts';
 import { showHosts } from '../where.ts';
@@ -34,6 +35,7 @@ subcommand(command, 'up', 'build and start the host')
   .addOption(json())
   .action(async (options: RunChoices) => {
     const context = await open(options, !options.dryRun);
+    await askForOutsideFiles(context, options);
     process.exitCode = await runChapters(context, context.chapters(['sandbox']), options, 'lab sandbox up');
   });
 
@@ -83,7 +85,8 @@ export async function destroySandbox(context: InSandbox, options: RunChoices, re
   const code = await runChapters(context, [sandboxDestroyed(lab)], options, resume);
   if (code !== 0 || options.dryRun) return code;
   // The results in the journal do not apply to the next sandbox.
-  for (const path of [journal.path, sshDirectory(context)]) await rm(path, { force: true, recursive: true });
+  for (const path of [journal.path, answersPath(context), sshDirectory(context)])
+    await rm(path, { force: true, recursive: true });
   // One command removes all these files, because each command makes the file of the work lock again (hosts/lock.ts).
   // rmdir fails if the directory still contains reports, or journals for other hosts of this lab. Then it stays.
   const forget = 'rm -f "$@"; rmdir "${1%/*}"';

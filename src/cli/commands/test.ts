@@ -3,8 +3,10 @@ import { join } from 'node:path';
 import { Option } from 'commander';
 import { badInput } from '../../model/errors.ts';
 import { chosenClients, type ClientOptions, withClientOptions } from '../clients/users-clients.ts';
+import { openContext } from '../context.ts';
 import { chosenLab } from '../lab-file.ts';
 import { count, labCommand, timeOption } from '../options.ts';
+import { askForOutsideFiles, outsideFiles } from '../outside-files.ts';
 import { askConsent } from '../questions.ts';
 import { testAlone } from '../test-run/alone.ts';
 import { freshClusters, savedTests } from '../test-run/fresh.ts';
@@ -55,7 +57,10 @@ Exit codes: 0 all tests passed; 1 a test failed; 2 bad input; 3 the cluster did 
   )
   .option('--shard <N/M>', 'run one of M parts of the tests, such as 2/5', readShard)
   .option('--keep', 'stop after the first failure, and keep the cluster as the test left it')
-  .option('--yes', 'do not ask before the guests go back to how they were after lab up')
+  .option(
+    '--yes',
+    'do not ask before the guests go back to how they were after lab up, or get files from outside the project',
+  )
   .option('--junit <FILE>', 'also write the results as JUnit XML')
   .option('--record <NAME>', 'run no test: print "ready" when the cluster is fresh, and record it until stdin ends')
   .action(async (tests: readonly string[], options: Options) => {
@@ -65,6 +70,9 @@ Exit codes: 0 all tests passed; 1 a test failed; 2 bad input; 3 the cluster did 
     // Also sets LAB_FILE and similar variables, so that lab commands in the tests use the same lab.
     const which = inherited(options);
     const clients = chosenClients(chosenLab(which), options);
+    // Ask now, because the further clusters start without a terminal.
+    if (outsideFiles(chosenLab(which), which).length > 0)
+      await askForOutsideFiles(await openContext(which), { ...which, yes: options.yes });
     const question =
       'The tests take the guests back to how they were after lab up. What happened there since is lost. Go on?';
     // Without a terminal, nobody could answer. Before the first test, there is no snapshot to go back to.

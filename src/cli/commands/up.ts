@@ -21,7 +21,10 @@ Examples:
   lab up --adopt molly --adopt /guests/molly.img
   lab up --adopt all --yes     # what somebody made by hand, as in the cookbook`)
   .option('--dry-run', 'print every command and file, change nothing')
-  .option('--yes', 'agree to losses that the plan shows; files that were edited by hand are kept as copies')
+  .option(
+    '--yes',
+    'agree to losses that the plan shows, and to files from outside the project; files that were edited by hand are kept as copies',
+  )
   .option(
     '--adopt <NAME>',
     'take over a domain or a file that lab did not make, or a lab of somebody else (repeatable); all: whatever is there',

@@ -74,10 +74,12 @@ export async function spareLabs(which: WhichLab, runs: number): Promise<readonly
  */
 export async function startFurther({ env, box }: FurtherLab, snapshot: string): Promise<void> {
   const lab = (...args: readonly string[]) => runLab(args, env);
+  // --yes, because `lab test` has asked for the files outside the project already.
+  const up = (...args: readonly string[]) => lab('up', '--yes', ...args);
   if (existsSync(box.state)) {
     try {
       // The box is off since the last `lab test`. Chapter 7 starts the fencing daemon in it.
-      await lab('up', '--only', 'sandbox', '--only', '7');
+      await up('--only', 'sandbox', '--only', '7');
       await lab('snapshot', 'restore', snapshot, '--yes');
       return;
     } catch {
@@ -86,7 +88,7 @@ export async function startFurther({ env, box }: FurtherLab, snapshot: string): 
   }
   try {
     await lab('destroy', '--yes');
-    await lab('up');
+    await up();
     await lab('snapshot', 'save', snapshot);
   } catch (error) {
     const { message } = error as Error;

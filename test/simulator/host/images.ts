@@ -1,5 +1,6 @@
 import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { refuseLinkOnTheWay } from './no-links.ts';
 import type { SimulatedOptions } from './options.ts';
 import type { Intent, State } from './state.ts';
 import { Tree } from './tree.ts';
@@ -32,7 +33,9 @@ export class Images {
   homeOf(image: string): string {
     const { directory, guests } = this.#options;
     const guest = guests.find(({ name, disk }) => image === (disk ?? `/guests/${name}.img`));
-    return join(directory, guest ? guest.name : join('images', image));
+    const home = guest ? guest.name : join('images', image);
+    refuseLinkOnTheWay(directory, home);
+    return join(directory, home);
   }
 
   /** The directory with the files of an image; undefined if the image does not exist, or has no file system. */

@@ -2,6 +2,7 @@ import { addressOfMadeHost, type Lab, onHost } from '../../../src/lab/lab.ts';
 import { hostPaths } from '../../../src/lab/paths.ts';
 import type { Observer } from '../../../src/hosts/shell-host.ts';
 import { SimulatedHosts } from './hosts.ts';
+import { refuseLinksIn } from './no-links.ts';
 import { observed } from './observed.ts';
 import type { SimulatedOptions } from './options.ts';
 import { type SeedOptions, seedSimulated } from './seed.ts';
@@ -16,6 +17,7 @@ export async function openSimulated(
   guests: SimulatedOptions['guests'],
   observe?: Observer,
 ): Promise<SimulatedHosts> {
+  refuseLinksIn(directory);
   await seedSimulated(directory, hostOf(lab));
   const { loginKey: key, knownHosts } = hostPaths(lab);
   const hosts = new SimulatedHosts({ directory, guests, login: { key, knownHosts } });

@@ -10,7 +10,7 @@ const exported = readFileSync(new URL('export.xml', import.meta.url), 'utf8');
 
 /** What lab would write into a guest for a file of resources. @param more further lines of lab.yaml */
 function sent(text: string, more = '', usersHosts = false): string {
-  const resources = { name: 'own', read: () => Buffer.from(text), mode: () => 0o644 };
+  const resources = { path: '/own', name: 'own', read: () => Buffer.from(text), mode: () => 0o644 };
   const lab = {
     ...nodesOnly(readLab(`hypervisor: kvm\nguests: {db1: {}, db2: {}}\n${more}`, 'lab.yaml')),
     resources,

@@ -19,7 +19,7 @@ const address = (ip: string) =>
 
 /** Runs `lab up` with a file of this text as `cluster.resources`. @returns the number of changes */
 async function up(directory: string, xml: string): Promise<number> {
-  const resources = { name: 'own.xml', read: () => Buffer.from(xml), mode: () => 0o644 };
+  const resources = { path: '/own.xml', name: 'own.xml', read: () => Buffer.from(xml), mode: () => 0o644 };
   const { summary, failed } = await openWorld(directory, 40, { ...lab, resources }).up();
   expect(failed).toEqual([]);
   return summary.changed;
@@ -54,7 +54,7 @@ test('a resource that rests because of its configuration is no failure, and lab 
     .replace('</primitive>', '<operations><op id="m" name="monitor" interval="9s"/></operations></primitive>')
     .replace('</configuration>', `${constraints}</configuration>`);
   await up(directory, xml);
-  const resources = { name: 'own.xml', read: () => Buffer.from(xml), mode: () => 0o644 };
+  const resources = { path: '/own.xml', name: 'own.xml', read: () => Buffer.from(xml), mode: () => 0o644 };
   const { steps, failed } = await course(hosts, recipes({ ...lab, resources }));
   expect(failed).toEqual([]);
   expect(steps.find(({ id }) => id === 'resources.started')).toMatchObject({
@@ -72,7 +72,7 @@ test('a resource that rests because of its configuration is no failure, and lab 
 /** The changes with which lab waits for the resource `address` of the user's file, in a cluster in which also `others` was made by hand. */
 async function waits(resources: string, failures = '', state = 'S_IDLE') {
   const read = () => Buffer.from(address('192.168.77.100'));
-  const wanted = { ...nodesOnly(lab), resources: { name: 'own.xml', read, mode: () => 0o644 } };
+  const wanted = { ...nodesOnly(lab), resources: { path: '/own.xml', name: 'own.xml', read, mode: () => 0o644 } };
   const { cluster, fencing } = driversFor(wanted);
   const started = cluster.resources?.(wanted, fencing.agents(wanted), []).find(({ id }) => id === 'resources.started');
   const others = '<resources><primitive id="others"/><primitive id="address"/></resources>';
@@ -149,7 +149,7 @@ test('passwords in your own resources are in no plan, whoever may read the file'
   const pairs = '<nvpair value="hunter2" id="p" name="passwd"/><nvpair id="u" name="login" value="ada"/>';
   const xml = address('192.168.77.100').replace('</instance_attributes>', `${pairs}</instance_attributes>`);
   const planOf = async (mode: number) => {
-    const resources = { name: 'own.xml', read: () => Buffer.from(xml), mode: () => mode };
+    const resources = { path: '/own.xml', name: 'own.xml', read: () => Buffer.from(xml), mode: () => mode };
     const { steps } = await course(hosts, recipes({ ...lab, resources }), { dry: true });
     const changes = steps.flatMap((step) => step.changes);
     return [changes.map(changeAsText), JSON.stringify(changes.map(changeAsJson))].join('\n');
@@ -169,7 +169,7 @@ test('other cluster software has no such resources', () => {
 test('fencing that the file switches off is an error with its place, because the shared disk needs it', () => {
   const off = '<nvpair id="x" name="stonith-enabled" value="off"/>';
   const read = () => Buffer.from(`<configuration><crm_config>\n${off}</crm_config></configuration>`);
-  const wanted = { ...nodesOnly(lab), resources: { name: 'own.xml', read, mode: () => 0o644 } };
+  const wanted = { ...nodesOnly(lab), resources: { path: '/own.xml', name: 'own.xml', read, mode: () => 0o644 } };
   expect(() => recipes(wanted)).toThrow(
     /^own\.xml:2:1: found fencing switched off, .*\n {2}remove this line, or write/,
   );
@@ -192,7 +192,7 @@ test.each([
   ['fence-molly', '<primitive id="fence-molly" class="stonith" type="fence_ipmilan"/>', /choose another id/],
 ])('%s is an error with its place, because lab makes it', (id, resource, hint) => {
   const read = () => Buffer.from(`<configuration><resources>\n${resource}</resources></configuration>`);
-  const wanted = { ...nodesOnly(lab), resources: { name: 'own.xml', read, mode: () => 0o644 } };
+  const wanted = { ...nodesOnly(lab), resources: { path: '/own.xml', name: 'own.xml', read, mode: () => 0o644 } };
   expect(() => recipes(wanted)).toThrow(
     new RegExp(`^own\\.xml:2:\\d+: found ${id}, which lab makes itself\n.*${hint.source}`),
   );
@@ -206,7 +206,7 @@ test('commands that switch fencing off are undone', async () => {
   const read = () => Buffer.from('cibadmin --modify -o crm_config --xml-file /root/off.xml');
   const { failed } = await openWorld(directory, 40, {
     ...lab,
-    resources: { name: 'own.sh', read, mode: () => 0o644 },
+    resources: { path: '/own.sh', name: 'own.sh', read, mode: () => 0o644 },
   }).up();
   expect(failed[0]?.failure?.message).toMatch(
     /^the commands in own\.sh remove what .* needs: .*name="stonith-enabled" value="true"/,
@@ -219,7 +219,7 @@ test('commands that load a fence device outside the lab from another file are un
   const xml = '<resources><primitive id="cloud" class="stonith" type="fence_aws"/></resources>';
   await hosts.host('molly').writeFile('/root/cloud.xml', Buffer.from(xml), 0o600);
   const read = () => Buffer.from('cibadmin --modify --allow-create -o resources --xml-file /root/cloud.xml');
-  const resources = { name: 'own.sh', read, mode: () => 0o644 };
+  const resources = { path: '/own.sh', name: 'own.sh', read, mode: () => 0o644 };
   const { failed } = await openWorld(directory, 40, { ...lab, resources }).up();
   expect(failed[0]?.failure?.message).toMatch(/^own\.sh: found the fence device cloud \(fence_aws\)/);
   expect((await sh('molly', 'cibadmin -Q')).stdout).not.toContain('fence_aws');

@@ -1,0 +1,81 @@
+import { existsSync, mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { chosenLab } from '../../src/cli/lab-file.ts';
+import { outsideFiles } from '../../src/cli/outside-files.ts';
+import { lab, scratch, tree } from './process.ts';
+
+/* lab.yaml, and the files beside it, may come from a stranger. */
+
+/** A home with a key, and the project of a stranger in it. The project has a file of its own, and links to the key. */
+function homeWith(yaml: (home: string) => string) {
+  const home = realpathSync(scratch());
+  const [cwd, key] = [join(home, 'project'), join(home, 'project-key')];
+  mkdirSync(cwd);
+  writeFileSync(key, 'secret\n');
+  writeFileSync(join(cwd, '..motd'), 'hello\n');
+  for (const name of ['link', 'link.deb', 'fence_link']) symlinkSync(key, join(cwd, name));
+  const file = join(cwd, 'lab.yaml');
+  writeFileSync(file, `guests: {molly: {}}\n${yaml(home)}\n`);
+  return { home, cwd, key, file };
+}
+
+describe('lab status and --dry-run write nothing', () => {
+  test.each([[['status']], [['up', '--dry-run']]])('%j refuses a simulated host in lab.yaml', async (args) => {
+    const { home, cwd } = homeWith((home) => `host: simulated:${home}`);
+    const before = tree(home);
+    const { code, stderr } = await lab(args, { cwd });
+    expect(code).toBe(2);
+    expect(stderr).toContain('lab.yaml:2:7: host: found "simulated:');
+    expect(tree(home)).toEqual(before);
+  });
+
+  test('through a link in the directory of a simulated host', async () => {
+    const { home, cwd } = homeWith(() => '');
+    mkdirSync(join(cwd, '.w'));
+    symlinkSync(home, join(cwd, '.w/dom0'));
+    const { code, stderr } = await lab(['up', '--dry-run', '--host', 'simulated:.w'], { cwd });
+    expect({ code, stderr }).toEqual({ code: 2, stderr: expect.stringContaining('found the link') });
+    expect(existsSync(join(home, 'etc'))).toBe(false);
+  });
+});
+
+describe('a file outside the project', () => {
+  const sha256 = `sha256: ${'a'.repeat(64)}`;
+
+  test.each([
+    'setup: {files: [{from: ../project-key, to: /etc/motd}, {from: ..motd, to: /etc/issue}]}',
+    'setup: {files: [{from: link, to: /etc/motd}]}',
+    'setup: {packages: [link.deb]}',
+    'cluster: {resources: link}',
+    'fencing: {agent: ./fence_link}',
+    `image: {install: {copy: HOME/project/link, ${sha256}}}`,
+    `image: {install: {cloud: HOME/project-key, ${sha256}}}`,
+    'toolstack: xm\ncluster: {stack: cman}\nimage: {install: {virtInstall: {location: HOME/project-key}}}',
+  ])('is found by its real path in %s', (text) => {
+    const { key, file } = homeWith((home) => text.replace('HOME', home));
+    expect(outsideFiles(chosenLab({ file }), { file })).toEqual([key]);
+  });
+
+  test.each([
+    ['/dev/sda', 'disks: {shared: {device: /dev/sda}}'],
+    ['/srv/payroll.img', 'image: {path: /srv/payroll.img, install: none}'],
+  ])('may be %s of the host', (path, text) => {
+    const { file } = homeWith(() => `host: qemu+ssh://root@rei/system\n${text}`);
+    expect(outsideFiles(chosenLab({ file }), { file })).toEqual([`${path} on qemu+ssh://root@rei/system`]);
+  });
+
+  test('goes into a guest only after the user has agreed, and lab asks only once', async () => {
+    const { cwd, key } = homeWith(() => 'cluster: {stack: none}\nsetup: {files: [{from: link, to: /etc/motd}]}');
+    const up = (...args: readonly string[]) => lab(['up', '--host', 'simulated:world', ...args], { cwd });
+    const named = expect.stringContaining(`from outside its directory:\n  ${key}\n`);
+
+    expect(await up('--dry-run')).toMatchObject({ code: 0, stderr: named });
+    expect(await up()).toMatchObject({ code: 2, stderr: named });
+    expect(existsSync(join(cwd, 'world/dom0/guests'))).toBe(false);
+
+    expect(await up('--yes')).toMatchObject({ code: 0, stderr: named });
+    expect(existsSync(join(cwd, 'world/molly/etc/motd'))).toBe(true);
+    expect(await up()).toMatchObject({ code: 0, stderr: expect.not.stringContaining(key) });
+  });
+});
