@@ -45,7 +45,7 @@ export function defaultDomain(lab: LabOnHost, image: Image, after: readonly Node
     if (bytes !== undefined && !byOurInstaller(text, image)) return [];
     return [
       ...(await missingDirectories(readers.host, lab.firstHost.domainFiles, lab.name)),
-      file(path, 0o644, withSeal(ownerLine(lab.name, text) + text), bytes),
+      file(path, 0o644, withSeal(ownerLine(lab.name, text) + text, path), bytes),
     ];
   });
 }

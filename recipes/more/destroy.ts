@@ -94,10 +94,11 @@ async function markedFiles({ host }: Readers, lab: Lab, directories: readonly st
   const finished = paths.filter((path) => !begun.includes(path));
   const defaultFile = defaultDomainFile(lab.firstHost, lab.image);
   const guestsOnDevices = lab.guests.filter((guest) => guest.host === host.name && isDevice(guest.disk));
-  const [defaultFileBytes, imageOwner, files, devices, domainFiles] = await Promise.all([
+  const [defaultFileBytes, imageOwner, files, users, devices, domainFiles] = await Promise.all([
     host.readFile(defaultFile),
     markOn(host, lab.image.path),
     withoutMarked(host, lab.name, finished),
+    driversFor(lab).hypervisor.othersUsing?.(host, lab, finished),
     flatMapAsync(guestsOnDevices, ({ disk, uuid }) => withoutSystem(host, disk, uuid)),
     ownDomainFiles(host, lab),
   ]);
@@ -106,10 +107,18 @@ async function markedFiles({ host }: Readers, lab: Lab, directories: readonly st
   return [
     ...(isOurs ? [command(['rm', '-f', defaultFile], { destroys: defaultFile })] : []),
     ...begun.map((path) => command(['rm', '-rf', '--one-file-system', path])),
-    ...files,
+    ...files.map((change) => namingUsers(change, users)),
     ...devices,
     ...domainFiles,
   ];
+}
+
+/** Adds to the loss of a file which domains of others use it, such as a clone of a guest. The user reads this before the question. */
+function namingUsers(change: Change, users?: ReadonlyMap<string, readonly string[]>): Change {
+  if (change.is !== 'command' || change.destroys === undefined) return change;
+  const names = users?.get(change.destroys) ?? [];
+  if (names.length === 0) return change;
+  return { ...change, destroys: `${change.destroys}, also used by ${names.join(' and ')}, which lab leaves` };
 }
 
 /** Whether a killed run of this lab left the file unfinished. */

@@ -5,7 +5,9 @@ export const LAB_NAMESPACE = 'urn:cluster-lab';
 
 export interface LabMark {
   readonly lab: string;
+  /** The name and the uuid of the domain that lab marked. Earlier versions of lab wrote no uuid. */
   readonly guest: string;
+  readonly uuid?: string;
   /** The memory, processors, cards and disks that lab gave the domain (`givenTo` in drivers/hypervisors/hardware.ts). */
   readonly given?: string;
 }
@@ -22,10 +24,12 @@ function diskFacts(disk: Element) {
   return { path: source?.file ?? source?.dev ?? '', device: target?.dev ?? '' };
 }
 
-function markOf(domain: Element): LabMark | undefined {
+/** The mark of lab, if it was made for this domain. `virt-clone` copies the mark, but gives the copy another name and uuid. */
+function markOf(domain: Element, own: { readonly name: string; readonly uuid: string }): LabMark | undefined {
   const marks = children(descend(domain, 'metadata'), 'lab:guest').map(({ attributes }) => attributes);
-  const { lab, guest, given } = marks.find((mark) => mark['xmlns:lab'] === LAB_NAMESPACE) ?? {};
-  return lab && guest ? { lab, guest, given } : undefined;
+  const { lab, guest, uuid, given } = marks.find((mark) => mark['xmlns:lab'] === LAB_NAMESPACE) ?? {};
+  if (!lab || guest !== own.name || (uuid ?? own.uuid) !== own.uuid) return undefined;
+  return { lab, guest, uuid, given };
 }
 
 export type DomainFacts = ReturnType<typeof readDomainXml>;
@@ -33,14 +37,15 @@ export type DomainFacts = ReturnType<typeof readDomainXml>;
 /** Reads the XML of a domain, from `virsh dumpxml --inactive` or from lab (domain-xml.ts). @throws BadInput if the text is no `<domain>` */
 export function readDomainXml(xml: string) {
   const domain = parseXml(xml, 'domain', 'domain XML');
-  const textOf = (name: string) => descend(domain, name)?.text.trim() ?? '';
+  // Blanks are part of a name: for libvirt, `ann ` is another domain than `ann`.
+  const name = descend(domain, 'name')?.text ?? '';
+  const uuid = descend(domain, 'uuid')?.text.trim().toLowerCase() ?? '';
   const devices = descend(domain, 'devices');
-  const [name, uuid, mark] = [textOf('name'), textOf('uuid').toLowerCase(), markOf(domain)];
   const disks = children(devices, 'disk').map(diskFacts);
   /** The MAC addresses in lower case, and the bridges. */
   const interfaces = children(devices, 'interface').map((card) => ({
     mac: descend(card, 'mac')?.attributes.address?.toLowerCase() ?? '',
     bridge: descend(card, 'source')?.attributes.bridge ?? '',
   }));
-  return { name, uuid, disks, interfaces, mark };
+  return { name, uuid, disks, interfaces, mark: markOf(domain, { name, uuid }) };
 }

@@ -3,15 +3,18 @@ import { createHash } from 'node:crypto';
 /*
  * lab marks each text file that it writes with a comment. This mark names the lab and contains a seal: a digest of the
  * rest of the file. If the seal does not match, somebody edited the file.
+ *
+ * On a host, the mark also contains a digest of the file's path. A copy of the file has another path, so the copy is not lab's. The path
+ * itself cannot be in the mark, because it may contain `--`.
  */
 
 /**
- * Matches a mark. The groups are the first words, the name of the lab, the seal, and the punctuation after them. The name may contain
+ * Matches a mark. The groups are the first words, the name of the lab, the seal, the digest of the path, and the punctuation. The name may contain
  * spaces, because markWords writes `--` as `- -`: comments in XML must not contain `--`. The length of the name is limited, because
  * otherwise a guest could write a text that takes hours to match.
  */
 const markPattern =
-  /(Written by lab for|This guest belongs to the lab) ([\w -]{1,200}?)(?: \(seal ([0-9a-f]{16})\))?([;.:])/;
+  /(Written by lab for|This guest belongs to the lab) ([\w -]{1,200}?)(?: \(seal ([0-9a-f]{16})(?:, path ([0-9a-f]{8}))?\))?([;.:])/;
 
 /** The mark without its seal. `withSeal` adds the seal. */
 export function markWords(lab: string): string {
@@ -21,7 +24,7 @@ export function markWords(lab: string): string {
 /** The mark as the first line of a file with `#` comments. */
 export const markLine = (lab: string): string => `# ${markWords(lab)}`;
 
-export const withoutSeal = (text: string): string => text.replace(markPattern, '$1 $2$4');
+export const withoutSeal = (text: string): string => text.replace(markPattern, '$1 $2$5');
 
 /** The lines that people added below those of lab. Undefined if somebody edited lab's own lines, or if there is no seal. */
 export function addedBelow(text: string): string | undefined {
@@ -35,14 +38,26 @@ export function addedBelow(text: string): string | undefined {
   return undefined;
 }
 
-const sealOf = (text: string) => createHash('sha256').update(withoutSeal(text)).digest('hex').slice(0, 16);
+const digestOf = (text: string, digits: number) => createHash('sha256').update(text).digest('hex').slice(0, digits);
+const sealOf = (text: string) => digestOf(withoutSeal(text), 16);
 
-/** Adds the seal to the mark in a text. A text without a mark stays unchanged. */
-export const withSeal = (text: string): string => text.replace(markPattern, `$1 $2 (seal ${sealOf(text)})$4`);
+/**
+ * Adds the seal to the mark in a text. A text without a mark stays unchanged.
+ * @param path the path of the file on a host. Files in guests need none, because lab never searches a guest for its marks
+ */
+export function withSeal(text: string, path?: string): string {
+  const place = path === undefined ? '' : `, path ${digestOf(path, 8)}`;
+  return text.replace(markPattern, `$1 $2 (seal ${sealOf(text)}${place})$5`);
+}
 
-/** Reads the mark in a text. `intact` means that nobody edited the text. It is false without a seal. Undefined if lab did not write the text. */
-export function readMark(text: string) {
-  const match = markPattern.exec(text);
-  if (!match) return undefined;
-  return { lab: (match[2] ?? '').replaceAll(' ', ''), intact: match[3] === sealOf(text) };
+/**
+ * Reads the mark in a text. `intact` means that nobody edited the text. It is false without a seal.
+ * @param path the path of the file on a host
+ * @returns undefined if lab did not write the text, or wrote it for another path
+ */
+export function readMark(text: string, path?: string) {
+  const [, , lab, seal, place] = markPattern.exec(text) ?? [];
+  const isCopy = path !== undefined && place !== undefined && place !== digestOf(path, 8);
+  if (lab === undefined || isCopy) return undefined;
+  return { lab: lab.replaceAll(' ', ''), intact: seal === sealOf(text) };
 }

@@ -1,4 +1,4 @@
-import { readMark, withSeal, withoutSeal } from '../formats/seal.ts';
+import { readMark, withoutSeal } from '../formats/seal.ts';
 import { Foreign, NotYet } from '../model/errors.ts';
 import type { Reader } from '../model/host.ts';
 import type { Step } from '../model/step.ts';
@@ -30,7 +30,7 @@ export function domainFile(
     const text = textOf(existingBytes);
     // If `--adopt` names the guest, lab may also take over its domain file.
     const adopt = owner.adopt?.includes(name) ? [...owner.adopt, path] : (owner.adopt ?? []);
-    const whose = text === undefined ? owner.name : readMark(text)?.lab;
+    const whose = text === undefined ? owner.name : readMark(text, path)?.lab;
     if (whose !== owner.name && !adopt.includes(path)) throw foreign(path, whose, alsoAdopted(adopt, name));
     const source = text ?? textOf(baseBytes);
     if (source === undefined) throw new NotYet(base, `${path} is made from ${base}, which is not there`);
@@ -48,7 +48,7 @@ export function domainFile(
     const wanted = edit(marked, text === undefined ? base : path);
     // Do not write the file only because its seal does not match: people may edit the lines that lab does not set.
     if (isOwn && withoutSeal(text) === wanted) return [];
-    return missingOwnFile(readers, { name: owner.name, adopt }, { path, mode: 0o644, text: withSeal(wanted) });
+    return missingOwnFile(readers, { name: owner.name, adopt }, { path, mode: 0o644, text: wanted });
   });
 }
 
@@ -78,8 +78,8 @@ export async function readExistingGuests(host: Reader, lab: Pick<Lab, 'name' | '
   const existing = stdout.split('\n').flatMap((line): [string, GuestIdentity][] => {
     // grep(1) prints `DIRECTORY/NAME:TEXT`.
     const [name = '', text = ''] = line.slice(directory.length + 1).split(/:(.*)/);
-    const [, owner, word, nodeId, address, mac] = ownerPattern.exec(`${withoutSeal(text)}\n`) ?? [];
-    const isOwn = owner?.replaceAll(' ', '') === lab.name; // ownerLine writes `--` as `- -`.
+    const [, , word, nodeId, address, mac] = ownerPattern.exec(`${withoutSeal(text)}\n`) ?? [];
+    const isOwn = readMark(text, `${directory}/${name}`)?.lab === lab.name;
     if (!isOwn || !address || !mac || !guestName.safeParse(name).success || isCopy(name)) return [];
     return [[name, { nodeId: Number(nodeId), address, mac, cluster: word === 'node' }]];
   });

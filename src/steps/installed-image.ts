@@ -74,6 +74,9 @@ function build({ owner: { name }, image: { path, bytes }, system, bootFiles }: W
   const finalPaths = [...bootFiles.map(([, to]) => to), path];
   return [
     ...buildImage(system, { work: `${path}.${name}-work`, output: unfinished(path, name), bytes, keep }),
-    ...finalPaths.flatMap((to) => [mark(unfinished(to, name), name), command(['mv', '-T', unfinished(to, name), to])]),
+    ...finalPaths.flatMap((to) => [
+      mark(to, name, 'owner', unfinished(to, name)),
+      command(['mv', '-T', unfinished(to, name), to]),
+    ]),
   ];
 }

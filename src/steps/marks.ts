@@ -8,6 +8,9 @@ import { labsDirectory } from '../lab/paths.ts';
 /**
  * The mark on a file that lab made: an extended attribute with the lab's name (xattr(7)). lab never changes or deletes a
  * file without it. Text files have the mark in a comment instead (formats/seal.ts).
+ *
+ * Each value begins with the path of its file: `/guests/molly.img:lolcats`. A mark counts only at this path, because `cp -a` copies it.
+ * So a copy that somebody keeps is not lab's, but a disk that comes back from a snapshot is.
  */
 const attributes = {
   /** The name of the lab that the file belongs to. */
@@ -23,18 +26,23 @@ export type Owner = Pick<Lab, 'name' | 'adopt'>;
 
 type Attribute = keyof typeof attributes;
 
-export function mark(path: string, value: string, what: Attribute = 'owner'): CommandChange {
+/** The change that marks a file. @param now where the file is now, if lab renames it to `path` afterwards */
+export function mark(path: string, value: string, what: Attribute = 'owner', now = path): CommandChange {
   const why = {
-    owner: `mark ${path} as lab ${value}'s`,
+    owner: `mark ${now} as lab ${value}'s`,
     before: `remember whose ${path} was: ${value}`,
-    directory: `mark ${path} as made by lab`,
+    directory: `mark ${now} as made by lab`,
   };
-  return command(['setfattr', '-n', attributes[what], '-v', value, path], { why: why[what] });
+  return command(['setfattr', '-n', attributes[what], '-v', `${path}:${value}`, now], { why: why[what] });
 }
 
+/** The value of a mark. Undefined if the file has none, or only the mark of another file. */
 export async function markOn(host: Reader, path: string, what: Attribute = 'owner'): Promise<string | undefined> {
   const ran = await host.read(['getfattr', '--only-values', '--absolute-names', '-n', attributes[what], path]);
-  return ran.code === 0 ? ran.stdout : undefined;
+  if (ran.code !== 0) return undefined;
+  // Earlier versions of lab wrote no path.
+  if (!ran.stdout.includes(':')) return ran.stdout;
+  return ran.stdout.startsWith(`${path}:`) ? ran.stdout.slice(path.length + 1) : undefined;
 }
 
 /**
@@ -97,7 +105,7 @@ export const unfinished = (path: string, lab: string): string => `${path}.${lab}
  */
 export function newFile(path: string, lab: string, write: (fresh: string) => readonly Change[]): readonly Change[] {
   const fresh = unfinished(path, lab);
-  return [...write(fresh), mark(fresh, lab), command(['mv', '-i', fresh, path])];
+  return [...write(fresh), mark(path, lab, 'owner', fresh), command(['mv', '-i', fresh, path])];
 }
 
 /** Makes the missing directories of a path. Each gets its mark before its final name, so that the last lab that uses it can remove it. */
@@ -107,7 +115,7 @@ export async function missingDirectories(host: Reader, directory: string, lab: s
   const missing = await filterAsync(directoriesTo(directory), async (path) => !(await host.stat(path)));
   return missing.flatMap((path) => [
     command(['mkdir', '-p', unfinished(path, lab)]),
-    mark(unfinished(path, lab), 'made', 'directory'),
+    mark(path, 'made', 'directory', unfinished(path, lab)),
     // Another run may have made the directory in between.
     command(['mv', '-i', '-T', unfinished(path, lab), path]),
   ]);

@@ -38,7 +38,7 @@ export async function missingOwnFile(
   owner: Owner,
   { path, mode, text, broughtBy, instead }: OwnFile,
 ): Promise<readonly Change[]> {
-  const wanted = withSeal(text);
+  const wanted = withSeal(text, path);
   const [bytes, stat] = await Promise.all([host.readFile(path), host.stat(path)]);
   const now = textOf(bytes);
   if (stat?.mode === mode && now === wanted) return [];
@@ -49,7 +49,7 @@ export async function missingOwnFile(
     // If the package is not installed yet, it will bring its own version before this step runs. So the plan already contains its backup.
     return [...directories, ...((await fromItsPackage()) === 'comes' ? [backUp(path)] : []), write];
   }
-  const mark = readMark(now);
+  const mark = readMark(now, path);
   if (mark?.lab === owner.name) {
     const isEdited = !mark.intact && withoutSeal(now) !== withoutSeal(wanted);
     return isEdited ? overwriteEdited(write, host) : [write];
@@ -90,7 +90,7 @@ export const ownFile = (placed: Placed, owner: Owner, wanted: OwnFile): Step =>
 /** The changes that remove a file, or restore the version from before lab. [] if the file does not belong to this lab. */
 export async function withoutOwnFile(host: Reader, lab: string, path: string): Promise<readonly Change[]> {
   const [bytes, before] = await Promise.all([host.readFile(path), host.stat(keptBefore(path))]);
-  const mark = readMark(textOf(bytes) ?? '');
+  const mark = readMark(textOf(bytes) ?? '', path);
   if (mark?.lab !== lab) return [];
   const destroys = mark.intact ? path : `${path}, which was edited by hand`;
   return before

@@ -18,9 +18,11 @@ export async function withoutServices(host: Reader, lab: string): Promise<readon
     host.read(['grep', '-rsH', 'Written by lab for ', units]),
     host.list('/etc'),
   ]);
-  const paths = marks.stdout
-    .split('\n')
-    .flatMap((line) => (readMark(line)?.lab === lab ? (/^[^:]+/.exec(line)?.[0] ?? []) : []));
+  const paths = marks.stdout.split('\n').flatMap((line) => {
+    // grep(1) prints `PATH:TEXT`.
+    const [path = ''] = line.split(':');
+    return readMark(line, path)?.lab === lab ? [path] : [];
+  });
   const services = await Promise.all(
     paths.map(async (path) => {
       const unit = path.slice(units.length + 1).replace(/\.service(\.d\/.*)?$/, '');
@@ -43,7 +45,7 @@ export async function withoutServices(host: Reader, lab: string): Promise<readon
     // Remove the unit files last, because they record which services ran before lab. If lab is killed, the next run still needs this
     // record. But the settings of lab in these files must go before the services start again. So the files first keep only the record.
     ...services.flatMap(({ path, unit, bytes, ran }) => {
-      const note = withSeal(`${markLine(lab)}\n${wasLine(unit, 'active')}`);
+      const note = withSeal(`${markLine(lab)}\n${wasLine(unit, 'active')}`, path);
       return ran ? [file(path, 0o644, note, bytes), reload, command(['systemctl', 'start', unit])] : [];
     }),
     ...services.flatMap((service) => service.removed),

@@ -239,9 +239,17 @@ describe('refuses', () => {
 describe('the mark of lab', () => {
   const mark = { lab: 'lolcats', guest: 'molly' };
 
+  test('counts only in the domain with its name and its uuid, because virt-clone copies it', () => {
+    const { name, uuid } = readDomainXml(running);
+    const marked = withLabMark(running, { lab: 'lolcats', guest: name, uuid });
+    expect(readDomainXml(marked).mark?.lab).toBe('lolcats');
+    expect(readDomainXml(marked.replace(/<name>[^<]+/, '<name>keepme')).mark).toBeUndefined();
+    expect(readDomainXml(marked.replace(/<uuid>[^<]/, '<uuid>0')).mark).toBeUndefined();
+  });
+
   test('is added to other metadata', () => {
     const marked = withLabMark(running, mark);
-    expect(readDomainXml(marked).mark).toEqual(mark);
+    expect(readDomainXml(marked.replace('<name>Default', '<name>molly')).mark).toEqual(mark);
     expect(difference(running, marked)).toMatchInlineSnapshot(
       `"+    <lab:guest xmlns:lab='urn:cluster-lab' lab='lolcats' guest='molly'/>"`,
     );

@@ -213,6 +213,15 @@ describe('a KVM host with domains and networks of others', () => {
     await onHost(`${quote(['printf', '%s', stdout])} > /tmp/xml; ${virsh} define /tmp/xml && ${virsh} undefine copy`);
   });
 
+  it('a domain whose name ends in a blank is not taken for a guest', async () => {
+    const xml = "<domain type='qemu'><name>molly </name><memory>65536</memory><os><type>hvm</type></os></domain>";
+    await onHost(`echo "${xml}" | ${virsh} define /dev/stdin`);
+    const [status, plan] = [await lab('status', '--json'), await up('--dry-run', '--json')];
+    await onHost(`${virsh} undefine 'molly '`);
+    expect(JSON.parse(status.stdout).guests[0]).toMatchObject({ name: 'molly', domain: 'running' });
+    expect(steps(plan).filter(({ verdict }) => verdict === 'failed')).toEqual([]);
+  });
+
   it('lab writes nothing to the disk of a guest that has a snapshot, or whose memory is saved', async () => {
     const plan = async () => {
       const run = await up('--dry-run', '--json');
@@ -271,8 +280,14 @@ describe('a KVM host with domains and networks of others', () => {
     expect(failures[0]?.detail?.join('\n')).toMatch(/last lines of its console:[^]*Kernel panic/);
   });
 
-  it('lab destroy leaves the host as it was', async () => {
+  it('lab destroy leaves the host as it was, and leaves copies that people made of a guest and of a disk', async () => {
+    // What virt-clone does: another name, and libvirt chooses a uuid and a MAC.
+    const clone = "sed -e 's#<name>frederick#<name>keepme#' -e '/<uuid>/d' -e '/<mac /d'";
+    await onHost(`${virsh} dumpxml --inactive frederick | ${clone} | ${virsh} define /dev/stdin`);
+    await onHost('cp -a /guests/quorum.dsk /guests/keepme.dsk');
+    expect((await lab('destroy')).stderr).toContain('/guests/shared.dsk, also used by keepme, which lab leaves');
     expectDone(await lab('destroy', '--yes'));
+    await onHost(`${virsh} undefine keepme && rm /guests/keepme.dsk`);
     expect(await things()).toEqual(before);
     expect(await onHost('ls /var/log/libvirt/qemu')).not.toContain('guest-');
   });

@@ -1,11 +1,13 @@
-import { writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { destroy } from '../../recipes/more/destroy.ts';
 import { recipes } from '../../recipes/index.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
 import { markLine, withSeal } from '../../src/formats/seal.ts';
+import { lossesOf } from '../../src/model/change.ts';
+import { readExistingGuests } from '../../src/steps/domain-file.ts';
 import { course, dom0Tree } from './trees.ts';
-import { freshWorld } from './world.ts';
+import { freshWorld, lab, labThatIsUp } from './world.ts';
 
 test('lab destroy removes what carries the mark of the lab, although lab.yaml has changed since', async () => {
   const yaml = 'guests: {ann: {}}\ncluster: {stack: none}\ndisks: {}\n';
@@ -25,4 +27,36 @@ test('lab destroy removes what carries the mark of the lab, although lab.yaml ha
   const left = Object.keys(dom0Tree(at('dom0', ''))).filter((path) => !(path in before));
   // The package fence-virtd brought this file.
   expect(left).toEqual(['/etc/fence_virt.conf', '/run/cluster-lab']);
+});
+
+test('lab destroy leaves copies of what lab made, although they have its mark, and says which files a clone uses', async () => {
+  const { at, sh, hosts } = await labThatIsUp();
+  const dom0 = hosts.host('dom0');
+  const xml = (await sh('dom0', 'virsh -c xen:///system dumpxml --inactive molly')).stdout;
+  const clone = xml
+    .replace('<name>molly', '<name>keepme')
+    .replace(/<uuid>[^<]+/, '<uuid>54a64a64-1db9-4c32-9e0d-0e9d63c4a86c')
+    .replace("'/guests/molly.img'", "'/guests/keepme.img'");
+  expect(await sh('dom0', 'virsh -c xen:///system define /dev/stdin', clone)).toMatchObject({ code: 0 });
+  // What `cp -a` does to a disk, a unit and the configuration of the fencing daemon.
+  const mark = await sh('dom0', 'getfattr --only-values -n user.cluster-lab /guests/molly.img');
+  const copies = ['/guests/keepme.img', '/etc/systemd/system/keepme.service', '/etc/fence_virt-keepme.conf'];
+  const sealed = readFileSync(at('dom0', '/etc/fence_virt.conf'));
+  for (const path of copies) writeFileSync(at('dom0', path), sealed);
+  await dom0.run(['setfattr', '-n', 'user.cluster-lab', '-v', mark.stdout, '/guests/keepme.img']);
+
+  const { failed, steps } = await course(hosts, [destroy(lab)]);
+
+  expect(failed).toEqual([]);
+  expect((await sh('dom0', 'virsh -c xen:///system list --all --name')).stdout.trim()).toBe('Domain-0\nkeepme');
+  expect([...copies, '/guests/molly.img'].filter((path) => existsSync(at('dom0', path)))).toEqual(copies);
+  const losses = steps.flatMap(({ changes }) => lossesOf(changes));
+  expect(losses).toContain('/guests/shared.dsk, also used by keepme, which lab leaves');
+});
+
+test('a copy of a domain file is no guest of the lab', async () => {
+  const { at, hosts } = await labThatIsUp();
+  const path = (name: string) => at('dom0', `${lab.firstHost.domainFiles}/${name}`);
+  writeFileSync(path('keepme'), readFileSync(path('molly')));
+  expect([...(await readExistingGuests(hosts.host('dom0'), lab)).keys()].sort()).toEqual(['frederick', 'molly']);
 });

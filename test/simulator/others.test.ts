@@ -243,14 +243,16 @@ test('an adopted image is given back by destroy, and so are a key and a configur
   expect((await world.sh('dom0', 'virsh dumpxml molly')).stdout).toContain('lab="lolcats"');
   expect(readMark(conf(world))).toEqual({ lab: 'lolcats', intact: true });
   expect((await world.sh('dom0', 'getfattr --only-values -n user.cluster-lab /guests/quorum.dsk')).stdout).toBe(
-    'lolcats',
+    '/guests/quorum.dsk:lolcats',
   );
   expect((await course(world.hosts, [destroy(lab)])).failed).toEqual([]);
   const { '/etc/cluster/fence_xvm.key': mended, '/run/cluster-lab': _, ...left } = dom0Tree(world.at('dom0', ''));
   const { '/etc/cluster/fence_xvm.key': was, ...rest } = before;
   expect(left).toEqual(rest);
   expect(mended).toBe(was?.replace('644', '600'));
-  expect((await world.sh('dom0', 'getfattr --only-values -n user.cluster-lab /guests/quorum.dsk')).stdout).toBe('dogs');
+  expect((await world.sh('dom0', 'getfattr --only-values -n user.cluster-lab /guests/quorum.dsk')).stdout).toBe(
+    '/guests/quorum.dsk:dogs',
+  );
   expect(await world.sh('dom0', 'getfattr --only-values -n user.cluster-lab /etc/cluster/fence_xvm.key')).toMatchObject(
     { code: 1 },
   );

@@ -82,6 +82,8 @@ export interface HypervisorDriver {
   domainId(host: Reader, guest: Guest): Promise<string | undefined>;
   /** What the domain of a running guest had when it started: `memory=512M vcpus=1` (hardware.ts). Undefined if lab did not record it. */
   startedWith(host: Reader, guest: Pick<Guest, 'name'>): Promise<string | undefined>;
+  /** For each of these files, the names of the domains that use it and are not this lab's. Missing if lab cannot tell. */
+  othersUsing?(host: Reader, lab: Lab, paths: readonly string[]): Promise<ReadonlyMap<string, readonly string[]>>;
   /** The network cards of each running domain on the host, by the domain's name. */
   cards(host: Reader): Promise<ReadonlyMap<string, readonly string[]>>;
   /** How the guests' processors run. Undefined if no guest is defined. Missing for hypervisors without a choice. */

@@ -20,7 +20,9 @@ network: {bridge: br0}
       read: async (argv: Argv) => {
         const line = argv.join(' ');
         const log = line.includes('guest-frederick.log') ? 'Linux version 6\nfrederick login:\n' : '';
-        const stdout = line.includes('list --all') ? ' Id   Name        State\n 3    frederick   running\n' : log;
+        const stdout = line.includes('list --all')
+          ? ' Id   Name        State\n-----\n 3    frederick   running\n'
+          : log;
         return { argv, code: line.startsWith('ping') ? 1 : 0, stdout: name === 'rei' ? stdout : '', stderr: '' };
       },
     }) as unknown as Reader;

@@ -50,6 +50,7 @@ export const virsh: Handler = (call) => {
     '--inactive',
     '--managed-save',
     '--uuid',
+    '--name',
     '--snapshots-metadata',
     '--nvram',
     '--list-shutoff',
@@ -97,6 +98,7 @@ const list: Verb = ({ world }, options) => {
     ...(options.has('--all') ? all.filter(({ id }) => id === '-') : []),
   ];
   if (options.has('--uuid')) return done(shown.map(({ uuid }) => uuid).join('\n'));
+  if (options.has('--name')) return done(shown.map(({ name }) => name).join('\n'));
   return table([['Id', 'Name', 'State'], ...shown.map(({ id, name, state }) => [id, name, state])]);
 };
 

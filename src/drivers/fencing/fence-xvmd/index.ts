@@ -1,5 +1,5 @@
 import { clusterConf, readClusterConf } from '../../../formats/cluster-conf.ts';
-import { markWords, withSeal, withoutSeal } from '../../../formats/seal.ts';
+import { markWords, withoutSeal } from '../../../formats/seal.ts';
 import type { Lab, LabOnHost } from '../../../lab/lab.ts';
 import { type Change, command, textOf } from '../../../model/change.ts';
 import { Refused } from '../../../model/errors.ts';
@@ -152,5 +152,5 @@ async function missingConf(readers: Readers, lab: Lab, cluster: ClusterOfOne): P
   const version = text === undefined ? 0 : readClusterConf(text, confPath).version;
   if (text !== undefined && withoutSeal(text) === conf(version)) return [];
   const instead = 'keep that cluster and start fence_xvmd without one (dom0Cluster: none in lab.yaml)';
-  return missingOwnFile(readers, lab, { path: confPath, mode: 0o640, text: withSeal(conf(version + 1)), instead });
+  return missingOwnFile(readers, lab, { path: confPath, mode: 0o640, text: conf(version + 1), instead });
 }

@@ -69,7 +69,7 @@ export function emulatedWithoutKvm(lab: LabOnHost, after: readonly Node[], clust
         : []),
       // Change the domain file last, because it shows that the guest uses KVM. If lab dies before, the next run finds the guest again.
       ...(usesKvm(text)
-        ? [file(domainFile, 0o644, readMark(text)?.intact ? withSeal(emulate(text)) : emulate(text), bytes)]
+        ? [file(domainFile, 0o644, readMark(text)?.intact ? withSeal(emulate(text), domainFile) : emulate(text), bytes)]
         : []),
     ]);
     // Tell the reason only once.

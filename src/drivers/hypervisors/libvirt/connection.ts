@@ -8,6 +8,35 @@ const libvirtdHint = 'is libvirtd running there? systemctl status libvirtd';
 /** The XML of a domain, and the facts in it. */
 type Definition = DomainFacts & { readonly xml: string };
 
+/** What `virsh` lists. Each part is a text with one line for each domain, except `reasons`. */
+type Listed = Readonly<Record<'reasons' | 'table' | 'uuids' | 'names', string>>;
+
+/**
+ * Splits the output of the four commands, so that no name can pass for a line of another part. The rows of the table begin below its
+ * dashes, and virsh ends each list with an empty line.
+ * @returns undefined if virsh printed something, but no table
+ */
+function partsOf(stdout: string): Listed | undefined {
+  const list = String.raw`((?:[^\n]+\n)*)\n?`;
+  const parts = new RegExp(String.raw`^([^]*?)\n-+\n${list}${list}${list}`).exec(stdout);
+  if (!parts && stdout !== '') return undefined;
+  const [, reasons = '', table = '', uuids = '', names = ''] = parts ?? [];
+  return { reasons, table, uuids, names };
+}
+
+/**
+ * Returns a function that takes the names in the table, from top to bottom, and returns the exact names. The table hides blanks around a
+ * name, so `ann ` looks like `ann` there. The list of names shows them, and has the same order. A domain may start between the two
+ * commands and change this order, so the order decides only among names that look alike.
+ */
+function exactNames(list: string): (shown: string) => string {
+  const unused = list.split('\n').filter((name) => name !== '');
+  return (shown) => {
+    const at = unused.findIndex((name) => name.replace(/^ +| +$/g, '') === shown);
+    return at === -1 ? shown : unused.splice(at, 1)[0]!;
+  };
+}
+
 export class Libvirt {
   readonly uri: string;
 
@@ -21,16 +50,19 @@ export class Libvirt {
   }
 
   /**
-   * Returns the output of three virsh commands: why each domain is off (only for QEMU), a table of the states, and the uuids.
-   * lab needs the uuids to name domains in commands, because names may have spaces, and virsh changes names that are not ASCII.
+   * Returns the output of four virsh commands: why each domain is off (only for QEMU), a table of the states, the uuids, and the names.
+   * lab needs the uuids to name domains in commands, because names may have spaces, and the table changes names that are not ASCII.
    */
-  async #list(host: Reader): Promise<string> {
+  async #list(host: Reader): Promise<Listed> {
     // Without --managed-save, virsh prints `shut off` for saved domains.
     const reasons = this.uri.startsWith('qemu') ? 'domstats --list-shutoff --state; ' : '';
-    const ran = await host.read(this.virsh(`${reasons}list --all --managed-save; list --all --uuid`));
+    const ran = await host.read(
+      this.virsh(`${reasons}list --all --managed-save; list --all --uuid; list --all --name`),
+    );
     // Exit code 127: virsh is not installed yet, so libvirt has no domains.
-    if (ran.code === 0 || ran.code === 127) return ran.stdout;
-    const why = ran.stderr.trim() || `exit code ${ran.code}`;
+    const listed = ran.code === 0 || ran.code === 127 ? partsOf(ran.stdout) : undefined;
+    if (listed) return listed;
+    const why = ran.stderr.trim() || (ran.code === 0 ? 'it printed no table' : `exit code ${ran.code}`);
     throw new LabError(`on ${host.name}: virsh list --all: ${why}`, libvirtdHint);
   }
 
@@ -39,23 +71,31 @@ export class Libvirt {
    * One `virsh list` is quicker than many `domstate`.
    */
   async states(host: Reader): Promise<ReadonlyMap<string, string>> {
-    const listed = await this.#list(host);
+    const { reasons, table, names } = await this.#list(host);
     // State 5 is VIR_DOMAIN_SHUTOFF. Reason 5 is VIR_DOMAIN_SHUTOFF_SAVED: `virsh save` wrote the memory to a file.
-    const saved = [...listed.matchAll(/^Domain: '(.+)'\n +state.state=5\n +state.reason=5$/gm)].map(([, name]) => name);
+    const saved = [...reasons.matchAll(/^Domain: '(.+)'\n +state.state=5\n +state.reason=5$/gm)].map(
+      ([, name]) => name,
+    );
     // The columns are id, name and state. A state has one or two words.
-    const rows = [...listed.matchAll(/^ *(\d+|-) +(\S.*?) +(\S+(?: \S+)?) *$/gm)];
+    const rows = [...table.matchAll(/^ *(\d+|-) +(\S.*?) +(\S+(?: \S+)?) *$/gm)];
     const stateOf = (id: string, name: string, state: string) => {
       if (state !== 'shut off') return state;
       // A domain that is shut off but still has an id is dying: Xen still uses its disks and its bridge port (seen with libvirt 9.0).
       if (id !== '-') return 'dying';
       return saved.includes(name) ? savedToFile : state;
     };
-    return new Map(rows.map(([, id = '', name = '', state = '']) => [name, stateOf(id, name, state)]));
+    const exactName = exactNames(names);
+    return new Map(
+      rows.map(([, id = '', shown = '', state = '']) => {
+        const name = exactName(shown);
+        return [name, stateOf(id, name, state)];
+      }),
+    );
   }
 
   /** Each domain except dom0, by name. One virsh process prints them all, because starting virsh is slow. */
   async definitions(host: Reader, which: 'defined' | 'running' = 'defined'): Promise<ReadonlyMap<string, Definition>> {
-    const uuids = (await this.#list(host)).match(/^[\da-f]{8}-[\da-f-]{27}$/gm) ?? [];
+    const uuids = (await this.#list(host)).uuids.match(/^[\da-f]{8}-[\da-f-]{27}$/gm) ?? [];
     // The uuid of dom0 has only zeros.
     const guests = uuids.filter((uuid) => /[1-9a-f]/.test(uuid));
     if (guests.length === 0) return new Map();

@@ -80,7 +80,7 @@ export function libvirtDriver(libvirt: Libvirt, { freeMemory, refuseUnknown, clu
     const current = definitions.get(name);
     const text = textOf(bytes);
     if (text === undefined) throw new NotYet(`4.domain-file-${name}`);
-    const mark = { lab: lab.name, guest: name, given: givenTo(lab, guest) };
+    const mark = { lab: lab.name, guest: name, uuid: guest.uuid, given: givenTo(lab, guest) };
     const log = `<log file='${lab.firstHost.consoles}/guest-${name}.log' append='on'/>`;
     const wanted = withLabMark(text, mark).replace("<serial type='pty'/>", `<serial type='pty'>${log}</serial>`);
     if (cluster) return cluster.missing(host, lab, guest, wanted);
@@ -130,6 +130,13 @@ export function libvirtDriver(libvirt: Libvirt, { freeMemory, refuseUnknown, clu
       const running = [...(await libvirt.definitions(host, 'running'))];
       const cardsIn = (xml: string) => [...xml.matchAll(/<interface [^]*?<target dev='([^']+)'/g)];
       return new Map(running.map(([name, { xml }]) => [name, cardsIn(xml).map(([, device = '']) => device)]));
+    },
+    async othersUsing(host, lab, paths) {
+      const others = [...(await libvirt.definitions(host)).values()].filter(({ mark }) => mark?.lab !== lab.name);
+      // The XML names a disk in an attribute, and a kernel as the text of an element.
+      const usersOf = (path: string) =>
+        others.filter(({ xml }) => xml.includes(`'${path}'`) || xml.includes(`>${path}<`));
+      return new Map(paths.map((path) => [path, usersOf(path).map(({ name }) => name)]));
     },
     startedWith: async (host, { name }) => (await libvirt.definitions(host, 'running')).get(name)?.mark?.given,
     copy: ['--reflink=auto', '--sparse=always'],

@@ -4,7 +4,9 @@ import { editDomainFile } from '../../../formats/domain-file.ts';
 import { readMark } from '../../../formats/seal.ts';
 import { writeVif } from '../../../formats/vif-spec.ts';
 import type { Guest } from '../../../lab/lab.ts';
+import { filterAsync } from '../../../model/at-once.ts';
 import { command, textOf } from '../../../model/change.ts';
+import type { Reader } from '../../../model/host.ts';
 import { step } from '../../../steps/step.ts';
 import { rpms } from '../../rpms.ts';
 import { type DomainTool, domainsBy } from '../domains.ts';
@@ -18,6 +20,9 @@ import { xmStates } from './xm-list.ts';
 
 const domainFiles = '/etc/xen';
 
+/** The lab whose mark a domain file has. */
+const ownerOf = async (host: Reader, path: string) => readMark(textOf(await host.readFile(path)) ?? '', path)?.lab;
+
 const xm: DomainTool = {
   freeMemory: (host) => freeMemoryOf(host, ['xm', 'info']),
   argv(verb, { name, domainFile }) {
@@ -29,7 +34,7 @@ const xm: DomainTool = {
     const [states, file] = await Promise.all([xmStates(host), host.stat(`${domainFiles}/${name}`)]);
     return states.get(name) ?? (file && 'shut off');
   },
-  ownerOf: async (host, { domainFile }) => readMark(textOf(await host.readFile(domainFile)) ?? '')?.lab,
+  ownerOf: (host, { domainFile }) => ownerOf(host, domainFile),
   refuseOthers,
 };
 
@@ -107,8 +112,10 @@ vif = [ "${writeVif(network)}" ]
       // Skip names with other characters, because the names become parts of paths below.
       const running = [...(await xmStates(host)).keys()].filter((name) => /^[\w.-]+$/.test(name));
       const names = running.filter((name) => (only ? name === only.name : name !== 'Domain-0'));
-      const texts = await Promise.all(names.map((name) => host.readFile(`${domainFiles}/${name}`)));
-      const ownDomains = names.filter((_, n) => readMark(textOf(texts[n]) ?? '')?.lab === lab.name);
+      const ownDomains = await filterAsync(
+        names,
+        async (name) => (await ownerOf(host, `${domainFiles}/${name}`)) === lab.name,
+      );
       const installer = only ? undefined : await installerOn(host);
       return [
         ...ownDomains.map((name) => command(['xm', 'destroy', name], { destroys: `what runs in ${name}` })),

@@ -41,7 +41,7 @@ async function domainsInFiles(dom0: Reader, lab: Lab) {
     if (stat?.kind !== 'file' || stat.size >= 65_536) return [];
     const text = textOf(await dom0.readFile(path)) ?? '';
     const value = (key: string) => new RegExp(`^${key}\\s*=\\s*["']([^"']+)`, 'm').exec(text)?.[1];
-    const [name, uuid, owner] = [value('name'), value('uuid'), readMark(text)?.lab];
+    const [name, uuid, owner] = [value('name'), value('uuid'), readMark(text, path)?.lab];
     if (name === undefined || owner === lab.name) return [];
     // Skips MACs in comments.
     const macs = text.match(/(?<=^[^#]*\bmac=)[\da-f:]+/gim) ?? [];

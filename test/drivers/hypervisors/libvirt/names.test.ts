@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
 import { Libvirt } from '../../../../src/drivers/hypervisors/libvirt/connection.ts';
+import { readDomainXml } from '../../../../src/formats/domain-facts.ts';
 import type { Reader } from '../../../../src/model/host.ts';
 
-/** A host where virsh prints this for `list --all --managed-save; list --all --uuid`. */
+/** A host where virsh prints this for `list --all --managed-save; list --all --uuid; list --all --name`. */
 const hostWith = (stdout: string) => ({ read: async () => ({ code: 0, stdout, stderr: '' }) }) as unknown as Reader;
 const libvirt = new Libvirt('qemu:///system');
 
@@ -53,4 +54,26 @@ test('libvirt before 5.0 leaves one space after a long name', async () => {
   );
 
   expect([...states.values()]).toEqual(['shut off', 'in shutdown']);
+});
+
+test('a guest that runs is not taken for a domain whose name differs only by blanks, or looks like a row', async () => {
+  const uuids = [1, 2, 3, 4].map((n) => `6c0f7a0e-1111-4222-8333-44444444444${n}\n`).join('');
+  const table = ` Id   Name             State
+-------------------------------
+ 1    ann              running
+ -     ann             paused
+ -    - ann shut off   shut off
+ -    ann              shut off
+`;
+  const states = await libvirt.states(hostWith(`${table}\n${uuids}\nann\n ann\n- ann shut off\nann \n\n`));
+  expect([...states]).toEqual([
+    ['ann', 'running'],
+    [' ann', 'paused'],
+    ['- ann shut off', 'shut off'],
+    ['ann ', 'shut off'],
+  ]);
+});
+
+test.each(['ann ', ' ann', 'ann\u00a0'])('the name %j in the XML of a domain is not ann', (name) => {
+  expect(readDomainXml(`<domain><name>${name}</name></domain>`).name).toBe(name);
 });
