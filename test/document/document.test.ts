@@ -59,7 +59,7 @@ describe.sequential('the run', () => {
     // The first line says whose it is. The cookbook's page shows molly's; frederick's follows from it.
     const [owner, ...molly] = dom0('etc/xen/molly').split('\n');
     expect(owner).toMatch(
-      /^# This guest belongs to the lab lolcats \(seal [0-9a-f]{16}\): node 2, 192\.168\.77\.11, 00:16:3e:00:cf:fe\.$/,
+      /^# This guest belongs to the lab lolcats \(seal [0-9a-f]{16}, path [0-9a-f]{8}\): node 2, 192\.168\.77\.11, 00:16:3e:00:cf:fe\.$/,
     );
     expect(molly.join('\n')).toBe(`# name = "Default"
 # Must match domain file name
