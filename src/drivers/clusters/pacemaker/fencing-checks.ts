@@ -11,12 +11,14 @@ import {
   type Result,
   unknown,
 } from '../../../checks/check.ts';
+import { quote } from '../../../hosts/quote.ts';
 import { firstGuest, type Lab, type LabOnHost } from '../../../lab/lab.ts';
 import type { Readers } from '../../../model/step.ts';
 import type { FenceAgent } from '../../fencing/fencing-driver.ts';
-import { isFalse, missingFromCib, property, valuesIn } from './cib.ts';
+import { configurationOf, isFalse, missingFromCib, property, valuesIn } from './cib.ts';
 import { type ClusterState, crmMon } from './crm-mon.ts';
 import { fencerIsLost, restart } from './fencer.ts';
+import { devicesOutside } from './users-devices.ts';
 import { fencingResources, wantedFencing } from './wanted-resources.ts';
 
 const configureIt = chaptersAgain('configure fencing as lab does', '9');
@@ -24,6 +26,13 @@ const configureIt = chaptersAgain('configure fencing as lab does', '9');
 /** The cure that sets a property of the cluster. `lab up` does not change existing values, because people may have set them. */
 const set = (lab: Lab, name: string, value: string): Cure =>
   commandCure(`set ${name}`, firstGuest(lab).name, ['crm_attribute', '--name', name, '--update', value]);
+
+/** The cure that removes a fence device of people. `lab doctor --fix` does not run it, because lab did not make the device. */
+function removal(lab: Lab, id: string): Cure {
+  const xpath = `//configuration//*[@id="${id}" or @rsc="${id}" or contains(concat(",", @devices, ","), ",${id},")]`;
+  const command = quote(['cibadmin', '--delete-all', '--force', '--xpath', xpath]);
+  return { says: 'remove the device with its constraints and levels', command, where: firstGuest(lab).name };
+}
 
 /** Checks the cluster's configuration and state. Both come from the first guest on which pacemaker runs. */
 const pacemakerCheck = (
@@ -65,6 +74,8 @@ export const fencingRuns = (lab: LabOnHost, agents: readonly FenceAgent[]): Chec
       const says = 'fencing is switched off in the cluster (stonith-enabled)';
       return broken(saw, { name: 'stonith-disabled', says, cure: set(lab, 'stonith-enabled', 'true') });
     }
+    const [outside] = devicesOutside(lab, configurationOf(cib));
+    if (outside) return broken(saw, { name: 'device-outside', says: outside.why, cure: removal(lab, outside.id) });
     // `missingFromCib` returns lines of XML. Ignore delays and timeouts here, because delaysAndTimeOuts (below) reports them.
     const missing = missingFromCib(cib, wantedFencing(lab, agents, cib)).find(
       (line) => !/^<op |delay|timeout/.test(line),

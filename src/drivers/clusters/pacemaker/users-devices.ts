@@ -76,11 +76,12 @@ export function deviceOf(root: Element, at: Element): Device | undefined {
   return { id: at.attributes.id ?? '', agent: type, options, meta, start: at.start };
 }
 
-/** Says for each fence device of a `<configuration>` that may switch a machine outside the lab, why. */
-export const devicesOutside = (lab: Lab, root: Element): readonly string[] =>
+/** The fence devices of a `<configuration>` that may switch a machine outside the lab, each with the reason. */
+export const devicesOutside = (lab: Lab, root: Element): readonly { readonly id: string; readonly why: string }[] =>
   within(root).flatMap((at) => {
     const device = deviceOf(root, at);
-    return (device && whyOutside(lab, device)) ?? [];
+    const why = device && whyOutside(lab, device);
+    return device && why ? { id: device.id, why } : [];
   });
 
 /** The sets of options that no resource needs after lab has replaced the devices. Those of templates and groups may contain passwords, too. */

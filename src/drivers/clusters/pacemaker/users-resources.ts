@@ -89,12 +89,12 @@ async function runAll(host: Host, lab: Lab, agents: readonly FenceAgent[]): Prom
   const needed = [wantedFencing(lab, agents, cib), ...(lab.storage ? [wantedStorage(lab, lab.storage)] : [])];
   const [damage] = needed.flatMap((wanted) => missingFromCib(cib, wanted));
   const earlier = devicesOutside(lab, parseXml(before.stdout, 'configuration', 'cibadmin -Q'));
-  const outside = devicesOutside(lab, configurationOf(cib)).find((one) => !earlier.includes(one));
+  const outside = devicesOutside(lab, configurationOf(cib)).find(({ why }) => !earlier.some((one) => one.why === why));
   if (code === 0 && damage === undefined && outside === undefined) return;
   await mustRun(host, [...cibadmin, '--replace', '--xml-pipe'], { input: before.stdout });
   if (outside !== undefined) {
     const hint = `the commands have run, and the cluster has its earlier configuration again. Now ${replaceInXml}`;
-    throw badInput(lab.resources?.name ?? '', outside, hint);
+    throw badInput(lab.resources?.name ?? '', outside.why, hint);
   }
   const hint =
     'the cluster has its earlier configuration again. Correct the file, then run lab up: all commands run again, so each must also work if its resource exists (pcs resource config ID || pcs resource create ID …)';

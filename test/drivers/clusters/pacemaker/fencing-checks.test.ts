@@ -71,3 +71,10 @@ test.each([
   const found = await finding('delays and time-outs', guestWith({ cib }));
   expect(found).toMatchObject({ cause: { name, says: expect.stringMatching(says) } });
 });
+
+test('lab doctor names a fence device outside the lab that somebody added', async () => {
+  const cib = wanted.replace('</resources>', '<primitive id="cloud" class="stonith" type="fence_aws"/>$&');
+  expect(await finding('fencing resources', guestWith({ cib }))).toMatchObject({
+    cause: { name: 'device-outside', says: expect.stringContaining('cloud (fence_aws)') },
+  });
+});

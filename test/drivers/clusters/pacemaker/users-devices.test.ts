@@ -89,6 +89,12 @@ test('a replaced device keeps its id, nodes, delay, constraints and levels, and 
   expect(cib).not.toMatch(/hunter2|10\.99|production|ipmilan|watchdog/);
 });
 
+test('a replaced device is of the kind that lab.yaml names, and of the next kind if it has several nodes', () => {
+  const cib = sent(exported, 'fencing: {device: [ipmi, pdu], replace: true}');
+  expect(cib).toContain('id="bmc-db2-instance_attributes-ip" name="ip" value="192.168.77.252"');
+  expect(cib).toContain('id="vcenter-instance_attributes-pcmk_host_map" name="pcmk_host_map" value="db1:1;db2:2"');
+});
+
 test('a device that lab cannot replace is an error with its place', () => {
   expect(() => sent(exported, 'fencing: {device: ipmi, replace: true}')).toThrow(
     /^own:41:7: .* vcenter for several nodes/,
