@@ -150,7 +150,8 @@ async function configureSsh(): Promise<void> {
 
 export async function makeHost(): Promise<void> {
   mkdirSync(join(directory, 'bin'), { recursive: true });
-  writeFileSync(box, 'name: kvmhost\nhypervisor: kvm\nhost: sandbox\nguests: {unused: {}}\n');
+  // Without `lan`, the routes of the sandbox would hide the way to the office.
+  writeFileSync(box, 'name: kvmhost\nhypervisor: kvm\nhost: sandbox\nguests: {unused: {}}\nnetwork: {lan: true}\n');
   expectDone(await run(['sandbox', 'up', '--file', box]));
   await onHost(others);
   await configureSsh();
