@@ -74,8 +74,6 @@ export const fencingRuns = (lab: LabOnHost, agents: readonly FenceAgent[]): Chec
       const says = 'fencing is switched off in the cluster (stonith-enabled)';
       return broken(saw, { name: 'stonith-disabled', says, cure: set(lab, 'stonith-enabled', 'true') });
     }
-    const [outside] = devicesOutside(lab, configurationOf(cib));
-    if (outside) return broken(saw, { name: 'device-outside', says: outside.why, cure: removal(lab, outside.id) });
     // `missingFromCib` returns lines of XML. Ignore delays and timeouts here, because delaysAndTimeOuts (below) reports them.
     const missing = missingFromCib(cib, wantedFencing(lab, agents, cib)).find(
       (line) => !/^<op |delay|timeout/.test(line),
@@ -86,6 +84,8 @@ export const fencingRuns = (lab: LabOnHost, agents: readonly FenceAgent[]): Chec
       if (missing.startsWith('<primitive')) return because('fencing-resource-missing');
       return missing.startsWith('<rsc_location') ? because('fencing-on-itself') : because('fencing-parameters-differ');
     }
+    const [outside] = devicesOutside(lab, configurationOf(cib));
+    if (outside) return broken(saw, { name: 'device-outside', says: outside.why, cure: removal(lab, outside.id) });
     const [stopped] = stoppedFencing(lab, agents, state);
     if (stopped !== undefined) {
       const cleanup = `lab ssh ${lab.guests[0]?.name} -- crm_resource --cleanup --resource ${stopped}`;
