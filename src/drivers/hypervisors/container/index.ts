@@ -22,7 +22,7 @@ const withLeader = (name: string, run: string): Argv => [
  * the others. script(1) makes a terminal in the container, which login(1) needs. socat(1) ends at Ctrl-], as `virsh console` does.
  */
 const openConsole = `export leader size="$(stty size | sed 's/ / cols /')" &&
-export enter='nsenter --target "$leader" ${namespaces.join(' ')} script -qec "stty rows $size; exec login -f root" /dev/null' &&
+export enter='nsenter --target "$leader" ${namespaces.join(' ')} script -qec "stty sane rows $size; exec login -f root" /dev/null' &&
 exec socat -t 0 STDIO,rawer,escape=0x1d 'SYSTEM:eval exec $enter,pty,rawer,setsid,ctty,stderr'`;
 
 const kvm = kvmWith({
