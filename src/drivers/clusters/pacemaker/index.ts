@@ -160,8 +160,20 @@ for second in $(seq 600); do crm_mon -1 --output-as=xml | grep -q 'status="pendi
     );
     const pacemakers = startedOnAll(present, 'pacemaker', [quorate]);
     const online = allOnline('without.online', present, first.name, pacemakers);
-    const mounted = lab.storage ? [allMounted('without.mounted', present, first, [online])] : [];
-    return [...corosync, quorate, ...pacemakers, online, ...mounted];
+    // A guest that `lab up` starts before this fencing would be fenced just after it has joined.
+    const fenced = awaited(
+      { id: 'without.fenced', title: 'Wait until the cluster knows who is off', on: first.name, after: [online] },
+      { timeoutMs: 180_000, hint: 'to see whether fencing works: lab doctor' },
+      async ({ host }) => {
+        const view = await crmMon(host);
+        if (!view) return 'pacemaker does not answer';
+        const isAbsent = (name: string) => !present.some((guest) => guest.name === name);
+        const open = [...view.online, ...(view.unclean ?? [])].filter(isAbsent);
+        return open.length > 0 ? `not fenced yet: ${open.join(', ')}` : undefined;
+      },
+    );
+    const mounted = lab.storage ? [allMounted('without.mounted', present, first, [fenced])] : [];
+    return [...corosync, quorate, ...pacemakers, online, fenced, ...mounted];
   },
 
   storage: pacemakerStorage,
