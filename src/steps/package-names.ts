@@ -23,6 +23,7 @@ export const packageNames: Readonly<Record<string, Row>> = {
   'libvirt-clients': ['/usr/bin/virsh', 'libvirt-client', 'libvirt-client', 'libvirt'],
   'libvirt-daemon-system': ['/usr/sbin/libvirtd', 'libvirt-daemon-kvm', 'libvirt-daemon-qemu', 'libvirt'],
   mmdebstrap: ['/usr/bin/mmdebstrap', 'mmdebstrap', '', ''],
+  netbase: ['/etc/hosts', 'setup', 'netcfg', 'filesystem'],
   'openssh-client': ['/usr/bin/ssh', 'openssh-clients', 'openssh-clients', 'openssh'],
   'pacemaker-cli-utils': ['/usr/sbin/crm_mon', 'pacemaker-cli', 'pacemaker-cli', ''],
   'perl-base': ['/usr/bin/perl', 'perl-interpreter', 'perl-base', 'perl'],

@@ -17,6 +17,8 @@ import { boxStarted } from './start.ts';
 export const boxTools = ({ isRoot, buildsImages }: Machine, images: readonly Image[]): readonly string[] => [
   ...(buildsImages ? ['mmdebstrap', 'debian-archive-keyring', 'e2fsprogs'] : []),
   ...['slirp4netns', 'iproute2', 'procps', 'openssh-client'],
+  // It makes /etc/hosts, over which lab test mounts the names of the guests.
+  'netbase',
   ...(isRoot ? [] : ['uidmap']),
   ...(buildsImages && images.some(({ install }) => install.by === 'cloud') ? ['curl', 'qemu-utils', 'fuse2fs'] : []),
 ];
