@@ -47,16 +47,15 @@ Examples:
 Exit codes: 0 done or nothing to do; 1 a step or a test failed; 2 bad input, nothing changed;
             3 the cluster for a test did not start; 4 another run holds the lab; 130 interrupted (lab up resumes).`;
 
-async function program(argv: readonly string[]): Promise<Command> {
+/** The command `lab`. @param isNeeded whether to load the file of a command. The others have only a name and a description */
+export async function program(isNeeded: (name: string) => boolean): Promise<Command> {
   const lab = new Command('lab')
     .description('Turns one machine into a virtual-machine cluster with working fencing.')
     .version(version)
     .showSuggestionAfterError()
     .addHelpText('after', help);
-  // One of these words is the name of the command: `lab up`, `lab help up` or `lab completion words -- up`.
-  const called = argv.slice(2, 6);
   for (const [name, [description, load]] of Object.entries(commands)) {
-    const command = called.includes(name) ? (await load()).command : new Command();
+    const command = isNeeded(name) ? (await load()).command : new Command();
     lab.addCommand(command.name(name).description(description));
   }
   return lab;
@@ -73,13 +72,15 @@ export async function main(argv: readonly string[]): Promise<void> {
   for (const stream of [process.stdout, process.stderr]) {
     stream.on('error', outputFailed);
     cleanAll(stream);
+    readingLine.giveWayTo(stream);
   }
   // Node itself would print the error with its control characters. `cleanAll` above removes them.
   process.on('uncaughtException', (error) => {
     process.stderr.write(`${inspect(error)}\n`);
     process.exit(1);
   });
-  const lab = await program(argv);
+  // One of these words is the name of the command: `lab up`, `lab help up` or `lab completion words -- up`.
+  const lab = await program((name) => argv.slice(2, 6).includes(name));
   prepare(lab);
   try {
     await lab.parseAsync(argv);

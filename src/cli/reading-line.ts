@@ -42,8 +42,10 @@ function show(): void {
 }
 
 function erase(): void {
-  if (isVisible) withCursor(process.stderr).write('\x1b[K');
+  if (!isVisible) return;
+  // First, because the write below calls this function again (`giveWayTo`).
   isVisible = false;
+  withCursor(process.stderr).write('\x1b[K');
 }
 
 /** Shows on stderr which hosts lab is reading, and for how long. */
@@ -57,6 +59,14 @@ export const readingLine = {
     return () => {
       reads.splice(reads.indexOf(host), 1);
       if (reads.length === 0) erase();
+    };
+  },
+  /** Erases the line before each write to a stream. Otherwise a short text would leave the end of the line on the screen. */
+  giveWayTo(stream: NodeJS.WriteStream): void {
+    const write = stream.write.bind(stream) as (...args: readonly unknown[]) => boolean;
+    stream.write = (...args: readonly unknown[]) => {
+      erase();
+      return write(...args);
     };
   },
   /** Hides the line while lab prints other output. */

@@ -65,13 +65,13 @@ export function trialRun(lab: LabOfNodes, trial: FenceTrial) {
   };
 }
 
-/** The report as data and as text. If `lab up` did not bring all guests back, the trial has not passed. */
+/** The report. If `lab up` did not bring all guests back, the trial has not passed. */
 function reportOf(scene: Scene, { name, says, victims }: FenceTrial, results: readonly Evidence[], at: Date) {
   const { fenced, ...measured } = scene.measured;
   const isOver = results.length === 2;
   const verdicts = results.map((result) => (result.layer ? `${result.layer}: ${result.says}` : result.says));
   // `lab fence-test --json` prints this report, so its keys must not be renamed.
-  const report = {
+  return {
     lab: scene.lab.name,
     at: at.toISOString(),
     ordeal: name,
@@ -84,9 +84,6 @@ function reportOf(scene: Scene, { name, says, victims }: FenceTrial, results: re
     measured,
     transcript: scene.transcript,
   };
-  const lines = [says, report.verdict, ...report.transcript].map((line) => `  ${line}\n`);
-  const text = `${name}: ${report.passed ? 'passed' : 'FAILED'} (${report.at})\n${lines.join('')}`;
-  return { report, text };
 }
 
 /** Makes the fault happen, and watches what the cluster does. */
@@ -116,7 +113,7 @@ async function begin(scene: Scene, { says, begin, requested }: FenceTrial): Prom
     const { code, stderr, stdout } = requested?.direct
       ? await driversFor(scene.lab).fencing.run(scene.host(name), argv)
       : await scene.host(name).run(argv, { timeoutMs: clusterTimeoutMs });
-    const answer = `ended with ${code}: ${(stderr || stdout).trim()}`;
+    const answer = [`ended with ${code}`, (stderr || stdout).trim()].filter(Boolean).join(': ');
     if (requested) scene.mark('answeredMs', `${argv[0]} ${answer}`);
     if (code !== 0) throw new Failed(requested ? 'fencing' : 'beginning', `${brief(argv.join(' '))} ${answer}`);
   }

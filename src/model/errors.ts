@@ -102,6 +102,7 @@ export function brief(command: string): string {
 export class CommandFailed extends LabError {
   readonly host: string;
   readonly code: number;
+  readonly stderr: string;
   /** @param failure `argv` is the command, or its purpose as one string */
   constructor(failure: { host: string; argv: readonly string[]; code: number; stderr: string; hint?: string }) {
     const lastLines = failure.stderr.trimEnd().split('\n').slice(-8).join('\n    ');
@@ -111,6 +112,7 @@ export class CommandFailed extends LabError {
     );
     this.host = failure.host;
     this.code = failure.code;
+    this.stderr = failure.stderr;
   }
 }
 

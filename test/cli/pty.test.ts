@@ -39,6 +39,7 @@ test('on a terminal, chapters collapse and a summary is left', async () => {
   expect(screen).toMatch(/9 The cluster/);
   expect(screen).toMatch(/\d+ changed, \d+ up to date, in /);
   expect(screen).not.toContain('[object');
+  expect(screen).not.toContain('\\u001b');
 });
 
 test.each(['stty rows 0 cols 0', 'stty cols 0', 'unset TERM', 'export TERM=', 'export TERM=dumb'])(

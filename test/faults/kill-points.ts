@@ -36,7 +36,7 @@ export type Which = FromNothing | 'quorum disk' | 'document’s quorum disk' | '
 
 /** How many changes each lab has: a point beyond them would prove nothing, and one short of them would miss some. */
 export const points: Readonly<Record<Which, number>> = {
-  default: 134,
+  default: 138,
   document: 88,
   'quorum disk': 139,
   'document’s quorum disk': 89,

@@ -13,6 +13,7 @@ import { json, labCommand, resumeCommand, type WhichLab } from '../options.ts';
 import { showsColours, withColours } from '../terminal.ts';
 import { askForOutsideFiles } from '../outside-files.ts';
 import { runChapters } from '../run.ts';
+import { wrapped } from '../wrapped.ts';
 import { runAtWork, showRunAtWork } from '../run-at-work.ts';
 
 export const command = labCommand(`
@@ -112,5 +113,5 @@ const words = {
 function line({ state, layer, saw, proves }: Finding, width: number, paint: Paint): string {
   const [word, colour] = words[state];
   const text = tidy(saw).replaceAll('\n', ' ') + (proves ? ` ${paint('dim', `(${proves})`)}` : '');
-  return `  ${paint(colour, word.padEnd(7))}  ${layer.padEnd(width)}  ${text}`;
+  return wrapped(`  ${paint(colour, word.padEnd(7))}  ${layer.padEnd(width)}  `, text);
 }

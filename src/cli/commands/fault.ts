@@ -5,12 +5,13 @@ import { driversFor, machinesInstead } from '../../drivers/index.ts';
 import { faults } from '../../faults/all.ts';
 import { commandsOf, faultsOn } from '../../faults/begun.ts';
 import { type Fault, takesResource } from '../../faults/fault.ts';
-import { badInput, ifReachable, LabError } from '../../model/errors.ts';
+import { badInput, CommandFailed, ifReachable, LabError } from '../../model/errors.ts';
 import { mustRun } from '../../model/must-run.ts';
 import { type Context, openContext } from '../context.ts';
 import { labCommand, subcommand, time, type WhichLab } from '../options.ts';
 import { assertOurs } from '../run.ts';
 import { assertResource, quorateView } from '../wait-for-view.ts';
+import { wrapped } from '../wrapped.ts';
 import { command as random } from './fault-random.ts';
 
 export const command = labCommand(`
@@ -63,11 +64,13 @@ async function begin(name: string, fault: Fault, called: Command): Promise<void>
   } catch (error) {
     // The fault may have begun on some of the hosts.
     for (const [host, argv] of commands.end) await hosts.host(host).run(argv);
-    throw error;
+    if (!(error instanceof CommandFailed)) throw error;
+    const why = error.stderr.trim() || `exit code ${error.code}`;
+    throw new LabError(`${name} did not begin on ${error.host}: ${why}`, fault.needs && `it needs ${fault.needs}`);
   }
   // The cluster does not react to the fault of a guest with `cluster: false`.
   const isOutside = lab.guests.some((guest) => !guest.cluster && words.includes(guest.name));
-  process.stdout.write(`${says}\n${isOutside ? '' : `What to see: ${fault.see}\n`}`);
+  process.stdout.write(`${says}\n${isOutside ? '' : `${wrapped('What to see: ', fault.see)}\n`}`);
 }
 
 /** Where a resource is promoted, or else runs. @throws BadInput if there is no such resource; LabError if it does not run */
@@ -87,7 +90,9 @@ async function end(_: unknown, called: Command): Promise<void> {
 }
 
 async function list(_: unknown, called: Command): Promise<void> {
-  const lines = Object.entries(faults).map(([name, { takes, does }]) => `  ${`${name} ${takes}`.padEnd(32)}${does}\n`);
+  const lines = Object.entries(faults).map(
+    ([name, { takes, does }]) => `${wrapped(`  ${`${name} ${takes}`.padEnd(32)}`, does)}\n`,
+  );
   process.stdout.write(`What can go wrong:\n${lines.join('')}`);
   // A fault can be on several hosts, and each of them reports it. The set contains it once.
   const now = new Set((await presentFaults(called)).map(({ says }) => `  ${says}\n`));

@@ -11,6 +11,7 @@ import { type Context, openContext } from '../context.ts';
 import { json, labCommand, splitHost } from '../options.ts';
 import { askConsent } from '../questions.ts';
 import { assertOurs, type RunChoices, runChapters } from '../run.ts';
+import { wrapped } from '../wrapped.ts';
 import { onStartedHosts } from '../started-hosts.ts';
 
 export const command = labCommand(`
@@ -85,18 +86,31 @@ async function realFenceTest(context: Context, options: RunChoices & TrialChoice
     const asking = { ...choices, yes: false, losses: `lab up removes from ${lab.name}` };
     return runChapters(newContext, [back], asking, 'lab up');
   });
-  const { report, text } = run.report(at);
+  const report = run.report(at);
   const path = join(context.state, 'reports', `${report.at.replaceAll(/[:.]/g, '-')}-${report.ordeal}`);
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
   writeFileSync(`${path}.json`, `${JSON.stringify(report, null, 2)}\n`);
-  writeFileSync(`${path}.txt`, text);
+  writeFileSync(
+    `${path}.txt`,
+    storyOf(report, (prefix, text) => prefix + text),
+  );
   process.stdout.write(
     options.json
       ? `${JSON.stringify({ event: 'report', ...report, path: `${path}.json` })}\n`
-      : `\n${text}Report: ${path}.txt, ${path}.json\n`,
+      : `\n${storyOf(report, wrapped)}Report: ${path}.txt, ${path}.json\n`,
   );
   return code || repaired;
 }
+
+/** What happened in a fence trial, as text. @param line writes a text after a prefix */
+function storyOf(report: Report, line: (prefix: string, text: string) => string): string {
+  const { ordeal, passed, at, verdict, transcript } = report;
+  const timeWidth = '1234.5 s  '.length;
+  const events = transcript.map((event) => line(`  ${event.slice(0, timeWidth)}`, event.slice(timeWidth)));
+  return [`${ordeal}: ${passed ? 'passed' : 'FAILED'} (${at})`, line('  ', verdict), ...events, ''].join('\n');
+}
+
+type Report = ReturnType<ReturnType<typeof trialRun>['report']>;
 
 /**
  * Checks that `lab up` has nothing to do. lab runs it after the trial to bring the fenced guest back, and it must not change anything else.

@@ -1,0 +1,13 @@
+import { stripVTControlCharacters } from 'node:util';
+import wrapAnsi from 'wrap-ansi';
+
+/**
+ * Writes `text` after `prefix`. On a terminal, the text breaks between words, and its further lines begin below its first one. In a pipe it stays one
+ * line. Never use this for a command, because people copy commands.
+ */
+export function wrapped(prefix: string, text: string, { isTTY, columns }: NodeJS.WriteStream = process.stdout): string {
+  const indent = ' '.repeat(stripVTControlCharacters(prefix).length);
+  const room = columns - indent.length;
+  if (!isTTY || room < 20) return prefix + text;
+  return prefix + wrapAnsi(text, room).replaceAll('\n', `\n${indent}`);
+}
