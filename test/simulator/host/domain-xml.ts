@@ -1,4 +1,5 @@
 import { randomBytes, randomUUID } from 'node:crypto';
+import { remembered } from './remembered.ts';
 import { children, parse, XmlElement, XmlText } from './xml.ts';
 
 interface Hardware {
@@ -37,9 +38,12 @@ function kibibytes(element: XmlElement | undefined): number {
   return Number(element?.text ?? 0) * (units[element?.attributes.unit || 'KiB'] ?? Number.NaN);
 }
 
+/** Each command that reaches a guest reads all domains. */
+const parseOnce = remembered(parse);
+
 /** @throws Error if libvirt would refuse to define the domain */
 export function readDomain(xml: string): Domain {
-  const root = parse(xml);
+  const root = parseOnce(xml);
   if (root.name !== 'domain') throw new Error('XML error: unexpected root element');
   const text = (name: string) => children(root, name)[0]?.text.trim() ?? '';
   const devices = children(root, 'devices')[0];

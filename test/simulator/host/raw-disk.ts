@@ -26,7 +26,9 @@ export const cmp: Handler = ({ world, machine, args }) => {
   if (other !== '/dev/zero' || !(count > 0)) throw new BadUsage('simulated with -n COUNT FILE /dev/zero only');
   const bytes = bytesOn(world, machine, path, 0, count);
   if (!bytes) return fail(2, `cmp: ${path}: No such file or directory`);
-  const differs = bytes.findIndex((byte) => byte !== 0);
+  // Buffer.compare is much faster than a search, and most disks are blank.
+  const isBlank = Buffer.compare(bytes, Buffer.alloc(bytes.length)) === 0;
+  const differs = isBlank ? -1 : bytes.findIndex((byte) => byte !== 0);
   if (differs < 0 && bytes.length < count) return fail(1, `cmp: EOF on ${path} after byte ${bytes.length}, line 1`);
   if (differs < 0) return ok();
   return { code: 1, stdout: `${path} /dev/zero differ: byte ${differs + 1}, line 1\n` };

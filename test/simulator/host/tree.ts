@@ -20,6 +20,12 @@ export interface Mounted {
   root(): string;
 }
 
+/** Real paths that are directories, and no links. Most paths begin with the same directories, so this saves most calls of lstat(2). */
+const directories = new Set<string>();
+
+/** Call this whenever a link may have replaced a directory: before each command, and after a removal. */
+export const forgetDirectories = (): void => directories.clear();
+
 /**
  * The files of one machine, in a real directory. Links never lead out of this directory. Mounts are not real: a path
  * below a mount point leads to another directory. Every file that is written gets the simulated time, in whole seconds.
@@ -59,7 +65,7 @@ export class Tree {
     if (name === '' || name === '.') return parent;
     if (name === '..') return parent.slice(0, Math.max(0, parent.lastIndexOf('/')));
     const place = this.#locate(`${parent}/${name}`);
-    if (!lstat(place)?.isSymbolicLink()) return `${parent}/${name}`;
+    if (!isLink(place)) return `${parent}/${name}`;
     if (links >= 40) throw new Error(`${path}: Too many levels of symbolic links`);
     const target = readlinkSync(place);
     return this.#resolve(target.startsWith('/') ? target : `${parent}/${target}`, links + 1);
@@ -73,7 +79,10 @@ export class Tree {
 
   stat(path: string): Stats | undefined {
     if (this.#hides(path)) return undefined;
-    return guarded(() => lstat(this.real(path)));
+    return guarded(() => {
+      const stat = lstat(this.real(path, true));
+      return stat?.isSymbolicLink() ? lstat(this.real(path)) : stat;
+    });
   }
 
   has(path: string): boolean {
@@ -128,6 +137,7 @@ export class Tree {
 
   remove(path: string): void {
     rmSync(this.real(path, true), { recursive: true, force: true });
+    forgetDirectories();
   }
 
   link(path: string, target: string): void {
@@ -168,6 +178,13 @@ function parted(path: string): readonly [directory: string, name: string] {
 
 function lstat(real: string): Stats | undefined {
   return lstatSync(real, { throwIfNoEntry: false });
+}
+
+function isLink(real: string): boolean {
+  if (directories.has(real)) return false;
+  const stat = lstat(real);
+  if (stat?.isDirectory()) directories.add(real);
+  return stat?.isSymbolicLink() ?? false;
 }
 
 /** Returns undefined if a path does not exist, leads through a file, or is impossible (too long, or with a NUL). */

@@ -4,7 +4,7 @@ import type { HostName } from '../../../src/model/host.ts';
 import { Images } from './images.ts';
 import type { SimulatedOptions } from './options.ts';
 import type { MachineState, Running, State } from './state.ts';
-import { Tree } from './tree.ts';
+import { forgetDirectories, Tree } from './tree.ts';
 import { readTrouble, type Trouble } from './trouble.ts';
 
 /** A machine that runs: its files, and the state of its services. */
@@ -32,6 +32,7 @@ export class World {
 
   constructor(options: SimulatedOptions, changing: boolean) {
     const { directory } = options;
+    forgetDirectories();
     this.options = options;
     this.changing = changing;
     this.state = JSON.parse(readFileSync(join(directory, 'state.json'), 'utf8'));

@@ -1,4 +1,5 @@
 import { createPublicKey, generateKeyPairSync } from 'node:crypto';
+import { remembered } from '../remembered.ts';
 import type { Tree } from '../tree.ts';
 import type { World } from '../world.ts';
 
@@ -14,20 +15,23 @@ function mpint(base64: string | undefined): Buffer {
   return string((bytes[0] ?? 0) > 127 ? Buffer.concat([Buffer.alloc(1), bytes]) : bytes);
 }
 
+/** Each command that reaches a guest reads its host key. */
+const numbersOf = remembered((secret) => createPublicKey(secret).export({ format: 'jwk' }));
+
 /** The public key of an RSA key in PEM (OpenSSH before 7.8), in base64; undefined for anything else. */
 export function rsaPublicHalf(secret: string | undefined): string | undefined {
   if (!secret?.startsWith('-----BEGIN RSA PRIVATE KEY-----')) return undefined;
   try {
-    const { n, e } = createPublicKey(secret).export({ format: 'jwk' });
+    const { n, e } = numbersOf(secret);
     return Buffer.concat([string(Buffer.from('ssh-rsa')), mpint(e), mpint(n)]).toString('base64');
   } catch {
     return undefined;
   }
 }
 
-/** `ssh-keygen -t rsa` of OpenSSH 4.3. */
+/** `ssh-keygen -t rsa` of OpenSSH 4.3. The key has at most 1024 bits, because a longer one takes up to a second, and protects nothing here. */
 export function rsaKeyPair(comment: string, bits: number): { readonly secret: string; readonly open: string } {
-  const { privateKey } = generateKeyPairSync('rsa', { modulusLength: bits });
+  const { privateKey } = generateKeyPairSync('rsa', { modulusLength: Math.min(bits, 1024) });
   const secret = privateKey.export({ type: 'pkcs1', format: 'pem' }).toString();
   return { secret, open: `ssh-rsa ${rsaPublicHalf(secret)} ${comment}\n` };
 }
