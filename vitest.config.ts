@@ -12,6 +12,12 @@ class LongestFirst extends BaseSequencer {
   }
 }
 
+/** `npm test` leaves out the tests with these tags. `npm run test:all` runs them, too. */
+const tags = [
+  { name: 'slow', description: 'takes seconds by its nature, such as a story of many commands' },
+  { name: 'system', description: 'needs root with all privileges, or a program that a minimal Debian lacks' },
+];
+
 const real = {
   globalSetup: 'test/real/setup.ts',
   maxWorkers: 2,
@@ -26,6 +32,7 @@ export default defineConfig({
       {
         test: {
           name: 'fast',
+          tags,
           globalSetup: 'test/scratch.ts',
           include: ['test/**/*.test.ts'],
           exclude: ['test/real/**', 'test/long/**', 'test/faults/**'],
@@ -34,12 +41,15 @@ export default defineConfig({
           isolate: false,
           // More than the two cores of a small machine, because many tests wait for a simulated boot.
           maxWorkers: 3,
+          // With more room for young objects, V8 collects garbage less often.
+          execArgv: ['--min-semi-space-size=32'],
         },
       },
       {
         // All cases of the properties. `fast` runs a sample.
         test: {
           name: 'fuzz',
+          tags,
           globalSetup: 'test/scratch.ts',
           include: ['test/fuzz/**/*.test.ts', 'test/lab/hostile.test.ts'],
           env: { FUZZ: 'full' },

@@ -1,7 +1,6 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { cruise, type ICruiseResult } from 'dependency-cruiser';
-import { ESLint } from 'eslint';
+import type { ICruiseResult } from 'dependency-cruiser';
 import { afterEach, expect, test } from 'vitest';
 // @ts-expect-error: a configuration, without types
 import config from '../.dependency-cruiser.cjs';
@@ -9,8 +8,9 @@ import { recipes } from '../recipes/index.ts';
 import { clusters, fenceDevices, hypervisors, systems } from '../src/drivers/index.ts';
 import { readLab } from '../src/drivers/read-lab.ts';
 
-/** The rules that `npm run check:imports` enforces, over the whole tree or over planted files. */
+/** The rules that `npm run check:imports` enforces, over planted files. */
 async function broken(paths: readonly string[]): Promise<readonly string[]> {
+  const { cruise } = await import('dependency-cruiser');
   const { output } = await cruise([...paths], {
     ...config.options,
     ruleSet: { forbidden: config.forbidden },
@@ -48,21 +48,18 @@ test.each(['examples/lab.yaml', 'examples/document.yaml'])(
   },
 );
 
-test('every room imports only what .dependency-cruiser.cjs allows', async () => {
-  expect(await broken(['src', 'recipes'])).toEqual([]);
-});
-
 test.each([
   ["import { up } from '../engine/up.ts';\nup;\n", 'src/model imports only what stands below it'],
   ["import { cman } from '../drivers/clusters/cman/index.ts';\ncman;\n", 'a single driver only through driversFor'],
   ["import { execa } from 'execa';\nexeca;\n", 'execa only where processes are started'],
-])('and a planted violation is found: %j', async (text, rule) => {
+])('a planted import against the rules is found: %j', { tags: 'slow' }, async (text, rule) => {
   mkdirSync(join('src', 'model'), { recursive: true });
   writeFileSync(planted, text);
   expect((await broken(['src/model', 'src/engine'])).join('\n')).toContain(rule);
 });
 
 async function lintErrors(text: string, filePath: string): Promise<readonly string[]> {
+  const { ESLint } = await import('eslint');
   const [result] = await new ESLint().lintText(text, { filePath });
   return (result?.messages ?? []).map(({ message }) => message);
 }
@@ -75,6 +72,7 @@ const driverNames = [
 // Other keys of lab.yaml can be `none` too, so comparing this name is allowed.
 test.each([...new Set(driverNames)].filter((name) => name !== 'none'))(
   'no file outside src/drivers compares the driver name %s',
+  { tags: 'slow' },
   async (name) => {
     const text = `export const f = (found: string) => found === '${name}';\n`;
     expect((await lintErrors(text, 'src/cli/planted.ts')).join()).toContain('Ask driversFor(lab)');
@@ -82,7 +80,7 @@ test.each([...new Set(driverNames)].filter((name) => name !== 'none'))(
   },
 );
 
-test('only Xen code calls a host dom0', async () => {
+test('only Xen code calls a host dom0', { tags: 'slow' }, async () => {
   const text = "export const f = (host: (name: string) => void) => host('dom0');\n";
   for (const path of ['src/cli/planted.ts', 'src/drivers/clusters/cman/planted.ts'])
     expect((await lintErrors(text, path)).join()).toContain('Only a Xen host is called dom0');

@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
 import { disturbed, points, undisturbed, type Which } from './faults/kill-points.ts';
 
+// @module-tag slow
+
 /** Every so manieth change; `npm run test:faults` takes all of them, in every way. */
 const strides: readonly (readonly [Which, number])[] = [
   ['default', 36],

@@ -17,29 +17,36 @@ test('the program contains each library once', () => {
   expect(twice, 'if node_modules is older than package-lock.json: npm ci').toEqual([]);
 });
 
-test('npm install -g and npx run the packed program, which rehearses the cookbook in any directory', async () => {
-  const directory = scratch();
-  const env = {
-    npm_config_cache: join(directory, 'cache'),
-    npm_config_offline: 'true',
-    npm_config_ignore_scripts: 'true',
-  };
-  const npm = (...args: readonly string[]) => execa('npm', args, { env });
-  const { stdout } = await npm('pack', '--pack-destination', directory);
-  const packed = join(directory, stdout.trim().split('\n').at(-1) ?? '');
-  await npm('install', '--global', '--prefix', directory, packed);
-  const schema = await execa(join(directory, 'bin/lab'), ['schema']);
-  expect(JSON.parse(schema.stdout)).toHaveProperty('properties.guests');
-  const elsewhere = { cwd: scratch(), env: environmentIn(directory) };
-  const preview = await execa(join(directory, 'bin/lab'), ['up', '--cookbook', '--dry-run'], elsewhere);
-  expect(preview).toMatchObject({ stdout: expect.stringContaining('xm create'), stderr: expect.not.stringContaining('old build') });
-  const rehearsal = await execa(join(directory, 'bin/lab'), ['up', '--cookbook'], elsewhere);
-  expect(rehearsal.stdout.match(/(?<=\n\n)\d+(?= [A-Z])/g)?.join(' ')).toBe('0 1 2 3 4 5 6 7 8 9 10');
-  expect(rehearsal.stdout).toMatch(/^See the state: .*lab status --cookbook$/m);
-  expect(readdirSync(elsewhere.cwd)).toEqual([]);
-  const npx = await execa('npx', ['--yes', `--package=${packed}`, 'lab', '--version'], { cwd: directory, env });
-  expect(npx.stdout).toMatch(/^\d+\.\d+\.\d+(\+[\da-f]{8,})?$/);
-});
+test(
+  'npm install -g and npx run the packed program, which rehearses the cookbook in any directory',
+  { tags: 'slow' },
+  async () => {
+    const directory = scratch();
+    const env = {
+      npm_config_cache: join(directory, 'cache'),
+      npm_config_offline: 'true',
+      npm_config_ignore_scripts: 'true',
+    };
+    const npm = (...args: readonly string[]) => execa('npm', args, { env });
+    const { stdout } = await npm('pack', '--pack-destination', directory);
+    const packed = join(directory, stdout.trim().split('\n').at(-1) ?? '');
+    await npm('install', '--global', '--prefix', directory, packed);
+    const schema = await execa(join(directory, 'bin/lab'), ['schema']);
+    expect(JSON.parse(schema.stdout)).toHaveProperty('properties.guests');
+    const elsewhere = { cwd: scratch(), env: environmentIn(directory) };
+    const preview = await execa(join(directory, 'bin/lab'), ['up', '--cookbook', '--dry-run'], elsewhere);
+    expect(preview).toMatchObject({
+      stdout: expect.stringContaining('xm create'),
+      stderr: expect.not.stringContaining('old build'),
+    });
+    const rehearsal = await execa(join(directory, 'bin/lab'), ['up', '--cookbook'], elsewhere);
+    expect(rehearsal.stdout.match(/(?<=\n\n)\d+(?= [A-Z])/g)?.join(' ')).toBe('0 1 2 3 4 5 6 7 8 9 10');
+    expect(rehearsal.stdout).toMatch(/^See the state: .*lab status --cookbook$/m);
+    expect(readdirSync(elsewhere.cwd)).toEqual([]);
+    const npx = await execa('npx', ['--yes', `--package=${packed}`, 'lab', '--version'], { cwd: directory, env });
+    expect(npx.stdout).toMatch(/^\d+\.\d+\.\d+(\+[\da-f]{8,})?$/);
+  },
+);
 
 test.each(['18.20.4', '20.18.3'])('lab and npm run build say in one line that Node %s is too old', async (version) => {
   const old = `Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '${version}' } })`;

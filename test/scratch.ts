@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, statfsSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, statfsSync } from 'node:fs';
 import { execFileSync } from 'node:child_process';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -9,7 +9,9 @@ const memory = '/dev/shm';
 function roomInMemory(): boolean {
   try {
     const { bavail, bsize } = statfsSync(memory);
-    return bavail * bsize > 2 ** 28;
+    // Tests run scripts that they wrote there, and Docker mounts it with noexec.
+    const isNoexec = /^\S+ \/dev\/shm \S+ \S*noexec/m.test(readFileSync('/proc/mounts', 'utf8'));
+    return bavail * bsize > 2 ** 28 && !isNoexec;
   } catch {
     return false;
   }

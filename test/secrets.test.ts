@@ -154,7 +154,7 @@ describe.each(worlds)('%s', (_, lab, fresh, atLeast) => {
   });
 });
 
-describe('keys made for real, by somebody whose umask is 0', () => {
+describe('keys made for real, by somebody whose umask is 0', { tags: 'system' }, () => {
   const host = new ShellHost('local', async () => localChannel);
   let readers: Readers;
   beforeAll(() => {

@@ -38,7 +38,7 @@ test.each<[string, (cwd: string) => string, string?]>([
   expect([words, words.replace(/\S+$/, (path) => resolve(cwd, path))]).toContain(hint);
 });
 
-test('all commands in `lab --help` are written as they must be typed', async () => {
+test('all commands in `lab --help` are written as they must be typed', { tags: 'slow' }, async () => {
   const cwd = scratch();
   link(cwd);
   const { stdout } = await execa('./lab', ['--help'], { cwd });

@@ -9,7 +9,8 @@ test('a program on a host cannot open the terminal of the user, also if lab’s 
   const file = join(scratch(), 'session');
   const hosts = { argv: async (_: HostName, argv: Argv) => argv } as unknown as Hosts;
 
-  await shellOn(hosts, 'host', [`{ ps -o sid= -p $$; echo $$; } > ${file}`]);
+  // The sixth field is the session (proc_pid_stat(5)).
+  await shellOn(hosts, 'host', [`{ cut -d ' ' -f 6 /proc/$$/stat; echo $$; } > ${file}`]);
 
   // Only the processes of a session can open its terminal as /dev/tty, and a new session has none.
   const [session, program] = readFileSync(file, 'utf8').trim().split(/\s+/);

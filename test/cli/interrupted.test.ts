@@ -1,6 +1,7 @@
-import { existsSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { childrenOf } from '../processes.ts';
 import { lab, labThatIsUp, lines, scratch, start, tree } from './process.ts';
 
 // A lab whose run is not the only one, or is broken off; and one that goes down, and goes.
@@ -57,8 +58,7 @@ test('a run that loses its lock ends what is under way, and begins nothing', asy
   const cwd = scratch();
   const { child, ended } = start(['up', '--json', '--host', 'simulated:world'], { cwd });
   await new Promise<void>((resolve) => child.stdout.once('data', () => resolve()));
-  const children = readFileSync(`/proc/${child.pid}/task/${child.pid}/children`, 'utf8').trim().split(' ').map(Number);
-  const holder = children.find(
+  const holder = childrenOf(child.pid ?? Number.NaN).find(
     (pid) => existsSync(`/proc/${pid}/fd/9`) && readlinkSync(`/proc/${pid}/fd/9`).endsWith('.lock'),
   );
   process.kill(holder ?? Number.NaN, 'SIGKILL');

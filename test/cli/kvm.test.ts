@@ -11,6 +11,7 @@ test.each([
   ],
 ])(
   'a fresh KVM host becomes a lab with %s, a second run changes nothing, and destroy removes everything but the bridges, which end with a host that lab made',
+  { tags: 'slow' },
   async (_, yaml) => {
     const cwd = scratch();
     writeFileSync(join(cwd, 'lab.yaml'), `${yaml}\n`);
@@ -41,7 +42,6 @@ test.each([
       [],
     );
   },
-  60_000,
 );
 
 test('with several hosts, the dry run prepares each of them', async () => {
@@ -59,7 +59,7 @@ test('no guest can have the address of a further host', async () => {
   expect(run).toMatchObject({ code: 2, stderr: expect.stringContaining('192.168.77.2, which the host has already') });
 });
 
-test('the dry run of 16 hosts with 16 guests each shows every guest on its host', async () => {
+test('the dry run of 16 hosts with 16 guests each shows every guest on its host', { tags: 'slow' }, async () => {
   const cwd = scratch();
   const names = Array.from({ length: 256 }, (_, n) => `g${n}`);
   writeFileSync(join(cwd, 'lab.yaml'), `hypervisor: kvm\nguests: {${names.map((name) => `${name}: {}`).join(', ')}}\n`);

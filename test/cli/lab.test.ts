@@ -106,7 +106,7 @@ test.each([
   expect(run.code).toBe(2);
 });
 
-test('a home in which no directory can be made does not keep lab from dom0', async () => {
+test('a home in which no directory can be made does not keep lab from dom0', { tags: 'system' }, async () => {
   const home = { HOME: '/proc', XDG_STATE_HOME: '', XDG_CACHE_HOME: '' };
   // Nothing listens on port 1 of loopback.
   const { child, ended } = start(['status', '--host', 'ssh://127.0.0.1:1'], { cwd: scratch(), ...home });

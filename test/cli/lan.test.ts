@@ -3,6 +3,8 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { lab, lines, scratch } from './process.ts';
 
+// @module-tag slow
+
 /* A dom0 whose bridge is on an ordinary LAN: the router has the first address, and dom0 any other. */
 
 const on = ['--host', 'simulated:world'];

@@ -3,6 +3,8 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { lab, scratch } from './process.ts';
 
+// @module-tag slow
+
 /** Two directories with a lab.yaml each, whose labs have the same name, on one host. */
 async function twoLabs() {
   const parent = scratch();

@@ -3,6 +3,8 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { lab, scratch } from './process.ts';
 
+// @module-tag slow
+
 test('no command takes a guest outside the cluster for a node', { timeout: 120_000 }, async () => {
   const cwd = scratch();
   writeFileSync(join(cwd, 'lab.yaml'), 'guests: {client: {cluster: false}, molly: {}, frederick: {}}\n');

@@ -3,8 +3,8 @@ import { createHash } from 'node:crypto';
 import { lstatSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { execa } from 'execa';
 import { onTestFinished } from 'vitest';
+import { copyModel } from '../models.ts';
 
 /* The built command line as a process, on a simulated dom0 of its own. `npm test` builds first. */
 
@@ -37,11 +37,19 @@ export function environmentIn(cwd: string): NodeJS.ProcessEnv {
   return { ...process.env, XDG_STATE_HOME: join(cwd, 'state'), XDG_CACHE_HOME: join(cwd, 'cache') };
 }
 
+/** lab runs for less than a second here. So V8's optimizer, its threads and its frequent collections cost more than they save: about a quarter. */
+const forShortRuns = ['--no-opt', '--single-threaded', '--min-semi-space-size=16'];
+
 /** Starts lab in a directory, which the test has for itself; further variables beside it. */
 export function start(args: readonly string[], { cwd, ...more }: NodeJS.ProcessEnv & { cwd: string }) {
   const env = { ...environmentIn(cwd), ...more };
   // Without a terminal, because ssh would ask there.
-  const child = spawn(resolve('lab'), args, { cwd, env, detached: true });
+  const child = spawn(process.execPath, [...forShortRuns, resolve('lab'), ...args], {
+    cwd,
+    env,
+    argv0: 'node',
+    detached: true,
+  });
   let stdout = '';
   let stderr = '';
   child.stdout.on('data', (chunk) => {
@@ -62,21 +70,13 @@ export function lab(args: readonly string[], more: NodeJS.ProcessEnv & { cwd: st
   return ended;
 }
 
-/** The default lab, up; made once. */
-let model: Promise<string> | undefined;
-
-async function makeModel(): Promise<string> {
-  const cwd = mkdtempSync(join(tmpdir(), 'lab-cli-model-'));
+async function bringUp(cwd: string): Promise<void> {
   const run = await lab(['up', '--host', 'simulated:world'], { cwd });
   if (run.code !== 0) throw new Error(run.stderr + run.stdout);
-  return cwd;
 }
 
 /** Copies a lab that is up, in `simulated:world`, into a directory. */
-export async function copyLabThatIsUp(cwd: string): Promise<void> {
-  model ??= makeModel();
-  await execa('cp', ['-a', '--sparse=always', `${await model}/.`, cwd]);
-}
+export const copyLabThatIsUp = (cwd: string) => copyModel('the default lab', bringUp, cwd);
 
 /** A directory for a test with a copy of a lab that is up; gone after it. */
 export async function labThatIsUp(): Promise<string> {

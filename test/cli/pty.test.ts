@@ -80,7 +80,7 @@ test('destroy asks, and no is the default', async () => {
   );
 });
 
-test('while a slow host is read, a line says so, and vanishes', async () => {
+test('while a slow host is read, a line says so, and vanishes', { tags: 'slow' }, async () => {
   const cwd = await labThatIsUp();
   writeFileSync(join(cwd, 'world/trouble.json'), '{ "answerMs": 1500 }');
   const seen = new Set<string>();

@@ -82,8 +82,9 @@ test('a lab that an earlier release made in the libvirt of this machine is found
   expect(after).toEqual(before);
 });
 
-test.runIf(process.getuid?.() === 0)(
+test(
   'on an unknown distribution, lab up first names the missing programs, and makes nothing',
+  { tags: 'system' },
   async () => {
     const cwd = scratch();
     writeFileSync(join(cwd, 'os-release'), 'ID=unknown\n');

@@ -27,7 +27,7 @@ test.each([
     'ssh-config',
   ],
   ...['copy here molly:there', 'inventory', 'console molly', 'down', 'destroy --yes', 'snapshot list'],
-])('lab %s names the host while it waits for the first answer', async (command) => {
+])('lab %s names the host while it waits for the first answer', { tags: 'slow' }, async (command) => {
   const cwd = scratch();
   writeFileSync(join(cwd, 'ssh'), '#!/bin/sh\nexec cat > /dev/null\n', { mode: 0o755 });
   const args = [...command.split(' '), '--host', 'ssh://root@ayanami'];

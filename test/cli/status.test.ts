@@ -3,12 +3,16 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { lab, labThatIsUp, scratch } from './process.ts';
 
-test('status of a dom0 that cannot be reached is an error, and says nothing about the guests', async () => {
-  // Nothing listens on port 1 of loopback.
-  const run = await lab(['status', '--host', 'ssh://127.0.0.1:1'], { cwd: scratch() });
-  expect(run).toMatchObject({ code: 1, stdout: '' });
-  expect(run.stderr).toMatch(/^lab: cannot reach dom0: .*Connection refused/m);
-});
+test(
+  'status of a dom0 that cannot be reached is an error, and says nothing about the guests',
+  { tags: 'system' },
+  async () => {
+    // Nothing listens on port 1 of loopback.
+    const run = await lab(['status', '--host', 'ssh://127.0.0.1:1'], { cwd: scratch() });
+    expect(run).toMatchObject({ code: 1, stdout: '' });
+    expect(run.stderr).toMatch(/^lab: cannot reach dom0: .*Connection refused/m);
+  },
+);
 
 test('status of a sandbox that does not run says no more than that', async () => {
   const cwd = scratch();

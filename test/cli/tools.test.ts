@@ -8,7 +8,7 @@ import { readLab } from '../../src/drivers/read-lab.ts';
 import { hostsFile, sharedConnections } from '../../src/cli/test-run/surroundings.ts';
 import { lab, labThatIsUp, scratch } from './process.ts';
 
-test('ssh understands the configuration for each guest', async () => {
+test('ssh understands the configuration for each guest', { tags: 'system' }, async () => {
   const path = join(scratch(), 'config');
   const files = { key: '/k/key', knownHosts: '/k/known_hosts' };
   const text = sshConfig(readLab('guests: {molly: {}, frederick: {}}', 'lab.yaml'), files, 'ssh -W %h:%p root@dom0');
@@ -25,24 +25,32 @@ test('ssh understands the configuration for each guest', async () => {
     expect(stdout.split('\n')).toContain(line);
 });
 
-test('a guest gets neither the agent nor the screen of a user who forwards them to all hosts', async () => {
-  const [included, path] = ['included', 'config'].map((name) => join(scratch(), name)) as [string, string];
-  writeFileSync(included, sshConfig(readLab('guests: {molly: {}}', 'lab.yaml'), { key: '/k', knownHosts: '/h' }));
-  writeFileSync(path, `Include ${included}\nHost *\n  ForwardAgent yes\n  ForwardX11 yes\n`);
-  const { stdout } = await execa('ssh', ['-G', '-F', path, 'molly']);
-  expect(stdout).toMatch(/^forwardagent no$/m);
-  expect(stdout).toMatch(/^forwardx11 no$/m);
-});
+test(
+  'a guest gets neither the agent nor the screen of a user who forwards them to all hosts',
+  { tags: 'system' },
+  async () => {
+    const [included, path] = ['included', 'config'].map((name) => join(scratch(), name)) as [string, string];
+    writeFileSync(included, sshConfig(readLab('guests: {molly: {}}', 'lab.yaml'), { key: '/k', knownHosts: '/h' }));
+    writeFileSync(path, `Include ${included}\nHost *\n  ForwardAgent yes\n  ForwardX11 yes\n`);
+    const { stdout } = await execa('ssh', ['-G', '-F', path, 'molly']);
+    expect(stdout).toMatch(/^forwardagent no$/m);
+    expect(stdout).toMatch(/^forwardx11 no$/m);
+  },
+);
 
-test('ssh finds the files of the configuration in a directory with a blank and a percent sign', async () => {
-  const home = join(scratch(), '100% Ada');
-  mkdirSync(home);
-  const [path, files] = [join(home, 'config'), { key: join(home, 'key'), knownHosts: join(home, 'known_hosts') }];
-  await execa('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', files.key]);
-  writeFileSync(path, sshConfig(readLab('guests: {molly: {}}', 'lab.yaml'), files, 'false'));
-  const { stderr } = await execa('ssh', ['-v', '-F', path, 'molly'], { reject: false });
-  expect(stderr).toContain(`identity file ${files.key} type 3`);
-});
+test(
+  'ssh finds the files of the configuration in a directory with a blank and a percent sign',
+  { tags: 'system' },
+  async () => {
+    const home = join(scratch(), '100% Ada');
+    mkdirSync(home);
+    const [path, files] = [join(home, 'config'), { key: join(home, 'key'), knownHosts: join(home, 'known_hosts') }];
+    await execa('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', files.key]);
+    writeFileSync(path, sshConfig(readLab('guests: {molly: {}}', 'lab.yaml'), files, 'false'));
+    const { stderr } = await execa('ssh', ['-v', '-F', path, 'molly'], { reject: false });
+    expect(stderr).toContain(`identity file ${files.key} type 3`);
+  },
+);
 
 test('a test knows the guests, its own machine and the names of the user', () => {
   const own = '127.0.0.1 localhost\n127.0.1.1 vm\n10.0.0.9 registry\n::1 ip6-localhost\n';
@@ -57,7 +65,7 @@ test('a test knows the guests, its own machine and the names of the user', () =>
   ]);
 });
 
-test('two tests never share a connection to a guest', async () => {
+test('two tests never share a connection to a guest', { tags: 'system' }, async () => {
   const socket = async () =>
     /^controlpath (.*)$/m.exec((await execa('ssh', ['-G', ...(await sharedConnections()), 'molly'])).stdout)?.[1];
   const sockets = [await socket(), await socket()];

@@ -3,7 +3,7 @@ import { lab, labThatIsUp, scratch } from './process.ts';
 
 const on = ['--host', 'simulated:world'];
 
-test('waits for the cluster, for resources and for a fencing', { timeout: 180_000 }, async () => {
+test('waits for the cluster, for resources and for a fencing', { tags: 'slow', timeout: 180_000 }, async () => {
   const cwd = await labThatIsUp();
   const wait = (...args: readonly string[]) => lab(['wait', ...args, ...on], { cwd });
   const inVain = async (...args: readonly string[]) => {

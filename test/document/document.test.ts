@@ -164,7 +164,7 @@ vif = [ "mac=00:16:3e:00:cf:fe,bridge=xenbr0" ]
 
   it.each(['--real frederick', '--real molly --off --direct', '--crash frederick', '--crash molly --by pause'])(
     'really fences: %s',
-    { timeout: 60_000 },
+    { tags: 'slow', timeout: 60_000 },
     async (asked) => {
       const [, victim] = asked.split(' ');
       const run = await lab(['fence-test', ...asked.split(' '), '--yes', '--json', ...on], world);

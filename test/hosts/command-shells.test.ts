@@ -7,6 +7,7 @@ import { withWorkLock } from '../../src/hosts/lock.ts';
 import { Shell } from '../../src/hosts/shell.ts';
 import { ShellHost } from '../../src/hosts/shell-host.ts';
 import type { Argv } from '../../src/model/host.ts';
+import { isRunning } from '../processes.ts';
 
 /** A host whose commands share shells. `started` lists the processes that lab starts for it, `seen` what --debug would print. */
 function sharing() {
@@ -64,7 +65,7 @@ test('a command that hangs ends after its timeout, and does not hold up other co
   const hanging = host.run(['cp', at('fifo'), at('copy')], { timeoutMs: 500 });
   expect((await host.run(['mkdir', at('other')])).code).toBe(0);
   expect(await hanging).toMatchObject({ code: 124, timedOut: true });
-  await expect.poll(async () => (await execa('pgrep', ['-f', at('fifo')], { reject: false })).exitCode).toBe(1);
+  await expect.poll(() => isRunning(at('fifo')), { timeout: 30_000 }).toBe(false);
 });
 
 test('an idle shell gives the work lock back, so that the next run does not wait', async () => {

@@ -8,8 +8,6 @@ import { ShellHost } from '../../src/hosts/shell-host.ts';
 
 // For real: a file system of 64 KiB, mounted for the test. Needs root.
 
-const root = process.getuid?.() === 0;
-
 function smallDisk(): string {
   const at = mkdtempSync(join(tmpdir(), 'lab-full-'));
   execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64k', 'tmpfs', at]);
@@ -20,16 +18,20 @@ function smallDisk(): string {
   return at;
 }
 
-test.runIf(root)('a file that does not fit is not written, and the one that was there stays whole', async () => {
-  const at = smallDisk();
-  const host = new ShellHost('local', async () => localChannel);
-  const path = join(at, 'etc/x');
-  await host.writeFile(path, Buffer.from('before'), 0o600);
-  await expect(host.writeFile(path, Buffer.alloc(200_000, 'x'), 0o600)).rejects.toThrow(`write ${path}`);
-  expect(readFileSync(path, 'utf8')).toBe('before');
-  expect(readdirSync(join(at, 'etc'))).toEqual(['x']);
-  await host.close();
-});
+test(
+  'a file that does not fit is not written, and the one that was there stays whole',
+  { tags: 'system' },
+  async () => {
+    const at = smallDisk();
+    const host = new ShellHost('local', async () => localChannel);
+    const path = join(at, 'etc/x');
+    await host.writeFile(path, Buffer.from('before'), 0o600);
+    await expect(host.writeFile(path, Buffer.alloc(200_000, 'x'), 0o600)).rejects.toThrow(`write ${path}`);
+    expect(readFileSync(path, 'utf8')).toBe('before');
+    expect(readdirSync(join(at, 'etc'))).toEqual(['x']);
+    await host.close();
+  },
+);
 
 test('a file’s name is on the disk too when it counts as written', async () => {
   const at = mkdtempSync(join(tmpdir(), 'lab-sync-'));

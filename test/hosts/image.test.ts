@@ -9,6 +9,8 @@ import { diskDigestScript } from '../../src/hosts/scriptlets.ts';
 import { ShellHost } from '../../src/hosts/shell-host.ts';
 import { CannotRead } from '../../src/model/errors.ts';
 
+// @module-tag system
+
 /* The file system in an image, with this machine’s own mke2fs and debugfs (e2fsprogs): nothing is mounted, and no root is needed. */
 
 process.env.PATH = `${process.env.PATH}:/usr/sbin:/sbin`;

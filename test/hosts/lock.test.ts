@@ -6,6 +6,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { localChannel } from '../../src/hosts/channel.ts';
 import { LabHosts } from '../../src/hosts/lab-hosts.ts';
 import { Held, Unreachable } from '../../src/model/errors.ts';
+import { childrenOf, isRunning, processes } from '../processes.ts';
 
 /* The lock of a lab, held by the shell through which dom0 is looked at: here this machine's. */
 
@@ -22,12 +23,9 @@ const lock = (hosts: LabHosts, said: string[] = []) =>
 const isFree = async () => (await execa('flock', ['-n', at('run/lab.lock'), 'true'], { reject: false })).exitCode === 0;
 /** A look that goes on until it is ended. */
 const endless = (hosts: LabHosts) => hosts.host('dom0').read(['tail', '-f', at('endless')]);
-const isAt = async (name: string) => (await execa('pgrep', ['-f', at(name)], { reject: false })).exitCode === 0;
+const isAt = (name: string) => isRunning(at(name));
 /** The process id of the `tail` that reads `endless`. Undefined if there is none. */
-const tail = async () => {
-  const { stdout } = await execa('pgrep', ['-f', `^tail -f ${at('endless')}`], { reject: false });
-  return stdout === '' ? undefined : Number(stdout);
-};
+const tail = () => processes().find(({ command }) => command === `tail -f ${at('endless')}`)?.pid;
 
 beforeEach(() => {
   directory = fs.mkdtempSync(join(tmpdir(), 'lab-lock-'));
@@ -67,8 +65,7 @@ test('it goes with whoever held it, and with its connection', async () => {
   const hosts = open();
   const taken = await lock(hosts);
   const lost = new Promise<void>((resolve) => taken.onLost(resolve));
-  const children = (await execa('pgrep', ['-P', String(process.pid)])).stdout.split('\n');
-  const holder = children.find(
+  const holder = childrenOf(process.pid).find(
     (pid) => fs.existsSync(`/proc/${pid}/fd/9`) && fs.readlinkSync(`/proc/${pid}/fd/9`) === at('run/lab.lock'),
   );
   process.kill(Number(holder), 'SIGKILL');
@@ -106,7 +103,7 @@ test('what a killed run began is waited for, and who looks meanwhile waits too',
   const look = hosts.host('dom0').readFile(at('run/lab.lock'));
   await expect.poll(() => said, { timeout: 60_000 }).toHaveLength(1);
   expect(said[0]).toContain('one of its commands still runs on dom0');
-  process.kill(Number(await tail()), 'SIGTERM');
+  process.kill(Number(tail()), 'SIGTERM');
   await before;
   await taken;
   expect(await look).toEqual(Buffer.from('me, since noon'));
@@ -120,7 +117,8 @@ test('the next run does not wait for a daemon that a command started', async () 
   await taken.release();
   const said: string[] = [];
   await lock(open(), said);
-  const daemon = await tail();
+  await expect.poll(tail, { timeout: 60_000 }).toBeDefined();
+  const daemon = tail();
   expect({ said, runs: daemon !== undefined }).toEqual({ said: [], runs: true });
   process.kill(Number(daemon), 'SIGTERM');
 });
@@ -134,7 +132,7 @@ test('the next run waits for a command that was stopped and has not ended yet', 
   await taken.release();
   const next = lock(open(), said);
   await expect.poll(() => said, { timeout: 60_000 }).toHaveLength(1);
-  process.kill(Number(await tail()), 'SIGKILL');
+  process.kill(Number(tail()), 'SIGKILL');
   await Promise.all([stopped, next]);
 }, 120_000);
 

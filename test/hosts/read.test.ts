@@ -1,4 +1,3 @@
-import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,6 +10,7 @@ import { readLab } from '../../src/drivers/read-lab.ts';
 import { Shell } from '../../src/hosts/shell.ts';
 import { CannotRead, CommandHangs } from '../../src/model/errors.ts';
 import type { Reader } from '../../src/model/host.ts';
+import { childrenOf } from '../processes.ts';
 
 /* Reads on this machine, with its real programs. */
 
@@ -48,9 +48,9 @@ test('a command that does not end is named, and is no refused login', async () =
 test('ended reads leave no processes on the host', async () => {
   const shell = new Shell(['sh', '-c', `echo $$ > ${at('pid')}; exec sh`], 'molly');
   for (let n = 0; n < 5; n++) await shell.read(['true'], 9000, () => {});
-  const children = execFileSync('ps', ['-o', 'stat=', '--ppid', fs.readFileSync(at('pid'), 'utf8').trim()]);
+  const children = childrenOf(Number(fs.readFileSync(at('pid'), 'utf8')));
   shell.close();
-  expect(children.toString().trim().split('\n').length).toBe(1);
+  expect(children).toHaveLength(1);
 });
 
 test('virsh answers in English on a German machine', async () => {

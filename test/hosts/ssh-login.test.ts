@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
 import { join, resolve } from 'node:path';
 import { spawn as spawnOnTerminal } from '@lydell/node-pty';
@@ -13,12 +13,10 @@ import type { LabError } from '../../src/model/errors.ts';
 
 const sshd = process.env.LAB_SSHD ?? '/usr/sbin/sshd';
 const isRoot = userInfo().uid === 0;
-const hasSshd = existsSync(sshd) && existsSync('/run/sshd');
 const skipped = (what: string, why: string) => void process.stdout.write(`skipped: ${what}, because ${why}\n`);
-if (!hasSshd) skipped('how people log in', 'no sshd runs here (package openssh-server)');
-else if (!isRoot) skipped('logins with a password or a one-time code', 'only root can give sshd other rules for them');
+if (!isRoot) skipped('logins with a password or a one-time code', 'only root can give sshd other rules for them');
 
-describe.skipIf(!hasSshd)('a real sshd', () => {
+describe('a real sshd', { tags: 'system' }, () => {
   const directory = mkdtempSync(join(tmpdir(), 'lab-login-'));
   const at = (name: string) => join(directory, name);
   const destination = `${userInfo().username}@ayanami`;

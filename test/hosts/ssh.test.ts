@@ -15,7 +15,6 @@ import { loginOf, readWhere, showWhere } from '../../src/cli/where.ts';
 /* A real sshd on loopback: which hosts lab trusts. LAB_SSHD: where it is, if not where Debian puts it. */
 
 const sshd = process.env.LAB_SSHD ?? '/usr/sbin/sshd';
-const there = fs.existsSync(sshd) && fs.existsSync('/run/sshd');
 
 function freePort(): Promise<number> {
   return new Promise((resolve) => {
@@ -26,7 +25,7 @@ function freePort(): Promise<number> {
   });
 }
 
-describe.skipIf(!there)(`a real sshd (${sshd}; skipped where there is none)`, () => {
+describe(`a real sshd (${sshd})`, { tags: 'system' }, () => {
   const usualTmpdir = process.env.TMPDIR;
   let directory: string;
   let port: number;

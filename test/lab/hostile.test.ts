@@ -99,7 +99,7 @@ describe('readLab throws nothing but BadInput', { timeout: 300_000 }, () => {
   });
 });
 
-describe('readLab comes back soon', { timeout: 60_000 }, () => {
+describe('readLab comes back soon', { tags: 'slow', timeout: 60_000 }, () => {
   const size = 32_000;
   const lines = (count: number, line: (n: number) => string) =>
     Array.from({ length: count }, (_, n) => line(n)).join('\n');

@@ -14,6 +14,8 @@ import { powerCut } from '../../src/sandbox/box/stop.ts';
 import { scratch } from '../cli/process.ts';
 import { thisMachine } from '../../src/sandbox/machines.ts';
 
+// @module-tag system
+
 const { isRoot } = thisMachine();
 
 /** Writes a program for sh into a system. */
@@ -61,7 +63,7 @@ async function running(state: string, use: () => Promise<void> = async () => {})
 const mountsIn = async (state: string) =>
   [...(await running(state)).matchAll(/^mount (.*)$/gm)].map(([, place = '']) => place);
 
-test.runIf(isRoot)('a box sees no file of the machine, whatever its root did before the last start', async () => {
+test('a box sees no file of the machine, whatever its root did before the last start', async () => {
   const { state, changes } = smallBox(printMounts);
   const own = await mountsIn(state);
   expect(own).toEqual(expect.arrayContaining(['/', '/proc', '/run', '/guests']));
@@ -76,7 +78,7 @@ test.runIf(isRoot)('a box sees no file of the machine, whatever its root did bef
   expect(await mountsIn(state)).toEqual(own);
 });
 
-test.runIf(isRoot)('a program in the box gets neither the terminal nor the open files of the user', async () => {
+test('a program in the box gets neither the terminal nor the open files of the user', async () => {
   const ready = 'mkdir -p /run/libvirt; : > /run/libvirt/libvirt-sock; echo end; read -r line < /dev/ptmx';
   const { state } = smallBox(ready);
   const local = new ShellHost('local', async () => localChannel);

@@ -13,8 +13,6 @@ import { withOwnMounts } from '../../src/sandbox/namespaces.ts';
 import { scratch } from '../cli/process.ts';
 import { thisMachine } from '../../src/sandbox/machines.ts';
 
-const { isRoot } = thisMachine();
-
 const lab = readLab('name: box\nguests: {molly: {}, frederick: {}}', 'lab.yaml');
 const box = boxPaths(lab.name);
 const guestImages = [{ image: lab.image, system: undefined, bootFiles: [] }];
@@ -66,7 +64,7 @@ test('an image is built until it is finished, although the directories of the bo
     expect(await changes('guests-image', { ...begun, [result]: '' })).toEqual([]);
 });
 
-test.runIf(isRoot)('no other program can keep the mounts of an image build busy', async () => {
+test('no other program can keep the mounts of an image build busy', { tags: 'system' }, async () => {
   const commands = (await changes('guests-image', {})).filter((line) => line !== 'file');
   expect(commands.filter((line) => !line.startsWith('unshare --mount '))).toEqual([]);
 

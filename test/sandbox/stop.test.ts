@@ -7,6 +7,8 @@ import { expect, test } from 'vitest';
 import { powerCut } from '../../src/sandbox/box/stop.ts';
 import { scratch } from '../cli/process.ts';
 
+// @module-tag system
+
 /** Starts a process that stands for unshare(1): it has the directory in its arguments, and a child that is called systemd. */
 async function startBox(home: string) {
   const directory = scratch();

@@ -2,7 +2,6 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { execa } from 'execa';
 import { onTestFinished, vi } from 'vitest';
 import { recipes } from '../../recipes/index.ts';
 import { Journal } from '../../src/engine/journal.ts';
@@ -14,6 +13,7 @@ import type { Readers } from '../../src/model/step.ts';
 import type { Guest, Lab } from '../../src/lab/lab.ts';
 import { hostPaths } from '../../src/lab/paths.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
+import { copyModel } from '../models.ts';
 
 export const lab: Lab = readLab(
   'guests: {molly: {}, frederick: {}}\nimage: {size: 1G}\ndisks: {quorum: {size: 10M}, shared: {size: 40M}}',
@@ -72,7 +72,7 @@ export function openWorld(directory: string, bootTime = 40, wanted = lab): TestW
         journal,
         proofs: journal,
       };
-      return { summary: await up({ ...options, emit, slowness }), failed };
+      return { summary: await up({ ...options, emit, slowness, pause: 10 }), failed };
     },
   };
 }
@@ -90,22 +90,16 @@ export async function freshWorld(wanted = lab): Promise<TestWorld> {
   return openWorld(directory, 40, wanted);
 }
 
-/** A lab that is up, made once. */
-let model: Promise<string> | undefined;
-
-async function makeModel(): Promise<string> {
-  const directory = await mkdtemp(join(tmpdir(), 'lab-model-'));
+async function bringUp(directory: string): Promise<void> {
   await seedSimulated(directory);
   const { summary, failed } = await openWorld(directory).up();
   if (summary.failed > 0) throw new Error(failed.map(({ id, failure }) => `${id}: ${failure?.message}`).join('\n'));
-  return directory;
 }
 
 /** A copy of a lab that is up. */
 export async function labThatIsUp(): Promise<TestWorld> {
-  model ??= makeModel();
   const directory = await directoryForATest();
-  await execa('cp', ['-a', '--sparse=always', `${await model}/.`, directory]);
+  await copyModel('the lab of the tests', bringUp, directory);
   return openWorld(directory);
 }
 

@@ -9,7 +9,9 @@ import { ShellHost } from '../../src/hosts/shell-host.ts';
 import { filesOnGuestDisk } from '../../src/steps/guest-disk.ts';
 import type { GuestFile } from '../../src/steps/guest-files.ts';
 
-/* Writes to real ext4 images. The guest has prepared them, and may want to reach the files of the host. */
+// @module-tag system
+
+/* Writes to real ext4 images. The guest has prepared them, and may want to reach the files of the host. The tests need root, as lab on a host. */
 
 process.env.PATH = `${process.env.PATH}:/usr/sbin:/sbin`;
 const host = new ShellHost('host', async () => localChannel);
@@ -64,10 +66,7 @@ async function write(image: string, files = wanted) {
 const fsck = (image: string) => execFileSync('e2fsck', ['-fn', image], { stdio: 'pipe' });
 const read = async (image: string, path: string) => String(await host.disk(image).readFile(path));
 
-/** lab is root on a host, and gives the files to root. */
-const asRoot = test.runIf(process.getuid?.() === 0);
-
-asRoot('files get their content and mode, belong to root, and replace files and links', async () => {
+test('files get their content and mode, belong to root, and replace files and links', async () => {
   const image = imageWith((root) => {
     fs.writeFileSync(join(root, 'etc/hostname'), 'localhost');
     fs.symlinkSync(join(victim, 'authorized_keys'), join(root, 'etc/linked'));
@@ -82,7 +81,7 @@ asRoot('files get their content and mode, belong to root, and replace files and 
   expect(fs.readFileSync(join(victim, 'authorized_keys'), 'utf8')).toBe('key of the administrator');
 });
 
-asRoot.each([
+test.each([
   ['an absolute link', () => victim],
   ['a relative link', () => `../../../../../../../../${victim}`],
   ['a link through /proc', () => `/proc/self/root${victim}`],
@@ -108,7 +107,7 @@ asRoot.each([
   expect(fs.readFileSync(join(victim, 'authorized_keys'), 'utf8')).toBe('key of the administrator');
 });
 
-asRoot('the file system is clean after each write that only replaces files', async () => {
+test('the file system is clean after each write that only replaces files', async () => {
   const image = imageWith(() => {});
   const key = { path: '/etc/a directory/key', mode: 0o600, from: '' };
 
@@ -119,7 +118,7 @@ asRoot('the file system is clean after each write that only replaces files', asy
   }
 });
 
-asRoot('a run that was killed is completed by the next one', async () => {
+test('a run that was killed is completed by the next one', async () => {
   const image = imageWith(() => {});
   const changes = await stepFor(image).check(readers);
   for (const change of changes.slice(0, -1)) await makeChange(change, host, () => {});
@@ -132,13 +131,13 @@ asRoot('a run that was killed is completed by the next one', async () => {
   expect(await host.disk(image).stat('/etc/stale')).toBeUndefined();
 });
 
-asRoot('a disk that is full is an error', async () => {
+test('a disk that is full is an error', async () => {
   const image = imageWith((root) => fs.writeFileSync(join(root, 'full'), Buffer.alloc(5 * 1024 ** 2, 1)));
   fs.writeFileSync(join(directory, 'key'), Buffer.alloc(3 * 1024 ** 2, 1));
   await expect(write(image)).rejects.toThrow(/write the files of molly into [^]*Could not allocate block/);
 });
 
-asRoot('a file system that only people can repair is an error with a command for them', async () => {
+test('a file system that only people can repair is an error with a command for them', async () => {
   const image = imageWith((root) => fs.mkdirSync(join(root, 'srv')));
   execFileSync('debugfs', ['-w', '-R', 'sif /srv mode 0100644', image], { stdio: 'pipe' });
   await expect(write(image)).rejects.toMatchObject({
@@ -147,7 +146,7 @@ asRoot('a file system that only people can repair is an error with a command for
   });
 });
 
-asRoot('services do not start at boot', async () => {
+test('services do not start at boot', async () => {
   const image = imageWith((root) => {
     for (const name of ['S21cman', 'S10network', 'K79clvmd'])
       fs.symlinkSync(`../init.d/${name.slice(3)}`, join(root, 'etc/rc.d/rc3.d', name));

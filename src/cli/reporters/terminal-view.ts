@@ -29,8 +29,8 @@ export function terminalView(history: History, paint: Paint, stdout: NodeJS.Writ
   const open = new Map<Chapter, { readonly task: Task; readonly end: () => void }>();
   let list: Promise<unknown> = Promise.resolve();
   let isClosed = false;
-  // Draw every second, because the elapsed times change even without events.
-  const timer = setInterval(draw, 1000).unref();
+  // Draw by the clock and not after each event, because a run has hundreds of events, and the elapsed times change without any.
+  const timer = setInterval(draw, 100).unref();
 
   const endedIn = ({ id }: Chapter) =>
     history.ended.filter(({ chapter, verdict }) => chapter === id && verdict !== 'later');
@@ -105,7 +105,6 @@ export function terminalView(history: History, paint: Paint, stdout: NodeJS.Writ
   return {
     tell(event: Event): void {
       if (event.event === 'outline') begin(event.chapters);
-      draw();
     },
     note(says: string): void {
       lastNote = [paint('yellow', says)];

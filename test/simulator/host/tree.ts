@@ -1,5 +1,6 @@
 import {
   chmodSync,
+  existsSync,
   lstatSync,
   mkdirSync,
   readFileSync,
@@ -95,7 +96,12 @@ export class Tree {
 
   /** The bytes of a file; undefined if it does not exist. */
   read(path: string): Buffer | undefined {
-    return this.#hides(path) ? undefined : guarded(() => readFileSync(this.real(path)));
+    if (this.#hides(path)) return undefined;
+    return guarded(() => {
+      const real = this.real(path);
+      // Many files are missing, and an exception takes much longer than this question.
+      return existsSync(real) ? readFileSync(real) : undefined;
+    });
   }
 
   text(path: string): string | undefined {

@@ -1,45 +1,13 @@
-import {
-  closeSync,
-  mkdtempSync,
-  openSync,
-  readFileSync,
-  rmSync,
-  truncateSync,
-  writeFileSync,
-  writeSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { execa } from 'execa';
-import { expect, onTestFinished, test } from 'vitest';
+import { closeSync, openSync, readFileSync, rmSync, truncateSync, writeFileSync, writeSync } from 'node:fs';
+import { expect, test } from 'vitest';
 import type { Change } from '../../../src/model/change.ts';
-import { seedSimulated } from '../host/index.ts';
 import type { Gfs2, State } from '../host/state.ts';
 import { cman } from '../../../src/drivers/clusters/cman/index.ts';
 import { nodesOnly } from '../../../src/lab/nodes.ts';
-import { aMoment, documentLab, openWorld, type TestWorld } from './world.ts';
+import { aMoment, documentLab, labThatIsUp, type TestWorld } from './world.ts';
 
 const lab = documentLab();
 const shared = '/guests/shared.dsk';
-
-/** A lab that is up, made once, of which each test has a copy. */
-let model: Promise<string> | undefined;
-
-async function makeModel(): Promise<string> {
-  const directory = mkdtempSync(join(tmpdir(), 'lab-gfs2-'));
-  await seedSimulated(directory, { era: 'red-hat', hostname: 'ayanami' });
-  const { failed } = await openWorld(directory).up();
-  if (failed.length > 0) throw new Error(failed.map(({ id, failure }) => `${id}: ${failure?.message}`).join('\n'));
-  return directory;
-}
-
-async function labThatIsUp(): Promise<TestWorld> {
-  model ??= makeModel();
-  const directory = mkdtempSync(join(tmpdir(), 'lab-gfs2-'));
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
-  await execa('cp', ['-a', '--sparse=always', `${await model}/.`, directory]);
-  return openWorld(directory);
-}
 
 type Draft = { -readonly [K in keyof State]: State[K] };
 

@@ -8,7 +8,7 @@ import { labReaderFor } from '../../../src/cli/lab-file.ts';
 import { recipes } from '../../../recipes/index.ts';
 import { readLab } from '../../../src/drivers/read-lab.ts';
 import type { Lab } from '../../../src/lab/lab.ts';
-import { documentLab, freshWorld, guestsThatRun, install, type TestWorld } from './world.ts';
+import { documentLab, freshWorld, guestsThatRun, install, labThatIsUp, type TestWorld } from './world.ts';
 
 // http://ayanami.example/rhel5/os is test/document's and storage.test.ts's.
 test.each(['http://ayanami.example/lvm', 'http://ayanami.example/rhel6'])(
@@ -36,8 +36,7 @@ test.each(['http://ayanami.example/lvm', 'http://ayanami.example/rhel6'])(
 );
 
 test('a wrong fencing key in a guest is right again after lab down and lab up', async () => {
-  const world = await freshWorld();
-  expect((await world.up()).failed).toEqual([]);
+  const world = await labThatIsUp();
   const key = '/etc/cluster/fence_xvm.key';
   writeFileSync(world.at('molly', key), 'another key');
   expect((await world.up()).failed.map(({ failure }) => failure?.message)).toEqual([
@@ -51,8 +50,7 @@ test('a wrong fencing key in a guest is right again after lab down and lab up', 
 }, 60_000);
 
 test('destroy leaves the cookbook’s dom0 as it was', async () => {
-  const [world, before] = await Promise.all([freshWorld(), freshWorld()]);
-  expect((await world.up()).failed).toEqual([]);
+  const [world, before] = await Promise.all([labThatIsUp(), freshWorld()]);
   const { steps, failed } = await course(world.hosts, [destroy(documentLab())]);
   expect(failed).toEqual([]);
   const done = steps.filter(({ verdict }) => verdict === 'change').map(({ id }) => id);
@@ -103,8 +101,7 @@ test.each([
     '<fencedevice agent="a" name="a" my_rack="7"/></fencedevices>',
   ],
 ])('a running cluster of RHEL 6 takes a new cluster.conf with %s', async (_, from, to) => {
-  const world = await freshWorld({}, documentLab('http://ayanami.example/rhel6'));
-  expect((await world.up()).failed).toEqual([]);
+  const world = await labThatIsUp(documentLab('http://ayanami.example/rhel6'));
   const edited = readFileSync(world.at('molly', 'etc/cluster/cluster.conf'), 'utf8').replace(from, to);
   writeFileSync(world.at('molly', 'etc/cluster/cluster.conf'), edited.replace('version="41"', 'version="42"'));
   expect(await world.sh('molly', 'ccs_config_validate')).toMatchObject({ code: 1 });

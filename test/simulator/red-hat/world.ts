@@ -1,7 +1,7 @@
+import { hash } from 'node:crypto';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { execa } from 'execa';
 import { onTestFinished } from 'vitest';
 import { recipes } from '../../../recipes/index.ts';
 import { Journal } from '../../../src/engine/journal.ts';
@@ -14,6 +14,7 @@ import type { Argv } from '../../../src/model/host.ts';
 import type { Lab } from '../../../src/lab/lab.ts';
 import { hostPaths } from '../../../src/lab/paths.ts';
 import { readLab } from '../../../src/drivers/read-lab.ts';
+import { copyModel } from '../../models.ts';
 
 /** The cookbook's lab. @param location what the simulated installer makes of the default image */
 export function documentLab(location = 'http://ayanami.example/rhel5/os'): Lab {
@@ -65,29 +66,40 @@ export function openWorld(directory: string, bootTime = 40, lab = documentLab())
       const journal = new Journal(join(directory, 'journal.jsonl'));
       const slowness = async () => 1;
       const options = { lab: lab.name, where: 'simulated', chapters: recipes(lab), hosts, journal, proofs: journal };
-      return { summary: await up({ ...options, emit, slowness }), failed };
+      return { summary: await up({ ...options, emit, slowness, pause: 10 }), failed };
     },
   };
 }
 
-/** A fresh dom0 of the cookbook's day. */
-export async function freshWorld(seed: SeedOptions = {}, lab = documentLab(), bootTime = 40): Promise<TestWorld> {
+async function directoryForATest(): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 'lab-xm-'));
   onTestFinished(() => rm(directory, { recursive: true, force: true }));
+  return directory;
+}
+
+/** A fresh dom0 of the cookbook's day. */
+export async function freshWorld(seed: SeedOptions = {}, lab = documentLab(), bootTime = 40): Promise<TestWorld> {
+  const directory = await directoryForATest();
   await seedSimulated(directory, { era: 'red-hat', hostname: 'ayanami', ...seed });
   return openWorld(directory, bootTime, lab);
 }
 
-/** Two guests made by hand, as the cookbook does it, with addresses, names and no cluster; made once. */
-const models = new Map<string, Promise<string>>();
+/** A copy of a lab of the cookbook's day that is up. */
+export async function labThatIsUp(lab = documentLab()): Promise<TestWorld> {
+  const bringUp = async (directory: string) => {
+    await seedSimulated(directory, { era: 'red-hat', hostname: 'ayanami' });
+    const { failed } = await openWorld(directory, 40, lab).up();
+    if (failed.length > 0) throw new Error(failed.map(({ id, failure }) => `${id}: ${failure?.message}`).join('\n'));
+  };
+  const directory = await directoryForATest();
+  await copyModel(`red-hat ${hash('sha256', lab.source)}`, bringUp, directory);
+  return openWorld(directory, 40, lab);
+}
 
+/** Two guests made by hand, as the cookbook does it, with addresses, names and no cluster. */
 export async function guestsThatRun(kind = 'rhel5', seed: SeedOptions = {}): Promise<TestWorld> {
-  const id = JSON.stringify([kind, seed]);
-  const model = models.get(id) ?? makeGuests(kind, seed);
-  models.set(id, model);
-  const directory = await mkdtemp(join(tmpdir(), 'lab-xm-'));
-  onTestFinished(() => rm(directory, { recursive: true, force: true }));
-  await execa('cp', ['-a', '--sparse=always', `${await model}/.`, directory]);
+  const directory = await directoryForATest();
+  await copyModel(JSON.stringify([kind, seed]), (model) => makeGuests(model, kind, seed), directory);
   return openWorld(directory);
 }
 
@@ -103,8 +115,7 @@ export async function install({ sh }: TestWorld, location: string) {
   return sh('dom0', installer(location));
 }
 
-async function makeGuests(kind: string, seed: SeedOptions): Promise<string> {
-  const directory = await mkdtemp(join(tmpdir(), 'lab-xm-model-'));
+async function makeGuests(directory: string, kind: string, seed: SeedOptions): Promise<void> {
   await seedSimulated(directory, { era: 'red-hat', hostname: 'ayanami', ...seed });
   const world = openWorld(directory);
   const { sh, hosts } = world;
@@ -146,7 +157,6 @@ async function makeGuests(kind: string, seed: SeedOptions): Promise<string> {
   }
   await dom0.writeFile(knownHosts, Buffer.from(known), 0o644);
   await aMoment();
-  return directory;
 }
 
 export function domainFile(name: string, uuid: string, mac: string, disks = ''): string {

@@ -1,0 +1,31 @@
+import { readdirSync, readFileSync } from 'node:fs';
+
+interface Process {
+  readonly pid: number;
+  readonly parent: number;
+  /** The arguments, joined by blanks. Empty for a process that has ended. */
+  readonly command: string;
+}
+
+/** The processes of this machine, from proc(5). A minimal Debian has neither ps(1) nor pgrep(1). */
+export function processes(): readonly Process[] {
+  const pids = readdirSync('/proc').filter((name) => /^\d+$/.test(name));
+  return pids.flatMap((pid) => {
+    try {
+      const parent = /^PPid:\s+(\d+)$/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1];
+      const command = readFileSync(`/proc/${pid}/cmdline`, 'utf8').replaceAll('\0', ' ').trimEnd();
+      return { pid: Number(pid), parent: Number(parent), command };
+    } catch (error) {
+      // The process has ended meanwhile.
+      if (['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '')) return [];
+      throw error;
+    }
+  });
+}
+
+/** Whether a process has this text in its arguments. */
+export const isRunning = (text: string): boolean => processes().some(({ command }) => command.includes(text));
+
+/** The ids of the children of a process, also of those that have ended and that it has not waited for. */
+export const childrenOf = (pid: number): readonly number[] =>
+  processes().flatMap((one) => (one.parent === pid ? one.pid : []));
