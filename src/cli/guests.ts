@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn, type StdioOptions } from 'node:child_process';
 import { once } from 'node:events';
-import { isatty } from 'node:tty';
+import type { Readable } from 'node:stream';
 import { answeringGuests } from '../checks/addresses.ts';
 import { killGroup } from '../hosts/shell.ts';
 import type { Guest } from '../lab/lab.ts';
@@ -23,18 +23,20 @@ export async function shellOn(hosts: Hosts, host: HostName, words: readonly stri
   const tty = words.length === 0 && process.stdin.isTTY === true;
   const argv = await hosts.argv(host, commandOf(words), tty);
   if (tty) return handOver(argv);
-  // The program inherits lab's pipes and files, but not the terminal (see startApart). lab must not read such a pipe, because Node would set
-  // it non-blocking, and some programs then fail: sshd, if ssh(1) runs `lab sandbox ssh -- /usr/sbin/sshd -i` as its ProxyCommand.
-  const child = startApart(
-    argv,
-    [0, 1, 2].map((descriptor) => (isatty(descriptor) ? 'pipe' : 'inherit')),
-  );
+  // lab copies input and output. If the program got the user's own files, root in a box could open them again in another mode (/proc/self/fd).
+  const child = startApart(argv, 'pipe');
   child.stdin?.on('error', () => {}); // The program has closed its stdin.
   if (child.stdin) process.stdin.pipe(child.stdin);
-  child.stdout?.pipe(process.stdout, { end: false });
-  child.stderr?.pipe(process.stderr, { end: false });
+  copyOutput(child.stdout, process.stdout);
+  copyOutput(child.stderr, process.stderr);
   // Stop reading stdin. Otherwise lab would keep running until the user ends the input.
-  return ended(child).finally(() => child.stdin && process.stdin.destroy());
+  return ended(child).finally(() => process.stdin.destroy());
+}
+
+/** Copies the output of a program. If the reader goes away, the program's pipe breaks too, so that `lab ssh molly -- yes | head` ends. */
+function copyOutput(from: Readable | null, to: NodeJS.WriteStream): void {
+  from?.pipe(to, { end: false });
+  to.once('error', () => from?.destroy());
 }
 
 /**
@@ -57,7 +59,11 @@ export async function tellIfSilent({ hosts, lab }: Context, guest: Guest): Promi
   process.stderr.write(`lab: ${guest.name} does not answer yet; to see why: ${typed(`lab console ${guest.name}`)}\n`);
 }
 
-/** Runs a program that uses lab's stdin, stdout and stderr. lab ignores Ctrl-C meanwhile, because the program gets it too. @returns the exit code */
+/**
+ * Runs a program that uses lab's stdin, stdout and stderr. lab ignores Ctrl-C meanwhile, because the program gets it too. The program must
+ * not pass these files on to a box. A command from `Hosts.argv` with a terminal is safe, because the box gets a new terminal.
+ * @returns the exit code
+ */
 export function handOver([program, ...args]: Argv): Promise<number> {
   const stopIgnoring = onSignals(['SIGINT'], () => {});
   return ended(spawn(program, args, { stdio: 'inherit' })).finally(stopIgnoring);

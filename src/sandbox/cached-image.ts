@@ -62,8 +62,8 @@ const tar = ['tar', '-cS', '--use-compress-program=gzip -1', ...noDevices, '.'] 
  */
 const pack = `cd "$1/root" && ${quote(inUserNamespace(tar))} || echo incomplete`;
 
-/** Unpacks the archive in stdin into the directory $1. */
-const unpack = 'rm -rf --one-file-system "$1" && mkdir -p "$1/root" && tar -C "$1/root" -xzSf -';
+/** Unpacks the archive in stdin into the directory $1. Other users must not enter it, because the system has setuid programs. */
+const unpack = 'rm -rf --one-file-system "$1" && mkdir -p "$1/root" && chmod 700 "$1" && tar -C "$1/root" -xzSf -';
 
 /** Copies an image from the cache of the machine that runs lab to the machine of the boxes. @param build the step that makes the image */
 export function copiedImage(placed: Placed, build: Step, directory: string, wanted: Wanted): Step {

@@ -82,9 +82,10 @@ export const toBoxes = ({ isRoot }: Machine, directory: string): readonly Argv[]
 
 /**
  * A script with which root gives a box the files in the current directory, and the cgroup of this process. The directory itself still belongs to
- * root, because lab also writes there. The script changes the system in `host` too, if it belongs to root because an older version of lab built it.
+ * root, because lab also writes there. Only the group of the box may enter it, because the setuid programs of guests would make any user root of the box.
+ * The script changes the system in `host` too, if it belongs to root because an older version of lab built it.
  */
-export const givenToBox = `${toBox}chmod 711 .
+export const givenToBox = `${toBox}chgrp ${firstId} . && chmod 710 . || exit
 mkdir -p root work
 to_box .
 [ "$(stat -c %u host/root)" != 0 ] || to_box host/

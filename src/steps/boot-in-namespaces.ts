@@ -1,3 +1,5 @@
+import type { Argv } from '../model/host.ts';
+
 /*
  * Boots a system from a directory, in namespaces of its own (namespaces(7)). lab starts boxes in this way, and containers inside of a box. Below, a
  * box is either of them, and the machine is where it starts. The directory of a box contains:
@@ -58,8 +60,28 @@ const forgetLogin = `opendir my $files, "/proc/self/fd";
 syscall 3, $_ + 0 for grep { $_ > 2 } readdir $files;
 syscall(250, 1, 0) < 0 && $! == 122 and die "no keyring: $!\\n";`;
 
-/** Runs the following arguments without what the user's login has. */
-export const withoutLogin = ['perl', '-e', `${forgetLogin}\nexec @ARGV or die "$ARGV[0]: $!\\n"`] as const;
+/**
+ * A Perl program that replaces the environment by its arguments NAME=VALUE, and runs the following ones. Unlike `env -i`, it looks for the
+ * program in the old PATH, because the new one is that of the box.
+ */
+const withOnly = `my @directories = split /:/, $ENV{PATH};
+%ENV = ();
+$ENV{$1} = $2, shift while $ARGV[0] =~ /^(\\w+)=(.*)/s;
+my ($program) = grep { -f && -x } map { "$_/$ARGV[0]" } @directories or die "$ARGV[0]: not found\\n";
+exec $program @ARGV or die "$program: $!\\n"`;
+
+/**
+ * Runs a program of the machine without the user's variables, open files and keys. They must be gone before the program enters a box,
+ * because root in the box may have replaced each program there, also env(1).
+ * @param variables the whole new environment: `HOME=/root`
+ */
+export const withoutLogin = (variables: readonly string[], argv: Argv): Argv => [
+  'perl',
+  '-e',
+  `${forgetLogin}\n${withOnly}`,
+  ...variables,
+  ...argv,
+];
 
 /**
  * Makes the current directory the root directory (pivot_root(2)), detaches the files of the machine (umount2(2)), and starts systemd. One
@@ -131,4 +153,5 @@ mount -t devpts -o newinstance,ptmxmode=0666,mode=620,gid=5 devpts dev/pts
 mount -t tmpfs tmpfs dev/shm
 ln -s pts/ptmx dev/ptmx
 ln -s /proc/self/fd dev/fd
-exec perl -e '${leaveMachine}'`;
+# Programs of the box can read in /proc/1/environ with which variables perl started.
+exec env -i "$(command -v perl)" -e '${leaveMachine}'`;

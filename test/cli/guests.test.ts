@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { shellOn } from '../../src/cli/guests.ts';
@@ -15,4 +15,16 @@ test('a program on a host cannot open the terminal of the user, also if lab’s 
   // Only the processes of a session can open its terminal as /dev/tty, and a new session has none.
   const [session, program] = readFileSync(file, 'utf8').trim().split(/\s+/);
   expect(session).toBe(program);
+});
+
+test('a program on a host gets neither the input nor the output of lab itself', async () => {
+  const file = join(scratch(), 'files');
+  const hosts = { argv: async (_: HostName, argv: Argv) => argv } as unknown as Hosts;
+
+  await shellOn(hosts, 'host', [`files=$(readlink /proc/$$/fd/[012]); echo "$files" > ${file}`]);
+
+  const given = readFileSync(file, 'utf8').trim().split('\n');
+  const own = [0, 1, 2].map((descriptor) => readlinkSync(`/proc/self/fd/${descriptor}`));
+  expect(given).toHaveLength(3);
+  expect(given.filter((one) => own.includes(one))).toEqual([]);
 });

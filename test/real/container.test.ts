@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -37,6 +37,23 @@ describe.sequential('a lab with containers', () => {
   it('has a guest outside the cluster', async () => {
     expect(await lab('status')).toMatch(/client +192\.168\.77\.13 +running +\w+ +none/);
     expect(await lab('ssh', 'client', '--', 'ls /root')).toContain('is-set-up');
+  });
+
+  /** Runs a command line of the user, in which $0 is lab. */
+  const typed = (line: string) => execa('sh', ['-c', line, resolve('lab')], { cwd: directory, env: environment });
+
+  it('gives the box none of the files to which the user redirects input and output', async () => {
+    writeFileSync(join(directory, 'input'), 'original\n');
+    const harm = 'cat; echo changed >> /proc/self/fd/0; stat -L -c %F /proc/$$/fd/[012]';
+
+    await typed(`chmod 666 input; "$0" sandbox ssh -- '${harm}' < input > output 2> errors`);
+
+    expect(readFileSync(join(directory, 'input'), 'utf8')).toBe('original\n');
+    expect(readFileSync(join(directory, 'output'), 'utf8')).toBe('original\nsocket\nsocket\nsocket\n');
+  });
+
+  it('ends a command in a guest when nobody reads its output any more', async () => {
+    expect((await typed('"$0" ssh molly -- yes | head -n 1')).stdout).toBe('y');
   });
 
   it('fences a guest, which comes back with what it has written', async () => {

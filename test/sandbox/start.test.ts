@@ -1,9 +1,9 @@
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { chmodSync, copyFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { spawn } from '@lydell/node-pty';
 import { execa } from 'execa';
-import { expect, test } from 'vitest';
+import { afterEach, expect, test, vi } from 'vitest';
 import { localChannel } from '../../src/hosts/channel.ts';
 import { ShellHost } from '../../src/hosts/shell-host.ts';
 import { boxPaths } from '../../src/sandbox/box/paths.ts';
@@ -18,6 +18,8 @@ import { thisMachine } from '../../src/sandbox/machines.ts';
 
 const { isRoot } = thisMachine();
 
+afterEach(() => vi.unstubAllEnvs());
+
 /** Writes a program for sh into a system. */
 function program(path: string, text: string): void {
   mkdirSync(dirname(path), { recursive: true });
@@ -27,6 +29,9 @@ function program(path: string, text: string): void {
 const printMounts =
   'while read -r id parent device root place rest; do echo "mount $place"; done < /proc/self/mountinfo; echo end';
 
+/** A systemd that lets lab enter the box, and then waits. */
+const ready = 'mkdir -p /run/libvirt; : > /run/libvirt/libvirt-sock; echo end; read -r line < /dev/ptmx';
+
 /** Makes a box whose system has only a few programs. @param systemd what it runs: a script for sh */
 function smallBox(systemd: string) {
   const state = join(scratch(), 'box');
@@ -34,7 +39,7 @@ function smallBox(systemd: string) {
   for (const name of ['proc', 'sys', 'dev', 'run', 'tmp']) mkdirSync(join(system, name), { recursive: true });
   for (const name of ['changes', 'images']) mkdirSync(join(state, name));
   symlinkSync(join(state, 'system'), join(state, 'host'));
-  const programs = ['/bin/sh', '/bin/mkdir', '/usr/bin/env', '/bin/umount'];
+  const programs = ['/bin/sh', '/bin/mkdir', '/usr/bin/env', '/bin/umount', '/bin/cat'];
   const libraries = execFileSync('ldd', programs, { encoding: 'utf8' }).match(/\/[^\s:]+(?= \()/g) ?? [];
   for (const path of [...programs, ...libraries]) {
     mkdirSync(dirname(system + path), { recursive: true });
@@ -79,7 +84,6 @@ test('a box sees no file of the machine, whatever its root did before the last s
 });
 
 test('a program in the box gets neither the terminal nor the open files of the user', async () => {
-  const ready = 'mkdir -p /run/libvirt; : > /run/libvirt/libvirt-sock; echo end; read -r line < /dev/ptmx';
   const { state } = smallBox(ready);
   const local = new ShellHost('local', async () => localChannel);
   // The seventh field is the terminal (proc_pid_stat(5)).
@@ -101,4 +105,41 @@ test('a program in the box gets neither the terminal nor the open files of the u
   expect(filesInside).not.toContain('/fd/20');
   expect(Number(inside)).toBeGreaterThan(0);
   expect(inside).not.toBe(outside);
+});
+
+test('the first program that lab starts in a box gets no variable of the user', async () => {
+  const { state, changes } = smallBox(ready);
+  program(join(changes, 'usr/bin/env'), 'cat /proc/$$/environ');
+  vi.stubEnv('MARKER_TOKEN', 's3cret');
+  const local = new ShellHost('local', async () => localChannel);
+
+  await running(state, async () => {
+    const { wrap } = await boxChannel(local, { ...boxPaths('small'), state, pid: join(state, 'pid') });
+    const [enter, ...args] = wrap(['env']);
+    const { stdout } = await execa(enter, args);
+    expect(stdout.match(/[^\0=]+(?==)/g)?.sort()).toEqual(['HOME', 'PATH', 'SHELL']);
+  });
+});
+
+test('a program that runs before the systemd of a box finds no variable of the user', async () => {
+  const { state, changes } = smallBox('echo end');
+  program(join(changes, '.cluster-lab/apply'), 'cat /proc/1/environ && echo " was read"');
+  vi.stubEnv('MARKER_TOKEN', 's3cret');
+
+  const log = await running(state);
+
+  expect(log).toContain(' was read');
+  expect(log.includes('s3cret')).toBe(false);
+});
+
+test('other users cannot enter the files of a box of root', async () => {
+  const { state } = smallBox('echo end');
+  chmodSync(dirname(state), 0o755);
+  const nobodyEnters = async (path: string) =>
+    !(await execa('test', ['-x', path], { cwd: dirname(state), uid: 65_534, gid: 65_534, reject: false })).failed;
+
+  await running(state);
+
+  expect(await nobodyEnters('.')).toBe(true);
+  expect(await nobodyEnters('box')).toBe(false);
 });

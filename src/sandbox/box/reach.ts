@@ -39,11 +39,8 @@ export async function boxChannel(host: ShellHost, paths: BoxPaths): Promise<Chan
   const machine = await host.channel();
   return {
     wrap(argv, tty, lock) {
-      const enter: Argv = [
-        ...withoutLogin,
-        ...['nsenter', ...into, ...boxNamespaces, '--'],
-        ...['env', '-i', ...environment, ...(tty ? [`TERM=${process.env.TERM ?? 'dumb'}`] : []), ...argv],
-      ];
+      const variables = tty ? [...environment, `TERM=${process.env.TERM ?? 'dumb'}`] : environment;
+      const enter = withoutLogin(variables, ['nsenter', ...into, ...boxNamespaces, '--', ...argv]);
       const locked = lock === undefined ? enter : withWorkLock(lock, enter);
       return machine.wrap(tty ? inNewTerminal(locked) : locked, tty);
     },
@@ -57,6 +54,8 @@ export async function boxChannel(host: ShellHost, paths: BoxPaths): Promise<Chan
 /**
  * A ProxyCommand (ssh_config(5)) that connects ssh on this machine with a guest in the box. It finds the box's systemd each time,
  * because systemd has another pid after each start of the box.
+ *
+ * The command keeps the user's variables and files. It joins only the network, so it runs no program of the box, and the box cannot see it.
  */
 export function proxyIntoBox({ pid, machine }: BoxPaths): string {
   // In a ProxyCommand, ssh replaces %h and %p. So a % in the path must be written %%.
