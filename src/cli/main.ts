@@ -1,3 +1,4 @@
+import { accessSync, constants } from 'node:fs';
 import { inspect } from 'node:util';
 import { Command, CommanderError } from 'commander';
 import { LabError } from '../model/errors.ts';
@@ -69,6 +70,8 @@ export async function main(argv: readonly string[]): Promise<void> {
   process.setMaxListeners(0);
   // Debian leaves the directories of mke2fs(8) and ip(8) out of the PATH of ordinary users.
   process.env.PATH = `${process.env.PATH ?? '/usr/bin:/bin'}:/usr/sbin:/sbin`;
+  // After su(1), TMPDIR may still be the directory of another user (pam_tmpdir). lab and its programs then use /tmp.
+  if (process.env.TMPDIR && !isWritable(process.env.TMPDIR)) delete process.env.TMPDIR;
   for (const stream of [process.stdout, process.stderr]) {
     stream.on('error', outputFailed);
     cleanAll(stream);
@@ -93,6 +96,15 @@ export async function main(argv: readonly string[]): Promise<void> {
     } else throw error;
   } finally {
     await Promise.all([...openHosts].map((hosts) => hosts.close()));
+  }
+}
+
+function isWritable(directory: string): boolean {
+  try {
+    accessSync(directory, constants.W_OK | constants.X_OK);
+    return true;
+  } catch {
+    return false; // access(2) answers with an error.
   }
 }
 

@@ -17,7 +17,8 @@ export interface Build {
 
 /** An image that the boxes of a lab need. */
 interface Wanted {
-  readonly lab: string;
+  /** The end of the name of the image until it is complete (BoxPaths). */
+  readonly unfinished: string;
   /** The machine of the boxes. */
   readonly machine: Machine;
   /**
@@ -35,7 +36,7 @@ const keepFirst = (fresh: string, directory: string) =>
 
 /** Builds an image once for all sandboxes of a user. @param builder the machine that builds it */
 export function cachedImage(placed: Placed, { directory, build }: Build, wanted: Wanted, builder: Machine): Step {
-  const fresh = `${directory}.${wanted.lab}`;
+  const fresh = directory + wanted.unfinished;
   return step(placed, async (readers): Promise<readonly Change[]> => {
     if ((await readers.host.stat(directory)) || (await hasImage(readers, wanted))) return [];
     return [
@@ -67,10 +68,10 @@ const unpack = 'rm -rf --one-file-system "$1" && mkdir -p "$1/root" && chmod 700
 
 /** Copies an image from the cache of the machine that runs lab to the machine of the boxes. @param build the step that makes the image */
 export function copiedImage(placed: Placed, build: Step, directory: string, wanted: Wanted): Step {
-  const { machine, lab, results } = wanted;
+  const { machine, unfinished, results } = wanted;
   const { login } = machine;
   const [target = ''] = results;
-  const fresh = `${target}.${lab}`;
+  const fresh = target + unfinished;
   return step({ ...placed, after: [build] }, async (readers) => {
     if (!login || (await hasImage(readers, wanted))) return [];
     if (!(await readers.host.stat(directory))) throw new NotYet(build.id);

@@ -10,6 +10,7 @@ export const debianName = (needed: Package): string => (typeof needed === 'strin
 
 /** The packages by their names in Debian. Only the names in Debian were tested. The others are from the package lists of the distributions. */
 export const packageNames: Readonly<Record<string, Row>> = {
+  acl: ['/usr/bin/setfacl', 'acl', 'acl', 'acl'],
   attr: ['/usr/bin/setfattr', 'attr', 'attr', 'attr'],
   curl: ['/usr/bin/curl', 'curl', 'curl', 'curl'],
   'debian-archive-keyring': [

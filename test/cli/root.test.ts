@@ -1,4 +1,4 @@
-import { chmodSync, existsSync, writeFileSync } from 'node:fs';
+import { chmodSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
 import { expect, test } from 'vitest';
@@ -50,9 +50,7 @@ test.each(['up --host sandbox', 'up --host sandbox --only sandbox', 'sandbox up'
     expect([code, stdout]).toEqual([1, '']);
     expect(stderr).toContain('lab: this machine cannot run a lab yet:\n');
     expect(stderr).toContain('its processor is aarch64, and guests need x86_64');
-    // Without systemd, an ordinary user has no cgroup, and lab need not try to start a box.
-    if (process.getuid?.() === 0 || existsSync('/run/systemd/system'))
-      expect(stderr).toContain('it cannot start a box: unshare: unshare failed: Operation not permitted');
+    expect(stderr).toContain('it cannot start a box: unshare: unshare failed: Operation not permitted');
     expect(after).toEqual(before);
   },
 );

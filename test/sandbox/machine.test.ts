@@ -1,14 +1,22 @@
 import { expect, test } from 'vitest';
 import { readLab } from '../../src/drivers/read-lab.ts';
+import type { Machine } from '../../src/lab/lab.ts';
+import type { CommandChange } from '../../src/model/change.ts';
 import type { LabError } from '../../src/model/errors.ts';
-import type { Host } from '../../src/model/host.ts';
+import type { Argv, Host, Ran } from '../../src/model/host.ts';
+import type { Step } from '../../src/model/step.ts';
+import { profileFor } from '../../src/sandbox/box/forbidden.ts';
 import { assertMachine } from '../../src/sandbox/box/machine.ts';
-import { thisMachine } from '../../src/sandbox/machines.ts';
+import { boxPaths } from '../../src/sandbox/box/paths.ts';
+import { sandboxDestroyed } from '../../src/sandbox/box/stop.ts';
 
-const { isRoot } = thisMachine();
+type Texts = Readonly<Record<string, string>>;
 
-/** A machine on which an empty box ends with these words. The answers of all other programs are those of a good machine. */
-function machineWhere(words: string, answers: Readonly<Record<string, string>> = {}): Host {
+const ofAda: Machine = { name: 'local', isRoot: false, state: '/ada/state', cache: '/ada/cache', buildsImages: true };
+const labOn = (machine: Machine) => ({ ...readLab('guests: {molly: {}}', 'lab.yaml'), machine });
+
+/** A machine on which an empty box ends with these words. The answers of all other programs and its other files are those of a good machine. */
+function machineWhere(words: string, answers: Texts = {}, moreFiles: Texts = {}): Host {
   const user = { 'id -un': 'ada\n', 'id -u': '1000\n' };
   const good = { ...user, 'uname -m': 'x86_64\n', 'uname -r': '6.1.0-41-amd64\n', 'stat -f': '99999999 4096\n' };
   const all: Readonly<Record<string, string | undefined>> = { ...good, ...answers };
@@ -17,25 +25,26 @@ function machineWhere(words: string, answers: Readonly<Record<string, string>> =
     return { code: stdout === 'fails' ? 1 : 0, stdout, stderr: '' };
   };
   const subordinate = 'ada:100000:65536';
-  const files: Readonly<Record<string, string>> = { '/etc/subuid': subordinate, '/etc/subgid': subordinate };
+  const files: Texts = { '/etc/subuid': subordinate, '/etc/subgid': subordinate, ...moreFiles };
   return {
     name: 'local',
-    stat: async () => ({}),
-    readFile: async (path: string) => Buffer.from(path.endsWith('console.log') ? words : (files[path] ?? '')),
+    stat: async (path: string) => (path.startsWith('/etc/apparmor.d/') && !(path in files) ? undefined : {}),
+    readFile: async (path: string) => Buffer.from(files[path] ?? ''),
+    list: async () => [],
     read,
-    run: async () => ({ code: 0, stdout: '', stderr: '' }),
+    run: async () => ({ code: 0, stdout: words, stderr: '' }),
   } as unknown as Host;
 }
 
-const check = (machine: Host) =>
-  assertMachine(machine, [], readLab('guests: {molly: {}}', 'lab.yaml')).catch((error: LabError) =>
-    error.explain(String),
-  );
+const check = (host: Host, machine = ofAda) =>
+  assertMachine(host, [], labOn(machine)).catch((error: LabError) => error.explain(String));
+
+const refused = 'unshare: unshare failed: Operation not permitted';
 
 test.each([
   ['mount: proc: permission denied.', 'switch on nesting'],
   ['mount: root: wrong fs type, bad option, bad superblock on overlay, missing codepage …', 'on a volume'],
-  ['unshare: unshare failed: Operation not permitted', isRoot ? '--privileged' : 'run lab as root'],
+  [refused, 'run lab as root'],
 ])('if an empty box ends with "%s", the hint is: %s', async (words, hint) => {
   const error = await check(machineWhere(`${words}\n       dmesg(1) may have more information`));
   expect(error).toContain(`it cannot start a box: ${words}\n`);
@@ -44,10 +53,82 @@ test.each([
 
 test('in a container, lab names all that is missing at once', async () => {
   const error = await check(machineWhere('mount: root: … on overlay', { 'test -r': 'fails' }));
-  expect(error).toMatch(/cannot open .*\/dev\/net\/tun\n.*start this container with --privileged/);
+  expect(error).toMatch(/cannot open .*\/dev\/net\/tun\n(.*\n){2}.*start this container with --privileged/);
   expect(error).toMatch(/on overlay\n.*on a volume/);
 });
 
 test('a machine on which an empty box starts is good', async () => {
   expect(await check(machineWhere('ready\n'))).toBeUndefined();
+});
+
+test('root in a container learns what --privileged costs', async () => {
+  expect(await check(machineWhere(refused), { ...ofAda, isRoot: true })).toContain(
+    '--privileged, which gives it the rights of root on its host',
+  );
+});
+
+const ubuntu = { '/proc/sys/kernel/apparmor_restrict_unprivileged_userns': '1\n' };
+const withoutIds = { '/etc/subuid': '' };
+const profile = profileFor(process.execPath);
+
+test('on Ubuntu, the first answer names all that is missing, the narrow cure first, and what the wide one costs', async () => {
+  const lines = (await check(machineWhere(refused, {}, { ...ubuntu, ...withoutIds })))?.split('\n');
+
+  expect(lines).toEqual([
+    'this machine cannot run a lab yet:',
+    '  - ada has fewer than 65536 subordinate ids in /etc/subuid or /etc/subgid',
+    '    type: sudo usermod --add-subuids 165536-231071 --add-subgids 165536-231071 ada',
+    `  - it cannot start a box: ${refused}`,
+    `    allow user namespaces only for ${process.execPath}, also after a reboot`,
+    `      type: ${profile.install}`,
+    '    or switch this protection off for all programs and users of the machine, until it boots again',
+    '      type: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0',
+    expect.stringMatching(/^ {4}or run lab as root: sudo /),
+  ]);
+});
+
+test.each([
+  ['it is installed already', { [profile.path]: '' }, ofAda],
+  ['unshare has a profile of its own', { '/etc/apparmor.d/unshare-userns-restrict': '' }, ofAda],
+  ['sshd starts the box', {}, { ...ofAda, login: { destination: 'server', at: 'ssh://server', shared: 'test' } }],
+])('lab offers no profile of AppArmor that cannot help, because %s', async (_, files, machine) => {
+  const error = await check(machineWhere(refused, {}, { ...ubuntu, ...files }), machine);
+  expect(error).toContain('until it boots again');
+  expect(error).not.toContain('cluster-lab-');
+});
+
+test('an empty box that fails only because a package is missing adds no wrong advice', async () => {
+  expect(await check(machineWhere('env: perl: not found', {}, withoutIds))).not.toContain('cannot start a box');
+});
+
+test('lab destroy names the same cure as lab up', async () => {
+  const host = machineWhere(refused, {}, ubuntu);
+  const removal = sandboxDestroyed(labOn(ofAda)).nodes.at(-1) as Step;
+
+  const [remove] = (await removal.check({ host, on: () => host })) as CommandChange[];
+  const hint = remove?.explain?.({ stderr: "rm: cannot remove 'changes/etc': Permission denied\n" } as Ran) ?? 'none';
+
+  expect(await check(host)).toContain(hint.replace(/^/gm, '    '));
+});
+
+test('two runs that start at the same time try their empty boxes in different directories', async () => {
+  const directories: string[] = [];
+  const run = async (argv: Argv) => (directories.push(...argv.slice(4, 6)), { code: 0, stdout: 'ready', stderr: '' });
+  const host = { ...machineWhere(''), run } as Host;
+
+  await Promise.all([check(host), check(host)]);
+
+  expect(new Set(directories).size).toBe(4);
+});
+
+test('lab destroy leaves the unfinished image of a lab with the same name in another directory', async () => {
+  const [own, other] = [ofAda, { ...ofAda, state: '/ada/other' }].map(
+    (machine) => `box-0${boxPaths('lolcats', machine).unfinished}`,
+  );
+  const host = { ...machineWhere(''), list: async () => [own, other] } as Host;
+  const removal = sandboxDestroyed(labOn(ofAda)).nodes.at(-1) as Step;
+
+  const changes = (await removal.check({ host, on: () => host })) as CommandChange[];
+
+  expect(changes.map(({ why }) => why).filter((why) => why?.includes('cache'))).toEqual([`rm -rf /ada/cache/${own}`]);
 });

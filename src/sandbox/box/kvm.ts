@@ -1,6 +1,8 @@
 import { mayUseKvm } from '../../facts/kvm-works.ts';
 import { textOf } from '../../model/change.ts';
+import { Refused } from '../../model/errors.ts';
 import { type Reader, sayHost } from '../../model/host.ts';
+import { installCommands } from '../../steps/packages.ts';
 import type { Broken } from '../../steps/step.ts';
 
 const path = '/dev/kvm';
@@ -25,12 +27,12 @@ export async function boxesLackKvm(machine: Reader): Promise<Broken | undefined>
     machine.read(['stat', '-c', '%G', path]),
   ]);
   if (usable.code === 0 || !mayUseKvm()) return undefined;
-  const [user, group] = names.map(({ stdout }) => stdout.trim());
+  const [user = '', group] = names.map(({ stdout }) => stdout.trim());
   if (device && user !== 'root') {
     // In a container, the device often belongs to the group root, or to a group without a name.
     const isOfGroup = group !== 'root' && group !== 'UNKNOWN';
-    const command = isOfGroup ? `usermod -aG ${group} ${user}, then log in again` : `chmod a+rw ${path}`;
-    return { says: `${user} may not open ${path}`, hint: `type: sudo ${command}` };
+    const hint = isOfGroup ? `type: sudo usermod -aG ${group} ${user}, then log in again` : await byAcl(machine, user);
+    return { says: `${user} may not open ${path}`, hint };
   }
   const processors = textOf(cpuinfo) ?? '';
   const hint = hasSupport(processors)
@@ -39,4 +41,14 @@ export async function boxesLackKvm(machine: Reader): Promise<Broken | undefined>
       ? 'allow nested virtualization for this virtual machine'
       : 'turn on virtualization (VT-x, AMD-V) in its firmware';
   return { says: `${sayHost(machine.name)} has no ${path}`, hint };
+}
+
+/** The hint that opens /dev/kvm for one user (acl(5)). */
+async function byAcl(machine: Reader, user: string): Promise<string> {
+  const install = await installCommands(machine, ['acl'], 'sudo ').catch((error) => {
+    if (error instanceof Refused) return ''; // lab does not know the packages of this distribution.
+    throw error;
+  });
+  const commands = [...(install ? [install] : []), `sudo setfacl -m u:${user}:rw ${path}`];
+  return `to allow it until the machine boots again, type: ${commands.join(' && ')}`;
 }

@@ -1,13 +1,12 @@
-import { dirname } from 'node:path/posix';
 import { guestsMemory, type Lab, type Machine } from '../../lab/lab.ts';
 import { LabError, Refused } from '../../model/errors.ts';
 import { type Argv, type Host, type Reader, sayHost } from '../../model/host.ts';
 import { textOf } from '../../model/change.ts';
 import type { Broken } from '../../steps/step.ts';
 import { installCommands } from '../../steps/packages.ts';
-import { sudoLab } from '../namespaces.ts';
+import { asRoot, howToAllowNamespaces } from './forbidden.ts';
 import { type BoxPaths, boxesOf } from './paths.ts';
-import { whyNoBox } from './trial.ts';
+import { nearestExisting, whyNoBox } from './trial.ts';
 
 /** The memory that the box needs besides that of its guests, in MiB. */
 const boxMemory = 256;
@@ -18,28 +17,13 @@ export const memoryOf = (lab: Lab): number => boxMemory + guestsMemory(lab);
 /** The free disk space that a new lab needs, in bytes: for the images in the cache, and the first files of the guests. */
 const firstFiles = 4 * 1024 ** 3;
 
-/** Sysctls that can forbid user namespaces: the name, the value that forbids them, and the value that allows them. */
-const settings = [
-  // Ubuntu since 23.10.
-  ['kernel.apparmor_restrict_unprivileged_userns', '1', '0'],
-  // Older releases of Debian.
-  ['kernel.unprivileged_userns_clone', '0', '1'],
-  ['user.max_user_namespaces', '0', '15000'],
-] as const;
-
-/** Since Ubuntu 25.04, this profile of AppArmor takes away the capabilities of programs that unshare(1) starts. */
-const appArmorProfile = '/etc/apparmor.d/unshare-userns-restrict';
-
-/** Tells the user how to run the lab as root. */
-const asRoot = ({ login }: Machine) =>
-  login ? `log in as root: --host ${login.at.replace(/\/\/(.*@)?/, '//root@')}` : `run lab as root: ${sudoLab()}`;
-
 const outputOf = async (host: Reader, ...argv: Argv) => (await host.read(argv)).stdout.trim();
 
 /** The name of the user on a machine, and the user id. */
 const userOf = (host: Reader) => Promise.all([outputOf(host, 'id', '-un'), outputOf(host, 'id', '-u')]);
 
 const otherDisk = 'set XDG_STATE_HOME and XDG_CACHE_HOME to directories on another disk; in a container, on a volume';
+const privileged = 'start this container with --privileged, which gives it the rights of root on its host';
 const allowNesting =
   'in a container, switch on nesting (Proxmox: features: nesting=1; Incus: security.nesting=true), or use a virtual machine';
 
@@ -49,17 +33,17 @@ export async function assertMachine(host: Host, tools: readonly string[], lab: L
   const { machine } = box;
   const forUser = machine.isRoot ? [] : [ids(host), cgroup(host, machine)];
   const forBox = await Promise.all([packagesOf(host, machine, tools), ...forUser]);
+  const isPrepared = forBox.every((one) => one === undefined);
   const found = await Promise.all([
     processor(host),
     kernel(host),
     devices(host),
     room(host, box.state, memoryOf(lab)),
-    // Start an empty box only if the checks above found nothing. Otherwise it would fail for the same reason, with a less clear message.
-    forBox.every((one) => one === undefined) ? emptyBox(host, box) : undefined,
+    emptyBox(host, box, isPrepared),
   ]);
   const missing = [...forBox, ...found].flatMap((one) => one ?? []);
   if (missing.length === 0) return;
-  const lines = missing.map(({ says, hint }) => `- ${says}\n    ${hint}`);
+  const lines = missing.map(({ says, hint }) => `- ${says}\n${hint.replace(/^/gm, '    ')}`);
   throw new LabError(
     `${sayHost(host.name)} cannot run a lab yet${machine.login ? '; type the commands there' : ''}:`,
     lines.join('\n  '),
@@ -93,39 +77,38 @@ async function packagesOf(host: Reader, machine: Machine, tools: readonly string
   }
 }
 
-/** Starts an empty box. If this fails, returns the error and what the user can do. */
-async function emptyBox(host: Host, box: BoxPaths): Promise<Broken | undefined> {
-  const { isRoot } = box.machine;
-  const words = await whyNoBox(host, box);
+/**
+ * Starts an empty box. If this fails, returns the error and what the user can do.
+ * @param isPrepared false if packages, ids or the cgroup are missing. They may cause the failure, so only failures with another known cause count
+ */
+async function emptyBox(host: Host, box: BoxPaths, isPrepared: boolean): Promise<Broken | undefined> {
+  const { machine } = box;
+  const words = await whyNoBox(host, box, isPrepared);
   if (words === undefined) return undefined;
   const says = `it cannot start a box: ${words}`;
-  const values = await Promise.all(settings.map(([key]) => host.readFile(`/proc/sys/${key.replace('.', '/')}`)));
-  const [forbidding] = settings.filter(([, forbids], n) => textOf(values[n])?.trim() === forbids);
-  if (!isRoot && forbidding) {
-    const [key, , value] = forbidding;
-    return { says, hint: `type: sudo sysctl ${key}=${value}; or ${asRoot(box.machine)}` };
-  }
   // In a container without nesting, Linux does not let the box mount proc(5).
   if (/^mount: .*proc: /.test(words)) return { says, hint: allowNesting };
   // The disk with the box or the cache cannot hold an overlay, or is mounted `noexec`. Then the error names env, which trial.ts copies there and runs.
-  if (/overlay|\/env: /.test(words)) return { says, hint: otherDisk };
-  if (!isRoot && (await host.stat(appArmorProfile)))
-    return { says, hint: `type: sudo aa-disable ${appArmorProfile}; or ${asRoot(box.machine)}` };
-  return { says, hint: isRoot ? 'in a container, start it with --privileged' : asRoot(box.machine) };
+  if (/overlay|\/env: |^mkdir: .*lab-trial-/.test(words)) return { says, hint: otherDisk };
+  const hint = await howToAllowNamespaces(host, machine);
+  if (hint !== undefined) return { says, hint };
+  if (!isPrepared && !words.startsWith('unshare: unshare failed')) return undefined;
+  return { says, hint: machine.isRoot ? `if this is a container, ${privileged}` : asRoot(machine) };
 }
 
 async function devices(host: Reader): Promise<Broken | undefined> {
   const path = '/dev/net/tun';
   const { code } = await host.read(['test', '-r', path, '-a', '-w', path]);
   if (code === 0) return undefined;
-  const hint = `type: sudo sh -c 'modprobe tun; chmod a+rw ${path}'; or start this container with --privileged`;
+  const hint = `let all users open it, as most distributions do, until the machine boots again
+  type: sudo sh -c 'modprobe tun; chmod a+rw ${path}'
+or ${privileged}`;
   return { says: `lab cannot open ${path}`, hint };
 }
 
 /** Checks the free disk space and memory. @param state the directory of the box, which may not exist yet @param memory in MiB */
 async function room(host: Reader, state: string, memory: number): Promise<readonly Broken[]> {
-  let path = state;
-  while ((await host.stat(path)) === undefined) path = dirname(path);
+  const path = await nearestExisting(host, state);
   const [disk, meminfo] = await Promise.all([
     outputOf(host, 'stat', '-f', '-c', '%a %S', path),
     host.readFile('/proc/meminfo'),

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { dirname, join } from 'node:path/posix';
 import type { Lab, Machine } from '../../lab/lab.ts';
 import type { HostName, Reader } from '../../model/host.ts';
@@ -13,6 +14,8 @@ function pathsIn(state: string, machine: Machine) {
     machine,
     /** The directory for images that all labs of the user share. */
     cache,
+    /** The end of the names of the images in the cache that this lab has not finished. Labs in other directories may have the same name. */
+    unfinished: `.${hash('sha256', state).slice(0, 8)}`,
     /** The directory that contains all following files, and the directories of further boxes. `lab sandbox destroy` removes it. */
     state,
     /**

@@ -39,14 +39,16 @@ done 2> /dev/null`;
  * When an ordinary user logs out, systemd ends the user's services, unless a process of the login still runs. So the script starts tail(1),
  * which runs as long as the box.
  */
-const inOwnCgroup = `cd "$0"
+export const inOwnCgroup = `cd "$0"
 exec < /dev/null > console.log 2>&1
 echo $$ > pid
 if [ -d /run/systemd/system ]; then
   if [ "$(id -u)" != 0 ]; then
     tail --pid=$$ -f /dev/null &
     set -- --user "$@"
-    export XDG_RUNTIME_DIR="\${XDG_RUNTIME_DIR:-/run/user/$(id -u)}"
+    # After su(1), these variables still lead to the systemd of another user.
+    export XDG_RUNTIME_DIR="/run/user/$(id -u)"
+    unset DBUS_SESSION_BUS_ADDRESS
   fi
   exec systemd-run --scope --quiet --collect --property=Delegate=yes "$@"
 fi
@@ -69,13 +71,13 @@ interface BoxOptions {
 }
 
 /**
- * The command that starts the systemd of a box.
+ * The command that runs a box in the current directory, until its systemd ends.
  * @param host the name of the box
  * @param binds the pairs for `gather`
  * @param inNamespace makes a command run in the user namespace of the box
  * @param byRoot whether root starts the box. `gather` then runs outside of the user namespace, because it needs root's rights
  */
-export function systemdIn(
+export function boxCommand(
   directory: string,
   host: string,
   binds: readonly string[],
@@ -87,12 +89,15 @@ export function systemdIn(
   const gathering = (script: string) => ['sh', '-c', script, state, ...binds, '--'] as const;
   const newNamespaces = ['unshare', ...boxNamespaces, '--cgroup', '--fork', '--kill-child'] as const;
   const booting = ['sh', '-c', boot, state, host, ...binds];
-  return [
-    ...(['sh', '-c', inBackground, state, inOwnCgroup] as const),
-    ...(byRoot
-      ? ['unshare', '--mount', ...gathering(givenToBox + gather), ...inNamespace([...newNamespaces, ...booting])]
-      : inNamespace([...newNamespaces, ...gathering(gather), ...booting])),
-  ];
+  return byRoot
+    ? ['unshare', '--mount', ...gathering(givenToBox + gather), ...inNamespace([...newNamespaces, ...booting])]
+    : inNamespace([...newNamespaces, ...gathering(gather), ...booting]);
+}
+
+/** The command that starts the systemd of a box in the background. It has the parameters of `boxCommand`. */
+export function systemdIn(...box: Parameters<typeof boxCommand>): Argv {
+  const [directory] = box;
+  return ['sh', '-c', inBackground, `${directory}/`, inOwnCgroup, ...boxCommand(...box)];
 }
 
 /** Options of nsenter(1) for the user namespace of a box. An ordinary user keeps his groups, because the group kvm may open /dev/kvm. */

@@ -59,7 +59,7 @@ export function boxChapter({ lab, hostPackages, guestImages, dom0 }: Wanted): Ch
   // already have such an image, and lab builds none.
   const built = (name: string, title: string, imageIn: (cache: string) => Build, used = first.images) => {
     const image = imageIn(builder.cache);
-    const wanted = { lab: lab.name, machine, results: [imageIn(machine.cache).directory, used] };
+    const wanted = { unfinished: first.unfinished, machine, results: [imageIn(machine.cache).directory, used] };
     const onBuilder = placesOn('sandbox', builder.name);
     const build = cachedImage(onBuilder(name, `Build ${title}`, installed), image, wanted, builder);
     if (builder === machine) return [build];

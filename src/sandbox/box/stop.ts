@@ -1,10 +1,12 @@
 import { join } from 'node:path';
 import type { Lab } from '../../lab/lab.ts';
 import { command } from '../../model/change.ts';
+import type { Ran } from '../../model/host.ts';
 import type { Chapter, Step } from '../../model/step.ts';
 import { placesOn, step } from '../../steps/step.ts';
 import { removal } from '../namespaces.ts';
 import { runningPid } from '../running-pid.ts';
+import { howToAllowNamespaces } from './forbidden.ts';
 import { boxesOf, type BoxPaths, furtherBox } from './paths.ts';
 
 /**
@@ -65,20 +67,22 @@ export function boxesStopped(lab: Lab): Step {
 
 /** Removes everything that belongs to the sandbox of a lab. Finished images stay in the cache for other sandboxes. */
 export function sandboxDestroyed(lab: Lab): Chapter {
-  const [{ state, jobs, cache, machine }] = boxesOf(lab);
+  const [{ state, jobs, cache, unfinished, machine }] = boxesOf(lab);
   const stop = boxesStopped(lab);
   const destroys = `the sandbox of ${lab.name}, with all its guests`;
   const place = placesOn('sandbox', machine.name);
   const removed = step(place('destroy', `Remove ${state}`, [stop]), async ({ host }) => {
-    const [stateExists, jobsExist, images = []] = await Promise.all([
+    const [stateExists, jobsExist, images = [], cure] = await Promise.all([
       host.stat(state),
       host.stat(jobs),
       host.list(cache),
+      howToAllowNamespaces(host, machine),
     ]);
-    // Until an image is complete, its name ends with the name of the lab that builds it (cached-image.ts).
-    const unfinished = images.filter((name) => name.endsWith(`.${lab.name}`)).map((name) => join(cache, name));
-    return [...(stateExists ? [state] : []), ...(jobsExist ? [jobs] : []), ...unfinished].map((path) =>
-      command(removal(machine, path), { why: `rm -rf ${path}`, destroys }),
+    const ownImages = images.filter((name) => name.endsWith(unfinished)).map((name) => join(cache, name));
+    // AppArmor lets unshare(1) make the namespace, but gives rm(1) no capabilities there.
+    const explain = ({ stderr }: Ran) => (/^unshare: |Permission denied|not permitted/m.test(stderr) ? cure : undefined);
+    return [...(stateExists ? [state] : []), ...(jobsExist ? [jobs] : []), ...ownImages].map((path) =>
+      command(removal(machine, path), { why: `rm -rf ${path}`, destroys, explain }),
     );
   });
   return { id: 'sandbox', title: 'Destroy the sandbox', nodes: [stop, removed] };
