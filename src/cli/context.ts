@@ -21,7 +21,7 @@ import { observerOf } from './observer.ts';
 import type { WhichLab } from './options.ts';
 import { isDom0, usersHosts } from './places/users-hosts.ts';
 import type { Place, Silent } from './places/place.ts';
-import { labOfBoxes, sandbox } from './places/sandbox.ts';
+import { labOfBoxes, otherHypervisor, sandbox } from './places/sandbox.ts';
 import { simulated } from './places/simulated.ts';
 import { readHosts } from './read-hosts.ts';
 import { readWhere, showWhere, type Where } from './where.ts';
@@ -53,26 +53,30 @@ export interface Context {
   takeLock(): Promise<Lock>;
 }
 
-interface Opening {
+export interface Opening {
   /** Whether to take the lock before reading the host, so that no other run changes the guests in between. */
   readonly locked?: boolean;
   /** Whether the command builds the sandbox if there is none. */
   readonly builds?: boolean;
+  /** Whether the command destroys the lab. Only then may the user name another hypervisor than the lab has. */
+  readonly destroys?: boolean;
 }
 
 /** Connects to the hosts, and reads which guests exist. @throws BadInput */
 export async function openContext(
   which: WhichLab,
-  { locked, builds }: Opening = {},
+  { locked, builds, destroys }: Opening = {},
   read = labReaderFor(which),
 ): Promise<Context> {
   // lab decides the values of lab.yaml three times: at first, after it has found the hosts, and after it has read the guests.
   const first = read({ at: which.host });
   const where = readWhere(first.firstHost.at, which.host === undefined ? (which.file ?? labFile) : '--host');
   const place = await placeOf(where, first, which);
-  const { silent: unreachable, ...found } = await place.find(first, which);
+  const { silent: unreachable, isHypervisorFixed, ...found } = await place.find(first, which);
   const known = { ...found, at: which.host };
   const lab = read(known);
+  const { hypervisor = lab.hypervisor } = found;
+  if (isHypervisorFixed && hypervisor !== lab.hypervisor && !destroys) throw otherHypervisor(lab, hypervisor, which);
   assertSandbox(lab, which);
   const guests = [...lab.guests, ...lab.leaving];
   const hosts = await place.open(lab, guests, observerOf(which));

@@ -9,7 +9,7 @@ export type Judged = { readonly changes: readonly Change[] } & (
   | { readonly is: 'met' } // The step is up to date. `changes` contains only notes for the user (`note` in model/change.ts).
   | { readonly is: 'change' }
   // lab cannot check the step before `waitsFor` is done. `changes` are the changes that are certain already.
-  | { readonly is: 'later'; readonly waitsFor: string; readonly says: string }
+  | { readonly is: 'later'; readonly waitsFor: string; readonly says: string; readonly hint?: string }
   | { readonly is: 'failed'; readonly error: unknown }
 );
 
@@ -91,6 +91,6 @@ export async function judge(node: Node, viewpoint: Viewpoint): Promise<Judged> {
   } catch (error) {
     if (!(error instanceof NotYet)) return { is: 'failed', error, changes: [] };
     const certainChanges = 'run' in node ? node.changes : (node.foreseen ?? []);
-    return { is: 'later', waitsFor: error.waitsFor, says: error.message, changes: certainChanges };
+    return { is: 'later', waitsFor: error.waitsFor, says: error.message, hint: error.hint, changes: certainChanges };
   }
 }

@@ -1,5 +1,5 @@
 import { editedFiles, lossesOf } from '../model/change.ts';
-import { Foreign, Interrupted, LabError, OfAnotherLab, Refused } from '../model/errors.ts';
+import { Foreign, Interrupted, LabError, NotYet, OfAnotherLab, Refused } from '../model/errors.ts';
 import type { Failure, NodeInfo, SummaryEvent } from '../model/event.ts';
 import type { Node } from '../model/step.ts';
 import { type Plan, plan } from './plan.ts';
@@ -161,5 +161,6 @@ function failureOf(error: unknown): Failure {
   const { hint, detail } = error as { hint?: string; detail?: readonly string[] };
   // An error that is not a LabError is a bug in lab, so the report includes the stack.
   const stackLines = error instanceof LabError ? undefined : error.stack?.split('\n').slice(1, 6);
-  return { name: error.name, message: error.message, hint, detail: detail ?? stackLines };
+  const lasts = hint !== undefined && (error instanceof Refused || error instanceof NotYet) ? true : undefined;
+  return { name: error.name, message: error.message, hint, detail: detail ?? stackLines, lasts };
 }

@@ -38,7 +38,7 @@ async function workOnce(run: CurrentRun, node: Node, planned: readonly Change[],
   const judged = await judge(node, run.viewpoint);
   if (judged.is === 'met') return { verdict: 'met', changes: judged.changes };
   if (judged.is === 'failed') throw judged.error;
-  if (judged.is === 'later') throw new NotYet(judged.waitsFor, `an earlier step is missing: ${judged.says}`);
+  if (judged.is === 'later') throw new NotYet(judged.waitsFor, `an earlier step is missing: ${judged.says}`, judged.hint);
   const { changes } = judged;
   await run.journal.add({ is: 'started', id: node.id });
   const evidence = 'run' in node ? await runTrial(run, node, says) : undefined;

@@ -20,6 +20,8 @@ export interface Failure {
   readonly message: string;
   readonly hint?: string;
   readonly detail?: readonly string[];
+  /** Set if the same command must fail again, until somebody has followed the hint. */
+  readonly lasts?: true;
 }
 
 /** A step or trial has finished. `changes` are the changes that were made, or in a dry run the missing ones. */

@@ -33,7 +33,7 @@ test.each<[string, (cwd: string) => string, string?]>([
   const cwd = directory();
   const words = called(cwd);
   const run = await execa('sh', ['-c', `${words} ssh molly`], { cwd, env: environmentIn(cwd), reject: false });
-  const [, hint] = /to start it: (.*) sandbox up$/m.exec(run.stderr) ?? [];
+  const [, hint] = /to start it: (.*) up$/m.exec(run.stderr) ?? [];
   // The shorter path to the same file is as good.
   expect([words, words.replace(/\S+$/, (path) => resolve(cwd, path))]).toContain(hint);
 });

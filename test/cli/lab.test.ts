@@ -68,15 +68,6 @@ test.each(['lab.yml', 'Lab.yaml', 'lab.yaml.txt'])('%s is not silently replaced 
   expect(run).toMatchObject({ code: 2, stdout: '', stderr: expect.stringContaining(`mv ${name} lab.yaml`) });
 });
 
-test.each(['down', 'fence-test'])(
-  'lab %s without a sandbox says that it does not run, and what to do',
-  async (command) => {
-    const run = await lab([command, '--host', 'sandbox'], { cwd: scratch() });
-    expect(run.code).toBe(1);
-    expect(run.stderr).toContain('the sandbox does not run\n');
-  },
-);
-
 test.each([
   ['gests: {}\n', /bad\.yaml:1:1: .*gests/s],
   ['guests: {molly: {memory: 10GG}}\n', /bad\.yaml:1:26: .*10GG/s],

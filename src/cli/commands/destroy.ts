@@ -24,7 +24,8 @@ export const command = labCommand()
   .addOption(json())
   .action(async (options: RunChoices & { readonly name?: string }) => {
     const { name } = options;
-    const context = await openContext(options, {}, name === undefined ? undefined : await labOnHost(name, options));
+    const read = name === undefined ? undefined : await labOnHost(name, options);
+    const context = await openContext(options, { destroys: true }, read);
     const { sandbox } = context;
     const choices = {
       ...options,
@@ -72,7 +73,7 @@ export async function labOnHost(name: string, which: WhichLab): Promise<ReadLab>
   const read = (text: string, file = '--name') => labReader(text, file, which.hypervisor);
   // A lab.yaml must name at least one guest, so `molly` is only a placeholder.
   const readDefaultLab = read(JSON.stringify({ name, guests: { molly: {} } }));
-  const { lab, hosts, sandbox } = await openContext(which, {}, readDefaultLab);
+  const { lab, hosts, sandbox } = await openContext(which, { destroys: true }, readDefaultLab);
   if (sandbox) return readDefaultLab;
   const host = hosts.host(lab.firstHost.name);
   try {

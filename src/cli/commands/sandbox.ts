@@ -6,7 +6,7 @@ import { badInput, ifReachable } from '../../model/errors.ts';
 import { runningPid } from '../../sandbox/running-pid.ts';
 import type { BoxPaths } from '../../sandbox/box/paths.ts';
 import { boxesStopped, sandboxDestroyed } from '../../sandbox/box/stop.ts';
-import { type Context, openContext } from '../context.ts';
+import { type Context, openContext, type Opening } from '../context.ts';
 import { shellOn } from '../guests.ts';
 import { json, subcommand } from '../options.ts';
 import { answersPath, askForOutsideFiles } from '../outside-files.ts';
@@ -17,8 +17,8 @@ import { showHosts } from '../where.ts';
 type InSandbox = Context & { readonly sandbox: BoxPaths };
 
 /** @throws BadInput if lab makes no host for this lab */
-async function open(options: RunChoices, builds = false): Promise<InSandbox> {
-  const context = await openContext(options, { builds });
+async function open(options: RunChoices, opening?: Opening): Promise<InSandbox> {
+  const context = await openContext(options, opening);
   const { lab, sandbox } = context;
   if (sandbox) return { ...context, sandbox };
   throw badInput(
@@ -34,7 +34,7 @@ subcommand(command, 'up', 'build and start the host')
   .option('--dry-run', 'print what would be done, change nothing')
   .addOption(json())
   .action(async (options: RunChoices) => {
-    const context = await open(options, !options.dryRun);
+    const context = await open(options, { builds: !options.dryRun });
     await askForOutsideFiles(context, options);
     process.exitCode = await runChapters(context, context.chapters(['sandbox']), options, 'lab sandbox up');
   });
@@ -61,7 +61,7 @@ subcommand(command, 'ssh', 'open a shell on the host, or run one command')
 subcommand(command, 'destroy', 'delete the sandbox with all its guests; downloaded images stay')
   .addOption(json())
   .action(async (options: RunChoices) => {
-    process.exitCode = await destroySandbox(await open(options), options, 'lab sandbox destroy');
+    process.exitCode = await destroySandbox(await open(options, { destroys: true }), options, 'lab sandbox destroy');
   });
 
 subcommand(command, 'status', 'tell whether it runs (exit code 0, else 1), and where its files are')

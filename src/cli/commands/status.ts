@@ -134,7 +134,7 @@ function show(status: Status, lab: Lab, which: WhichLab): string {
     ...(guests.length > 0 ? guestTable(guests, lab) : []),
     ...(dom0 === 'up' && guests.some(({ node }) => node !== 'none') ? [showCluster(status)] : []),
     ...(dom0 === 'up' ? fencingByHand(lab, which) : []),
-    ...(elsewhere === undefined ? [] : [typed(elsewhere)]),
+    ...(dom0 === 'down' && !atWork ? [typed(elsewhere ?? `to start it: ${resumeCommand('lab up', which)}`)] : []),
     ...(atWork ? [showRunAtWork(atWork)] : []),
     ...(unfinished ? [showUnfinished(unfinished)] : []),
     ...(restoring

@@ -11,10 +11,16 @@ import type { WhichLab } from '../options.ts';
 /** The hosts that do not answer, and why. */
 export type Silent = ReadonlyMap<HostName, LabError>;
 
+interface FoundPlace extends Found {
+  readonly silent: Silent;
+  /** Whether lab has made the hosts for `hypervisor`, so that they cannot get another one. */
+  readonly isHypervisorFixed?: boolean;
+}
+
 /** Where the hosts of a lab are, and how lab reaches them. Each kind of place has its own file. */
 export interface Place {
   /** Reads what lab must know before `open`, such as the hypervisor and the number of hosts. @throws LabError if lab is not root there */
-  find(lab: Lab, which: WhichLab): Promise<Found & { readonly silent: Silent }>;
+  find(lab: Lab, which: WhichLab): Promise<FoundPlace>;
   /** Connects to the hosts. @param guests do not copy this array: lab changes its content when it has read which guests exist */
   open(lab: Lab, guests: readonly Pick<Guest, 'name' | 'address' | 'disk'>[], observe?: Observer): Promise<Hosts>;
   /** The ProxyCommand (ssh_config(5)) with which ssh reaches the guests through a host. Undefined if this machine is the host. */

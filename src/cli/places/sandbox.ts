@@ -1,4 +1,4 @@
-import { dirname, join } from 'node:path/posix';
+import { dirname } from 'node:path/posix';
 import { hostTools } from '../../../recipes/0-before-you-begin.ts';
 import { recipes } from '../../../recipes/index.ts';
 import { driversFor, guestSystem, hypervisorOf } from '../../drivers/index.ts';
@@ -9,8 +9,10 @@ import { LabHosts, type Opener } from '../../hosts/lab-hosts.ts';
 import { withWorkLock } from '../../hosts/lock.ts';
 import { openSsh, proxyThrough } from '../../hosts/ssh.ts';
 import { imagesOf, type Lab, type Machine } from '../../lab/lab.ts';
+import { asBadInput } from '../../lab/mistakes.ts';
 import { hostPaths } from '../../lab/paths.ts';
-import { badInput, LabError } from '../../model/errors.ts';
+import { readSource } from '../../lab/source.ts';
+import { type BadInput, badInput, LabError } from '../../model/errors.ts';
 import { type FileReader, type Host, type HostName, type Reader, sayHost, type Stat } from '../../model/host.ts';
 import { boxCount, boxesOf, type BoxPaths, boxPaths } from '../../sandbox/box/paths.ts';
 import { boxChannel, proxyIntoBox } from '../../sandbox/box/reach.ts';
@@ -20,8 +22,9 @@ import { dom0Login } from '../../sandbox/dom0/steps.ts';
 import { otherMachine, thisMachine } from '../../sandbox/machines.ts';
 import { imageMark } from '../../steps/installed-image.ts';
 import { debianName } from '../../steps/package-names.ts';
+import { labFile } from '../lab-file.ts';
 import { observerOf } from '../observer.ts';
-import type { WhichLab } from '../options.ts';
+import { resumeCommand, type WhichLab } from '../options.ts';
 import { leaveTerminal } from '../reading-line.ts';
 import { loginOf, readWhere, showWhere } from '../where.ts';
 import { sharedConnection } from './users-hosts.ts';
@@ -39,9 +42,9 @@ export const sandbox: Place = {
       const host = hosts.host(login?.destination ?? 'local');
       const machine = login ? await otherMachine(host, hosts.host('local'), login) : thisMachine(which.env);
       const box = boxPaths(lab.name, machine);
-      const [xenImage, containerLayers, count, usersLibvirt] = await Promise.all([
-        host.stat(join(box.images, 'xen.img')),
-        host.stat(join(box.layers, '0')),
+      const [images, layers = [], count, usersLibvirt] = await Promise.all([
+        host.list(box.images),
+        host.list(box.layers),
         boxCount(host, box),
         ['local', 'ssh'].some((kind) => lab.firstHost.at?.startsWith(kind))
           ? host.stat(hostPaths(lab).state)
@@ -51,8 +54,11 @@ export const sandbox: Place = {
       if (usersLibvirt && count === undefined) throw inUsersLibvirt(lab, login);
       // An existing sandbox keeps its hypervisor. Only a sandbox with Xen has xen.img, and only one with containers has layers.
       // `control_d` is what a dom0 has in /proc/xen/capabilities.
-      const hypervisor = hypervisorOf(xenImage ? 'control_d' : undefined, containerLayers !== undefined);
-      return { machine, hosts: countBoxes(lab, which, count), hypervisor, silent: new Map() };
+      const hypervisor = hypervisorOf(images?.includes('xen.img') ? 'control_d' : undefined, layers.length > 0);
+      // If a run ended before it copied the images, the boxes can still get KVM or Xen. They can no longer get layers.
+      const needsLayers = driversFor(lab).hypervisor.systemOf !== undefined;
+      const isHypervisorFixed = images !== undefined || layers.length > 0 || (count !== undefined && needsLayers);
+      return { machine, hosts: countBoxes(lab, which, count), hypervisor, isHypervisorFixed, silent: new Map() };
     } finally {
       await hosts.close();
     }
@@ -123,14 +129,26 @@ function inUsersLibvirt({ name }: Lab, login: Machine['login']): LabError {
 }
 
 /** The number of hosts, from `--hosts` or from the existing boxes. @throws BadInput if they differ */
-function countBoxes({ name }: Lab, { hosts }: WhichLab, existing: number | undefined): number {
+function countBoxes({ name }: Lab, which: WhichLab, existing: number | undefined): number {
+  const { hosts } = which;
   if (existing === undefined || hosts === undefined || hosts === existing) return hosts ?? existing ?? 1;
   throw badInput(
     '--hosts',
     `found ${hosts}, expected ${existing}: the lab ${name} already has ${existing === 1 ? 'one host' : `${existing} hosts`}`,
-    'to change this, destroy the lab first: lab destroy',
+    destroyFirst(which),
   );
 }
+
+/** The error for a lab that exists with another hypervisor. @param lab as the user asks for it now */
+export function otherHypervisor(lab: Lab, existing: string, which: WhichLab): BadInput {
+  const expected = `${existing}: the lab ${lab.name} was made with it`;
+  const hint = destroyFirst(which);
+  if (which.hypervisor) return badInput('--hypervisor', `found ${lab.hypervisor}, expected ${expected}`, hint);
+  return asBadInput(readSource(lab.source, which.file ?? labFile), [{ path: ['hypervisor'], expected, hint }]);
+}
+
+const destroyFirst = ({ file, host }: WhichLab) =>
+  `to change this, destroy the lab first: ${resumeCommand('lab destroy', { file, host })}`;
 
 /** The lab whose hosts are the boxes of a sandbox. With Xen, this is a second lab, whose only guest is the dom0. Else it is `lab`. */
 export function labOfBoxes(lab: Lab): Lab {

@@ -50,7 +50,10 @@ export class History {
   }
 }
 
-/** The end of a run. If not all went well, it tells what failed, what remains, and how to resume. */
+/**
+ * The end of a run. If not all went well, it tells what failed, what remains, and how to resume. If the same command must fail
+ * again, only the hint tells how to go on.
+ */
 export function summaryOf(history: History, resume: string, paint: Paint) {
   if (!history.outline) return undefined;
   const failed = history.of('failed');
@@ -71,7 +74,7 @@ export function summaryOf(history: History, resume: string, paint: Paint) {
     `${paint('bold', 'Done:')} ${history.counts()}`,
     ...(failures.length > 0 ? failures : [paint('yellow', 'Stopped before the end.')]),
     ...(remaining.length > 0 ? [`${paint('bold', 'Remaining:')} ${remainingInWords(history.outline, remaining)}`] : []),
-    `${paint('bold', 'To resume:')} ${typed(resume)}`,
+    ...(failed.some(({ failure }) => failure?.lasts) ? [] : [`${paint('bold', 'To resume:')} ${typed(resume)}`]),
   ];
   return { wentWell, text: lines.join('\n') };
 }

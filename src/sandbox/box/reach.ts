@@ -27,7 +27,7 @@ export async function boxChannel(host: ShellHost, paths: BoxPaths): Promise<Chan
   if (!(leader && (await host.stat(`/proc/${leader}/root/run/libvirt/libvirt-sock`)))) {
     const hint =
       (await boxElsewhere(host, paths)) ??
-      `to start it: lab sandbox up${paths.machine.login ? ` --host ${paths.machine.login.at}` : ''}`;
+      `to start it: lab up${paths.machine.login ? ` --host ${paths.machine.login.at}` : ''}`;
     throw new NotYet('sandbox.run', 'the sandbox does not run', hint);
   }
   // lab may already be in the user namespace of the box, because `lab test` runs an ordinary user's tests there. A process cannot join its

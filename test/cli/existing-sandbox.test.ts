@@ -1,0 +1,71 @@
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { lab, scratch, tree } from './process.ts';
+
+/** Makes a directory with a lab.yaml, and a box that is off and has these directories. No other lab on this machine has its name. */
+function withBox(directories: readonly string[], more = '') {
+  const cwd = scratch();
+  writeFileSync(join(cwd, 'lab.yaml'), `name: is-off\nhost: sandbox\nguests: {molly: {}, frederick: {}}\n${more}`);
+  const box = join(cwd, 'state/lab/is-off/box');
+  for (const directory of directories) mkdirSync(join(box, directory), { recursive: true });
+  // The link leads nowhere, as after somebody emptied the cache.
+  if (directories.includes('layers')) symlinkSync('/nowhere', join(box, 'layers/0'));
+  return cwd;
+}
+
+const boxOf = {
+  container: ['changes', 'images', 'layers'],
+  kvm: ['changes', 'images'],
+  xen: ['changes', 'images/xen.img'],
+};
+
+test.each([
+  ['container', 'kvm'],
+  ['kvm', 'container'],
+  ['xen', 'kvm'],
+] as const)('a lab that was made with %s refuses --hypervisor %s, and nothing changes', async (made, asked) => {
+  const cwd = withBox(boxOf[made]);
+  const before = tree(cwd);
+
+  const { code, stderr } = await lab(['up', '--hypervisor', asked], { cwd });
+
+  expect(code).toBe(2);
+  expect(stderr).toContain(`--hypervisor: found ${asked}, expected ${made}: the lab is-off was made with it\n`);
+  expect(stderr).toMatch(/destroy the lab first: \S*lab destroy\n$/);
+  expect(tree(cwd)).toEqual(before);
+});
+
+test('another hypervisor in lab.yaml is refused with its line, and lab destroy still works', async () => {
+  const cwd = withBox(boxOf.container, 'hypervisor: kvm\n');
+
+  const refused = await lab(['up'], { cwd });
+  const destroyed = await lab(['destroy', '--yes'], { cwd });
+
+  expect(refused.code).toBe(2);
+  expect(refused.stderr).toContain('lab.yaml:4:13: hypervisor: found "kvm", expected container');
+  expect(destroyed.code, destroyed.stderr).toBe(0);
+});
+
+test('a lab with Xen that was interrupted before it had its images can go on', async () => {
+  expect((await lab(['status', '--hypervisor', 'xen'], { cwd: withBox(['changes']) })).code).toBe(0);
+});
+
+test.each([
+  ['is off', boxOf.kvm],
+  ['was never made', []],
+])('lab down has nothing to do if the sandbox %s', async (_, directories) => {
+  const { code, stdout } = await lab(['down'], { cwd: withBox(directories) });
+  expect(code).toBe(0);
+  expect(stdout).toContain('nothing to do');
+});
+
+test.each(['fence-test', 'ssh molly'])(
+  'if the sandbox is off, lab %s names lab up, and does not name itself',
+  async (command) => {
+    const { code, stderr } = await lab(command.split(' '), { cwd: withBox(boxOf.kvm) });
+    expect(code).toBe(1);
+    expect(stderr).toMatch(/the sandbox does not run\n.*to start it: \S*lab up\n/);
+    expect(stderr).not.toContain('To resume');
+  },
+);
