@@ -70,7 +70,8 @@ async function planInOrder(nodes: readonly Node[], firstPlan: Plan, planning: Pl
       if (futureVerdict.is === 'change') judged = { ...judged, changes: futureVerdict.changes };
     }
     finalPlan.set(node, judged);
-    for (const change of judged.changes) if (change.is === 'file') overlay.set(`${node.on}:${change.path}`, change);
+    for (const change of judged.changes)
+      if (change.is === 'file') overlay.set(`${change.on ?? node.on}:${change.path}`, change);
   }
   return finalPlan;
 }

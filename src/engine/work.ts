@@ -38,7 +38,8 @@ async function workOnce(run: CurrentRun, node: Node, planned: readonly Change[],
   const judged = await judge(node, run.viewpoint);
   if (judged.is === 'met') return { verdict: 'met', changes: judged.changes };
   if (judged.is === 'failed') throw judged.error;
-  if (judged.is === 'later') throw new NotYet(judged.waitsFor, `an earlier step is missing: ${judged.says}`, judged.hint);
+  if (judged.is === 'later')
+    throw new NotYet(judged.waitsFor, `an earlier step is missing: ${judged.says}`, judged.hint);
   const { changes } = judged;
   await run.journal.add({ is: 'started', id: node.id });
   const evidence = 'run' in node ? await runTrial(run, node, says) : undefined;
@@ -77,11 +78,12 @@ async function applyChange(
   says: Says,
 ): Promise<void> {
   const { hosts, fault, signal } = run;
+  const on = (change.is === 'file' && change.on) || step.on;
   for (let attempt = 1; ; attempt++) {
     if (change.is !== 'wait') run.changes++;
     const faultHere = fault?.at === run.changes ? fault : undefined;
     try {
-      return await makeChange(change, withRetries(hosts.host(step.on)), says, slowness, faultHere);
+      return await makeChange(change, withRetries(hosts.host(on)), says, slowness, faultHere);
     } catch (error) {
       if (signal?.aborted || !(error instanceof CommandFailed) || !step.settle) throw error;
       Object.assign(error, { hint: [error.hint, step.settle.hint].filter(Boolean).join('\n') });

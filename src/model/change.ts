@@ -1,4 +1,4 @@
-import type { Argv, Host, Ran } from './host.ts';
+import type { Argv, Host, HostName, Ran } from './host.ts';
 
 /** A change that lab has to make, as data. `--dry-run` prints the same objects that `lab up` executes. */
 export type Change = FileChange | CommandChange | ActChange | Wait;
@@ -11,6 +11,8 @@ interface Told {
 /** Writes a file atomically. The plan shows the change as a diff. Of a secret, it shows only the digest. */
 export interface FileChange extends Told {
   readonly is: 'file';
+  /** The host of the file. Default: the host of the step. */
+  readonly on?: HostName;
   readonly path: string;
   readonly mode: number;
   /** The present content of the file. Undefined if the file does not exist, or if lab does not know the content yet. */

@@ -19,7 +19,12 @@ test('status of a sandbox that does not run says so, and names lab up', async ()
   // Another lab with this name may run on this machine, and lab would tell.
   writeFileSync(join(cwd, 'lab.yaml'), 'name: nobody-has-this\nguests: {molly: {}}\n');
   const run = await lab(['status', '--host', 'sandbox'], { cwd });
-  expect(run).toMatchObject({ code: 0, stdout: expect.stringMatching(/^nobody-has-this on sandbox: host is down\nto start it: \S*lab up --host sandbox\n$/) });
+  expect(run).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(
+      /^nobody-has-this on sandbox: host is down\nto start it: \S*lab up --host sandbox\n$/,
+    ),
+  });
 });
 
 test('status does not call the cluster lost when no guest answers', async () => {

@@ -1,19 +1,21 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { whyNoKvm } from '../../src/facts/kvm-works.ts';
 import { assertReadOnly } from '../../src/hosts/read-only.ts';
+import type { FileChange } from '../../src/model/change.ts';
 import type { Argv, Reader } from '../../src/model/host.ts';
+import type { Readers } from '../../src/model/step.ts';
 
 beforeEach(() => vi.stubEnv('LAB_ACCEL', undefined));
 afterEach(() => vi.unstubAllEnvs());
 
 /** A host with KVM. @param program the name of its QEMU @param stdout what that prints */
-const host = (program: string, stdout: string) =>
+const host = (program: string, stdout: string, code = 0) =>
   ({
     name: 'host',
     stat: async (path: string) => (path === '/usr/libexec/qemu-kvm' && path !== program ? undefined : {}),
     read: async (argv: Argv) => {
       assertReadOnly(argv);
-      return { stdout: argv.includes(program) ? stdout : '' };
+      return { stdout: argv.includes(program) ? stdout : '', code };
     },
   }) as unknown as Reader;
 
@@ -26,5 +28,41 @@ test.each([
   ['starts the BIOS, and the image brings its own kernel', 'qemu-system-x86_64', bios, undefined, undefined],
   ['aborts', 'qemu-system-x86_64', '', undefined, 'KVM on host does not start a machine'],
 ])('KVM that %s', async (_, program, stdout, kernel, why) => {
-  expect(await whyNoKvm(host(program, stdout), kernel)).toBe(why);
+  const readers = { host: host(program, stdout) } as Readers;
+  expect((await whyNoKvm(readers, undefined, kernel))?.why).toBe(why);
+});
+
+/** A machine with the id of its boot in `files`. `newLab` tries KVM in a new box there, and makes the changes. */
+function machineWith(box: Reader) {
+  const machine = { name: 'local', isRoot: false, state: '/state', cache: '/cache', buildsImages: true };
+  const files = new Map<string, Uint8Array>();
+  const boot = (id: string) => files.set('/proc/sys/kernel/random/boot_id', Buffer.from(id));
+  const on = () => ({ readFile: async (path: string) => files.get(path) }) as Reader;
+  async function newLab() {
+    const noKvm = await whyNoKvm({ host: box, on }, machine, '/k');
+    for (const change of (noKvm?.toRemember ?? []) as FileChange[])
+      if (change.on === machine.name) files.set(change.path, change.after);
+    return noKvm?.why;
+  }
+  boot('first');
+  return { boot, newLab, trials: vi.spyOn(box, 'read') };
+}
+
+test('if KVM starts no kernel, later labs do not try it again until the machine boots', async () => {
+  const { boot, newLab, trials } = machineWith(host('qemu-system-x86_64', bios, 124));
+
+  await newLab();
+  expect(await newLab()).toContain('in an earlier trial');
+  expect(trials).toHaveBeenCalledTimes(1);
+
+  boot('second');
+  await newLab();
+  expect(trials).toHaveBeenCalledTimes(2);
+});
+
+test('lab does not remember that QEMU failed at once, because the reason may pass', async () => {
+  const { newLab, trials } = machineWith(host('qemu-system-x86_64', '', 1));
+  await newLab();
+  await newLab();
+  expect(trials).toHaveBeenCalledTimes(2);
 });

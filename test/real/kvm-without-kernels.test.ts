@@ -1,5 +1,6 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { afterAll, describe, expect, it } from 'vitest';
+import { thisMachine } from '../../src/sandbox/machines.ts';
 import { directory, expectDone, expectNothingToDo, file, inGuest, killedAt, lab, onHost, told, virsh } from './lab.ts';
 
 const up = ['up', '--yes', '--file', file];
@@ -18,6 +19,8 @@ chmod +x /usr/bin/qemu-system-x86_64
   () => {
     afterAll(async () => {
       await lab(['sandbox', 'destroy', '--file', file]);
+      // The note is about the stand-in, not about this machine.
+      rmSync(`${thisMachine().cache}/kvm-starts-no-kernel`, { force: true });
       rmSync(directory, { recursive: true, force: true });
     });
 

@@ -11,7 +11,7 @@ import { bootMachine } from './machine.ts';
 
 const chosen = process.env.LAB_REAL_MACHINE;
 const releases = chosen === 'all' ? ['bookworm', 'trixie'] : [chosen ?? 'bookworm'];
-const images = /^(box|guests)-[0-9a-f]{16}$/;
+const inCache = /^(box|guests)-[0-9a-f]{16}$|^kvm-starts-no-kernel$/;
 
 describe.sequential.each(releases)('an ordinary user of a new machine with %s', (release) => {
   let machine: Awaited<ReturnType<typeof bootMachine>>;
@@ -109,7 +109,7 @@ describe.sequential.each(releases)('an ordinary user of a new machine with %s', 
   it('destroys the lab, and keeps only images and reports', async () => {
     await lab('destroy --yes');
     const lines = async (script: string) => (await machine.root(`cd /home/Ada*; ${script}`)).stdout.split('\n');
-    expect((await lines('ls .cache/lab')).filter((name) => !images.test(name))).toEqual([]);
+    expect((await lines('ls .cache/lab')).filter((name) => !inCache.test(name))).toEqual([]);
     expect(await lines('find . -type f -not -path "./.cache/lab/*" -not -path "*/reports/*" | sort')).toEqual([
       './.bash_logout',
       './.bashrc',

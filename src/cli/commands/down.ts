@@ -44,7 +44,10 @@ async function allGuests({ lab, hosts, sandbox }: Context, off: readonly HostNam
   if (!sandbox || off.length < lab.hosts.length) return [down(lab, lab.hostCluster === 'none' ? off : [])];
   const elsewhere = await boxElsewhere(hosts.host(sandbox.machine.name), sandbox);
   if (elsewhere !== undefined) process.stderr.write(`lab: ${typed(elsewhere)}\n`);
-  const isOff = step({ id: 'down.off', title: 'The sandbox is off', on: sandbox.machine.name, after: [] }, async () => []);
+  const isOff = step(
+    { id: 'down.off', title: 'The sandbox is off', on: sandbox.machine.name, after: [] },
+    async () => [],
+  );
   return [{ id: 'down', title: 'Stop the guests', nodes: [isOff] }];
 }
 

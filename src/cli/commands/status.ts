@@ -4,6 +4,7 @@ import type { Guest, Lab } from '../../lab/lab.ts';
 import { nodesOnly } from '../../lab/nodes.ts';
 import { isAlive } from '../../drivers/hypervisors/hypervisor-driver.ts';
 import { driversFor, fenceDevicesOf } from '../../drivers/index.ts';
+import { kvmNote } from '../../facts/kvm-works.ts';
 import { quote } from '../../hosts/quote.ts';
 import type { Reader } from '../../model/host.ts';
 import { boxesLackKvm } from '../../sandbox/box/kvm.ts';
@@ -104,6 +105,8 @@ async function readGuest({ hosts, lab, silent }: Context, guest: Guest) {
 async function whyEmulated({ hosts, sandbox }: Context, host: Reader): Promise<string> {
   const lacking = sandbox && (await boxesLackKvm(hosts.host(sandbox.machine.name)));
   if (lacking) return `${lacking.says}; ${lacking.hint}`;
+  const note = sandbox && (await kvmNote(hosts.host(sandbox.machine.name), sandbox.machine));
+  if (note?.why) return note.why;
   return (await host.stat('/dev/kvm'))
     ? 'KVM did not work when lab made them; a new lab tries it again'
     : `${host.name} has no /dev/kvm`;

@@ -34,8 +34,8 @@ export function diffOf({ path, before, after, secret }: FileChange): string | un
 /** A change as `--json` prints it. Of a secret, it contains only the digest. */
 export function changeAsJson(change: Change): Record<string, unknown> {
   if (change.is === 'file') {
-    const { is, path, mode, after, secret } = change;
-    return { is, path, mode: showMode(mode), sha256: hash('sha256', after), secret, diff: diffOf(change) };
+    const { is, on, path, mode, after, secret } = change;
+    return { is, on, path, mode: showMode(mode), sha256: hash('sha256', after), secret, diff: diffOf(change) };
   }
   const shown = ['is', 'argv', 'input', 'why', 'says', 'destroys'];
   const entries = Object.entries(change).filter(([key]) => shown.includes(key));
@@ -57,8 +57,8 @@ function changeInWords(change: Change): string {
 }
 
 function fileInWords(change: FileChange): string {
-  const { path, mode, before, after, secret } = change;
-  const line = `write ${path} (mode ${showMode(mode)})`;
+  const { on, path, mode, before, after, secret } = change;
+  const line = `write ${path}${on ? ` on ${on}` : ''} (mode ${showMode(mode)})`;
   const digest = `sha256 ${hash('sha256', after)}`;
   if (secret) return `${line}: secret, ${digest}`;
   const diff = diffOf(change);

@@ -80,7 +80,8 @@ export function sandboxDestroyed(lab: Lab): Chapter {
     ]);
     const ownImages = images.filter((name) => name.endsWith(unfinished)).map((name) => join(cache, name));
     // AppArmor lets unshare(1) make the namespace, but gives rm(1) no capabilities there.
-    const explain = ({ stderr }: Ran) => (/^unshare: |Permission denied|not permitted/m.test(stderr) ? cure : undefined);
+    const explain = ({ stderr }: Ran) =>
+      /^unshare: |Permission denied|not permitted/m.test(stderr) ? cure : undefined;
     return [...(stateExists ? [state] : []), ...(jobsExist ? [jobs] : []), ...ownImages].map((path) =>
       command(removal(machine, path), { why: `rm -rf ${path}`, destroys, explain }),
     );

@@ -75,9 +75,9 @@ export function dom0Steps(lab: Lab, outer: Lab, after: readonly Node[]): readonl
     },
     async check(readers) {
       if (await isOff(readers.host, outer)) {
-        const isKvm = (await whyNoKvm(readers.host, join(dirname(guest.disk), 'vmlinuz'))) === undefined;
-        const input = domain(outer, guest, console, isKvm);
-        return [command(virsh('create', '/dev/stdin'), { input })];
+        const noKvm = await whyNoKvm(readers, outer.machine, join(dirname(guest.disk), 'vmlinuz'));
+        const input = domain(outer, guest, console, noKvm === undefined);
+        return [...(noKvm?.toRemember ?? []), command(virsh('create', '/dev/stdin'), { input })];
       }
       return (await hasBooted(readers, 'dom0')) ? [] : [wait('dom0 has not booted', 'wait for dom0 to boot')];
     },

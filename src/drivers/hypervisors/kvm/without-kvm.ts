@@ -4,8 +4,7 @@ import { readMark, withSeal } from '../../../formats/seal.ts';
 import type { LabOnHost } from '../../../lab/lab.ts';
 import { filterAsync } from '../../../model/at-once.ts';
 import { type Change, command, file, textOf } from '../../../model/change.ts';
-import type { Reader } from '../../../model/host.ts';
-import type { Node, Step } from '../../../model/step.ts';
+import type { Node, Readers, Step } from '../../../model/step.ts';
 import { placesOn, step } from '../../../steps/step.ts';
 import { isAlive } from '../hypervisor-driver.ts';
 import { libvirtOfKvm as libvirt } from '../libvirt/connection.ts';
@@ -17,7 +16,8 @@ import { emulate, usesKvm } from './emulation.ts';
  * if a guest is off or does not answer.
  * @returns these guests, and why KVM does not work. Undefined if there are none
  */
-async function withoutKvm(host: Reader, lab: LabOnHost) {
+async function withoutKvm(readers: Readers, lab: LabOnHost) {
+  const { host } = readers;
   const guests = lab.guests.filter((guest) => guest.host === host.name);
   const [definitions, states, ...files] = await Promise.all([
     libvirt.definitions(host),
@@ -41,8 +41,8 @@ async function withoutKvm(host: Reader, lab: LabOnHost) {
   );
   if (silent.length === 0) return undefined;
   const kernel = /<kernel>(.+?)<\/kernel>/.exec(silent[0]?.text ?? '')?.[1];
-  const why = await whyNoKvm(host, kernel);
-  if (why !== undefined) return { silent, why };
+  const noKvm = await whyNoKvm(readers, lab.machine, kernel);
+  if (noKvm) return { silent, ...noKvm };
   // KVM may also fail while a guest runs. QEMU then pauses the guest for good, and writes this into its log.
   const paused = silent.filter(({ state }) => state === 'paused');
   const failed = await filterAsync(paused, async ({ name }) => {
@@ -56,8 +56,8 @@ async function withoutKvm(host: Reader, lab: LabOnHost) {
 export function emulatedWithoutKvm(lab: LabOnHost, after: readonly Node[], cluster?: GuestsCluster): Step {
   const { name: on } = lab.host;
   const placed = placesOn('6', on)(`kvm-${on}`, 'Emulate guests that cannot use KVM', after);
-  return step(placed, async ({ host }) => {
-    const found = await withoutKvm(host, lab);
+  return step(placed, async (readers) => {
+    const found = await withoutKvm(readers, lab);
     if (!found) return [];
     const tells = `QEMU emulates ${namesOf(found.silent)}, because ${found.why}`;
     const changes = found.silent.flatMap(({ name, domainFile, definition, isOn, bytes, text }): readonly Change[] => [
@@ -73,14 +73,14 @@ export function emulatedWithoutKvm(lab: LabOnHost, after: readonly Node[], clust
         : []),
     ]);
     // Tell the reason only once.
-    return changes.map((change, n) => (n === 0 ? { ...change, tells } : change));
+    return [...changes, ...(found.toRemember ?? [])].map((change, n) => (n === 0 ? { ...change, tells } : change));
   });
 }
 
 /** Tells which guests of a host cannot use KVM there, and why. */
 export const kvmRunsGuests = (lab: LabOnHost): Check =>
-  check('kvm', lab, async ({ host }) => {
-    const found = await withoutKvm(host, lab);
+  check('kvm', lab, async (readers) => {
+    const found = await withoutKvm(readers, lab);
     if (!found) return holds('no guest needs it in vain');
     const says = `${namesOf(found.silent)} cannot use KVM: ${found.why}`;
     const cure = { says: 'let QEMU emulate the guests', command: 'lab up', chapters: ['6'] };
