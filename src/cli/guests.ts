@@ -8,6 +8,7 @@ import type { Argv, HostName, Hosts } from '../model/host.ts';
 import { typed } from './called.ts';
 import type { Context } from './context.ts';
 import { onSignals } from './exit.ts';
+import { readingLine } from './reading-line.ts';
 
 /**
  * The command for the words after `--` in `lab ssh molly -- ls`. As with ssh(1), a single word can be a whole command line. Without words, the
@@ -22,6 +23,8 @@ export function commandOf(words: readonly string[]): Argv {
 export async function shellOn(hosts: Hosts, host: HostName, words: readonly string[]): Promise<number> {
   const tty = words.length === 0 && process.stdin.isTTY === true;
   const argv = await hosts.argv(host, commandOf(words), tty);
+  // The line `reading host …` would mix with the output of the program.
+  readingLine.hide(true);
   if (tty) return handOver(argv);
   // lab copies input and output. If the program got the user's own files, root in a box could open them again in another mode (/proc/self/fd).
   const child = startApart(argv, 'pipe');

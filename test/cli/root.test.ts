@@ -95,3 +95,8 @@ test(
     expect(tree(cwd)).toEqual(before);
   },
 );
+
+test('lab works if TMPDIR is a directory that the user cannot write, as after su', async () => {
+  const run = await lab(['disconnect', '--host', 'ssh://127.0.0.1:1'], { cwd: scratch(), TMPDIR: '/proc/of-another' });
+  expect(run.code, run.stderr).toBe(0);
+});

@@ -36,8 +36,12 @@ describe.sequential.each(releases)('an ordinary user of a new machine with %s', 
   it('learns at once what is missing, and which commands help', async () => {
     // A program that starts lab for Ada without a login, as cron does.
     const asAda = 'setpriv --reuid=ada --regid=ada --init-groups --reset-env sh -lc';
+    // Only an empty box shows that nesting is missing. For the mount, see the test of a container below.
+    await machine.root('cp /proc/meminfo /tmp/meminfo; mount --bind /tmp/meminfo /proc/meminfo');
     const refused = await machine.root(`${asAda} "cd; lab up"`);
+    await machine.root('umount /proc/meminfo');
     expect(refused.exitCode).toBe(1);
+    expect(refused.all).toContain('switch on nesting');
     const hints = [...refused.all.matchAll(/^ +type: (.+)$/gm)].map(([, command]) => command);
     expect(hints).toEqual([
       expect.stringMatching(/^sudo apt-get .*mmdebstrap.* uidmap/),
@@ -62,6 +66,13 @@ describe.sequential.each(releases)('an ordinary user of a new machine with %s', 
     expect(exitCode).toBe(1);
     expect(all).toContain('switch on nesting');
     expect(all).not.toContain('Build');
+  });
+
+  it('starts a box after su, with the variables of root', async () => {
+    const ofRoot = 'XDG_RUNTIME_DIR=/run/user/0 DBUS_SESSION_BUS_ADDRESS=unix:path=/run/user/0/bus TMPDIR=/root';
+    const { exitCode, all } = await machine.root(`${ofRoot} su ada -c 'cd; /usr/local/bin/lab sandbox up'`);
+    expect(exitCode, all).toBe(0);
+    await lab('sandbox destroy');
   });
 
   // Any device can stand for KVM, because only the right to open it counts here.

@@ -101,7 +101,7 @@ test('an empty box that fails only because a package is missing adds no wrong ad
   expect(await check(machineWhere('env: perl: not found', {}, withoutIds))).not.toContain('cannot start a box');
 });
 
-test('lab destroy names the same cure as lab up', async () => {
+test('lab destroy names the same cures as lab up, except root, who has other labs', async () => {
   const host = machineWhere(refused, {}, ubuntu);
   const removal = sandboxDestroyed(labOn(ofAda)).nodes.at(-1) as Step;
 
@@ -109,6 +109,7 @@ test('lab destroy names the same cure as lab up', async () => {
   const hint = remove?.explain?.({ stderr: "rm: cannot remove 'changes/etc': Permission denied\n" } as Ran) ?? 'none';
 
   expect(await check(host)).toContain(hint.replace(/^/gm, '    '));
+  expect(hint).not.toContain('as root');
 });
 
 test('two runs that start at the same time try their empty boxes in different directories', async () => {

@@ -5,7 +5,6 @@ import { quoteWord } from '../../hosts/quote.ts';
 import type { Machine } from '../../lab/lab.ts';
 import { textOf } from '../../model/change.ts';
 import type { Reader } from '../../model/host.ts';
-import { sudoLab } from '../namespaces.ts';
 
 /*
  * Some machines forbid ordinary users to make user namespaces. `lab up` needs one for the box, and `lab destroy` for its files.
@@ -24,10 +23,6 @@ const settings = [
 
 /** Since Ubuntu 25.04, this profile of AppArmor takes away the capabilities of programs that unshare(1) starts. */
 const unshareProfile = '/etc/apparmor.d/unshare-userns-restrict';
-
-/** Tells the user how to run the lab as root. */
-export const asRoot = ({ login }: Machine) =>
-  login ? `log in as root: --host ${login.at.replace(/\/\/(.*@)?/, '//root@')}` : `run lab as root: ${sudoLab()}`;
 
 /** The program that the kernel started, for which AppArmor chooses the profile. With `node dist/lab.js`, this is Node. */
 function startedProgram(): string {
@@ -74,6 +69,6 @@ export async function howToAllowNamespaces(host: Reader, machine: Machine): Prom
   // On another machine, sshd starts the commands, so a profile for lab would not apply.
   const profileHelps = commands.length === 1 && forbidding[0]?.name === ofUbuntu && !machine.login && !hasProfile;
   const forLab = [`allow user namespaces only for ${program}, also after a reboot`, `  type: ${profile.install}`];
-  const cures = [...(profileHelps ? [forLab] : []), forAll, [asRoot(machine)]];
+  const cures = [...(profileHelps ? [forLab] : []), forAll];
   return cures.map((lines) => lines.join('\n')).join('\nor ');
 }

@@ -4,7 +4,8 @@ import { type Argv, type Host, type Reader, sayHost } from '../../model/host.ts'
 import { textOf } from '../../model/change.ts';
 import type { Broken } from '../../steps/step.ts';
 import { installCommands } from '../../steps/packages.ts';
-import { asRoot, howToAllowNamespaces } from './forbidden.ts';
+import { sudoLab } from '../namespaces.ts';
+import { howToAllowNamespaces } from './forbidden.ts';
 import { type BoxPaths, boxesOf } from './paths.ts';
 import { nearestExisting, whyNoBox } from './trial.ts';
 
@@ -16,6 +17,10 @@ export const memoryOf = (lab: Lab): number => boxMemory + guestsMemory(lab);
 
 /** The free disk space that a new lab needs, in bytes: for the images in the cache, and the first files of the guests. */
 const firstFiles = 4 * 1024 ** 3;
+
+/** Tells the user how to run the lab as root. */
+const asRoot = ({ login }: Machine) =>
+  login ? `log in as root: --host ${login.at.replace(/\/\/(.*@)?/, '//root@')}` : `run lab as root: ${sudoLab()}`;
 
 const outputOf = async (host: Reader, ...argv: Argv) => (await host.read(argv)).stdout.trim();
 
@@ -91,7 +96,7 @@ async function emptyBox(host: Host, box: BoxPaths, isPrepared: boolean): Promise
   // The disk with the box or the cache cannot hold an overlay, or is mounted `noexec`. Then the error names env, which trial.ts copies there and runs.
   if (/overlay|\/env: |^mkdir: .*lab-trial-/.test(words)) return { says, hint: otherDisk };
   const hint = await howToAllowNamespaces(host, machine);
-  if (hint !== undefined) return { says, hint };
+  if (hint !== undefined) return { says, hint: `${hint}\nor ${asRoot(machine)}` };
   if (!isPrepared && !words.startsWith('unshare: unshare failed')) return undefined;
   return { says, hint: machine.isRoot ? `if this is a container, ${privileged}` : asRoot(machine) };
 }
