@@ -57,6 +57,7 @@ export function startApart([program, ...args]: Argv, stdio: StdioOptions): Child
  * because ssh prints nothing until its timeout.
  */
 export async function tellIfSilent({ hosts, lab }: Context, guest: Guest): Promise<void> {
+  // If this read fails, lab says nothing, because ssh reports its own error.
   const answering = await answeringGuests(hosts.host(guest.host), lab, [guest]).catch(() => undefined);
   if (answering === undefined || answering.has(guest.address)) return;
   process.stderr.write(`lab: ${guest.name} does not answer yet; to see why: ${typed(`lab console ${guest.name}`)}\n`);

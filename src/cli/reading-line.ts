@@ -98,6 +98,6 @@ export const leaveTerminal: Terminal = (destination, logIn) => {
     process.stderr.write(`lab: connecting to ${destination}\n`);
     return logIn(true).finally(() => readingLine.hide(false));
   });
-  lastLogin = login.catch(() => {});
+  lastLogin = login.catch(() => {}); // The next login only waits for this one. The caller gets the error.
   return login;
 };

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Login } from '../hosts/ssh.ts';
 import type { Lab } from '../lab/lab.ts';
@@ -57,9 +57,6 @@ export function showHosts({ hosts }: Pick<Lab, 'hosts'>): string {
 }
 
 function isDom0(): boolean {
-  try {
-    return readFileSync('/proc/xen/capabilities', 'utf8').includes('control_d');
-  } catch {
-    return false;
-  }
+  const path = '/proc/xen/capabilities';
+  return existsSync(path) && readFileSync(path, 'utf8').includes('control_d');
 }

@@ -107,7 +107,7 @@ function parse(line: string): readonly Entry[] {
     const { data } = entrySchema.safeParse(JSON.parse(line));
     return data ? [data] : [];
   } catch {
-    return [];
+    return []; // A crash cut this line short.
   }
 }
 

@@ -2,7 +2,7 @@ import { setTimeout } from 'node:timers/promises';
 import { type Change, sayChange } from '../model/change.ts';
 import { brief, DidNotSettle, LabError, Unreachable } from '../model/errors.ts';
 import type { HostName } from '../model/host.ts';
-import type { Node, Step } from '../model/step.ts';
+import type { Node, Readers, Settle, Step } from '../model/step.ts';
 import { type Judged, judge } from './plan.ts';
 import { readersFor, type Viewpoint } from './readers.ts';
 import type { RunOptions } from './run-options.ts';
@@ -62,9 +62,10 @@ export async function untilMet(
     const hasEnded = mustChange && settle?.lasts;
     if (isLate || hasEnded) {
       const error = new DidNotSettle(lateMessage(judged, seconds, hasEnded), settle?.hint);
-      throw Object.assign(error, { detail: await settle?.diagnose?.(readers).catch(() => []) });
+      throw Object.assign(error, { detail: await diagnosisOf(settle, readers) });
     }
     // lab reads `settle.state` only after about 2 s, because these reads would make a short wait longer.
+    // The state is only for the line of progress. So a read that fails is left out there, and does not end the wait.
     const readState = elapsed > 40 * shortestPause ? settle?.state : undefined;
     const state = readState ? await readState(readers).catch(() => undefined) : problemsOf(judged);
     says(`waiting, ${seconds} s of ${Math.round(timeoutMs / 1000)} s${state ? `: ${state}` : ''}`);
@@ -138,4 +139,12 @@ function lateMessage(judged: Judged, seconds: number, hasEnded = false): string 
   const missing =
     judged.is === 'later' ? judged.waitsFor : changes.map((change) => brief(sayChange(change))).join('; ');
   return `still missing ${seconds} s after the changes were made: ${missing}`;
+}
+
+/** What a step finds out after it has failed. An error in this search becomes a line of the result, so that it does not hide the failure. */
+export async function diagnosisOf(
+  settle: Settle | undefined,
+  readers: Readers,
+): Promise<readonly string[] | undefined> {
+  return settle?.diagnose?.(readers).catch(({ message }: Error) => [`lab could not search for the cause: ${message}`]);
 }

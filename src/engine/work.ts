@@ -6,7 +6,7 @@ import { makeChange } from './apply.ts';
 import { judge } from './plan.ts';
 import { breakable, readersFor, withRetries } from './readers.ts';
 import type { RunOptions } from './run-options.ts';
-import { type Says, untilBack, untilMet, type Waiting } from './waits.ts';
+import { diagnosisOf, type Says, untilBack, untilMet, type Waiting } from './waits.ts';
 
 const maxAttempts = 3;
 
@@ -94,7 +94,7 @@ async function applyChange(
       const missing = now.is === 'change' && now.changes.some((left) => sayChange(left) === sayChange(change));
       if (!missing) return;
       if (attempt === maxAttempts) {
-        const detail = await step.settle.diagnose?.(readersFor(step, run.viewpoint)).catch(() => []);
+        const detail = await diagnosisOf(step.settle, readersFor(step, run.viewpoint));
         throw Object.assign(error, { detail });
       }
     }

@@ -123,6 +123,7 @@ async function begin(scene: Scene, { says, begin, requested }: FenceTrial): Prom
 async function watchFencing(scene: Scene, trial: FenceTrial, watching: AbortSignal): Promise<string> {
   const { victims, anyVictim, survivor, requested } = trial;
   // Do not wait for these reads, because a guest that loses its power during a read never answers.
+  // After an error, the report only lacks the time of the detection. The verdict does not depend on it.
   for (const guest of scene.lab.guests)
     if (anyVictim || !victims.includes(guest)) recordLoss(scene, guest, watching).catch(() => {});
   const loser = await fencedGuest(scene, trial);

@@ -107,6 +107,7 @@ export class LabHosts implements Hosts {
     // Close the connections to the guests first, because they go through the connection to a host.
     const closingRank = ({ name }: ShellHost) => Number(this.#routes.hosts.has(name));
     const hosts = [...this.#hosts.values()].sort((a, b) => closingRank(a) - closingRank(b));
+    // A lock that lab could not take needs no release. The caller of `lock` got its error.
     for (const lock of this.#locks) await (await lock.catch(() => undefined))?.release();
     for (const host of hosts) await host.close();
   }

@@ -75,6 +75,7 @@ export class ShellHost implements Host {
   /** Returns the open channel. Opens a new one if the connection is lost, or if a read over it failed. */
   async channel(): Promise<Channel> {
     const channel = this.#channel;
+    // If the channel could not be opened, the call that tried it got the error.
     const isLost = (await channel?.catch(() => undefined))?.isLost() || channel === this.#failed;
     // During the `await`, another call may have replaced the channel. That one stays.
     if (isLost && this.#channel === channel) this.#channel = undefined;
@@ -166,6 +167,7 @@ export class ShellHost implements Host {
     this.#commandShells.close();
     const channel = this.#channel;
     this.#channel = undefined;
+    // A channel that could not be opened needs no closing.
     await (await channel?.catch(() => undefined))?.close();
   }
 

@@ -14,7 +14,10 @@ const prologue = `export LC_ALL=C
 trap : TERM HUP
 `;
 
-/** When lab closes the stdin of a shell, the shell exits. Before that, it ends its running programs (`end`), or waits for them (`wait`). */
+/**
+ * When lab closes the stdin of a shell, the shell exits. Before that, it ends its running programs (`end`), or waits for them (`wait`).
+ * Nobody reads the errors of kill any more.
+ */
 const atExit = { end: `trap 'kill -TERM 0 2> /dev/null' EXIT`, wait: 'trap wait EXIT' };
 
 /**
@@ -88,7 +91,7 @@ export class Shell {
       child.once('exit', () => setTimeout(end, closeTimeoutMs).unref());
       child.once('close', end);
     });
-    this.#end.catch(() => {});
+    this.#end.catch(() => {}); // Each command gets this error. Node must not end lab if no command is waiting.
     child.stdin.write(`${prologue}${atExit[atClose]}\nprintf '\\n%s.start\\n' ${this.#word}\n`);
   }
 

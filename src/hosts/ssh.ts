@@ -141,6 +141,7 @@ async function logIn(login: Login, host: string, socket: string, mayAsk: boolean
 async function answers(login: Login, socket: string): Promise<boolean> {
   if (!existsSync(socket)) return false;
   // ProxyCommand=false prevents ssh from opening its own connection if the shared one is gone.
+  // The output does not matter. After a failure, lab logs in again, and reports the errors of that login.
   const [program, ...args] = overSocket(socket, withSettings(login, 'ProxyCommand=false'))(['true']);
   const timeout = 1000 * hostTimeoutSeconds;
   return !(await execa(program, args, { stdio: 'ignore', reject: false, detached: true, timeout })).failed;
@@ -201,7 +202,7 @@ export async function openSsh(
 export async function disconnect(name: string): Promise<boolean> {
   const socket = socketOf(name);
   if (!existsSync(socket)) return false;
-  // ssh requires a host name here, but ignores it.
+  // ssh requires a host name here, but ignores it. It fails if the connection has ended already.
   const { exitCode } = await execa('ssh', ['-S', socket, '-O', 'exit', 'unused'], { stdio: 'ignore', reject: false });
   await rm(socket, { force: true });
   return exitCode === 0;

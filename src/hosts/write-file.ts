@@ -17,6 +17,8 @@ export const unsafePath = 46;
  *   current user, and nobody else may write to it (except the groups of these two), unless it is sticky like /tmp. The script checks this for PATH as
  *   given and with links resolved, before it creates anything.
  * - The first line of stat is that of /proc/self/, which belongs to the current user and group. So the script learns who they are.
+ *
+ * The script drops the errors of stat(1), because the last directories of the path may not exist yet.
  */
 export const writeScript = `set -e
 path=$1 mode=$2 bytes=$3

@@ -21,7 +21,7 @@ const asBoxRoot = ['setpriv', `--reuid=${firstId}`, `--regid=${firstId}`, '--cle
 /**
  * Runs a command in a new user namespace (user_namespaces(7)). The user is root there, and nowhere else. The other users of the namespace
  * get the subordinate ids of the user (subuid(5)) from newuidmap(1). The script also reads /etc/subuid, because distributions before 2022
- * have no getsubids(1).
+ * have no getsubids(1). For the same reason, it drops the errors of getsubids. If it finds no ids, newuidmap reports that.
  *
  * Only a process outside of the namespace can write the ids. So `map` waits in the background until unshare(1) has made the namespace, and
  * the command waits until it is root. unshare --map-auto does the same, but only since util-linux 2.38.

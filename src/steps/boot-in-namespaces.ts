@@ -28,7 +28,7 @@ const devices = 'null zero full random urandom tty net/tun kvm';
  *
  * For root, this script runs with root's own id, because the ids of a box can open neither root's directories nor some devices. Root makes new
  * devices that everybody may open. An ordinary user cannot use mknod(1), so the box gets the devices of the machine. A container
- * (`inside_box` is set) gets the devices of its box, except /dev/kvm.
+ * (`inside_box` is set) gets the devices of its box, except /dev/kvm. The script drops the error of mknod, because `bind` then takes its place.
  */
 export const gather = `set -e
 ${bind}

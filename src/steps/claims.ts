@@ -95,6 +95,7 @@ export function readClaims(text = '[]'): readonly string[] {
   try {
     return z.array(z.string()).parse(JSON.parse(text));
   } catch {
+    // A damaged file must not stop `lab destroy` or another lab. The marks still keep labs from taking each other's files and domains.
     return [];
   }
 }

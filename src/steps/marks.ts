@@ -39,6 +39,7 @@ export function mark(path: string, value: string, what: Attribute = 'owner', now
 /** The value of a mark. Undefined if the file has none, or only the mark of another file. */
 export async function markOn(host: Reader, path: string, what: Attribute = 'owner'): Promise<string | undefined> {
   const ran = await host.read(['getfattr', '--only-values', '--absolute-names', '-n', attributes[what], path]);
+  // getfattr fails if the file or the mark is missing. After any other failure, the file counts as foreign too, so lab leaves it alone.
   if (ran.code !== 0) return undefined;
   // Earlier versions of lab wrote no path.
   if (!ran.stdout.includes(':')) return ran.stdout;

@@ -1,7 +1,10 @@
 import { Argument, Command, Option } from 'commander';
 import { chosenLab } from '../lab-file.ts';
 
-/** Shell functions that call `lab completion words`. If it prints no suggestions, the shell suggests files. */
+/**
+ * Shell functions that call `lab completion words`. If it prints no suggestions, the shell suggests files. They drop its errors, because
+ * these would appear in the middle of the line that the user is typing.
+ */
 const scripts = {
   bash: `_lab() {
   local IFS=$'\\n'

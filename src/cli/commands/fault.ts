@@ -62,7 +62,7 @@ async function begin(name: string, fault: Fault, called: Command): Promise<void>
   try {
     for (const [host, argv] of commands.begin) await mustRun(hosts.host(host), argv);
   } catch (error) {
-    // The fault may have begun on some of the hosts.
+    // The fault may have begun on some of the hosts. On the others, these commands fail, so their exit codes tell nothing.
     for (const [host, argv] of commands.end) await hosts.host(host).run(argv);
     if (!(error instanceof CommandFailed)) throw error;
     const why = error.stderr.trim() || `exit code ${error.code}`;

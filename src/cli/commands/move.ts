@@ -52,6 +52,7 @@ const betweenPings = 50;
 async function pinging({ lab, hosts }: Context, address: string): Promise<() => Promise<number | undefined>> {
   const ping = ['ping', '-i', String(betweenPings / 1000), '-w', '3600', address] as const;
   const [program, ...args] = await hosts.argv(lab.firstHost.name, ping, false);
+  // The errors of ping only say that the guest does not answer, which the numbers below show too.
   const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'ignore'] });
   const answers: number[] = [];
   createInterface({ input: child.stdout }).on('line', (line) => {

@@ -3,6 +3,7 @@ import { dirname } from 'node:path';
 import { Command } from 'commander';
 import { down } from '../../../recipes/more/down.ts';
 import { badInput, ifReachable } from '../../model/errors.ts';
+import { mustRun } from '../../model/must-run.ts';
 import { runningPid } from '../../sandbox/running-pid.ts';
 import type { BoxPaths } from '../../sandbox/box/paths.ts';
 import { boxesStopped, sandboxDestroyed } from '../../sandbox/box/stop.ts';
@@ -88,9 +89,11 @@ export async function destroySandbox(context: InSandbox, options: RunChoices, re
   for (const path of [journal.path, answersPath(context), sshDirectory(context)])
     await rm(path, { force: true, recursive: true });
   // One command removes all these files, because each command makes the file of the work lock again (hosts/lock.ts).
-  // rmdir fails if the directory still contains reports, or journals for other hosts of this lab. Then it stays.
-  const forget = 'rm -f "$@"; rmdir "${1%/*}"';
-  await hosts.host(sandbox.machine.name).run(['sh', '-c', forget, 'sh', maker.path, lock, `${lock}.work`]);
-  await rmdir(dirname(journal.path)).catch(() => {});
+  // A directory stays if it still contains reports, or journals for other hosts of this lab.
+  const forget = 'rm -f "$@" && { [ ! -d "${1%/*}" ] || rmdir --ignore-fail-on-non-empty "${1%/*}"; }';
+  await mustRun(hosts.host(sandbox.machine.name), ['sh', '-c', forget, 'sh', maker.path, lock, `${lock}.work`]);
+  await rmdir(dirname(journal.path)).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOENT' && error.code !== 'ENOTEMPTY') throw error;
+  });
   return code;
 }

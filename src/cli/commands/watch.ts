@@ -44,6 +44,7 @@ Examples:
         ? JSON.stringify({ at: new Date(at).toISOString(), ...event })
         : `${new Date(at).toLocaleTimeString('en-GB', clock)}  ${sayEvent(event)}`;
     const printed = new Set<string>();
+    // The reader of the pipe has ended, as in `lab watch | head`.
     process.stdout.once('error', () => process.exit());
     for (;;) {
       const now = Date.now();

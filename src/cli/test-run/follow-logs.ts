@@ -11,6 +11,8 @@ import { type Entry, Journal } from './journal.ts';
  *
  * For each line of stdin, the script prints the time of the host. When stdin ends, it prints the last seconds again, because `--follow` may be late. stdin
  * also ends if lab is killed, so that nothing is left in the guest.
+ *
+ * The script drops the errors of journalctl and tail, because stderr carries the log files. No guest has all of these files.
  */
 const script = `
 journal() { exec journalctl --all --quiet --output=short-unix --since="-$(($0 + 10))s" "$@" 2>/dev/null; }
@@ -66,7 +68,7 @@ export class FollowedLogs {
     this.disconnect();
   }
 
-  /** Connects again each time that the connection is lost, until the logs are complete. */
+  /** Connects again each time that the connection is lost, until the logs are complete. Errors are normal here, because tests power guests off. */
   async #follow(): Promise<void> {
     while (!(await this.#connect().catch(() => false)) && !this.#gaveUp)
       await setTimeout(1000, undefined, this.#stopper).catch(() => undefined);

@@ -40,7 +40,7 @@ export async function savedTests(): Promise<readonly string[]> {
   try {
     return (await runLab(['snapshot', 'list'])).stdout.match(/^test-\w+/gm) ?? [];
   } catch {
-    return []; // The host does not run yet.
+    return []; // The host does not run yet. `lab up` follows, and reports any other cause.
   } finally {
     endLine();
   }
@@ -57,6 +57,7 @@ let warning: Promise<void> | undefined;
 export function freshClusters(which: WhichLab, start = startFirst, pause?: number): () => Promise<FreshCluster> {
   let context: Context | undefined;
   const prepared = async (opened: Context): Promise<FreshCluster> => {
+    // A test does not need the warning. If the host fails, the test reports that.
     await (warning ??= warnIfEmulated(opened).catch(() => undefined));
     const { env, wrap, calls } = await surroundingsOf(opened, which.env, await sharedConnections());
     return { env: { ...env, LAB_CALLS: calls }, wrap, record: (name) => record(opened, name, which.file, calls) };

@@ -55,7 +55,7 @@ export async function record({ lab, hosts }: Context, name: string, file?: strin
         ),
       setTimeout(timeoutMs, '', { ref: false }),
     ]);
-  // Read all nodes and use the first answer, because some nodes may be off.
+  // Read all nodes and use the first answer, because some nodes may be off. If none answers, the report lacks this part.
   const ofAnyNode = <T>(ask: (node: HostName) => Promise<T | undefined>) =>
     Promise.any(
       nodesOnly(lab).guests.map(async ({ name }) => (await ask(name)) ?? Promise.reject(new Error('no answer'))),

@@ -88,7 +88,7 @@ export async function surroundingsOf(
       { mode: 0o755 },
     );
   const hostsPath = join(directory, 'hosts');
-  await writeFile(hostsPath, hostsFile(lab, await readFile('/etc/hosts', 'utf8').catch(() => '')));
+  await writeFile(hostsPath, hostsFile(lab, existsSync('/etc/hosts') ? await readFile('/etc/hosts', 'utf8') : ''));
   const env = {
     ...own,
     PATH: `${directory}:${path}`,

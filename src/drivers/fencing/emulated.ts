@@ -41,6 +41,7 @@ export const login = ({ fencing: { key } }: Pick<Lab, 'fencing'>) => ({
 /**
  * A bash script that starts the devices, and ends when one of them ends. Each argument is the address of a device and its guests:
  * `192.168.77.254 1=molly`. The files in FAULTS say which devices misbehave (power.ts). In place of a `dead` device, only sleep(1) runs.
+ * A guest without a fault has no file there, so the script drops the errors of cat(1).
  */
 const start = `trap 'exit 0' TERM
 trap 'for device; do ip address delete "\${device%% *}/32" dev "$BRIDGE"; done' EXIT

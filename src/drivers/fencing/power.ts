@@ -13,6 +13,7 @@ export const misbehaviour = {
  * The shell script with which all emulated devices read and switch a guest: `power GUEST status|on|off`. The file FAULTS/GUEST contains the
  * kind of misbehaviour. While GUEST.claims-off exists, a device that lies says that the guest is off. `dead` and `locked` are handled where
  * the devices start (emulated.ts).
+ * A guest without a fault has no such file, so the script drops the error of `read`.
  */
 export const power = `guest=$1 asked=$2 claim=$FAULTS/$1.claims-off
 read -r fault 2> /dev/null < "$FAULTS/$guest"

@@ -43,6 +43,7 @@ export function domainsBy(tool: DomainTool) {
       const [{ saw, cause }, console, free] = await Promise.all([
         guestsAnswer({ ...lab, guests: [guest] }, isRunning).run(readers),
         readers.host.read(['tail', '-n', '15', `${lab.host.consoles}/guest-${guest.name}.log`]),
+        // The other two answers help also if lab cannot read the memory.
         tool.freeMemory(readers.host).catch(() => Number.NaN),
       ]);
       return [

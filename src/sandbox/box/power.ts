@@ -87,7 +87,9 @@ done <> "$1/ask"`;
 export function powerSwitched(placed: Placed, boxes: readonly [Box, ...Box[]]): Step {
   const [{ power, powerPid: pid }] = boxes;
   // $0 is the script that answers, $1 the directory with the pipes, and $2 the pid file.
-  const start = `mkdir -p "$1" && { [ -p "$1/ask" ] || mkfifo "$1/ask"; } && echo $$ > "$2" && exec sh -c "$0" sh "$1" < /dev/null > /dev/null 2>&1`;
+  // Other users may not read the pipe, because they would take the requests away.
+  // The program outlives lab, so its output goes nowhere. fence_box gets the exit code of each request.
+  const start = `mkdir -p "$1" && { [ -p "$1/ask" ] || mkfifo -m 600 "$1/ask"; } && echo $$ > "$2" && exec sh -c "$0" sh "$1" < /dev/null > /dev/null 2>&1`;
   return step(placed, async ({ host: local }) => {
     if ((await runningPid(local, { pid })) !== undefined) return [];
     return [

@@ -17,6 +17,7 @@ import { endBox } from './stop.ts';
  * Starts a box. First kills what an earlier start left behind. Then runs the script $1 in the background with the other arguments, and
  * waits until the systemd of the box runs, or the script has failed. $0 is the directory of the box.
  * The exit code is 0 even after a failure. The reason is then in console.log.
+ * The loop drops its errors, because the pid file and the processes come and go while it reads them.
  */
 const inBackground = `${endBox}end_box "$0"
 script=$1

@@ -18,6 +18,9 @@ import { boxesOf, type BoxPaths, furtherBox } from './paths.ts';
  *
  * lab cannot shut the box down in an orderly way. The systemd of the box would first stop all processes (SIGSTOP). nsenter(1) then stops
  * too, and never continues.
+ *
+ * The function drops errors, because the pid file may be missing, and processes end while it reads them. It kills until the process is gone.
+ * A cgroup that it cannot remove is empty, and does no harm.
  */
 export const endBox = `end_box() {
   pids=$(cat "$1/pid" 2> /dev/null)

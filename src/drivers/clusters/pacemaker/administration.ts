@@ -7,6 +7,7 @@ import { storageIds } from './wanted-resources.ts';
  * Kills the processes of the resource $0. If it is a unit of systemd, systemd knows them. Otherwise they have the variable that Pacemaker gave to
  * their agent (OCF Resource Agent API), unless they have overwritten their environment. The instances of a clone may be named db:0, db:1 …
  * A monitor that is running has this variable too, and also an interval. The script spares it, because the monitor shall notice the kill.
+ * The script drops two errors: cibadmin fails if the resource is no unit, and kill fails for a process that has ended meanwhile.
  */
 const kill = `unit=$(cibadmin --query --xpath "//primitive[@id='$0'][@class='systemd' or @class='service']" 2> /dev/null |
   sed -n '1s/.* type="\\([^"]*\\)".*/\\1/p')

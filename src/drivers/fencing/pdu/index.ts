@@ -14,7 +14,7 @@ exec snmpd -f -Lo -C -c snmpd.conf "udp:$ADDRESS:161"
 /**
  * Reads or switches an outlet. snmpd runs this script with `-g OID` or `-s OID TYPE VALUE`. 1 is on, and 2 is off (PowerNet-MIB,
  * rPDUOutletControlOutletCommand and rPDUOutletStatusOutletState). The script ends before the guest is switched, because SNMP waits only
- * for a second.
+ * for a second. snmpd would also wait for output that is not closed. If the switch fails, the agent notices it, because it reads the state afterwards.
  */
 const outlets = `outlet=\${2##*.}
 for one in $GUESTS; do [ "\${one%%=*}" != "$outlet" ] || guest=\${one#*=}; done

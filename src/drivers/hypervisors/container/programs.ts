@@ -100,8 +100,13 @@ home=\${disk%.img}
 mkdir -p "$home/changes"
 cd "$home"
 rm -rf changes/${newFiles}
-# The second word of this file is the Debian release.
-[ -e host ] || ln -s "${systems}/$(debugfs -R 'cat ${imageMark}' "$disk" 2> /dev/null | cut -d ' ' -f 2)" host
+if [ ! -e host ]; then
+  # This file has a line "debian RELEASE DIGEST". debugfs prints its version on stderr, and ends with 0 also after an error.
+  output=$(debugfs -R 'cat ${imageMark}' "$disk" 2>&1)
+  release=$(echo "$output" | sed -n 's/^debian \\([^ ]*\\).*/\\1/p')
+  [ -n "$release" ] || { echo "$output" >&2; exit 1; }
+  ln -s "${systems}/$release" host
+fi
 [ ! -e changes/var/lib/cluster-lab ] || newer='-newer ../changes/var/lib/cluster-lab'
 mkdir -p changes/${newFiles}/files
 (cd files && find . -type f $newer -exec cp -a --parents -t "../changes/${newFiles}/files" {} +)

@@ -39,7 +39,11 @@ guests() { for name; do [ ! -e "$files/$name.img" ] || echo "$name"; done; }
 rm -rf "$files/.new" && mkdir "$files/.new" || exit
 for name; do ${tar} -C "$files/.new" -xf "$from/$name.tar" || exit; done
 printf %s "\${from##*/}" > "$note" || exit
-guests "$@" | xargs -P 0 -I {} ${quote(libvirt.virsh('-q', 'destroy', '{}'))} 2> /dev/null
+# virsh also fails for a guest that is off already. So its errors count only if a guest still runs.
+errors=$(guests "$@" | xargs -P 0 -I {} ${quote(libvirt.virsh('-q', 'destroy', '{}'))} 2>&1) || {
+  running=$(${quote(libvirt.virsh('-q', 'list', '--name'))}) || exit
+  if guests "$@" | grep -qxF -e "$running"; then echo "$errors" >&2; exit 1; fi
+}
 for name; do
   rm -rf "$files/$name/changes" && mkdir -p "$files/$name" && mv "$files/.new/$name/changes" "$files/$name/changes" || exit
 done

@@ -10,6 +10,7 @@ export const moveTimeoutMs = 600_000;
 /**
  * A shell script that runs "$@", which moves the guest. If the guest pauses for $0 seconds meanwhile, libvirt ends the move. The names of
  * guests need no quotes, because they have no special characters. tail(1) only waits for the end of the move.
+ * The loop drops its errors, because virsh and kill fail as soon as the move is over. The errors of the move itself are kept.
  */
 const withShortPause = (name: string) => `"$@" &
 until [ "$(${libvirt.virsh('domstate', name).join(' ')})" = paused ] || ! kill -0 $!; do sleep 0.5; done 2> /dev/null

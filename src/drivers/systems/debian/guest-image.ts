@@ -28,7 +28,8 @@ menuentry 'Debian' {
  * Debian runs this script whenever it installs a kernel (Debian kernel policy, /etc/kernel/postinst.d: VERSION IMAGE). The script unpacks the kernel
  * once. Otherwise libxl would unpack it at every boot, which takes 5 s of 16 without KVM. The header of a bzImage tells where the packed kernel is:
  * setup_sects at byte 497, payload_offset at 584, payload_length at 588 (Linux, Documentation/arch/x86/boot.rst). The last four bytes of
- * the packed kernel are its unpacked size, which xz must not read. If the kernel is not packed with xz, the script copies it unchanged.
+ * the packed kernel are its unpacked size, which xz must not read. If the kernel is not packed with xz, the script copies it unchanged,
+ * and drops the complaint of xz.
  * In the script, `at OFFSET SIZE` prints a number from the header.
  */
 const unpack = `#!/bin/sh
