@@ -75,7 +75,7 @@ test('destroy stops the cluster first, and leaves dom0 as it was before the firs
   const { '/guests': _, '/guests/foreign.img': __, '/run/cluster-lab': ___, ...rest } = left;
   expect(rest).toEqual(dom0Tree(before.at('dom0', '')));
   expect(JSON.parse(readFileSync(world.at('', 'state.json'), 'utf8')).xattrs).toEqual({
-    '/guests': { 'user.cluster-lab-directory': 'made' },
+    '/guests': { 'user.cluster-lab-directory': '/guests:made' },
   });
 });
 
