@@ -53,25 +53,29 @@ test('all commands in `lab --help` are written as they must be typed', { tags: '
   );
 });
 
-test('after sudo, the last lines work for the user who types them, with the same variables', async () => {
-  const cwd = scratch();
-  // As sudo(8) does by default, with a PATH of its own and without other variables.
-  const sudo = `#!/bin/sh
+test(
+  'after sudo, the last lines work for the user who types them, with the same variables',
+  { tags: 'slow' },
+  async () => {
+    const cwd = scratch();
+    // As sudo(8) does by default, with a PATH of its own and without other variables.
+    const sudo = `#!/bin/sh
 case $1 in --preserve-env=http_proxy) keep="http_proxy=$http_proxy"; shift ;; esac
 exec env -i PATH=/usr/bin:/bin SUDO_COMMAND="$*" ${'${keep:+"$keep"}'} /usr/bin/"$@"
 `;
-  writeFileSync(join(cwd, 'sudo'), sudo, { mode: 0o755 });
-  const env = {
-    ...{ PATH: `${cwd}:${process.env.PATH}`, SUDO_COMMAND: `${clone}/lab up` },
-    ...{ http_proxy: 'http://ada:secret@proxy:3128', LAB_DEBUG: join(cwd, 'debug log') },
-  };
-  const run = await lab(['up', '--host', 'simulated:world'], { cwd, ...env });
-  expect(run.stdout).not.toContain('secret');
-  const [, hint = ''] = /^See the state: +(.*)$/m.exec(run.stdout) ?? [];
-  expect(hint).toMatch(/^sudo --preserve-env=http_proxy env XDG_STATE_HOME=.*'LAB_DEBUG=.*debug log'/);
-  const again = await execa('sh', ['-c', hint], { cwd, env });
-  expect(again.stdout).toContain('cluster: quorate');
-});
+    writeFileSync(join(cwd, 'sudo'), sudo, { mode: 0o755 });
+    const env = {
+      ...{ PATH: `${cwd}:${process.env.PATH}`, SUDO_COMMAND: `${clone}/lab up` },
+      ...{ http_proxy: 'http://ada:secret@proxy:3128', LAB_DEBUG: join(cwd, 'debug log') },
+    };
+    const run = await lab(['up', '--host', 'simulated:world'], { cwd, ...env });
+    expect(run.stdout).not.toContain('secret');
+    const [, hint = ''] = /^See the state: +(.*)$/m.exec(run.stdout) ?? [];
+    expect(hint).toMatch(/^sudo --preserve-env=http_proxy env XDG_STATE_HOME=.*'LAB_DEBUG=.*debug log'/);
+    const again = await execa('sh', ['-c', hint], { cwd, env });
+    expect(again.stdout).toContain('cluster: quorate');
+  },
+);
 
 test('a clone without dist says what to type', async () => {
   const cwd = scratch();

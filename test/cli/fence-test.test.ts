@@ -14,12 +14,7 @@ describe('a guest that was really fenced is brought back in', { timeout: 60_000 
     return () => rmSync(cwd, { recursive: true, force: true });
   }, 60_000);
 
-  test.each([
-    '--real frederick --off --direct',
-    '--crash frederick',
-    // The one whose fencing waits, the first guest, has to live.
-    '--split',
-  ])('%s', async (asked) => {
+  async function fencesFrederick(asked: string): Promise<void> {
     const run = await lab(['fence-test', ...asked.split(' '), '--yes', ...on], { cwd });
     expect(run.code, run.stderr + run.stdout).toBe(0);
     expect(run.stdout).toContain('frederick was fenced, molly stayed quorate and wrote on');
@@ -39,7 +34,12 @@ describe('a guest that was really fenced is brought back in', { timeout: 60_000 
     expect(existsSync(path.replace('.json', '.txt'))).toBe(true);
     const again = await lab(['up', '--json', ...on], { cwd });
     expect(lines(again.stdout).at(-1)).toMatchObject({ changed: 0, later: 0, failed: 0 });
-  });
+  }
+
+  test('--real frederick --off --direct', () => fencesFrederick('--real frederick --off --direct'));
+
+  // With --split, the first guest must live, because its fencing waits.
+  test.each(['--crash frederick', '--split'])('%s', { tags: 'slow' }, fencesFrederick);
 
   test('a test that fails names the cause that the doctor finds', async () => {
     writeFileSync(join(cwd, 'world/frederick/etc/cluster/fence_xvm.key'), 'of another lab');

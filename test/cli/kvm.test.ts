@@ -73,22 +73,27 @@ test('the dry run of 16 hosts with 16 guests each shows every guest on its host'
   );
 });
 
-test('guests without cluster software are up to date after one run, and can fence each other', async () => {
-  const cwd = scratch();
-  writeFileSync(join(cwd, 'lab.yaml'), 'hypervisor: kvm\nguests: {a: {}, b: {}}\ncluster: {stack: none}\n');
-  const up = async () => lines((await lab(['up', '--yes', '--json', '--host', 'simulated:world'], { cwd })).stdout);
+test(
+  'guests without cluster software are up to date after one run, and can fence each other',
+  { tags: 'slow' },
+  async () => {
+    const cwd = scratch();
+    writeFileSync(join(cwd, 'lab.yaml'), 'hypervisor: kvm\nguests: {a: {}, b: {}}\ncluster: {stack: none}\n');
+    const up = async () => lines((await lab(['up', '--yes', '--json', '--host', 'simulated:world'], { cwd })).stdout);
 
-  const first = await up();
+    const first = await up();
 
-  const fencing = first.filter(({ event, chapter }) => event === 'step' && chapter === '8');
-  expect(fencing.map(({ verdict }) => verdict)).toEqual(['change', 'change']);
-  expect(first.at(-1)).toMatchObject({ failed: 0, later: 0 });
-  expect((await up()).at(-1)).toMatchObject({ changed: 0, failed: 0, later: 0 });
-  const status = await lab(['status', '--host', 'simulated:world'], { cwd });
-  expect(status.stdout).toMatch(
-    /a .* running .* none\n.*b .* running .* none\nask a fence device: lab ssh a --host simulated:world -- fence_xvm/,
-  );
-}, 60_000);
+    const fencing = first.filter(({ event, chapter }) => event === 'step' && chapter === '8');
+    expect(fencing.map(({ verdict }) => verdict)).toEqual(['change', 'change']);
+    expect(first.at(-1)).toMatchObject({ failed: 0, later: 0 });
+    expect((await up()).at(-1)).toMatchObject({ changed: 0, failed: 0, later: 0 });
+    const status = await lab(['status', '--host', 'simulated:world'], { cwd });
+    expect(status.stdout).toMatch(
+      /a .* running .* none\n.*b .* running .* none\nask a fence device: lab ssh a --host simulated:world -- fence_xvm/,
+    );
+  },
+  60_000,
+);
 
 test.each(['kvm', 'xen'])(
   'without a sandbox, the dry run shows all chapters with %s and touches nothing',

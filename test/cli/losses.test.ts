@@ -7,7 +7,7 @@ const world = ['--host', 'simulated:world'];
 const inLab = (cwd: string, ...args: readonly string[]): Promise<Ended> => lab([...args, ...world], { cwd });
 
 describe('lab up makes no empty disk for a guest that had one, unless the user agrees', () => {
-  test.each(['molly.img', 'shared.dsk'])('if somebody deleted %s', async (name) => {
+  test.each(['molly.img', 'shared.dsk'])('if somebody deleted %s', { tags: 'slow' }, async (name) => {
     const cwd = await labThatIsUp();
     await inLab(cwd, 'down');
     const disk = join(cwd, 'world/dom0/guests', name);

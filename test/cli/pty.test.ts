@@ -53,7 +53,7 @@ test.each(['stty rows 0 cols 0', 'stty cols 0', 'unset TERM', 'export TERM=', 'e
   },
 );
 
-test('Ctrl-C on a terminal leaves a lab that goes on', async () => {
+test('Ctrl-C on a terminal leaves a lab that goes on', { tags: 'slow' }, async () => {
   const cwd = scratch();
   let typed = false;
   const cut = await onTerminal(['up', '--host', 'simulated:world'], cwd, (screen, write) => {

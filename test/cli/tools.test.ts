@@ -100,7 +100,7 @@ test.each([
   expect(run.code).toBe(2);
 });
 
-test('bash completes commands, options and guests', async () => {
+test('bash completes commands, options and guests', { tags: 'slow' }, async () => {
   const cwd = scratch();
   mkdirSync(join(cwd, 'bin'));
   writeFileSync(join(cwd, 'bin/lab'), `#!/bin/sh\nexec ${process.execPath} ${resolve('dist/lab.js')} "$@"\n`, {

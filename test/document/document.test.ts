@@ -182,7 +182,7 @@ vif = [ "mac=00:16:3e:00:cf:fe,bridge=xenbr0" ]
     expect(run).toMatchObject({ code: 2, stderr: expect.stringContaining(why) });
   });
 
-  it('writes a higher config_version when the content changes, and tells the cluster', async () => {
+  it('writes a higher config_version when the content changes, and tells the cluster', { tags: 'slow' }, async () => {
     const text = readFileSync(file, 'utf8').replace('token: 21000', 'token: 23000');
     writeFileSync(join(world.cwd, 'other.yaml'), text);
     const other = ['--file', 'other.yaml', '--host', 'simulated:world'];
@@ -196,7 +196,7 @@ vif = [ "mac=00:16:3e:00:cf:fe,bridge=xenbr0" ]
     expect(status.stdout).toContain('Config Version: 42');
   });
 
-  it('keeps the services that people added to cluster.conf', async () => {
+  it('keeps the services that people added to cluster.conf', { tags: 'slow' }, async () => {
     const added = '<ip address="192.168.77.80" monitor_link="1"/>';
     const service = '<service name="web" autostart="1" recovery="relocate"><ip ref="192.168.77.80"/></service>';
     const conf = inside('molly', 'etc/cluster/cluster.conf')
@@ -217,7 +217,7 @@ vif = [ "mac=00:16:3e:00:cf:fe,bridge=xenbr0" ]
     expect(lines((await lab(['up', '--json', ...on], world)).stdout).at(-1)).toMatchObject({ changed: 0 });
   });
 
-  it('goes down without anybody being fenced, and comes up again', { timeout: 60_000 }, async () => {
+  it('goes down without anybody being fenced, and comes up again', { tags: 'slow', timeout: 60_000 }, async () => {
     expect((await lab(['down', ...on], world)).code).toBe(0);
     const run = await lab(['up', '--json', ...on], world);
     expect(lines(run.stdout).at(-1)).toMatchObject({ later: 0, failed: 0 });

@@ -7,6 +7,7 @@ import {
   readClusterConf,
 } from '../../src/formats/cluster-conf.ts';
 import { BadInput } from '../../src/model/errors.ts';
+import { anyCharacter } from '../fuzz/any-character.ts';
 
 const londesktop: ClusterConfInput = {
   name: 'londesktop',
@@ -203,7 +204,7 @@ test('nothing but BadInput is thrown for any text', () => {
     });
   const any = fc.oneof(
     cut,
-    fc.string({ unit: 'binary' }),
+    fc.string({ unit: anyCharacter }),
     fc.string({ unit: fc.constantFrom(...'<cluster/>="&; ![]-?\n') }),
   );
   fc.assert(

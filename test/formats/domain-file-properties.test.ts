@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type DomainEdits, editDomainFile, readDomainFile, type Value } from '../../src/formats/domain-file.ts';
 import { BadInput } from '../../src/model/errors.ts';
+import { anyCharacter } from '../fuzz/any-character.ts';
 
 const options = (annotate: boolean) => ({ file: 'f', annotate, notes: { name: ['Must match domain file name'] } });
 
@@ -205,7 +206,7 @@ test('editing twice is editing once', () => {
 });
 
 const fuzz = fc.oneof(
-  fc.string({ unit: 'binary' }),
+  fc.string({ unit: anyCharacter }),
   fc.string({ unit: fc.constantFrom(...'namedisk=+[](){},;:#\'"\\ \n\r\t0x1L%\0\u2028\uFEFF') }),
   // A valid file with something cut out and something put in.
   fc
@@ -235,9 +236,9 @@ test('whatever the text, it is edited for good or refused with BadInput', () => 
 
 test('whatever the edits, only BadInput is thrown', () => {
   const any = fc.record({
-    name: fc.string({ unit: 'binary' }),
+    name: fc.string({ unit: anyCharacter }),
     memory: fc.double(),
-    disk: fc.array(fc.string({ unit: 'binary' })),
+    disk: fc.array(fc.string({ unit: anyCharacter })),
   });
   fc.assert(
     fc.property(domainFile, any, (text, wanted) => {

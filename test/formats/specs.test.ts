@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { type DiskSpec, readDisk } from '../../src/formats/disk-spec.ts';
 import { readVif, writeVif } from '../../src/formats/vif-spec.ts';
 import { BadInput } from '../../src/model/errors.ts';
+import { anyCharacter } from '../fuzz/any-character.ts';
 
 const where = '--disk';
 const plain = { format: 'raw', readOnly: false, shared: false, cdrom: false };
@@ -44,7 +45,7 @@ describe('a disk', () => {
   test('nothing but BadInput is thrown for any text', () => {
     const unit = fc.constantFrom(...'tap:aio,xvda=wr!\n', 'target=', 'phy:', ',raw,', ' ');
     fc.assert(
-      fc.property(fc.oneof(fc.string({ unit }), fc.string({ unit: 'binary' })), (text) => {
+      fc.property(fc.oneof(fc.string({ unit }), fc.string({ unit: anyCharacter })), (text) => {
         for (const act of [() => readDisk(text, where), () => readVif(text, where)]) {
           try {
             act();

@@ -1,4 +1,5 @@
 import fc from 'fast-check';
+import { anyCharacter } from './any-character.ts';
 
 /** What breaks parsers, shells, terminals and numbers. */
 export const nasty: readonly string[] = [
@@ -23,7 +24,7 @@ const edit = fc.record({
   cut: fc.oneof({ weight: 3, arbitrary: fc.nat(12) }, { weight: 1, arbitrary: fc.nat(400) }),
   put: fc.oneof(
     { weight: 4, arbitrary: fc.constantFrom(...nasty) },
-    { weight: 1, arbitrary: fc.string({ unit: 'binary', maxLength: 12 }) },
+    { weight: 1, arbitrary: fc.string({ unit: anyCharacter, maxLength: 12 }) },
     { weight: 1, arbitrary: fc.constant('') },
   ),
   how: fc.constantFrom('splice', 'splice', 'splice', 'double', 'line', 'number', 'truncate', 'crlf', 'shuffle'),
@@ -50,7 +51,7 @@ function edited(text: string, { at, cut, put, how }: Edit): string {
 
 /** Any text at all. */
 const anything = fc.oneof(
-  fc.string({ unit: 'binary', maxLength: 200 }),
+  fc.string({ unit: anyCharacter, maxLength: 200 }),
   fc.array(fc.constantFrom(...nasty), { maxLength: 30 }).map((parts) => parts.join('')),
 );
 

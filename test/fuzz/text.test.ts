@@ -24,6 +24,7 @@ import { readLab } from '../../src/drivers/read-lab.ts';
 import { cases, fuzz, isForeseen, orBadInput } from './cases.ts';
 import { mutated, mutatedBytes, nasty } from './mutations.ts';
 import * as samples from './samples.ts';
+import { anyCharacter } from './any-character.ts';
 
 test('the cases of all properties are at least 100,000', () => {
   expect(Object.values(cases).reduce((sum, n) => sum + n, 0)).toBeGreaterThanOrEqual(100_000);
@@ -46,7 +47,7 @@ fuzz('lab.yaml, mutated', fc.property(mutated(...samples.labs), refusedWell));
 
 const value = fc.oneof(
   fc.constantFrom<unknown>(...nasty, 0, -1, 1e99, 0.5, true, null, [], {}, [[]], { a: {} }),
-  fc.string({ unit: 'binary', maxLength: 20 }),
+  fc.string({ unit: anyCharacter, maxLength: 20 }),
 );
 const key = fc.oneof(
   {

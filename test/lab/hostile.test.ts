@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { BadInput } from '../../src/model/errors.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
 import { DEFAULT_ANSWERS, labYaml } from '../../src/lab/template.ts';
+import { anyCharacter } from '../fuzz/any-character.ts';
 
 /** Longer than the slowest text within the limits takes here, and far from a hang. */
 const LIMIT_MS = 8000;
@@ -55,7 +56,7 @@ const SPICES = [
 describe('readLab throws nothing but BadInput', { timeout: 300_000 }, () => {
   it('for arbitrary text', () => {
     fc.assert(
-      fc.property(fc.string({ unit: 'binary', maxLength: 200 }), (text) => void isLab(text)),
+      fc.property(fc.string({ unit: anyCharacter, maxLength: 200 }), (text) => void isLab(text)),
       { numRuns },
     );
   });

@@ -5,6 +5,7 @@ import { parse } from 'yaml';
 import { readLab } from '../../src/drivers/read-lab.ts';
 import { DEFAULT_LAB } from '../../src/lab/lab.ts';
 import { DEFAULT_ANSWERS, labYaml } from '../../src/lab/template.ts';
+import { anyCharacter } from '../fuzz/any-character.ts';
 
 it('is examples/lab.yaml for the default answers, and the default lab', () => {
   expect(labYaml(DEFAULT_ANSWERS)).toBe(readFileSync('examples/lab.yaml', 'utf8'));
@@ -36,7 +37,7 @@ it('means the answers', () => {
 
 it('holds any answers as they were given, however they read', () => {
   const text = fc.oneof(
-    fc.string({ unit: 'binary', maxLength: 40 }),
+    fc.string({ unit: anyCharacter, maxLength: 40 }),
     fc.constantFrom('null', '~', '1e3', '- a', 'a: b', '#', '-', '---', '*a', '...', '-rf', '$(x)'),
   );
   fc.assert(

@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
 import { changingLab, type Stack } from './coming-and-going.ts';
 
+// @module-tag slow
+
 /* Guests outside the cluster: `cluster: false` in lab.yaml. */
 
 const nodes = ['molly', 'frederick'];

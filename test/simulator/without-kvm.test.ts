@@ -127,7 +127,7 @@ test.each<readonly [string, (world: TestWorld) => void]>([
   ['LAB_ACCEL=tcg is set', () => void vi.stubEnv('LAB_ACCEL', 'tcg')],
   ['/dev/kvm is gone', ({ at }) => rmSync(at('dom0', 'dev/kvm'))],
   ['KVM starts no kernel', breakKvm],
-])('corosync.conf stays the same if %s at the next start', async (_, change) => {
+])('corosync.conf stays the same if %s at the next start', { tags: 'slow' }, async (_, change) => {
   const read = () =>
     readLab('hypervisor: kvm\nguests: {molly: {}, frederick: {}}\nimage: {size: 1G}\nstorage: none', 'lab.yaml');
   const world = await hostWithKvm(read());

@@ -9,11 +9,23 @@ export interface Refusal {
   readonly refused: string;
 }
 
+/** The logins into each world that only reads, by address. All reads of a batch share one login, as they do on a real host. */
+const logins = new WeakMap<World, Map<string, Machine | Refusal>>();
+
+/** The guest at an address, or why dom0 cannot log in to it. */
+export function reach(world: World, address: string): Machine | Refusal {
+  if (world.changing) return logIn(world, address);
+  const known = logins.get(world) ?? new Map<string, Machine | Refusal>();
+  const result = known.get(address) ?? logIn(world, address);
+  logins.set(world, known.set(address, result));
+  return result;
+}
+
 /**
  * Logs in to a guest like `ssh -o BatchMode=yes -o StrictHostKeyChecking=yes -i KEY root@ADDRESS` on dom0. The guest
  * must be up, run sshd, show the pinned host key, and accept lab's key.
  */
-export function reach(world: World, address: string): Machine | Refusal {
+function logIn(world: World, address: string): Machine | Refusal {
   const { login } = world.options;
   const dom0 = world.dom0.tree;
   const guest = guestAt(world, address);

@@ -13,6 +13,7 @@ import { documentLab, freshWorld, guestsThatRun, install, labThatIsUp, type Test
 // http://ayanami.example/rhel5/os is test/document's and storage.test.ts's.
 test.each(['http://ayanami.example/lvm', 'http://ayanami.example/rhel6'])(
   'the cookbook’s dom0 becomes a lab with %s, and a second run changes nothing',
+  { tags: 'slow' },
   async (location) => {
     const world = await freshWorld({}, documentLab(location));
     const first = await world.up();
@@ -32,7 +33,6 @@ test.each(['http://ayanami.example/lvm', 'http://ayanami.example/rhel6'])(
     expect((await world.up()).failed).toEqual([]);
     expect(readFileSync(conf, 'utf8')).toMatch(/alias="cats"[^]*<totem/);
   },
-  60_000,
 );
 
 test('a wrong fencing key in a guest is right again after lab down and lab up', async () => {
@@ -84,6 +84,7 @@ const labWith = (from: string | RegExp, to: string) => readLab(documentLab().sou
 
 test.each(['key: /etc/cluster/lolcats.key', 'address: 225.0.0.13'])(
   'with fencing: {%s}, the cluster itself can fence a guest',
+  { tags: 'slow' },
   async (setting) => {
     const world = await freshWorld({}, labWith(/$/, `fencing: {${setting}}`));
 
@@ -100,7 +101,7 @@ test.each([
     '</fencedevices>',
     '<fencedevice agent="a" name="a" my_rack="7"/></fencedevices>',
   ],
-])('a running cluster of RHEL 6 takes a new cluster.conf with %s', async (_, from, to) => {
+])('a running cluster of RHEL 6 takes a new cluster.conf with %s', { tags: 'slow' }, async (_, from, to) => {
   const world = await labThatIsUp(documentLab('http://ayanami.example/rhel6'));
   const edited = readFileSync(world.at('molly', 'etc/cluster/cluster.conf'), 'utf8').replace(from, to);
   writeFileSync(world.at('molly', 'etc/cluster/cluster.conf'), edited.replace('version="41"', 'version="42"'));
@@ -117,20 +118,24 @@ async function hintsOf({ hosts }: TestWorld, lab: Lab, adopt: readonly string[] 
   return steps.flatMap(({ failure }) => (failure ? [failure.hint ?? failure.message] : []));
 }
 
-test('an adopted quorum disk of another cluster: the command in the hint lets lab up finish', async () => {
-  const lab = labWith('stack: cman', 'stack: cman, tieBreaker: quorum-disk');
-  const world = await freshWorld({}, lab);
-  expect(await hintsOf(world, lab)).toEqual([]);
-  await world.sh('molly', 'mkqdisk -c /dev/xvdb -l catlols', 'y\n');
-  await course(world.hosts, [down(lab)]);
-  await world.sh('dom0', 'setfattr -x user.cluster-lab /guests/quorum.dsk');
+test(
+  'an adopted quorum disk of another cluster: the command in the hint lets lab up finish',
+  { tags: 'slow' },
+  async () => {
+    const lab = labWith('stack: cman', 'stack: cman, tieBreaker: quorum-disk');
+    const world = await freshWorld({}, lab);
+    expect(await hintsOf(world, lab)).toEqual([]);
+    await world.sh('molly', 'mkqdisk -c /dev/xvdb -l catlols', 'y\n');
+    await course(world.hosts, [down(lab)]);
+    await world.sh('dom0', 'setfattr -x user.cluster-lab /guests/quorum.dsk');
 
-  const [hint = ''] = await hintsOf(world, lab, ['/guests/quorum.dsk']);
-  const [, guest = '', command = ''] = /lab ssh (\S+) -- (mkqdisk .*)/.exec(hint) ?? [];
-  await world.sh(guest, command, 'y\n');
+    const [hint = ''] = await hintsOf(world, lab, ['/guests/quorum.dsk']);
+    const [, guest = '', command = ''] = /lab ssh (\S+) -- (mkqdisk .*)/.exec(hint) ?? [];
+    await world.sh(guest, command, 'y\n');
 
-  expect(await hintsOf(world, lab)).toEqual([]);
-});
+    expect(await hintsOf(world, lab)).toEqual([]);
+  },
+);
 
 test('lab clones a default image that somebody installed, and leaves their /etc/xen/Default with its other uuid', async () => {
   const lab = documentLab();

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { readXmList, readXmLong } from '../../../../src/drivers/hypervisors/xen-xm/xm-list.ts';
+import { anyCharacter } from '../../../fuzz/any-character.ts';
 
 const states = (stdout: string) => Object.fromEntries(readXmList(stdout));
 
@@ -96,7 +97,7 @@ describe('xm list --long', () => {
 
 test('nothing is thrown for any text', () => {
   const any = fc.oneof(
-    fc.string({ unit: 'binary' }),
+    fc.string({ unit: anyCharacter }),
     fc.string({ unit: fc.constantFrom('(', ')', 'domain', 'name', 'device', 'vif', 'mac', ' ', "'", '"', '\\', '\n') }),
   );
   fc.assert(
