@@ -1,17 +1,13 @@
 import type { Chapter, Node } from '../../src/model/step.ts';
-import type { HostName } from '../../src/model/host.ts';
 import type { Lab, LabHost } from '../../src/lab/lab.ts';
 import { driversFor } from '../../src/drivers/index.ts';
 import { service } from '../../src/steps/service.ts';
 import { placesOn } from '../../src/steps/step.ts';
 
-/**
- * Stops the cluster software on all guests, and then the guests. In this order, the cluster fences no guest for leaving.
- * @param off hosts whose guests are known to be off
- */
-export function down(lab: Lab, off: readonly HostName[] = []): Chapter {
+/** Stops the cluster software on all guests, and then the guests. In this order, the cluster fences no guest for leaving. */
+export function down(lab: Lab): Chapter {
   const toolstack = driversFor(lab).hypervisor;
-  const all = [...lab.guests, ...lab.leaving].filter(({ host }) => !off.includes(host));
+  const all = [...lab.guests, ...lab.leaving];
   const cluster = driversFor(lab).cluster.stop({ guests: all }, toolstack);
   const guests = all.map((guest) => toolstack.stop(lab, guest, cluster));
   return { id: 'down', title: 'Stop the guests', nodes: [...cluster, ...guests] };

@@ -1,7 +1,7 @@
 import { hostNamed } from '../../lab/named.ts';
 import { down, hostDown } from '../../../recipes/more/down.ts';
 import { filterAsync } from '../../model/at-once.ts';
-import { badInput } from '../../model/errors.ts';
+import { badInput, LabError } from '../../model/errors.ts';
 import type { HostName } from '../../model/host.ts';
 import { boxesOf } from '../../sandbox/box/paths.ts';
 import { powerCut } from '../../sandbox/box/stop.ts';
@@ -38,10 +38,15 @@ async function boxesThatAreOff({ lab, hosts, sandbox }: Context): Promise<readon
   return off.map(({ name }) => name);
 }
 
-/** Stops the guests that may run. @param off the hosts that do not run */
+/** Stops the guests that may run. @param off the hosts that do not run @throws LabError if only some hosts are off */
 async function allGuests({ lab, hosts, sandbox }: Context, off: readonly HostName[]): Promise<readonly Chapter[]> {
-  // A cluster of hosts starts the guests of a host that is off on another one.
-  if (!sandbox || off.length < lab.hosts.length) return [down(lab, lab.hostCluster === 'none' ? off : [])];
+  if (!sandbox || off.length === 0) return [down(lab)];
+  if (off.length < lab.hosts.length) {
+    // A cluster of hosts starts the guests of a host that is off on another one.
+    if (lab.hostCluster !== 'none') return [down(lab)];
+    // Pacemaker does not stop before it has fenced the lost guests, and only their host can confirm that.
+    throw new LabError(`lab cannot stop the cluster while a host is off: ${off.join(', ')}`, 'first start it: lab up');
+  }
   const elsewhere = await boxElsewhere(hosts.host(sandbox.machine.name), sandbox);
   if (elsewhere !== undefined) process.stderr.write(`lab: ${typed(elsewhere)}\n`);
   const isOff = step(
