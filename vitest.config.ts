@@ -41,8 +41,6 @@ export default defineConfig({
           isolate: false,
           // More than the two cores of a small machine, because many tests wait for a simulated boot.
           maxWorkers: 3,
-          // With more room for young objects, V8 collects garbage less often.
-          execArgv: ['--min-semi-space-size=32'],
         },
       },
       {

@@ -25,20 +25,15 @@ test('a fault begins, is listed, and ends', async () => {
   expect((await fault()).stdout).toMatch(/nothing\n$/);
 }, 60_000);
 
-test(
-  'lab up ends all faults, and says so',
-  { tags: 'slow' },
-  async () => {
-    const cwd = await labThatIsUp();
-    await lab(['fault', 'pause', 'frederick', ...on], { cwd });
-    const plan = await lab(['up', '--dry-run', ...on], { cwd });
-    expect(plan.stdout).toMatch(/End the faults[^]*end: pause frederick/);
-    const up = await lab(['up', ...on], { cwd });
-    expect(up).toMatchObject({ code: 0, stdout: expect.stringContaining('End the faults') });
-    expect((await lab(['fault', ...on], { cwd })).stdout).toMatch(/nothing\n$/);
-  },
-  60_000,
-);
+test('lab up ends all faults, and says so', { tags: 'slow' }, async () => {
+  const cwd = await labThatIsUp();
+  await lab(['fault', 'pause', 'frederick', ...on], { cwd });
+  const plan = await lab(['up', '--dry-run', ...on], { cwd });
+  expect(plan.stdout).toMatch(/End the faults[^]*end: pause frederick/);
+  const up = await lab(['up', ...on], { cwd });
+  expect(up).toMatchObject({ code: 0, stdout: expect.stringContaining('End the faults') });
+  expect((await lab(['fault', ...on], { cwd })).stdout).toMatch(/nothing\n$/);
+});
 
 test.each([
   ['pause fred', 'found "fred", expected a guest of lolcats: molly, frederick'],

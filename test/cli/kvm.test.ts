@@ -92,7 +92,6 @@ test(
       /a .* running .* none\n.*b .* running .* none\nask a fence device: lab ssh a --host simulated:world -- fence_xvm/,
     );
   },
-  60_000,
 );
 
 test.each(['kvm', 'xen'])(

@@ -37,19 +37,11 @@ export function environmentIn(cwd: string): NodeJS.ProcessEnv {
   return { ...process.env, XDG_STATE_HOME: join(cwd, 'state'), XDG_CACHE_HOME: join(cwd, 'cache') };
 }
 
-/** lab runs for less than a second here. So V8's optimizer, its threads and its frequent collections cost more than they save: about a quarter. */
-const forShortRuns = ['--no-opt', '--single-threaded', '--min-semi-space-size=16'];
-
 /** Starts lab in a directory, which the test has for itself; further variables beside it. */
 export function start(args: readonly string[], { cwd, ...more }: NodeJS.ProcessEnv & { cwd: string }) {
   const env = { ...environmentIn(cwd), ...more };
   // Without a terminal, because ssh would ask there.
-  const child = spawn(process.execPath, [...forShortRuns, resolve('lab'), ...args], {
-    cwd,
-    env,
-    argv0: 'node',
-    detached: true,
-  });
+  const child = spawn(resolve('lab'), args, { cwd, env, detached: true });
   let stdout = '';
   let stderr = '';
   child.stdout.on('data', (chunk) => {

@@ -2,7 +2,7 @@ import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileS
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { beforeAll, describe, expect, it, test } from 'vitest';
-import { lab, lines, scratch } from '../cli/process.ts';
+import { type Ended, lab, lines, scratch } from '../cli/process.ts';
 
 /* The cookbook's own lab (examples/document.yaml) on a simulated dom0 of its day. */
 
@@ -25,16 +25,19 @@ describe.sequential('the run', () => {
   const dom0 = (path: string) => readFileSync(join(world.cwd, 'world', 'dom0', path), 'utf8');
   const inside = (guest: string, path: string) => readFileSync(join(world.cwd, 'world', guest, path), 'utf8');
 
-  beforeAll(() => {
+  let first: Ended;
+
+  // The lab comes up here, so that the slow tests also run without the others.
+  beforeAll(async () => {
     world.cwd = mkdtempSync(join(tmpdir(), 'lab-document-'));
     copyFileSync(file, join(world.cwd, 'lab.yaml'));
+    first = await lab(['up', '--json', ...on], world);
     return () => rmSync(world.cwd, { recursive: true, force: true });
-  });
+  }, 60_000);
 
-  it('comes to its end', { timeout: 60_000 }, async () => {
-    const run = await lab(['up', '--json', ...on], world);
-    expect(run.code, run.stderr + run.stdout).toBe(0);
-    expect(lines(run.stdout).at(-1)).toMatchObject({ later: 0, failed: 0 });
+  it('comes to its end', () => {
+    expect(first.code, first.stderr + first.stdout).toBe(0);
+    expect(lines(first.stdout).at(-1)).toMatchObject({ later: 0, failed: 0 });
   });
 
   it('and status tells it', async () => {
