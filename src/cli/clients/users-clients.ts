@@ -3,6 +3,7 @@ import { join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import type { Lab } from '../../lab/lab.ts';
 import { badInput } from '../../model/errors.ts';
+import { endingSignals, onSignals } from '../exit.ts';
 import { asOptions, timeOption } from '../options.ts';
 import { counted, elapsed } from '../reporters/words.ts';
 import { assertProgram, runTest } from '../test-run/program.ts';
@@ -67,6 +68,8 @@ export async function usersClients(
     return { answered: failure === undefined, says: failure ?? output.map(({ text }) => text).join('\n') };
   };
   const clients = await startClients(ask, (line) => appendFileSync(history, `${JSON.stringify(line)}\n`));
+  // Each request listens for Ctrl-C only while it runs. Node drops a signal if its last listener goes just then.
+  const stopListening = onSignals(endingSignals, () => process.exit(130));
   const { operations } = clients;
   let checked = 0;
   return {
@@ -84,7 +87,7 @@ export async function usersClients(
 
     /** Ends the clients. @returns a sentence for each mistake of the software, and one about all requests */
     async stop() {
-      await clients.stop(backWithin);
+      await clients.stop(backWithin).finally(stopListening);
       const { wrong, silence } = verdictOf(operations, backWithin);
       const writes = operations.filter(({ f }) => f === 'add');
       const unanswered = writes.filter(({ answered }) => !answered).length;
