@@ -14,6 +14,7 @@ import { boxTools } from '../sandbox/box/steps.ts';
 import { stateDirectory } from '../sandbox/machines.ts';
 import { runningPid } from '../sandbox/running-pid.ts';
 import { loadOf } from '../facts/machine.ts';
+import { typed } from './called.ts';
 import { openHosts } from './exit.ts';
 import { labFile, labReaderFor } from './lab-file.ts';
 import { Maker } from './maker.ts';
@@ -89,7 +90,7 @@ export async function openContext(
     const noKvm = driversFor(lab).hypervisor.systemOf ? undefined : await boxesLackKvm(machine);
     if (noKvm)
       process.stderr.write(
-        `lab: ${noKvm.says}, so the guests will be slow; ${noKvm.hint}; or use containers: lab up --hypervisor container\n`,
+        `lab: ${noKvm.says}, so the guests will be slow\n  ${noKvm.hint}\n  or use containers: ${typed('lab up --hypervisor container')}\n`,
       );
     await assertMachine(machine, boxTools(box.machine, imagesOf(lab)), labOfBoxes(lab));
   }

@@ -38,6 +38,6 @@ export async function withCause(context: Pick<Context, 'lab' | 'hosts'>, evidenc
     ...evidence,
     layer,
     says: `${cause.says} (${cause.name}); the test said: ${evidence.says}`,
-    hint: hintOf(cause.cure),
+    hint: hintOf(cause.cure) + (cause.cure.change ? '\nor let lab do it: lab doctor --fix' : ''),
   };
 }

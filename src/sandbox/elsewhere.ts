@@ -1,3 +1,4 @@
+import { quoteWord } from '../hosts/quote.ts';
 import { type Reader, sayHost } from '../model/host.ts';
 import type { BoxPaths } from './box/paths.ts';
 import { sudoLab } from './namespaces.ts';
@@ -8,7 +9,7 @@ import { readProc } from './running-pid.ts';
  * was started with another XDG_STATE_HOME.
  * @returns a sentence that tells how to use it
  */
-export async function boxElsewhere(host: Reader, { state, machine }: BoxPaths): Promise<string | undefined> {
+export async function boxElsewhere(host: Reader, { state, changes, machine }: BoxPaths): Promise<string | undefined> {
   // The last three parts of the path are lab/NAME/box. The process of a box has its directory as an argument (box/start.ts).
   const pathEnd = `/${state.split('/').slice(-3).join('/')}/`;
   const name = state.split('/').at(-2);
@@ -30,8 +31,11 @@ export async function boxElsewhere(host: Reader, { state, machine }: BoxPaths): 
       const hint = machine.login ? 'log in there as root' : sudoLab();
       return `root has a lab ${name} on ${sayHost(host.name)}; to use it: ${hint}`;
     }
-    if (user === ownUid)
-      return `a lab ${name} runs with other directories; to use it: export XDG_STATE_HOME=${otherState.slice(0, -pathEnd.length)}`;
+    // A user who has a box in the present directories means that one.
+    if (user === ownUid && !(await host.stat(changes))) {
+      const home = quoteWord(otherState.slice(0, -pathEnd.length));
+      return `a lab ${name} runs with other directories; to use it: export XDG_STATE_HOME=${home}`;
+    }
   }
   return undefined;
 }

@@ -30,7 +30,7 @@ Examples:
     'take over a domain or a file that lab did not make, or a lab of somebody else (repeatable); all: whatever is there',
     repeated,
   )
-  .option('--brief', 'in a pipe or a log, print only the steps that change something')
+  .option('--brief', 'print no next commands; in a pipe or a log, print only the steps that change something')
   .addOption(json())
   .option('--hosts <N>', 'make several hosts on one machine, and spread the guests over them', hostCount)
   .option('--only <CHAPTER>', 'run one chapter of the cookbook, e.g. 4 (repeatable)', repeated)
@@ -50,7 +50,12 @@ Examples:
   )
   .action(async (options: UpOptions) => {
     if (typeof options.timeline === 'string') prepareOutput('--timeline', options.timeline);
-    process.exitCode = await onStartedHosts(options, up);
+    const { dryRun, json: isJson, only, brief } = options;
+    process.exitCode = await onStartedHosts(options, async (context, choices) => {
+      const code = await up(context, choices);
+      if (code === 0 && !dryRun && !isJson && !only && !brief) printNext(context.lab, options);
+      return code;
+    });
   });
 
 /** @throws BadInput */
@@ -67,16 +72,14 @@ interface UpOptions extends RunChoices {
 
 async function up(context: Context, options: UpOptions): Promise<number> {
   const { lab } = context;
-  const { adopt = [], without = [], dryRun } = options;
+  const { adopt = [], without = [] } = options;
   const leaving = lab.leaving.map(({ name }) => name).join(', ');
   const why = leaving === '' ? '' : `lab.yaml no longer has ${leaving}: `;
   // Without `losses`, lab does not ask. The user has named the guests that lose their power.
   const losses = without.length > 0 ? undefined : `${why}lab up removes from ${lab.name}`;
   const flags = [...adopt.flatMap((name) => ['--adopt', name]), ...without.flatMap((name) => ['--without', name])];
   const resume = ['lab up', ...flags].join(' ');
-  const code = await runChapters(context, chaptersFor(context, options), { ...options, losses }, resume);
-  if (code === 0 && !dryRun && !options.json && !options.only) printNext(lab, options);
-  return code;
+  return runChapters(context, chaptersFor(context, options), { ...options, losses }, resume);
 }
 
 function printNext(lab: Lab, { hosts: _onlyForUp, ...which }: WhichLab): void {

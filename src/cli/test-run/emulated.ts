@@ -8,6 +8,6 @@ export async function warnIfEmulated({ lab, hosts }: Context): Promise<void> {
   const accelerator = await driversFor(lab).hypervisor.accelerator?.(hosts.host(firstGuest(lab).host), lab);
   if (accelerator !== 'emulation') return;
   process.stderr.write(
-    `lab: the guests are emulated, and so slow that races of a few seconds may not show; containers run at full speed: ${typed('lab up --hypervisor container')} in a new lab\n`,
+    `lab: the guests are emulated, so races of a few seconds may not show\n  a new lab of containers runs at full speed: ${typed('lab up --hypervisor container')}\n`,
   );
 }
