@@ -31,7 +31,7 @@ import {
   setsOfReplaced,
   whyOutside,
 } from './users-devices.ts';
-import { wantedFencing, wantedStorage } from './wanted-resources.ts';
+import { storageIds, wantedFencing, wantedStorage } from './wanted-resources.ts';
 
 /** Applies the user's file, which contains a `<configuration>` or commands, and waits for its resources. @throws BadInput */
 export function usersResources(lab: Lab, agents: readonly FenceAgent[], after: readonly Node[]): readonly Node[] {
@@ -157,6 +157,12 @@ function configurationIn(text: string, file: string): Element {
 /** Properties that Pacemaker or lab sets. lab skips them in the user's file, because an exported configuration contains them. */
 const automatic = /^(dc-version|cluster-infrastructure|cluster-name|have-watchdog|last-lrm-refresh|lab-\w+|standby)$/;
 
+/** The ids of the resources for the shared disk, if the guests are containers. Empty for machines. */
+const storageOfMachines = ({ firstHost }: Lab): readonly string[] =>
+  firstHost.sharesKernel ? Object.values(storageIds).map((id) => `${id}-clone`) : [];
+
+const useMachines = 'remove this line, or use machines: lab up --hypervisor kvm';
+
 /**
  * Removes three things from the user's `<configuration>`: nodes that are not guests, properties that Pacemaker sets, and elements that lab made. An
  * exported file contains them, and would bring former guests back. Refuses or replaces the fence devices outside the lab.
@@ -178,6 +184,7 @@ function usersConfiguration(lab: Lab, agents: readonly FenceAgent[]): string {
   const idsOfLab = new Map(elementsIn(wantedFencing(lab, agents)).map((id) => [id, 'choose another id']));
   for (const id of lab.storage ? elementsIn(wantedStorage(lab, lab.storage)) : [])
     idsOfLab.set(id, 'your resources can use that of lab: remove this one; or write storage: none in lab.yaml');
+  const lacking = storageOfMachines(lab).filter((id) => !all.some(({ attributes }) => attributes.id === id));
   const unused = lab.fencing.replace ? setsOfReplaced(lab, root) : [];
   const complaints: Complaint[] = [];
   const write = (at: Element): string | undefined => {
@@ -194,6 +201,9 @@ function usersConfiguration(lab: Lab, agents: readonly FenceAgent[]): string {
     if (idsOfLab.has(id)) complain(`found ${id}, which lab makes itself`, idsOfLab.get(id));
     if (lab.storage && name === 'stonith-enabled' && isFalse(value))
       complain('found fencing switched off, which the shared disk needs', 'remove this line, or write storage: none');
+    const absent = Object.values(at.attributes).find((one) => lacking.includes(one));
+    if (absent)
+      complain(`found ${absent}, which containers lack: they share a directory, and mount no disk`, useMachines);
     const device = deviceOf(root, at);
     const outside = device && whyOutside(lab, device);
     if (!device || outside === undefined) return element(at.name, at.attributes, children(at).map(write));
