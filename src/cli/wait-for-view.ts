@@ -6,6 +6,8 @@ import type { Guest } from '../lab/lab.ts';
 import { nodesOnly } from '../lab/nodes.ts';
 import { badInput, LabError } from '../model/errors.ts';
 import { until } from '../model/until.ts';
+import { runningPid } from '../sandbox/running-pid.ts';
+import { typed } from './called.ts';
 import type { Context } from './context.ts';
 
 /** Says what lab still waits for, as the end of an error message. Undefined if the wait is over. */
@@ -18,13 +20,16 @@ type Problem = (view: ClusterView) => string | undefined;
  * @throws LabError
  */
 export async function waitForView(
-  { lab, hosts }: Context,
+  { lab, hosts, sandbox }: Context,
   problem: Problem,
   timeoutMs: number,
   { except = '', spentMs = 0 } = {},
 ) {
   const { view: read } = driversFor(lab).cluster;
   if (!read) throw new LabError(`${lab.name} has no cluster`, 'cluster.stack in lab.yaml chooses one');
+  // lab waits all the same, because another run may be about to start the sandbox.
+  if (sandbox && lab.hosts.length === 1 && (await runningPid(hosts.host(sandbox.machine.name), sandbox)) === undefined)
+    process.stderr.write(`lab: the sandbox does not run; to start it: ${typed('lab up')}\n`);
   const guests = nodesOnly(lab).guests.filter(({ name }) => name !== except);
   let lastProblem = 'no guest with a running cluster answers';
   let known: ReadonlySet<string> | undefined;
