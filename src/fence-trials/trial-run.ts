@@ -69,6 +69,8 @@ export function trialRun(lab: LabOfNodes, trial: FenceTrial) {
 function reportOf(scene: Scene, { name, says, victims }: FenceTrial, results: readonly Evidence[], at: Date) {
   const { fenced, ...measured } = scene.measured;
   const isOver = results.length === 2;
+  // After a failed fencing, lab may not check whether the guests are back, so it says nothing about that.
+  const isStuck = !isOver && results.every(({ passed }) => passed);
   const verdicts = results.map((result) => (result.layer ? `${result.layer}: ${result.says}` : result.says));
   // `lab fence-test --json` prints this report, so its keys must not be renamed.
   return {
@@ -80,7 +82,7 @@ function reportOf(scene: Scene, { name, says, victims }: FenceTrial, results: re
     // Missing if nobody had to be fenced.
     victim: victims[0]?.name,
     fenced: fenced === undefined ? undefined : String(fenced),
-    verdict: [...verdicts, ...(isOver ? [] : ['not all guests are back in the cluster'])].join('; '),
+    verdict: [...verdicts, ...(isStuck ? ['not all guests are back in the cluster'] : [])].join('; '),
     measured,
     transcript: scene.transcript,
   };
