@@ -3,11 +3,14 @@ import { badInput, Declined } from '../model/errors.ts';
 import { diffOf } from './reporters/changes.ts';
 import { clean, tidy } from './reporters/words.ts';
 import { withCursor } from './terminal.ts';
+import { wrapped } from './wrapped.ts';
 
 async function ask(question: string): Promise<boolean> {
   const { default: inquirer } = await import('inquirer');
+  // inquirer writes a sign and a blank before the question, and would break it in the middle of a word.
+  const message = wrapped('  ', clean(question), ' (y/N) yes'.length).trimStart();
   const { answer } = await inquirer.createPromptModule({ output: withCursor(process.stdout) })<{ answer: boolean }>([
-    { type: 'confirm', name: 'answer', message: clean(question), default: false },
+    { type: 'confirm', name: 'answer', message, default: false },
   ]);
   return answer;
 }
