@@ -2,6 +2,7 @@ import { copyFileSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { execa } from 'execa';
 import { expect, test } from 'vitest';
+import { quote } from '../../src/hosts/quote.ts';
 import { typed } from '../../src/cli/called.ts';
 import { CommandFailed } from '../../src/model/errors.ts';
 import { environmentIn, lab, scratch } from './process.ts';
@@ -28,14 +29,17 @@ test.each<[string, (cwd: string) => string, string?]>([
       'npx lab'
     ),
   ],
-  ['node', (cwd) => `node ${relative(cwd, join(clone, 'dist/lab.js'))}`],
+  ['node', (cwd) => quote(['node', relative(cwd, join(clone, 'dist/lab.js'))])],
 ])('hints begin with what was typed: %s', async (_, called) => {
   const cwd = directory();
   const words = called(cwd);
   const run = await execa('sh', ['-c', `${words} ssh molly`], { cwd, env: environmentIn(cwd), reject: false });
   const [, hint] = /to start it: (.*) up$/m.exec(run.stderr) ?? [];
   // The shorter path to the same file is as good.
-  expect([words, words.replace(/\S+$/, (path) => resolve(cwd, path))]).toContain(hint);
+  expect([
+    words,
+    words.replace(/'(.*)'$|\S+$/, (path, quoted?: string) => quote([resolve(cwd, quoted ?? path)])),
+  ]).toContain(hint);
 });
 
 test('all commands in `lab --help` are written as they must be typed', { tags: 'slow' }, async () => {

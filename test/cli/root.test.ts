@@ -2,6 +2,7 @@ import { chmodSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
 import { expect, test } from 'vitest';
+import { quote } from '../../src/hosts/quote.ts';
 import { environmentIn, lab, scratch, tree } from './process.ts';
 
 /* An ssh that runs everything on this machine, as the user nobody. */
@@ -68,7 +69,7 @@ test('an ordinary user who wants to use this machine as the host gets a command 
   expect(code).toBe(1);
   // sudo drops the variables, and has a PATH of its own.
   expect(stderr).toMatch(/^ {2}type: sudo env .*XDG_STATE_HOME=\S+/m);
-  expect(stderr).toContain(` ${process.execPath} ${resolve('lab')} up --host qemu:///system\n`);
+  expect(stderr).toContain(` ${quote([process.execPath, resolve('lab')])} up --host qemu:///system\n`);
 });
 
 test('a lab that an earlier release made in the libvirt of this machine is found, and lab says how to go on', async () => {

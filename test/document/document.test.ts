@@ -15,7 +15,7 @@ test('the dry-run reads like the cookbook', async () => {
   const text = run.stdout
     .replaceAll(/simulated:\S+\/world/g, 'simulated:world')
     .replaceAll(/ +[\d.]+ m?s$/gm, '')
-    .replace(/\S+@\S+ in \S+\/examples$/m, 'ada@laptop in /home/ada/examples')
+    .replace(/\S+@\S+ in .+\/examples$/m, 'ada@laptop in /home/ada/examples')
     .replace(/in [\d.]+ s;/, 'in no time;');
   await expect(text).toMatchFileSnapshot('golden/dry-run.txt');
 });

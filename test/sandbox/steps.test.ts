@@ -24,6 +24,9 @@ const systemdOf7 = { '/proc/7/task/7/children': '8', '/proc/8/comm': 'systemd\n'
 const inFull = (change: Change) =>
   change.is === 'command' ? `${change.argv.join(' ')}${change.input ? `\n${change.input}` : ''}` : change.is;
 
+/** The path at the end of the last change. It may contain blanks, as a home directory may. */
+const lastPath = (lines: readonly string[]) => `/${lines.at(-1)?.split(' /').at(-1)}`;
+
 /** @returns the changes of a step on a machine with these files, one line each */
 async function changes(
   id: string,
@@ -57,7 +60,7 @@ test.each(['host-image', 'guests-image', 'dom0-image'])('%s is built in the cach
 test('an image is built until it is finished, although the directories of the box exist', async () => {
   const begun = { [box.changes]: '', [box.host]: '' };
 
-  const finish = (await changes('guests-image', begun)).at(-1)?.split(' ').at(-1) ?? '';
+  const finish = lastPath(await changes('guests-image', begun));
 
   expect(finish).toContain(box.cache);
   for (const result of [finish, box.images])
@@ -143,7 +146,7 @@ test('if a server cannot build images, lab builds them here and copies them; it 
   );
   expect(there.map(({ id }) => id)).not.toContain('sandbox.packages');
 
-  const built = (await changes('host-image', {}, nodes)).at(-1)?.split(' ').at(-1) ?? '';
+  const built = lastPath(await changes('host-image', {}, nodes));
   expect(built).toContain(box.cache);
   const [copy] = await changes('host-image-copy', { [built]: '' }, nodes);
   expect(copy).toMatch(/ssh .*ada@server .*\/home\/somebody\/\.cache\/lab\/box-/);
