@@ -69,6 +69,8 @@ export async function tellIfSilent({ hosts, lab }: Context, guest: Guest): Promi
  * @returns the exit code
  */
 export function handOver([program, ...args]: Argv): Promise<number> {
+  // The line `reading host …` would mix with the output of the program.
+  readingLine.hide(true);
   const stopIgnoring = onSignals(['SIGINT'], () => {});
   return ended(spawn(program, args, { stdio: 'inherit' })).finally(stopIgnoring);
 }
