@@ -40,8 +40,8 @@ export async function openSnapshots(options: RunChoices, name?: string) {
   return { context, snapshots, existing };
 }
 
-/** The steps that a restore leaves out, because lab.yaml may have changed since the snapshot. */
-const comparesWithLabFile = /^(6\.define-|6\.verify-|9\.nodes-|9\.former$|resources\.applied$)/;
+/** The steps that a restore leaves out, because the guests must be as they were saved, whatever lab.yaml says now. */
+const comparesWithLabFile = /^(6\.define-|6\.verify-|6\.setup-|9\.nodes-|9\.former$|resources\.applied$)/;
 
 /** Takes a lab back to a snapshot. @returns the exit code */
 export async function restoreSnapshot(context: Context, name: string, options: RunChoices): Promise<number> {

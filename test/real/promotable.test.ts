@@ -53,6 +53,16 @@ describe.sequential('examples/promotable', () => {
     expect(existsSync(join(directory, 'lab-report/watch/report.html'))).toBe(true);
   });
 
+  it('keeps an edit of a file of setup in a snapshot', async () => {
+    const original = readFileSync(join(directory, 'tallyd'), 'utf8');
+    await passes('ssh', 'molly', '--', 'echo "# by hand" >> /usr/local/sbin/tallyd');
+
+    await passes('snapshot', 'save', 'edited');
+    await passes('snapshot', 'restore', 'edited', '--yes');
+
+    expect(await passes('ssh', 'molly', '--', 'cat /usr/local/sbin/tallyd')).toBe(`${original}# by hand`);
+  });
+
   it('fails its test if demote returns too early', async () => {
     writeFileSync(agent, right.replace(/.*needed by demote\n/, ''));
     const { exitCode, all } = await lab('test');
