@@ -131,13 +131,14 @@ function show(status: Status, lab: Lab, which: WhichLab): string {
     `${answering.join(', ')} ${answering.length === 1 ? 'is' : 'are'} ${dom0}`,
     ...unreachable.map((name) => `${name} ${where === 'sandbox' ? 'is off' : 'does not answer'}`),
   ];
+  const isOff = dom0 === 'down' || guests.every(({ system }) => system === 'off');
   const processors = why ? `, guests are emulated, because ${why}` : accelerator ? ', guests run with KVM' : '';
   return [
     `${lab.name} on ${where}: ${states.join(', ')}${processors}`,
     ...(guests.length > 0 ? guestTable(guests, lab) : []),
     ...(dom0 === 'up' && guests.some(({ node }) => node !== 'none') ? [showCluster(status)] : []),
-    ...(dom0 === 'up' ? fencingByHand(lab, which) : []),
-    ...(dom0 === 'down' && !atWork ? [typed(elsewhere ?? `to start it: ${resumeCommand('lab up', which)}`)] : []),
+    ...(isOff ? [] : fencingByHand(lab, which)),
+    ...(isOff && !atWork ? [typed(elsewhere ?? `to start it: ${resumeCommand('lab up', which)}`)] : []),
     ...(atWork ? [showRunAtWork(atWork)] : []),
     ...(unfinished ? [showUnfinished(unfinished)] : []),
     ...(restoring

@@ -49,7 +49,7 @@ export function usersResources(lab: Lab, agents: readonly FenceAgent[], after: r
 type Missing = (cib?: string) => readonly Change[];
 
 /** The hints for a fence device outside the lab. lab replaces devices only in XML, because a script can keep a password anywhere. */
-const replaceIt = 'to let lab put its own device in this place, write in lab.yaml: fencing: {replace: true}';
+const replaceIt = 'to get a device of lab instead, write in lab.yaml: fencing: {replace: true}';
 const replaceInXml =
   'remove the device. Or use the XML of the cluster as this file (pcs cluster cib, or cibadmin -Q), and write in lab.yaml: fencing: {replace: true}';
 

@@ -23,7 +23,7 @@ const withLeader = (name: string, run: string): Argv => [
  */
 const openConsole = `export leader size="$(stty size | sed 's/ / cols /')" &&
 export enter='nsenter --target "$leader" ${namespaces.join(' ')} script -qec "stty sane rows $size; exec login -f root" /dev/null' &&
-exec socat -t 0 STDIO,rawer,escape=0x1d 'SYSTEM:eval exec $enter,pty,rawer,setsid,ctty,stderr'`;
+socat -t 0 STDIO,rawer,escape=0x1d 'SYSTEM:eval exec $enter,pty,rawer,setsid,ctty,stderr' && echo`;
 
 const kvm = kvmWith({
   own: {
