@@ -104,7 +104,8 @@ test('cman: 3, 4 and 3 guests while it runs; 2 and 3 only while it is off', { ti
 });
 
 test.each<readonly [Stack, number]>([
-  ['pacemaker', 16],
+  // Larger clusters start in another way, which only test/real/container.test.ts runs.
+  ['pacemaker', 8],
   ['cman', 16],
   ['cman', 1],
 ])('%s: %i guests', { timeout }, async (stack, count) => {

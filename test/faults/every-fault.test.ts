@@ -5,12 +5,14 @@ import { type FromNothing, world } from './kill-points.ts';
 /*
  * Commands and looks that go wrong (docs/faults.md). Every command is refused, once and always; in the other ways each third command
  * and each tenth look go wrong, other ones for each way. With LAB_FAULTS=all every one of them, which takes hours.
+ * With LAB_FAULTS=sample, as in .ci/run, three points go wrong in each way.
  */
 
 const all = process.env.LAB_FAULTS === 'all';
 
 /** From one point to the next: three of the five commands whose failure nobody saw lay between the thirds. */
-function strideOf(how: string): number {
+function strideOf(how: string, points: number): number {
+  if (process.env.LAB_FAULTS === 'sample') return Math.ceil(points / 3);
   if (all || how.startsWith('refuse')) return 1;
   return how.startsWith('look') ? 10 : 3;
 }
@@ -59,7 +61,8 @@ function lasting(how: string, tree: Reference['world']): Reference['world'] {
 test.each(cases)('the %s lab, %s', { timeout: 14_400_000 }, async (which, how, n) => {
   const reference = await undisturbed(which, how === 'reboot');
   const look = how.startsWith('look');
-  const [points, stride] = [look ? reference.looks : reference.commands, strideOf(how)];
+  const points = look ? reference.looks : reference.commands;
+  const stride = strideOf(how, points);
   expect(points).toBeGreaterThan(look ? 200 : 50);
   for (let at = 1 + (n % stride); at <= points; at += stride) {
     const { first, between, second, world: after } = await struck(which, `${how}:${at}`);

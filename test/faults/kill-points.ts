@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
@@ -38,10 +38,10 @@ export type Which = FromNothing | 'quorum disk' | 'document’s quorum disk' | '
 export const points: Readonly<Record<Which, number>> = {
   default: 138,
   document: 88,
-  'quorum disk': 139,
-  'document’s quorum disk': 89,
-  adding: 39,
-  removing: 20,
+  'quorum disk': 143,
+  'document’s quorum disk': 91,
+  adding: 43,
+  removing: 22,
 };
 
 /** Those that begin from nothing. */
@@ -110,11 +110,11 @@ const theirs = /^\/(var\/(log|lock)|var\/lib\/(dpkg|rpm)|lib\/systemd|etc\/libvi
 const dom0 = (directory: string) =>
   Object.fromEntries(Object.entries(tree(join(directory, 'dom0'))).filter(([path]) => !theirs.test(path)));
 
-/** A lab that is half built, or half destroyed, and then destroyed. @returns dom0 before, and after */
+/** A lab that is half built, or half destroyed, and then destroyed. @returns dom0 before and after, and whether it had the copy of lab.yaml */
 export async function destroyed(
   which: FromNothing,
   { up, destroy = [] }: { up?: string; destroy?: readonly string[] },
-): Promise<{ code: number | null; before: Readonly<Record<string, string>>; after: Readonly<Record<string, string>> }> {
+) {
   const cwd = mkdtempSync(join(tmpdir(), 'lab-fault-'));
   const at = ['--host', 'simulated:world'];
   try {
@@ -123,9 +123,10 @@ export async function destroyed(
     await lab(['destroy', '--name', 'lolcats', '--yes', ...at], { cwd });
     const before = dom0(join(cwd, 'world'));
     await lab(['up', ...at, ...labs[which].up], { cwd, ...(up ? { LAB_FAULT: up } : {}) });
+    const hasCopy = existsSync(join(cwd, 'world/dom0/var/lib/cluster-lab/lolcats/lab.yaml'));
     for (const fault of destroy) await lab(['destroy', '--name', 'lolcats', '--yes', ...at], { cwd, LAB_FAULT: fault });
     const { code } = await lab(['destroy', '--name', 'lolcats', '--yes', ...at], { cwd });
-    return { code, before, after: dom0(join(cwd, 'world')) };
+    return { code, hasCopy, before, after: dom0(join(cwd, 'world')) };
   } finally {
     rmSync(cwd, { recursive: true, force: true });
   }

@@ -21,7 +21,7 @@ const cases: readonly (readonly [string, Trouble, string, RegExp])[] = [
     'less memory than the guests need',
     { memory: 700 },
     '0.budget',
-    /need 1024 MiB of memory, and Xen has 700 MiB free[^]*dom0_mem/,
+    /need 1024 MiB of memory, and dom0 has 700 MiB free[^]*dom0_mem/,
   ],
   ['a read-only /etc', { readOnly: ['/etc'] }, '0.packages', /Read-only file system/],
   ['a read-only /guests', { readOnly: ['/guests'] }, '2.directory', /Read-only file system/],

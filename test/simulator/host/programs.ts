@@ -45,7 +45,8 @@ const shell: Handler = (call) => {
   if (script !== undefined) return runProgram(call, ['sh', '-c', script]);
   if (flag === '-c' && line.startsWith('"$@" || ')) {
     const first = runProgram(call, more.slice(1));
-    return first.code === 0 ? first : fail(2, `sh: not simulated: ${line}`);
+    // A second try of the same command would fail in the same way.
+    return first.code === 0 || line.endsWith('"$@"; }') ? first : fail(2, `sh: not simulated: ${line}`);
   }
   // cibadmin with a file, which crm_verify(8) explains if cibadmin refuses it.
   if (flag === '-c' && line.startsWith('cibadmin '))
