@@ -25,6 +25,8 @@ const real = {
   hookTimeout: 1_800_000,
 };
 
+const journeys = ['test/journeys/journeys.test.ts', 'test/journeys/github-actions.test.ts'];
+
 export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
@@ -35,7 +37,7 @@ export default defineConfig({
           tags,
           globalSetup: 'test/scratch.ts',
           include: ['test/**/*.test.ts'],
-          exclude: ['test/real/**', 'test/long/**', 'test/faults/**'],
+          exclude: ['test/real/**', 'test/long/**', 'test/faults/**', ...journeys],
           testTimeout: 60_000,
           // A worker loads each module, and prepares each simulated lab, only once. No test changes them.
           isolate: false,
@@ -66,6 +68,18 @@ export default defineConfig({
       },
       // Each file has its own lab, and two labs run at once.
       { test: { name: 'real', include: ['test/real/**/*.test.ts'], ...real } },
+      {
+        // The journeys run two labs at once themselves.
+        test: {
+          name: 'journeys',
+          include: journeys,
+          ...real,
+          maxWorkers: 1,
+          maxConcurrency: 2,
+          testTimeout: 5_400_000,
+          sequence: { groupOrder: 2 },
+        },
+      },
       { test: { name: 'long', include: ['test/long/**/*.test.ts'], exclude: ['test/long/xen.test.ts'], ...real } },
       // Xen's guests are emulated twice. Beside other labs, libxl gives up before their network cards are ready.
       { test: { name: 'xen', include: ['test/long/xen.test.ts'], ...real, sequence: { groupOrder: 1 } } },

@@ -141,23 +141,12 @@ afterAll(async () => {
     writeFileSync(file, before);
   });
 
-  it('lets scp, rsync and Ansible reach the guests, and copies from guest to guest', async () => {
-    const [config, inventory] = [join(directory, 'ssh.conf'), join(directory, 'inventory.ini')];
+  it('lets scp reach the guests, and copies from guest to guest', async () => {
+    const config = join(directory, 'ssh.conf');
     writeFileSync(config, (await lab(['ssh-config', '--file', file])).stdout);
-    writeFileSync(inventory, (await lab(['inventory', '--file', file])).stdout);
     await execa('scp', ['-F', config, file, 'molly:/root/by-scp']);
-    await execa('rsync', ['-e', `ssh -F ${config}`, file, 'molly:/root/by-rsync']);
-    const ping = await execa('ansible', ['-i', inventory, 'all', '-m', 'ping', '--one-line']);
-    expect(ping.stdout.match(/^(molly|frederick) \| SUCCESS/gm)).toHaveLength(2);
-    expectDone(await lab(['copy', '--file', file, 'molly:/root/by-scp', 'molly:/root/by-rsync', 'frederick:/root']));
-    const all = await lab([
-      'ssh',
-      '--all',
-      '--file',
-      file,
-      '--',
-      'cmp /root/by-scp /root/by-rsync && hostname; exit 3',
-    ]);
+    expectDone(await lab(['copy', '--file', file, 'molly:/root/by-scp', 'frederick:/root']));
+    const all = await lab(['ssh', '--all', '--file', file, '--', 'test -s /root/by-scp && hostname; exit 3']);
     expect(all.stdout.trim().split('\n').sort()).toEqual(['frederick: frederick', 'molly: molly']);
     expect(all.code).toBe(3);
   });
@@ -181,16 +170,6 @@ afterAll(async () => {
       new RegExp(`^${device}\\s+/shared\\s*$`),
     );
     expect(await inGuest('molly', `blkid -p -o export ${device}`)).toContain(`LABEL=${name}:shared\n`);
-  });
-
-  it('tests fencing again, and finds the cause if it does not work', async () => {
-    expectDone(await lab(['fence-test', '--file', file]));
-    await onHost('systemctl stop fence_virtd');
-    const failed = await lab(['fence-test', '--file', file]);
-    expect(failed.code).toBe(1);
-    expect(failed.stdout + failed.stderr).toMatch(/layer "fence_virtd": fence_virtd does not run on/);
-    expectDone(await lab(up));
-    await expectNothingToDo();
   });
 
   it('fences a guest, which comes back, and the cluster is whole afterwards', async () => {

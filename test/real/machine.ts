@@ -20,15 +20,15 @@ done
 chmod 666 "$0/dev/net/tun"
 exec "$@"`;
 
-/** Installs a Debian server, which stays in the cache. @returns the directory that contains its root directory */
+/** Installs a minimal Debian with systemd, which stays in the cache. @returns the directory that contains its root directory */
 export async function installed(release: string): Promise<string> {
-  const directory = join(thisMachine().cache, `machine-${release}`);
+  const directory = join(thisMachine().cache, `minimal-${release}`);
   if (existsSync(directory)) return directory;
   const fresh = `${directory}.new`;
   rmSync(fresh, { recursive: true, force: true });
   mkdirSync(fresh, { recursive: true });
   await execa('mmdebstrap', [
-    ...['--variant=important', '--include=systemd-sysv,dbus,libpam-systemd', '--dpkgopt=force-unsafe-io'],
+    ...['--variant=minbase', '--include=systemd-sysv,dbus,libpam-systemd,sudo', '--dpkgopt=force-unsafe-io'],
     `--customize-hook=chroot "$1" systemctl mask ${masked.join(' ')}`,
     // mmdebstrap copies the name of this machine. slirp4netns(1) answers DNS queries at this address.
     '--customize-hook=rm -f "$1/etc/hostname"; echo nameserver 10.0.2.3 > "$1/etc/resolv.conf"',

@@ -69,7 +69,8 @@ describe.sequential.each(releases)('an ordinary user of a new machine with %s', 
   });
 
   it('starts a box after su, with the variables of root', async () => {
-    const ofRoot = 'XDG_RUNTIME_DIR=/run/user/0 DBUS_SESSION_BUS_ADDRESS=unix:path=/run/user/0/bus TMPDIR=/root';
+    const ofRoot =
+      'PATH=/usr/local/bin:/usr/bin:/bin XDG_RUNTIME_DIR=/run/user/0 DBUS_SESSION_BUS_ADDRESS=unix:path=/run/user/0/bus TMPDIR=/root';
     const { exitCode, all } = await machine.root(`${ofRoot} su ada -c 'cd; /usr/local/bin/lab sandbox up'`);
     expect(exitCode, all).toBe(0);
     await lab('sandbox destroy');
@@ -89,21 +90,24 @@ describe.sequential.each(releases)('an ordinary user of a new machine with %s', 
     await machine.root('rm /dev/kvm');
   });
 
-  it('builds a cluster with a shared GFS2', async () => {
+  // By default, the journeys show this, on Debian 12.
+  const withGuests = it.runIf(chosen !== undefined);
+
+  withGuests('builds a cluster with a shared GFS2', async () => {
     await lab('up');
     expect(await lab('ssh frederick -- findmnt --types gfs2')).toContain('/shared');
   });
 
-  it('fences a guest, which comes back', async () => {
+  withGuests('fences a guest, which comes back', async () => {
     await lab('fence-test --yes --real frederick');
   });
 
-  it('changes nothing with another lab up', async () => {
+  withGuests('changes nothing with another lab up', async () => {
     const summary = (await lab('up --json')).trim().split('\n').at(-1) ?? '';
     expect(JSON.parse(summary)).toMatchObject({ changed: 0, later: 0, failed: 0 });
   });
 
-  it('makes a cluster of containers too, and tests an agent there', async () => {
+  withGuests('makes a cluster of containers too, and tests an agent there', async () => {
     cpSync('examples/promotable', join(machine.home, 'promotable'), { recursive: true });
     const fenced = '#!/bin/sh -e\nlab fault power frederick\nlab wait --fenced frederick\nlab up\n';
     writeFileSync(join(machine.home, 'promotable/test/fenced.sh'), fenced, { mode: 0o755 });
@@ -118,6 +122,7 @@ describe.sequential.each(releases)('an ordinary user of a new machine with %s', 
   });
 
   it('destroys the lab, and keeps only images and reports', async () => {
+    await lab('sandbox up');
     await lab('destroy --yes');
     const lines = async (script: string) => (await machine.root(`cd /home/Ada*; ${script}`)).stdout.split('\n');
     expect((await lines('ls .cache/lab')).filter((name) => !inCache.test(name))).toEqual([]);

@@ -2,13 +2,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
-import { localChannel } from '../../src/hosts/channel.ts';
-import { ShellHost } from '../../src/hosts/shell-host.ts';
-import { missingPackages } from '../../src/steps/packages.ts';
 import { installed } from './machine.ts';
 
 /**
- * Installs the packages for the box and for the tests, and builds the images of the box and of a new machine. Without this, several
+ * Installs the packages for the box, and builds the images of the box and of a new machine. Without this, several
  * tests would do it at the same time.
  */
 export async function setup(): Promise<void> {
@@ -25,10 +22,5 @@ export async function setup(): Promise<void> {
   await sandbox('up');
   await sandbox('destroy');
   await installed('bookworm');
-  // Installs the programs with which box.test.ts and examples/pacemaker-cts reach the guests.
-  const local = new ShellHost('local', async () => localChannel);
-  for (const change of await missingPackages(local, ['ansible-core', 'iputils-ping', 'rsync']))
-    if (change.is === 'command') await execa(change.argv[0], change.argv.slice(1), { stdio: 'inherit' });
-  await local.close();
   rmSync(directory, { recursive: true });
 }

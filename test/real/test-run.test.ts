@@ -10,7 +10,7 @@ const directory = join(parent, 'test-run');
 const tests = {
   'fresh.sh': `test "$LAB_GUESTS" = 'molly frederick'
     getent hosts frederick
-    ssh molly 'findmnt -t gfs2 /shared && ! ls /shared/used && touch /shared/used'
+    ssh molly 'findmnt /shared && ! ls /shared/used && touch /shared/used'
     lab ssh frederick -- ls /shared/used`,
   'loss.sh': 'ssh frederick logger hello from frederick; echo lost; exit 1',
 };
@@ -22,7 +22,10 @@ const lab = (...args: readonly string[]) => run(resolve('lab'), ...args);
 describe.sequential('lab test', () => {
   beforeAll(() => {
     mkdirSync(join(directory, 'test'), { recursive: true });
-    writeFileSync(join(directory, 'lab.yaml'), 'name: testrun\nhypervisor: kvm\nguests: {molly: {}, frederick: {}}\n');
+    writeFileSync(
+      join(directory, 'lab.yaml'),
+      'name: testrun\nhypervisor: container\nguests: {molly: {}, frederick: {}}\n',
+    );
     for (const [name, script] of Object.entries(tests))
       writeFileSync(join(directory, 'test', name), `#!/bin/sh -e\n${script}\n`, { mode: 0o755 });
   });

@@ -1,0 +1,15 @@
+const ownHost = 'needs a KVM host of the user; test/real/kvm-host.test.ts makes one';
+
+/**
+ * Commands that no journey types, and why. They stand in --help, in a table, or in a block whose other commands run. A whole block that cannot
+ * run has a comment in its page instead.
+ */
+export const notRun: Readonly<Record<string, string>> = {
+  'lab up --host qemu:///system': ownHost,
+  'lab up --host ssh://ada@server': 'needs a second machine; test/real/server.test.ts makes one',
+  'lab up --host ssh://root@ayanami --file mylab.yaml': 'needs a Xen dom0; test/long/xen.test.ts makes one',
+  'lab up --hypervisor xen': 'takes an hour without KVM; test/long/xen.test.ts runs it',
+  'virsh dumpxml --inactive Default | lab rewrite - --name molly --uuid new --disk /guests/molly.img,vda,w': ownHost,
+  'lab test --repeat 100': 'is a benchmark: npm run bench containers',
+  'lab test --within 1h': 'takes 30 minutes; the journey runs one test of CTS',
+};

@@ -1,0 +1,100 @@
+import { spawn } from '@lydell/node-pty';
+import xterm from '@xterm/headless';
+import type { Argv } from '../../src/model/host.ts';
+import type { Turn } from './journey.ts';
+
+export const size = { cols: 80, rows: 24 };
+
+/**
+ * The prompts for bash(1). They tell the terminal where the output of a command begins, where it ends, and the exit code, with the invisible
+ * marks that many terminals know (OSC 133).
+ */
+export const prompts = String.raw`PS0='\e]133;C\a' PS1='$ \[\e]133;D;$?\a\]'`;
+
+/** What no screen may ever show, not even for a moment: an escape code as text, a broken character, or a stack trace. */
+const garbage = /\\u001b|\\x1b|\^\[\[|\[\?25[hl]|\ufffd|\[object |\n +at .*:\d+:\d+\)?\n/;
+
+/** A shell in a real pseudo terminal. @param shell starts bash with `prompts` */
+export async function openTerminal([program, ...args]: Argv) {
+  const terminal = new xterm.Terminal({ ...size, scrollback: 50_000, allowProposedApi: true });
+  const child = spawn(program, args, size);
+  const { buffer, parser } = terminal;
+  /** The first row of the output of the last command. Undefined until the shell has started it. */
+  let firstRow: number | undefined;
+  let exitCode: number | undefined;
+  let isCursorHidden = false;
+  let hasEnded = false;
+  let onChange = () => {};
+
+  parser.registerOscHandler(133, (mark) => {
+    if (mark === 'C') firstRow ??= buffer.active.baseY + buffer.active.cursorY;
+    else exitCode = Number(mark.split(';')[1]);
+    return true;
+  });
+  for (const final of ['h', 'l'])
+    parser.registerCsiHandler({ prefix: '?', final }, (modes) => {
+      if (modes.includes(25)) isCursorHidden = final === 'l';
+      return false;
+    });
+  child.onData((data) => terminal.write(data, () => onChange()));
+  child.onExit(() => {
+    hasEnded = true;
+    onChange();
+  });
+
+  /** The rows from `first` to the end of the screen. The rows of a wrapped line are one line again. */
+  function textFrom(first: number): string {
+    const rows = Array.from({ length: buffer.active.length - first }, (_, n) => buffer.active.getLine(first + n));
+    const text = rows.map((row) => (row?.isWrapped ? '' : '\n') + row?.translateToString()).join('');
+    return text.replace(/^\n| +$/gm, (found, at) => (found === '\n' && at > 0 ? found : '')).trimEnd();
+  }
+  const output = () => (firstRow === undefined ? '' : textFrom(firstRow));
+
+  /** Waits for the next prompt. Calls `look` whenever the screen has changed. */
+  const prompt = (timeoutMs: number, look = () => {}) =>
+    new Promise<number>((resolve, reject) => {
+      const fail = (why: string) => reject(new Error(`${why}; the screen:\n${textFrom(buffer.active.baseY)}`));
+      const timer = setTimeout(fail, timeoutMs, `no prompt after ${timeoutMs / 1000} s`);
+      onChange = () => {
+        look();
+        if (exitCode === undefined && !hasEnded) return;
+        clearTimeout(timer);
+        if (exitCode === undefined) fail('the shell has ended');
+        else resolve(exitCode);
+      };
+    });
+
+  await prompt(120_000);
+  return {
+    /**
+     * Types a command and its answers, and waits for the next prompt.
+     * @returns the screen from the command to the prompt, with the rows that scrolled away
+     * @throws Error if the screen showed garbage at any moment, if the cursor stays hidden, or if a question did not come
+     */
+    async type({ command, answers }: Pick<Turn, 'command' | 'answers'>, timeoutMs: number) {
+      [firstRow, exitCode] = [undefined, undefined];
+      const open = [...answers];
+      let answeredUpTo = 0;
+      let broken: string | undefined;
+      child.write(`${command}\r`);
+      const code = await prompt(timeoutMs, () => {
+        const visible = textFrom(buffer.active.baseY);
+        if (garbage.test(visible)) broken ??= visible;
+        const [next] = open;
+        const at = next ? output().indexOf(next.at, answeredUpTo) : -1;
+        if (!next || at < 0) return;
+        answeredUpTo = at + next.at.length;
+        open.shift();
+        child.write(next.keys);
+      });
+      // If a command leaves something in front of the prompt, the prompt stays in the text.
+      const screen = output().replace(/(^|\n)\$$/, '');
+      if (broken !== undefined || garbage.test(screen))
+        throw new Error(`${command} shows garbage:\n${broken ?? screen}`);
+      if (isCursorHidden) throw new Error(`${command} leaves the cursor hidden`);
+      if (open[0]) throw new Error(`${command} never showed "${open[0].at}":\n${screen}`);
+      return { screen, exitCode: code };
+    },
+    close: () => child.kill(),
+  };
+}

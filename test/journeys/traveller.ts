@@ -1,0 +1,93 @@
+import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { rootCertificates } from 'node:tls';
+import { execa } from 'execa';
+import { quote } from '../../src/hosts/quote.ts';
+import { bootMachine } from '../real/machine.ts';
+import { type Journey, writeTurn } from './journey.ts';
+import { masked } from './masks.ts';
+import { blocksOf, pages } from './shown.ts';
+import { openTerminal, prompts, size } from './terminal.ts';
+
+/* Ada follows the journeys. She is an ordinary user of a new, minimal Debian 12, which has Node and a clone of lab. */
+
+export type AdasMachine = Pick<Awaited<ReturnType<typeof bootMachine>>, 'systemd' | 'home' | 'root'>;
+
+const home = '/home/Ada Lovelace';
+
+/** The directory of the package npm that belongs to this Node. */
+export const npmDirectory = async (): Promise<string> =>
+  dirname(dirname(realpathSync((await execa('sh', ['-c', 'command -v npm'])).stdout)));
+
+/** The machine has no /dev/kvm, so that the screens are the same wherever the journeys run. Ada has sudo, but only hints may use it. */
+const prepare = `set -e
+rm -f /usr/local/bin/lab
+[ ! -e /dev/kvm ] || { umount /dev/kvm && rm /dev/kvm; }
+ln -s /home/npm/bin/npm-cli.js /usr/local/bin/npm
+ln -s /home/npm/bin/npx-cli.js /usr/local/bin/npx
+printf 'Defaults !fqdn\\nada ALL=(ALL) NOPASSWD: ALL\\n' > /etc/sudoers.d/ada
+chown -R ada: "${home}"`;
+
+/** Copies the files that a clone has into ~/lab, and the blocks of the pages into ~/blocks. */
+export async function giveClone(machine: AdasMachine): Promise<void> {
+  const adas = join(machine.home, 'Ada Lovelace');
+  const { stdout } = await execa('git', ['ls-files', '-z', '--cached', '--others', '--exclude-standard']);
+  for (const file of stdout.split('\0').filter(existsSync)) cpSync(file, join(adas, 'lab', file));
+  mkdirSync(join(adas, 'blocks'), { recursive: true });
+  for (const { file, text } of pages.flatMap(blocksOf)) writeFileSync(join(adas, 'blocks', file), text);
+}
+
+/** Boots Ada's machine. Her npm reaches the registry as the npm of this machine does. */
+export async function bootAdasMachine() {
+  const machine = await bootMachine('bookworm');
+  await giveClone(machine);
+  cpSync(await npmDirectory(), join(machine.home, 'npm'), { recursive: true });
+  const { NODE_EXTRA_CA_CERTS: extra } = process.env;
+  const certificates = [...rootCertificates, extra ? readFileSync(extra, 'utf8') : ''];
+  writeFileSync(join(machine.home, 'certificates.pem'), certificates.join('\n'));
+  const { stdout: registry } = await execa('npm', ['config', 'get', 'registry']);
+  const npmrc = `registry=${registry}\ncafile=/home/certificates.pem\nupdate-notifier=false\nfund=false\n`;
+  writeFileSync(join(machine.home, 'Ada Lovelace/.npmrc'), npmrc);
+  writeFileSync(join(machine.home, 'prompts'), `${prompts}\n`);
+  const { exitCode, all } = await machine.root(prepare);
+  if (exitCode !== 0) throw new Error(all);
+  return machine;
+}
+
+/**
+ * Logs Ada in. The first hour has her home directory as it is. Each other journey has a directory of its own, with the state of its labs, because
+ * several journeys run at the same time with the default name of a lab.
+ */
+export function logIn({ systemd }: AdasMachine, name: string) {
+  const ownDirectory = `mkdir ${name} && cd ${name} && export XDG_STATE_HOME="$PWD/.state" &&`;
+  const script = `${name === 'first-hour' ? '' : ownDirectory} exec bash --rcfile /home/prompts`;
+  const login = ['--uid=ada', '--property=PAMName=login', `--working-directory=${home}`, '--setenv=LANG=C.UTF-8'];
+  const shell = quote(['systemd-run', '--quiet', '--pty', '--collect', ...login, 'sh', '-lc', script]);
+  const environment = ['PATH=/usr/sbin:/usr/bin:/sbin:/bin', 'TERM=xterm-256color'];
+  return openTerminal(['nsenter', '--target', systemd, '--all', 'env', '-i', ...environment, 'sh', '-c', shell]);
+}
+
+/**
+ * Types the commands of a journey, and returns its text with the screens that Ada saw.
+ * @throws Error at the first command with another exit code than the journey has, or without what it must show. Later commands would only fail too
+ */
+export async function travel(machine: AdasMachine, { name, turns, isLong }: Journey): Promise<string> {
+  const terminal = await logIn(machine, name);
+  const seen: string[] = [];
+  try {
+    for (const turn of turns) {
+      const began = performance.now();
+      const { screen, exitCode } = await terminal.type(turn, isLong ? 5_400_000 : 1_200_000);
+      const seconds = (performance.now() - began) / 1000;
+      if (seconds >= 5) process.stdout.write(`  ${name}: ${turn.command}: ${seconds.toFixed(0)} s\n`);
+      if (exitCode !== turn.exitCode)
+        throw new Error(`${turn.command} ended with ${exitCode}:\n${screen.slice(-6000)}`);
+      if (turn.shows?.test(screen) === false)
+        throw new Error(`${turn.command} lacks ${turn.shows}:\n${screen.slice(-6000)}`);
+      seen.push(writeTurn({ ...turn, screen: turn.shows ? '' : masked(screen) }, size.cols));
+    }
+  } finally {
+    terminal.close();
+  }
+  return `${seen.join('\n\n')}\n`;
+}
