@@ -1,4 +1,5 @@
 const ownHost = 'needs a KVM host of the user; test/real/kvm-host.test.ts makes one';
+const hostCluster = 'needs a cluster of hosts, which has no journey yet; test/long/host-cluster.test.ts makes one';
 
 /**
  * Commands that no journey types, and why. They stand in --help, in a table, or in a block whose other commands run. A whole block that cannot
@@ -12,4 +13,6 @@ export const notRun: Readonly<Record<string, string>> = {
   'virsh dumpxml --inactive Default | lab rewrite - --name molly --uuid new --disk /guests/molly.img,vda,w': ownHost,
   'lab test --repeat 100': 'is a benchmark: npm run bench containers',
   'lab test --within 1h': 'takes 30 minutes; the journey runs one test of CTS',
+  'lab fence-test --host host2': hostCluster,
+  'lab down --host host2': hostCluster,
 };
