@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import type { Lab } from '../lab/lab.ts';
 import { hostPaths } from '../lab/paths.ts';
+import { textOf } from '../model/change.ts';
 import { NotYet } from '../model/errors.ts';
 import type { Context } from './context.ts';
 import { guestLogin, type LoginFiles } from '../drivers/guest-login.ts';
@@ -22,6 +23,10 @@ export async function writeSshConfig(context: Context): Promise<{ readonly path:
 
   const inDirectory = (name: string) => join(sshDirectory(context), name);
   const [path, files] = [inDirectory('config'), { key: inDirectory('key'), knownHosts: inDirectory('known_hosts') }];
+  // Only tests have LAB_USER, and `lab test` has written these files for them. A test of an ordinary user could not write them, because it
+  // runs in the user namespace of the box. There, root's directories such as /home seem to belong to a stranger.
+  const written = process.env.LAB_USER === undefined ? undefined : textOf(await local.readFile(path));
+  if (written !== undefined) return { path, text: written };
   const text = sshConfig(lab, files, await place.proxy(lab, host, local));
   await local.writeFile(files.key, keyBytes, 0o600);
   await local.writeFile(files.knownHosts, knownHostsBytes, 0o600);
