@@ -69,7 +69,7 @@ module.exports = {
       name: 'nothing dead',
       severity: 'error',
       // A browser runs draw.js. page.ts reads it as a text.
-      from: { orphan: true, path: '^(src|recipes)/', pathNot: '^src/cli/test-run/draw\\.js$' },
+      from: { orphan: true, path: '^(src|recipes)/', pathNot: '^src/report/draw\\.js$' },
       to: {},
     },
   ],

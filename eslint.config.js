@@ -49,7 +49,7 @@ export default ts.config(
   },
   {
     // It runs in a browser.
-    files: ['src/cli/test-run/draw.js'],
+    files: ['src/report/draw.js'],
     languageOptions: {
       globals: Object.fromEntries(
         ['document', 'history', 'location', 'onresize', 'setInterval'].map((name) => [name, 'writable']),

@@ -12,8 +12,8 @@ const common = {
   logLevel: 'warn',
 } satisfies UserConfig;
 
-/** The files of the picture of a test (src/cli/test-run/page.ts). */
-const copied = ['src/cli/test-run/page.html', 'src/cli/test-run/draw.js'];
+/** The files of the picture of a test (src/report/page.ts). */
+const copied = ['src/report/page.html', 'src/report/draw.js'];
 
 /** The commit of this clone, for `lab --version`. Empty without git, and in a copy of the sources. */
 function commit(): string {

@@ -3,7 +3,7 @@ import type { Observer } from '../hosts/shell-host.ts';
 import { badInput } from '../model/errors.ts';
 import type { WhichLab } from './options.ts';
 import { readingLine } from './reading-line.ts';
-import { indented, tidy } from './reporters/words.ts';
+import { indented, tidy } from '../model/text.ts';
 
 /** Leaves out the middle of a long command, because some contain a whole script between the shell and its arguments. */
 const shortened = (command: string) =>

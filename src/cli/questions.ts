@@ -1,7 +1,7 @@
 import { editedFiles, type FileChange } from '../model/change.ts';
 import { badInput, Declined } from '../model/errors.ts';
 import { diffOf } from './reporters/changes.ts';
-import { clean, tidy } from './reporters/words.ts';
+import { clean, tidy } from '../model/text.ts';
 import { withCursor } from './terminal.ts';
 import { wrapped } from './wrapped.ts';
 

@@ -1,4 +1,4 @@
-import { clean } from './reporters/words.ts';
+import { clean } from '../model/text.ts';
 
 /** An output stream, or a substitute for it in tests. */
 export interface Output {

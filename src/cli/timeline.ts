@@ -1,7 +1,8 @@
 import { element } from '../formats/xml.ts';
 import type { StepId } from '../model/step.ts';
 import type { History } from './reporters/summary.ts';
-import { elapsed, titleAndHost } from './reporters/words.ts';
+import { elapsed } from '../model/text.ts';
+import { titleAndHost } from './reporters/words.ts';
 
 /** A step that ran. Times are in milliseconds since the run began. */
 interface Bar {

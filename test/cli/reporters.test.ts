@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { reporterFor } from '../../src/cli/reporters/index.ts';
-import { elapsed } from '../../src/cli/reporters/words.ts';
+import { elapsed } from '../../src/model/text.ts';
 import type { Event } from '../../src/model/event.ts';
 import { boot, chapters, clone, edit, failure, node, outline, plan, SECRET, step, uniform } from './runs.ts';
 import { collector } from './screen.ts';

@@ -1,9 +1,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { Ended } from '../../src/cli/test-run/data.ts';
+import type { Ended } from '../../src/report/data.ts';
 import { NotStarted } from '../../src/cli/test-run/fresh.ts';
-import { newReport, writeIndex } from '../../src/cli/test-run/reports.ts';
+import { newReport, writeIndex } from '../../src/report/reports.ts';
 import { runTest } from '../../src/cli/test-run/program.ts';
 import { type TestChoices, runTests } from '../../src/cli/test-run/run.ts';
 import { readShard, runsOf, type WhichRuns } from '../../src/cli/test-run/runs.ts';

@@ -1,5 +1,5 @@
-import { counted, elapsed } from '../reporters/words.ts';
-import type { Clients, Trouble } from '../test-run/data.ts';
+import { counted, elapsed } from '../../model/text.ts';
+import type { Clients, Trouble } from '../../report/data.ts';
 import type { Operation } from './start-clients.ts';
 import { activeAtOnce, doubledNumbers, lostWrites, silencesIn } from './verdict.ts';
 

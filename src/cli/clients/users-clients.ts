@@ -5,7 +5,7 @@ import type { Lab } from '../../lab/lab.ts';
 import { badInput } from '../../model/errors.ts';
 import { endingSignals, onSignals } from '../exit.ts';
 import { asOptions, timeOption } from '../options.ts';
-import { counted, elapsed } from '../reporters/words.ts';
+import { counted, elapsed } from '../../model/text.ts';
 import { assertProgram, runTest } from '../test-run/program.ts';
 import type { Surroundings } from '../test-run/surroundings.ts';
 import { seenBy } from './seen.ts';

@@ -1,4 +1,4 @@
-import { counted, elapsed } from '../reporters/words.ts';
+import { counted, elapsed } from '../../model/text.ts';
 import type { Operation } from './start-clients.ts';
 
 /**

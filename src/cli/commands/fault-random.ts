@@ -13,9 +13,9 @@ import {
 } from '../clients/users-clients.ts';
 import { openContext } from '../context.ts';
 import { count, labCommand, resumeCommand, timeOption, type WhichLab } from '../options.ts';
-import { elapsed } from '../reporters/words.ts';
+import { elapsed } from '../../model/text.ts';
 import { warnIfEmulated } from '../test-run/emulated.ts';
-import { sayEvent, type TimedEvent } from '../test-run/events.ts';
+import { sayEvent, type TimedEvent } from '../../report/events.ts';
 import { type Line, runLab } from '../test-run/program.ts';
 import { record } from '../test-run/record.ts';
 import { inherited, surroundingsOf } from '../test-run/surroundings.ts';

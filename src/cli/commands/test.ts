@@ -13,7 +13,7 @@ import { freshClusters, savedTests } from '../test-run/fresh.ts';
 import { furtherLabs, spareLabs, startFurther } from '../test-run/jobs.ts';
 import { assertProgram } from '../test-run/program.ts';
 import { recordInput } from '../test-run/record-input.ts';
-import { prepareReports } from '../test-run/reports.ts';
+import { prepareReports } from '../../report/reports.ts';
 import { type TestChoices, runTests } from '../test-run/run.ts';
 import { readShard, runsOf, type WhichRuns } from '../test-run/runs.ts';
 import { inherited } from '../test-run/surroundings.ts';

@@ -4,7 +4,7 @@ import { pathToFileURL } from 'node:url';
 import { chosenClients, type ClientOptions, usersClients, withClientOptions } from '../clients/users-clients.ts';
 import { openContext } from '../context.ts';
 import { json, labCommand, type WhichLab } from '../options.ts';
-import { sayEvent, type TimedEvent } from '../test-run/events.ts';
+import { sayEvent, type TimedEvent } from '../../report/events.ts';
 import { record } from '../test-run/record.ts';
 import { inherited, surroundingsOf } from '../test-run/surroundings.ts';
 import { quorateView } from '../wait-for-view.ts';

@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import { createTwoFilesPatch, FILE_HEADERS_ONLY } from 'diff';
 import { quote } from '../../hosts/quote.ts';
 import type { Change, FileChange } from '../../model/change.ts';
-import { clean, indented } from './words.ts';
+import { clean, indented } from '../../model/text.ts';
 
 const showMode = (mode: number) => mode.toString(8).padStart(4, '0');
 

@@ -2,7 +2,8 @@ import type { Event, NodeInfo, StepEvent } from '../../model/event.ts';
 import type { Output } from '../terminal.ts';
 import { changeAsText } from './changes.ts';
 import type { History } from './summary.ts';
-import { type Chapter, elapsed, heading, indented, type Outline, type Paint, tidy } from './words.ts';
+import { elapsed, indented, tidy } from '../../model/text.ts';
+import { type Chapter, heading, type Outline, type Paint } from './words.ts';
 
 /** The greatest width of the column with titles, in characters. */
 const TITLE_WIDTH = 58;

@@ -1,6 +1,7 @@
 import type { Event, NodeInfo, StepEvent } from '../../model/event.ts';
 import { typed } from '../called.ts';
-import { counted, elapsed, heading, indented, type Outline, type Paint, tidy, titleAndHost } from './words.ts';
+import { counted, elapsed, indented, tidy } from '../../model/text.ts';
+import { heading, type Outline, type Paint, titleAndHost } from './words.ts';
 
 /** If more steps than this remain, lab prints only their number in each chapter. */
 const FEW = 5;

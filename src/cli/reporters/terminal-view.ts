@@ -2,7 +2,8 @@ import { color, DefaultRenderer, figures, Listr, ListrLogger, type ListrTaskWrap
 import type { Event } from '../../model/event.ts';
 import { withCursor } from '../terminal.ts';
 import type { History } from './summary.ts';
-import { type Chapter, elapsed, heading, type Paint, tidy, titleAndHost } from './words.ts';
+import { elapsed, tidy } from '../../model/text.ts';
+import { type Chapter, heading, type Paint, titleAndHost } from './words.ts';
 
 /** A renderer for listr2 that does not check again whether stdout is a terminal. */
 class Renderer extends DefaultRenderer {

@@ -7,7 +7,7 @@ import { type BoxPaths, furtherBox, furtherState } from '../../sandbox/box/paths
 import { openContext } from '../context.ts';
 import type { WhichLab } from '../options.ts';
 import { labOfBoxes } from '../places/sandbox.ts';
-import { counted, tidy } from '../reporters/words.ts';
+import { counted, tidy } from '../../model/text.ts';
 import { showHosts } from '../where.ts';
 import { NotStarted } from './fresh.ts';
 import { runLab } from './program.ts';

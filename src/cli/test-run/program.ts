@@ -8,7 +8,7 @@ import { badInput } from '../../model/errors.ts';
 import type { Argv } from '../../model/host.ts';
 import { labProgram } from '../called.ts';
 import { endingSignals, onSignals } from '../exit.ts';
-import { elapsed } from '../reporters/words.ts';
+import { elapsed } from '../../model/text.ts';
 
 /** A line of output, and when it came, in milliseconds since 1970. */
 export interface Line {

@@ -7,13 +7,13 @@ import { driversFor } from '../../drivers/index.ts';
 import { nodesOnly } from '../../lab/nodes.ts';
 import type { Argv, HostName } from '../../model/host.ts';
 import type { Context } from '../context.ts';
-import { dataOf, type Ended, timeline } from './data.ts';
-import { eventsAtBegin, eventsIn } from './events.ts';
+import { dataOf, type Ended, timeline } from '../../report/data.ts';
+import { eventsAtBegin, eventsIn } from '../../report/events.ts';
 import { FollowedLogs } from './follow-logs.ts';
 import type { Entry } from './journal.ts';
-import { page } from './page.ts';
-import { newReport, writeIndex } from './reports.ts';
-import { withoutSecrets } from './without-secrets.ts';
+import { page } from '../../report/page.ts';
+import { newReport, writeIndex } from '../../report/reports.ts';
+import { withoutSecrets } from '../../report/without-secrets.ts';
 
 export type Recording = Awaited<ReturnType<typeof record>>;
 

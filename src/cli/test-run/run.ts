@@ -5,10 +5,10 @@ import { typed } from '../called.ts';
 import { type ClientChoices, type ClientOptions, clientWords, usersClients } from '../clients/users-clients.ts';
 import { resumeCommand, type WhichLab } from '../options.ts';
 import { prepareOutput } from '../output-file.ts';
-import { elapsed } from '../reporters/words.ts';
+import { elapsed } from '../../model/text.ts';
 import { canOverwrite, withCursor } from '../terminal.ts';
 import type { FreshCluster } from './fresh.ts';
-import { junit, type NotRun, type TestResult } from './junit.ts';
+import { junit, type NotRun, type TestResult } from '../../report/junit.ts';
 import { runTest } from './program.ts';
 import type { Run } from './runs.ts';
 

@@ -1,4 +1,4 @@
-import type { ClusterEvent } from '../../drivers/clusters/cluster-driver.ts';
+import type { ClusterEvent } from '../drivers/clusters/cluster-driver.ts';
 import type { TimedEvent } from './events.ts';
 
 /** In milliseconds since the test began. */

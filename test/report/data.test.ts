@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { dataOf, type Ended, timeline } from '../../../src/cli/test-run/data.ts';
-import { sayEvent } from '../../../src/cli/test-run/events.ts';
-import type { Lane } from '../../../src/cli/test-run/lanes.ts';
-import { withoutSecrets } from '../../../src/cli/test-run/without-secrets.ts';
-import { eventIn } from '../../../src/drivers/clusters/pacemaker/events.ts';
+import { dataOf, type Ended, timeline } from '../../src/report/data.ts';
+import { sayEvent } from '../../src/report/events.ts';
+import type { Lane } from '../../src/report/lanes.ts';
+import { withoutSecrets } from '../../src/report/without-secrets.ts';
+import { eventIn } from '../../src/drivers/clusters/pacemaker/events.ts';
 
 const ended: Ended = {
   ...{ passed: true, wrong: [], command: 'lab test moves.sh', seed: 1 },

@@ -1,10 +1,10 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { TestData } from '../../../src/cli/test-run/data.ts';
-import { page } from '../../../src/cli/test-run/page.ts';
-import { newReport, writeIndex } from '../../../src/cli/test-run/reports.ts';
-import { scratch } from '../process.ts';
+import type { TestData } from '../../src/report/data.ts';
+import { page } from '../../src/report/page.ts';
+import { newReport, writeIndex } from '../../src/report/reports.ts';
+import { scratch } from '../cli/process.ts';
 
 const data: TestData = {
   ...{

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { clean, elapsed } from '../reporters/words.ts';
+import { clean, elapsed } from '../model/text.ts';
 import type { TestData } from './data.ts';
 
 const fileHere = (name: string) => readFileSync(new URL(name, import.meta.url), 'utf8');

@@ -1,9 +1,9 @@
-import type { ClusterDriver, ClusterView } from '../../drivers/clusters/cluster-driver.ts';
-import { clean } from '../reporters/words.ts';
+import type { ClusterDriver, ClusterView } from '../drivers/clusters/cluster-driver.ts';
+import { clean } from '../model/text.ts';
 import { eventsAtBegin, eventsIn } from './events.ts';
-import type { Entry } from './journal.ts';
+import type { Entry } from '../cli/test-run/journal.ts';
 import { type Lane, lanesOf } from './lanes.ts';
-import type { Outcome } from './program.ts';
+import type { Outcome } from '../cli/test-run/program.ts';
 import { withoutSecrets } from './without-secrets.ts';
 
 /** A request of a client (cli/clients/). */

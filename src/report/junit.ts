@@ -1,6 +1,6 @@
-import { element } from '../../formats/xml.ts';
-import { clean } from '../reporters/words.ts';
-import type { Outcome } from './program.ts';
+import { element } from '../formats/xml.ts';
+import { clean } from '../model/text.ts';
+import type { Outcome } from '../cli/test-run/program.ts';
 
 export interface TestResult extends Outcome {
   /** The name of the run (runs.ts). */

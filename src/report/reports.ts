@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { badInput } from '../../model/errors.ts';
+import { badInput } from '../model/errors.ts';
 import { escaped, verdictIn } from './page.ts';
 
 /** The directory with the reports of all tests. Each report is a directory. */

@@ -1,0 +1,34 @@
+import { stripVTControlCharacters } from 'node:util';
+
+/** Writes a duration: `0.3 s`, `12.3 s`, `3 min 12 s`, `1 h 2 min`. */
+export function elapsed(ms: number): string {
+  const seconds = Math.round(ms / 1000);
+  // From 99.95 s on, toFixed(1) would return 100.0.
+  if (ms < 99_950) return `${(ms / 1000).toFixed(1)} s`;
+  if (seconds < 3600) return `${Math.floor(seconds / 60)} min ${seconds % 60} s`;
+  return `${Math.floor(seconds / 3600)} h ${Math.floor((seconds % 3600) / 60)} min`;
+}
+
+/** Escapes control characters and characters that change the writing direction, as JSON does. Keeps line ends and tabs. */
+export function clean(text: string): string {
+  return text.replace(/[\p{Cc}\p{Bidi_Control}]/gu, (character) =>
+    character === '\n' || character === '\t'
+      ? character
+      : `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+}
+
+/** Converts the output of a program to plain lines. Removes colours, and puts each state of a progress bar on its own line. */
+export function tidy(output: string): string {
+  return clean(stripVTControlCharacters(output).replace(/\r+\n?/g, '\n')).trimEnd();
+}
+
+/** Indents each line that is not empty. */
+export function indented(text: string, by: number): string {
+  return text.replace(/^(?=.)/gm, ' '.repeat(by));
+}
+
+/** Writes a number with its noun: `1 step`, `2 steps`. */
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+}
