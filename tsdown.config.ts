@@ -3,6 +3,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { relative } from 'node:path';
 import { defineConfig, type UserConfig } from 'tsdown';
 import { sourceIn, sourcesFile } from './src/cli/build.ts';
+import { scriptImports, scriptsRead } from './tools/script-imports.ts';
 
 const common = {
   checks: { pluginTimings: false },
@@ -10,6 +11,7 @@ const common = {
   target: 'node20.19',
   fixedExtension: false,
   logLevel: 'warn',
+  plugins: [scriptImports],
 } satisfies UserConfig;
 
 /** The files of the picture of a test (src/report/page.ts). */
@@ -24,10 +26,11 @@ function commit(): string {
 
 /** Writes the list of the sources, so that lab can tell when its build is old. package-lock.json stands for the libraries. */
 function listSources(modules: readonly string[]): void {
-  const own = modules.filter((id) => existsSync(id)).map((id) => relative('', id));
+  const own = [...modules, ...scriptsRead].filter((id) => existsSync(id)).map((id) => relative('', id));
   const paths = [
     'package-lock.json',
     'tsdown.config.ts',
+    'tools/script-imports.ts',
     ...copied,
     ...own.filter((path) => !path.includes('node_modules/')),
   ];

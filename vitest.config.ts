@@ -1,5 +1,6 @@
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
+import { scriptImports } from './tools/script-imports.ts';
 
 /** The slow files. They start first, so that the workers end at about the same time. */
 const long =
@@ -18,6 +19,9 @@ const tags = [
   { name: 'system', description: 'needs root with all privileges, or a program that a minimal Debian lacks' },
 ];
 
+/** Each project needs these, because the code of lab imports scripts. */
+const plugins = [scriptImports];
+
 const real = {
   globalSetup: 'test/real/setup.ts',
   maxWorkers: 2,
@@ -32,6 +36,7 @@ export default defineConfig({
     sequence: { sequencer: LongestFirst },
     projects: [
       {
+        plugins,
         test: {
           name: 'fast',
           tags,
@@ -47,6 +52,7 @@ export default defineConfig({
       },
       {
         // All cases of the properties. `fast` runs a sample.
+        plugins,
         test: {
           name: 'fuzz',
           tags,
@@ -56,6 +62,7 @@ export default defineConfig({
         },
       },
       {
+        plugins,
         test: {
           name: 'faults',
           globalSetup: 'test/scratch.ts',
@@ -67,9 +74,10 @@ export default defineConfig({
         },
       },
       // Each file has its own lab, and two labs run at once.
-      { test: { name: 'real', include: ['test/real/**/*.test.ts'], ...real } },
+      { plugins, test: { name: 'real', include: ['test/real/**/*.test.ts'], ...real } },
       {
         // The journeys run two labs at once themselves.
+        plugins,
         test: {
           name: 'journeys',
           include: journeys,
@@ -80,9 +88,12 @@ export default defineConfig({
           sequence: { groupOrder: 2 },
         },
       },
-      { test: { name: 'long', include: ['test/long/**/*.test.ts'], exclude: ['test/long/xen.test.ts'], ...real } },
+      {
+        plugins,
+        test: { name: 'long', include: ['test/long/**/*.test.ts'], exclude: ['test/long/xen.test.ts'], ...real },
+      },
       // Xen's guests are emulated twice. Beside other labs, libxl gives up before their network cards are ready.
-      { test: { name: 'xen', include: ['test/long/xen.test.ts'], ...real, sequence: { groupOrder: 1 } } },
+      { plugins, test: { name: 'xen', include: ['test/long/xen.test.ts'], ...real, sequence: { groupOrder: 1 } } },
     ],
   },
 });

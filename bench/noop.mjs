@@ -18,7 +18,8 @@ export function noop({ directory, runs, guests }) {
   }
   const tsdown = join(project, 'node_modules/.bin/tsdown');
   const built = join(directory, 'record');
-  sh(tsdown, '--no-config', '--platform', 'node', '--no-dts', '--out-dir', built, join(project, 'bench/record.ts'));
+  const config = join(project, 'bench/tsdown.config.ts');
+  sh(tsdown, '--config', config, '--out-dir', built, join(project, 'bench/record.ts'));
   return guests.flatMap((count) => {
     const scratch = join(directory, `noop-${count}`);
     const [file, world] = [join(scratch, 'lab.yaml'), join(scratch, 'world')];

@@ -7,7 +7,7 @@ import { scratch } from './cli/process.ts';
 /** A copy of this clone with its build, but without git. All its files have new times. */
 function builtClone(): string {
   const clone = scratch();
-  const names = ['lab', 'package.json', 'package-lock.json', 'tsdown.config.ts', 'dist', 'src', 'recipes'];
+  const names = ['lab', 'package.json', 'package-lock.json', 'tsdown.config.ts', 'tools', 'dist', 'src', 'recipes'];
   for (const name of [...names, 'test/simulator/host']) cpSync(name, join(clone, name), { recursive: true });
   return clone;
 }

@@ -1,11 +1,6 @@
 import type { Argv } from '../model/host.ts';
-
-/** Runs the script $1 as a program, so that the kernel starts the interpreter that its first line names. */
-const asProgram = `file=$(mktemp) && printf '%s\\n' "$1" > "$file" && chmod 700 "$file" && "$file"
-code=$?
-rm -f "$file"
-exit $code`;
+import { sh } from '../model/sh.ts';
+import runAsProgram from './run-as-program.sh';
 
 /** Runs a script of the user: with the interpreter in its first line (`#!/bin/bash`), else with sh. */
-export const runScript = (text: string): Argv =>
-  text.startsWith('#!') ? ['sh', '-c', asProgram, 'sh', text] : ['sh', '-c', text];
+export const runScript = (text: string): Argv => (text.startsWith('#!') ? sh(runAsProgram, text) : ['sh', '-c', text]);

@@ -1,0 +1,5 @@
+import { defineConfig } from 'tsdown';
+import { scriptImports } from '../tools/script-imports.ts';
+
+/** Builds record.ts for noop.mjs. */
+export default defineConfig({ platform: 'node', dts: false, inlineOnly: false, plugins: [scriptImports] });
