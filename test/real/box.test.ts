@@ -138,7 +138,9 @@ afterAll(async () => {
         expect(await inGuest(guest, 'dpkg-query -W hello-lab')).toBe(`hello-lab\t${version}\n`);
       await expectNothingToDo();
     }
+    // A fence trial refuses a lab that is not as lab.yaml says.
     writeFileSync(file, before);
+    expectDone(await lab(up));
   });
 
   it('lets scp reach the guests, and copies from guest to guest', async () => {
