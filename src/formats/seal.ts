@@ -24,6 +24,9 @@ export function markWords(lab: string): string {
 /** The mark as the first line of a file with `#` comments. */
 export const markLine = (lab: string): string => `# ${markWords(lab)}`;
 
+/** A script with the mark as its second line, because `#!` must come first. */
+export const markedScript = (lab: string, script: string): string => script.replace('\n', `\n${markLine(lab)}\n`);
+
 export const withoutSeal = (text: string): string => text.replace(markPattern, '$1 $2$5');
 
 /** The lines that people added below those of lab. Undefined if somebody edited lab's own lines, or if there is no seal. */

@@ -1,9 +1,10 @@
 import { CommandHangs } from '../model/errors.ts';
 import type { Argv, CommandOptions, Ran } from '../model/host.ts';
+import { asArgument } from '../model/sh.ts';
 import { quote } from './quote.ts';
 import type { Answer } from './scriptlets.ts';
 import { Shell } from './shell.ts';
-import { writeScript } from './write-file.ts';
+import writeScript from './write-file.sh';
 
 /** These programs leave no process behind, so they can share the process group of a shell. */
 const programs = new Set('chmod cp dd install mkdir mv setfattr ssh-keygen virsh'.split(' '));
@@ -16,7 +17,7 @@ const idleMs = 300;
 
 /** Whether a command may run in a shell that other commands use too. */
 export const fitsShell = (argv: Argv, { input = '' }: CommandOptions): boolean =>
-  (programs.has(argv[0]) || argv[2] === writeScript) && input.length <= longestInput;
+  (programs.has(argv[0]) || argv[2] === asArgument(writeScript)) && input.length <= longestInput;
 
 /**
  * Runs commands in open shells, one command at a time in each shell. Entering a box takes longer than most of the commands that lab runs there.

@@ -2,50 +2,18 @@ import { createInterface } from 'node:readline';
 import { execa } from 'execa';
 import { Held, LabError } from '../model/errors.ts';
 import type { Argv, Lock } from '../model/host.ts';
+import { sh } from '../model/sh.ts';
 import type { Channel } from './channel.ts';
 import { quoteWord } from './quote.ts';
 import type { Scriptlet } from './scriptlets.ts';
 import { sshError } from './ssh-error.ts';
+import lockScript from './lock.sh';
 
-/** The file of the work lock (see `script`) has the name of the lab's lock file with this suffix. */
+/** The file of the work lock (lock.sh) has the name of the lab's lock file with this suffix. */
 const workSuffix = '.work';
 
 /** In seconds. If an earlier run was killed, and one of its commands still runs, lab waits this long for the command. */
 const leftoverTimeoutSeconds = 900;
-
-/**
- * Takes the lock of a lab: holds flock(1) on the file $1 until stdin ends. So the lock ends when lab ends or loses the connection. The script writes
- * $2 into the file, which tells other runs who has the lock. After `lab destroy`, a line arrives on stdin, and the script removes the file.
- *
- * There is a second lock, the work lock. Each command of a run shares it while the command runs (`withWorkLock`). If a run is killed, its last
- * command may go on, and the script of the next run waits here until the work lock is free. During the wait, the script prints a line every 5 s. If
- * lab has ended meanwhile, the broken pipe ends the script.
- *
- * Exit codes: 44 if another run has the lock, 45 if the wait took too long.
- */
-const script = `seconds=${leftoverTimeoutSeconds}
-[ -d "\${1%/*}" ] || mkdir -p "\${1%/*}" || exit 1
-# Only the owner may open the files, because flock(1) needs no more than the right to read. chmod is for the files of an earlier lab.
-umask 077
-exec 9>> "$1" 8>> "$1${workSuffix}" && chmod 600 "$1" "$1${workSuffix}" || exit 1
-flock -n 9 || { cat "$1"; exit 44; }
-# The previous holder may have deleted the file after we opened it. Then this lock protects nothing.
-[ /proc/self/fd/9 -ef "$1" ] || exit 44
-printf '%s' "$2" > "$1"
-until flock -w 5 8; do
-  echo waiting
-  seconds=$((seconds - 5))
-  [ $seconds -gt 0 ] || exit 45
-done
-exec 8>&-
-echo held
-if read -r gone; then
-  rm -f "$1" "$1${workSuffix}"
-  # The directory stays if other files are in it.
-  rmdir --ignore-fail-on-non-empty "\${1%/*}"
-else
-  : > "$1"
-fi`;
 
 export interface LockRequest {
   readonly path: string;
@@ -66,7 +34,7 @@ export function withWorkLock(lockFile: string, argv: Argv): Argv {
   return ['sh', '-c', workLockScript, `${lockFile}${workSuffix}`, ...argv];
 }
 
-/** Reads who holds a lock. The holder is the process that has the lock file open as descriptor 9 (see `script`). */
+/** Reads who holds a lock. The holder is the process that has the lock file open as descriptor 9 (lock.sh). */
 export const lockHolderScript = (path: string): Scriptlet<string | undefined> => ({
   text: `for fd in /proc/[0-9]*/fd/9; do [ "$fd" -ef ${quoteWord(path)} ] && exec cat ${quoteWord(path)}; done`,
   read: ({ stdout }) => stdout.toString() || undefined,
@@ -74,7 +42,8 @@ export const lockHolderScript = (path: string): Scriptlet<string | undefined> =>
 
 /** Takes a lock and holds it until its release. @throws Held, Unreachable; LabError if there can be no lock file */
 export async function takeLock(channel: Channel, host: string, { path, owner, onWait }: LockRequest): Promise<Lock> {
-  const [program, ...args] = channel.wrap(['sh', '-c', script, 'sh', path, owner]);
+  const argv = sh(lockScript, path, `${path}${workSuffix}`, owner, String(leftoverTimeoutSeconds));
+  const [program, ...args] = channel.wrap(argv);
   const holder = execa(program, args, { stdin: 'pipe', reject: false, detached: true });
   holder.stdin.on('error', () => {}); // Ignore the error, because the exit code tells more.
   const leftover = `an earlier run was killed, and one of its commands still runs on ${host}`;

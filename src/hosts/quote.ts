@@ -7,3 +7,10 @@ export function quoteWord(word: string): string {
 export function quote(argv: readonly string[]): string {
   return argv.map(quoteWord).join(' ');
 }
+
+/** The text of a file from which an installed script gets its values: a line `NAME=VALUE` for each. */
+export function shellVariables(values: Readonly<Record<string, string>>): string {
+  return Object.entries(values)
+    .map(([name, value]) => `${name}=${quoteWord(value)}\n`)
+    .join('');
+}

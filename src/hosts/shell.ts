@@ -7,12 +7,10 @@ import type { Answer } from './scriptlets.ts';
 import { sshError } from './ssh-error.ts';
 
 /**
- * The first lines that lab sends to the shell. The shell survives TERM, because lab and `kill 0` signal its whole process group.
+ * The first line that lab sends to the shell. The shell survives TERM, because lab and `kill 0` signal its whole process group.
  * Programs must print English, because lab looks for words in their output.
  */
-const prologue = `export LC_ALL=C
-trap : TERM HUP
-`;
+const prologue = 'export LC_ALL=C; trap : TERM HUP\n';
 
 /**
  * When lab closes the stdin of a shell, the shell exits. Before that, it ends its running programs (`end`), or waits for them (`wait`).

@@ -1,4 +1,5 @@
 import type { Argv, Host, HostName, Ran } from './host.ts';
+import { sayCommand } from './sh.ts';
 
 /** A change that lab has to make, as data. `--dry-run` prints the same objects that `lab up` executes. */
 export type Change = FileChange | CommandChange | ActChange | Wait;
@@ -91,7 +92,7 @@ export function command(argv: Argv, more: Omit<CommandChange, 'is' | 'argv'> = {
 export function sayChange(change: Change): string {
   if (change.is === 'file') return `write ${change.path}`;
   if (change.is === 'act' || change.is === 'wait') return change.says;
-  return change.why ?? change.argv.join(' ');
+  return change.why ?? sayCommand(change.argv);
 }
 
 /** What changes would destroy, in words. */

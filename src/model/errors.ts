@@ -1,3 +1,5 @@
+import { sayCommand } from './sh.ts';
+
 /** A place in a text. Lines and columns are counted from 1. */
 export interface TextPlace {
   readonly file: string;
@@ -107,7 +109,7 @@ export class CommandFailed extends LabError {
   constructor(failure: { host: string; argv: readonly string[]; code: number; stderr: string; hint?: string }) {
     const lastLines = failure.stderr.trimEnd().split('\n').slice(-8).join('\n    ');
     super(
-      `on ${failure.host}: \`${brief(failure.argv.join(' '))}\` ended with exit code ${failure.code}${lastLines ? `\n    ${lastLines}` : ''}`,
+      `on ${failure.host}: \`${brief(sayCommand(failure.argv))}\` ended with exit code ${failure.code}${lastLines ? `\n    ${lastLines}` : ''}`,
       failure.hint,
     );
     this.host = failure.host;

@@ -2,11 +2,13 @@ import { filesIn, rootOffset } from '../facts/image-root.ts';
 import { flatMapAsync } from '../model/at-once.ts';
 import { command } from '../model/change.ts';
 import { CommandFailed, Refused } from '../model/errors.ts';
-import type { Argv, FileReader, Reader } from '../model/host.ts';
+import type { FileReader, Reader } from '../model/host.ts';
+import { sh } from '../model/sh.ts';
 import type { Readers, Step } from '../model/step.ts';
 import { type GuestFile, type GuestPlace, missingIn, unwantedIn } from './guest-files.ts';
 import { directoriesTo, directoryOf } from './marks.ts';
 import { type Placed, step } from './step.ts';
+import copyIntoImage from './copy-into-image.sh';
 
 interface FilesForGuest {
   readonly guest: string;
@@ -41,33 +43,6 @@ export const filesInDirectory = (placed: Placed, { guest, directory, files, isOf
     const place = { guest, root: directory, host, files: inDirectory };
     return flatMapAsync(files, (file) => missingIn(place, file));
   });
-
-/**
- * Copies the files in the directory $2 into the file system $1, and removes the directory. stdin contains more requests for debugfs(8). lab
- * does not mount the file system, because links in it could lead to files of the host. debugfs follows links only inside of the image.
- *
- * - e2fsck(8) first replays the journal, because the journal could undo the changes later. It also repairs what a killed debugfs left. It
- *   needs 0.3 s.
- * - debugfs exits with 0 even if a request fails, so `ask` prints its error messages. `grep -v` drops the line with the version of debugfs.
- * - No request that writes may fail. In e2fsprogs 1.47.0, `mkdir` of an existing directory damages the file system. So the script first reads
- *   which paths are missing.
- * - `write` copies the mode of a file, and gives the file to root. Old versions write only to the current directory, so `cd` comes first.
- */
-const copyIntoImage = `e2fsck -fp "$1" >&2
-[ $? -lt 4 ] || exit 4
-cd "$2" || exit
-image=$1
-ask() { debugfs "$@" -f - "$image" 2>&1 > /dev/null | grep -v '^debugfs '; }
-missing=$(find . -mindepth 1 -printf 'stat "/%P"\\n' | ask | sed -n 's/: File not found by ext2_lookup *$//p')
-errors=$({
-  cat
-  find . -mindepth 1 -type d -printf '/%P\\n' | grep -xF -e "$missing" | sed 's/.*/mkdir "&"/'
-  find . -type f -printf '/%P\\n' | grep -vxF -e "$missing" | sed 's/.*/rm "&"/'
-  find . -type f -printf 'cd /\\ncd "%h"\\nwrite "%p" "%f"\\n'
-} | ask -w)
-[ -z "$errors" ] || { echo "$errors" >&2; exit 1; }
-e2fsck -fn "$image" >&2 || exit 4
-rm -rf "$2"`;
 
 /** @throws Refused if a directory of these files is a link, because it may lead to a place that exists only while the guest runs */
 async function refuseLinks(host: Reader, { guest, files }: GuestPlace, image: string, wanted: readonly GuestFile[]) {
@@ -107,7 +82,7 @@ export function filesOnGuestDisk(placed: Placed, { guest, image, original, stagi
         says: `copy these files into ${image} with debugfs${sayRequests}`,
         async act(host) {
           const target = `${image}?offset=${await rootOffset(host, image)}`;
-          const argv: Argv = ['sh', '-c', copyIntoImage, 'sh', target, staging];
+          const argv = sh(copyIntoImage, target, staging);
           const input = requests.map((request) => `${request}\n`).join('');
           const { code, stderr } = await host.run(argv, { input, timeoutMs: 600_000 });
           const what = [`write the files of ${guest} into ${image}`];

@@ -1,7 +1,7 @@
 import { broken, check, commandCure, holds } from '../../checks/check.ts';
 import { keysAreEqual } from '../../checks/keys.ts';
 import { unitState } from '../../facts/unit-state.ts';
-import { markLine } from '../../formats/seal.ts';
+import { markedScript, markLine } from '../../formats/seal.ts';
 import { parseSubnet, type Subnet, toAddress } from '../../lab/addresses.ts';
 import type { Guest, Lab } from '../../lab/lab.ts';
 import { hostPaths } from '../../lab/paths.ts';
@@ -11,7 +11,9 @@ import { service } from '../../steps/service.ts';
 import { step } from '../../steps/step.ts';
 import { type AgentOptions, byAgent, deviceCause, type FenceAgent, type FencingDriver } from './fencing-driver.ts';
 import { pathTrials, transcriptOf } from './null-test.ts';
-import { misbehaviour, power } from './power.ts';
+import power from './power.sh';
+import { misbehaviour } from './power.ts';
+import start from './start-devices.sh';
 
 /** A kind of fence device that real machines have, such as a BMC. lab emulates it on the host, where it switches guests on and off. */
 interface EmulatedDevice extends Pick<FencingDriver, 'says' | 'packages'> {
@@ -37,26 +39,6 @@ export const login = ({ fencing: { key } }: Pick<Lab, 'fencing'>) => ({
   username: 'admin',
   password_script: `sha256sum ${key} | cut -c 1-16`,
 });
-
-/**
- * A bash script that starts the devices, and ends when one of them ends. Each argument is the address of a device and its guests:
- * `192.168.77.254 1=molly`. The files in FAULTS say which devices misbehave (power.ts). In place of a `dead` device, only sleep(1) runs.
- * A guest without a fault has no file there, so the script drops the errors of cat(1).
- */
-const start = `trap 'exit 0' TERM
-trap 'for device; do ip address delete "\${device%% *}/32" dev "$BRIDGE"; done' EXIT
-for device; do
-  export ADDRESS=\${device%% *} GUESTS=\${device#* }
-  export PASSWORD=$(sha256sum "$KEY" | cut -c 1-16)
-  case $(for guest in $GUESTS; do cat "$FAULTS/\${guest#*=}"; done 2> /dev/null) in
-    *dead*) sleep infinity & continue ;;
-    *locked*) PASSWORD=another-password ;;
-  esac
-  ip address replace "$ADDRESS/32" dev "$BRIDGE"
-  (umask 077 && mkdir -p "$ADDRESS" && cd "$ADDRESS" && . "$HERE/serve") &
-done
-wait -n
-`;
 
 /** The driver for an emulated device. Its service runs on the host of the lab. */
 export function emulated(device: EmulatedDevice): FencingDriver {
@@ -107,8 +89,11 @@ Restart=always
   };
 
   const files = (lab: Lab) => [
-    ...Object.entries({ power, start, ...scripts }).map(([file, text]) => ({ path: `${home(lab)}/${file}`, text })),
-    { path: unitFile(lab), text: unitText(lab) },
+    ...Object.entries({ power, start, ...scripts }).map(([file, script]) => ({
+      path: `${home(lab)}/${file}`,
+      text: markedScript(lab.name, script),
+    })),
+    { path: unitFile(lab), text: `${markLine(lab.name)}\n${unitText(lab)}` },
   ];
 
   const driver: FencingDriver = {
@@ -144,9 +129,7 @@ Restart=always
       const written = step({ id: `7.${name}-files`, title, on, after }, async (readers) => {
         const [state, ...missing] = await Promise.all([
           unitState(readers.host, unit),
-          ...files(lab).map(({ path, text }) =>
-            missingOwnFile(readers, lab, { path, mode: 0o644, text: `${markLine(lab.name)}\n${text}` }),
-          ),
+          ...files(lab).map(({ path, text }) => missingOwnFile(readers, lab, { path, mode: 0o644, text })),
         ]);
         const changes = missing.flat();
         return changes.length > 0 || state.reload ? [...changes, command(['systemctl', 'daemon-reload'])] : [];
@@ -189,7 +172,7 @@ Restart=always
       kinds: misbehaviour,
       argv(lab, { name: guest }, kind) {
         const [directory, unit] = [faultsPath(lab), unitOf(lab)];
-        // $0: the directory of the faults; $1: guest; $2: unit; $3: kind. The files of a guest are GUEST and GUEST.claims-off (power.ts).
+        // $0: the directory of the faults; $1: guest; $2: unit; $3: kind. The files of a guest are GUEST and GUEST.claims-off (power.sh).
         const write = kind === undefined ? 'rm -f "$0/$1" "$0/$1.claims-off"' : 'mkdir -p "$0" && echo "$3" > "$0/$1"';
         return ['sh', '-c', `${write} && systemctl restart "$2"`, directory, guest, unit, kind ?? ''];
       },

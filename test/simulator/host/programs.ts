@@ -129,7 +129,7 @@ export function runProgram(call: Omit<Call, 'program' | 'args'>, [program = '', 
   const old = isRedHat(call.machine.tree);
   if (!handler)
     return { code: 127, stderr: old ? `sh: ${program}: command not found\n` : `sh: 1: ${program}: not found\n` };
-  if (program === 'sh' && args[1]?.startsWith('e2fsck '))
+  if (program === 'sh' && args[1]?.startsWith('# copy-into-image.sh\n'))
     return copyIntoImage({ ...call, program, args: args.slice(3) });
   const refused = call.machine.name === 'dom0' && refusedAsReadOnly(call.world, [program, ...args]);
   if (refused) return refused;

@@ -3,6 +3,7 @@ import { hostPaths } from '../../../lab/paths.ts';
 import { MiB } from '../../../lab/sizes.ts';
 import { type Change, command, textOf, wait } from '../../../model/change.ts';
 import type { Reader } from '../../../model/host.ts';
+import { asArgument } from '../../../model/sh.ts';
 import type { Node, Readers } from '../../../model/step.ts';
 import { markLine } from '../../../formats/seal.ts';
 import { randomKey } from '../../../steps/keys.ts';
@@ -27,6 +28,7 @@ import { quorumDisk, sbdFiles, sbdWatches } from './quorum-disk.ts';
 import { startedOnAll } from './started-on-all.ts';
 import { allMounted, pacemakerStorage } from './storage.ts';
 import { wantedFencing } from './wanted-resources.ts';
+import waitUntilIdle from './wait-until-idle.sh';
 
 /**
  * After a fencing, dlm_controld asks Pacemaker whether the lost node is off. In Debian 13, dlm_controld (4.3.0-3) looks for the library of
@@ -69,9 +71,7 @@ export const pacemaker: ClusterDriver = {
   view: crmMon,
   eventIn,
   administration,
-  // Afterwards, wait up to 10 minutes until crm_mon(8) shows no pending fencing.
-  settled: `crm_resource --wait --timeout=600s
-for second in $(seq 600); do crm_mon -1 --output-as=xml | grep -q 'status="pending"' || break; sleep 1; done`,
+  settled: asArgument(waitUntilIdle),
   lostLinks: async (guest) => /\sdisconnected$/m.test((await guest.read(['corosync-cfgtool', '-s'])).stdout),
 
   // `stonith_admin --fence` powers a node off. The default timeout of two minutes is too short for a slow host, so `-t` sets 600 s.
@@ -90,7 +90,7 @@ for second in $(seq 600); do crm_mon -1 --output-as=xml | grep -q 'status="pendi
     // Whether corosync can load the change while it runs.
     const live = (found: string) => isReloadable(found, keep(found));
     const key = { path: keyPath, mode: 0o400, from: hostPaths(lab).authkey };
-    const join = lab.firstHost.sharesKernel ? [joinAtBoot(lab, agents)] : [];
+    const join = lab.firstHost.sharesKernel ? joinAtBoot(lab, agents) : [];
     return [...sbdFiles(lab), ...join, { path: confPath, mode: 0o644, text, keep, live }, key];
   },
 

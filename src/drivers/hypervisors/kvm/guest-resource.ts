@@ -2,8 +2,10 @@ import { children, element } from '../../../formats/xml.ts';
 import { beside } from '../../../lab/decide.ts';
 import type { Guest } from '../../../lab/lab.ts';
 import type { Argv, HostName } from '../../../model/host.ts';
+import { sh } from '../../../model/sh.ts';
 import { configuration, configurationOf, primitive } from '../../clusters/pacemaker/cib.ts';
 import { libvirtOfKvm as libvirt } from '../libvirt/connection.ts';
+import moveHomeScript from './move-home.sh';
 
 /** The libvirt XML from which the cluster of the hosts starts a guest. It lies beside the default image: /guests/molly.img.xml. */
 export const xmlPath = ({ name, image }: Pick<Guest, 'name' | 'image'>) => beside(image.path, `${name}.img.xml`);
@@ -17,7 +19,10 @@ const homePrefix = 'home-of-';
 const homeRule = (guest: string, host: HostName, score = 50) =>
   element('rsc_location', { id: `${homePrefix}${guest}`, rsc: guest, node: host, score });
 
-/** The resource that runs a guest, with lab's own agent (below). An emulated guest on a busy host needs a minute to shut down. */
+/**
+ * The resource that runs a guest, with lab's own agent (virtual-domain.sh).
+ * An emulated guest on a busy host needs a minute to shut down.
+ */
 export function guestResource(guest: Guest, home: HostName): string {
   const { name } = guest;
   const resource = primitive(
@@ -55,10 +60,8 @@ export function setRole(guest: string, role: 'Started' | 'Stopped'): Argv {
 
 /** Gives a guest a new home, and waits until the guest runs there. A guest that is off only gets the new home. */
 export function moveHome(guest: string, host: HostName): Argv {
-  const script =
-    'set_rule() { cibadmin --modify -o constraints --xml-text "$1"; }; set_rule "$1" && crm_resource --wait --timeout=600 && set_rule "$2"';
   // The score of 1000 is higher than the resource-stickiness, so the guest moves. Afterwards the rule gets its usual score.
-  return ['sh', '-c', script, 'sh', homeRule(guest, host, 1000), homeRule(guest, host)];
+  return sh(moveHomeScript, homeRule(guest, host, 1000), homeRule(guest, host));
 }
 
 /** Removes a guest from the cluster, after it has stopped. */
@@ -71,20 +74,3 @@ export const removeGuest = (guest: string): readonly Argv[] => [
 
 /** The path of lab's own resource agent on each host: ocf:cluster-lab:VirtualDomain. */
 export const agentPath = '/usr/lib/ocf/resource.d/cluster-lab/VirtualDomain';
-
-/**
- * A resource agent that runs ocf:heartbeat:VirtualDomain, except to migrate emulated guests. That agent always migrates with `--live`, and
- * without KVM, QEMU misses some of the memory that a running guest writes. So emulated guests stop while their memory is copied. lab's
- * agent addresses the other host by its name in the cluster, because hosts may not know the name that `uname -n` prints there.
- */
-export const agentText = (mark: string) => `#!/bin/sh
-${mark}
-virsh() { command virsh --connect "$OCF_RESKEY_hypervisor" --quiet "$@"; }
-
-if [ "$1" = migrate_to ] && virsh dumpxml "$OCF_RESOURCE_INSTANCE" | grep -q "^<domain type='qemu'"; then
-  to=$OCF_RESKEY_CRM_meta_migrate_target
-  virsh migrate --unsafe "$OCF_RESOURCE_INSTANCE" "qemu+ssh://$to/system" "tcp://$to"
-  exit
-fi
-exec "$OCF_ROOT/resource.d/heartbeat/VirtualDomain" "$@"
-`;

@@ -1,4 +1,4 @@
-import { markLine } from '../../../formats/seal.ts';
+import { markedScript, markLine } from '../../../formats/seal.ts';
 import type { Lab, LabHost } from '../../../lab/lab.ts';
 import { filterAsync } from '../../../model/at-once.ts';
 import { type Change, command } from '../../../model/change.ts';
@@ -11,7 +11,8 @@ import { placesOn, requirement, step } from '../../../steps/step.ts';
 import { cibFile, configuration, missingConfiguration, primitive, readCib } from '../../clusters/pacemaker/cib.ts';
 import { corosyncConf } from '../../clusters/pacemaker/corosync-conf.ts';
 import { allOnline } from '../../clusters/pacemaker/crm-mon.ts';
-import { agentPath, agentText } from './guest-resource.ts';
+import { agentPath } from './guest-resource.ts';
+import agentScript from './virtual-domain.sh';
 
 const authkey = '/etc/corosync/authkey';
 const conf = '/etc/corosync/corosync.conf';
@@ -35,7 +36,7 @@ export function hostCluster(lab: Lab, after: readonly Node[]): readonly Step[] {
   const nodes = lab.hosts.map(({ name, address = '' }, n) => ({ name, address, nodeId: n + 1 }));
   const corosyncText = corosyncConf({ name: `${lab.name}-hosts`, guests: nodes, cluster: { token: hostsToken } });
   const confFile = { path: conf, mode: 0o644, text: `${markLine(lab.name)}\n${corosyncText}`, broughtBy: 'corosync' };
-  const agentFile = { path: agentPath, mode: 0o755, text: agentText(markLine(lab.name)) };
+  const agentFile = { path: agentPath, mode: 0o755, text: markedScript(lab.name, agentScript) };
   const keys = { paths: [authkey], made: key, owner: lab };
   // Each host must be able to fence every other host.
   const agents = [...new Set(lab.hosts.map((host) => fenceOf(host).agent))];

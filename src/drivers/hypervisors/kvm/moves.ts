@@ -1,21 +1,13 @@
 import { libvirtFromOthers } from '../../../lab/lab.ts';
 import { tokenOf } from '../../../lab/token.ts';
 import { command } from '../../../model/change.ts';
+import { sh } from '../../../model/sh.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
 import { libvirtOfKvm as libvirt } from '../libvirt/connection.ts';
+import withShortPause from './with-short-pause.sh';
 
 /** In milliseconds. Copying the memory of a large guest over a slow network takes minutes. */
 export const moveTimeoutMs = 600_000;
-
-/**
- * A shell script that runs "$@", which moves the guest. If the guest pauses for $0 seconds meanwhile, libvirt ends the move. The names of
- * guests need no quotes, because they have no special characters. tail(1) only waits for the end of the move.
- * The loop drops its errors, because virsh and kill fail as soon as the move is over. The errors of the move itself are kept.
- */
-const withShortPause = (name: string) => `"$@" &
-until [ "$(${libvirt.virsh('domstate', name).join(' ')})" = paused ] || ! kill -0 $!; do sleep 0.5; done 2> /dev/null
-timeout --foreground "$0" tail --pid=$! -s 0.1 -f /dev/null || ${libvirt.virsh('domjobabort', name).join(' ')}
-wait $!`;
 
 /** Moves guests with `virsh migrate`. The definition moves too, so that only one host has it. */
 export const kvmMoves: NonNullable<HypervisorDriver['moves']> = {
@@ -30,7 +22,7 @@ export const kvmMoves: NonNullable<HypervisorDriver['moves']> = {
     // The cluster fences a guest that is silent for token and consensus, together 2.2 × token. lab ends the move after one token, so that
     // the guest has time to resume on its old host.
     const seconds = tokenOf(lab) / 1000;
-    return command(['sh', '-c', withShortPause(name), String(seconds), ...argv], {
+    return command(sh(withShortPause, name, String(seconds), ...argv), {
       timeoutMs: moveTimeoutMs,
       why: `move ${name} to ${to.name} with virsh migrate`,
       explain: ({ stderr }) =>

@@ -5,12 +5,14 @@ import { hostPaths } from '../../../lab/paths.ts';
 import { command } from '../../../model/change.ts';
 import { Refused } from '../../../model/errors.ts';
 import type { Reader } from '../../../model/host.ts';
+import { sh } from '../../../model/sh.ts';
 import type { Snapshot, Snapshots } from '../../../model/snapshots.ts';
 import { step } from '../../../steps/step.ts';
 import { isAlive, isShutOff } from '../hypervisor-driver.ts';
 import { exchangedDisk } from '../hardware.ts';
 import { libvirtOfKvm as libvirt } from '../libvirt/connection.ts';
-import { common, copyTimeoutMs, restored } from './restore.ts';
+import { copyTimeoutMs, restored } from './restore.ts';
+import saveScript from './save.sh';
 
 /*
  * A snapshot is a directory on the host with the memory of each running guest (molly.save) and copies of all disks. The guests stop and
@@ -18,21 +20,6 @@ import { common, copyTimeoutMs, restored } from './restore.ts';
  *
  * The copies are raw images, not qcow2 overlays. lab edits the disks of guests that are off, and can edit only raw images.
  */
-
-/**
- * The shell script that saves a snapshot. Ctrl-C ends it only while it copies the disks. The guests then resume.
- * $1: directory of the snapshots; $2: name of the new one; $3: guests that run; then the paths of the disks.
- */
-const saveScript = `${common}
-new=$1/.new to=$1/$2 guests=$3; shift 3
-rm -rf "$new" && mkdir -p "$new" || exit
-printf '%s\\n' $guests | each suspend {} && printf '%s\\n' $guests | each save {} "$new/{}.save" &&
-  (trap - HUP INT TERM; printf '%s\\n' "$@" | xargs -d '\\n' -P 0 -I {} cp -a --reflink=auto --sparse=always -- {} "$new") &&
-  mv "$new" "$to"
-code=$?
-[ $code = 0 ] || to=$new
-resume "$to" "$guests" && rm -rf "$new" && exit $code
-exit 1`;
 
 export function kvmSnapshots(lab: Lab): Snapshots {
   const directory = hostPaths(lab).snapshots;
@@ -73,7 +60,7 @@ export function kvmSnapshots(lab: Lab): Snapshots {
         assertComplete(lab, disks, 'lab up');
         const guests = await running(host);
         await assertSpace(host, lab, disks, guests);
-        const argv = ['sh', '-c', saveScript, 'sh', directory, name, guests.join(' '), ...disks] as const;
+        const argv = sh(saveScript, directory, name, guests.join(' '), ...disks);
         const why = `virsh save ${guests.join(', ')}; copy ${disks.join(', ')}`;
         return [command(argv, { timeoutMs: copyTimeoutMs, why })];
       }),

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { closeSync, openSync, statSync, truncateSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { overwrite } from '../../../../src/drivers/hypervisors/kvm/restore.ts';
+import overwrite from '../../../../src/drivers/hypervisors/kvm/overwrite.pl';
 import { scratch } from '../../../cli/process.ts';
 
 const MiB = 2 ** 20;

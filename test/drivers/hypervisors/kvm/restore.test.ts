@@ -2,7 +2,9 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { checkSpace, overwrite, restoreScript } from '../../../../src/drivers/hypervisors/kvm/restore.ts';
+import checkSpace from '../../../../src/drivers/hypervisors/kvm/check-space.pl';
+import overwrite from '../../../../src/drivers/hypervisors/kvm/overwrite.pl';
+import restoreScript from '../../../../src/drivers/hypervisors/kvm/restore.sh';
 import { scratch } from '../../../cli/process.ts';
 
 /** A snapshot of two disks and of molly's memory, in a directory. Programs in `bin` replace those of the host. */

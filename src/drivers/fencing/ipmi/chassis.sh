@@ -1,0 +1,9 @@
+#!/bin/sh
+# Usage: chassis.sh GUEST get power
+#        chassis.sh GUEST set power 0|1
+# ipmi_sim(1) runs this script to read or switch a guest.
+case "$2 $3 $4" in
+  'get power '*) [ "$(sh "$HERE/power" "$1" status)" = on ] && echo power:1 || echo power:0 ;;
+  'set power 0') sh "$HERE/power" "$1" off ;;
+  'set power 1') sh "$HERE/power" "$1" on ;;
+esac

@@ -1,0 +1,22 @@
+#!/bin/sh
+# Runs ipmi_sim(1) as the BMC of one guest (ipmi_lan(5), ipmi_sim_cmd(5)). ipmi_sim runs chassis.sh to switch it.
+# emulated.ts describes the variables.
+guest=${GUESTS#*=}
+cat > lan.conf << END
+name "$guest"
+set_working_mc 0x20
+startlan 1
+  addr $ADDRESS 623
+  priv_limit admin
+  allowed_auths_admin none md2 md5 straight
+  guid a123456789abcdefa123456789abcdef
+endlan
+chassis_control "sh $HERE/chassis $guest"
+user 2 true "admin" "$PASSWORD" admin 10 none md2 md5 straight
+END
+cat > commands << END
+mc_setbmc 0x20
+mc_add 0x20 0 no-device-sdrs 0x23 9 8 0x9f 0x1291 0xf02 persist_sdr
+mc_enable 0x20
+END
+exec ipmi_sim -c lan.conf -f commands -s . -n

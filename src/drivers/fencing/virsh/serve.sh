@@ -1,0 +1,19 @@
+#!/bin/sh
+# Runs an sshd for the guests. They can run nothing but shell.sh there. sshd reads their public keys at each login,
+# because lab makes the keys later. With the fault `locked` (start-devices.sh), sshd accepts no key.
+# emulated.ts describes the variables.
+[ -e "$HERE/host_key" ] || ssh-keygen -q -t ed25519 -N '' -f "$HERE/host_key"
+keys=$(for guest in $GUESTS; do printf '%s ' "${HERE%/*}/${guest#*=}_host_ed25519.pub"; done)
+[ "$PASSWORD" != another-password ] || keys=none
+cat > sshd_config << END
+ListenAddress $ADDRESS:2222
+HostKey $HERE/host_key
+AuthorizedKeysFile $keys
+StrictModes no
+DisableForwarding yes
+UsePAM no
+PidFile none
+ForceCommand env HERE=$HERE FAULTS=$FAULTS LIBVIRT_DEFAULT_URI=$LIBVIRT_DEFAULT_URI sh $HERE/shell
+END
+mkdir -p /run/sshd
+exec /usr/sbin/sshd -D -e -f sshd_config
