@@ -4,9 +4,11 @@ import { overShared } from '../hosts/ssh.ts';
 import type { Machine } from '../lab/lab.ts';
 import { type Change, command, sayChange } from '../model/change.ts';
 import { NotYet } from '../model/errors.ts';
+import { sh } from '../model/sh.ts';
 import type { Readers, Step } from '../model/step.ts';
 import { type Placed, step } from '../steps/step.ts';
 import { inUserNamespace, toBoxes, withOwnMounts } from './namespaces.ts';
+import sendImage from './send-image.sh';
 
 export interface Build {
   /** The directory in the cache for the complete image. Its name contains a digest of how the image is built. */
@@ -57,11 +59,8 @@ export function cachedImage(placed: Placed, { directory, build }: Build, wanted:
 /** An archive has no device nodes, because each box makes its own. */
 const noDevices = ['--exclude=./dev/*', '--exclude=./var/lib/*/root/dev/*'];
 const tar = ['tar', '-cS', '--use-compress-program=gzip -1', ...noDevices, '.'] as const;
-/**
- * Prints the system in the directory $1 as an archive. tar(1) runs in a user namespace, so that the files have the owners that they have in
- * a box. If tar fails, the word at the end damages the archive, so that unpacking it fails too.
- */
-const pack = `cd "$1/root" && ${quote(inUserNamespace(tar))} || echo incomplete`;
+/** tar(1) runs in a user namespace, so that the files have the owners that they have in a box. */
+const pack = quote(inUserNamespace(tar));
 
 /** Unpacks the archive in stdin into the directory $1. Other users must not enter it, because the system has setuid programs. */
 const unpack = 'rm -rf --one-file-system "$1" && mkdir -p "$1/root" && chmod 700 "$1" && tar -C "$1/root" -xzSf -';
@@ -77,8 +76,7 @@ export function copiedImage(placed: Placed, build: Step, directory: string, want
     if (!(await readers.host.stat(directory))) throw new NotYet(build.id);
     const receive = overShared(login, withOwnMounts(machine, ['sh', '-c', unpack, 'sh', fresh]));
     return [
-      // $1 is the directory. The other arguments are the command that receives the archive.
-      command(['sh', '-c', `{ ${pack}; } | { shift; "$@"; }`, 'sh', directory, ...receive], {
+      command(sh(sendImage, directory, pack, ...receive), {
         why: `copy ${directory} to ${machine.name}`,
         timeoutMs: 3_600_000,
       }),

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import type { Lab } from '../../lab/lab.ts';
 import { Held, LabError } from '../../model/errors.ts';
 import type { BoxPaths } from '../../sandbox/box/paths.ts';
-import { endBox } from '../../sandbox/box/stop.ts';
+import endBox from '../../sandbox/box/end-box.sh';
 import { stateDirectory } from '../../sandbox/machines.ts';
 import { sharedConnection } from '../places/users-hosts.ts';
 import { sshDirectory } from '../ssh-config.ts';

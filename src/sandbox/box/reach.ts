@@ -8,7 +8,7 @@ import { NotYet } from '../../model/errors.ts';
 import type { Argv } from '../../model/host.ts';
 import { boxElsewhere } from '../elsewhere.ts';
 import type { BoxPaths } from './paths.ts';
-import { withoutLogin } from '../../steps/boot-in-namespaces.ts';
+import { withoutLogin } from '../../steps/boot-in-namespaces/index.ts';
 import { boxNamespaces, intoBox, leaderOf } from './start.ts';
 
 /**

@@ -2,10 +2,13 @@ import { type Lab, type LabHost, linkPrefix } from '../../lab/lab.ts';
 import { type Change, command, file, wait } from '../../model/change.ts';
 import { NotYet } from '../../model/errors.ts';
 import { type Argv, sayHost } from '../../model/host.ts';
+import { sh } from '../../model/sh.ts';
 import type { Readers, Step } from '../../model/step.ts';
+import makeKey from './make-key.sh';
 import type { Box, BoxPaths } from './paths.ts';
 import { withTun } from '../namespaces.ts';
 import { closingRoutes, openingRoutes, routesChanged, routesIn } from './routes.ts';
+import slirp from './slirp.sh';
 import { intoBox, leaderOf } from './start.ts';
 import { type Placed, step } from '../../steps/step.ts';
 
@@ -34,15 +37,6 @@ export function imagesCopied(
 }
 
 /**
- * Makes an ssh key and a configuration for ssh in the directory $1, if there are none. The configuration has short timeouts, because
- * fence_virtd uses ssh to ask the other hosts. With the default timeouts, it would notice only after half a minute that a host is lost.
- */
-const makeKey = `[ -e "$1/known_hosts" ] || {
-  rm -rf "$1" && mkdir -m 700 "$1" && cd "$1" && ssh-keygen -q -t ed25519 -N '' -f id_ed25519 && cp id_ed25519.pub authorized_keys &&
-  printf 'ConnectTimeout 3\\nServerAliveInterval 3\\n' > config && echo "* $(cat id_ed25519.pub)" > known_hosts
-}`;
-
-/**
  * Makes the directories of the boxes, and links to the system that they use from now on. Several boxes also get a file with their names and
  * addresses, and one ssh key for all. They log in to each other with this key, and their sshd uses it as the host key.
  *
@@ -57,7 +51,7 @@ export function boxesMade(
   const names = ['127.0.0.1 localhost', ...hosts.map(({ name, address }) => `${address} ${name}`), ''].join('\n');
   const sharedFiles = ({ ssh, names: path }: BoxPaths) => [
     file(path, 0o644, names),
-    command(['sh', '-c', makeKey, 'sh', ssh], { why: `make an ssh key in ${ssh}` }),
+    command(sh(makeKey, ssh), { why: `make an ssh key in ${ssh}` }),
   ];
   return step(placed, async ({ host: local }) => {
     const found = await Promise.all(boxes.flatMap((box) => [local.stat(box.changes), local.stat(box.host)]));
@@ -76,15 +70,6 @@ export function boxesMade(
 }
 
 /**
- * Runs slirp4netns(1), which makes the network card tap0 in a box. $0 is its log, $1 the pid of the systemd of the box, and the other
- * arguments are the command. When the box ends, tail(1) ends too. This closes the stdin of slirp4netns, which then ends (--exit-fd).
- */
-const slirp = `leader=$1
-shift
-exec > "$0" 2>&1 < /dev/null
-tail --pid="$leader" -s 0.2 -f /dev/null | exec "$@" --exit-fd=0 --userns-path="/proc/$leader/ns/user" "/proc/$leader/ns/net" tap0`;
-
-/**
  * Connects the box with the network of its machine, without changing the firewall or routes of the machine. slirp4netns(1) runs outside of
  * the box, because it asks the DNS servers of the machine, and so that no process of the box can take it over.
  *
@@ -100,7 +85,7 @@ export function connected(placed: Placed, box: Box, lab: Lab): Step {
     const program: Argv = ['slirp4netns', '--configure', '--mtu=65520', '--disable-host-loopback', '--netns-type=path'];
     return [
       ...closed,
-      command(['setsid', '--fork', 'sh', '-c', slirp, box.network, leader, ...withTun(box.machine, program)], {
+      command(['setsid', '--fork', ...sh(slirp, box.network, leader, ...withTun(box.machine, program))], {
         why: program.join(' '),
       }),
     ];

@@ -2,50 +2,18 @@ import { join } from 'node:path';
 import type { Lab } from '../../lab/lab.ts';
 import { command } from '../../model/change.ts';
 import type { Ran } from '../../model/host.ts';
+import { sh } from '../../model/sh.ts';
 import type { Chapter, Step } from '../../model/step.ts';
 import { placesOn, step } from '../../steps/step.ts';
 import { removal } from '../namespaces.ts';
 import { runningPid } from '../running-pid.ts';
+import cutPower from './cut-power.sh';
 import { howToAllowNamespaces } from './forbidden.ts';
 import { boxesOf, type BoxPaths, furtherBox } from './paths.ts';
 
-/**
- * The shell function `end_box DIRECTORY` kills the systemd of a box. The kernel then kills all other processes of the box, because systemd
- * is the first process of their pid namespace (pid_namespaces(7)). If unshare(1) is killed, it takes systemd along (--kill-child).
- *
- * By now, another process may have the id from the pid file. So the function kills only processes that have the directory as an argument.
- * It also finds a box by this argument if somebody deleted its directory.
- *
- * lab cannot shut the box down in an orderly way. The systemd of the box would first stop all processes (SIGSTOP). nsenter(1) then stops
- * too, and never continues.
- *
- * The function drops errors, because the pid file may be missing, and processes end while it reads them. It kills until the process is gone.
- * A cgroup that it cannot remove is empty, and does no harm.
- */
-export const endBox = `end_box() {
-  pids=$(cat "$1/pid" 2> /dev/null)
-  for cmdline in $(grep -lszxF -e "$1" /proc/[0-9]*/cmdline); do
-    pid=\${cmdline#/proc/} pid=\${pid%/cmdline}
-    ! pgrep -x -P "$pid" systemd > /dev/null || pids="$pids $pid"
-  done
-  for pid in $pids; do
-    while grep -qszxF -e "$1" "/proc/$pid/cmdline"; do
-      kill -KILL $(cat "/proc/$pid/task/$pid/children") "$pid" 2> /dev/null
-      sleep 0.1
-    done
-    # A cgroup is busy for a moment after its last process has ended.
-    for try in $(seq 100); do
-      find /sys/fs/cgroup -depth -type d "(" -path "*/lab-$pid" -o -path "*/lab-$pid/*" ")" -exec rmdir {} + 2> /dev/null && break
-      sleep 0.1
-    done
-  done
-  rm -f "$1/pid"
-}
-`;
-
 /** Ends a box at once. For its guests, this is like a power failure. */
 export const powerCut = ({ state }: Pick<BoxPaths, 'state'>) =>
-  command(['sh', '-c', `${endBox}end_box "$1"`, 'sh', `${state}/`], { why: `end the box in ${state}` });
+  command(sh(cutPower, `${state}/`), { why: `end the box in ${state}` });
 
 /** Ends all boxes of a lab, and those of its further clusters. For running guests, this is like a power failure. */
 export function boxesStopped(lab: Lab): Step {

@@ -1,38 +1,29 @@
 import { quote } from '../../../hosts/quote.ts';
 import { command, file } from '../../../model/change.ts';
 import type { Argv } from '../../../model/host.ts';
+import { sh } from '../../../model/sh.ts';
 import { packages } from '../../../steps/packages.ts';
 import { step } from '../../../steps/step.ts';
 import { beside } from '../../../lab/decide.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
 import { kvmWith } from '../kvm/index.ts';
 import { libvirtOfKvm as libvirt } from '../libvirt/connection.ts';
+import openConsole from './console.sh';
 import { containerSnapshots } from './snapshots.ts';
 import { filesOf, firmware, namespaces, programsFor, start, systems, unitOf } from './programs.ts';
 
 const script = (...commands: readonly Argv[]): Argv => ['sh', '-c', commands.map(quote).join(' && ')];
-/** Runs a script, for which $leader is the process id of the container's systemd. */
-const withLeader = (name: string, run: string): Argv => [
-  ...(['sh', '-c', `leader=$(pgrep -P "$(systemctl show --property MainPID --value "$0")") && ${run}`] as const),
-  unitOf(name),
-];
 
-/**
- * Logs in to the container with the systemd $leader. nsenter(1) joins only the namespaces that the container has for itself, because Linux refuses
- * the others. script(1) makes a terminal in the container, which login(1) needs. socat(1) ends at Ctrl-], as `virsh console` does.
- */
-const openConsole = `export leader size="$(stty size | sed 's/ / cols /')" &&
-export enter='nsenter --target "$leader" ${namespaces.join(' ')} script -qec "stty sane rows $size; exec login -f root" /dev/null' &&
-socat -t 0 STDIO,rawer,escape=0x1d 'SYSTEM:eval exec $enter,pty,rawer,setsid,ctty,stderr' && echo`;
+/** Shuts down the container that the unit $1 runs. Its systemd starts poweroff.target at this signal (systemd(1)). */
+const shutDown = 'leader=$(pgrep -P "$(systemctl show --property MainPID --value "$1")") && kill -s RTMIN+4 "$leader"';
 
 const kvm = kvmWith({
   own: {
     start,
     pause: (name) => script(libvirt.virsh('suspend', name), ['systemctl', 'freeze', unitOf(name)]),
     resume: (name) => script(['systemctl', 'thaw', unitOf(name)], libvirt.virsh('resume', name)),
-    // systemd(1): this signal starts poweroff.target.
-    shutdown: (name) => withLeader(name, 'kill -s RTMIN+4 "$leader"'),
-    console: (name) => withLeader(name, openConsole),
+    shutdown: (name) => sh(shutDown, unitOf(name)),
+    console: (name) => sh(openConsole, unitOf(name), ...namespaces),
   },
 });
 

@@ -1,0 +1,27 @@
+#!/bin/sh
+# Usage: restore.sh START SNAPSHOT NOTE FILES NAME…
+# Takes all guests back to the snapshot in the directory SNAPSHOT. START is the text of start.sh. The file NOTE names
+# the snapshot until the restore is complete. Each NAME is a directory in FILES: that of a guest, or the shared one.
+trap '' HUP INT TERM
+start=$1 from=$2 note=$3 files=$4
+shift 4
+
+# Prints the names without that of the shared directory, which has no image.
+guests() { for name; do [ ! -e "$files/$name.img" ] || echo "$name"; done; }
+
+# Unpack all archives before a guest stops, so that a damaged archive does no harm.
+rm -rf "$files/.new" && mkdir "$files/.new" || exit
+for name; do tar --xattrs --xattrs-include='*' -C "$files/.new" -xf "$from/$name.tar" || exit; done
+printf %s "${from##*/}" > "$note" || exit
+
+# virsh also fails for a guest that is off already. So its errors count only if a guest still runs.
+errors=$(guests "$@" | xargs -P 0 -I {} virsh -k 0 -c qemu:///system -q destroy {} 2>&1) || {
+  running=$(virsh -k 0 -c qemu:///system -q list --name) || exit
+  if guests "$@" | grep -qxF -e "$running"; then echo "$errors" >&2; exit 1; fi
+}
+for name; do
+  rm -rf "$files/$name/changes" && mkdir -p "$files/$name" || exit
+  mv "$files/.new/$name/changes" "$files/$name/changes" || exit
+done
+rm -rf "$files/.new" "$note"
+guests "$@" | xargs -P 0 -I {} sh -c "$start" sh {}

@@ -1,0 +1,16 @@
+#!/bin/sh
+# Usage: save.sh SNAPSHOTS SNAPSHOT FILES NAME…
+# Saves SNAPSHOT in the directory SNAPSHOTS. Each NAME is a directory in FILES: that of a guest, or the shared one.
+# The guests are frozen meanwhile, so that all archives show the same moment.
+
+# Ignore signals, because the guests would stay frozen.
+trap '' HUP INT TERM
+new=$1/.new to=$1/$2 files=$3
+shift 3
+rm -rf "$new" && mkdir -p "$new" || exit
+code=0
+systemctl freeze 'container@*.service' || code=1
+for name; do
+  tar --xattrs --xattrs-include='*' -C "$files" -cf "$new/$name.tar" "$name/changes" || code=1
+done
+systemctl thaw 'container@*.service' && [ $code = 0 ] && mv "$new" "$to"

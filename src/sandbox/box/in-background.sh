@@ -1,0 +1,20 @@
+#!/bin/sh
+# Usage: in-background.sh DIRECTORY/ COMMAND…
+# Starts a box. First kills what an earlier start left behind. Then runs COMMAND in the background, and waits until the
+# systemd of the box runs, or COMMAND has failed. The exit code is 0 even then. The reason is in console.log.
+. ./end-box.sh
+directory=$1
+shift
+end_box "$directory"
+setsid --fork "$@"
+# The loop drops its errors, because the pid file and the processes come and go while it reads them.
+for _ in $(seq 100); do
+  sleep 0.05
+  pid=$(cat "$directory/pid") || continue
+  # Some machines remove a process only a second after its end. Until then, its state is Z.
+  grep -q '^State:.[^Z]' "/proc/$pid/status" || exit 0
+  children=$(cat "/proc/$pid/task/$pid/children")
+  for child in $children; do
+    [ "$(cat "/proc/$child/comm")" != systemd ] || exit 0
+  done
+done 2> /dev/null

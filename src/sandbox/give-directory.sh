@@ -1,0 +1,21 @@
+#!/bin/sh
+# Usage: give-directory.sh FIRST_ID COUNT COMMAND…
+# With this script, root gives a box the files in the current directory, and the cgroup of this process. Then it runs
+# COMMAND.
+. ./to-box.sh
+first_id=$1 count=$2
+shift 2
+
+# The directory itself still belongs to root, because lab also writes there. Only the group of the box may enter it,
+# because the setuid programs of guests would make any user root of the box.
+chgrp "$first_id" . && chmod 710 . || exit
+mkdir -p root work
+to_box "$first_id" "$count" .
+# The empty system of box/trial.sh belongs to root.
+[ "$(stat -c %u host/root)" != 0 ] || to_box "$first_id" "$count" host/
+
+own=$(sed -n 's/^0:://p' /proc/self/cgroup)
+for cgroup in /sys/fs/cgroup /sys/fs/cgroup/unified; do
+  [ ! -f "$cgroup$own/cgroup.procs" ] || chown "$first_id:$first_id" "$cgroup$own" "$cgroup$own"/cgroup.*
+done
+exec "$@"

@@ -1,0 +1,36 @@
+import type { Argv } from '../../model/host.ts';
+import { asArgument } from '../../model/sh.ts';
+import forgetLogin from './forget-login.pl';
+import leave from './leave-machine.pl';
+import onlyVariables from './only-variables.pl';
+
+/*
+ * Boots a system from a directory, in namespaces of its own (namespaces(7)): first gather.sh, then boot.sh. lab starts
+ * boxes in this way, and containers inside of a box. In this folder, a box is either of them, and the machine is where
+ * it starts. The directory of a box contains:
+ * - host/root: the system, which many boxes share and none can change
+ * - layers: links to more files of this kind
+ * - changes: the box's own files
+ */
+
+export { default as boot } from './boot.sh';
+export { default as gather } from './gather.sh';
+
+/** The text for `perl -e` that first takes the user's login from the process, and then runs `program`. */
+const afterForgettingLogin = (program: string) => `${asArgument(forgetLogin)}\n${asArgument(program)}`;
+
+/** The argument LEAVE_MACHINE of boot.sh. */
+export const leaveMachine = afterForgettingLogin(leave);
+
+/**
+ * Runs a program of the machine without the user's variables, open files and keys. They must be gone before the program
+ * enters a box, because root in the box may have replaced each program there, also env(1).
+ * @param variables the whole new environment: `HOME=/root`
+ */
+export const withoutLogin = (variables: readonly string[], argv: Argv): Argv => [
+  'perl',
+  '-e',
+  afterForgettingLogin(onlyVariables),
+  ...variables,
+  ...argv,
+];

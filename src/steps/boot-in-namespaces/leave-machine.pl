@@ -1,0 +1,13 @@
+#!/usr/bin/perl
+# Makes the current directory the root directory (pivot_root(2)), detaches the files of the machine (umount2(2)), and
+# starts systemd. One process does all this, because any other program would belong to the box and still see the files
+# of the machine. perl(1) is there, because mmdebstrap(1) needs it.
+my ($here, $pivotRoot, $umount, $detach) = (".", 155, 166, 2);
+syscall($pivotRoot, $here, $here) == 0 && syscall($umount, $here, $detach) == 0 or die "pivot_root: $!\n";
+# An empty box ends here. It shows that the machine can start boxes (sandbox/box/trial.ts).
+-e "lib" or print("ready\n"), exit;
+%ENV = (container => "lab", PATH => "/usr/sbin:/usr/bin:/sbin:/bin");
+# A container copies its new files to their places (container/apply.sh). It does so only now, because its links could
+# lead to files of the machine.
+system "/.cluster-lab/apply" if -e ".cluster-lab";
+exec "/lib/systemd/systemd", "--log-target=journal" or die "systemd: $!\n";
