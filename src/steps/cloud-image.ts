@@ -1,5 +1,8 @@
 import { type Change, command, file } from '../model/change.ts';
+import { sh } from '../model/sh.ts';
+import copyRoot from './copy-root.sh';
 import { type BuildDirectories, type DebianImage, withHostProxy } from './debian-image.ts';
+import inSystem from './in-system.sh';
 
 /** A distribution's cloud image, and what lab changes in it. */
 export interface CloudImage extends Pick<DebianImage, 'packages' | 'files'> {
@@ -14,36 +17,8 @@ export interface CloudImage extends Pick<DebianImage, 'packages' | 'files'> {
   readonly hooks: readonly string[];
 }
 
-/**
- * Copies the root file system of the disk $0 to the directory $1. This file system is on the largest partition, or on the whole disk if
- * there are no partitions. partx(8) prints the start of a partition in sectors of 512 bytes. An ordinary user may not use loop devices, but
- * can mount ext4 with fuse2fs(1).
- *
- * /dev stays empty, because an ordinary user may not make device nodes, and the guests make their own.
- */
-const copyRoot = `set -e
-start=$(partx --raw --noheadings --bytes --output SIZE,START "$0" | sort -n | tail -n 1 | cut -d ' ' -f 2)
-mkdir "$1" "$0.mount"
-options=ro,offset=$((\${start:-0} * 512))
-mount -o "loop,$options" "$0" "$0.mount" || fuse2fs "$0" "$0.mount" -o "$options"
-mkdir "$1/dev"
-find "$0.mount" -mindepth 1 -maxdepth 1 -not -name dev -exec cp -a -t "$1" {} +`;
-
-/** Runs the script $1 in the system below the directory $0, with the DNS servers of this host. The other arguments are $0, $1 … of that script. */
-const inSystem = `set -e
-root=$0
-mount -t proc proc "$root/proc"
-mount --rbind /sys "$root/sys"
-mount --rbind /dev "$root/dev"
-mount -t tmpfs tmpfs "$root/run"
-[ -L "$root/etc/resolv.conf" ] || touch "$root/etc/resolv.conf"
-mv "$root/etc/resolv.conf" "$root/etc/resolv.conf.image"
-cat /etc/resolv.conf > "$root/etc/resolv.conf"
-chroot "$root" env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LC_ALL=C.UTF-8 http_proxy="$http_proxy" sh -ec "$@"
-mv "$root/etc/resolv.conf.image" "$root/etc/resolv.conf"`;
-
-/** Runs a script in namespaces of its own, so that its mounts and processes end with it, even if lab is killed. */
-const apart = ['unshare', '--mount', '--pid', '--fork', '--kill-child', 'sh', '-c'] as const;
+/** Runs a command in namespaces of its own, so that its mounts and processes end with it, even if lab is killed. */
+const apart = ['unshare', '--mount', '--pid', '--fork', '--kill-child'] as const;
 
 /** The commands that unpack a cloud image, and install packages in it. lab installs no boot loader, because the host boots the kernel directly. */
 export function installCloudImage(image: CloudImage, { work, root }: BuildDirectories): readonly Change[] {
@@ -57,10 +32,13 @@ export function installCloudImage(image: CloudImage, { work, root }: BuildDirect
     command(['mkdir', '-p', work]),
     ...fetchFile(image, download),
     command(['qemu-img', 'convert', '-O', 'raw', download, disk], { timeoutMs }),
-    command([...apart, copyRoot, disk, root], { timeoutMs, why: `copy the root file system of ${from} to ${root}` }),
+    command([...apart, ...sh(copyRoot, disk, root)], {
+      timeoutMs,
+      why: `copy the root file system of ${from} to ${root}`,
+    }),
     command(['rm', download, disk]),
     ...files.map(({ path, mode, text }) => file(root + path, mode, text)),
-    command([...proxied, ...apart, inSystem, root, prepare, 'sh', ...packages], {
+    command([...proxied, ...apart, ...sh(inSystem, root, ...sh(prepare, ...packages))], {
       timeoutMs,
       why: `install ${packages.join(' ')} in ${root}`,
     }),

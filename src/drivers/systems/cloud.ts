@@ -15,17 +15,11 @@ export interface Distribution {
   readonly kernel: string;
   /** The distribution's names for Debian's packages, if they differ. */
   readonly names: Readonly<Record<string, string>>;
-  /** Lines for sh that install the packages "$@". */
-  readonly install: string;
-  /** Lines for sh that make /boot/vmlinux and /boot/initrd.img for the kernel $version. */
-  readonly boot: string;
+  /** A script for sh that installs the packages in its arguments, and makes /boot/vmlinux and /boot/initrd.img. */
+  readonly prepare: string;
   /** Files for the image. @param modules the kernel modules for the disks and the network card */
   files(modules: readonly string[]): CloudImage['files'];
 }
-
-/** The value of `Distribution.boot` for systems that make their initrd with dracut(8). */
-export const bootByDracut = `cp "/lib/modules/$version/vmlinuz" /boot/vmlinux
-dracut --force --no-hostonly /boot/initrd.img "$version"`;
 
 /** The file that disables SELinux in an image. Programs could not read lab's files otherwise, because these have no SELinux labels. */
 export const withoutSelinux = () => [{ path: '/etc/selinux/config', mode: 0o644, text: 'SELINUX=disabled\n' }];
@@ -38,16 +32,13 @@ export function cloudImage(
   distribution: Distribution,
 ): CloudImage | undefined {
   if (install.by !== 'cloud') return undefined;
-  const { kernel, names, boot } = distribution;
+  const { kernel, names, prepare } = distribution;
   const image: CloudImage = {
     from: install.from,
     sha256: install.sha256,
     proxy: archive.proxy,
     packages: [kernel, 'rsync', ...needs.packages.map((name) => names[name] ?? name), ...packages],
-    // `version` is the newest kernel, except for the small kernels of cloud images, which have `cloud` in their names.
-    prepare: `${distribution.install}
-version=$(ls /lib/modules | grep -v cloud | sort -V | tail -n 1)
-${boot}`,
+    prepare,
     // fstab is empty, because the kernel mounts the root file system, and lab copies no other partition of the cloud image.
     files: [{ path: '/etc/fstab', mode: 0o644, text: '' }, ...distribution.files(needs.modules), ...needs.files],
     hooks: [

@@ -2,6 +2,7 @@ import { command } from '../../model/change.ts';
 import { asArgument, sh } from '../../model/sh.ts';
 import type { Step } from '../../model/step.ts';
 import { runningPid } from '../running-pid.ts';
+import fenceAgent from './fence-box.sh';
 import type { Box } from './paths.ts';
 import powerSwitch from './power-switch.sh';
 import sendCode from './send-code.pl';
@@ -10,45 +11,8 @@ import { type Placed, step } from '../../steps/step.ts';
 /** Where each box sees the directory `power` (paths.ts). Through the pipes there, fence_box asks the machine to cut the power of a box. */
 export const powerDirectory = '/var/lib/fence_box';
 
-/**
- * The fence agent with which Pacemaker cuts the power of a box (fence-agents' FenceAgentAPI). The agent writes its request to a named pipe,
- * and reads the exit code from another one. If no answer comes, Pacemaker kills the agent after a while, and the fencing has failed.
- */
-export const fenceBox = {
-  path: '/usr/sbin/fence_box',
-  mode: 0o755,
-  text: `#!/bin/sh
-action=off port=-
-while IFS='=' read -r key value; do
-  case $key in
-    action) action=$value ;;
-    port) port=$value ;;
-  esac
-done
-if [ "$action" = metadata ]; then
-  cat << 'END'
-<?xml version="1.0"?>
-<resource-agent name="fence_box" shortdesc="Cuts the power of a host that lab made">
-  <longdesc>Asks the machine that runs the hosts.</longdesc>
-  <parameters>
-    <parameter name="action"><content type="string" default="off"/></parameter>
-    <parameter name="port"><content type="string"/></parameter>
-  </parameters>
-  <actions>
-    <action name="off"/><action name="status"/><action name="monitor"/><action name="metadata"/>
-  </actions>
-</resource-agent>
-END
-  exit
-fi
-answer=$(mktemp -u ${powerDirectory}/XXXXXX)
-mkfifo "$answer"
-trap 'rm -f "$answer"' EXIT
-echo "$action $port \${answer##*/}" > ${powerDirectory}/ask
-read -r code < "$answer"
-exit "$code"
-`,
-};
+/** The fence agent with which Pacemaker cuts the power of a box. */
+export const fenceBox = { path: '/usr/sbin/fence_box', mode: 0o755, text: fenceAgent };
 
 /** Starts the program on the machine that cuts the power of boxes, as a switched power strip does for real hosts. */
 export function powerSwitched(placed: Placed, boxes: readonly [Box, ...Box[]]): Step {

@@ -1,8 +1,11 @@
 import type { Image, Lab } from '../../../lab/lab.ts';
+import { asArgument } from '../../../model/sh.ts';
 import { type DebianImage, sshdReadsOnce } from '../../../steps/debian-image.ts';
 import { imageKey } from '../../../steps/system-image.ts';
 import { imageMark } from '../../../steps/installed-image.ts';
 import type { Needs } from '../system-driver.ts';
+import copyCertificates from './copy-certificates.sh';
+import unpackKernel from './unpack-kernel.sh';
 
 /** Packages that every guest needs. The cloud kernel lacks gfs2 and dlm, so this is the full kernel. */
 const basics =
@@ -22,24 +25,6 @@ menuentry 'Debian' {
   linux /boot/vmlinux root=/dev/xvda rw rootflags=noatime console=hvc0 net.ifnames=0 mitigations=off norandmaps cryptomgr.notests udev.children_max=1
   initrd /boot/initrd.img
 }
-`;
-
-/**
- * Debian runs this script whenever it installs a kernel (Debian kernel policy, /etc/kernel/postinst.d: VERSION IMAGE). The script unpacks the kernel
- * once. Otherwise libxl would unpack it at every boot, which takes 5 s of 16 without KVM. The header of a bzImage tells where the packed kernel is:
- * setup_sects at byte 497, payload_offset at 584, payload_length at 588 (Linux, Documentation/arch/x86/boot.rst). The last four bytes of
- * the packed kernel are its unpacked size, which xz must not read. If the kernel is not packed with xz, the script copies it unchanged,
- * and drops the complaint of xz.
- * In the script, `at OFFSET SIZE` prints a number from the header.
- */
-const unpack = `#!/bin/sh
-set -e
-at() { od -An -t"u$2" -j"$1" -N"$2" "$image" | tr -d ' '; }
-image=$2
-{
-  tail -c +$((($(at 497 1) + 1) * 512 + $(at 584 4) + 1)) "$image" | head -c $(($(at 588 4) - 4)) | xz -dc
-} > /boot/vmlinux.new 2> /dev/null || cp "$image" /boot/vmlinux.new
-mv /boot/vmlinux.new /boot/vmlinux
 `;
 
 const coldplug = 'systemd-udev-trigger.service';
@@ -69,15 +54,6 @@ const generators = 'debug getty gpt-auto hibernate-resume integritysetup run ssh
 
 const emptyFile = (path: string) => ({ path, mode: 0o644, text: '' });
 
-/**
- * Copies the certificates that somebody added to this machine into the image, because a company's mirror may need them. Debian has them in
- * the first directory, Fedora in the second.
- */
-const copyCertificates = `for file in /usr/local/share/ca-certificates/*.crt /etc/pki/ca-trust/source/anchors/*; do
-  [ ! -f "$file" ] || cp "$file" "$1/usr/local/share/ca-certificates/$(basename "$file" .crt).crt"
-done
-chroot "$1" update-ca-certificates`;
-
 /** Debian with kernel, ssh and the cluster's packages, which do not start at boot. */
 export function guestImage({ archive }: Lab, { install, packages }: Image, needs: Needs): DebianImage | undefined {
   if (install.by !== 'debian') return undefined;
@@ -100,7 +76,7 @@ export function guestImage({ archive }: Lab, { install, packages }: Image, needs
       // Empty, because the kernel mounts the root file system with its final options.
       emptyFile('/etc/fstab'),
       { path: '/boot/grub/grub.cfg', mode: 0o644, text: grub },
-      { path: '/etc/kernel/postinst.d/cluster-lab', mode: 0o755, text: unpack },
+      { path: '/etc/kernel/postinst.d/cluster-lab', mode: 0o755, text: unpackKernel },
       { path: `/etc/systemd/system/${coldplug}.d/cluster-lab.conf`, mode: 0o644, text: coldplugged },
       // An empty file masks a unit (systemd.unit(5)) or a generator (systemd.generator(7)) of the same name.
       ...needlessUnits.split(' ').map((name) => emptyFile(`/etc/systemd/system/${name}`)),
@@ -125,7 +101,7 @@ export function guestImage({ archive }: Lab, { install, packages }: Image, needs
       'install -d -m 0700 "$1"/root/.ssh',
       // With this directory, pam_motd(8) would start four programs for each login.
       'rm -rf "$1"/etc/update-motd.d',
-      ...(usesHttps ? [copyCertificates] : []),
+      ...(usesHttps ? [asArgument(copyCertificates)] : []),
       ...needs.hooks,
     ],
   };

@@ -6,26 +6,15 @@ import { largeAbove } from '../../../lab/nodes.ts';
 import { bootState } from '../../../facts/machine.ts';
 import { cloudIdentity, cloudImage, type Distribution } from '../cloud.ts';
 import { type SystemDriver, systemdFiles } from '../system-driver.ts';
+import prepare from './prepare.sh';
 
 const initramfsConf = 'MODULES=list\nCOMPRESS=zstd\nCOMPRESSLEVEL=1\nRESUME=none\n';
 
-/**
- * Debian's cloud images. `install` removes grub.cfg, because otherwise the kernel package runs update-grub, which fails outside of a
- * booted system. policy-rc.d keeps packages from starting their services (invoke-rc.d(8)).
- */
+/** Debian's cloud images. */
 export const debianCloud: Distribution = {
   kernel: 'linux-image-amd64',
   names: {},
-  install: `rm -f /boot/grub/grub.cfg
-printf '#!/bin/sh\\nexit 101\\n' > /usr/sbin/policy-rc.d
-chmod +x /usr/sbin/policy-rc.d
-export DEBIAN_FRONTEND=noninteractive
-apt-get update --quiet
-apt-get install --yes --no-install-recommends "$@"
-apt-get clean
-rm /usr/sbin/policy-rc.d`,
-  boot: `cp "/boot/vmlinuz-$version" /boot/vmlinux
-mkinitramfs -o /boot/initrd.img "$version"`,
+  prepare,
   files: (modules) => [
     { path: '/etc/initramfs-tools/conf.d/cluster-lab', mode: 0o644, text: initramfsConf },
     { path: '/usr/share/initramfs-tools/modules.d/cluster-lab', mode: 0o644, text: [...modules, 'ext4\n'].join('\n') },

@@ -1,4 +1,5 @@
-import { bootByDracut, cloudSystem, withoutSelinux } from '../cloud.ts';
+import { cloudSystem, withoutSelinux } from '../cloud.ts';
+import prepare from './prepare.sh';
 
 /**
  * Cloud images of Red Hat Enterprise Linux 9 and its rebuilds. Not tested. The names of the packages come from "Clusters from Scratch",
@@ -7,8 +8,6 @@ import { bootByDracut, cloudSystem, withoutSelinux } from '../cloud.ts';
 export const redHat9 = cloudSystem({
   kernel: 'kernel-modules',
   names: { 'pacemaker-cli-utils': 'pacemaker-cli', 'dlm-controld': 'dlm' },
-  install: `dnf --assumeyes --setopt=install_weak_deps=False --enablerepo=highavailability,resilientstorage install "$@"
-dnf clean all`,
-  boot: bootByDracut,
+  prepare,
   files: withoutSelinux,
 });
