@@ -1,5 +1,5 @@
 #!/bin/sh
-# Usage: power-switch.sh PIPES PID_FILE SEND_CODE NAME=DIRECTORY/…
+# Usage: power-switch.sh PIPES PID_FILE SEND_CODE NAME=DIRECTORY…
 # Answers the requests of fence-box.sh. PIPES is the directory with the pipes, and SEND_CODE the text of send-code.pl.
 # Each further argument names a box of the lab.
 . ./end-box.sh
@@ -16,7 +16,7 @@ exec < /dev/null > /dev/null 2>&1
 while read -r action port answer; do
   box=
   for pair; do
-    [ "${pair%%=*}" != "$port" ] || box=${pair#*=}
+    [ "${pair%%=*}" != "$port" ] || box=${pair#*=}/
   done
   code=0
   if [ -z "$box" ]; then

@@ -17,8 +17,8 @@ export const fenceBox = { path: '/usr/sbin/fence_box', mode: 0o755, text: fenceA
 /** Starts the program on the machine that cuts the power of boxes, as a switched power strip does for real hosts. */
 export function powerSwitched(placed: Placed, boxes: readonly [Box, ...Box[]]): Step {
   const [{ power, powerPid: pid }] = boxes;
-  // A directory is no argument of its own, because lab would then take the switch for a process of that box (stop.ts).
-  const pairs = boxes.map(({ name, state }) => `${name}=${state}/`);
+  // The directories get no slash at their end, because such an argument marks the process of a box (start.ts).
+  const pairs = boxes.map(({ name, state }) => `${name}=${state}`);
   const start = sh(powerSwitch, power, pid, asArgument(sendCode), ...pairs);
   return step(placed, async ({ host: local }) => {
     if ((await runningPid(local, { pid })) !== undefined) return [];
