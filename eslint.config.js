@@ -1,6 +1,7 @@
 import { readdirSync } from 'node:fs';
 import js from '@eslint/js';
 import ts from 'typescript-eslint';
+import { noProgramInString } from './tools/no-program-in-string.js';
 
 /** The names of drivers follow from their folders: xen-libvirt is `libvirt` in lab.yaml, and fence-virtd is also fence_virtd. */
 const folders = ['hypervisors', 'fencing', 'systems', 'clusters'].flatMap((kind) =>
@@ -41,6 +42,11 @@ export default ts.config(
     files: ['src/**', 'recipes/**'],
     ignores: ['src/drivers/**', 'src/sandbox/**'],
     rules: { 'no-restricted-syntax': ['error', comparedDriver, xenHost] },
+  },
+  {
+    files: ['src/**', 'recipes/**'],
+    plugins: { lab: { rules: { 'no-program-in-string': noProgramInString } } },
+    rules: { 'lab/no-program-in-string': 'error' },
   },
   {
     files: ['src/drivers/**'],

@@ -3,6 +3,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { relative } from 'node:path';
 import { defineConfig, type UserConfig } from 'tsdown';
 import { sourceIn, sourcesFile } from './src/cli/build.ts';
+import { licences } from './tools/licences.ts';
 import { scriptImports, scriptsRead } from './tools/script-imports.ts';
 
 const common = {
@@ -11,7 +12,7 @@ const common = {
   target: 'node20.19',
   fixedExtension: false,
   logLevel: 'warn',
-  plugins: [scriptImports],
+  plugins: [scriptImports, licences],
 } satisfies UserConfig;
 
 /** The files of the picture of a test (src/report/page.ts). */

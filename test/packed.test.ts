@@ -7,11 +7,16 @@ import { environmentIn, scratch } from './cli/process.ts';
 
 /* The program as `npm pack` packs it. `npm test` builds it first. */
 
-test('the program contains each library once', () => {
-  const text = readdirSync('dist').map((file) => readFileSync(join('dist', file), 'utf8'));
+/** The names of the libraries in the files of a directory. A name comes twice if there are two copies of it. */
+function librariesIn(dist: string): readonly string[] {
+  const text = readdirSync(dist).map((file) => readFileSync(join(dist, file), 'utf8'));
   // Before each file that it bundles, the build writes a line such as `//#region node_modules/zod/index.js`.
   const directories = text.join('\n').match(/(?<=^\/\/#region ).*node_modules\/(?:@[^/]+\/)?[^/]+/gm);
-  const libraries = [...new Set(directories)].map((directory) => directory.replace(/^.*node_modules\//, ''));
+  return [...new Set(directories)].map((directory) => directory.replace(/^.*node_modules\//, ''));
+}
+
+test('the program contains each library once', () => {
+  const libraries = librariesIn('dist');
   expect(libraries).toContain('zod');
   const twice = libraries.filter((name, index) => libraries.indexOf(name) !== index);
   expect(twice, 'if node_modules is older than package-lock.json: npm ci').toEqual([]);
@@ -47,6 +52,23 @@ test(
     expect(npx.stdout).toMatch(/^\d+\.\d+\.\d+(\+[\da-f]{8,})?$/);
   },
 );
+
+test('the packed package has the licence of each library that it contains', { tags: 'slow' }, async () => {
+  const directory = scratch();
+  const env = { npm_config_cache: join(directory, 'cache'), npm_config_ignore_scripts: 'true' };
+  const { stdout } = await execa('npm', ['pack', '--pack-destination', directory], { env });
+  await execa('tar', ['-xf', stdout.trim().split('\n').at(-1) ?? ''], { cwd: directory });
+  const dist = join(directory, 'package/dist');
+
+  const sections = readFileSync(join(dist, 'LICENSES.md'), 'utf8').split(/^## /m);
+
+  const libraries = librariesIn(dist);
+  expect(libraries).toContain('zod');
+  for (const name of libraries) {
+    const section = sections.find((text) => text.startsWith(`${name} `)) ?? '';
+    expect(section, name).toMatch(/permission|redistribution|licensed under/i);
+  }
+});
 
 test.each(['18.20.4', '20.18.3'])('lab and npm run build say in one line that Node %s is too old', async (version) => {
   const old = `Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '${version}' } })`;

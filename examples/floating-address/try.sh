@@ -1,3 +1,4 @@
+#!/bin/sh
 # Run `lab up` first.
 set -e
 where() { lab ssh molly -- crm_resource --quiet --locate --resource web-address; }

@@ -1,3 +1,4 @@
+#!/bin/sh
 # Run `lab up` first.
 set -e
 lab ssh judge -- corosync-qnetd-tool -l

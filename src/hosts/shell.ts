@@ -26,6 +26,7 @@ const atExit = { end: `trap 'kill -TERM 0 2> /dev/null' EXIT`, wait: 'trap wait 
  */
 function batchScript(scriptlets: readonly string[], word: string): string {
   const ended = `ended() { printf '\\n%s.%d\\n%d\\n%s\\n%s.%d\\n' ${word} "$1" "$2" "$3" ${word} "$1"; }\n`;
+  // eslint-disable-next-line lab/no-program-in-string -- The newlines only separate a scriptlet from its frame.
   const each = scriptlets.map((text, n) => `e=$( exec 2>&1 >&4 4>&-\n${text}\n); ended ${n} $? "$e"\n`);
   return `wait\n${ended}{\n${each.join('')}} 4>&1 < /dev/null &\n`;
 }

@@ -221,6 +221,7 @@ export async function fromPackage(
   bytes: Uint8Array | undefined,
 ): Promise<boolean | 'comes'> {
   const ran = await Promise.all([
+    // eslint-disable-next-line lab/no-program-in-string -- This is a format of dpkg-query(1).
     host.read(['dpkg-query', '-W', '-f', '${db:Status-Status}\n${Conffiles}\n', name]),
     host.read(['rpm', '-q', '--qf', 'installed\n[%{FILENAMES} %{FILEDIGESTS}\n]', name]),
   ]);

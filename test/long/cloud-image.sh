@@ -10,6 +10,7 @@ trap 'rm -rf "$work"' EXIT
 
 packages=linux-image-cloud-amd64,initramfs-tools,zstd,systemd-boot-efi,systemd-sysv,systemd-resolved,dbus,udev
 packages=$packages,cloud-init,cloud-guest-utils,netplan.io,openssh-server,sudo,iproute2,iputils-ping,procps
+# shellcheck disable=SC2016 # mmdebstrap gives the hooks their $1.
 mmdebstrap --quiet --variant=minbase --include="$packages" --dpkgopt=force-unsafe-io \
   --customize-hook='printf "LABEL=root / ext4 defaults 0 1\nLABEL=UEFI /boot/efi vfat defaults 0 0\n" > "$1/etc/fstab"' \
   --customize-hook='printf "manage_etc_hosts: true\nlocale: C.UTF-8\n" > "$1/etc/cloud/cloud.cfg.d/01_distribution.cfg"' \

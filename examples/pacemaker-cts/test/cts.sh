@@ -16,6 +16,7 @@ done
 
 log=cts-$LAB_SEED.log
 {
+  # shellcheck disable=SC2086 # CTS_OPTIONS may have several options.
   python3 pacemaker/cts/cts/CTSlab.py --nodes "$LAB_GUESTS" --seed "$LAB_SEED" --set LogWatcher=journal \
     --stonith xvm --stonith-args "pcmk_host_map=$host_map" --test-ip-base 192.168.77.150 \
     ${CTS_OPTIONS:---once} 2>&1 || echo "CTS FAILED with exit code $?"

@@ -6,4 +6,4 @@ from=$(place)
 ssh molly 'crm_resource --resource greeter --move && crm_resource --wait'
 to=$(place)
 test "$to" != "$from"
-ssh "$to" "grep 'hello from $to' /run/greeter-greeter"
+ssh "$to" cat /run/greeter-greeter | grep "hello from $to"

@@ -14,7 +14,6 @@ for device; do
     *locked*) PASSWORD=another-password ;;
   esac
   ip address replace "$ADDRESS/32" dev "$BRIDGE"
-  # shellcheck source=/dev/null
   (umask 077 && mkdir -p "$ADDRESS" && cd "$ADDRESS" && . "$HERE/serve") &
 done
 wait -n

@@ -4,7 +4,6 @@
 # lab/paths.ts). The argument is `first` in its first boot.
 
 # join-at-boot.ts writes the values.
-# shellcheck source=/dev/null
 . /etc/cluster-lab-join.conf
 unit=pacemaker deadtime=$SMALL_DEADTIME
 

@@ -3,7 +3,6 @@
 # Boots a container. programs.ts installs this script, the programs that it runs, and its values in one directory.
 set -e
 name=$1 here=${0%/*}
-# shellcheck source=/dev/null
 . "$here/values"
 
 disk=$(sed -n "s/.*<source file='\([^']*\)'.*/\1/p" "/run/cluster-lab/$name.xml" | head -n 1)

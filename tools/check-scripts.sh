@@ -1,0 +1,38 @@
+#!/bin/bash
+# Usage: check-scripts.sh [FILE…]
+# Checks scripts: those for a shell with shellcheck, and the syntax of those in Perl and Python.
+# Without arguments, it checks all files that git does not ignore.
+set -u
+
+for program in shellcheck perl python3 git; do
+  if ! command -v "$program" > /dev/null; then
+    echo "$program is missing. To install it on Debian or Ubuntu, type: sudo apt-get install $program" >&2
+    exit 1
+  fi
+done
+
+if [ $# -gt 0 ]; then
+  files=("$@")
+else
+  listed=$(git ls-files --cached --others --exclude-standard) || exit
+  mapfile -t files <<< "$listed"
+fi
+
+failed=0
+shell_scripts=()
+for file in "${files[@]}"; do
+  # git also lists a file that somebody has just deleted.
+  [ $# -gt 0 ] || [ -f "$file" ] || continue
+  first_line=
+  read -r first_line < "$file"
+  [[ $first_line == '#!'* ]] || first_line=
+  case $file:$first_line in
+    *.pl:* | *:'#!'*perl*)
+      # perl prints a line even if all is well.
+      output=$(perl -c "$file" 2>&1) || { echo "$output" >&2; failed=1; } ;;
+    *.py:* | *:'#!'*python*) python3 -m ast "$file" > /dev/null || failed=1 ;;
+    *.sh:* | *:'#!'*/sh* | *:'#!'*bash*) shell_scripts+=("$file") ;;
+  esac
+done
+[ ${#shell_scripts[@]} = 0 ] || shellcheck "${shell_scripts[@]}" || failed=1
+exit $failed
