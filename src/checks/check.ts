@@ -24,8 +24,6 @@ export interface Cure {
 export interface Cause {
   /** The name of the cause. Never change it, because scripts may test for it. docs/doctor.md lists all names. */
   readonly name: string;
-  /** The number of the cause in the list of twelve in docs/doctor.md. */
-  readonly number?: number;
   readonly says: string;
   readonly cure: Cure;
 }

@@ -55,14 +55,12 @@ const letThrough = (where: HostName, packet: string): Cure => ({
 
 export const hostBlocks = ({ host, fencing: { port }, network: { bridge } }: LabOnHost): Cause => ({
   name: 'host-firewall',
-  number: 1,
   says: `requests of the guests (UDP ${port} on ${bridge}) do not get through the firewall of ${host.name}`,
   cure: letThrough(host.name, `INPUT -i ${bridge} -p udp --dport ${port}`),
 });
 
 export const guestBlocks = ({ host, fencing: { port } }: LabOnHost, name: string): Cause => ({
   name: 'guest-firewall',
-  number: 2,
   says: `${name} does not let ${host.name} call back (TCP ${port})`,
   cure: letThrough(name, `INPUT -p tcp --dport ${port}`),
 });

@@ -39,7 +39,6 @@ export const keysAreEqual = (lab: LabOnHost, daemon?: { readonly unit: string; r
 
 export const keyMissingOnHost = (lab: LabOnHost): Cause => ({
   name: 'key-missing-on-dom0',
-  number: 5,
   says: `${lab.host.name} has no fencing key ${lab.fencing.key}`,
   cure: chaptersAgain(
     'make a key and start the daemon again; then copy the key into the guests with lab down && lab up',
@@ -55,14 +54,12 @@ const intoGuests: Cure = {
 
 export const keyMissingInGuest = ({ fencing: { key } }: Lab, { name }: Guest): Cause => ({
   name: 'key-missing-in-guest',
-  number: 5,
   says: `${name} has no fencing key ${key}`,
   cure: intoGuests,
 });
 
 export const keysDiffer = ({ host }: LabOnHost, { name }: Guest): Cause => ({
   name: 'keys-differ',
-  number: 4,
   says: `${name} and ${host.name} have different fencing keys`,
   cure: intoGuests,
 });

@@ -30,7 +30,6 @@ const multicastKept = (lab: LabOnHost): Check =>
     if (querier.trim() === '1') return holds(`${bridge} snoops and is a querier`, 'it keeps forwarding multicast');
     return broken(`${bridge} snoops and has no querier`, {
       name: 'snooping-without-querier',
-      number: 7,
       says: `${bridge} has no multicast querier, so it soon stops forwarding requests to ${lab.host.name}`,
       cure: commandCure(
         `enable the multicast querier on ${bridge} until the next boot; lab up does it again`,
@@ -64,5 +63,5 @@ const groupJoined = (lab: LabOnHost, again: Cure): Check =>
     const attached = lab.host.addressOnBridge ? undefined : cards.find((card) => card !== 'lo');
     if (attached !== undefined) return holds(`${lab.host.name} is in ${address} on ${attached}`);
     const says = `${lab.host.name} does not listen to ${address} on ${bridge}${cards.length > 0 ? `, but on ${cards.join(', ')}` : ''}`;
-    return broken(says, { name: 'group-not-joined', number: 6, says, cure: again });
+    return broken(says, { name: 'group-not-joined', says, cure: again });
   });

@@ -58,7 +58,6 @@ export const noRoute = (
   cure = overBridge(lab, lab.network.subnet),
 ): Cause => ({
   name: 'no-route',
-  number: 3,
   says: `${says}, so it cannot call ${name} back`,
   cure,
 });

@@ -5,11 +5,11 @@ export const LAB_NAMESPACE = 'urn:cluster-lab';
 
 export interface LabMark {
   readonly lab: string;
-  /** The name and the uuid of the domain that lab marked. Earlier versions of lab wrote no uuid. */
+  /** The name and the uuid of the domain that lab marked. */
   readonly guest: string;
-  readonly uuid?: string;
+  readonly uuid: string;
   /** The memory, processors, cards and disks that lab gave the domain (`givenTo` in drivers/hypervisors/hardware.ts). */
-  readonly given?: string;
+  readonly given: string;
 }
 
 /** An amount of memory in MiB. libvirt prints KiB, but lab writes MiB. NaN if the element contains no number. */
@@ -28,7 +28,7 @@ function diskFacts(disk: Element) {
 function markOf(domain: Element, own: { readonly name: string; readonly uuid: string }): LabMark | undefined {
   const marks = children(descend(domain, 'metadata'), 'lab:guest').map(({ attributes }) => attributes);
   const { lab, guest, uuid, given } = marks.find((mark) => mark['xmlns:lab'] === LAB_NAMESPACE) ?? {};
-  if (!lab || guest !== own.name || (uuid ?? own.uuid) !== own.uuid) return undefined;
+  if (!lab || guest !== own.name || uuid !== own.uuid || given === undefined) return undefined;
   return { lab, guest, uuid, given };
 }
 

@@ -60,7 +60,7 @@ export function withSeal(text: string, path?: string): string {
  */
 export function readMark(text: string, path?: string) {
   const [, , lab, seal, place] = markPattern.exec(text) ?? [];
-  const isCopy = path !== undefined && place !== undefined && place !== digestOf(path, 8);
+  const isCopy = path !== undefined && seal !== undefined && place !== digestOf(path, 8);
   if (lab === undefined || isCopy) return undefined;
   return { lab: lab.replaceAll(' ', ''), intact: seal === sealOf(text) };
 }

@@ -41,8 +41,6 @@ export async function markOn(host: Reader, path: string, what: Attribute = 'owne
   const ran = await host.read(['getfattr', '--only-values', '--absolute-names', '-n', attributes[what], path]);
   // getfattr fails if the file or the mark is missing. After any other failure, the file counts as foreign too, so lab leaves it alone.
   if (ran.code !== 0) return undefined;
-  // Earlier versions of lab wrote no path.
-  if (!ran.stdout.includes(':')) return ran.stdout;
   return ran.stdout.startsWith(`${path}:`) ? ran.stdout.slice(path.length + 1) : undefined;
 }
 

@@ -54,37 +54,29 @@ const withGroups =
     await world.sh('dom0', 'systemctl restart fence_virtd');
   };
 
-/** What is done to a lab that is up, the cause, and its number in docs/doctor.md. */
-const provoked: readonly (readonly [string, string, number | undefined, (world: TestWorld) => unknown])[] = [
+/** What is done to a lab that is up, and the cause. */
+const provoked: readonly (readonly [string, string, (world: TestWorld) => unknown])[] = [
   [
     'a guest without fence_xvm',
     'fence_xvm-missing',
-    undefined,
     (world) => {
       const status = world.at('molly', '/var/lib/dpkg/status');
       writeFileSync(status, readFileSync(status, 'utf8').replace(/^Package: fence-virt\n[^]*?\n\n/m, ''));
     },
   ],
-  ['the bridge is gone', 'bridge-missing', undefined, ({ sh }) => sh('dom0', 'rm -r /sys/class/net/xenbr0')],
-  [
-    'its name is a network card',
-    'bridge-missing',
-    undefined,
-    ({ sh }) => sh('dom0', 'rm -r /sys/class/net/xenbr0/bridge'),
-  ],
+  ['the bridge is gone', 'bridge-missing', ({ sh }) => sh('dom0', 'rm -r /sys/class/net/xenbr0')],
+  ['its name is a network card', 'bridge-missing', ({ sh }) => sh('dom0', 'rm -r /sys/class/net/xenbr0/bridge')],
   [
     'the bridge has no address',
     'bridge-without-address',
-    undefined,
     (world) => put(world, 'dom0', '/etc/network/interfaces', 'iface xenbr0 inet static\n    address 10.9.9.1/24\n'),
   ],
-  ['this is no dom0', 'no-dom0', undefined, ({ sh }) => sh('dom0', 'rm /proc/xen/capabilities')],
-  ['libvirtd is stopped', 'libvirtd-down', undefined, ({ sh }) => sh('dom0', 'systemctl stop libvirtd')],
-  ['a guest is off', 'guest-off', undefined, ({ sh }) => sh('dom0', 'virsh destroy frederick')],
+  ['this is no dom0', 'no-dom0', ({ sh }) => sh('dom0', 'rm /proc/xen/capabilities')],
+  ['libvirtd is stopped', 'libvirtd-down', ({ sh }) => sh('dom0', 'systemctl stop libvirtd')],
+  ['a guest is off', 'guest-off', ({ sh }) => sh('dom0', 'virsh destroy frederick')],
   [
     'a guest is paused, and in no cluster that would fence it',
     'guest-paused',
-    undefined,
     async ({ sh }) => {
       await sh('frederick', 'systemctl stop pacemaker');
       await sh('dom0', 'virsh suspend frederick');
@@ -93,7 +85,6 @@ const provoked: readonly (readonly [string, string, number | undefined, (world: 
   [
     'a guest is no domain',
     'guest-not-defined',
-    9,
     async ({ sh }) => {
       await sh('dom0', 'virsh destroy frederick');
       await sh('dom0', 'virsh undefine frederick');
@@ -102,7 +93,6 @@ const provoked: readonly (readonly [string, string, number | undefined, (world: 
   [
     'a guest was made by xl create',
     'made-by-xl',
-    9,
     async (world) => {
       for (const line of ['virsh destroy frederick', 'virsh undefine frederick']) await world.sh('dom0', line);
       await startWithXl(world, frederick);
@@ -111,7 +101,6 @@ const provoked: readonly (readonly [string, string, number | undefined, (world: 
   [
     'a guest that libvirt knows was made by xl create',
     'made-by-xl',
-    9,
     async (world) => {
       await world.sh('dom0', 'virsh destroy frederick');
       await startWithXl(world, frederick);
@@ -120,7 +109,6 @@ const provoked: readonly (readonly [string, string, number | undefined, (world: 
   [
     'a domain has another uuid',
     'uuid-differs',
-    9,
     async ({ sh }) => {
       const xml = (await sh('dom0', 'virsh dumpxml --inactive frederick')).stdout;
       await sh('dom0', 'virsh destroy frederick');
@@ -133,7 +121,6 @@ const provoked: readonly (readonly [string, string, number | undefined, (world: 
   [
     'a card is on another bridge',
     'card-on-another-bridge',
-    undefined,
     async (world) => {
       const { sh } = world;
       put(world, 'dom0', '/sys/class/net/xenbr1/bridge/multicast_snooping', '0\n');
@@ -147,7 +134,6 @@ const provoked: readonly (readonly [string, string, number | undefined, (world: 
   [
     'the vif of a guest left the bridge',
     'card-on-another-bridge',
-    undefined,
     (world) => {
       put(world, 'dom0', '/sys/class/net/xenbr0/brif/vif1.0/port_no', '1\n');
       for (const port of ['vif1.0', 'vif2.0'])
@@ -157,7 +143,6 @@ const provoked: readonly (readonly [string, string, number | undefined, (world: 
   [
     'a guest has no address',
     'guest-without-address',
-    undefined,
     async (world) => {
       await world.sh('frederick', 'systemctl stop systemd-networkd');
     },
@@ -165,7 +150,6 @@ const provoked: readonly (readonly [string, string, number | undefined, (world: 
   [
     'a guest has not booted yet',
     'guest-not-booted',
-    undefined,
     async (world) => {
       await world.sh('frederick', 'systemctl stop systemd-networkd');
       put(world, 'dom0', consoleOf('frederick'), 'Loading initial ramdisk ...\n');
@@ -174,7 +158,6 @@ const provoked: readonly (readonly [string, string, number | undefined, (world: 
   [
     'a guest has no address, and its kernel went on talking after the login',
     'guest-without-address',
-    undefined,
     async (world) => {
       await world.sh('frederick', 'systemctl stop systemd-networkd');
       put(world, 'dom0', consoleOf('frederick'), booted + chatter);
@@ -183,7 +166,6 @@ const provoked: readonly (readonly [string, string, number | undefined, (world: 
   [
     'a guest boots anew, and its console has the login of its last boot',
     'guest-not-booted',
-    undefined,
     async (world) => {
       await world.sh('frederick', 'systemctl stop systemd-networkd');
       put(world, 'dom0', consoleOf('frederick'), `${booted}${chatter}[    0.000000] Linux version 6.1.0-41-amd64\n`);
@@ -192,7 +174,6 @@ const provoked: readonly (readonly [string, string, number | undefined, (world: 
   [
     'a guest goes down, and shows its login above that',
     'guest-not-booted',
-    undefined,
     async (world) => {
       await world.sh('frederick', 'systemctl stop systemd-networkd');
       put(world, 'dom0', consoleOf('frederick'), `${booted}[  612.004417] reboot: Power down\n`);
@@ -201,15 +182,13 @@ const provoked: readonly (readonly [string, string, number | undefined, (world: 
   [
     'a guest’s host key is not known',
     'guest-without-login',
-    undefined,
     (world) => put(world, 'dom0', hostPaths(lab).knownHosts, ''),
   ],
-  ['fence_virtd is stopped', 'fence_virtd-stopped', undefined, ({ sh }) => sh('dom0', 'systemctl stop fence_virtd')],
-  ['its URI is another hypervisor', 'wrong-uri', 8, rewritten('xen:///system', 'qemu:///system')],
+  ['fence_virtd is stopped', 'fence_virtd-stopped', ({ sh }) => sh('dom0', 'systemctl stop fence_virtd')],
+  ['its URI is another hypervisor', 'wrong-uri', rewritten('xen:///system', 'qemu:///system')],
   [
     'libvirtd was not there when it was started',
     'hypervisor-not-found',
-    8,
     async ({ sh }) => {
       for (const line of ['stop libvirtd', 'restart fence_virtd', 'start libvirtd'])
         await sh('dom0', `systemctl ${line}`);
@@ -218,23 +197,21 @@ const provoked: readonly (readonly [string, string, number | undefined, (world: 
   [
     'it is not configured',
     'fence_virtd-not-set-up',
-    undefined,
     async ({ sh }) => {
       for (const line of ['systemctl stop fence_virtd', `rm ${conf}`]) await sh('dom0', line);
     },
   ],
-  ['its configuration cannot be read', 'configuration-unreadable', undefined, rewritten('";', '"')],
-  ['it listens on another interface', 'listens-elsewhere', 6, rewritten('"xenbr0"', '"eth0"')],
-  ['it listens on an interface that is not there', 'listens-elsewhere', 6, rewritten('"xenbr0"', '"labtest9"')],
-  ['it listens to another address family', 'wrong-family', 10, rewritten('"ipv4"', '"ipv6"')],
-  ['groups{} forget a guest', 'denied-by-groups', undefined, withGroups('127.0.0.1', '192.168.77.11')],
-  ['it listens to another address', 'address-differs', undefined, rewritten('225.0.0.12', '225.0.0.13')],
-  ['it listens on another port', 'port-differs', undefined, rewritten('1229', '1230')],
-  ['it wants a stronger hash', 'hash-differs', 10, rewritten('family', 'hash = "sha512";\n        family')],
+  ['its configuration cannot be read', 'configuration-unreadable', rewritten('";', '"')],
+  ['it listens on another interface', 'listens-elsewhere', rewritten('"xenbr0"', '"eth0"')],
+  ['it listens on an interface that is not there', 'listens-elsewhere', rewritten('"xenbr0"', '"labtest9"')],
+  ['it listens to another address family', 'wrong-family', rewritten('"ipv4"', '"ipv6"')],
+  ['groups{} forget a guest', 'denied-by-groups', withGroups('127.0.0.1', '192.168.77.11')],
+  ['it listens to another address', 'address-differs', rewritten('225.0.0.12', '225.0.0.13')],
+  ['it listens on another port', 'port-differs', rewritten('1229', '1230')],
+  ['it wants a stronger hash', 'hash-differs', rewritten('family', 'hash = "sha512";\n        family')],
   [
     'its configuration is younger than it',
     'daemon-stale',
-    undefined,
     async ({ sh }) => {
       for (const line of ['true', 'true', `touch ${conf}`]) await sh('dom0', line);
     },
@@ -242,7 +219,6 @@ const provoked: readonly (readonly [string, string, number | undefined, (world: 
   [
     'the key of dom0 and guests is younger than it',
     'daemon-stale',
-    undefined,
     async (world) => {
       for (const machine of ['dom0', 'molly', 'frederick']) put(world, machine, key, Buffer.alloc(4096, 7));
       for (const line of ['true', `touch ${key}`]) await world.sh('dom0', line);
@@ -251,63 +227,46 @@ const provoked: readonly (readonly [string, string, number | undefined, (world: 
   [
     'the kernel joined the group elsewhere',
     'group-not-joined',
-    6,
     (world) => put(world, 'dom0', '/proc/net/maddr', groups('eth0')),
   ],
-  ['dom0 has no key', 'key-missing-on-dom0', 5, ({ sh }) => sh('dom0', `rm ${key}`)],
+  ['dom0 has no key', 'key-missing-on-dom0', ({ sh }) => sh('dom0', `rm ${key}`)],
   [
     'dom0 has no key, and fence_virtd was started without',
     'key-missing-on-dom0',
-    5,
     async ({ sh }) => {
       for (const line of [`rm ${key}`, 'systemctl restart fence_virtd']) await sh('dom0', line);
     },
   ],
-  ['a guest has no key', 'key-missing-in-guest', 5, ({ sh }) => sh('frederick', `rm ${key}`)],
-  ['a guest has another key', 'keys-differ', 4, (world) => put(world, 'frederick', key, Buffer.alloc(4096, 7))],
+  ['a guest has no key', 'key-missing-in-guest', ({ sh }) => sh('frederick', `rm ${key}`)],
+  ['a guest has another key', 'keys-differ', (world) => put(world, 'frederick', key, Buffer.alloc(4096, 7))],
   [
     'a longer key differs in what counts',
     'keys-differ',
-    4,
     (world) => put(world, 'frederick', key, Buffer.alloc(5000, 7)),
   ],
   [
     'the bridge snoops without a querier',
     'snooping-without-querier',
-    7,
     ({ sh }) => sh('dom0', 'ip link set dev xenbr0 type bridge mcast_querier 0'),
   ],
   [
     'corosync.conf of a guest is another',
     'cluster-configuration-differs',
-    undefined,
     (world) => put(world, 'frederick', '/etc/corosync/corosync.conf', 'totem {}\n'),
   ],
   [
     'the cluster is stopped on a guest',
     'cluster-stopped',
-    undefined,
     async ({ sh }) => {
       await sh('frederick', 'systemctl stop pacemaker');
       await sh('frederick', 'systemctl stop corosync');
     },
   ],
-  [
-    'pacemaker is stopped on a guest',
-    'cluster-stopped',
-    undefined,
-    ({ sh }) => sh('frederick', 'systemctl stop pacemaker'),
-  ],
-  [
-    'a fencer does without the configuration',
-    'fencer-without-configuration',
-    undefined,
-    (world) => loseFencer(world, 'molly'),
-  ],
+  ['pacemaker is stopped on a guest', 'cluster-stopped', ({ sh }) => sh('frederick', 'systemctl stop pacemaker')],
+  ['a fencer does without the configuration', 'fencer-without-configuration', (world) => loseFencer(world, 'molly')],
   [
     'fencing is switched off',
     'stonith-disabled',
-    undefined,
     ({ sh }) =>
       sh(
         'molly',
@@ -318,25 +277,21 @@ const provoked: readonly (readonly [string, string, number | undefined, (world: 
   [
     'a fencing resource was removed',
     'fencing-resource-missing',
-    undefined,
     (world) => editCib(world, (cib) => cib.replace(/<primitive id="fence-frederick"[^]*?<\/primitive>/, '')),
   ],
   [
     'a fencing resource has another address',
     'fencing-parameters-differ',
-    undefined,
     (world) => editCib(world, (cib) => cib.replace('value="225.0.0.12"', 'value="225.0.0.99"')),
   ],
   [
     'a fencing resource runs on the node that it fences',
     'fencing-on-itself',
-    undefined,
     (world) => editCib(world, (cib) => cib.replaceAll('score="-INFINITY"', 'score="0"')),
   ],
   [
     'neither node waits',
     'no-delay',
-    12,
     async ({ sh }) => {
       const cib = (await sh('molly', 'cibadmin -Q')).stdout;
       for (const [, id, set] of cib.matchAll(/<nvpair id="((fence-\w+-instance_attributes)-pcmk_delay_base)"/g)) {
@@ -353,7 +308,6 @@ const provoked: readonly (readonly [string, string, number | undefined, (world: 
   [
     'the cluster waits less than the agent takes',
     'time-out-too-short',
-    12,
     async ({ sh }) => {
       await sh(
         'molly',
@@ -365,12 +319,11 @@ const provoked: readonly (readonly [string, string, number | undefined, (world: 
   ],
 ];
 
-test.each(provoked)('%s: %s', async (_, name, number, provoke) => {
+test.each(provoked)('%s: %s', async (_, name, provoke) => {
   const world = await labThatIsUp();
   await provoke(world);
-  const { cause, findings, number: found } = await doctor(world);
+  const { cause, findings } = await doctor(world);
   expect(cause, told(findings)).toBe(name);
-  expect(found).toBe(number);
 });
 
 test('a healthy lab: all layers work', async () => {

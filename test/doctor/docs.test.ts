@@ -8,7 +8,7 @@ test('docs/doctor.md lists every cause that doctor can name, and no other', () =
     .filter((text) => text.includes("/check.ts'"));
   const named = sources.flatMap((text) => [
     ...text.matchAll(
-      /\bname: (?:\w+ \? )?'([\w-]+)'(?: : '([\w-]+)')?(?=,?\s*(?:\}|number|says|cure))|\bbecause\(\s*'([\w-]+)'/g,
+      /\bname: (?:\w+ \? )?'([\w-]+)'(?: : '([\w-]+)')?(?=,?\s*(?:\}|says|cure))|\bbecause\(\s*'([\w-]+)'/g,
     ),
   ]);
   const names = new Set(named.flatMap(([, ...found]) => found.filter((name) => name !== undefined)));

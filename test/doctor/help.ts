@@ -50,7 +50,7 @@ export async function doctor(
 ) {
   const findings = await findingsOf({ lab, hosts: staged(hosts as unknown as Hosts, stage) });
   const diagnosis = diagnose(findings);
-  return { findings, diagnosis, cause: diagnosis.cause?.name, number: diagnosis.cause?.number };
+  return { findings, diagnosis, cause: diagnosis.cause?.name };
 }
 
 export const stateOf = (findings: readonly Finding[], layer: string) =>

@@ -26,11 +26,11 @@ Operation failed
 const request = 'Request 0 seqno 4711 domain frederick\nPlain TCP request\n';
 
 /** What the client printed, its exit code, what fence_virtd logged meanwhile, what else is known; the cause. */
-const table: readonly (readonly [string, Partial<Attempt>, string | undefined, number?])[] = [
+const table: readonly (readonly [string, Partial<Attempt>, string | undefined])[] = [
   ['all holds', { output: passed, code: 1, log: request }, undefined],
   ['all holds, a daemon that does not tell', { output: passed, code: 1, log: undefined }, undefined],
   ['an answer from elsewhere', { output: passed, code: 1, log: '' }, 'another-host-answers'],
-  ['1: dom0 hears nothing, and has a firewall', { output: timedOut, log: '', onHost: 'firewall' }, 'host-firewall', 1],
+  ['dom0 hears nothing, and has a firewall', { output: timedOut, log: '', onHost: 'firewall' }, 'host-firewall'],
   [
     'a guest that does not let its requests out',
     {
@@ -48,58 +48,47 @@ const table: readonly (readonly [string, Partial<Attempt>, string | undefined, n
       onHost: 'lost',
     },
     'request-lost',
-    10,
   ],
-  ['2: dom0 hears, and is not let in', { output: timedOut, log: `${request}Failed to call back` }, 'guest-firewall', 2],
-  ['2: dom0 hears, and is still connecting', { output: timedOut, log: request }, 'guest-firewall', 2],
+  ['dom0 hears, and is not let in', { output: timedOut, log: `${request}Failed to call back` }, 'guest-firewall'],
+  ['dom0 hears, and is still connecting', { output: timedOut, log: request }, 'guest-firewall'],
   [
-    '3: dom0 hears, and has no route',
+    'dom0 hears, and has no route',
     { output: timedOut, log: `${request}connect: Network is unreachable\nFailed to call back` },
     'no-route',
-    3,
   ],
   [
-    '4: another key',
+    'another key',
     { output: timedOut, log: 'Hash mismatch:\nPKT = 00\nEXP = 11\nKey mismatch; dropping packet' },
     'keys-differ',
-    4,
   ],
   [
-    '5: no key, without -k',
+    'no key, without -k',
     {
       output: `Could not read /etc/cluster/fence_xvm.key; trying without authentication\n${timedOut}`,
       log: 'Hash type not strong enough (0 < 2)',
     },
     'key-missing-in-guest',
-    5,
   ],
-  ['5: no key, with -k', { output: "Invalid key file: '/k'\nusage: fence_xvm [args]\n" }, 'key-missing-in-guest', 5],
+  ['no key, with -k', { output: "Invalid key file: '/k'\nusage: fence_xvm [args]\n" }, 'key-missing-in-guest'],
   [
-    '5: told by the daemon alone',
+    'told by the daemon alone',
     { output: timedOut, log: 'Hash type not strong enough (0 < 2)' },
     'key-missing-in-guest',
-    5,
   ],
   ['no client in the guest', { output: 'sh: 1: fence_xvm: not found\n', code: 127 }, 'fence_xvm-missing'],
   ['a client that crashed', { output: 'Segmentation fault\n', code: 139 }, 'fence_xvm-missing'],
-  ['10: a weaker hash', { output: timedOut, log: 'Hash type not strong enough (1 < 2)' }, 'hash-differs', 10],
+  ['a weaker hash', { output: timedOut, log: 'Hash type not strong enough (1 < 2)' }, 'hash-differs'],
   [
-    '10: another challenge (-C sha1)',
+    'another challenge (-C sha1)',
     {
       output: `${sent}Issuing TCP challenge\nHash mismatch:\nInvalid response to challenge\nOperation failed\n`,
       log: request,
     },
     'hash-differs',
-    10,
   ],
-  [
-    '10: no challenge (-C none)',
-    { output: `${sent}Unknown response (-1)\n`, code: 255, log: request },
-    'hash-differs',
-    10,
-  ],
-  ['10: another address family', { output: timedOut, log: 'Ignoring 192.168.77.11: wrong family' }, 'wrong-family', 10],
-  ['10: lost on the way', { output: timedOut, log: '', onHost: 'lost' }, 'request-lost', 10],
+  ['no challenge (-C none)', { output: `${sent}Unknown response (-1)\n`, code: 255, log: request }, 'hash-differs'],
+  ['another address family', { output: timedOut, log: 'Ignoring 192.168.77.11: wrong family' }, 'wrong-family'],
+  ['lost on the way', { output: timedOut, log: '', onHost: 'lost' }, 'request-lost'],
   ['a daemon that does not read', { output: timedOut, log: '', onHost: 'waits' }, 'fence_virtd-deaf'],
   [
     'a guest without an address',
@@ -120,12 +109,11 @@ const table: readonly (readonly [string, Partial<Attempt>, string | undefined, n
   ['an answer that is none', { output: passed.replace('Operation failed\n', ''), code: 0, log: request }, 'no-answer'],
 ];
 
-const rows = table.map(([title, tried, name, number]) => ({ title, tried, name, number }));
+const rows = table.map(([title, tried, name]) => ({ title, tried, name }));
 
-test.each(rows)('$title', ({ tried, name, number }) => {
+test.each(rows)('$title', ({ tried, name }) => {
   const cause = causeOf(daemon, onHost(lab), { from, at, output: '', code: 1, log: '', ...tried });
   expect(cause?.name).toBe(name);
-  expect(cause?.number).toBe(number);
 });
 
 test('the first broken layer is the cause; without any, only a path that holds is health', () => {

@@ -246,7 +246,6 @@ test('dom0 sends what is for a guest elsewhere', async () => {
   const way = (says: string) => doctor(world, { dom0: { says: { 'ip route get': says } } });
   expect(await way('192.168.77.12 via 10.0.2.2 dev eth0 src 10.0.2.15 uid 0 \n    cache \n')).toMatchObject({
     cause: 'no-route',
-    number: 3,
   });
   const refused = { code: 2, stderr: 'RTNETLINK answers: Invalid argument\n' };
   const shown = '192.168.77.0/24 dev xenbr0 proto kernel scope link src 192.168.77.1 \nblackhole 192.168.77.12 \n';

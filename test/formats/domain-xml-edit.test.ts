@@ -237,11 +237,13 @@ describe('refuses', () => {
 });
 
 describe('the mark of lab', () => {
-  const mark = { lab: 'lolcats', guest: 'molly' };
+  const mark = { lab: 'lolcats', guest: 'molly', uuid: readDomainXml(running).uuid, given: 'vcpus=1' };
+  const attributes = `lab='lolcats' guest='molly' uuid='${mark.uuid}' given='vcpus=1'`;
+  const element = `<lab:guest xmlns:lab='urn:cluster-lab' ${attributes}/>`;
 
   test('counts only in the domain with its name and its uuid, because virt-clone copies it', () => {
     const { name, uuid } = readDomainXml(running);
-    const marked = withLabMark(running, { lab: 'lolcats', guest: name, uuid });
+    const marked = withLabMark(running, { ...mark, guest: name, uuid });
     expect(readDomainXml(marked).mark?.lab).toBe('lolcats');
     expect(readDomainXml(marked.replace(/<name>[^<]+/, '<name>keepme')).mark).toBeUndefined();
     expect(readDomainXml(marked.replace(/<uuid>[^<]/, '<uuid>0')).mark).toBeUndefined();
@@ -250,22 +252,20 @@ describe('the mark of lab', () => {
   test('is added to other metadata', () => {
     const marked = withLabMark(running, mark);
     expect(readDomainXml(marked.replace('<name>Default', '<name>molly')).mark).toEqual(mark);
-    expect(difference(running, marked)).toMatchInlineSnapshot(
-      `"+    <lab:guest xmlns:lab='urn:cluster-lab' lab='lolcats' guest='molly'/>"`,
-    );
+    expect(difference(running, marked)).toBe(`+    ${element}`);
     expect(withLabMark(marked, mark)).toBe(marked);
   });
 
   test('replaces an old mark', () => {
     const marked = withLabMark(running, mark);
-    expect(withLabMark(withLabMark(running, { lab: 'old', guest: 'frederick' }), mark)).toBe(marked);
+    expect(withLabMark(withLabMark(running, { ...mark, lab: 'old', guest: 'frederick' }), mark)).toBe(marked);
   });
 
   test.each(['', '\n  <metadata/>'])('makes <metadata> if it is missing or empty: %j', (metadata) => {
     expect(withLabMark(`<domain>\n  <name>a</name>${metadata}\n</domain>`, mark)).toBe(`<domain>
   <name>a</name>
   <metadata>
-    <lab:guest xmlns:lab='urn:cluster-lab' lab='lolcats' guest='molly'/>
+    ${element}
   </metadata>
 </domain>`);
   });

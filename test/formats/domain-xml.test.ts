@@ -8,7 +8,8 @@ const dumped = `<domain type='xen'>
   <name>molly</name>
   <uuid>8d1a8210-69de-4c55-8cf8-deb2356fc7b2</uuid>
   <metadata>
-    <lab:guest xmlns:lab="urn:cluster-lab" lab="lolcats" guest="molly"/>
+    <lab:guest xmlns:lab="urn:cluster-lab" lab="lolcats" guest="molly"
+      uuid="8d1a8210-69de-4c55-8cf8-deb2356fc7b2" given="vcpus=1"/>
   </metadata>
   <memory unit='KiB'>524288</memory>
   <currentMemory unit='KiB'>262144</currentMemory>
@@ -64,7 +65,7 @@ describe('reading', () => {
         { path: '/guests/quorum.dsk', device: 'xvdb' },
       ],
       interfaces: [{ mac: '00:16:3e:00:cf:fe', bridge: 'xenbr0' }],
-      mark: { lab: 'lolcats', guest: 'molly' },
+      mark: { lab: 'lolcats', guest: 'molly', uuid: '8d1a8210-69de-4c55-8cf8-deb2356fc7b2', given: 'vcpus=1' },
     });
   });
 

@@ -18,6 +18,12 @@ test('a mark without a seal vouches for nothing; a text without a mark has none,
   expect(withSeal('port = 1229\n')).toBe('port = 1229\n');
 });
 
+test('on a host, a seal counts only at the path that it names', () => {
+  expect(readMark(withSeal(text, '/etc/a'), '/etc/a')).toEqual({ lab: 'lolcats', intact: true });
+  expect(readMark(withSeal(text, '/etc/a'), '/etc/b')).toBeUndefined();
+  expect(readMark(withSeal(text), '/etc/a')).toBeUndefined();
+});
+
 test.each(['a--b', '---', '-', 'a-b', '_'])('the lab %s in XML, whose comments hold no two hyphens', (lab) => {
   const xml = withSeal(`<?xml version="1.0"?>\n<!-- ${markWords(lab)} -->\n<cluster/>\n`);
   expect(xml.slice(xml.indexOf('<!--') + 4, xml.indexOf('-->'))).not.toContain('--');

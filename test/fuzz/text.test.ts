@@ -135,7 +135,7 @@ const parsers: Readonly<Record<string, readonly [readonly string[], (text: strin
         { path: '/c', device: 'xvda', readOnly: true },
       ];
       const wanted = { name: 'b', memory: 5, disks, vifs: [{ bridge: 'b' }, {}] };
-      const edited = editDomainXml(withLabMark(text, { lab: 'l', guest: 'b' }), wanted, 'f');
+      const edited = editDomainXml(withLabMark(text, { lab: 'l', guest: 'b', uuid: 'any', given: '' }), wanted, 'f');
       expect(editDomainXml(edited, wanted, 'f')).toBe(edited);
     },
   ],

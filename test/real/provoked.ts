@@ -9,7 +9,7 @@ interface Said {
   readonly saw?: string;
   readonly holds?: boolean;
   readonly says?: string;
-  readonly cause: { name: string; number?: number; says: string; cure: { command: string; where?: string } } | null;
+  readonly cause: { name: string; says: string; cure: { command: string; where?: string } } | null;
 }
 
 const doctor = (of: string, ...options: readonly string[]) =>
@@ -86,8 +86,7 @@ async function namedAndHealed(row: Provocation): Promise<void> {
     const last = fixed ? run : await doctor(file);
     expect(diagnoses(last).at(-1), told(last)).toMatchObject({ holds: true, says: 'all layers work', cause: null });
     const { cause, says } = before ?? {};
-    const number = cause?.number === undefined ? '' : ` (${cause.number})`;
-    process.stdout.write(`  ${row.by}: ${cause?.name}${number}: ${says}; ${row.heals}; ${run.seconds.toFixed(0)} s\n`);
+    process.stdout.write(`  ${row.by}: ${cause?.name}: ${says}; ${row.heals}; ${run.seconds.toFixed(0)} s\n`);
   } finally {
     if (!undone) await row.undo();
   }

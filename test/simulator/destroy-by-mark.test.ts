@@ -19,7 +19,7 @@ test('lab destroy removes what carries the mark of the lab, although lab.yaml ha
   expect((await sh('dom0', 'systemctl is-active fence_virtd@lolcats')).stdout).toBe('active\n');
   // A fence device that lab.yaml once had.
   const unit = '/etc/systemd/system/lab-ipmi-lolcats.service';
-  writeFileSync(at('dom0', unit), withSeal(`${markLine('lolcats')}\n[Service]\n`));
+  writeFileSync(at('dom0', unit), withSeal(`${markLine('lolcats')}\n[Service]\n`, unit));
 
   expect((await course(hosts, [destroy(readLab(yaml, 'lab.yaml'))])).failed).toEqual([]);
 

@@ -107,9 +107,3 @@ test('a running guest needs a restart for another bridge, and lab up says so', a
 
   expect(failed).toContainEqual(expect.stringContaining('it needs a restart for bridges=br1'));
 });
-
-test('lab up makes no claims about a value that an older lab did not record', async () => {
-  const { read, up } = await editedLab([[' vcpus=1 ', ' ']]);
-  expect(await up()).toEqual([]);
-  expect(await read()).toContain(' vcpus=1 ');
-});

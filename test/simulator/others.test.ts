@@ -20,14 +20,15 @@ const old = documentLab();
 async function put({ at, sh }: TestWorld, path: string, text: string, owner?: string) {
   mkdirSync(dirname(at('dom0', path)), { recursive: true });
   writeFileSync(at('dom0', path), text);
-  if (owner !== undefined) await sh('dom0', `setfattr -n user.cluster-lab -v ${owner} ${path}`);
+  if (owner !== undefined) await sh('dom0', `setfattr -n user.cluster-lab -v ${path}:${owner} ${path}`);
 }
 
 const conf = (world: TestWorld) => readFileSync(world.at('dom0', 'etc/fence_virt.conf'), 'utf8');
 const tools = 'apt-get install --yes attr fence-virt fence-virtd mmdebstrap';
 const domain = (name: string, more = '') =>
   `<domain type='xen'><name>${name}</name><uuid>6a1b6f0c-0000-4000-8000-00000000000a</uuid>${more}<memory unit='MiB'>128</memory><vcpu>1</vcpu><os><type arch='x86_64' machine='xenpv'>linux</type></os><devices><interface type='bridge'><mac address='00:16:3e:77:00:01'/><source bridge='xenbr0'/></interface></devices></domain>`;
-const dogs = "<metadata><lab:guest xmlns:lab='urn:cluster-lab' lab='dogs' guest='molly'/></metadata>";
+const dogs =
+  "<metadata><lab:guest xmlns:lab='urn:cluster-lab' lab='dogs' guest='molly' uuid='6a1b6f0c-0000-4000-8000-00000000000a' given=''/></metadata>";
 const name = (world: TestWorld, text: string) => world.sh('dom0', 'virsh -c xen:///system define /dev/stdin', text);
 
 /** Starts a domain of somebody else with xl. */
@@ -263,13 +264,16 @@ describe('a file of ours', () => {
   const at7 = recipes(lab).filter(({ id }) => id === '7');
   const configuration = at7.map((chapter) => ({ ...chapter, nodes: chapter.nodes.slice(0, 1) }));
 
-  test('of an older version is written again; one that was edited by hand is asked about, and a copy stays', async () => {
+  test('of another lab.yaml is written again; one that was edited by hand is asked about, and a copy stays', async () => {
     const world = await worldOf(lab);
     const stock = conf(world);
     expect((await course(world.hosts, configuration)).failed).toEqual([]);
     expect(readFileSync(world.at('dom0', 'etc/fence_virt.conf.before-lab'), 'utf8')).toBe(stock);
     const written = conf(world);
-    writeFileSync(world.at('dom0', 'etc/fence_virt.conf'), withSeal(written.replace('1229', '1230')));
+    writeFileSync(
+      world.at('dom0', 'etc/fence_virt.conf'),
+      withSeal(written.replace('1229', '1230'), '/etc/fence_virt.conf'),
+    );
     expect((await course(world.hosts, configuration)).failed).toEqual([]);
     expect(conf(world)).toBe(written);
 

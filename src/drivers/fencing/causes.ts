@@ -90,7 +90,7 @@ function logCause(lab: LabOnHost, from: Guest, log: string): Cause | undefined {
   if (/Key mismatch; dropping packet|Hash mismatch/.test(log)) return keysDiffer(lab, from);
   if (log.includes('wrong family')) {
     const says = 'requests come in another address family than the daemon listens to';
-    return { name: 'wrong-family', number: 10, says, cure: configuredAgain };
+    return { name: 'wrong-family', says, cure: configuredAgain };
   }
   if (log.includes('Network is unreachable'))
     return noRoute(lab, from, `${lab.host.name} has no route to ${from.address}`);
@@ -109,7 +109,6 @@ function unheard(daemon: Daemon, lab: LabOnHost, { from, onHost }: Attempt): Cau
   if (onHost === 'firewall') return hostBlocks(lab);
   return {
     name: 'request-lost',
-    number: 10,
     says: `fencing requests of ${from.name} do not reach ${daemon.name}, and the firewall of ${lab.host.name} dropped nothing`,
     cure: {
       says: 'watch for the packets while lab fence-test runs',
@@ -134,7 +133,7 @@ export const deniedCause = ({ name }: Guest): Cause => ({
   cure: configuredAgain,
 });
 
-const hashCause = (says: string): Cause => ({ name: 'hash-differs', number: 10, says, cure: configuredAgain });
+const hashCause = (says: string): Cause => ({ name: 'hash-differs', says, cure: configuredAgain });
 
 export const noAnswer: Cause = {
   name: 'no-answer',

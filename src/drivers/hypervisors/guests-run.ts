@@ -29,7 +29,7 @@ function causeOf({ argv }: Tool, guest: Guest, state: string | undefined): Cause
   const { name, host: where } = guest;
   if (state === undefined) {
     const says = `${where} has no domain ${name}`;
-    return { name: 'guest-not-defined', number: 9, says, cure: { says: 'create it', command: 'lab up' } };
+    return { name: 'guest-not-defined', says, cure: { says: 'create it', command: 'lab up' } };
   }
   const cureBy = (verb: Verb) => ({ ...commandCure(`${verb} it`, where, argv(verb, guest)), until: 'addresses' });
   if (state === 'paused') return { name: 'guest-paused', says: `${name} is paused`, cure: cureBy('resume') };

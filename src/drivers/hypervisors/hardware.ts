@@ -35,7 +35,7 @@ const valuesIn = (given: string) => new Map(given.split(' ').map((value) => valu
 
 /**
  * The values that have changed in lab.yaml since lab set up the domain.
- * @param given the text of `givenTo` from that time. A value that it lacks counts as unchanged, because an older version of lab may have written it
+ * @param given the text of `givenTo` from that time. A value that it lacks, such as a new disk, is not in the result
  */
 export function changedSince(given: string, lab: Lab, guest: Guest): ReadonlyMap<string, string> {
   const before = valuesIn(given);
@@ -49,19 +49,18 @@ export function changedSince(given: string, lab: Lab, guest: Guest): ReadonlyMap
 export function exchangedDisk(lab: Lab, guest: Guest, found: DomainFacts | undefined) {
   // Without this lab's mark, the domain is one that lab is about to adopt. It has other disks from the start.
   if (found?.mark?.lab !== lab.name) return undefined;
-  const before = valuesIn(found.mark.given ?? givenTo(lab, guest));
+  const before = valuesIn(found.mark.given);
   return found.disks.find(({ device, path }) => before.has(device) && before.get(device) !== path);
 }
 
 /**
  * The values to set in a domain that lab made. lab always sets the uuid and the network cards, because it could not use the guest without
  * them. Everything else changes only if it changed in lab.yaml, so people may change it in libvirt.
+ * @param given the text of `givenTo` in the mark of the domain
  * @throws Foreign if somebody has added a disk with a device name that lab.yaml now gives to a new disk
  */
-export function changedHardware(lab: Lab, guest: Guest, found: DomainFacts): Hardware {
+export function changedHardware(lab: Lab, guest: Guest, found: DomainFacts, given: string): Hardware {
   const { memory, maxmem, vcpus, disks, ...alwaysSet } = hardwareOf(lab, guest);
-  // Without a record in the mark, lab assumes the present values of lab.yaml. Then nothing counts as changed.
-  const given = found.mark?.given ?? givenTo(lab, guest);
   const [before, changed] = [valuesIn(given), changedSince(given, lab, guest)];
   const wanted = disks.filter(({ device, path }) => {
     const present = found.disks.find((disk) => disk.device === device);
@@ -84,7 +83,7 @@ export function changedHardware(lab: Lab, guest: Guest, found: DomainFacts): Har
     surplus: {
       disks: gone.map(({ device }) => device),
       // How many cards lab.yaml has lost. Negative if it has more now, which counts as 0.
-      cards: Number(before.get('cards') ?? alwaysSet.vifs.length) - alwaysSet.vifs.length,
+      cards: Number(before.get('cards')) - alwaysSet.vifs.length,
     },
   };
 }

@@ -131,7 +131,7 @@ export const delaysAndTimeOuts = (lab: LabOnHost, agents: readonly FenceAgent[])
     if (lab.guests.length === 2 && areEqual) {
       const says =
         'two nodes that lose each other would fence each other at the same moment, because neither waits longer';
-      return broken(saw, { name: 'no-delay', number: 12, says, cure: configureIt });
+      return broken(saw, { name: 'no-delay', says, cure: configureIt });
     }
     // Without the property, Pacemaker waits 60 s.
     const clusterTimeout = seconds(property(values, 'stonith-timeout') ?? '60s');
@@ -140,5 +140,5 @@ export const delaysAndTimeOuts = (lab: LabOnHost, agents: readonly FenceAgent[])
     if (longest < clusterTimeout) return holds(times, 'one node survives a split');
     const says = `the cluster waits ${clusterTimeout} s for a fencing (stonith-timeout), but ${agents.map(({ name }) => name).join(' and ')} with the delay may take ${longest} s`;
     const cure = set(lab, 'stonith-timeout', `${longest * 3}s`);
-    return broken(times, { name: 'time-out-too-short', number: 12, says, cure });
+    return broken(times, { name: 'time-out-too-short', says, cure });
   });

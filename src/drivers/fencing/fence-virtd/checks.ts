@@ -38,18 +38,18 @@ const virtdConfigured = (lab: LabOnHost): Check =>
     return holds(`multicast ${fencing.address}:${fencing.port} on ${network.bridge}`, `as ${name} uses it`);
   });
 
-/** The cause for each setting that can be wrong. `number` is its number in docs/doctor.md. */
+/** The cause for each setting that can be wrong. */
 const causes = {
   listener: { name: 'other-listener' },
-  backend: { name: 'other-backend', number: 8 },
-  uri: { name: 'wrong-uri', number: 8 },
-  interface: { name: 'listens-elsewhere', number: 6 },
+  backend: { name: 'other-backend' },
+  uri: { name: 'wrong-uri' },
+  interface: { name: 'listens-elsewhere' },
   address: { name: 'address-differs' },
   port: { name: 'port-differs' },
-  family: { name: 'wrong-family', number: 10 },
+  family: { name: 'wrong-family' },
   key_file: { name: 'key-path-differs' },
-  hash: { name: 'hash-differs', number: 10 },
-  auth: { name: 'hash-differs', number: 10 },
+  hash: { name: 'hash-differs' },
+  auth: { name: 'hash-differs' },
 };
 
 /** The first difference between fence_virt.conf and lab.yaml. */
@@ -100,7 +100,6 @@ const stoppedCause = (lab: LabOnHost): Cause => ({
 
 const deniedBySelinux = ({ host }: LabOnHost): Cause => ({
   name: 'selinux',
-  number: 11,
   says: 'SELinux does not let fence_virtd read its files',
   cure: {
     says: 'restore their labels',
@@ -118,7 +117,7 @@ function causeOfDeath(lab: LabOnHost, log: string, hasKey: boolean): Cause {
   if (/Could not connect to any hypervisors|Backend plugin libvirt failed/.test(log)) {
     // `lab doctor` has checked libvirt before, so libvirt answers now.
     const says = 'fence_virtd exited because libvirt did not answer; libvirt answers now';
-    return { name: 'hypervisor-not-found', number: 8, says, cure: again(lab) };
+    return { name: 'hypervisor-not-found', says, cure: again(lab) };
   }
   return { ...stoppedCause(lab), name: 'fence_virtd-fails', says: `fence_virtd exited: see journalctl -u ${unit}` };
 }

@@ -79,7 +79,6 @@ export const fenceVirtd: FencingDriver = {
 
 const notListed = (guest: string) => ({
   name: 'not-listed',
-  number: 9,
   says: `fence_virtd does not know that ${guest} runs`,
   cure: chaptersAgain('define and start the guests in libvirt', '6', '7'),
 });

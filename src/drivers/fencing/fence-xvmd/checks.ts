@@ -19,5 +19,5 @@ const daemonRuns = (lab: LabOnHost): Check =>
       route.length > 0
         ? `the route to ${lab.fencing.address} does not lead to the guests, so fence_xvmd listens on another card`
         : `fence_xvmd was not started as ${wanted.join(' ')}`;
-    return broken(found.line, { name: 'listens-elsewhere', number: 6, says, cure: again });
+    return broken(found.line, { name: 'listens-elsewhere', says, cure: again });
   });

@@ -37,7 +37,6 @@ const libvirtAnswers = (lab: LabOnHost, libvirt: Libvirt, driver: string): Check
       const install = `apt-get install ${driver} && systemctl restart libvirtd`;
       return broken(saw.replace('failed to connect to the hypervisor', `no driver for ${libvirt.uri}`), {
         name: 'libvirt-driver-missing',
-        number: 8,
         says: `libvirt on ${where} has no driver for ${libvirt.uri}`,
         cure: { says: 'install the driver, and start libvirtd again', command: install, where },
       });
@@ -57,7 +56,6 @@ async function specialCauses(host: Reader, libvirt: Libvirt, { cards }: Tool) {
       const restart = `lab ssh ${name} -- poweroff; lab up --only 6`;
       return {
         name: 'made-by-xl',
-        number: 9,
         says: `${name} was started with xl create, so libvirt and fence_virtd do not see it`,
         cure: { says: 'shut it down, then define and start it in libvirt', command: restart },
       };
@@ -66,7 +64,6 @@ async function specialCauses(host: Reader, libvirt: Libvirt, { cards }: Tool) {
     if (found === uuid) return undefined;
     return {
       name: 'uuid-differs',
-      number: 9,
       says: `the domain ${name} has the uuid ${found}, and lab.yaml says ${uuid}`,
       cure: { says: 'define the domain again while it is off', command: 'lab down && lab up' },
     };

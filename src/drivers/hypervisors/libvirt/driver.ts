@@ -88,7 +88,8 @@ export function libvirtDriver(libvirt: Libvirt, { freeMemory, refuseUnknown, clu
     if (current === undefined) return [define(wanted)];
     if (current.mark?.lab === lab.name) {
       const { xml } = current;
-      const edited = withLabMark(editDomainXml(xml, changedHardware(lab, guest, current), name), mark);
+      const hardware = changedHardware(lab, guest, current, current.mark.given);
+      const edited = withLabMark(editDomainXml(xml, hardware, name), mark);
       const changedLines = edited.split('\n').filter((line) => !xml.includes(line));
       return edited === xml ? [] : [define(edited, `change ${changedLines.map((line) => line.trim()).join(' ')}`)];
     }
