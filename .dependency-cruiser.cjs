@@ -18,8 +18,8 @@ const rooms = {
 
 const inside = (room) => `^${room}/`;
 
-/** Everybody may quote commands, because hints have words of guests. */
-const forAll = '^src/hosts/quote\\.ts$';
+/** Everybody may quote commands, because hints have words of guests. Everybody may name a chapter in a hint. */
+const forAll = '^(src/hosts/quote|recipes/ids)\\.ts$';
 
 module.exports = {
   forbidden: [

@@ -6,7 +6,6 @@ import { endFaults } from '../src/faults/begun.ts';
 import { markLine } from '../src/formats/seal.ts';
 import { type Change, command, file, textOf } from '../src/model/change.ts';
 import { Refused } from '../src/model/errors.ts';
-import { clusterAtRest } from './more/cluster-at-rest.ts';
 import type { Chapter, Readers, Node, Step } from '../src/model/step.ts';
 import { isDevice, type Lab, type LabOnHost, type Network } from '../src/lab/lab.ts';
 import { linesWith } from '../src/lab/line.ts';
@@ -17,77 +16,113 @@ import { linksAttached, sshToOthers } from '../src/steps/hosts-together.ts';
 import { directoryOf } from '../src/steps/marks.ts';
 import { ownFile } from '../src/steps/own-file.ts';
 import type { Package } from '../src/steps/package-names.ts';
-import { placesOn, requirement, step } from '../src/steps/step.ts';
+import { type Placed, requirement, step } from '../src/steps/step.ts';
+import { Recipe } from '../src/steps/recipe.ts';
+import { chapterIds, endOfFaults } from './ids.ts';
+import { clusterAtRest } from './more/cluster-at-rest.ts';
 
+/** The packages that each host needs for this lab. */
 export function hostTools(lab: Lab): readonly Package[] {
   return [...driversFor(lab).hypervisor.packages(lab), ...driversFor(lab).fencing.packages];
 }
 
 /** Checks that the host can run this lab. The checks come from the warnings in the cookbook. */
 export function beforeYouBegin(lab: LabOnHost, sandbox: readonly Node[]): Chapter {
-  const { hypervisor, fencing, cluster } = driversFor(lab);
+  const { hypervisor } = driversFor(lab);
   const on = lab.host.name;
-  const place = placesOn('0', on);
+  const recipe = new Recipe(chapterIds.beforeYouBegin, 'Before you begin');
+
   // End the faults of `lab fault` first, because they would falsify the checks.
-  const faults = endFaults(lab, sandbox);
-  const fenced = clusterAtRest(lab, [faults]);
-  const ready = hypervisor.ready(lab, [faults, ...fenced]);
-  const paths = devicesOn(lab);
-  const devices = requirement(place('devices', `Check the block devices ${paths.join(', ')}`, [ready]), (readers) =>
-    missingDevices(readers, paths),
-  );
+  const faults = recipe.add(endFaults({ id: endOfFaults, on, after: sandbox }, lab));
+  const fenced = recipe.addOn(on, '0.fenced', [faults], clusterAtRest(lab));
 
-  const { state: path, lab: copyPath } = hostPaths(lab);
-  const state = step(place('state', 'Make a private directory for the lab', [ready]), (readers) =>
-    privateDirectory(readers, path),
-  );
-  const claims = claimed(
-    place('claims', 'Reserve names, addresses and files for this lab', [state]),
-    lab,
-    fencing.claims(lab),
-  );
-  const copy = ownFile(place('lab', `Copy lab.yaml to ${on}, for lab destroy`, [state]), lab, {
-    path: copyPath,
-    mode: 0o600,
-    // The mark is the first line. So a byte order mark of lab.yaml would be in the middle of the text, and lab removes it.
-    text: `${markLine(lab.name)}\n${lab.source.replace(/^\uFEFF/, '').replace(/\n?$/, '\n')}`,
-  });
-  const members = requirement(place('members', 'Check that guests can join and leave', [ready]), async (readers) =>
-    cluster.changeable?.(readers, nodesOnly(lab), hypervisor),
-  );
-  const { guests, existing, leaving } = lab;
-  // Only an existing cluster must be able to take in new guests, or to let guests go.
-  const memberChecks = leaving.length > 0 || (existing.length > 0 && existing.length < guests.length) ? [members] : [];
-  const tools = hypervisor.tools(place('packages', `Install the tools of ${on}`, [ready]), hostTools(lab), lab);
+  // Check that the host can run guests with this hypervisor: 0.dom0 for Xen, 0.host for KVM.
+  const ready = recipe.add(hypervisor.ready.how({ id: `0.${hypervisor.ready.name}`, on, after: [faults, ...fenced] }));
 
-  const bridgeStep = (network: Network) => {
+  const devices = devicesOn(lab);
+  if (devices.length > 0) {
+    const placed = { id: '0.devices', title: `Check the block devices ${devices.join(', ')}`, on, after: [ready] };
+    recipe.add(requirement(placed, (readers) => missingDevices(readers, devices)));
+  }
+
+  const claims = addLabDirectory(recipe, lab, ready);
+  addMembersCheck(recipe, lab, ready);
+
+  // On hosts that lab made, install libvirt and the fencing daemon. On other hosts, name what is missing.
+  const packages = { id: '0.packages', title: `Install the tools of ${on}`, on, after: [ready] };
+  const tools = recipe.add(hypervisor.tools(packages, hostTools(lab), lab));
+
+  addNetworks(recipe, lab, { faults, ready, claims, tools });
+
+  // "Never mix domU and dom0 nodes in the same cluster."
+  const separate = { id: '0.separate', title: `Check that ${on} is not in the guests’ cluster`, on, after: [ready] };
+  recipe.add(requirement(separate, (readers) => mixedCluster(readers, lab)));
+
+  const budget = { id: '0.budget', title: 'Check memory and disk space', on, after: [ready, tools] };
+  recipe.add(requirement(budget, (readers) => overBudget(readers, lab)));
+
+  return recipe.chapter;
+}
+
+/** Adds the steps for lab's own directory on the host. @returns the step that reserves what the lab occupies */
+function addLabDirectory(recipe: Recipe, lab: LabOnHost, ready: Step): Step {
+  const on = lab.host.name;
+  const paths = hostPaths(lab);
+
+  const directory = { id: '0.state', title: 'Make a private directory for the lab', on, after: [ready] };
+  const state = recipe.add(step(directory, (readers) => privateDirectory(readers, paths.state)));
+
+  const reserve = { id: '0.claims', title: 'Reserve names, addresses and files for this lab', on, after: [state] };
+  const claims = recipe.add(claimed(reserve, lab, driversFor(lab).fencing.claims(lab)));
+
+  // The mark is the first line. So lab removes a byte order mark of lab.yaml, which would be in the middle of the text.
+  const text = `${markLine(lab.name)}\n${lab.source.replace(/^\uFEFF/, '').replace(/\n?$/, '\n')}`;
+  const copy = { id: '0.lab', title: `Copy lab.yaml to ${on}, for lab destroy`, on, after: [state] };
+  recipe.add(ownFile(copy, lab, { path: paths.lab, mode: 0o600, text }));
+
+  return claims;
+}
+
+/** Adds the check that an existing cluster can take in new guests, or let guests go. */
+function addMembersCheck(recipe: Recipe, lab: LabOnHost, ready: Step): void {
+  const { hypervisor, cluster } = driversFor(lab);
+  const { guests, existing, leaving, host } = lab;
+  const hasNewGuests = existing.length > 0 && existing.length < guests.length;
+  if (leaving.length === 0 && !hasNewGuests) return;
+  const placed = { id: '0.members', title: 'Check that guests can join and leave', on: host.name, after: [ready] };
+  recipe.add(requirement(placed, async (readers) => cluster.changeable?.(readers, nodesOnly(lab), hypervisor)));
+}
+
+function addNetworks(recipe: Recipe, lab: LabOnHost, earlier: Record<'faults' | 'ready' | 'claims' | 'tools', Step>) {
+  const { faults, ready, claims, tools } = earlier;
+  const { hypervisor } = driversFor(lab);
+  const on = lab.host.name;
+  const bridgeStep = (id: string, network: Network) => {
     // lab makes no bridge on the hosts of the user.
     if (network.made && !lab.usersHosts && hypervisor.makeBridge)
-      return hypervisor.makeBridge(lab, network, [tools, claims]);
-    return requirement(place('bridge', `Check the bridge ${network.bridge}`, [ready]), async ({ host }) =>
+      return hypervisor.makeBridge({ id, on, after: [tools, claims] }, lab, network);
+    return requirement({ id, title: `Check the bridge ${network.bridge}`, on, after: [ready] }, async ({ host }) =>
       asBroken(await brokenBridge(host, lab, network)),
     );
   };
-  const bridge = withRepairs(lab, bridgeStep(lab.network));
-  const otherBridges = lab.networks.slice(1).map((other) => ({ ...bridgeStep(other), id: `0.bridge-${other.name}` }));
-  const multicast = multicastHeard(lab, [bridge, claims]);
-  const connectable = [faults, tools, bridge];
-  // lab connects the hosts that it made. The user's own hosts must be connected already.
-  const link = lab.usersHosts
-    ? sshToOthers(place('ssh', `Check that ${on} reaches the other hosts`, connectable), lab)
-    : linksAttached(place('links', `Connect ${lab.network.bridge} with the other hosts`, connectable), lab);
 
-  const separate = requirement(
-    place('separate', `Check that ${on} is not in the guests’ cluster`, [ready]),
-    (readers) => mixedCluster(readers, lab),
+  // "fence_xvmd was designed with Xen Bridged networking in mind."
+  //   $ virsh net-define  src/drivers/hypervisors/kvm/bridge.ts
+  const bridge = recipe.add(withRepairs(lab, bridgeStep('0.bridge', lab.network)));
+  for (const network of lab.networks.slice(1)) recipe.add(bridgeStep(`0.bridge-${network.name}`, network));
+
+  // Fencing requests are multicast packets, which today's bridges may drop.
+  const multicast = { id: '0.multicast', title: `Let multicast pass ${lab.network.bridge}`, on };
+  recipe.add(multicastHeard({ ...multicast, after: [bridge, claims] }, lab));
+
+  if (lab.hosts.length === 1) return;
+  // lab connects the hosts that it made. The user's own hosts must be connected already.
+  const after = [faults, tools, bridge];
+  recipe.add(
+    lab.usersHosts
+      ? sshToOthers({ id: '0.ssh', title: `Check that ${on} reaches the other hosts`, on, after }, lab)
+      : linksAttached({ id: '0.links', title: `Connect ${lab.network.bridge} with the other hosts`, on, after }, lab),
   );
-  const budget = requirement(place('budget', 'Check memory and disk space', [ready, tools]), (readers) =>
-    overBudget(readers, lab),
-  );
-  const checks = [faults, ...fenced, ready, ...(paths.length > 0 ? [devices] : [])];
-  const host = [...checks, state, claims, copy, ...memberChecks, tools];
-  const networks = [bridge, ...otherBridges, multicast, ...(lab.hosts.length > 1 ? [link] : [])];
-  return { id: '0', title: 'Before you begin', nodes: [...host, ...networks, separate, budget] };
 }
 
 async function privateDirectory({ host }: Readers, path: string): Promise<readonly Change[]> {
@@ -149,10 +184,9 @@ function withRepairs(lab: LabOnHost, bridge: Step): Step {
  * listens. lab disables snooping on a bridge that it makes. On other people's bridges it enables the querier, because
  * snooping may spare their network much traffic. Both settings end when the host reboots; `lab up` sets them again.
  */
-function multicastHeard(lab: LabOnHost, after: readonly Node[]): Step {
+function multicastHeard(placed: Placed, lab: LabOnHost): Step {
   const { bridge, made } = lab.network;
   const set = (...setting: string[]) => command(['ip', 'link', 'set', 'dev', bridge, 'type', 'bridge', ...setting]);
-  const placed = placesOn('0', lab.host.name)('multicast', `Let multicast pass ${bridge}`, after);
   return step(placed, async ({ host }) => {
     const files = ['snooping', 'querier'].map((name) =>
       host.readFile(`/sys/class/net/${bridge}/bridge/multicast_${name}`),

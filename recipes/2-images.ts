@@ -1,39 +1,55 @@
 import type { Chapter, Readers, Node } from '../src/model/step.ts';
 import { type Disk, hostOfDisks, type LabOnHost } from '../src/lab/lab.ts';
-import { imagesShared } from '../src/steps/hosts-together.ts';
+import { probeFound, probeWritten } from '../src/steps/hosts-together.ts';
 import { sparseImage } from '../src/steps/images.ts';
 import { isHandedOver } from '../src/steps/installed-image.ts';
 import { directoryOf, missingDirectories } from '../src/steps/marks.ts';
-import { placesOn, step } from '../src/steps/step.ts';
+import { step } from '../src/steps/step.ts';
+import { Recipe } from '../src/steps/recipe.ts';
+import { chapterIds } from './ids.ts';
 
-/** Makes empty files for the default image and the shared disks. The cookbook: "Create an initial image." */
+/** Makes empty files for the default image and the shared disks. They are sparse, so lab writes no zeros. */
 export function images(lab: LabOnHost, after: readonly Node[]): Chapter {
   const { host, image, disks, guests } = lab;
-  const place = placesOn('2', host.name);
+  const on = host.name;
+  const recipe = new Recipe(chapterIds.images, 'Images');
+
+  // "mkdir /guests"
+  //   $ mkdir -p  src/steps/marks.ts
   const path = directoryOf(image.path);
-  const directory = step(place('directory', `Make the directory ${path}`, after), (readers) =>
-    missingDirectories(readers.host, path, lab.name),
-  );
+  const placed = { id: '2.directory', title: `Make the directory ${path}`, on, after };
+  const directory = recipe.add(step(placed, (readers) => missingDirectories(readers.host, path, lab.name)));
+
+  // Check that the other hosts see the same directory.
+  if (lab.hosts.length > 1 && image.shared) {
+    const written = recipe.add(probeWritten({ id: '2.shared', on, after: [directory] }, lab));
+    recipe.addOnEach(lab.hosts.slice(1), '2.shared', [written], (slot) => probeFound(slot, lab, written));
+  }
+
   /** @param usable whether lab may use an existing file that has no mark */
-  const make = ({ name, path, bytes }: Omit<Disk, 'device'>, usable?: (readers: Readers) => Promise<boolean>) => {
-    const placed = place(name, `Create ${path}`, [directory]);
-    // `bytes` is undefined for a block device, which needs no file.
-    return bytes === undefined ? [] : [sparseImage(placed, { path, bytes, owner: lab, users: guests }, usable)];
-  };
-  // lab creates no empty file for these images, because it does not know their size.
-  const hasUnknownSize = image.install.by === 'copy' || image.install.by === 'none';
-  // The disks that only one guest has. With the guest's name, the ids of their steps are unique.
-  const ownDisks = guests
-    .filter((guest) => hostOfDisks(lab, guest) === host.name)
-    .flatMap((guest) => guest.disks.map((disk) => ({ ...disk, name: `${disk.name}@${guest.name}` })));
-  return {
-    id: '2',
-    title: 'Images',
-    nodes: [
-      directory,
-      ...(lab.hosts.length > 1 && image.shared ? imagesShared(lab, [directory]) : []),
-      ...(hasUnknownSize ? [] : make({ ...image, name: 'default' }, (readers) => isHandedOver(readers, image))),
-      ...[...disks, ...ownDisks].flatMap((disk) => make(disk)),
-    ],
-  };
+  function addImage(id: string, disk: Pick<Disk, 'path' | 'bytes'>, usable?: (readers: Readers) => Promise<boolean>) {
+    const { path, bytes } = disk;
+    // A block device needs no file.
+    if (bytes === undefined) return;
+    const placed = { id, title: `Create ${path}`, on, after: [directory] };
+    recipe.add(sparseImage(placed, { path, bytes, owner: lab, users: guests }, usable));
+  }
+
+  // "You probably want at least 10GB per machine."
+  // "dd if=/dev/zero of=/guests/default.img bs=1M count=10240"
+  //   $ dd if=/dev/null count=0 seek=BYTES  src/steps/images.ts
+  const hasKnownSize = image.install.by !== 'copy' && image.install.by !== 'none';
+  if (hasKnownSize) addImage('2.default', image, (readers) => isHandedOver(readers, image));
+
+  // "Create some shared images. If you want to play with a quorum disk, be sure to include that."
+  // "dd if=/dev/zero of=/guests/quorum.dsk bs=1M count=10"
+  // "dd if=/dev/zero of=/guests/shared.dsk bs=1M count=10240"
+  //   $ dd if=/dev/null count=0 seek=BYTES  src/steps/images.ts
+  for (const disk of disks) addImage(`2.${disk.name}`, disk);
+
+  // Create the disks that only one guest has.
+  for (const guest of guests.filter((one) => hostOfDisks(lab, one) === on))
+    for (const disk of guest.disks) addImage(`2.${disk.name}@${guest.name}`, disk);
+
+  return recipe.chapter;
 }

@@ -6,30 +6,43 @@ import { ownerLine } from '../src/steps/domain-file.ts';
 import { missingDirectories } from '../src/steps/marks.ts';
 import { installedImage } from '../src/steps/installed-image.ts';
 import { driversFor, guestSystem } from '../src/drivers/index.ts';
-import { placesOn, step } from '../src/steps/step.ts';
+import { step } from '../src/steps/step.ts';
+import { Recipe } from '../src/steps/recipe.ts';
+import { chapterIds } from './ids.ts';
 
 /** The path of the default domain file. lab copies it for each guest that has this image. */
 export const defaultDomainFile = (host: LabHost, image: Image): string => `${host.domainFiles}/Default${image.suffix}`;
 
-/**
- * Installs the systems that the guests are cloned from: the default image, and those that only some guests have. The cookbook:
- * "This way you only have to run the installer once."
- */
+/** Installs the systems that the guests are cloned from: the default image, and those that only some guests have. */
 export function theDefaultImage(lab: LabOnHost, after: readonly Node[]): Chapter {
-  const nodes = imagesOf(lab).flatMap((image) => oneImage(lab, image, after));
-  return { id: '3', title: 'The default image', nodes };
-}
-
-function oneImage(lab: LabOnHost, image: Image, after: readonly Node[]): readonly Step[] {
-  const { install, path, suffix } = image;
-  const placed = placesOn('3', lab.host.name)(`install${suffix}`, `Install ${path}`, after);
   const { hypervisor } = driversFor(lab);
-  const installed =
-    install.by === 'virtInstall' && hypervisor.install
-      ? hypervisor.install(lab, install, placed)
-      : [installedImage(placed, { owner: lab, image, ...guestSystem(lab, image) })];
-  // virt-install writes the default domain file. So lab reads that file only after the installation.
-  return [...installed, defaultDomain(lab, image, install.by === 'virtInstall' ? [...after, ...installed] : after)];
+  const on = lab.host.name;
+  const recipe = new Recipe(chapterIds.defaultImage, 'The default image');
+
+  for (const image of imagesOf(lab)) {
+    const { install, path, suffix } = image;
+    const installer = install.by === 'virtInstall' ? hypervisor.install?.(lab, install) : undefined;
+
+    // "Install the default image."
+    // "virt-install"
+    //   $ virt-install --paravirt  src/drivers/hypervisors/xen-xm/install.ts
+    const started = recipe.addOn(on, `3.install${suffix}`, after, installer?.start);
+    const ended = recipe.addOn(on, `3.install${suffix}-ended`, started, installer?.ended);
+    const finished = recipe.addOn(on, `3.install${suffix}-finished`, ended, installer?.finished);
+
+    // Without an installer, lab builds the system itself, or copies a finished image. The image gets the cluster
+    // packages, which are turned off at boot.
+    //   $ mmdebstrap  src/steps/debian-image.ts
+    if (!installer) {
+      const placed = { id: `3.install${suffix}`, title: `Install ${path}`, on, after };
+      recipe.add(installedImage(placed, { owner: lab, image, ...guestSystem(lab, image) }));
+    }
+
+    // An installer writes the default domain file. So lab reads that file only after the installation.
+    recipe.add(defaultDomain(lab, image, [...after, ...started, ...ended, ...finished]));
+  }
+
+  return recipe.chapter;
 }
 
 /** Writes the default domain file if there is none. If lab's virt-install wrote it, this step adds the mark of the lab. */
@@ -37,7 +50,7 @@ export function defaultDomain(lab: LabOnHost, image: Image, after: readonly Node
   const { hypervisor } = driversFor(lab);
   // The path is the same on each host.
   const path = defaultDomainFile(lab.firstHost, image);
-  const placed = placesOn('3', lab.host.name)(`domain-file${image.suffix}`, `Write ${path}`, after);
+  const placed = { id: `3.domain-file${image.suffix}`, title: `Write ${path}`, on: lab.host.name, after };
   return step(placed, async (readers) => {
     const bytes = await readers.host.readFile(path);
     const text = textOf(bytes) ?? (await hypervisor.defaultDomainFile(readers, { image, network: lab.network }));

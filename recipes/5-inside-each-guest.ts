@@ -10,41 +10,57 @@ import { missingOwnFile } from '../src/steps/own-file.ts';
 import { filesInDirectory, filesOnGuestDisk } from '../src/steps/guest-disk.ts';
 import type { GuestFile } from '../src/steps/guest-files.ts';
 import { copiedKeys, sshKeyPair } from '../src/steps/keys.ts';
-import { placesOn, step } from '../src/steps/step.ts';
+import { type Slot, step } from '../src/steps/step.ts';
+import { Recipe } from '../src/steps/recipe.ts';
+import { chapterIds } from './ids.ts';
 
 /** Writes files into the guests' disks while the guests are off: the settings of each guest, and the secrets that all guests share. */
 export function insideEachGuest(lab: Lab, after: readonly Node[]): Chapter {
-  const { hypervisor, cluster } = driversFor(lab);
+  const { authkey } = driversFor(lab).cluster;
   const paths = hostPaths(lab);
   const { keyType: type } = paths;
-  const [first, ...others] = lab.hosts;
-  const place = placesOn('5', first.name);
-  const loginKey = { path: paths.loginKey, comment: `lab ${lab.name}`, type };
-  const login = sshKeyPair(place('login-key', 'Make the ssh key for the guests', after), loginKey);
+  const on = lab.firstHost.name;
+  const recipe = new Recipe(chapterIds.insideEachGuest, 'Inside each guest, while it is off');
+
+  // Make the keys with which lab logs in to the guests.
+  //   $ ssh-keygen  src/steps/keys.ts
+  const loginPlaced = { id: '5.login-key', title: 'Make the ssh key for the guests', on, after };
+  const login = recipe.add(sshKeyPair(loginPlaced, { path: paths.loginKey, comment: `lab ${lab.name}`, type }));
   const hostKeys = lab.guests.map(({ name }) => {
-    const key = { path: paths.hostKey({ name }), comment: name, type };
-    return sshKeyPair(place(`host-key-${name}`, `Make the ssh host key of ${name}`, [login]), key);
+    const placed = { id: `5.host-key-${name}`, title: `Make the ssh host key of ${name}`, on, after: [login] };
+    return recipe.add(sshKeyPair(placed, { path: paths.hostKey({ name }), comment: name, type }));
   });
-  const secrets = cluster.secrets?.(lab, after) ?? [];
-  const made = [...after, login, ...hostKeys, ...secrets];
-  const copies = others.map(({ name }) => keysCopied(lab, name, login, made));
-  const knownHosts = lab.hosts.map(({ name }) => knownHostsOn(lab, name, [...after, ...hostKeys]));
+  for (const { name } of lab.hosts) recipe.add(knownHostsOn(lab, name, [...after, ...hostKeys]));
+
+  // Make the key of corosync. cman needs none.
+  const clusterKey = recipe.addOn(on, '5.authkey', after, authkey && ((slot) => authkey(slot, lab)));
+
+  const made = [...after, login, ...hostKeys, ...clusterKey];
+  const copies = lab.hosts.slice(1).map(({ name }) => recipe.add(keysCopied(lab, name, login, made)));
+
+  // "make sure /etc/sysconfig/network-scripts/ifcfg-eth0 has a MAC address matching"
+  // "Copy /etc/cluster/fence_xvm.key from the host (domain-0) to the guest domains in /etc/cluster."
+  // "make sure they are turned off at boot for now"
+  // lab renames the links in /etc/rc.d as `chkconfig cman off` would (src/steps/guest-files.ts).
+  //   $ debugfs  src/steps/guest-disk.ts
   const filesOf = guestFiles(lab);
-  const disks = lab.guests.map((guest) => {
-    const directory = hypervisor.filesFrom?.(guest);
-    const title = `Write the files of ${guest.name} into ${directory ?? guest.disk}`;
-    const placed = placesOn('5', hostOfDisks(lab, guest))(`disk-${guest.name}`, title, [...made, ...copies]);
-    const isOff = (readers: Readers) => hypervisor.isOff(readers, lab, guest);
-    const all = { guest: guest.name, files: filesOf(guest), isOff };
-    if (directory !== undefined) return filesInDirectory(placed, { ...all, directory });
-    const disk = { image: guest.disk, original: guest.image.path, staging: paths.staging(guest) };
-    return filesOnGuestDisk(placed, { ...all, ...disk });
-  });
-  return {
-    id: '5',
-    title: 'Inside each guest, while it is off',
-    nodes: [login, ...hostKeys, ...knownHosts, ...secrets, ...copies, ...disks],
-  };
+  for (const guest of lab.guests) {
+    const slot = { id: `5.disk-${guest.name}`, on: hostOfDisks(lab, guest), after: [...made, ...copies] };
+    recipe.add(filesWritten(slot, lab, guest, filesOf(guest)));
+  }
+
+  return recipe.chapter;
+}
+
+/** Writes files into the disk of a guest, or into the directory from which a container gets them. */
+function filesWritten(slot: Slot, lab: Lab, guest: Guest, files: readonly GuestFile[]): Step {
+  const { hypervisor } = driversFor(lab);
+  const directory = hypervisor.filesFrom?.(guest);
+  const placed = { ...slot, title: `Write the files of ${guest.name} into ${directory ?? guest.disk}` };
+  const wanted = { guest: guest.name, files, isOff: (readers: Readers) => hypervisor.isOff(readers, lab, guest) };
+  if (directory !== undefined) return filesInDirectory(placed, { ...wanted, directory });
+  const disk = { image: guest.disk, original: guest.image.path, staging: hostPaths(lab).staging(guest) };
+  return filesOnGuestDisk(placed, { ...wanted, ...disk });
 }
 
 /** Copies keys to another host: the one that logs in to the guests, and those that lab writes into the guests' disks on that host. */

@@ -8,53 +8,79 @@ import { filesIn } from '../src/facts/image-root.ts';
 import { guestSetup } from '../src/steps/guest-setup.ts';
 import { changedSince } from '../src/drivers/hypervisors/hardware.ts';
 import { driversFor } from '../src/drivers/index.ts';
+import { type How, type Slot, step } from '../src/steps/step.ts';
+import { lastOf, Recipe } from '../src/steps/recipe.ts';
 import { guestFiles } from './5-inside-each-guest.ts';
-import { placesOn, step } from '../src/steps/step.ts';
+import { chapterIds } from './ids.ts';
 
 /** Boots each guest, checks that its MAC, host name, address and files are right, and adds what lab.yaml has under `setup`. */
 export function boot(lab: Lab, after: readonly Node[]): Chapter {
   const { hypervisor, system } = driversFor(lab);
-  const filesOf = guestFiles(lab);
-  // The steps that make guests run without KVM on hosts where KVM does not work.
-  const emulation = lab.hosts.flatMap(({ name }) => hypervisor.emulated?.(onHost(lab, name), after) ?? []);
-  const perGuest = lab.guests.map((guest) => {
-    const steps = hypervisor
-      .boot(lab, guest, system, [...after, ...emulation])
-      .map((step) => hintingAtWithout(lab, guest, refusingSavedMemory(lab, guest, step)));
-    const title = `Check name, address and files of ${guest.name}`;
-    const placed = placesOn('6', guest.name)(`verify-${guest.name}`, title, steps.slice(-1));
-    const verified = step(placed, async (readers) => {
-      const { wrong, changes } = await wrongIdentity(readers, lab, guest, filesOf(guest));
-      if (wrong.length === 0) return changes;
-      throw new Refused(
-        `${guest.name} runs, and is not as lab.yaml says: ${wrong.join('; ')}`,
-        'lab writes these only while the guest is off, and only to a disk without snapshots: lab down, then lab up, which asks before it overwrites an edit',
-      );
-    });
-    return [...steps, verified];
-  });
-  // lab sorts the steps by their kind, not by their guest, because steps that run together share their reads of the host.
-  const nodes = (perGuest[0] ?? []).flatMap((_, n) => perGuest.flatMap((steps) => steps[n] ?? []));
-  return { id: '6', title: 'Boot', nodes: [...emulation, ...nodes, ...setups(lab, nodes)] };
-}
+  const { emulated, define } = hypervisor;
+  const recipe = new Recipe(chapterIds.boot, 'Boot');
 
-/**
- * Sets up one guest after the other, because a new version of the cluster software stops the cluster in that guest.
- * @throws BadInput if `setup` contains a file that lab writes itself
- */
-function setups(lab: Lab, booted: readonly Node[]): readonly Node[] {
+  // On a host whose KVM does not work, let QEMU emulate the guests.
+  const emulation = recipe.addOnEach(
+    lab.hosts,
+    '6.kvm',
+    after,
+    emulated && ((slot) => emulated(slot, onHost(lab, slot.on))),
+  );
+  const ready = [...after, ...emulation];
+
+  // Each kind of step is listed for all guests together, because steps that run together share their reads of the host.
+  //   $ virsh define  src/drivers/hypervisors/libvirt/driver.ts
+  const defined = lab.guests.map((guest) => {
+    const how: How | undefined = define && ((slot) => define(slot, lab, guest));
+    return { guest, definition: recipe.addOn(guest.host, `6.define-${guest.name}`, ready, how) };
+  });
+
+  // "Boot each domain one at a time"
+  // lab boots all guests at the same time, because it has written their files before.
+  //   $ xm create    src/drivers/hypervisors/xen-xm/index.ts
+  //   $ virsh start  src/drivers/hypervisors/libvirt/driver.ts
+  const booted = defined.map(({ guest, definition }) => {
+    const slot = { id: `6.boot-${guest.name}`, on: guest.host, after: lastOf(ready, definition) };
+    const started = refusingSavedMemory(lab, guest, hypervisor.boot(slot, lab, guest, system));
+    return { guest, started: recipe.add(hintingAtWithout(lab, guest, started)) };
+  });
+
+  // "make sure /etc/sysconfig/network-scripts/ifcfg-eth0 has a MAC address matching"
   const filesOf = guestFiles(lab);
-  const done: Node[] = [];
+  for (const { guest, started } of booted)
+    recipe.add(
+      verified({ id: `6.verify-${guest.name}`, on: guest.name, after: [started] }, lab, guest, filesOf(guest)),
+    );
+
+  // Set up one guest after the other, because a new version of the cluster software stops the cluster in that guest.
   for (const guest of lab.guests) {
     const { name, setup } = guest;
     if (!setup) continue;
-    const taken = setup.files.filter(({ to }) => filesOf(guest).some(({ path }) => path === to));
-    const message = `found a file that lab writes itself, expected another path`;
-    if (taken.length > 0) throw new BadInput(taken.map(({ place }) => ({ place, message })));
-    const placed = { id: `6.setup-${name}`, title: `Set up ${name}`, on: name, after: [...booted, ...done] };
-    done.push(guestSetup(placed, setup));
+    refuseOwnFiles(setup, filesOf(guest));
+    const allEarlier = recipe.chapter.nodes.slice(emulation.length);
+    recipe.add(guestSetup({ id: `6.setup-${name}`, title: `Set up ${name}`, on: name, after: allEarlier }, setup));
   }
-  return done;
+
+  return recipe.chapter;
+}
+
+/** Checks that a running guest is as lab.yaml says, and writes the files that may change while it runs. */
+function verified(slot: Slot, lab: Lab, guest: Guest, files: readonly GuestFile[]): Step {
+  return step({ ...slot, title: `Check name, address and files of ${guest.name}` }, async (readers) => {
+    const { wrong, changes } = await wrongIdentity(readers, lab, guest, files);
+    if (wrong.length === 0) return changes;
+    throw new Refused(
+      `${guest.name} runs, and is not as lab.yaml says: ${wrong.join('; ')}`,
+      'lab writes these only while the guest is off, and only to a disk without snapshots: lab down, then lab up, which asks before it overwrites an edit',
+    );
+  });
+}
+
+/** @throws BadInput if `setup` contains a file that lab writes itself */
+function refuseOwnFiles(setup: NonNullable<Guest['setup']>, ownFiles: readonly GuestFile[]): void {
+  const taken = setup.files.filter(({ to }) => ownFiles.some(({ path }) => path === to));
+  const message = `found a file that lab writes itself, expected another path`;
+  if (taken.length > 0) throw new BadInput(taken.map(({ place }) => ({ place, message })));
 }
 
 /**
@@ -63,8 +89,7 @@ function setups(lab: Lab, booted: readonly Node[]): readonly Node[] {
  */
 function refusingSavedMemory(lab: Lab, guest: Guest, step: Step): Step {
   const { hypervisor, cluster } = driversFor(lab);
-  // Only the step that starts the guest needs this check, and only if the guest is in a cluster.
-  if (step.provides !== guest.name || !guest.cluster || cluster.view === undefined) return step;
+  if (!guest.cluster || cluster.view === undefined) return step;
   return {
     ...step,
     async check(readers) {
@@ -81,7 +106,7 @@ function refusingSavedMemory(lab: Lab, guest: Guest, step: Step): Step {
 function hintingAtWithout(lab: Lab, { name }: Guest, step: Step): Step {
   const { settle } = step;
   const others = nodesOnly(lab).guests.filter((other) => other.name !== name);
-  // Only a step that waits has `settle`. `--without` needs other nodes, and a cluster that can start without one.
+  // `--without` needs other nodes, and a cluster that can start without one.
   if (!settle || others.length === 0 || !driversFor(lab).cluster.startWithout) return step;
   const way = `to start the cluster without ${name} meanwhile: lab up --without ${name}. It cuts the power of ${name}, and ends corosync’s wait for all nodes (wait_for_all)`;
   return { ...step, settle: { ...settle, hint: `${settle.hint}; ${way}` } };

@@ -1,12 +1,109 @@
+import type { StartSteps } from '../src/drivers/clusters/cluster-steps.ts';
 import { driversFor } from '../src/drivers/index.ts';
+import { firstGuest } from '../src/lab/lab.ts';
 import type { LabOfNodes } from '../src/lab/nodes.ts';
 import type { Chapter, Node } from '../src/model/step.ts';
+import { lastOf, Recipe } from '../src/steps/recipe.ts';
+import { step } from '../src/steps/step.ts';
+import { chapterIds } from './ids.ts';
+import { addInGroups } from './more/large-cluster.ts';
 
 /**
- * Starts the cluster on all nodes at the same time, because it would fence a guest that joins late. The cookbook: "Start the cluster
- * software in the Xen guests."
+ * Configures and starts the cluster. The cookbook's stack is cman with rgmanager, and today's is corosync with
+ * Pacemaker. Each stack has only the steps that it needs.
  */
 export function theCluster(lab: LabOfNodes, after: readonly Node[]): Chapter {
   const { cluster, fencing } = driversFor(lab);
-  return { id: '9', title: 'The cluster', nodes: cluster.start(lab, fencing.agents(lab), after) };
+  const how = cluster.start?.(lab, fencing.agents(lab));
+  const recipe = new Recipe(chapterIds.cluster, 'The cluster');
+
+  if (!how) {
+    const title = 'Install no cluster software, because stack is none';
+    recipe.add(step({ id: '9.none', title, on: lab.firstHost.name, after }, () => Promise.resolve([])));
+    return recipe.chapter;
+  }
+
+  const configured = addConfiguration(recipe, lab, how, after);
+  const started = addStart(recipe, lab, how, [...after, ...configured]);
+  addFencing(recipe, lab, how, started);
+  return recipe.chapter;
+}
+
+/** @returns the steps that must end before a node joins */
+function addConfiguration(recipe: Recipe, lab: LabOfNodes, how: StartSteps, after: readonly Node[]): readonly Node[] {
+  const first = firstGuest(lab).name;
+
+  // "Install the cluster packages on the Xen domains if this has not already been done"
+  // On Red Hat 5, the installer did that, and lab only checks it. Today's packages are in the default image.
+  //   $ rpm -q  src/drivers/rpms.ts
+  const packages = recipe.addOnEach(lab.guests, '9.packages', after, how.packages);
+
+  // "Configure the cluster. Be sure to use fence_xvm as the agent."
+  // Write /etc/cluster/cluster.conf (src/drivers/clusters/cman/configuration.ts). corosync.conf is in the disk already.
+  const configuration = recipe.addOnEach(lab.guests, '9.configuration', lastOf(after, packages), how.configuration);
+
+  // Tell a running cluster about new nodes before they join, because it refuses a node with a newer configuration.
+  //   $ ccs_tool update      src/drivers/clusters/cman/configuration.ts
+  //   $ corosync-cfgtool -R  src/drivers/clusters/pacemaker/nodes.ts
+  const version = recipe.addOn(first, '9.version', lastOf(after, configuration), how.version);
+  const told: Node[] = [];
+  for (const { name } of lab.guests)
+    told.push(...recipe.addOn(name, `9.nodes-${name}`, [...after, ...told.slice(-1)], how.nodeList));
+
+  // Add the journals before a new node joins, because its mount would fail without a journal.
+  //   $ gfs2_jadd  src/drivers/clusters/gfs2.ts
+  const journals = recipe.addOn(first, '9.journals', lastOf(after, told), how.journals);
+
+  // "If you want to play with a quorum disk, be sure to include that."
+  //   $ mkqdisk -c DEVICE     src/drivers/clusters/cman/quorum-disk.ts
+  //   $ sbd -d DEVICE create  src/drivers/clusters/pacemaker/quorum-disk.ts
+  const quorumDisk = recipe.addOn(first, '9.quorum-disk', lastOf(after, packages), how.quorumDisk);
+
+  return [...version, ...told, ...journals, ...quorumDisk];
+}
+
+/** @returns the steps that start the resource manager */
+function addStart(recipe: Recipe, lab: LabOfNodes, how: StartSteps, after: readonly Node[]): readonly Node[] {
+  const { membership, quorum, watchdog, quorumDaemon, manager, inGroups } = how;
+  const first = firstGuest(lab).name;
+
+  // "Start the cluster software in the Xen guests."
+  // All nodes start at the same time, because the cluster would fence a guest that joins late: 9.cman, 9.corosync.
+  //   $ service cman start    src/drivers/clusters/cman/init-service.ts
+  //   $ systemctl start UNIT  src/steps/service.ts
+  const joined = recipe.addOnEach(lab.guests, `9.${membership.name}`, after, membership.how);
+
+  // Wait until all nodes are members, and have quorum: 9.members, 9.quorate.
+  const quorate = recipe.addOn(first, `9.${quorum.name}`, joined, quorum.how);
+
+  // With a quorum disk, wait for sbd (9.sbd-watches), or start qdiskd (9.qdiskd) and wait for its vote.
+  const watched = watchdog ? recipe.addOnEach(lab.guests, `9.${watchdog.name}`, joined, watchdog.how) : [];
+  const voting = quorumDaemon ? recipe.addOnEach(lab.guests, `9.${quorumDaemon.name}`, quorate, quorumDaemon.how) : [];
+  const votes = recipe.addOn(first, '9.quorum-votes', voting, how.quorumVotes);
+
+  // Start the resource manager: 9.rgmanager, 9.pacemaker. cman needs none if lab.yaml has no services.
+  //   $ service NAME start    src/drivers/clusters/cman/init-service.ts
+  //   $ systemctl start UNIT  src/steps/service.ts
+  const ready = [...quorate, ...watched, ...votes];
+  if (!manager) return ready;
+  if (inGroups) return addInGroups(recipe, lab, manager, inGroups, ready);
+  return recipe.addOnEach(lab.guests, `9.${manager.name}`, ready, manager.how);
+}
+
+/** Pacemaker gets its fencing while it runs. cman has none of these steps, because cluster.conf contains its fencing. */
+function addFencing(recipe: Recipe, lab: LabOfNodes, how: StartSteps, after: readonly Node[]): void {
+  const first = firstGuest(lab).name;
+
+  // Wait until all nodes are online, and their fencers have read the configuration.
+  const online = recipe.addOn(first, '9.online', after, how.online);
+  const fencers = recipe.addOnEach(lab.guests, '9.fencer', online, how.fencer);
+
+  // Remove the nodes that are no longer in lab.yaml.
+  //   $ crm_node --remove  src/drivers/clusters/pacemaker/nodes.ts
+  const former = recipe.addOn(first, '9.former', fencers, how.formerNodes);
+
+  // "Be sure to use fence_xvm as the agent."
+  //   $ cibadmin --replace  src/drivers/clusters/pacemaker/cib.ts
+  const fencing = recipe.addOn(first, '9.fencing', former, how.fencing);
+  recipe.addOn(first, '9.fencing-started', fencing, how.fencingStarted);
 }

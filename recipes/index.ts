@@ -1,4 +1,3 @@
-import { driversFor } from '../src/drivers/index.ts';
 import { type Lab, onHost } from '../src/lab/lab.ts';
 import { nodesOnly } from '../src/lab/nodes.ts';
 import type { Chapter, Node } from '../src/model/step.ts';
@@ -15,39 +14,39 @@ import { theCluster } from './9-the-cluster.ts';
 import { theSharedDisk } from './10-the-shared-disk.ts';
 import { anotherHost } from './more/another-host.ts';
 import { backHome } from './more/back-home.ts';
+import { theHostCluster } from './more/host-cluster.ts';
 import { leaving } from './more/leaving.ts';
-
-/** All steps of these chapters, for a chapter that must wait for them. */
-const after = (...chapters: readonly Chapter[]): readonly Node[] => chapters.flatMap(({ nodes }) => nodes);
+import { usersResources } from './more/users-resources.ts';
 
 /**
- * The chapters of the cookbook, in its order. Chapters that the cookbook does not have are in the folder `more`.
+ * What `lab up` does: the chapters of the cookbook, in its order. Chapters that the cookbook lacks are in `more/`.
+ * In each file, "quoted words" are the cookbook's. A line with `$` names a command of lab, and the file that runs it.
  * @param sandbox the steps that make the sandbox, which come first
  */
 export function recipes(lab: Lab, sandbox: readonly Node[] = []): readonly Chapter[] {
-  const { hypervisor, fencing, cluster } = driversFor(lab);
-  const first = onHost(lab);
-  const nodes = nodesOnly(lab);
-  const begin = beforeYouBegin(first, sandbox);
-  const removed = leaving(lab, after(begin));
-  const key = theFencingKey(lab, after(begin, removed));
-  const emptyImages = images(first, after(begin, removed));
-  const image = theDefaultImage(first, after(begin, removed, emptyImages));
-  const others = lab.hosts.slice(1).map((host) => anotherHost(lab, host, sandbox, key, after(image)));
-  const guests = theGuests(lab, after(image, ...others));
-  const inside = insideEachGuest(lab, after(key, guests));
-  // The Pacemaker of the hosts may start the guests at once, so their disks must be ready.
-  const hostClusterSteps = hypervisor.hostCluster?.make(lab, after(inside)) ?? [];
-  const hosts = { id: 'hosts', title: 'The cluster of the hosts', nodes: hostClusterSteps };
-  const booted = boot(lab, after(guests, inside, hosts));
-  const daemon = theFencingHost(lab, after(key));
-  const test = theFencingTest(nodes, after(daemon, booted));
-  const started = theCluster(nodes, after(booted, test));
-  const shared = theSharedDisk(nodes, after(started));
-  const resources = cluster.resources?.(nodes, fencing.agents(lab), after(started, shared)) ?? [];
-  const usersResources = { id: 'resources', title: 'Your own resources', nodes: resources };
-  const home = backHome(lab, after(started, shared, usersResources));
+  const chapters: Chapter[] = [];
+  /** Adds a chapter, and returns its steps for the chapters that must wait for them. */
+  const add = (chapter: Chapter) => {
+    chapters.push(chapter);
+    return chapter.nodes;
+  };
 
-  const chapters = [begin, removed, key, emptyImages, image, ...others, guests, inside, hosts, booted, daemon, test];
-  return [...chapters, started, shared, usersResources, home].filter(({ nodes }) => nodes.length > 0);
+  const checked = add(beforeYouBegin(onHost(lab), sandbox));
+  const removed = add(leaving(lab, checked));
+  const key = add(theFencingKey(lab, [...checked, ...removed]));
+  const emptyImages = add(images(onHost(lab), [...checked, ...removed]));
+  const image = add(theDefaultImage(onHost(lab), [...checked, ...removed, ...emptyImages]));
+  const otherHosts = lab.hosts.slice(1).flatMap((host) => add(anotherHost(lab, host, sandbox, key, image)));
+  const guests = add(theGuests(lab, [...image, ...otherHosts]));
+  const inside = add(insideEachGuest(lab, [...key, ...guests]));
+  const hostCluster = add(theHostCluster(lab, inside));
+  const booted = add(boot(lab, [...guests, ...inside, ...hostCluster]));
+  const daemon = add(theFencingHost(onHost(lab), key));
+  const tested = add(theFencingTest(nodesOnly(lab), [...daemon, ...booted]));
+  const cluster = add(theCluster(nodesOnly(lab), [...booted, ...tested]));
+  const sharedDisk = add(theSharedDisk(nodesOnly(lab), cluster));
+  const resources = add(usersResources(nodesOnly(lab), [...cluster, ...sharedDisk]));
+  add(backHome(lab, [...cluster, ...sharedDisk, ...resources]));
+
+  return chapters.filter(({ nodes }) => nodes.length > 0);
 }

@@ -1,35 +1,39 @@
-import { driversFor } from '../../src/drivers/index.ts';
 import { imagesOf, type Lab, type LabOnHost, type LabHost } from '../../src/lab/lab.ts';
-import type { Chapter, Node, Step } from '../../src/model/step.ts';
+import type { Chapter, Node } from '../../src/model/step.ts';
 import { copiedKeys } from '../../src/steps/keys.ts';
 import { beforeYouBegin } from '../0-before-you-begin.ts';
 import { images } from '../2-images.ts';
 import { defaultDomain, theDefaultImage } from '../3-the-default-image.ts';
+import { namesUnique } from '../4-the-guests.ts';
+import { theFencingHost } from '../7-the-fencing-host.ts';
+import { stepIds } from '../ids.ts';
 
 /**
  * Prepares a further host for guests. The first host makes the keys. It also makes the images, if all hosts share them.
+ * @param keySteps the steps of the chapter that makes the fencing key on the first host
  * @param domains the steps that write the default domain files on the first host
  */
 export function anotherHost(
   lab: Lab,
   host: LabHost,
   sandbox: readonly Node[],
-  { key }: { readonly key: Step },
+  keySteps: readonly Node[],
   domains: readonly Node[],
 ): Chapter {
   const view = { ...lab, host };
-  const { hypervisor, fencing } = driversFor(lab);
-  const begin = beforeYouBegin(view, sandbox);
+  const begin = beforeYouBegin(view, sandbox).nodes;
+  const made = keySteps.find(({ id }) => id === stepIds.fencingKey);
+  if (!made) throw new Error('no step makes the fencing key');
   const copied = copiedKeys(
-    { id: '1.key', title: `Copy the fencing key to ${host.name}`, on: host.name, after: [...begin.nodes, key] },
-    { paths: [lab.fencing.key], made: key, owner: lab },
+    { id: made.id, title: `Copy the fencing key to ${host.name}`, on: host.name, after: [...begin, made] },
+    { paths: [lab.fencing.key], made, owner: lab },
   );
   const nodes = [
-    ...begin.nodes,
+    ...begin,
     copied,
-    ...imagesOn(view, begin.nodes, domains),
-    hypervisor.unique(view, begin.nodes),
-    ...fencing.steps(view, [...begin.nodes, copied]),
+    ...imagesOn(view, begin, domains),
+    namesUnique(view, begin),
+    ...theFencingHost(view, [...begin, copied]).nodes,
   ];
   return { id: host.name, title: `The host ${host.name}`, nodes: withSuffix(nodes, `@${host.name}`) };
 }

@@ -13,8 +13,10 @@ import { isCopy, withoutOwnFile } from '../../src/steps/own-file.ts';
 import { withoutServices } from '../../src/steps/own-services.ts';
 import { placesOn, step } from '../../src/steps/step.ts';
 import { withoutSystem } from '../../src/steps/system-on-device.ts';
+import { endOfFaults } from '../ids.ts';
 import { withSuffix } from './another-host.ts';
 import { byOurInstaller, defaultDomainFile } from '../3-the-default-image.ts';
+import { clusterStopped } from './stop-cluster.ts';
 
 /**
  * Removes everything with this lab's mark, and restores what was there before lab. Stops the cluster software first, so
@@ -31,12 +33,14 @@ export function destroy(lab: Lab, silent: ReadonlyMap<HostName, unknown> = new M
       nodes.push(...withSuffix(nodesOn(view, [...nodes]), view.host === lab.firstHost ? '' : `@${view.host.name}`));
     return nodes;
   };
-  const ended = onEach((view) => [endFaults(view, [])]);
-  const cluster = driversFor(lab)
-    .cluster.stop({ guests: [...lab.guests, ...lab.leaving] }, toolstack, ended)
-    .map(asFarAsItAnswers);
+  const ended = onEach((view) => [endFaults({ id: endOfFaults, on: view.host.name, after: [] }, view)]);
+  const cluster = clusterStopped(lab, [...lab.guests, ...lab.leaving], ended).map(asFarAsItAnswers);
   // One host after the other, because in a cluster of hosts, each host would remove the same guests.
-  const domains = onEach((view, before) => [toolstack.forget(view, [...cluster, ...before])]);
+  //   $ xm destroy      src/drivers/hypervisors/xen-xm/index.ts
+  //   $ virsh undefine  src/drivers/hypervisors/libvirt/driver.ts
+  const domains = onEach((view, before) => [
+    toolstack.forget({ id: 'destroy.domains', on: view.host.name, after: [...cluster, ...before] }, view),
+  ]);
   const { hostCluster } = toolstack;
   const hosts = onEach((view) => {
     if (!hostCluster) return [];

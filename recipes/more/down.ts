@@ -3,13 +3,17 @@ import type { Lab, LabHost } from '../../src/lab/lab.ts';
 import { driversFor } from '../../src/drivers/index.ts';
 import { service } from '../../src/steps/service.ts';
 import { placesOn } from '../../src/steps/step.ts';
+import { clusterStopped } from './stop-cluster.ts';
 
 /** Stops the cluster software on all guests, and then the guests. In this order, the cluster fences no guest for leaving. */
 export function down(lab: Lab): Chapter {
-  const toolstack = driversFor(lab).hypervisor;
+  const { hypervisor } = driversFor(lab);
   const all = [...lab.guests, ...lab.leaving];
-  const cluster = driversFor(lab).cluster.stop({ guests: all }, toolstack);
-  const guests = all.map((guest) => toolstack.stop(lab, guest, cluster));
+  const cluster = clusterStopped(lab, all, []);
+  // Run `xm shutdown` or `virsh shutdown` (src/drivers/hypervisors/domains.ts).
+  const guests = all.map((guest) =>
+    hypervisor.stop({ id: `down.stop-${guest.name}`, on: guest.host, after: cluster }, lab, guest),
+  );
   return { id: 'down', title: 'Stop the guests', nodes: [...cluster, ...guests] };
 }
 

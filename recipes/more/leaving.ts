@@ -7,6 +7,7 @@ import { driversFor } from '../../src/drivers/index.ts';
 import { directoryOf, withoutMarked } from '../../src/steps/marks.ts';
 import { withoutOwnFile } from '../../src/steps/own-file.ts';
 import { placesOn, step } from '../../src/steps/step.ts';
+import { clusterStopped } from './stop-cluster.ts';
 
 /**
  * Removes guests that are no longer in lab.yaml. Stops their cluster software first, so that the cluster does not fence
@@ -14,9 +15,10 @@ import { placesOn, step } from '../../src/steps/step.ts';
  */
 export function leaving(lab: Lab, after: readonly Node[]): Chapter {
   const toolstack = driversFor(lab).hypervisor;
-  const stopped = driversFor(lab).cluster.stop({ guests: lab.leaving }, toolstack, after);
+  const stopped = clusterStopped(lab, lab.leaving, after);
   const nodes = lab.leaving.flatMap((guest) => {
-    const domain = toolstack.forget(onHost(lab, guest.host), [...after, ...stopped], guest);
+    const slot = { id: `leaving.domain-${guest.name}`, on: guest.host, after: [...after, ...stopped] };
+    const domain = toolstack.forget(slot, onHost(lab, guest.host), guest);
     // The first host has all keys, and the host of the disks may have copies.
     const hosts = [...new Set([lab.firstHost.name, hostOfDisks(lab, guest)])];
     const files = hosts.map((on) => filesGone(lab, guest, on, [domain]));

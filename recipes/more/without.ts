@@ -2,9 +2,10 @@ import { driversFor } from '../../src/drivers/index.ts';
 import { badInput } from '../../src/model/errors.ts';
 import { command } from '../../src/model/change.ts';
 import type { Chapter, Node, Step } from '../../src/model/step.ts';
-import type { Guest, Lab } from '../../src/lab/lab.ts';
+import { firstGuest, type Guest, type Lab } from '../../src/lab/lab.ts';
 import { nodesOnly } from '../../src/lab/nodes.ts';
 import { placesOn, step } from '../../src/steps/step.ts';
+import { lastOf, Recipe } from '../../src/steps/recipe.ts';
 
 /**
  * Starts the cluster of an existing lab without some guests, for example because one does not boot. First cuts the
@@ -12,7 +13,7 @@ import { placesOn, step } from '../../src/steps/step.ts';
  * @throws BadInput
  */
 export function withoutGuests(lab: Lab, names: readonly string[], after: readonly Node[]): Chapter {
-  const { hypervisor, system, cluster } = driversFor(lab);
+  const { cluster } = driversFor(lab);
   const absent = lab.guests.filter(({ name }) => names.includes(name));
   const present = lab.guests.filter(({ name }) => !names.includes(name));
   const nodes = present.filter((guest) => guest.cluster);
@@ -20,15 +21,37 @@ export function withoutGuests(lab: Lab, names: readonly string[], after: readonl
   const bad = (message: string) => badInput('--without', message);
   if (unknown !== undefined)
     throw bad(`found "${unknown}", expected a guest: ${lab.guests.map(({ name }) => name).join(', ')}`);
-  if (nodes.length === 0) throw bad('found all nodes of the cluster, expected that one is left');
+  const [anyNode] = nodes;
+  if (!anyNode) throw bad('found all nodes of the cluster, expected that one is left');
   if (!cluster.startWithout) throw bad(`found stack ${lab.cluster.stack}, which lab can only start on all guests`);
-  const off = absent.map((guest) => poweredOff(lab, guest, after));
-  const booted = present.flatMap((guest) => hypervisor.boot(lab, guest, system, off));
-  return {
-    id: 'without',
-    title: `The cluster without ${names.join(', ')}`,
-    nodes: [...off, ...booted, ...cluster.startWithout(nodesOnly(lab), nodes, booted)],
-  };
+  const recipe = new Recipe('without', `The cluster without ${names.join(', ')}`);
+  const off = absent.map((guest) => recipe.add(poweredOff(lab, guest, after)));
+  const booted = present.flatMap((guest) => addBoot(recipe, lab, guest, off));
+
+  const how = cluster.startWithout(nodesOnly(lab), nodes);
+  const { name: on } = nodes.find(({ name }) => name === firstGuest(nodesOnly(lab)).name) ?? anyNode;
+  const joined = recipe.addOnEach(nodes, `9.${how.membership.name}`, booted, how.membership.how);
+
+  // End the wait for the absent nodes.
+  //   $ corosync-cmapctl -s quorum.cancel_wait_for_all  src/drivers/clusters/pacemaker/start-without.ts
+  const quorate = recipe.addOn(on, 'without.quorum', joined, how.quorum);
+  const started = recipe.addOnEach(nodes, `9.${how.manager.name}`, quorate, how.manager.how);
+  const online = recipe.addOn(on, 'without.online', started, how.online);
+
+  // A guest that `lab up` starts before this fencing would be fenced just after it has joined.
+  const fenced = recipe.addOn(on, 'without.fenced', online, how.fenced);
+  recipe.addOn(on, 'without.mounted', fenced, how.mounted);
+
+  return recipe.chapter;
+}
+
+function addBoot(recipe: Recipe, lab: Lab, guest: Guest, after: readonly Node[]): readonly Node[] {
+  const { hypervisor, system } = driversFor(lab);
+  const { define } = hypervisor;
+  const { name, host: on } = guest;
+  const defined = recipe.addOn(on, `6.define-${name}`, after, define && ((slot) => define(slot, lab, guest)));
+  const slot = { id: `6.boot-${name}`, on, after: lastOf(after, defined) };
+  return [...defined, recipe.add(hypervisor.boot(slot, lab, guest, system))];
 }
 
 function poweredOff(lab: Lab, guest: Guest, after: readonly Node[]): Step {

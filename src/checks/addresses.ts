@@ -5,7 +5,19 @@ import type { Guest, Lab, LabOnHost } from '../lab/lab.ts';
 import { hostPaths } from '../lab/paths.ts';
 import { hasAddress } from '../facts/host-address.ts';
 import type { Broken } from '../steps/step.ts';
-import { type Cause, broken, check, type Cure, firstLine, holds, orFailure, type Result, unknown } from './check.ts';
+import { chapterIds } from '../../recipes/ids.ts';
+import {
+  broken,
+  type Cause,
+  chaptersAgain,
+  check,
+  type Cure,
+  firstLine,
+  holds,
+  orFailure,
+  type Result,
+  unknown,
+} from './check.ts';
 import { lostOnHost } from './routes.ts';
 
 type IsRunning = (readers: Readers, guest: Guest) => Promise<boolean>;
@@ -137,7 +149,7 @@ const taken = ({ name, address }: Guest, mac: string): Cause => ({
 const booting = ({ name }: Guest): Cause => ({
   name: 'guest-not-booted',
   says: `${name} has not finished booting`,
-  cure: { says: `wait for it; watch it with lab console ${name}`, command: 'lab up --only 6', chapters: ['6'] },
+  cure: chaptersAgain(`wait for it; watch it with lab console ${name}`, chapterIds.boot),
 });
 
 const noLogin = ({ name }: Guest, refused: LabError): Cause =>

@@ -3,6 +3,7 @@ import { parseSubnet, showSubnet } from '../lab/addresses.ts';
 import { DEFAULT_LAB, hostAddressIn, type LabOnHost, type Network } from '../lab/lab.ts';
 import { linesWith, valuesOf } from '../lab/line.ts';
 import { addressesIn, cardsWithAddress } from '../facts/host-address.ts';
+import { chapterIds } from '../../recipes/ids.ts';
 import { broken, type Cause, chaptersAgain, type Cure, holds, type Check, check } from './check.ts';
 import { guestsApart } from './firewall-checks.ts';
 
@@ -34,7 +35,9 @@ export async function brokenBridge(host: Reader, lab: LabOnHost, network: Networ
     wanted === undefined ? addresses.length > 0 || network !== lab.network : addresses.includes(wanted);
   if (hasBridge && hasAddress) return firewallCause;
   const cure =
-    made && !lab.usersHosts ? chaptersAgain('make the bridge again', '0') : await otherBridge(host, lab, network);
+    made && !lab.usersHosts
+      ? chaptersAgain('make the bridge again', chapterIds.beforeYouBegin)
+      : await otherBridge(host, lab, network);
   if (hasBridge) {
     const says = `${bridge} has no address ${wanted ?? `in ${subnet}`}, so ${host.name} cannot call guests back`;
     return { name: 'bridge-without-address', says, cure };

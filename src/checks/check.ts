@@ -16,7 +16,7 @@ export interface Cure {
   readonly change?: Change;
   /** The name of another check. After the change, `--fix` also waits until that check passes. */
   readonly until?: string;
-  /** The chapters that `--fix` runs if one change is not enough. */
+  /** The ids of the chapters that `--fix` runs if one change is not enough. */
   readonly chapters?: readonly string[];
 }
 
@@ -99,7 +99,7 @@ export const commandCure = (says: string, where: HostName, argv: Argv): Cure => 
   change: command(argv),
 });
 
-/** A cure that runs chapters of the cookbook again. */
+/** A cure that runs chapters of the cookbook again. @param chapters values of `chapterIds` (recipes/ids.ts) */
 export function chaptersAgain(says: string, ...chapters: readonly string[]): Cure {
   return { says, command: ['lab up', ...chapters.map((id) => `--only ${id}`)].join(' '), chapters };
 }

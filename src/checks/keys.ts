@@ -1,5 +1,6 @@
 import { unitState } from '../facts/unit-state.ts';
 import type { Guest, Lab, LabOnHost } from '../lab/lab.ts';
+import { chapterIds } from '../../recipes/ids.ts';
 import { broken, type Cause, chaptersAgain, check, type Cure, holds, namesOf, readGuests, unknown } from './check.ts';
 
 const short = (digest: string | undefined) => digest?.slice(0, 12) ?? 'no key';
@@ -42,8 +43,8 @@ export const keyMissingOnHost = (lab: LabOnHost): Cause => ({
   says: `${lab.host.name} has no fencing key ${lab.fencing.key}`,
   cure: chaptersAgain(
     'make a key and start the daemon again; then copy the key into the guests with lab down && lab up',
-    '1',
-    '7',
+    chapterIds.fencingKey,
+    chapterIds.fencingHost,
   ),
 });
 

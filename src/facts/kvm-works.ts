@@ -3,6 +3,7 @@ import { type Change, file, textOf } from '../model/change.ts';
 import { NotYet } from '../model/errors.ts';
 import { type Reader, sayHost } from '../model/host.ts';
 import type { Readers } from '../model/step.ts';
+import { stepIds } from '../../recipes/ids.ts';
 
 /** `LAB_ACCEL=tcg` forbids KVM. */
 export const mayUseKvm = (): boolean => process.env.LAB_ACCEL !== 'tcg';
@@ -49,7 +50,7 @@ export async function whyNoKvm({ host, on }: Readers, machine?: Machine, kernel?
   const note = machine && (await kvmNote(on(machine.name), machine));
   if (note?.why) return { why: note.why };
   const [redHatQemu, kernelFile] = await Promise.all([host.stat('/usr/libexec/qemu-kvm'), kernel && host.stat(kernel)]);
-  if (kernel && !kernelFile) throw new NotYet('3.install', `${kernel} is not there`);
+  if (kernel && !kernelFile) throw new NotYet(stepIds.install, `${kernel} is not there`);
   const { stdout, code } = await host.read([
     ...(['timeout', '10'] as const),
     // Red Hat Enterprise Linux has QEMU only under this path.

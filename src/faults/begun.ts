@@ -1,7 +1,7 @@
-import type { Lab, LabOnHost } from '../lab/lab.ts';
+import type { Lab } from '../lab/lab.ts';
 import { command } from '../model/change.ts';
 import type { Argv, HostName, Reader } from '../model/host.ts';
-import type { Node, Step } from '../model/step.ts';
+import type { Step } from '../model/step.ts';
 import type { Asked, Harm } from './fault.ts';
 
 /** A command, and the machine on which it runs. */
@@ -39,15 +39,12 @@ export async function faultsOn(host: Reader, lab: Lab): Promise<readonly { unit:
   return [...units].map(([, unit = '', says = '']) => ({ unit, says }));
 }
 
-/** The id of the step that ends the faults. */
-export const endOfFaults = '0.faults';
+export { endOfFaults } from '../../recipes/ids.ts';
 
 /** Ends the faults of a lab on one host. */
-export const endFaults = (lab: LabOnHost, after: readonly Node[]): Step => ({
-  id: endOfFaults,
+export const endFaults = (slot: Pick<Step, 'id' | 'on' | 'after'>, lab: Lab): Step => ({
+  ...slot,
   title: 'End the faults',
-  on: lab.host.name,
-  after,
   unsettles: true,
   check: async ({ host }) =>
     (await faultsOn(host, lab)).map(({ unit, says }) => command(['systemctl', 'stop', unit], { why: `end: ${says}` })),

@@ -28,7 +28,7 @@ export interface Settle {
 }
 
 interface Work {
-  /** The id `chapter.name`: `4.clone-molly`. It is unique in a lab. */
+  /** The id of the chapter, a dot and a name: `down.stop-molly`. It is unique in a lab. */
   readonly id: StepId;
   /** Describes the work as an imperative: "Clone the image for molly". */
   readonly title: string;

@@ -57,7 +57,7 @@ async function refuseLinks(host: Reader, { guest, files }: GuestPlace, image: st
 }
 
 /**
- * Writes files to the disk of a guest that is off. Chapter 6 checks the files of running guests (missingInGuest).
+ * Writes files to the disk of a guest that is off. `missingInGuest` checks the files of running guests.
  * @throws Refused (from the check) if a guest has replaced a directory by a link
  */
 export function filesOnGuestDisk(placed: Placed, { guest, image, original, staging, files, isOff }: GuestDisk): Step {

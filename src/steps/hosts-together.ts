@@ -4,7 +4,7 @@ import { NotYet } from '../model/errors.ts';
 import type { Node, Step } from '../model/step.ts';
 import { type Lab, type LabOnHost, linkPrefix } from '../lab/lab.ts';
 import { directoryOf, newFile } from './marks.ts';
-import { type Placed, placesOn, requirement, step } from './step.ts';
+import { type Placed, requirement, type Slot, step } from './step.ts';
 
 /* The conditions under which several hosts can run the guests of one lab. */
 
@@ -28,29 +28,32 @@ export const sshToOthers = (placed: Placed, { host: thisHost, hosts, hostCluster
     };
   });
 
-/** Checks that all hosts share the directory of the images: the first host writes a random text, and the others must find it. */
-export function imagesShared(lab: LabOnHost, after: readonly Node[]): readonly Step[] {
-  const directory = directoryOf(lab.image.path);
-  const path = `${directory}/${lab.name}.shared`;
+/** The file by which the hosts find out whether they share the directory of the images. */
+const probeOf = (lab: Lab) => `${directoryOf(lab.image.path)}/${lab.name}.shared`;
+
+/** Writes a random text into the directory of the images, which the other hosts must find (`probeFound`). */
+export function probeWritten(slot: Slot, lab: Lab): Step {
+  const [directory, path] = [directoryOf(lab.image.path), probeOf(lab)];
   const title = `Write ${path}, to check that all hosts share ${directory}`;
   const settle = { timeoutMs: 10_000, hint: `${directory} must support extended attributes, as NFS 4.2 does` };
-  const written = step({ id: '2.shared', title, on: lab.host.name, after, settle }, async ({ host }) => {
+  return step({ ...slot, title, settle }, async ({ host }) => {
     if (await host.stat(path)) return [];
     return newFile(path, lab.name, (fresh) => [command(['cp', '/proc/sys/kernel/random/uuid', fresh])]);
   });
-  const checks = lab.hosts.slice(1).map(({ name }) => {
-    const placed = placesOn('2', name)(`shared-${name}`, `Check that ${name} shares ${directory}`, [written]);
-    return requirement(placed, async ({ host, on }) => {
-      const wanted = await on(lab.host.name).digest(path);
-      if (wanted === undefined) throw new NotYet(written.id);
-      if ((await host.digest(path)) === wanted) return undefined;
-      return {
-        says: `${name} does not share ${directory} with ${lab.host.name}, so it cannot run guests of this lab`,
-        hint: `mount the same file system there on both hosts, for example with NFS 4.2; or set image.path in lab.yaml`,
-      };
-    });
+}
+
+/** Checks that a host shares the directory of the images. @param written the step `probeWritten` on the first host */
+export function probeFound(slot: Slot, lab: Lab, written: Node): Step {
+  const [directory, path] = [directoryOf(lab.image.path), probeOf(lab)];
+  return requirement({ ...slot, title: `Check that ${slot.on} shares ${directory}` }, async ({ host, on }) => {
+    const wanted = await on(written.on).digest(path);
+    if (wanted === undefined) throw new NotYet(written.id);
+    if ((await host.digest(path)) === wanted) return undefined;
+    return {
+      says: `${slot.on} does not share ${directory} with ${written.on}, so it cannot run guests of this lab`,
+      hint: `mount the same file system there on both hosts, for example with NFS 4.2; or set image.path in lab.yaml`,
+    };
   });
-  return [written, ...checks];
 }
 
 /** Attaches the network cards that lead to other hosts to the bridge of the lab, so that the guests have one network. */

@@ -39,7 +39,7 @@ export function installedImage(placed: Placed, wanted: Wanted): Step {
       if (stat) return owned(readers.host, path, owner);
       return newFile(path, owner.name, (fresh) => fetchFile(install, fresh));
     }
-    // Chapter 2 made an empty sparse file. As long as the file takes no space on the disk, it contains no system.
+    // An earlier step made an empty sparse file. As long as the file takes no space on the disk, it contains no system.
     if (stat && stat.allocated > 0 && (await isInstalled(readers, image, stat))) return [];
     await assertOwnImage(readers, owner.name, path);
     return build(wanted);

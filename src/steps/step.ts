@@ -3,12 +3,24 @@ import { Refused } from '../model/errors.ts';
 import type { HostName } from '../model/host.ts';
 import type { Node, Readers, Step } from '../model/step.ts';
 
-/** The properties of a step that its recipe decides. */
-export type Placed = Pick<Step, 'id' | 'title' | 'on' | 'after'>;
+/** What a recipe decides about each step: its id, its host, and the steps that it waits for. */
+export type Slot = Pick<Step, 'id' | 'on' | 'after'>;
+
+/** A slot, with the title of its step. */
+export type Placed = Slot & Pick<Step, 'title'>;
+
+/** How a driver does a step. The recipe calls it with the slot of the step. */
+export type How<N extends Node = Step> = (slot: Slot) => N;
+
+/** A step whose id contains a name that differs between drivers, such as `cman` in `9.cman-molly`. */
+export interface NamedHow {
+  readonly name: string;
+  readonly how: How;
+}
 
 export const step = (work: Omit<Step, 'check'>, check: Step['check']): Step => ({ ...work, check });
 
-/** Returns a function that places the steps of a chapter on a host: `place('state', …)` gives a step the id `0.state`. */
+/** Returns a function that places steps on a host: in the chapter `sandbox`, `place('run', …)` has the id `sandbox.run`. */
 export const placesOn =
   (chapter: string, on: HostName) =>
   (name: string, title: string, after: readonly Node[]): Placed => ({ id: `${chapter}.${name}`, title, on, after });

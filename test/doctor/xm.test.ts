@@ -1,12 +1,12 @@
 import { writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { withCause } from '../../src/cli/diagnosis.ts';
-import { fenceXvmd } from '../../src/drivers/fencing/fence-xvmd/index.ts';
-import { onHost } from '../../src/lab/lab.ts';
 import { nodesOnly } from '../../src/lab/nodes.ts';
 import type { Hosts } from '../../src/model/host.ts';
 import { documentLab, freshWorld } from '../simulator/red-hat/world.ts';
 import { lookAt } from '../simulator/world.ts';
+import { theFencingTest } from '../../recipes/8-the-fencing-test.ts';
+import type { Trial } from '../../src/model/step.ts';
 import { doctor, staged, told } from './help.ts';
 
 const lab = documentLab();
@@ -51,7 +51,7 @@ test('lab fence-test names the firewall of dom0, which lab doctor cannot tell wi
   };
   expect((await doctor(world, stage, lab)).cause).toBe('no-answer');
   const hosts = staged(world.hosts as unknown as Hosts, stage);
-  const trial = fenceXvmd.trials(nodesOnly(onHost(lab)), []).find(({ on }) => on === 'molly');
+  const trial = theFencingTest(nodesOnly(lab), []).nodes.find((node): node is Trial => node.on === 'molly');
   const evidence = await trial?.run((name) => hosts.host(name), lookAt(world.hosts, 'molly'));
   expect(evidence && (await withCause({ lab, hosts }, evidence))).toMatchObject({
     passed: false,

@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { onHost } from '../../src/lab/lab.ts';
 import { nodesOnly } from '../../src/lab/nodes.ts';
-import { fenceXvmd } from '../../src/drivers/fencing/fence-xvmd/index.ts';
 import { Journal } from '../../src/engine/journal.ts';
 import { up } from '../../src/engine/up.ts';
 import type { Event, Failure } from '../../src/model/event.ts';
@@ -18,6 +17,8 @@ import {
   londesktop,
   type TestWorld,
 } from '../simulator/red-hat/world.ts';
+import { theFencingHost } from '../../recipes/7-the-fencing-host.ts';
+import { theFencingTest } from '../../recipes/8-the-fencing-test.ts';
 
 /* What the recipes make of the failures of cman's day: each ends in words that name the cause, and what to do. */
 
@@ -113,7 +114,7 @@ test('a guest with another key: the fencing test says so, and fence_xvmd runs in
   const world = await withConf('rhel5', lolcats());
   await world.sh('dom0', 'service cman start');
   writeFileSync(world.at('molly', 'etc/cluster/fence_xvm.key'), Buffer.alloc(4096, 7));
-  const [fromMolly, fromFrederick] = fenceXvmd.trials(nodesOnly(onHost(documentLab())), []);
+  const [fromMolly, fromFrederick] = theFencingTest(nodesOnly(documentLab()), []).nodes.filter((node) => 'run' in node);
   const tried = (trial: typeof fromMolly) => trial?.run((name) => world.hosts.host(name), lookAt(world.hosts, 'molly'));
   expect(await tried(fromMolly)).toMatchObject({
     passed: false,
@@ -126,7 +127,7 @@ test('a guest with another key: the fencing test says so, and fence_xvmd runs in
 
 test('without its key fence_xvmd is never started', async () => {
   const world = await freshWorld();
-  const [, service, listening] = fenceXvmd.steps(onHost(documentLab()), []);
+  const [, service, listening] = theFencingHost(onHost(documentLab()), []).nodes;
   writeFileSync(world.at('dom0', conf), londesktop);
   for (const step of [service, listening]) {
     const [failure] = step ? await failures(world, step) : [];
@@ -138,7 +139,7 @@ test('without its key fence_xvmd is never started', async () => {
 test('a cluster of somebody else on dom0 is left alone', async () => {
   const world = await freshWorld();
   writeFileSync(world.at('dom0', conf), londesktop);
-  const [configuration] = fenceXvmd.steps(onHost(documentLab()), []);
+  const [configuration] = theFencingHost(onHost(documentLab()), []).nodes;
   const [failure] = configuration ? await failures(world, configuration) : [];
   expect(failure?.message).toContain('/etc/cluster/cluster.conf is there already, and lab did not make it');
   expect(failure?.hint).toContain('dom0Cluster: none');
@@ -147,7 +148,7 @@ test('a cluster of somebody else on dom0 is left alone', async () => {
 test('lab does not end the fence_xvmd of another cluster on dom0', async () => {
   const world = await withConf('rhel5', lolcats());
   await world.sh('dom0', 'service cman start');
-  const [able] = fenceXvmd.steps(onHost({ ...documentLab(), dom0Cluster: 'none' }), []);
+  const [able] = theFencingHost(onHost({ ...documentLab(), dom0Cluster: 'none' }), []).nodes;
   const [failure] = able ? await failures(world, able) : [];
   expect(failure?.message).toContain('dom0 runs fence_xvmd for a cluster of its own');
   await world.sh('dom0', 'killall fence_xvmd');
@@ -156,7 +157,7 @@ test('lab does not end the fence_xvmd of another cluster on dom0', async () => {
 
 test('fence_xvmd of 2006 cannot do without a cluster on dom0', async () => {
   const world = await freshWorld({ fenceXvmd: 'old' });
-  const [able] = fenceXvmd.steps(onHost({ ...documentLab(), dom0Cluster: 'none' }), []);
+  const [able] = theFencingHost(onHost({ ...documentLab(), dom0Cluster: 'none' }), []).nodes;
   const [failure] = able ? await failures(world, able) : [];
   expect(failure?.message).toContain(
     '"Until 5.2 is out, if you wish to use fence_xvmd, you must create a cluster of one"',

@@ -14,6 +14,8 @@ import { ShellHost } from '../../src/hosts/shell-host.ts';
 import { sayChange } from '../../src/model/change.ts';
 import type { Argv } from '../../src/model/host.ts';
 import { missingInGuest } from '../../src/steps/guest-files.ts';
+import { theCluster } from '../../recipes/9-the-cluster.ts';
+import { usersResources } from '../../recipes/more/users-resources.ts';
 
 /*
  * What lab sends to a cluster, on a real corosync and Pacemaker. Its two nodes are namespaces of this machine, without guests, so they are
@@ -105,10 +107,7 @@ const told = new Set<string>();
 async function up(text = ''): Promise<number> {
   told.clear();
   const wanted = { ...lab, resources: { path: '/own', name: 'own', read: () => Buffer.from(text), mode: () => 0o644 } };
-  const steps = [
-    ...cluster.start(wanted, fencing.agents(wanted), []),
-    ...(cluster.resources?.(wanted, fencing.agents(wanted), []) ?? []),
-  ];
+  const steps = [...theCluster(wanted, []).nodes, ...usersResources(wanted, []).nodes];
   let changes = 0;
   for (const step of steps) {
     if (!('check' in step) || !/^(9\.(online|former|fencing)|resources)/.test(step.id)) continue;

@@ -3,8 +3,10 @@ import { expect, test } from 'vitest';
 import type { Host } from '../../src/model/host.ts';
 import type { Step } from '../../src/model/step.ts';
 import type { Storage } from '../../src/lab/lab.ts';
-import { quorumDisk } from '../../src/drivers/clusters/pacemaker/quorum-disk.ts';
 import { storageProof } from '../../src/drivers/clusters/gfs2.ts';
+import { slotOn } from '../recipes/slot.ts';
+import { theCluster } from '../../recipes/9-the-cluster.ts';
+import { nodesOnly } from '../../src/lab/nodes.ts';
 import { changingLab } from './coming-and-going.ts';
 import { freshWorld, lab, labThatIsUp, lookAt, type TestWorld, withQuorumDisk } from './world.ts';
 
@@ -18,7 +20,7 @@ test('all guests mount one GFS2, and the proof leaves nothing there', async () =
 
 test('a proof whose files cannot be removed is none, and the next one removes them', async () => {
   const { hosts, sh } = await labThatIsUp();
-  const proof = storageProof(lab, lab.storage as Storage, []);
+  const proof = storageProof(slotOn('molly'), lab, lab.storage as Storage);
   const refusing = (name: string) => {
     const host = hosts.host(name);
     const run: Host['run'] = async (argv) => ({ argv, code: 1, stdout: '', stderr: 'Read-only file system' });
@@ -97,7 +99,7 @@ test('sbd that is not configured keeps pacemaker from starting', async () => {
   expect([code, stderr]).toEqual([1, expect.stringContaining('A dependency job for pacemaker.service failed.')]);
 });
 
-const steps = () => quorumDisk(tied, []) as readonly Step[];
+const steps = () => theCluster(nodesOnly(tied), []).nodes as readonly Step[];
 const check = async ({ hosts }: TestWorld, id: string) => {
   const step = steps().find((one) => one.id === id) as Step;
   return step.check(lookAt(hosts, step.on));

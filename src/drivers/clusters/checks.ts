@@ -1,9 +1,10 @@
 import { broken, chaptersAgain, type Check, check, type Cure, holdsExcept, readGuests } from '../../checks/check.ts';
 import type { LabOnHost } from '../../lab/lab.ts';
 import type { Reader } from '../../model/host.ts';
+import { chapterIds } from '../../../recipes/ids.ts';
 import type { ClusterView } from './cluster-driver.ts';
 
-export const startAgain = chaptersAgain('start the cluster on all guests', '9');
+export const startAgain = chaptersAgain('start the cluster on all guests', chapterIds.cluster);
 
 /** Checks that each guest has the same configuration of the cluster. lab reads only digests, because a file may be a secret key. */
 export const sameConfiguration = (lab: LabOnHost, paths: readonly string[], cure: Cure): Check =>

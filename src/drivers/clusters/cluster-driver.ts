@@ -1,15 +1,16 @@
 import type { Check } from '../../checks/check.ts';
 import type { FenceAgent } from '../fencing/fencing-driver.ts';
 import type { Argv, Reader } from '../../model/host.ts';
-import type { Readers, Node, Step } from '../../model/step.ts';
+import type { Readers, Step } from '../../model/step.ts';
 import type { Mistake } from '../../lab/mistakes.ts';
 import type { Spec } from '../../lab/schema.ts';
 import type { Guest, Lab, LabOnHost, Storage } from '../../lab/lab.ts';
 import type { LabOfNodes } from '../../lab/nodes.ts';
 import type { GuestFile } from '../../steps/guest-files.ts';
 import type { DebianImage } from '../../steps/debian-image.ts';
-import type { Broken, Placed } from '../../steps/step.ts';
+import type { Broken, Slot } from '../../steps/step.ts';
 import type { HypervisorDriver } from '../hypervisors/hypervisor-driver.ts';
+import type { ResourceSteps, StartSteps, StartWithoutSteps, StopSteps, StorageSteps } from './cluster-steps.ts';
 
 /** Tells whether a guest runs. */
 export type Running = Pick<HypervisorDriver, 'isRunning'>;
@@ -115,24 +116,24 @@ export interface ClusterDriver {
    * guest off through the cluster.
    */
   readonly noTrials?: Readonly<Partial<Record<'split' | 'off', string>>>;
-  /** Makes the cluster's secrets on the host, before lab copies them into the guests. */
-  secrets?(lab: Lab, after: readonly Node[]): readonly Step[];
+  /** Makes the cluster's own key on the host, before lab copies it into the guests. */
+  readonly authkey?: (slot: Slot, lab: Lab) => Step;
   /** The files with the cluster's configuration. They are the same in each guest. */
   guestFiles?(lab: LabOfNodes, agents: readonly FenceAgent[]): readonly GuestFile[];
   /** Why the running cluster cannot change to what lab.yaml says. Undefined if it can. lab calls this before it changes anything. */
   changeable?(readers: Readers, lab: LabOfNodes, guests: Running): Promise<Broken | undefined>;
   /** What `lab doctor` checks of the cluster, in causal order. */
   checks(lab: LabOnHost & LabOfNodes, agents: readonly FenceAgent[]): readonly Check[];
-  /** Starts the cluster on all guests together. */
-  start(lab: LabOfNodes, agents: readonly FenceAgent[], after: readonly Node[]): readonly Node[];
-  /** Starts an existing cluster on these guests only. All others are off. */
-  startWithout?(lab: LabOfNodes, present: readonly Guest[], after: readonly Node[]): readonly Node[];
-  /** Chapter 10: makes the shared file system and mounts it on all guests. */
-  storage?(lab: LabOfNodes, storage: Storage, after: readonly Node[]): readonly Node[];
-  /** Adds the resources of `cluster.resources` to the running cluster. @throws BadInput */
-  resources?(lab: LabOfNodes, agents: readonly FenceAgent[], after: readonly Node[]): readonly Node[];
-  /** Stops the cluster software on all running guests. Otherwise the others would fence a guest that shuts down. */
-  stop(lab: { readonly guests: readonly AnyGuest[] }, guests: Running, after?: readonly Node[]): readonly Step[];
+  /** How the cluster starts. Missing if there is no cluster software. */
+  start?(lab: LabOfNodes, agents: readonly FenceAgent[]): StartSteps;
+  /** How an existing cluster starts on these guests only. All others are off. */
+  startWithout?(lab: LabOfNodes, present: readonly Guest[]): StartWithoutSteps;
+  /** How lab makes the shared file system, and mounts it on all guests. */
+  storage?(lab: LabOfNodes, storage: Storage): StorageSteps;
+  /** How lab adds `cluster.resources` to the running cluster. Undefined if there are none. @throws BadInput */
+  resources?(lab: LabOfNodes, agents: readonly FenceAgent[]): ResourceSteps | undefined;
+  /** How the cluster software stops. */
+  readonly stop: StopSteps;
 }
 
 /**
@@ -152,18 +153,3 @@ export async function quorumKept(readers: Readers, lab: Lab, { isRunning }: Runn
     hint: 'take fewer guests away at once, or stop the lab first: lab down, then lab up',
   };
 }
-
-/** Steps that stop something on each node. They do nothing on guests that are off. */
-export const stoppedOn = (
-  guests: readonly AnyGuest[],
-  { isRunning }: Running,
-  name: string,
-  after: readonly Node[],
-  stop: (placed: Placed) => Step,
-): readonly Step[] =>
-  guests.flatMap((guest) => {
-    if (!guest.cluster) return [];
-    const on = guest.name;
-    const step = stop({ id: `down.${name}-${on}`, title: `Stop ${name} on ${on}`, on, after });
-    return { ...step, check: async (readers) => ((await isRunning(readers, guest)) ? step.check(readers) : []) };
-  });

@@ -3,14 +3,14 @@ import { diskSpace } from '../../facts/machine.ts';
 import { KNOWN_DISKS } from '../../lab/decide.ts';
 import type { Mistake } from '../../lab/mistakes.ts';
 import type { Spec } from '../../lab/schema.ts';
-import { firstGuest, type Lab, type Storage } from '../../lab/lab.ts';
+import type { Lab, Storage } from '../../lab/lab.ts';
 import { MiB } from '../../lab/sizes.ts';
 import { command, textOf, wait } from '../../model/change.ts';
 import { Refused } from '../../model/errors.ts';
 import type { Reader } from '../../model/host.ts';
 import { mustRun } from '../../model/must-run.ts';
-import type { Node, Step, Trial } from '../../model/step.ts';
-import { step } from '../../steps/step.ts';
+import type { Step, Trial } from '../../model/step.ts';
+import { type Slot, step } from '../../steps/step.ts';
 import { assertBlank } from './assert-blank.ts';
 import { bytesOfOd, readDirectory, readSuperblock, superblockAt, superblockLength } from './gfs2-superblock.ts';
 
@@ -18,12 +18,11 @@ import { bytesOfOd, readDirectory, readSuperblock, superblockAt, superblockLengt
  * Makes a GFS2 if the disk is blank. Uses an existing GFS2 only if it has the lock table of this lab.
  * @param relabel the command that gives an existing GFS2 this lock table, for the hint
  */
-export function fileSystemMade(lab: Lab, { table, disk }: Storage, after: readonly Node[], relabel: string): Step {
+export function fileSystemMade(slot: Slot, lab: Lab, { table, disk }: Storage, relabel: string): Step {
   const device = `/dev/${disk.device}`;
   // With -O, mkfs.gfs2(8) asks no questions.
   const make = command(['mkfs.gfs2', '-O', '-p', 'lock_dlm', '-t', table, '-j', String(lab.guests.length), device]);
-  const work = { id: '10.file-system', title: `Make a GFS2 on ${device}`, on: firstGuest(lab).name, after };
-  return step({ ...work, foreseen: [make] }, async ({ host, on }) => {
+  return step({ ...slot, title: `Make a GFS2 on ${device}`, foreseen: [make] }, async ({ host, on }) => {
     const found = await gfs2On(host, device);
     if (!found) await assertBlank(host, device, ['GFS2', 'storage: none']);
     else if (found.table !== table)
@@ -47,30 +46,32 @@ export function fileSystemMade(lab: Lab, { table, disk }: Storage, after: readon
 /** The size of an added journal in MiB. gfs2_jadd(8) refuses smaller ones, although mkfs.gfs2 makes some of 8 MiB (gfs2-utils 3.5.0). */
 const journalSize = 32;
 
-/** Adds missing journals, because each guest needs one to mount the file system. gfs2_jadd(8) works only while it is mounted. */
+/**
+ * Adds missing journals, because each guest needs one to mount the file system. gfs2_jadd(8) works only while it is mounted.
+ * @param unmounted what the step does while the guest has not mounted the disk. After `skip`, a later step adds the journals
+ */
 export function journalsFor(
+  slot: Slot,
   lab: Lab,
   { directory, table, disk }: Storage,
-  id: '9.journals' | '10.journals',
-  after: readonly Node[],
+  unmounted: 'skip' | 'wait',
 ): Step {
-  const on = firstGuest(lab).name;
+  const { on } = slot;
   const device = `/dev/${disk.device}`;
   const hint = `add them where it is mounted: lab ssh ${on} -- gfs2_jadd -j 1 -J ${journalSize} ${directory}`;
-  const work = { id, title: 'Add a GFS2 journal for each new guest', on, after, settle: { timeoutMs: 180_000, hint } };
+  const work = { ...slot, title: 'Add a GFS2 journal for each new guest', settle: { timeoutMs: 180_000, hint } };
   return step(work, async ({ host }) => {
     const [found, mounts, { free }] = await Promise.all([
       gfs2On(host, device),
       host.readFile('/proc/mounts'),
       diskSpace(host, directory),
     ]);
-    // Step 10.file-system makes the file system, and refuses a foreign one.
+    // `fileSystemMade` makes the file system, and refuses a foreign one.
     if (found?.table !== table || found.journals === undefined) return [];
     const missing = lab.guests.length - found.journals;
     if (missing <= 0) return [];
-    // In chapter 9, the disk may not be mounted yet. Chapter 10 then adds the journals.
     if (!textOf(mounts)?.includes(` ${directory} gfs2 `))
-      return id === '9.journals' ? [] : [wait(`${on} has not mounted the GFS2`, `wait for ${on} to mount it`)];
+      return unmounted === 'skip' ? [] : [wait(`${on} has not mounted the GFS2`, `wait for ${on} to mount it`)];
     const size = missing * journalSize;
     if (free < size * MiB)
       throw new Refused(
@@ -156,15 +157,12 @@ export function gfs2Rules(
 }
 
 /** Each guest writes a file that all others read. This proves that they share one file system. lab then removes the files. */
-export function storageProof(lab: Lab, { directory, table, disk }: Storage, after: readonly Node[]): Trial {
+export function storageProof(slot: Slot, lab: Lab, { directory, table, disk }: Storage): Trial {
   const names = lab.guests.map(({ name }) => name);
-  const [first = ''] = names;
   const fileOf = (name: string) => `${directory}/.cluster-lab-${name}`;
   return {
-    id: '10.proof',
+    ...slot,
     title: 'Test the shared disk: write on each guest, read on the others',
-    on: first,
-    after,
     // For the dry run, one command stands for all that `run` does with a file.
     changes: names.map((name) =>
       command(['cat', fileOf(name)], { why: `write ${fileOf(name)} on ${name}, read it on the others, remove it` }),
@@ -191,7 +189,7 @@ export function storageProof(lab: Lab, { directory, table, disk }: Storage, afte
           return { passed: false, layer: 'shared disk', says, hint, transcript };
         }
       }
-      await mustRun(host(first), ['rm', '-f', ...names.map(fileOf)]);
+      await mustRun(host(slot.on), ['rm', '-f', ...names.map(fileOf)]);
       return { passed: true, says: `each of ${names.length} guests reads what the others wrote`, transcript };
     },
   };

@@ -1,4 +1,3 @@
-import { step } from '../../steps/step.ts';
 import type { ClusterDriver } from './cluster-driver.ts';
 
 /** No cluster software: lab makes the guests, and proves that they can fence each other. */
@@ -12,8 +11,5 @@ export const none: ClusterDriver = {
   ],
   packages: () => [],
   checks: () => [],
-  start: ({ firstHost: { name: on } }, _agent, after) => [
-    step({ id: '9.none', title: 'Install no cluster software, because stack is none', on, after }, async () => []),
-  ],
-  stop: () => [],
+  stop: {},
 };

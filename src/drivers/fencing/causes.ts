@@ -4,6 +4,7 @@ import { type FateOnHost, guestBlocks, guestKeepsIn, hostBlocks, portTaken } fro
 import { keyMissingInGuest, keysDiffer } from '../../checks/keys.ts';
 import { noRoute } from '../../checks/routes.ts';
 import type { Guest, Lab, LabOnHost } from '../../lab/lab.ts';
+import { chapterIds } from '../../../recipes/ids.ts';
 import type { Pair } from './fencing-driver.ts';
 
 /** A request with the operation `null`, which fences nobody, and what the programs printed. */
@@ -125,7 +126,7 @@ function unheard(daemon: Daemon, lab: LabOnHost, { from, onHost }: Attempt): Cau
 export const isDenied = ({ output, code }: Pick<Attempt, 'output' | 'code'>): boolean =>
   code === 3 || output.includes('Permission denied');
 
-export const configuredAgain = chaptersAgain('write its configuration again and restart it', '7');
+export const configuredAgain = chaptersAgain('write its configuration again and restart it', chapterIds.fencingHost);
 
 export const deniedCause = ({ name }: Guest): Cause => ({
   name: 'denied-by-groups',

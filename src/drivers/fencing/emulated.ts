@@ -10,7 +10,7 @@ import { missingOwnFile } from '../../steps/own-file.ts';
 import { service } from '../../steps/service.ts';
 import { step } from '../../steps/step.ts';
 import { type AgentOptions, byAgent, deviceCause, type FenceAgent, type FencingDriver } from './fencing-driver.ts';
-import { pathTrials, transcriptOf } from './null-test.ts';
+import { pathTrial, transcriptOf } from './null-test.ts';
 import power from './power.sh';
 import { misbehaviour } from './power.ts';
 import start from './start-devices.sh';
@@ -123,24 +123,27 @@ Restart=always
     ],
     files: (lab) => files(lab).map(({ path }) => path),
 
-    steps(lab, after) {
-      const [on, unit] = [lab.firstHost.name, unitOf(lab)];
-      const title = `Write the programs of the fence devices (${name})`;
-      const written = step({ id: `7.${name}-files`, title, on, after }, async (readers) => {
-        const [state, ...missing] = await Promise.all([
-          unitState(readers.host, unit),
-          ...files(lab).map(({ path, text }) => missingOwnFile(readers, lab, { path, mode: 0o644, text })),
-        ]);
-        const changes = missing.flat();
-        return changes.length > 0 || state.reload ? [...changes, command(['systemctl', 'daemon-reload'])] : [];
-      });
-      const settle = { timeoutMs: 30_000, hint: `look at: ${on}# journalctl -u ${unit}` };
-      const started = service(
-        { id: `7.${name}`, title: `Start the fence devices (${name})`, on, after: [...after, written], settle },
-        { unit, running: true, staleAfter: [...driver.files(lab), lab.fencing.key] },
-      );
-      return [written, started];
-    },
+    steps: (lab) => ({
+      emulation: {
+        files: (slot) =>
+          step({ ...slot, title: `Write the programs of the fence devices (${name})` }, async (readers) => {
+            const [state, ...missing] = await Promise.all([
+              unitState(readers.host, unitOf(lab)),
+              ...files(lab).map(({ path, text }) => missingOwnFile(readers, lab, { path, mode: 0o644, text })),
+            ]);
+            const changes = missing.flat();
+            return changes.length > 0 || state.reload ? [...changes, command(['systemctl', 'daemon-reload'])] : [];
+          }),
+        start(slot) {
+          const unit = unitOf(lab);
+          const settle = { timeoutMs: 30_000, hint: `look at: ${slot.on}# journalctl -u ${unit}` };
+          return service(
+            { ...slot, title: `Start the fence devices (${name})`, settle },
+            { unit, running: true, staleAfter: [...driver.files(lab), lab.fencing.key] },
+          );
+        },
+      },
+    }),
 
     checks: (lab) => [
       // If somebody restarts the bridge, the devices lose their addresses, although their service still runs.
@@ -166,7 +169,11 @@ Restart=always
       const fault = textOf(await on(lab.firstHost.name).readFile(`${faultsPath(lab)}/${at.name}`))?.trim();
       return { cause: deviceCause(ran, pair, fault), transcript: transcriptOf(from.name, ran) };
     },
-    trials: (lab, after) => pathTrials(lab, after, driver, (_, { at }) => driver.request(lab, at, 'status'), name),
+    trials: {
+      device: name,
+      trial: (slot, lab, pair) =>
+        pathTrial(slot, lab, pair, { ...driver, request: driver.request(lab, pair.at, 'status'), device: name }),
+    },
 
     misbehaviour: {
       kinds: misbehaviour,

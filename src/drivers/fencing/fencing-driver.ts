@@ -1,13 +1,14 @@
 import type { Cause, Check } from '../../checks/check.ts';
 import type { Change } from '../../model/change.ts';
 import type { Argv, Host, HostName, Ran } from '../../model/host.ts';
-import type { Readers, Node, Trial } from '../../model/step.ts';
+import type { Readers, Trial } from '../../model/step.ts';
 import type { DaemonClaim } from '../../steps/claims.ts';
 import type { Mistake } from '../../lab/mistakes.ts';
 import type { Guest, Lab, LabOnHost } from '../../lab/lab.ts';
 import type { LabOfNodes } from '../../lab/nodes.ts';
 import type { Spec } from '../../lab/schema.ts';
 import type { Package } from '../../steps/package-names.ts';
+import type { How, Slot } from '../../steps/step.ts';
 
 /** A fence agent: the program in the guests with which the cluster powers a guest off. */
 export interface FenceAgent {
@@ -37,6 +38,31 @@ export interface Tested {
   readonly transcript: readonly string[];
 }
 
+/** How lab sets up a fence device on a host. A device leaves out the steps that it does not need. */
+export interface FenceDeviceSteps {
+  /** Checks that the installed daemon can do what the lab needs. */
+  readonly version?: How;
+  /** Writes the configuration of the daemon. */
+  readonly configuration?: How;
+  /** Writes the systemd unit of the daemon. */
+  readonly unit?: How;
+  /** Starts the service that runs the daemon. */
+  readonly service?: How;
+  /** Runs the daemon with the options of the lab, if its service does not. */
+  readonly listening?: How;
+  /** For a device that lab emulates: writes its programs, and starts them. */
+  readonly emulation?: { readonly files: How; readonly start: How };
+}
+
+/** How lab proves that a guest can fence another one with a device. */
+export interface FencingTrials {
+  /** The name of the device in the ids of the trials. Missing for fence_xvm. */
+  readonly device?: string;
+  /** Set if two trials must not run at the same time. */
+  readonly oneAtATime?: true;
+  trial(slot: Slot, lab: LabOnHost, pair: Pair): Trial;
+}
+
 /** What powers a guest off when another guest asks for it. */
 export interface FencingDriver {
   /** The name of the daemon or the device in messages: `fence_virtd`, `ipmi`. */
@@ -61,12 +87,12 @@ export interface FencingDriver {
   claims(lab: Lab): readonly DaemonClaim[];
   /** Files that lab writes on the host for the device. */
   files(lab: Lab): readonly string[];
-  /** Chapter 7 of the cookbook: configures and starts the device. */
-  steps(lab: LabOnHost, after: readonly Node[]): readonly Node[];
+  /** How lab configures and starts the device. */
+  steps(lab: LabOnHost): FenceDeviceSteps;
   /** Tests whether a guest can fence the next one, without fencing it. */
   test(lab: LabOnHost, on: (name: HostName) => Host, pair: Pair): Promise<Tested>;
-  /** Chapter 8 of the cookbook: runs `test` for each guest. */
-  trials(lab: LabOnHost & LabOfNodes, after: readonly Node[]): readonly Trial[];
+  /** How `lab up` runs `test` for each guest. Missing if the device works only after the cluster has started. */
+  readonly trials?: FencingTrials;
   /** What `lab doctor` checks between a guest and this device, in causal order. */
   checks(lab: LabOnHost & LabOfNodes): readonly Check[];
   /** The command that a guest runs to switch another guest, or to read whether it is on. The cluster has no part in this. */
@@ -143,9 +169,9 @@ export function deviceCause(ran: Ran, { from, at }: Pair, fault?: string): Cause
 
 /**
  * One driver for several fence devices. If the first one fails, the cluster uses the next. If lab itself fences a guest, it uses the first. A
- * fault uses the first device that can have it.
+ * fault uses the first device that can have it. The recipes take steps and trials from each device (`fenceDevicesOf`).
  */
-export function inTurn(drivers: readonly FencingDriver[]): FencingDriver {
+export function inTurn(drivers: readonly FencingDriver[]): Omit<FencingDriver, 'steps' | 'trials'> {
   const [first] = drivers;
   if (!first) throw new Error('the schema lets a lab without a fence device pass');
   if (drivers.length === 1) return first;
@@ -155,9 +181,7 @@ export function inTurn(drivers: readonly FencingDriver[]): FencingDriver {
     packages: drivers.flatMap(({ packages }) => packages),
     claims: (lab) => drivers.flatMap((driver) => driver.claims(lab)),
     files: (lab) => drivers.flatMap((driver) => driver.files(lab)),
-    steps: (lab, after) => drivers.flatMap((driver) => driver.steps(lab, after)),
     checks: (lab) => drivers.flatMap((driver) => driver.checks(lab)),
-    trials: (lab, after) => drivers.flatMap((driver) => driver.trials(lab, after)),
     daemonPid: drivers.find(({ daemonPid }) => daemonPid)?.daemonPid,
     misbehaviour: drivers.find(({ misbehaviour }) => misbehaviour)?.misbehaviour,
     async test(lab, on, pair) {

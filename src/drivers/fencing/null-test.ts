@@ -5,7 +5,8 @@ import type { Lab, LabOnHost } from '../../lab/lab.ts';
 import type { LabOfNodes } from '../../lab/nodes.ts';
 import { command } from '../../model/change.ts';
 import type { Argv, Host, HostName, Ran } from '../../model/host.ts';
-import type { Node, Trial } from '../../model/step.ts';
+import type { Trial } from '../../model/step.ts';
+import type { Slot } from '../../steps/step.ts';
 import { causeOf, type Daemon } from './causes.ts';
 import { fenceXvm, runFenceXvm } from './fence-xvm.ts';
 import type { FencingDriver, Pair, Tested } from './fencing-driver.ts';
@@ -48,40 +49,34 @@ export async function nullTest(
 }
 
 /**
- * Makes a trial for each guest: the guest must be able to fence the next one.
- * @param requestOf the command that the guest runs
- * @param device the name of the device in ids and titles. Missing for fence_xvm
+ * Makes the trial that one guest can fence another.
+ * @param request the command that the guest runs
+ * @param device the name of the device in the title. Missing for fence_xvm
  */
-export function pathTrials(
-  lab: LabOnHost & LabOfNodes,
-  after: readonly Node[],
-  { files, test }: Pick<FencingDriver, 'files' | 'test'>,
-  requestOf: (lab: Lab, pair: Pair) => Argv,
-  device?: string,
-): readonly Trial[] {
-  return pairsOf(lab).map((pair) => {
-    const { from, at } = pair;
-    const request = requestOf(lab, pair);
-    return {
-      id: `8.${device ? `${device}-` : ''}${from.name}-at-${at.name}`,
-      title: `Test that ${from.name} can fence ${at.name}${device ? ` (${device})` : ''}`,
-      on: from.name,
-      after,
-      changes: [command(request, { why: `${request.join(' ')}  (proves the path; fences nobody)` })],
-      async basis(readers) {
-        const host = readers.on(lab.host.name);
-        const digests = await Promise.all([
-          ...[lab.fencing.key, ...files(lab)].map((path) => host.digest(path)),
-          readers.on(from.name).digest(lab.fencing.key),
-        ]);
-        const basis = [lab.fencing, lab.network.bridge, from.mac, from.address, at.name, at.uuid, ...digests];
-        return createHash('sha256').update(JSON.stringify(basis)).digest('hex');
-      },
-      async run(on) {
-        const { cause, transcript } = await test(lab, on, pair);
-        if (!cause) return { passed: true, says: `${from.name} can fence ${at.name}`, transcript };
-        return { passed: false, layer: cause.name, says: cause.says, hint: hintOf(cause.cure), transcript };
-      },
-    };
-  });
+export function pathTrial(
+  slot: Slot,
+  lab: LabOnHost,
+  pair: Pair,
+  { files, test, request, device }: Pick<FencingDriver, 'files' | 'test'> & { request: Argv; device?: string },
+): Trial {
+  const { from, at } = pair;
+  return {
+    ...slot,
+    title: `Test that ${from.name} can fence ${at.name}${device ? ` (${device})` : ''}`,
+    changes: [command(request, { why: `${request.join(' ')}  (proves the path; fences nobody)` })],
+    async basis(readers) {
+      const host = readers.on(lab.host.name);
+      const digests = await Promise.all([
+        ...[lab.fencing.key, ...files(lab)].map((path) => host.digest(path)),
+        readers.on(from.name).digest(lab.fencing.key),
+      ]);
+      const basis = [lab.fencing, lab.network.bridge, from.mac, from.address, at.name, at.uuid, ...digests];
+      return createHash('sha256').update(JSON.stringify(basis)).digest('hex');
+    },
+    async run(on) {
+      const { cause, transcript } = await test(lab, on, pair);
+      if (!cause) return { passed: true, says: `${from.name} can fence ${at.name}`, transcript };
+      return { passed: false, layer: cause.name, says: cause.says, hint: hintOf(cause.cure), transcript };
+    },
+  };
 }

@@ -68,19 +68,18 @@ export function domainsBy(tool: DomainTool) {
       return code === 0 && /^\d+$/.test(stdout.trim()) ? stdout.trim() : undefined;
     },
 
-    unique(lab, after) {
+    unique(slot, lab) {
       const title = 'Check that nobody else uses the names, MACs or addresses';
-      return requirement({ id: '4.unique', title, on: lab.host.name, after }, async (readers) => {
+      return requirement({ ...slot, title }, async (readers) => {
         await tool.refuseOthers(readers.host, lab);
         return takenAddress(readers, lab, isRunning);
       });
     },
 
-    boot(lab, guest, system, after) {
+    boot(slot, lab, guest, system) {
       const { name, host: on } = guest;
       const settle = bootSettles(onHost(lab, on), guest, system);
-      const work = { id: `6.boot-${name}`, title: `Boot ${name}`, on, after, provides: name, settle };
-      const booted = step(work, async (readers) => {
+      return step({ ...slot, title: `Boot ${name}`, provides: name, settle }, async (readers) => {
         const state = await stateOf(readers.host, guest);
         const start = command(argv('start', guest));
         if (state === savedToFile)
@@ -97,17 +96,16 @@ export function domainsBy(tool: DomainTool) {
         if ((await bootState(readers, system, guest))?.done) return [];
         return [wait(`${name} has not booted`, `wait for ${name} to boot`)];
       });
-      return [booted];
     },
 
-    stop(lab, guest, after) {
+    stop(slot, lab, guest) {
       const { name, host: on } = guest;
       const powerOff = argv('destroy', guest).join(' ');
       const settle = {
         timeoutMs: 180_000,
         hint: `look at its console (lab console ${name}); or power it off, on ${on}: ${powerOff}`,
       };
-      return step({ id: `down.stop-${name}`, title: `Stop ${name}`, on, after, settle }, async ({ host }) => {
+      return step({ ...slot, title: `Stop ${name}`, settle }, async ({ host }) => {
         const [state, owner] = await Promise.all([stateOf(host, guest), tool.ownerOf(host, guest)]);
         if (isStopped(state)) return [];
         if (owner !== lab.name) throw foreign(`a domain ${name}`, owner, name);

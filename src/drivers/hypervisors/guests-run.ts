@@ -2,6 +2,7 @@ import { broken, type Cause, chaptersAgain, type Check, check, commandCure, hold
 import type { Guest, Lab, LabOnHost } from '../../lab/lab.ts';
 import type { Reader } from '../../model/host.ts';
 import type { Readers } from '../../model/step.ts';
+import { chapterIds } from '../../../recipes/ids.ts';
 import { type HypervisorDriver, isAlive, type Verb } from './hypervisor-driver.ts';
 
 type Tool = Pick<HypervisorDriver, 'argv' | 'stateOf'>;
@@ -35,7 +36,7 @@ function causeOf({ argv }: Tool, guest: Guest, state: string | undefined): Cause
   if (state === 'paused') return { name: 'guest-paused', says: `${name} is paused`, cure: cureBy('resume') };
   if (isAlive(state)) return undefined;
   if (state === 'crashed') {
-    const cure = chaptersAgain('power it off, and start it', '6');
+    const cure = chaptersAgain('power it off, and start it', chapterIds.boot);
     return { name: 'guest-crashed', says: `${name} crashed (its console: lab console ${name})`, cure };
   }
   // The cure is `lab up` and not `virsh start`, because only `lab up` checks whether the guest may continue with its saved memory.

@@ -6,13 +6,44 @@ import type { Readers, Node, Step } from '../../model/step.ts';
 import type { Guest, Image, Install, Lab, LabHost, LabOnHost, Network } from '../../lab/lab.ts';
 import type { WrittenLab } from '../../lab/schema.ts';
 import type { SystemDriver } from '../systems/system-driver.ts';
-import type { Placed } from '../../steps/step.ts';
+import type { How, NamedHow, Placed, Slot } from '../../steps/step.ts';
 import type { Package } from '../../steps/package-names.ts';
 
 /** How QEMU runs the processors of guests: with KVM, or with its much slower emulation. */
 export type Accelerator = 'kvm' | 'emulation';
 
 export type Verb = 'start' | 'pause' | 'resume' | 'dompmwakeup' | 'shutdown' | 'destroy' | 'domid' | 'console';
+
+/** How the distribution's installer fills an image. */
+export interface InstallerSteps {
+  /** Starts the installer. */
+  readonly start: How;
+  /** Waits until the installer has ended. */
+  readonly ended: How;
+  /** Checks that the image can boot, and records that the installation is complete. */
+  readonly finished: How;
+}
+
+/** How the hosts become a cluster. recipes/more/host-cluster.ts has the order. */
+export interface HostClusterSteps {
+  /** Makes the key of the cluster, on one host. */
+  readonly key: How;
+  /** Copies the key to another host. @param made the step `key` */
+  copiedKey(made: Node): How;
+  readonly configuration: How;
+  /** Checks that a host has the fence agents for all hosts. */
+  readonly fenceAgents: How;
+  /** Writes the resource agent that runs the guests. */
+  readonly guestAgent: How;
+  /** Starts the service that knows the members of the cluster. */
+  readonly membership: NamedHow;
+  /** Starts the service that runs the guests. */
+  readonly manager: NamedHow;
+  /** Waits until all hosts are online. */
+  readonly online: How;
+  /** Configures how the hosts fence each other. */
+  readonly fencing: How;
+}
 
 /** Creates and runs guests on a host. */
 export interface HypervisorDriver {
@@ -23,7 +54,7 @@ export interface HypervisorDriver {
   /** The first key of a lab.yaml that this hypervisor does not support, as a path. Missing if it supports all. */
   lacks?(written: WrittenLab): readonly string[] | undefined;
   /** Checks that the host can run guests with this hypervisor. */
-  ready(lab: LabOnHost, after: readonly Node[]): Step;
+  readonly ready: NamedHow;
   /** Packages on the host, by their names in Debian (steps/package-names.ts). */
   packages(lab: Lab): readonly string[];
   /** Installs packages on the host, or names those that are missing. */
@@ -33,12 +64,12 @@ export interface HypervisorDriver {
   /** What `lab doctor` checks of the host and its guests, in causal order. */
   checks(lab: LabOnHost): readonly Check[];
   /** Makes a bridge on a host that lab made. Missing if the host must have a bridge. */
-  makeBridge?(lab: LabOnHost, network: Network, after: readonly Node[]): Step;
+  makeBridge?(slot: Slot, lab: LabOnHost, network: Network): Step;
   /** The driver for `hostCluster: pacemaker`. Missing if the hosts cannot be a cluster. */
   readonly clustered?: HypervisorDriver;
   /** A cluster of the hosts, which runs the guests. Missing if each guest stays on its host. */
   readonly hostCluster?: {
-    make(lab: Lab, after: readonly Node[]): readonly Step[];
+    steps(lab: Lab): HostClusterSteps;
     /** Ends the cluster on one host. */
     remove(readers: Readers, lab: Lab): Promise<readonly Change[]>;
     /** The host on which each guest starts. Works while the cluster is off. */
@@ -60,7 +91,7 @@ export interface HypervisorDriver {
   /** Files in an image that the host needs to boot guests, and the paths of their copies on the host. */
   bootFiles?(image: Image): readonly (readonly [string, string])[];
   /** Runs the distribution's installer in the default image, unattended. Missing if `virtInstall` is not supported. */
-  install?(lab: LabOnHost, from: Extract<Install, { by: 'virtInstall' }>, placed: Placed): readonly Step[];
+  install?(lab: LabOnHost, from: Extract<Install, { by: 'virtInstall' }>): InstallerSteps;
   /** The content of the default domain file if no installer wrote that file. */
   defaultDomainFile(readers: Readers, machine: Pick<Lab, 'image' | 'network'>): Promise<string>;
   /** Gives a domain file the values of a guest. Everything else stays. @param file its name in messages @throws BadInput */
@@ -89,19 +120,21 @@ export interface HypervisorDriver {
   /** How the guests' processors run. Undefined if no guest is defined. Missing for hypervisors without a choice. */
   accelerator?(host: Reader, lab: Lab): Promise<Accelerator | undefined>;
   /** Checks that no other domain of the host has a name, uuid or MAC of this lab. */
-  unique(lab: LabOnHost, after: readonly Node[]): Step;
+  unique(slot: Slot, lab: LabOnHost): Step;
   /** Makes the guests of a host run without KVM if it does not work there. Missing for hypervisors without a choice. */
-  emulated?(lab: LabOnHost, after: readonly Node[]): Step;
+  readonly emulated?: (slot: Slot, lab: LabOnHost) => Step;
+  /** Tells the hypervisor about the guest. Missing if the hypervisor reads the domain file at each start. */
+  readonly define?: (slot: Slot, lab: Lab, guest: Guest) => Step;
   /** Boots the guest and waits until it answers. */
-  boot(lab: Lab, guest: Guest, system: SystemDriver, after: readonly Node[]): readonly Step[];
+  boot(slot: Slot, lab: Lab, guest: Guest, system: SystemDriver): Step;
   /** Shuts the guest down. */
-  stop(lab: Lab, guest: Pick<Guest, 'name' | 'host' | 'domainFile'>, after: readonly Node[]): Step;
+  stop(slot: Slot, lab: Lab, guest: Pick<Guest, 'name' | 'host' | 'domainFile'>): Step;
   /**
    * Powers off and removes all domains with this lab's mark, also those of guests that lab.yaml no longer has. An adopted domain becomes
    * what it was before lab.
    * @param only removes the domain of this guest only
    */
-  forget(lab: LabOnHost, after: readonly Node[], only?: Pick<Guest, 'name'>): Step;
+  forget(slot: Slot, lab: LabOnHost, only?: Pick<Guest, 'name'>): Step;
   /** Saves and restores all guests. Missing if the hypervisor cannot save memory and disks at one point in time. */
   snapshots?(lab: Lab): Snapshots;
   /** Moves guests between hosts that share their images. Missing if the hypervisor cannot. */

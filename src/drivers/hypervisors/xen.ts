@@ -56,11 +56,13 @@ export const xenDriver = (tool: 'xl' | 'xm') =>
       return undefined;
     },
 
-    ready: (lab, after) =>
-      requirement(
-        { id: '0.dom0', title: 'Check that this is a Xen dom0', on: lab.host.name, after },
-        async ({ host }) => asBroken(await missingDom0(host)),
-      ),
+    ready: {
+      name: 'dom0',
+      how: (slot) =>
+        requirement({ ...slot, title: 'Check that this is a Xen dom0' }, async ({ host }) =>
+          asBroken(await missingDom0(host)),
+        ),
+    },
 
     /** The first network card of each running domain. Xen calls it `vifID.0`: vif5.0 for the domain with the ID 5. */
     async cards(dom0) {
@@ -77,7 +79,8 @@ export const dom0Answers = (lab: LabOnHost): Check =>
   });
 
 /**
- * The memory that the host has left for guests, in MiB. NaN if xl or xm is not installed, because a step of chapter 0 reports that.
+ * The memory that the host has left for guests, in MiB.
+ * NaN if xl or xm is not installed, because the step that checks the tools reports that.
  * @param info the command `xl info` or `xm info`
  * @throws LabError if the command does not print free_memory
  */

@@ -3,6 +3,7 @@ import { driversFor } from '../../../src/drivers/index.ts';
 import { labReader } from '../../../src/drivers/read-lab.ts';
 import type { Guest } from '../../../src/lab/lab.ts';
 import type { Argv, Reader } from '../../../src/model/host.ts';
+import { slotOn } from '../../recipes/slot.ts';
 
 test('the reasons why a guest does not boot come from the host on which it runs', async () => {
   const text = `hosts: {ayanami: qemu+ssh://root@ayanami/system, rei: qemu+ssh://root@rei/system}
@@ -11,7 +12,7 @@ network: {bridge: br0}
 `;
   const lab = labReader(text, 'lab.yaml', 'kvm')();
   const { hypervisor, system } = driversFor(lab);
-  const step = hypervisor.boot(lab, lab.guests[1] as Guest, system, []).at(-1);
+  const step = hypervisor.boot(slotOn(lab.firstHost.name), lab, lab.guests[1] as Guest, system);
   /** frederick runs on rei, which has little memory, and the log of its console. */
   const reader = (name: string) =>
     ({
@@ -27,7 +28,7 @@ network: {bridge: br0}
       },
     }) as unknown as Reader;
 
-  const says = await step?.settle?.diagnose?.({ host: reader('rei'), on: reader as never });
+  const says = await step.settle?.diagnose?.({ host: reader('rei'), on: reader as never });
 
   expect(says).toContain('frederick runs, but 192.168.77.12 does not answer; its console shows the login');
   expect(says).toContain('rei has 100 MiB of memory free; frederick wants 512');

@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest';
 import { driversFor } from '../../../src/drivers/index.ts';
 import { type DomainTool, domainsBy } from '../../../src/drivers/hypervisors/domains.ts';
-import { type Guest, onHost } from '../../../src/lab/lab.ts';
+import type { Guest } from '../../../src/lab/lab.ts';
 import type { Reader } from '../../../src/model/host.ts';
 import type { Readers, Step } from '../../../src/model/step.ts';
 import { lab } from '../../simulator/world.ts';
+import { slotOn } from '../../recipes/slot.ts';
 
 const molly = lab.guests[0] as Guest;
 const host = { name: 'host', read: async () => ({ code: 1, stdout: '', stderr: '' }) } as unknown as Reader;
@@ -46,7 +47,7 @@ test.each([
     const guest = inState(state);
     expect(await guest.isOff(readers, lab, molly)).toBe(off);
     expect(await guest.isRunning(readers, molly)).toBe(runs);
-    expect(await changes(guest.boot(onHost(lab), molly, driversFor(lab).system, [])[0])).toBe(up);
-    expect(await changes(guest.stop(lab, molly, []))).toBe(down);
+    expect(await changes(guest.boot(slotOn(molly.host), lab, molly, driversFor(lab).system))).toBe(up);
+    expect(await changes(guest.stop(slotOn(molly.host), lab, molly))).toBe(down);
   },
 );

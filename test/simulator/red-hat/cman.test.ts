@@ -1,9 +1,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import type { Guest, Disk } from '../../../src/lab/lab.ts';
+import type { Disk } from '../../../src/lab/lab.ts';
 import type { SeedOptions } from '../host/index.ts';
 import { versionTold } from '../../../src/drivers/clusters/cman/configuration.ts';
-import { quorumDaemon, quorumDisk } from '../../../src/drivers/clusters/cman/quorum-disk.ts';
+import { quorumDisk, quorumVotes } from '../../../src/drivers/clusters/cman/quorum-disk.ts';
 import { lookAt, withQuorumDisk } from '../world.ts';
 import {
   aMoment,
@@ -16,6 +16,7 @@ import {
   openWorld,
   type TestWorld,
 } from './world.ts';
+import { slotOn } from '../../recipes/slot.ts';
 
 const conf = 'etc/cluster/cluster.conf';
 
@@ -103,7 +104,7 @@ test.each([
   const { sh, at } = world;
   expect(await sh('molly', command)).toMatchObject({ code: 1 });
   for (const name of ['molly', 'frederick']) writeFileSync(at(name, conf), lolcats(42));
-  expect(await versionTold(tied.guests[0] as Guest, []).check(lookAt(world.hosts, 'molly'))).toMatchObject([
+  expect(await versionTold(slotOn('molly')).check(lookAt(world.hosts, 'molly'))).toMatchObject([
     { argv: command.split(' ') },
   ]);
   // cman 2 exits with 0 and does nothing.
@@ -259,7 +260,7 @@ test('fence_node takes the device of cluster.conf', async () => {
 const tied = withQuorumDisk(documentLab());
 
 const check = ({ hosts }: TestWorld) =>
-  quorumDisk(tied, tied.cluster.tieBreaker as Disk, tied.guests[0] as Guest, []).check(lookAt(hosts, 'molly'));
+  quorumDisk(slotOn('molly'), tied, tied.cluster.tieBreaker as Disk).check(lookAt(hosts, 'molly'));
 
 /** Two guests made by hand, which share a blank disk. */
 async function withDisk(seed: SeedOptions = {}): Promise<TestWorld> {
@@ -319,8 +320,8 @@ test.each(['old', 'new'] as const)(
     for (const name of guests) writeFileSync(world.at(name, conf), lolcats(41, quorumd, delayed(60)));
     await world.sh('molly', 'mkqdisk -c /dev/xvdb -l lolcats', 'y\n');
     await Promise.all(guests.map((name) => world.sh(name, 'service cman start')));
-    const vote = quorumDaemon(tied, tied.guests[0] as Guest, []).at(-1);
-    const missing = () => vote?.check(lookAt(world.hosts, 'molly'));
+    const vote = quorumVotes(slotOn('molly'), tied);
+    const missing = () => vote.check(lookAt(world.hosts, 'molly'));
     expect(await missing()).toMatchObject([{ says: 'wait: the quorum disk has 0 votes, not 1' }]);
     for (const name of guests) expect(await world.sh(name, 'service qdiskd start')).toMatchObject({ code: 0 });
     await aMoment(3);

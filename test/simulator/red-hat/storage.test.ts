@@ -2,8 +2,9 @@ import { closeSync, openSync, readFileSync, rmSync, truncateSync, writeFileSync,
 import { expect, test } from 'vitest';
 import type { Change } from '../../../src/model/change.ts';
 import type { Gfs2, State } from '../host/state.ts';
-import { cman } from '../../../src/drivers/clusters/cman/index.ts';
 import { nodesOnly } from '../../../src/lab/nodes.ts';
+import { theSharedDisk } from '../../../recipes/10-the-shared-disk.ts';
+import { down } from '../../../recipes/more/down.ts';
 import { aMoment, documentLab, labThatIsUp, type TestWorld } from './world.ts';
 
 const lab = documentLab();
@@ -19,8 +20,7 @@ function change({ at }: TestWorld, how: (state: Draft) => void): void {
 
 /** What a step of chapter 10, or of `lab down`, still misses. */
 async function missing({ hosts }: TestWorld, id: string): Promise<readonly Change[]> {
-  const storage = lab.storage && cman.storage?.(nodesOnly(lab), lab.storage, []);
-  const step = [...(storage ?? []), ...cman.stop(lab, { isRunning: async () => true })].find((node) => node.id === id);
+  const step = [...theSharedDisk(nodesOnly(lab), []).nodes, ...down(lab).nodes].find((node) => node.id === id);
   if (!step || !('check' in step)) throw new Error(`there is no step ${id}`);
   const on = (name: string) => hosts.host(name);
   return step.check({ host: on(step.on), on });

@@ -1,9 +1,9 @@
 import { clusterConf, nextClusterConf, readClusterConf } from '../../../formats/cluster-conf.ts';
-import type { Guest, Lab } from '../../../lab/lab.ts';
+import type { Lab } from '../../../lab/lab.ts';
 import { command, file, textOf } from '../../../model/change.ts';
 import { ifReachable } from '../../../model/errors.ts';
-import type { Node, Readers, Step } from '../../../model/step.ts';
-import { type Broken, step } from '../../../steps/step.ts';
+import type { Readers, Step } from '../../../model/step.ts';
+import { type Broken, type Slot, step } from '../../../steps/step.ts';
 import { usual } from '../../fencing/fence-xvm.ts';
 import { quorumKept, type Running } from '../cluster-driver.ts';
 import { cmanStatus } from './cman-tool.ts';
@@ -32,23 +32,20 @@ function wantedConf(lab: Lab) {
 }
 
 /**
- * Writes cluster.conf on all guests, and keeps settings that people added. lab does not run ccs_config_validate, because that program refuses
+ * Writes cluster.conf on a guest, and keeps settings that people added. lab does not run ccs_config_validate, because that program refuses
  * settings with which cman starts.
  */
-export function clusterConfOn(lab: Lab, after: readonly Node[]): readonly Step[] {
+export function clusterConfOn(slot: Slot, lab: Lab): Step {
   const { configVersion = 1 } = lab.cluster;
   const foreseen = [file(confPath, 0o640, clusterConf({ ...wantedConf(lab), version: configVersion }))];
-  return lab.guests.map(({ name: on }) => {
-    const work = { id: `9.configuration-${on}`, title: `Write ${confPath} on ${on}`, on, after, foreseen };
-    return step(work, async (readers) => {
-      const confOf = async (name: string) => textOf(await readers.on(name).readFile(confPath));
-      const [ownBytes, ...texts] = await Promise.all([
-        readers.host.readFile(confPath),
-        ...lab.guests.map(({ name }) => ifReachable(() => confOf(name))),
-      ]);
-      const text = nextClusterConf(wantedConf(lab), texts, configVersion);
-      return textOf(ownBytes) === text ? [] : [file(confPath, 0o640, text, ownBytes)];
-    });
+  return step({ ...slot, title: `Write ${confPath} on ${slot.on}`, foreseen }, async (readers) => {
+    const confOf = async (name: string) => textOf(await readers.on(name).readFile(confPath));
+    const [ownBytes, ...texts] = await Promise.all([
+      readers.host.readFile(confPath),
+      ...lab.guests.map(({ name }) => ifReachable(() => confOf(name))),
+    ]);
+    const text = nextClusterConf(wantedConf(lab), texts, configVersion);
+    return textOf(ownBytes) === text ? [] : [file(confPath, 0o640, text, ownBytes)];
   });
 }
 
@@ -58,10 +55,10 @@ export function clusterConfOn(lab: Lab, after: readonly Node[]): readonly Step[]
  * - cman 3 needs `-S`, because without it cman_tool runs ccs_sync, which needs ricci.
  * - cman 3 also needs `-Dwarn`, because its schema refuses some settings of RHEL 5, such as `alias`. Its init script does the same.
  */
-export function versionTold({ name: on }: Guest, after: readonly Node[]): Step {
-  const settle = { timeoutMs: 60_000, hint: `look at: lab ssh ${on} -- cman_tool status` };
+export function versionTold(slot: Slot): Step {
+  const settle = { timeoutMs: 60_000, hint: `look at: lab ssh ${slot.on} -- cman_tool status` };
   const title = 'Tell the running cluster its configuration';
-  return step({ id: '9.version', title, on, after, settle }, async ({ host }) => {
+  return step({ ...slot, title, settle }, async ({ host }) => {
     const [bytes, status, validator] = await Promise.all([
       host.readFile(confPath),
       cmanStatus(host),

@@ -1,15 +1,15 @@
 import { readClusterConf } from '../../../formats/cluster-conf.ts';
-import { firstGuest, type Lab } from '../../../lab/lab.ts';
-import type { Node, Step } from '../../../model/step.ts';
+import type { Lab } from '../../../lab/lab.ts';
+import type { Step } from '../../../model/step.ts';
 import { textOf } from '../../../model/change.ts';
-import { awaited } from '../../../steps/step.ts';
+import { awaited, type How, type NamedHow, type Slot } from '../../../steps/step.ts';
 import { rpms } from '../../rpms.ts';
 import { clusterRuns, sameConfiguration, startAgain } from '../checks.ts';
-import { type ClusterDriver, stoppedOn } from '../cluster-driver.ts';
+import type { ClusterDriver } from '../cluster-driver.ts';
 import { cmanView } from './cman-tool.ts';
 import { clusterConfOn, cmanChangeable, confPath, isTwoNode, versionTold } from './configuration.ts';
 import { initService } from './init-service.ts';
-import { quorumDaemon, quorumDisk } from './quorum-disk.ts';
+import { quorumDisk, quorumVotes } from './quorum-disk.ts';
 import { cmanRules } from './rules.ts';
 import { cmanStorage, gfs2Unmounted } from './storage.ts';
 
@@ -43,51 +43,55 @@ export const cman: ClusterDriver = {
   changeable: cmanChangeable,
   checks: (lab) => [sameConfiguration(lab, [confPath], startAgain), clusterRuns(lab, cmanView)],
 
-  start(lab, _agent, after) {
-    const first = firstGuest(lab);
-    const installed = lab.guests.map(({ name: on }) =>
-      rpms({ id: `9.packages-${on}`, title: `See the cluster packages on ${on}`, on, after }, cman.packages(lab)),
-    );
-    const configured = clusterConfOn(lab, installed);
-    // Update a running cluster before further guests start cman, because the cluster refuses a node with a newer configuration.
-    const told = versionTold(first, configured);
-    const { tieBreaker } = lab.cluster;
-    const disk = tieBreaker ? [quorumDisk(lab, tieBreaker, first, installed)] : [];
-    const started = everywhere(lab, 'cman', [told, ...disk]);
-    const joined = awaited(
-      { id: '9.members', title: 'Wait for all nodes to be members', on: first.name, after: started },
-      { timeoutMs: 120_000, hint: `look at: lab ssh ${first.name} -- cman_tool nodes` },
-      async ({ host }) => {
-        const seen = await cmanView(host);
-        if (!seen) return 'cman does not run';
-        const absent = lab.guests.filter(({ name }) => !seen.online.includes(name)).map(({ name }) => name);
-        if (absent.length > 0) return `not members: ${absent.join(', ')}`;
-        return seen.quorate ? undefined : 'no quorum: activity blocked';
-      },
-    );
-    const voteSteps = tieBreaker ? quorumDaemon(lab, first, [joined]) : [];
-    // The last of `voteSteps` waits for the vote of the quorum disk.
-    const managers = lab.cluster.services ? everywhere(lab, 'rgmanager', [joined, ...voteSteps.slice(-1)]) : [];
-    return [...installed, ...configured, told, ...disk, ...started, joined, ...voteSteps, ...managers];
+  start(lab) {
+    const { tieBreaker, services } = lab.cluster;
+    return {
+      packages: (slot) => rpms({ ...slot, title: `See the cluster packages on ${slot.on}` }, cman.packages(lab)),
+      configuration: (slot) => clusterConfOn(slot, lab),
+      version: versionTold,
+      quorumDisk: tieBreaker && ((slot) => quorumDisk(slot, lab, tieBreaker)),
+      membership: startedTogether(lab, 'cman'),
+      quorum: { name: 'members', how: (slot) => allMembers(slot, lab) },
+      quorumDaemon: tieBreaker && started('qdiskd'),
+      quorumVotes: tieBreaker && ((slot) => quorumVotes(slot, lab)),
+      manager: services && startedTogether(lab, 'rgmanager'),
+    };
   },
 
   storage: cmanStorage,
 
-  stop(lab, running, first = []) {
-    const stopped = (name: string, after: readonly Node[]) =>
-      stoppedOn(lab.guests, running, name, after, (placed) => initService(placed, { name, running: false }));
-    const managers = stopped('rgmanager', first);
-    const unmounted = stoppedOn(lab.guests, running, 'gfs2', managers, gfs2Unmounted);
-    const daemons = stopped('qdiskd', unmounted);
-    return [...managers, ...unmounted, ...daemons, ...stopped('cman', daemons)];
+  stop: {
+    manager: stopped('rgmanager'),
+    sharedDisk: { name: 'gfs2', how: gfs2Unmounted },
+    quorumDaemon: stopped('qdiskd'),
+    membership: stopped('cman'),
   },
 };
 
+function started(name: string): NamedHow {
+  const how: How = (slot) => initService({ ...slot, title: `Start ${name} on ${slot.on}` }, { name, running: true });
+  return { name, how };
+}
+
+function stopped(name: string): NamedHow {
+  const how: How = (slot) => initService({ ...slot, title: `Stop ${name} on ${slot.on}` }, { name, running: false });
+  return { name, how };
+}
+
 /** Starts a service on all guests at once, because the first node fences nodes that join later than post_join_delay. */
-function everywhere(lab: Lab, name: string, after: readonly Node[]): readonly Step[] {
-  return lab.guests.map(({ name: on }) => ({
-    ...initService({ id: `9.${name}-${on}`, title: `Start ${name} on ${on}`, on, after }, { name, running: true }),
-    // `service cman start` returns when the cluster has quorum. A single node reaches quorum only with two_node.
-    together: isTwoNode(lab) ? undefined : name,
-  }));
+function startedTogether(lab: Lab, name: string): NamedHow {
+  // `service cman start` returns when the cluster has quorum. A single node reaches quorum only with two_node.
+  const together = isTwoNode(lab) ? undefined : name;
+  return { name, how: (slot) => ({ ...started(name).how(slot), together }) };
+}
+
+function allMembers(slot: Slot, lab: Lab): Step {
+  const settle = { timeoutMs: 120_000, hint: `look at: lab ssh ${slot.on} -- cman_tool nodes` };
+  return awaited({ ...slot, title: 'Wait for all nodes to be members' }, settle, async ({ host }) => {
+    const seen = await cmanView(host);
+    if (!seen) return 'cman does not run';
+    const absent = lab.guests.filter(({ name }) => !seen.online.includes(name)).map(({ name }) => name);
+    if (absent.length > 0) return `not members: ${absent.join(', ')}`;
+    return seen.quorate ? undefined : 'no quorum: activity blocked';
+  });
 }

@@ -1,19 +1,19 @@
 import { command } from '../../../model/change.ts';
 import { Refused } from '../../../model/errors.ts';
 import type { Reader } from '../../../model/host.ts';
-import type { Node, Step } from '../../../model/step.ts';
-import type { Disk, Guest, Lab } from '../../../lab/lab.ts';
-import { awaited, step } from '../../../steps/step.ts';
+import type { Step } from '../../../model/step.ts';
+import type { Disk, Lab } from '../../../lab/lab.ts';
+import { awaited, type Slot, step } from '../../../steps/step.ts';
 import { assertBlank } from '../assert-blank.ts';
 import { cmanStatus } from './cman-tool.ts';
-import { initService } from './init-service.ts';
 import { QUORUMD } from './rules.ts';
 
 /** Makes the quorum disk. This step must run before cman starts, because qdiskd exits if it finds no disk with its label. */
-export function quorumDisk({ name: label }: Lab, disk: Disk, { name: on }: Guest, after: readonly Node[]): Step {
+export function quorumDisk(slot: Slot, { name: label }: Lab, disk: Disk): Step {
+  const { on } = slot;
   const device = `/dev/${disk.device}`;
   const make = command(['mkqdisk', '-c', device, '-l', label], { input: 'y\n' });
-  const work = { id: '9.quorum-disk', title: `Make ${device} the quorum disk`, on, after, foreseen: [make] };
+  const work = { ...slot, title: `Make ${device} the quorum disk`, foreseen: [make] };
   return step(work, async ({ host }) => {
     const found = labelOn(device, (await host.read(['mkqdisk', '-L'])).stdout);
     if (found === label) return (await isWhole(host, device)) ? [] : [make];
@@ -42,19 +42,16 @@ async function isWhole(host: Reader, device: string): Promise<boolean> {
 }
 
 /**
- * Starts qdiskd, and waits for the vote of the quorum disk. lab subtracts one vote for each node from the total, because cman of RHEL 5.1
+ * Waits for the vote of the quorum disk. lab subtracts one vote for each node from the total, because cman of RHEL 5.1
  * does not print `Quorum device votes`.
  */
-export function quorumDaemon(lab: Lab, first: Guest, after: readonly Node[]): readonly Step[] {
-  const started = lab.guests.map(({ name: on }) =>
-    initService({ id: `9.qdiskd-${on}`, title: `Start qdiskd on ${on}`, on, after }, { name: 'qdiskd', running: true }),
-  );
-  const counted = awaited(
-    { id: '9.quorum-votes', title: 'Wait for the vote of the quorum disk', on: first.name, after: started },
+export function quorumVotes(slot: Slot, lab: Lab): Step {
+  return awaited(
+    { ...slot, title: 'Wait for the vote of the quorum disk' },
     {
       // qdiskd needs some cycles to join and to choose a master: qdisk(5), tko_up and master_wait.
       timeoutMs: 120_000,
-      hint: `look at: lab ssh ${first.name} -- grep qdiskd /var/log/messages; mkqdisk -L`,
+      hint: `look at: lab ssh ${slot.on} -- grep qdiskd /var/log/messages; mkqdisk -L`,
     },
     async ({ host }) => {
       const status = await cmanStatus(host);
@@ -65,5 +62,4 @@ export function quorumDaemon(lab: Lab, first: Guest, after: readonly Node[]): re
       return found === expected ? undefined : `${found} votes are expected, not ${expected}`;
     },
   );
-  return [...started, counted];
 }

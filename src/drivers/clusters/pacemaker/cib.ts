@@ -2,6 +2,7 @@ import { children, type Element, element, parseXml, XmlComment, XmlElement } fro
 import { type Change, command, file } from '../../../model/change.ts';
 import { NotYet } from '../../../model/errors.ts';
 import type { Reader } from '../../../model/host.ts';
+import { stepIds } from '../../../../recipes/ids.ts';
 
 const propertySet = 'cib-bootstrap-options';
 
@@ -178,7 +179,7 @@ export function apply(name: string, wanted: string, cib = '<cib/>', secret?: tru
 }
 
 /** The output of `cibadmin -Q`. @param online the step after which pacemaker runs. @throws NotYet if it does not run */
-export async function readCib(host: Reader, online = '9.online'): Promise<string> {
+export async function readCib(host: Reader, online: string = stepIds.nodesOnline): Promise<string> {
   const { code, stdout, stderr } = await host.read(['cibadmin', '-Q']);
   if (code !== 0) throw new NotYet(online, `cibadmin -Q: ${stderr.trim()}`);
   return stdout;

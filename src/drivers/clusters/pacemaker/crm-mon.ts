@@ -1,8 +1,8 @@
 import { type Change, command, note, wait } from '../../../model/change.ts';
 import { CommandFailed, LabError } from '../../../model/errors.ts';
 import type { Host, Reader } from '../../../model/host.ts';
-import type { Node, Step } from '../../../model/step.ts';
-import { step } from '../../../steps/step.ts';
+import type { Step } from '../../../model/step.ts';
+import { type Slot, step } from '../../../steps/step.ts';
 import { children, descend, type Element, parseXml, XmlElement } from '../../../formats/xml.ts';
 import type { ClusterView } from '../cluster-driver.ts';
 import { within } from './cib.ts';
@@ -171,14 +171,12 @@ export function startedAgain(
 
 /** Waits until Pacemaker sees all these nodes online. @param shell how people run a command on `on` */
 export const allOnline = (
-  id: string,
+  slot: Slot,
   nodes: readonly { readonly name: string }[],
-  on: string,
-  after: readonly Node[],
-  shell = `lab ssh ${on} --`,
+  shell = `lab ssh ${slot.on} --`,
 ): Step => {
   const settle = { timeoutMs: 180_000, hint: `look at: ${shell} crm_mon -1` };
-  return step({ id, title: 'Wait for all nodes to be online', on, after, settle }, async ({ host }) => {
+  return step({ ...slot, title: 'Wait for all nodes to be online', settle }, async ({ host }) => {
     const { online = [], standby = [] } = (await crmMon(host)) ?? {};
     const absent = nodes.filter(({ name }) => !online.includes(name));
     if (absent.length > 0) return [wait(`not online: ${absent.map(({ name }) => name).join(', ')}`)];

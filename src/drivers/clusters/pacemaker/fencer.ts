@@ -1,8 +1,7 @@
-import type { Lab } from '../../../lab/lab.ts';
 import { command, wait } from '../../../model/change.ts';
 import type { Reader } from '../../../model/host.ts';
-import type { Node, Step } from '../../../model/step.ts';
-import { step } from '../../../steps/step.ts';
+import type { Step } from '../../../model/step.ts';
+import { type Slot, step } from '../../../steps/step.ts';
 import { crmMon } from './crm-mon.ts';
 
 /*
@@ -27,19 +26,19 @@ export async function fencerIsLost(guest: Reader): Promise<boolean> {
 export const restart = command(['systemctl', 'restart', 'pacemaker'], { timeoutMs: 600_000 });
 
 /**
- * Restarts pacemaker on each guest whose fencer has no configuration. Checks only nodes that are online, because their fencers have already
+ * Restarts pacemaker on a guest whose fencer has no configuration. Checks only nodes that are online, because their fencers have already
  * read the configuration or given up.
  */
-export const fencersKnow = (lab: Lab, after: readonly Node[]): readonly Step[] =>
-  lab.guests.map(({ name: on }) => {
-    // On a busy guest, the restarted fencer may give up too. Then only another restart helps, so there are many repeats. Each restart waits
-    // until the node is online, because the guest is then less busy.
-    const hint = `look at: lab ssh ${on} -- journalctl -b -t pacemaker-fenced`;
-    const settle = { timeoutMs: 180_000, repeats: 20, hint };
-    const title = `Check that ${on}’s fencer has its configuration`;
-    return step({ id: `9.fencer-${on}`, title, on, after, settle }, async ({ host }) => {
-      const [isLost, state] = await Promise.all([fencerIsLost(host), crmMon(host)]);
-      if (!state?.online.includes(on)) return [wait(`${on} is not online`)];
-      return isLost ? [restart] : [];
-    });
+export function fencerKnows(slot: Slot): Step {
+  const { on } = slot;
+  // On a busy guest, the restarted fencer may give up too. Then only another restart helps, so there are many repeats. Each restart waits
+  // until the node is online, because the guest is then less busy.
+  const hint = `look at: lab ssh ${on} -- journalctl -b -t pacemaker-fenced`;
+  const settle = { timeoutMs: 180_000, repeats: 20, hint };
+  const title = `Check that ${on}’s fencer has its configuration`;
+  return step({ ...slot, title, settle }, async ({ host }) => {
+    const [isLost, state] = await Promise.all([fencerIsLost(host), crmMon(host)]);
+    if (!state?.online.includes(on)) return [wait(`${on} is not online`)];
+    return isLost ? [restart] : [];
   });
+}

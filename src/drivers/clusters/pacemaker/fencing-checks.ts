@@ -15,13 +15,14 @@ import { quote } from '../../../hosts/quote.ts';
 import { firstGuest, type Lab, type LabOnHost } from '../../../lab/lab.ts';
 import type { Readers } from '../../../model/step.ts';
 import type { FenceAgent } from '../../fencing/fencing-driver.ts';
+import { chapterIds } from '../../../../recipes/ids.ts';
 import { configurationOf, isFalse, missingFromCib, property, valuesIn } from './cib.ts';
 import { type ClusterState, crmMon } from './crm-mon.ts';
 import { fencerIsLost, restart } from './fencer.ts';
 import { devicesOutside } from './users-devices.ts';
 import { fencingResources, wantedFencing } from './wanted-resources.ts';
 
-const configureIt = chaptersAgain('configure fencing as lab does', '9');
+const configureIt = chaptersAgain('configure fencing as lab does', chapterIds.cluster);
 
 /** The cure that sets a property of the cluster. `lab up` does not change existing values, because people may have set them. */
 const set = (lab: Lab, name: string, value: string): Cure =>

@@ -1,12 +1,12 @@
 import { unitState } from '../../../facts/unit-state.ts';
 import { markLine } from '../../../formats/seal.ts';
-import { firstGuest, type Lab } from '../../../lab/lab.ts';
+import type { Disk, Lab } from '../../../lab/lab.ts';
 import { tokenOf } from '../../../lab/token.ts';
 import { command, wait } from '../../../model/change.ts';
 import { Refused } from '../../../model/errors.ts';
-import type { Node, Step } from '../../../model/step.ts';
+import type { Step } from '../../../model/step.ts';
 import type { GuestFile } from '../../../steps/guest-files.ts';
-import { step } from '../../../steps/step.ts';
+import { type Slot, step } from '../../../steps/step.ts';
 import { assertBlank } from '../assert-blank.ts';
 
 /*
@@ -31,15 +31,14 @@ export function sbdFiles(lab: Lab): readonly GuestFile[] {
  * Makes the quorum disk with `sbd create`, unless sbd already uses the disk: `sbd create` would empty the slots of running nodes. Any other
  * disk must be blank, because `sbd create` overwrites it without a question.
  */
-export function quorumDisk(lab: Lab, after: readonly Node[]): readonly Step[] {
-  const device = deviceOf(lab);
-  if (device === undefined) return [];
-  const on = firstGuest(lab).name;
+export function quorumDisk(slot: Slot, lab: Lab, disk: Disk): Step {
+  const { on } = slot;
+  const device = `/dev/${disk.device}`;
   const token = tokenOf(lab);
   const { watchdog, msgwait } = sbdTimes(token);
   const make = command(['sbd', '-d', device, '-1', String(watchdog), '-4', String(msgwait), 'create']);
-  const work = { id: '9.quorum-disk', title: `Make ${device} the quorum disk`, on, after, foreseen: [make] };
-  const made = step(work, async ({ host }) => {
+  const work = { ...slot, title: `Make ${device} the quorum disk`, foreseen: [make] };
+  return step(work, async ({ host }) => {
     const [dump, list] = await Promise.all([
       host.read(['sbd', '-d', device, 'dump']),
       host.read(['sbd', '-d', device, 'list']),
@@ -67,25 +66,22 @@ export function quorumDisk(lab: Lab, after: readonly Node[]): readonly Step[] {
       `stop corosync on all guests, then write them anew: lab ssh ${on} -- ${make.argv.join(' ')}`,
     );
   });
-  return [made];
 }
 
 /**
  * Waits for sbd, because pacemaker does not start without it. If sbd has failed, lab restarts corosync, because sbd starts only together
  * with corosync. systemd reports corosync as started even if sbd failed.
  */
-export function sbdWatches(lab: Lab, after: readonly Node[]): readonly Step[] {
-  const device = deviceOf(lab);
-  if (device === undefined) return [];
-  return lab.guests.map(({ name: on }) => {
-    const hint = `look at: lab ssh ${on} -- 'ls /dev/watchdog; journalctl -u sbd; sbd -d ${device} list'`;
-    const settle = { timeoutMs: 120_000, repeats: 2, hint };
-    const title = `Wait for sbd to watch the quorum disk on ${on}`;
-    return step({ id: `9.sbd-watches-${on}`, title, on, after, settle }, async ({ host }) => {
-      const { active } = await unitState(host, 'sbd');
-      if (active === 'active') return [];
-      return active === 'activating' ? [wait(`sbd is ${active}`)] : [command(['systemctl', 'restart', 'corosync'])];
-    });
+export function sbdWatches(slot: Slot, disk: Disk): Step {
+  const { on } = slot;
+  const device = `/dev/${disk.device}`;
+  const hint = `look at: lab ssh ${on} -- 'ls /dev/watchdog; journalctl -u sbd; sbd -d ${device} list'`;
+  const settle = { timeoutMs: 120_000, repeats: 2, hint };
+  const title = `Wait for sbd to watch the quorum disk on ${on}`;
+  return step({ ...slot, title, settle }, async ({ host }) => {
+    const { active } = await unitState(host, 'sbd');
+    if (active === 'active') return [];
+    return active === 'activating' ? [wait(`sbd is ${active}`)] : [command(['systemctl', 'restart', 'corosync'])];
   });
 }
 

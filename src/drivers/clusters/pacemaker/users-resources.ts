@@ -1,12 +1,12 @@
 import { createHash } from 'node:crypto';
 import { children, type Element, element, parseXml } from '../../../formats/xml.ts';
-import { firstGuest, isSecret, type Lab } from '../../../lab/lab.ts';
+import { isSecret, type Lab } from '../../../lab/lab.ts';
 import { type Change, note, textOf, wait } from '../../../model/change.ts';
 import { BadInput, badInput, CommandFailed, type Complaint, placeAt, Refused } from '../../../model/errors.ts';
 import type { Host } from '../../../model/host.ts';
 import { mustRun } from '../../../model/must-run.ts';
-import type { Node, Step } from '../../../model/step.ts';
-import { step } from '../../../steps/step.ts';
+import type { Step } from '../../../model/step.ts';
+import { type Slot, step } from '../../../steps/step.ts';
 import type { FenceAgent } from '../../fencing/fencing-driver.ts';
 import {
   apply,
@@ -21,6 +21,7 @@ import {
   valuesIn,
   within,
 } from './cib.ts';
+import type { ResourceSteps } from '../cluster-steps.ts';
 import { crmMon, isIdle, settled, startedAgain } from './crm-mon.ts';
 import { deadtime, isLarge } from './large-cluster.ts';
 import {
@@ -34,15 +35,16 @@ import {
 import { storageIds, wantedFencing, wantedStorage } from './wanted-resources.ts';
 
 /** Applies the user's file, which contains a `<configuration>` or commands, and waits for its resources. @throws BadInput */
-export function usersResources(lab: Lab, agents: readonly FenceAgent[], after: readonly Node[]): readonly Node[] {
+export function usersResources(lab: Lab, agents: readonly FenceAgent[]): ResourceSteps | undefined {
   const text = usersText(lab);
-  if (text.trim() === '') return [];
+  if (text.trim() === '') return undefined;
   const wanted = isXml(text) ? usersConfiguration(lab, agents) : undefined;
   const changes = wanted === undefined ? usersCommands(lab, agents) : missingOf(lab, wanted);
   const title = `Apply ${lab.resources?.name}`;
-  const work = { id: 'resources.applied', title, on: firstGuest(lab).name, after, foreseen: changes() };
-  const done = step(work, async ({ host }) => changes(await readCib(host)));
-  return [done, started(lab, wanted, [done])];
+  return {
+    apply: (slot) => step({ ...slot, title, foreseen: changes() }, async ({ host }) => changes(await readCib(host))),
+    started: (slot) => started(slot, wanted),
+  };
 }
 
 /** Returns the changes that a cluster still needs. @param cib output of `cibadmin -Q`. Default: the cluster is empty */
@@ -107,13 +109,13 @@ async function runAll(host: Host, lab: Lab, agents: readonly FenceAgent[]): Prom
  * commands, lab does not know what they made, and waits for all resources of the cluster.
  * @param wanted the `<configuration>` of the file. Undefined if the file has commands
  */
-function started(lab: Lab, wanted: string | undefined, after: readonly Node[]): Step {
-  const on = firstGuest(lab).name;
+function started(slot: Slot, wanted: string | undefined): Step {
+  const { on } = slot;
   // A resource may take as long as its own timeout. If it fails again, lab does not wait any more (`lasts`).
   const settle = { timeoutMs: 600_000, lasts: true, hint: `look at: lab ssh ${on} -- crm_mon -1rf` } as const;
   const inFile = wanted === undefined ? undefined : elementsIn(wanted);
   const title = 'Wait for your own resources to start';
-  return step({ id: 'resources.started', title, on, after, settle }, async ({ host }) => {
+  return step({ ...slot, title, settle }, async ({ host }) => {
     const [cib, isSettled] = await Promise.all([readCib(host), isIdle(host)]);
     const configured = within(configurationOf(cib));
     // A part of a bundle, such as web-podman-0, has no element of its own. So lab cannot tell whether the file made it.

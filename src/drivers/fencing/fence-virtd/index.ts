@@ -1,19 +1,20 @@
+import { chapterIds } from '../../../../recipes/ids.ts';
+import { type Slot, step } from '../../../steps/step.ts';
+import type { Step } from '../../../model/step.ts';
 import { fenceVirtdChecks } from './checks.ts';
 import { fenceVirtConf } from './fence-virt-conf.ts';
 import { chaptersAgain } from '../../../checks/check.ts';
 import { markLine } from '../../../formats/seal.ts';
 import { command, textOf } from '../../../model/change.ts';
-import type { Node } from '../../../model/step.ts';
 import type { LabOnHost } from '../../../lab/lab.ts';
 import { missingOwnFile, ownFile } from '../../../steps/own-file.ts';
 import { wasLine } from '../../../steps/own-services.ts';
 import { unitState } from '../../../facts/unit-state.ts';
 import { service } from '../../../steps/service.ts';
-import { step } from '../../../steps/step.ts';
 import { type Daemon, deniedCause, isDenied } from '../causes.ts';
 import { request, runFenceXvm, says, xvmAgent } from '../fence-xvm.ts';
 import { agentFor, type FencingDriver } from '../fencing-driver.ts';
-import { nullRequest, nullTest, pathTrials, transcriptOf } from '../null-test.ts';
+import { nullRequest, nullTest, pathTrial, transcriptOf } from '../null-test.ts';
 import { again, followLog, virtdOf } from './unit.ts';
 
 /**
@@ -31,7 +32,7 @@ export const daemon: Daemon = {
   silent: {
     name: 'log-silent',
     says: 'fencing does not work, and fence_virtd does not log requests, so lab cannot tell why',
-    cure: chaptersAgain('let fence_virtd log its requests, then run lab doctor again', '7'),
+    cure: chaptersAgain('let fence_virtd log its requests, then run lab doctor again', chapterIds.fencingHost),
   },
 };
 
@@ -55,7 +56,11 @@ export const fenceVirtd: FencingDriver = {
     { what: `the port ${port} of fence_virtd`, instead: (port) => ({ fencing: { port } }) },
   ],
   files: (lab) => [virtdOf(lab).conf, virtdOf(lab).unitFile],
-  steps,
+  steps: (lab) => ({
+    configuration: (slot) => configured(slot, lab),
+    unit: (slot) => logsRequests(slot, lab),
+    service: (slot) => started(slot, lab),
+  }),
   checks: fenceVirtdChecks,
   request,
   run: runFenceXvm,
@@ -73,20 +78,24 @@ export const fenceVirtd: FencingDriver = {
     const cause = isDenied({ output, code }) ? deniedCause(from) : code === 0 ? undefined : notListed(at.name);
     return { cause, transcript: [...tested.transcript, ...transcriptOf(from.name, status)] };
   },
-  // The result does not depend on the unit file, so a change of that file does not repeat the trials.
-  trials: (lab, after) => pathTrials(lab, after, { ...fenceVirtd, files: () => [virtdOf(lab).conf] }, nullRequest),
+  trials: {
+    trial(slot, lab, pair) {
+      // The result does not depend on the unit file, so a change of that file does not repeat the trials.
+      const files = () => [virtdOf(lab).conf];
+      return pathTrial(slot, lab, pair, { ...fenceVirtd, files, request: nullRequest(lab, pair) });
+    },
+  },
 };
 
 const notListed = (guest: string) => ({
   name: 'not-listed',
   says: `fence_virtd does not know that ${guest} runs`,
-  cure: chaptersAgain('define and start the guests in libvirt', '6', '7'),
+  cure: chaptersAgain('define and start the guests in libvirt', chapterIds.boot, chapterIds.fencingHost),
 });
 
-function steps(lab: LabOnHost, after: readonly Node[]): readonly Node[] {
+function configured(slot: Slot, lab: LabOnHost): Step {
   const virtd = virtdOf(lab);
-  const on = lab.host.name;
-  const configured = ownFile({ id: '7.configuration', title: `Write ${virtd.conf}`, on, after }, lab, {
+  return ownFile({ ...slot, title: `Write ${virtd.conf}` }, lab, {
     path: virtd.conf,
     mode: 0o600,
     // lab may replace the file from this Debian package, if nobody has changed it.
@@ -94,10 +103,14 @@ function steps(lab: LabOnHost, after: readonly Node[]): readonly Node[] {
     text: `${markLine(lab.name)}\n${fenceVirtConf(lab)}`,
     instead: 'choose another port in lab.yaml (fencing: {port: 1230})',
   });
+}
+
+function logsRequests(slot: Slot, lab: LabOnHost): Step {
+  const virtd = virtdOf(lab);
   // Repeat once, because systemd may notice late that the unit file has changed.
   const settle = { timeoutMs: 30_000, repeats: 1, hint: `look at: systemctl show ${virtd.unit}` };
   const title = `Let ${virtd.unit} log its requests`;
-  const unit = step({ id: '7.unit', title, on, after, settle }, async (readers) => {
+  return step({ ...slot, title, settle }, async (readers) => {
     const path = virtd.unitFile;
     const [bytes, now] = await Promise.all([readers.host.readFile(path), unitState(readers.host, virtd.unit)]);
     const was = wasLine(virtd.unit, stateBefore(textOf(bytes), now.active));
@@ -107,12 +120,13 @@ function steps(lab: LabOnHost, after: readonly Node[]): readonly Node[] {
     const reload = missing.length > 0 ? now.inMemory : now.reload;
     return reload ? [...missing, command(['systemctl', 'daemon-reload'])] : missing;
   });
-  // fence_virtd reads the key when it starts, so the key must be there first.
-  const ready = [...after, configured, unit];
-  const startSettle = { timeoutMs: 30_000, hint: `look at: ${on}# journalctl -u ${virtd.unit}` };
-  const running = service(
-    { id: '7.service', title: `Start ${virtd.unit}`, on, after: ready, settle: startSettle },
-    { unit: virtd.unit, running: true, staleAfter: [virtd.conf, virtd.unitFile, lab.fencing.key] },
+}
+
+function started(slot: Slot, lab: LabOnHost): Step {
+  const { unit, conf, unitFile } = virtdOf(lab);
+  const settle = { timeoutMs: 30_000, hint: `look at: ${slot.on}# journalctl -u ${unit}` };
+  return service(
+    { ...slot, title: `Start ${unit}`, settle },
+    { unit, running: true, staleAfter: [conf, unitFile, lab.fencing.key] },
   );
-  return [configured, unit, running];
 }

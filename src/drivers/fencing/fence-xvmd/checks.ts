@@ -1,11 +1,12 @@
 import { broken, chaptersAgain, type Check, check, holds } from '../../../checks/check.ts';
 import { multicastPath } from '../../../checks/multicast.ts';
 import type { LabOnHost } from '../../../lab/lab.ts';
+import { chapterIds } from '../../../../recipes/ids.ts';
 import { daemonOn } from './process.ts';
 
 export const fenceXvmdChecks = (lab: LabOnHost): readonly Check[] => [daemonRuns(lab), ...multicastPath(lab, again)];
 
-export const again = chaptersAgain('start it with the options of the lab', '7');
+export const again = chaptersAgain('start it with the options of the lab', chapterIds.fencingHost);
 
 const daemonRuns = (lab: LabOnHost): Check =>
   check('fence_xvmd', lab, async ({ host }) => {

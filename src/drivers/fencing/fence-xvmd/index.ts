@@ -3,15 +3,15 @@ import { markWords, withoutSeal } from '../../../formats/seal.ts';
 import type { Lab, LabOnHost } from '../../../lab/lab.ts';
 import { type Change, command, textOf } from '../../../model/change.ts';
 import { Refused } from '../../../model/errors.ts';
-import type { Node, Readers, Step, Trial } from '../../../model/step.ts';
+import type { Readers, Step, Trial } from '../../../model/step.ts';
 import { keptBefore, missingOwnFile, withoutOwnFile } from '../../../steps/own-file.ts';
-import { requirement, step } from '../../../steps/step.ts';
+import { type How, requirement, type Slot, step } from '../../../steps/step.ts';
 import { confPath } from '../../clusters/cman/configuration.ts';
 import { serviceState, startCman } from '../../clusters/cman/init-service.ts';
 import { type Daemon, noAnswer } from '../causes.ts';
 import { request, runFenceXvm, says, usual, xvmAgent } from '../fence-xvm.ts';
-import type { FencingDriver } from '../fencing-driver.ts';
-import { nullRequest, nullTest, pathTrials } from '../null-test.ts';
+import type { FenceDeviceSteps, FencingDriver, Pair } from '../fencing-driver.ts';
+import { nullRequest, nullTest, pathTrial } from '../null-test.ts';
 import { again, fenceXvmdChecks } from './checks.ts';
 import { daemonArgv, daemonOn, inForeground, knownFlags, needKey, runningDaemon, withoutRoute } from './process.ts';
 
@@ -38,29 +38,13 @@ export const fenceXvmd: FencingDriver = {
     },
   ],
   files: () => [confPath],
-  steps: (lab, after) => (lab.dom0Cluster === 'none' ? alone(lab, after) : clusterOfOne(lab, lab.dom0Cluster, after)),
+  steps,
   checks: fenceXvmdChecks,
   request,
   run: runFenceXvm,
   test: (lab, on, pair) => nullTest(daemon, lab, on, pair),
-
-  /** The tests run one after the other, because dom0 has only one fence_xvmd. */
-  trials(lab, after) {
-    const inOrder: Trial[] = [];
-    const test: FencingDriver['test'] = (_, on, pair) =>
-      inForeground(on(lab.host.name), lab, (readLog) => nullTest(daemon, lab, on, pair, readLog));
-    for (const trial of pathTrials(lab, after, { ...fenceXvmd, test }, nullRequest)) {
-      // A dry run shows these commands. `inForeground` (process.ts) runs them.
-      const changes = [
-        command(['killall', 'fence_xvmd'], { why: 'on dom0: killall fence_xvmd' }),
-        command(['fence_xvmd', '-fdddd'], { why: 'on dom0: fence_xvmd -fdddd' }),
-        ...trial.changes,
-        command(['fence_xvmd'], { why: 'on dom0: end it, and run fence_xvmd in the background again' }),
-      ];
-      inOrder.push({ ...trial, changes, after: [...after, ...inOrder.slice(-1)] });
-    }
-    return inOrder;
-  },
+  // The trials run one after the other, because dom0 has only one fence_xvmd.
+  trials: { oneAtATime: true, trial },
 
   /** Stops cman, or the fence_xvmd that runs without cman. If dom0 had a cluster.conf before lab, lab restores it and starts cman again. */
   async forget({ host }, lab) {
@@ -81,53 +65,67 @@ export const fenceXvmd: FencingDriver = {
 
 type ClusterOfOne = Exclude<Lab['dom0Cluster'], 'none'>;
 
-/**
- * Makes a cluster with dom0 as its only node. The cookbook says: "Until 5.2 is out, if you wish to use fence_xvmd, you must create a cluster of one".
- */
-function clusterOfOne(lab: LabOnHost, cluster: ClusterOfOne, after: readonly Node[]): readonly Node[] {
-  const on = lab.host.name;
-  const configured = step(
-    { id: '7.configuration', title: `Write ${confPath}, a cluster of one`, on, after },
-    (readers) => missingConf(readers, lab, cluster),
-  );
+/** fence_xvmd runs in a cluster with dom0 as its only node. With `dom0Cluster: none`, it runs without a cluster. */
+function steps(lab: LabOnHost): FenceDeviceSteps {
+  const { dom0Cluster } = lab;
+  const listening: How = (slot) => inBackground(slot, lab);
+  if (dom0Cluster === 'none') return { version: canRunAlone, listening };
+  const title = `Write ${confPath}, a cluster of one`;
+  return {
+    configuration: (slot) => step({ ...slot, title }, (readers) => missingConf(readers, lab, dom0Cluster)),
+    service: (slot) => cmanStarted(slot, lab),
+    listening,
+  };
+}
+
+/** Sends a null request while fence_xvmd runs in the foreground. */
+function trial(slot: Slot, lab: LabOnHost, pair: Pair): Trial {
+  const test: FencingDriver['test'] = (_, on) =>
+    inForeground(on(lab.host.name), lab, (readLog) => nullTest(daemon, lab, on, pair, readLog));
+  const nullTrial = pathTrial(slot, lab, pair, { ...fenceXvmd, test, request: nullRequest(lab, pair) });
+  // A dry run shows these commands. `inForeground` (process.ts) runs them.
+  const changes = [
+    command(['killall', 'fence_xvmd'], { why: 'on dom0: killall fence_xvmd' }),
+    command(['fence_xvmd', '-fdddd'], { why: 'on dom0: fence_xvmd -fdddd' }),
+    ...nullTrial.changes,
+    command(['fence_xvmd'], { why: 'on dom0: end it, and run fence_xvmd in the background again' }),
+  ];
+  return { ...nullTrial, changes };
+}
+
+function cmanStarted(slot: Slot, lab: LabOnHost): Step {
   const settle = { timeoutMs: 120_000, hint: 'on dom0: cman_tool status; service cman status; tail /var/log/messages' };
   const title = 'Start the cluster software on dom0';
-  const work = { id: '7.service', title, on, after: [configured], foreseen: [startCman], settle };
-  const started = step(work, async ({ host }) => {
+  return step({ ...slot, title, foreseen: [startCman], settle }, async ({ host }) => {
     if ((await serviceState(host, 'cman')) === 'runs') return [];
     await needKey(host, lab);
     return [startCman];
   });
-  return [configured, started, listening(lab, [started])];
 }
 
-/** Runs fence_xvmd without a cluster (`fence_xvmd -LX`), if its version can do that, and if no cluster of dom0 runs it already. */
-function alone(lab: LabOnHost, after: readonly Node[]): readonly Node[] {
-  const able = requirement(
-    { id: '7.version', title: 'See that fence_xvmd can do without a cluster', on: lab.host.name, after },
-    async ({ host }) => {
-      const [flags, found] = await Promise.all([knownFlags(host), runningDaemon(host)]);
-      if (found && !found.line.includes(' -LX'))
-        return {
-          says: 'dom0 runs fence_xvmd for a cluster of its own, and one dom0 has one fence_xvmd',
-          hint: 'use another dom0; or, if that cluster can do without it: killall fence_xvmd',
-        };
-      if (flags.has('-L') && flags.has('-X')) return undefined;
+/** Checks that this version of fence_xvmd runs without a cluster (`-LX`), and that no cluster of dom0 runs it already. */
+function canRunAlone(slot: Slot): Step {
+  return requirement({ ...slot, title: 'See that fence_xvmd can do without a cluster' }, async ({ host }) => {
+    const [flags, found] = await Promise.all([knownFlags(host), runningDaemon(host)]);
+    if (found && !found.line.includes(' -LX'))
       return {
-        says: 'this fence_xvmd has no -L and -X, so it needs a cluster on dom0: "Until 5.2 is out, if you wish to use fence_xvmd, you must create a cluster of one"',
-        hint: 'give dom0 one in lab.yaml: dom0Cluster: {name: londesktop}',
+        says: 'dom0 runs fence_xvmd for a cluster of its own, and one dom0 has one fence_xvmd',
+        hint: 'use another dom0; or, if that cluster can do without it: killall fence_xvmd',
       };
-    },
-  );
-  return [able, listening(lab, [able])];
+    if (flags.has('-L') && flags.has('-X')) return undefined;
+    return {
+      says: 'this fence_xvmd has no -L and -X, so it needs a cluster on dom0: "Until 5.2 is out, if you wish to use fence_xvmd, you must create a cluster of one"',
+      hint: 'give dom0 one in lab.yaml: dom0Cluster: {name: londesktop}',
+    };
+  });
 }
 
 /** Runs fence_xvmd in the background with the options of the lab, because the init script of cman starts it without them. */
-function listening(lab: LabOnHost, after: readonly Node[]): Step {
+function inBackground(slot: Slot, lab: LabOnHost): Step {
   const settle = { timeoutMs: 30_000, hint: `is ${lab.fencing.key} there on dom0? try: fence_xvmd -fdddd` };
   const foreseen = [command(['fence_xvmd'])];
   const title = 'Run fence_xvmd in the background';
-  return step({ id: '7.listening', title, on: lab.host.name, after, foreseen, settle }, async ({ host }) => {
+  return step({ ...slot, title, foreseen, settle }, async ({ host }) => {
     const { found, wanted, route, isRight } = await daemonOn(host, lab);
     if (isRight) return [];
     await needKey(host, lab);

@@ -6,6 +6,7 @@ import type { Argv, Host, Reader } from '../../../model/host.ts';
 import { mustRun } from '../../../model/must-run.ts';
 import { until } from '../../../model/until.ts';
 import { pathOptions } from '../fence-xvm.ts';
+import { stepIds } from '../../../../recipes/ids.ts';
 
 /**
  * The options that this host's fence_xvmd knows, from its usage message. The versions of 2006 to 2009 differ: -L and -X came first, -U and
@@ -83,7 +84,7 @@ export async function withoutRoute(host: Reader): Promise<readonly Change[]> {
 export async function needKey(host: Reader, { fencing: { key } }: Lab): Promise<void> {
   if (((await host.stat(key))?.size ?? 0) > 0) return;
   throw new NotYet(
-    '1.key',
+    stepIds.fencingKey,
     `dom0 has no fencing key ${key}, and fence_xvmd without a key obeys everybody on the network`,
   );
 }

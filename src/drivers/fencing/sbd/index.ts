@@ -32,12 +32,11 @@ export const sbd: FencingDriver = {
   packages: [],
   claims: () => [],
   files: () => [],
-  steps: () => [],
+  steps: () => ({}),
   checks: () => [],
   async test(lab, on, pair) {
     const ran = await sbd.run(on(pair.from.name), sbd.request(lab, pair.at, 'status'));
     return { cause: deviceCause(ran, pair), transcript: transcriptOf(pair.from.name, ran) };
   },
-  // There are no trials in chapter 8, because sbd needs the quorum disk, and lab makes this disk only in chapter 9.
-  trials: () => [],
+  // `trials` is missing, because sbd needs the quorum disk, which lab makes only when it starts the cluster.
 };

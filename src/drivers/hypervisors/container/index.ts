@@ -106,8 +106,8 @@ export const container: HypervisorDriver = {
   snapshots: containerSnapshots,
   checks: (lab) => kvm.checks(lab).filter(({ layer }) => layer !== 'kvm'),
   // Also removes the directories with the files of the containers.
-  forget(lab, after, only) {
-    const domains = kvm.forget(lab, after, only);
+  forget(slot, lab, only) {
+    const domains = kvm.forget(slot, lab, only);
     const directories = (only ? [only] : [...lab.guests, ...lab.leaving]).map(({ name }) =>
       beside(lab.image.path, name),
     );

@@ -13,7 +13,7 @@ import { libvirtOfKvm as libvirt } from '../libvirt/connection.ts';
 const NAMESPACE = '5f9d5d0e-6d5c-4f0e-9a53-8b1f0f6f2c11';
 
 /** Makes a libvirt network with a bridge. libvirt also answers the guests' DNS queries there, and does NAT. */
-export const makeBridge: NonNullable<HypervisorDriver['makeBridge']> = (lab, network, after) => {
+export const makeBridge: NonNullable<HypervisorDriver['makeBridge']> = (slot, lab, network) => {
   const { bridge, made, prefix } = network;
   // `forward` and `ip` are only the beginnings of elements. lab also looks for them in the present network, where libvirt adds attributes.
   const forward = "<forward mode='nat'";
@@ -25,8 +25,7 @@ ${made?.internet ? `  ${forward}/>\n` : ''}  <bridge name='${bridge}' stp='off' 
   ${ip}/>
 </network>
 `;
-  const work = { id: '0.bridge', title: `Make the bridge ${bridge}`, on: lab.host.name, after };
-  return step(work, async ({ host }) => {
+  return step({ ...slot, title: `Make the bridge ${bridge}` }, async ({ host }) => {
     const [ports, { stdout: found }] = await Promise.all([
       host.list(`/sys/class/net/${bridge}/brif`),
       host.read(libvirt.virsh('net-dumpxml', bridge)),

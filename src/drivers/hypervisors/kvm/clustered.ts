@@ -4,8 +4,9 @@ import { mark, owned } from '../../../steps/marks.ts';
 import { cibFile, missingConfiguration, readCib } from '../../clusters/pacemaker/cib.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
 import type { GuestsCluster } from '../libvirt/driver.ts';
+import { stepIds } from '../../../../recipes/ids.ts';
 import { guestResource, homesIn, moveHome, removeGuest, setRole, xmlPath } from './guest-resource.ts';
-import { forgetHostCluster, hostCluster } from './host-cluster.ts';
+import { forgetHostCluster, hostClusterSteps } from './host-cluster.ts';
 import { kvmWith } from './index.ts';
 import { moveTimeoutMs } from './moves.ts';
 
@@ -14,7 +15,7 @@ const cluster: GuestsCluster = {
   argv: (verb, { name }) => setRole(name, verb === 'start' ? 'Started' : 'Stopped'),
   async missing(host, lab, guest, xml) {
     const path = xmlPath(guest);
-    const [bytes, cib] = await Promise.all([host.readFile(path), readCib(host, 'hosts.online')]);
+    const [bytes, cib] = await Promise.all([host.readFile(path), readCib(host, stepIds.hostsOnline)]);
     // A guest that already has a home in the cluster keeps it.
     const wanted = guestResource(guest, homesIn(cib).get(guest.name) ?? guest.host);
     const adopted = bytes === undefined ? [] : await owned(host, path, lab);
@@ -49,14 +50,14 @@ export const clusteredKvm: HypervisorDriver = {
     domainFiles: `${spec.image.path.replace(/[^/]*$/, '')}domains`,
   }),
   packages: (lab) => [...plain.packages(lab), 'corosync', 'pacemaker', 'pacemaker-cli-utils', 'resource-agents'],
-  hostCluster: { make: hostCluster, remove: forgetHostCluster, homes },
+  hostCluster: { steps: hostClusterSteps, remove: forgetHostCluster, homes },
   moves: {
     running: (_lab, { name }, to) =>
       command(moveHome(name, to.name), { timeoutMs: moveTimeoutMs, why: `have Pacemaker move ${name} to ${to.name}` }),
     off: plain.moves!.off,
   },
-  forget: (lab, after, only) => ({
-    ...plain.forget(lab, after, only),
+  forget: (slot, lab, only) => ({
+    ...plain.forget(slot, lab, only),
     async check({ host }) {
       // Read the configuration from Pacemaker if it runs. Another host may have removed a guest just now, and Pacemaker writes its file only later.
       const cib = await host.read(['cibadmin', '-Q']);

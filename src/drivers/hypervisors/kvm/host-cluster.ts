@@ -2,15 +2,17 @@ import { markedScript, markLine } from '../../../formats/seal.ts';
 import type { Lab, LabHost } from '../../../lab/lab.ts';
 import { filterAsync } from '../../../model/at-once.ts';
 import { type Change, command } from '../../../model/change.ts';
-import type { Node, Readers, Step } from '../../../model/step.ts';
+import type { Readers, Step } from '../../../model/step.ts';
 import { copiedKeys, randomKey } from '../../../steps/keys.ts';
 import { withoutMarked } from '../../../steps/marks.ts';
 import { ownFile, withoutOwnFile } from '../../../steps/own-file.ts';
 import { service } from '../../../steps/service.ts';
-import { placesOn, requirement, step } from '../../../steps/step.ts';
+import { type NamedHow, requirement, type Slot, step } from '../../../steps/step.ts';
 import { cibFile, configuration, missingConfiguration, primitive, readCib } from '../../clusters/pacemaker/cib.ts';
 import { corosyncConf } from '../../clusters/pacemaker/corosync-conf.ts';
 import { allOnline } from '../../clusters/pacemaker/crm-mon.ts';
+import { stepIds } from '../../../../recipes/ids.ts';
+import type { HostClusterSteps } from '../hypervisor-driver.ts';
 import { agentPath } from './guest-resource.ts';
 import agentScript from './virtual-domain.sh';
 
@@ -23,48 +25,47 @@ const conf = '/etc/corosync/corosync.conf';
  */
 export const hostsToken = 3000;
 
-/**
- * Makes a cluster of the hosts. It is never the cluster of the guests, because the cookbook says: "Never mix domU and dom0 nodes in the
- * same cluster."
- */
-export function hostCluster(lab: Lab, after: readonly Node[]): readonly Step[] {
-  const first = lab.firstHost.name;
-  const key = randomKey(
-    { id: 'hosts.key', title: 'Make the key of the hosts’ corosync', on: first, after },
-    { path: authkey, bytes: 256, mode: 0o400, owner: lab },
-  );
+/** How the hosts become a cluster of corosync and Pacemaker. */
+export function hostClusterSteps(lab: Lab): HostClusterSteps {
   const nodes = lab.hosts.map(({ name, address = '' }, n) => ({ name, address, nodeId: n + 1 }));
   const corosyncText = corosyncConf({ name: `${lab.name}-hosts`, guests: nodes, cluster: { token: hostsToken } });
   const confFile = { path: conf, mode: 0o644, text: `${markLine(lab.name)}\n${corosyncText}`, broughtBy: 'corosync' };
   const agentFile = { path: agentPath, mode: 0o755, text: markedScript(lab.name, agentScript) };
-  const keys = { paths: [authkey], made: key, owner: lab };
-  // Each host must be able to fence every other host.
+  const key = { path: authkey, bytes: 256, mode: 0o400, owner: lab } as const;
+  return {
+    key: (slot) => randomKey({ ...slot, title: 'Make the key of the hosts’ corosync' }, key),
+    copiedKey: (made) => (slot) =>
+      copiedKeys({ ...slot, title: `Copy the key to ${slot.on}` }, { paths: [authkey], made, owner: lab }),
+    configuration: (slot) => ownFile({ ...slot, title: `Write ${conf}` }, lab, confFile),
+    fenceAgents: (slot) => fenceAgentsThere(slot, lab),
+    guestAgent: (slot) => ownFile({ ...slot, title: 'Write the agent that runs the guests' }, lab, agentFile),
+    membership: startedOnHost('corosync', [conf, authkey]),
+    manager: startedOnHost('pacemaker'),
+    online: (slot) => allOnline(slot, lab.hosts, `${slot.on}#`),
+    fencing: (slot) =>
+      step({ ...slot, title: 'Configure the fencing of the hosts' }, async ({ host }) =>
+        missingConfiguration(await readCib(host, stepIds.hostsOnline), hostFencing(lab)),
+      ),
+  };
+}
+
+const startedOnHost = (unit: string, staleAfter?: readonly string[]): NamedHow => ({
+  name: unit,
+  how(slot) {
+    const settle = { timeoutMs: 120_000, hint: `on ${slot.on}: journalctl -u ${unit}` };
+    return service({ ...slot, title: `Start ${unit} on ${slot.on}`, settle }, { unit, running: true, staleAfter });
+  },
+});
+
+/** Checks that a host has the fence agents of all hosts, because each host must be able to fence every other host. */
+function fenceAgentsThere(slot: Slot, lab: Lab): Step {
+  const { on } = slot;
   const agents = [...new Set(lab.hosts.map((host) => fenceOf(host).agent))];
-  const perHost = lab.hosts.flatMap(({ name: on }) => {
-    const place = (name: string, title: string, after: readonly Node[]) =>
-      placesOn('hosts', on)(`${name}-${on}`, title, after);
-    const started = (unit: string, after: readonly Node[], staleAfter?: readonly string[]) => {
-      const settle = { timeoutMs: 120_000, hint: `on ${on}: journalctl -u ${unit}` };
-      return service({ ...place(unit, `Start ${unit} on ${on}`, after), settle }, { unit, running: true, staleAfter });
-    };
-    const copied = on === first ? key : copiedKeys(place('key', `Copy the key to ${on}`, [key]), keys);
-    const configured = ownFile(place('conf', `Write ${conf}`, after), lab, confFile);
-    const agentsChecked = requirement(place('fence', `Check the fence agents of ${on}`, after), async ({ host }) => {
-      const [missing] = await filterAsync(agents, async (agent) => !(await host.stat(`/usr/sbin/${agent}`)));
-      const hint = `install it on ${on}; most agents are in the package fence-agents`;
-      return missing === undefined ? undefined : { says: `${on} has no ${missing}`, hint };
-    });
-    const agent = ownFile(place('agent', 'Write the agent that runs the guests', after), lab, agentFile);
-    const corosync = started('corosync', [copied, configured], [conf, authkey]);
-    const pacemaker = started('pacemaker', [corosync, agent, agentsChecked]);
-    return [...(copied === key ? [] : [copied]), configured, agentsChecked, agent, corosync, pacemaker];
+  return requirement({ ...slot, title: `Check the fence agents of ${on}` }, async ({ host }) => {
+    const [missing] = await filterAsync(agents, async (agent) => !(await host.stat(`/usr/sbin/${agent}`)));
+    const hint = `install it on ${on}; most agents are in the package fence-agents`;
+    return missing === undefined ? undefined : { says: `${on} has no ${missing}`, hint };
   });
-  const online = allOnline('hosts.online', lab.hosts, first, perHost, `${first}#`);
-  const fencing = step(
-    { id: 'hosts.fencing', title: 'Configure the fencing of the hosts', on: first, after: [online] },
-    async ({ host }) => missingConfiguration(await readCib(host, 'hosts.online'), hostFencing(lab)),
-  );
-  return [key, ...perHost, online, fencing];
 }
 
 /**

@@ -2,7 +2,7 @@ import { hostAnswers } from '../../../checks/addresses.ts';
 import { holds } from '../../../checks/check.ts';
 import { textOf } from '../../../model/change.ts';
 import { packages, packagesThere } from '../../../steps/packages.ts';
-import { requirement } from '../../../steps/step.ts';
+import { type How, requirement } from '../../../steps/step.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
 import { libvirtChecks } from '../libvirt/checks.ts';
 import { libvirtOfKvm as libvirt } from '../libvirt/connection.ts';
@@ -13,6 +13,13 @@ import { usesKvm } from './emulation.ts';
 import { kvmMoves } from './moves.ts';
 import { kvmSnapshots } from './snapshots.ts';
 import { emulatedWithoutKvm, kvmRunsGuests } from './without-kvm.ts';
+
+const hostCanRunGuests: How = (slot) =>
+  requirement({ ...slot, title: 'Check that the host can run guests' }, async ({ host }) => {
+    const machine = (await host.read(['uname', '-m'])).stdout.trim();
+    if (machine === 'x86_64') return undefined;
+    return { says: `${slot.on} is a ${machine} machine, and guests need x86_64`, hint: 'use another host: --host' };
+  });
 
 /** The driver for KVM. On hosts without KVM, QEMU emulates the guests. `own` replaces commands of virsh(1). */
 export function kvmWith(special: Pick<LibvirtSpecial, 'cluster' | 'own'> = {}): HypervisorDriver {
@@ -36,12 +43,7 @@ export function kvmWith(special: Pick<LibvirtSpecial, 'cluster' | 'own'> = {}): 
       token: 5000,
     }),
     sandbox: 'box',
-    ready: ({ host: { name: on } }, after) =>
-      requirement({ id: '0.host', title: 'Check that the host can run guests', on, after }, async ({ host }) => {
-        const machine = (await host.read(['uname', '-m'])).stdout.trim();
-        if (machine === 'x86_64') return undefined;
-        return { says: `${on} is a ${machine} machine, and guests need x86_64`, hint: 'use another host: --host' };
-      }),
+    ready: { name: 'host', how: hostCanRunGuests },
     packages: (lab) => [
       ...'libvirt-daemon-system libvirt-clients qemu-system-x86 qemu-utils perl-base'.split(' '),
       ...hostPackages(lab),
@@ -59,7 +61,7 @@ export function kvmWith(special: Pick<LibvirtSpecial, 'cluster' | 'own'> = {}): 
     modules: ['virtio_pci', 'virtio_blk', 'virtio_net', 'virtio_rng', 'button'],
     bootFiles,
     defaultDomainFile: defaultDomainXml,
-    emulated: (lab, after) => emulatedWithoutKvm(lab, after, special.cluster),
+    emulated: (slot, lab) => emulatedWithoutKvm(slot, lab, special.cluster),
 
     async accelerator(host, lab) {
       const definitions = await libvirt.definitions(host);

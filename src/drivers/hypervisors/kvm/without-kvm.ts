@@ -4,11 +4,12 @@ import { readMark, withSeal } from '../../../formats/seal.ts';
 import type { LabOnHost } from '../../../lab/lab.ts';
 import { filterAsync } from '../../../model/at-once.ts';
 import { type Change, command, file, textOf } from '../../../model/change.ts';
-import type { Node, Readers, Step } from '../../../model/step.ts';
-import { placesOn, step } from '../../../steps/step.ts';
+import type { Readers, Step } from '../../../model/step.ts';
+import { type Slot, step } from '../../../steps/step.ts';
 import { isAlive } from '../hypervisor-driver.ts';
 import { libvirtOfKvm as libvirt } from '../libvirt/connection.ts';
 import type { GuestsCluster } from '../libvirt/driver.ts';
+import { chapterIds } from '../../../../recipes/ids.ts';
 import { emulate, usesKvm } from './emulation.ts';
 
 /**
@@ -53,10 +54,8 @@ async function withoutKvm(readers: Readers, lab: LabOnHost) {
 }
 
 /** Lets QEMU emulate the guests of a host that cannot use KVM there. Guests that answer keep running as they are. */
-export function emulatedWithoutKvm(lab: LabOnHost, after: readonly Node[], cluster?: GuestsCluster): Step {
-  const { name: on } = lab.host;
-  const placed = placesOn('6', on)(`kvm-${on}`, 'Emulate guests that cannot use KVM', after);
-  return step(placed, async (readers) => {
+export function emulatedWithoutKvm(slot: Slot, lab: LabOnHost, cluster?: GuestsCluster): Step {
+  return step({ ...slot, title: 'Emulate guests that cannot use KVM' }, async (readers) => {
     const found = await withoutKvm(readers, lab);
     if (!found) return [];
     const tells = `QEMU emulates ${namesOf(found.silent)}, because ${found.why}`;
@@ -83,6 +82,6 @@ export const kvmRunsGuests = (lab: LabOnHost): Check =>
     const found = await withoutKvm(readers, lab);
     if (!found) return holds('no guest needs it in vain');
     const says = `${namesOf(found.silent)} cannot use KVM: ${found.why}`;
-    const cure = { says: 'let QEMU emulate the guests', command: 'lab up', chapters: ['6'] };
+    const cure = { says: 'let QEMU emulate the guests', command: 'lab up', chapters: [chapterIds.boot] };
     return broken(says, { name: 'kvm-does-not-work', says, cure });
   });

@@ -4,6 +4,7 @@ import type { Guest, LabOnHost } from '../../../lab/lab.ts';
 import type { Reader } from '../../../model/host.ts';
 import { guestsRun } from '../guests-run.ts';
 import { type HypervisorDriver, isStopped } from '../hypervisor-driver.ts';
+import { chapterIds } from '../../../../recipes/ids.ts';
 import type { Libvirt } from './connection.ts';
 
 type Tool = Pick<HypervisorDriver, 'argv' | 'stateOf' | 'cards'>;
@@ -53,7 +54,7 @@ async function specialCauses(host: Reader, libvirt: Libvirt, { cards }: Tool) {
   const [running, definitions] = await Promise.all([cards(host), libvirt.definitions(host)]);
   return ({ name, uuid }: Guest, state: string | undefined) => {
     if (isStopped(state) && running.has(name)) {
-      const restart = `lab ssh ${name} -- poweroff; lab up --only 6`;
+      const restart = `lab ssh ${name} -- poweroff; lab up --only ${chapterIds.boot}`;
       return {
         name: 'made-by-xl',
         says: `${name} was started with xl create, so libvirt and fence_virtd do not see it`,

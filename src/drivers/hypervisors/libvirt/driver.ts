@@ -12,6 +12,7 @@ import { step } from '../../../steps/step.ts';
 import { type DomainTool, domainsBy, refuseClash } from '../domains.ts';
 import { changedHardware, exchangedDisk, givenTo, hardwareOf } from '../hardware.ts';
 import { type HypervisorDriver, isShutOff, isStopped, type Verb } from '../hypervisor-driver.ts';
+import { stepIds } from '../../../../recipes/ids.ts';
 import type { Libvirt } from './connection.ts';
 
 /** What differs between the hypervisors that libvirt manages. */
@@ -79,7 +80,7 @@ export function libvirtDriver(libvirt: Libvirt, { freeMemory, refuseUnknown, clu
     const [bytes, definitions] = await Promise.all([host.readFile(domainFile), libvirt.definitions(host)]);
     const current = definitions.get(name);
     const text = textOf(bytes);
-    if (text === undefined) throw new NotYet(`4.domain-file-${name}`);
+    if (text === undefined) throw new NotYet(stepIds.domainFile(name));
     const mark = { lab: lab.name, guest: name, uuid: guest.uuid, given: givenTo(lab, guest) };
     const log = `<log file='${lab.firstHost.consoles}/guest-${name}.log' append='on'/>`;
     const wanted = withLabMark(text, mark).replace("<serial type='pty'/>", `<serial type='pty'>${log}</serial>`);
@@ -155,20 +156,18 @@ export function libvirtDriver(libvirt: Libvirt, { freeMemory, refuseUnknown, clu
       return isShutOff(states.get(name)) && isUnused && !exchangedDisk(lab, guest, definitions.get(name));
     },
 
-    boot(lab, guest, system, after) {
-      const { name, host: on } = guest;
+    define(slot, lab, guest) {
+      const { name } = guest;
       const title = cluster ? `Let the cluster of the hosts run ${name}` : `Define ${name} in libvirt`;
-      const define = step({ id: `6.define-${name}`, title, on, after }, async ({ host }) => {
+      return step({ ...slot, title }, async ({ host }) => {
         const [changes] = await Promise.all([missingDefinition(host, lab, guest), refuseHalfRestored(host, lab)]);
         return changes;
       });
-      return [define, ...guests.boot(lab, guest, system, [define])];
     },
 
-    forget(lab, after, only) {
-      const id = only ? `leaving.domain-${only.name}` : 'destroy.domains';
+    forget(slot, lab, only) {
       const title = only ? `Remove the domain ${only.name}` : 'Remove its domains';
-      return step({ id, title, on: lab.host.name, after }, async ({ host }) => {
+      return step({ ...slot, title }, async ({ host }) => {
         const backupPaths = (only ? [only] : [...lab.guests, ...lab.leaving]).map(hostPaths(lab).adoptedDomain);
         const [definitions, states, ...backups] = await Promise.all([
           libvirt.definitions(host),

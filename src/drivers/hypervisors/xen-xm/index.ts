@@ -105,10 +105,9 @@ vif = [ "${writeVif(network)}" ]
 `,
 
   /** Powers off only domains whose domain file has the mark of this lab. Also stops this lab's installer, if it runs. */
-  forget(lab, after, only) {
-    const id = only ? `leaving.domain-${only.name}` : 'destroy.domains';
+  forget(slot, lab, only) {
     const title = only ? `Power off ${only.name}` : 'Power off its domains';
-    return step({ id, title, on: lab.host.name, after }, async ({ host }) => {
+    return step({ ...slot, title }, async ({ host }) => {
       // Skip names with other characters, because the names become parts of paths below.
       const running = [...(await xmStates(host)).keys()].filter((name) => /^[\w.-]+$/.test(name));
       const names = running.filter((name) => (only ? name === only.name : name !== 'Domain-0'));

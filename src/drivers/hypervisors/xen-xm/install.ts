@@ -3,8 +3,10 @@ import { Foreign } from '../../../model/errors.ts';
 import type { Reader } from '../../../model/host.ts';
 import { rootOffset } from '../../../facts/image-root.ts';
 import { markOn, newFile } from '../../../steps/marks.ts';
-import { awaited, step } from '../../../steps/step.ts';
+import { awaited, type Slot, step } from '../../../steps/step.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
+import type { Step } from '../../../model/step.ts';
+import type { Image, Install, Lab } from '../../../lab/lab.ts';
 import { xmDomains } from './xm-list.ts';
 
 /** The name of the domain in which virt-install runs the installer. */
@@ -17,19 +19,28 @@ export const installerOn = async (host: Reader) => (await xmDomains(host)).find(
  * Installs the default image with virt-install(1). The virt-install of RHEL 5 returns while the installer still runs in the domain
  * `Default`. So lab waits until this domain has ended.
  */
-export const xmInstall: NonNullable<HypervisorDriver['install']> = (
-  { name: lab, image, network, adopt = [] },
-  { location, extraArgs },
-  placed,
-) => {
-  // lab creates this file after a successful installation.
-  const finished = `${image.path}.installed`;
-  const readProgress = async (host: Reader) => {
-    const [done, disk, installer] = await Promise.all([host.stat(finished), host.stat(image.path), installerOn(host)]);
-    return { done, isWritten: (disk?.allocated ?? 0) > 0, installer };
-  };
-  const started = step(placed, async ({ host }) => {
-    const { done, isWritten, installer } = await readProgress(host);
+export const xmInstall: NonNullable<HypervisorDriver['install']> = (lab, from) => ({
+  start: (slot) => installerStarted(slot, lab, from),
+  ended: (slot) => installerEnded(slot, lab),
+  finished: (slot) => installationFinished(slot, lab),
+});
+
+/** lab creates this file after a successful installation. */
+const finishedFile = (image: Image) => `${image.path}.installed`;
+
+async function readProgress(host: Reader, image: Image) {
+  const [done, disk, installer] = await Promise.all([
+    host.stat(finishedFile(image)),
+    host.stat(image.path),
+    installerOn(host),
+  ]);
+  return { done, isWritten: (disk?.allocated ?? 0) > 0, installer };
+}
+
+function installerStarted(slot: Slot, { image, network }: Lab, from: Extract<Install, { by: 'virtInstall' }>): Step {
+  const { location, extraArgs } = from;
+  return step({ ...slot, title: `Install ${image.path}` }, async ({ host }) => {
+    const { done, isWritten, installer } = await readProgress(host, image);
     if (installer && installer.uuid !== image.uuid)
       throw new Foreign(
         `there is a domain ${name} that lab did not start: the installer's domain has that name`,
@@ -43,29 +54,30 @@ export const xmInstall: NonNullable<HypervisorDriver['install']> = (
     const source = ['--location', location, ...(extraArgs.length > 0 ? ['--extra-args', extraArgs.join(' ')] : [])];
     return [command(['virt-install', '--paravirt', ...options, '--nographics', '--noautoconsole', ...source])];
   });
-  const ended = awaited(
-    { ...placed, id: `${placed.id}-ended`, title: 'Wait for the installer to end', after: [started] },
-    { timeoutMs: 7_200_000, hint: `watch it on dom0: xm console ${name}` },
-    async ({ host }) => {
-      const { done, isWritten, installer } = await readProgress(host);
-      if (done) return undefined;
-      if (installer) return `the installer runs (xm console ${name})`;
-      return isWritten ? undefined : 'nothing was installed yet';
-    },
-  );
-  const last = { ...placed, id: `${placed.id}-finished`, title: 'See that the image can boot', after: [ended] };
-  const verified = step(last, async ({ host }) => {
+}
+
+function installerEnded(slot: Slot, { image }: Lab): Step {
+  const settle = { timeoutMs: 7_200_000, hint: `watch it on dom0: xm console ${name}` };
+  return awaited({ ...slot, title: 'Wait for the installer to end' }, settle, async ({ host }) => {
+    const { done, isWritten, installer } = await readProgress(host, image);
+    if (done) return undefined;
+    if (installer) return `the installer runs (xm console ${name})`;
+    return isWritten ? undefined : 'nothing was installed yet';
+  });
+}
+
+function installationFinished(slot: Slot, { name: lab, image, adopt = [] }: Lab): Step {
+  return step({ ...slot, title: 'See that the image can boot' }, async ({ host }) => {
     const [done, owner, { isWritten, installer }] = await Promise.all([
-      markOn(host, finished),
+      markOn(host, finishedFile(image)),
       markOn(host, image.path),
-      readProgress(host),
+      readProgress(host, image),
     ]);
     if (done === lab) return [];
     if (isWritten && owner !== lab && !adopt.includes(image.path))
       throw new Foreign(`${image.path} is not this lab's`, 'image: {install: none} in lab.yaml uses it as it is');
     // Throws if the image has no root file system.
     if (isWritten && !installer) await rootOffset(host, image.path);
-    return newFile(finished, lab, (fresh) => [command(['touch', fresh])]);
+    return newFile(finishedFile(image), lab, (fresh) => [command(['touch', fresh])]);
   });
-  return [started, ended, verified];
-};
+}

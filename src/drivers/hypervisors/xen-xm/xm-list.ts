@@ -40,7 +40,7 @@ export const xmDomains = async (dom0: Reader) => readXmLong((await dom0.read(['x
 
 export async function xmStates(dom0: Reader): Promise<ReadonlyMap<string, string>> {
   const { code, stdout, stderr } = await dom0.read(['xm', 'list']);
-  // Exit code 127: xm is not installed. A step of chapter 0 reports that.
+  // Exit code 127: xm is not installed. The step that checks the tools reports that.
   if (code === 0 || code === 127) return readXmList(stdout);
   const why = stderr.trim() || `exit code ${code}`;
   throw new LabError(`on ${dom0.name}: xm list: ${why}`, 'is xend running there? service xend status');

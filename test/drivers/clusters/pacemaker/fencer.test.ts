@@ -1,8 +1,7 @@
 import { expect, test } from 'vitest';
-import { fencersKnow } from '../../../../src/drivers/clusters/pacemaker/fencer.ts';
+import { fencerKnows } from '../../../../src/drivers/clusters/pacemaker/fencer.ts';
 import type { Reader } from '../../../../src/model/host.ts';
-import type { Step } from '../../../../src/model/step.ts';
-import { lab } from '../../../simulator/world.ts';
+import { slotOn } from '../../../recipes/slot.ts';
 
 const gaveUp = 'Starting Pacemaker fencer\nCould not connect to the CIB manager\n';
 
@@ -16,8 +15,8 @@ async function next(log: string, isOnline: boolean) {
       stderr: '',
     }),
   } as unknown as Reader;
-  const [step] = fencersKnow(lab, []) as readonly Step[];
-  return (await step?.check({ host, on: () => host }))?.map((change) =>
+  const step = fencerKnows(slotOn('molly'));
+  return (await step.check({ host, on: () => host })).map((change) =>
     change.is === 'command' ? change.argv.join(' ') : change.is,
   );
 }

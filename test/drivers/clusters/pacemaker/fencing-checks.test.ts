@@ -6,6 +6,7 @@ import type { Argv, Host } from '../../../../src/model/host.ts';
 import { wantedFencing } from '../../../../src/drivers/clusters/pacemaker/wanted-resources.ts';
 import { driversFor } from '../../../../src/drivers/index.ts';
 import { readLab } from '../../../../src/drivers/read-lab.ts';
+import { theCluster } from '../../../../recipes/9-the-cluster.ts';
 
 const lab = nodesOnly(
   readLab(
@@ -39,7 +40,7 @@ const finding = (layer: string, guest: Host) =>
 
 /** The changes with which `lab up` waits for the fencing resources. */
 async function waits(guest: Host) {
-  const step = cluster.start(lab, agents, []).find(({ id }) => id === '9.fencing-started');
+  const step = theCluster(lab, []).nodes.find(({ id }) => id === '9.fencing-started');
   if (!step || !('check' in step)) throw new Error('no such step');
   return step.check({ host: guest, on: () => guest });
 }

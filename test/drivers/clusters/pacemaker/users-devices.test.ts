@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { driversFor } from '../../../../src/drivers/index.ts';
 import { readLab } from '../../../../src/drivers/read-lab.ts';
 import { nodesOnly } from '../../../../src/lab/nodes.ts';
 import { textOf } from '../../../../src/model/change.ts';
 import type { Step } from '../../../../src/model/step.ts';
+import { usersResources } from '../../../../recipes/more/users-resources.ts';
 
 const exported = readFileSync(new URL('export.xml', import.meta.url), 'utf8');
 
@@ -16,8 +16,7 @@ function sent(text: string, more = '', usersHosts = false): string {
     resources,
     usersHosts,
   };
-  const { cluster, fencing } = driversFor(lab);
-  const [applied] = cluster.resources?.(lab, fencing.agents(lab), []) ?? [];
+  const [applied] = usersResources(lab, []).nodes;
   const changes = (applied as Step).foreseen ?? [];
   return changes.map((change) => (change.is === 'file' ? textOf(change.after) : '')).join('');
 }

@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { recipes } from '../../../../recipes/index.ts';
 import { changeAsJson, changeAsText } from '../../../../src/cli/reporters/changes.ts';
-import { driversFor } from '../../../../src/drivers/index.ts';
 import { readLab } from '../../../../src/drivers/read-lab.ts';
 import { nodesOnly } from '../../../../src/lab/nodes.ts';
 import { sayChange } from '../../../../src/model/change.ts';
@@ -11,6 +10,7 @@ import type { Argv, Host } from '../../../../src/model/host.ts';
 import { scratch } from '../../../cli/process.ts';
 import { course } from '../../../simulator/trees.ts';
 import { lab, labThatIsUp, openWorld } from '../../../simulator/world.ts';
+import { usersResources } from '../../../../recipes/more/users-resources.ts';
 
 const address = (ip: string) =>
   `<configuration><resources><!-- a comment --><primitive id="address" class="ocf" provider="heartbeat" type="IPaddr2">
@@ -73,8 +73,7 @@ test('a resource that rests because of its configuration is no failure, and lab 
 async function waits(resources: string, failures = '', state = 'S_IDLE') {
   const read = () => Buffer.from(address('192.168.77.100'));
   const wanted = { ...nodesOnly(lab), resources: { path: '/own.xml', name: 'own.xml', read, mode: () => 0o644 } };
-  const { cluster, fencing } = driversFor(wanted);
-  const started = cluster.resources?.(wanted, fencing.agents(wanted), []).find(({ id }) => id === 'resources.started');
+  const started = usersResources(wanted, []).nodes.find(({ id }) => id === 'resources.started');
   const others = '<resources><primitive id="others"/><primitive id="address"/></resources>';
   const answers: Readonly<Record<string, string>> = {
     crmadmin: `Controller on molly in state ${state}: ok`,
