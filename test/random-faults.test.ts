@@ -6,7 +6,9 @@ import { randomFault } from '../src/faults/random.ts';
 const guests = ['n1', 'n2', 'n3', 'n4', 'n5', 'n6'];
 const labWith = (line: string) => readLab(`${line}\nguests: {${guests.map((name) => `${name}: {}`)}}`, 'lab.yaml');
 const bare: ClusterView = {
-  ...{ quorate: true, online: guests, fencing: { 'fence-n1': 'n2' } },
+  quorate: true,
+  online: guests,
+  fencing: { 'fence-n1': 'n2' },
   runs: new Map([
     ['fence-n1', ['n2']],
     ['dlm', guests],

@@ -51,11 +51,15 @@ export async function whyNoKvm({ host, on }: Readers, machine?: Machine, kernel?
   if (note?.why) return { why: note.why };
   const [redHatQemu, kernelFile] = await Promise.all([host.stat('/usr/libexec/qemu-kvm'), kernel && host.stat(kernel)]);
   if (kernel && !kernelFile) throw new NotYet(stepIds.install, `${kernel} is not there`);
+  const machineWithKvm = ['-accel', 'kvm', '-cpu', 'host', '-m', '256', '-no-reboot'];
+  const withoutDevices = ['-nographic', '-monitor', 'none', '-net', 'none'];
   const { stdout, code } = await host.read([
-    ...(['timeout', '10'] as const),
+    'timeout',
+    '10',
     // Red Hat Enterprise Linux has QEMU only under this path.
     redHatQemu ? '/usr/libexec/qemu-kvm' : 'qemu-system-x86_64',
-    ...['-accel', 'kvm', '-cpu', 'host', '-m', '256', '-no-reboot', '-nographic', '-monitor', 'none', '-net', 'none'],
+    ...machineWithKvm,
+    ...withoutDevices,
     ...(kernel ? ['-kernel', kernel, '-append', 'console=ttyS0 earlyprintk=ttyS0 panic=-1'] : []),
   ]);
   if (stdout.includes(kernel ? 'Linux version' : 'SeaBIOS')) return undefined;

@@ -158,7 +158,8 @@ export const stutter = (on: readonly HostName[], pid: string, stopped: number, r
   // `kill -0` changes nothing. It fails if the process does not exist.
   begin: ['sh', '-c', `kill -0 $(${pid})`],
   meanwhile: [
-    ...(['sh', '-c'] as const),
+    'sh',
+    '-c',
     `pid=$(${pid}); while kill -STOP $pid && sleep ${stopped} && kill -CONT $pid; do sleep ${running}; done`,
   ],
   end: ['sh', '-c', `kill -CONT $(${pid})`],

@@ -7,7 +7,7 @@ import { Shell } from './shell.ts';
 import writeScript from './write-file.sh';
 
 /** These programs leave no process behind, so they can share the process group of a shell. */
-const programs = new Set('chmod cp dd install mkdir mv setfattr ssh-keygen virsh'.split(' '));
+const programs = new Set(['chmod', 'cp', 'dd', 'install', 'mkdir', 'mv', 'setfattr', 'ssh-keygen', 'virsh']);
 
 /** In bytes. A shell reads its input slowly, so a command with a longer input gets its own process. */
 const longestInput = 65_536;

@@ -1,10 +1,27 @@
 import type { Argv } from '../model/host.ts';
 
 /** Programs that change nothing, whatever their arguments are. */
-const harmless =
-  'cmp df getent getfattr getsubids grep id od pgrep pidof ping printenv ss ssh-keyscan stat tail test uname which'.split(
-    ' ',
-  );
+const harmless = [
+  'cmp',
+  'df',
+  'getent',
+  'getfattr',
+  'getsubids',
+  'grep',
+  'id',
+  'od',
+  'pgrep',
+  'pidof',
+  'ping',
+  'printenv',
+  'ss',
+  'ssh-keyscan',
+  'stat',
+  'tail',
+  'test',
+  'uname',
+  'which',
+];
 
 /** Commands of virsh that change nothing. */
 const virshReads = 'list|domstate|domstats|dumpxml|domid|net-dumpxml';

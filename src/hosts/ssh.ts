@@ -79,8 +79,15 @@ function remoteCommand(argv: Argv): string {
 const overSocket =
   (socket: string, login: Login): Channel['wrap'] =>
   (argv, tty) => [
-    ...(['ssh', '-S', socket, tty ? '-tt' : '-T', '-o', 'LogLevel=ERROR'] as const),
-    ...[...toHost(login), '--', remoteCommand(argv)],
+    'ssh',
+    '-S',
+    socket,
+    tty ? '-tt' : '-T',
+    '-o',
+    'LogLevel=ERROR',
+    ...toHost(login),
+    '--',
+    remoteCommand(argv),
   ];
 
 /** The local command that starts a program on a host over the shared connection that `login.shared` names. */

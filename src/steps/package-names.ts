@@ -15,7 +15,9 @@ export const packageNames: Readonly<Record<string, Row>> = {
   curl: ['/usr/bin/curl', 'curl', 'curl', 'curl'],
   'debian-archive-keyring': [
     '/usr/share/keyrings/debian-archive-keyring.gpg',
-    ...(['debian-keyring', '', 'debian-archive-keyring'] as const),
+    'debian-keyring',
+    '',
+    'debian-archive-keyring',
   ],
   e2fsprogs: ['/usr/sbin/mke2fs', 'e2fsprogs', 'e2fsprogs', 'e2fsprogs'],
   fuse2fs: ['/usr/bin/fuse2fs', 'fuse2fs', 'fuse2fs', 'fuse2fs'],

@@ -18,8 +18,19 @@ test('the cookbook’s lab: the layers that it has, and their causes', async () 
   const healthy = await doctor(world, {}, lab);
   expect(healthy.diagnosis.allHold, told(healthy.findings)).toBe(true);
   expect(healthy.findings.map(({ layer }) => layer)).toEqual([
-    ...['dom0', 'bridge', 'guests', 'addresses', 'fence_xvmd', 'listener', 'keys', 'multicast'],
-    ...['guest ports', 'path', 'cluster configuration', 'cluster', 'clocks'],
+    'dom0',
+    'bridge',
+    'guests',
+    'addresses',
+    'fence_xvmd',
+    'listener',
+    'keys',
+    'multicast',
+    'guest ports',
+    'path',
+    'cluster configuration',
+    'cluster',
+    'clocks',
   ]);
   const causeAfter = async (line: string, machine = 'dom0') => {
     await world.sh(machine, line);

@@ -23,8 +23,12 @@ const dom0 = {
 } as const;
 
 const lan = {
-  ...{ name: 'lan', bridge: 'xenbr0', subnet: '192.168.77.0/24', prefix: 24 },
-  ...{ mac: '00:16:3e:00:cf:fd', cluster: true },
+  name: 'lan',
+  bridge: 'xenbr0',
+  subnet: '192.168.77.0/24',
+  prefix: 24,
+  mac: '00:16:3e:00:cf:fd',
+  cluster: true,
 };
 const image = {
   shared: true,

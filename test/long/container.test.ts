@@ -36,8 +36,15 @@ test('with privileges and a volume, a box starts', async () => {
   onTestFinished(() => rmSync(volume, { recursive: true }));
   const { exitCode, all } = await inContainer(
     'lab sandbox up && lab sandbox ssh -- virsh list && lab sandbox destroy',
-    ...['--privileged', '--volume', `${volume}:/volume`, '--env', 'XDG_STATE_HOME=/volume'],
-    ...['--volume', `${dirname(thisMachine().cache)}:/cache`, '--env', 'XDG_CACHE_HOME=/cache'],
+    '--privileged',
+    '--volume',
+    `${volume}:/volume`,
+    '--env',
+    'XDG_STATE_HOME=/volume',
+    '--volume',
+    `${dirname(thisMachine().cache)}:/cache`,
+    '--env',
+    'XDG_CACHE_HOME=/cache',
   );
   expect(exitCode, all).toBe(0);
 });

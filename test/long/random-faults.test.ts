@@ -14,7 +14,11 @@ const duration = `${process.env.LAB_REAL_MINUTES ?? 1}m`;
 
 const lab = (...args: readonly string[]) =>
   execa(process.execPath, [resolve('dist/lab.js'), ...args], {
-    ...{ cwd: directory, env: environment, reject: false, stdin: 'ignore', all: true },
+    cwd: directory,
+    env: environment,
+    reject: false,
+    stdin: 'ignore',
+    all: true,
   });
 const faults = () =>
   lab(

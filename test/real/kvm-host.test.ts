@@ -299,7 +299,12 @@ async function bootsWithoutWaiting(guest: string): Promise<readonly Failure[]> {
   const { hosts, journal, chapters } = await openContext({ file });
   const failures: Failure[] = [];
   await runSteps({
-    ...{ lab: 'visitor', where: '', hosts, journal, proofs: journal, slowness: async () => 0 },
+    lab: 'visitor',
+    where: '',
+    hosts,
+    journal,
+    proofs: journal,
+    slowness: async () => 0,
     chapters: chapters().map((chapter) => ({
       ...chapter,
       nodes: chapter.nodes.filter(({ id }) => id === `6.boot-${guest}`),

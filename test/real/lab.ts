@@ -146,9 +146,19 @@ export const virsh = `virsh -c ${spec.firstHost.libvirt}`;
 
 /** Directories whose contents change by themselves, or are gone after a boot. */
 const changing = [
-  ...['proc', 'sys', 'run', 'dev', 'tmp', 'var/log', 'var/cache', 'var/tmp', 'root/.bash_history'],
+  'proc',
+  'sys',
+  'run',
+  'dev',
+  'tmp',
+  'var/log',
+  'var/cache',
+  'var/tmp',
+  'root/.bash_history',
   // libvirt and libxl keep directories for domains that are gone.
-  ...['etc/libvirt/libxl', 'var/lib/libvirt/qemu', 'var/lib/xen/userdata-d.*'],
+  'etc/libvirt/libxl',
+  'var/lib/libvirt/qemu',
+  'var/lib/xen/userdata-d.*',
 ];
 
 /**

@@ -28,11 +28,14 @@ export async function installed(release: string): Promise<string> {
   rmSync(fresh, { recursive: true, force: true });
   mkdirSync(fresh, { recursive: true });
   await execa('mmdebstrap', [
-    ...['--variant=minbase', '--include=systemd-sysv,dbus,libpam-systemd,sudo', '--dpkgopt=force-unsafe-io'],
+    '--variant=minbase',
+    '--include=systemd-sysv,dbus,libpam-systemd,sudo',
+    '--dpkgopt=force-unsafe-io',
     `--customize-hook=chroot "$1" systemctl mask ${masked.join(' ')}`,
     // mmdebstrap copies the name of this machine. slirp4netns(1) answers DNS queries at this address.
     '--customize-hook=rm -f "$1/etc/hostname"; echo nameserver 10.0.2.3 > "$1/etc/resolv.conf"',
-    ...[release, join(fresh, 'root')],
+    release,
+    join(fresh, 'root'),
   ]);
   // The new machine reaches Debian's archive as this machine does.
   const aptSettings = 'apt-config dump | grep -E "^Acquire::(Check|http)" > "$0/root/etc/apt/apt.conf.d/99test"';
@@ -51,7 +54,10 @@ export async function bootMachine(release: string) {
   for (const name of ['changes', 'home']) mkdirSync(join(directory, name));
 
   const binds = [
-    ...[join(directory, 'home'), '/home', process.execPath, '/usr/local/bin/node'],
+    join(directory, 'home'),
+    '/home',
+    process.execPath,
+    '/usr/local/bin/node',
     ...['dist', 'package.json'].flatMap((name) => [resolve(name), `/opt/lab/${name}`]),
   ];
   const ownDevices = (argv: Argv): Argv => ['unshare', '--mount', 'sh', '-c', withOwnDevices, directory, ...argv];

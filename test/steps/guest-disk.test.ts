@@ -49,7 +49,10 @@ const stepFor = (image: string, files = wanted) =>
   filesOnGuestDisk(
     { id: 'disk', title: 'Write files', on: 'host', after: [] },
     {
-      ...{ guest: 'molly', image, original: join(directory, 'default.img'), staging: join(directory, 'staging') },
+      guest: 'molly',
+      image,
+      original: join(directory, 'default.img'),
+      staging: join(directory, 'staging'),
       files: files.map((file) => ('from' in file ? { ...file, from: join(directory, 'key') } : file)),
       isOff: async () => true,
     },

@@ -70,7 +70,11 @@ export function boxesOf(lab: Pick<Lab, 'name' | 'hosts' | 'image' | 'machine'>):
   const { machine, images, ssh, power, powerPid, names } = first;
   const others = hosts.slice(1).map((host, n) => ({
     ...pathsIn(join(first.state, `host${n + 2}`), machine),
-    ...{ name: host.name, ssh, power, powerPid, names },
+    name: host.name,
+    ssh,
+    power,
+    powerPid,
+    names,
     images: image.shared ? images : `${images}${n + 2}`,
   }));
   return [first, ...others];

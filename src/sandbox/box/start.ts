@@ -63,7 +63,9 @@ export function systemdIn(...box: Parameters<typeof boxCommand>): Argv {
 
 /** Options of nsenter(1) for the user namespace of a box. An ordinary user keeps his groups, because the group kvm may open /dev/kvm. */
 export const intoBox = ({ isRoot }: Machine, leader: number | string) => [
-  ...['--target', String(leader), '--user'],
+  '--target',
+  String(leader),
+  '--user',
   ...(isRoot ? [] : ['--preserve-credentials']),
 ];
 

@@ -16,7 +16,10 @@ import { boxStarted } from './start.ts';
 /** The packages that the boxes need on their machine. @param images the images of the guests */
 export const boxTools = ({ isRoot, buildsImages }: Machine, images: readonly Image[]): readonly string[] => [
   ...(buildsImages ? ['mmdebstrap', 'debian-archive-keyring', 'e2fsprogs'] : []),
-  ...['slirp4netns', 'iproute2', 'procps', 'openssh-client'],
+  'slirp4netns',
+  'iproute2',
+  'procps',
+  'openssh-client',
   // It makes /etc/hosts, over which lab test mounts the names of the guests.
   'netbase',
   ...(isRoot ? [] : ['uidmap']),
@@ -111,8 +114,16 @@ export function boxChapter({ lab, hostPackages, guestImages, dom0 }: Wanted): Ch
     id: 'sandbox',
     title: `The sandbox: ${hasOthers ? 'hosts in containers' : single}`,
     nodes: [
-      ...[...installed, ...hostBuilt, ...guestsBuilt, ...xenBuilt, made, images, ...power],
-      ...[...runs, ...links, ...(lab.networks.some(({ made }) => made?.internet) ? [online, servers] : [])],
+      ...installed,
+      ...hostBuilt,
+      ...guestsBuilt,
+      ...xenBuilt,
+      made,
+      images,
+      ...power,
+      ...runs,
+      ...links,
+      ...(lab.networks.some(({ made }) => made?.internet) ? [online, servers] : []),
       ...(dom0 ? dom0Steps(dom0.lab, lab, runs) : []),
     ],
   };

@@ -19,9 +19,13 @@ export const machineMemory = (lab: Lab): number => dom0Memory + 1024 + Math.max(
 export function domain({ disks }: Lab, { disk, memoryMiB, vcpus }: Guest, console: string, isKvm: boolean): string {
   const images = dirname(disk);
   const qemu = [
-    ...['-kernel', `${images}/xen.elf`, '-append', xenOptions],
+    '-kernel',
+    `${images}/xen.elf`,
+    '-append',
+    xenOptions,
     // The multiboot modules, separated by a comma: Linux with its options, and its initrd.
-    ...['-initrd', `${images}/vmlinuz ${linuxOptions},${images}/initrd.img`],
+    '-initrd',
+    `${images}/vmlinuz ${linuxOptions},${images}/initrd.img`,
   ];
   const cpu = `<cpu mode='custom' match='exact'>
     <model fallback='forbid'>Westmere</model>

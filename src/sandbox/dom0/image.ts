@@ -7,8 +7,22 @@ import type { Build } from '../cached-image.ts';
 import { withOwnMounts } from '../namespaces.ts';
 
 /** The packages of dom0, except those for the hypervisor. */
-const basics =
-  'systemd-sysv udev dbus openssh-server bridge-utils ifupdown netbase kmod procps psmisc linux-image-amd64 tiny-initramfs uuid-runtime nftables';
+const basics = [
+  'systemd-sysv',
+  'udev',
+  'dbus',
+  'openssh-server',
+  'bridge-utils',
+  'ifupdown',
+  'netbase',
+  'kmod',
+  'procps',
+  'psmisc',
+  'linux-image-amd64',
+  'tiny-initramfs',
+  'uuid-runtime',
+  'nftables',
+];
 
 /** The addresses of dom0 and of the box on the network between them. They are link-local, because no lab can have such a subnet. */
 export const [dom0Address, boxAddress] = ['169.254.0.2', '169.254.0.1'] as const;
@@ -38,7 +52,7 @@ export function dom0Image(packages: readonly string[], archive: Archive): Debian
   return {
     suite: 'bookworm',
     archive,
-    packages: [...new Set([...basics.split(' '), ...packages])],
+    packages: [...new Set([...basics, ...packages])],
     // Load the driver of the network card in the initrd. udev may load it too late, and networking.service does not wait for the card.
     initrdModules: ['virtio_pci', 'virtio_blk', 'virtio_net', 'ext4'],
     files: [

@@ -115,9 +115,13 @@ export async function dom0Login(local: Reader, paths: BoxPaths) {
   // In these paths, ssh replaces tokens such as %h. So a % must be written %%. The path of known_hosts has quotes, because it may contain blanks.
   const pathOf = (file: string) => join(paths.changes, file).replaceAll('%', '%%');
   const settings = [
-    ...['IdentitiesOnly=yes', `UserKnownHostsFile="${pathOf(dom0KnownHosts)}"`, 'GlobalKnownHostsFile=/dev/null'],
+    'IdentitiesOnly=yes',
+    `UserKnownHostsFile="${pathOf(dom0KnownHosts)}"`,
+    'GlobalKnownHostsFile=/dev/null',
+    'KexAlgorithms=curve25519-sha256',
     // The timeout is long, because an emulated dom0 answers late if its guests are busy.
-    ...['KexAlgorithms=curve25519-sha256', 'ConnectTimeout=60', `ProxyCommand=${proxyIntoBox(paths)}`],
+    'ConnectTimeout=60',
+    `ProxyCommand=${proxyIntoBox(paths)}`,
   ];
   return {
     destination: `root@${dom0Address}`,

@@ -31,10 +31,16 @@ test('people can type what the cluster runs, and no password is in it', () => {
   const lab = labWith('device: pdu, options: {power_wait: 5}');
   const argv = driversFor(lab).fencing.request(lab, lab.guests[1] as Guest, 'off');
   expect(argv).toEqual([
-    ...['fence_apc_snmp', '--ip=192.168.77.254', '--username=admin'],
+    'fence_apc_snmp',
+    '--ip=192.168.77.254',
+    '--username=admin',
     '--password-script=sha256sum /etc/cluster/fence_xvm.key | cut -c 1-16',
-    ...['--snmp-version=3', '--snmp-auth-prot=SHA', '--snmp-sec-level=authNoPriv', '--plug=2'],
-    ...['--power-wait=5', '--action=off'],
+    '--snmp-version=3',
+    '--snmp-auth-prot=SHA',
+    '--snmp-sec-level=authNoPriv',
+    '--plug=2',
+    '--power-wait=5',
+    '--action=off',
   ]);
 });
 
@@ -43,8 +49,10 @@ test('of two devices, the cluster uses the second one if the first fails', () =>
   const xml = wantedFencing(lab, driversFor(lab).fencing.agents(lab));
   const levels = [...xml.matchAll(/<fencing-level .*target="(\S+)" index="(\d)" devices="(\S+)"/g)];
   expect(levels.map(([, ...level]) => level.join(' '))).toEqual([
-    ...['molly 1 fence-molly', 'frederick 1 fence-frederick'],
-    ...['molly 2 fence-molly_2', 'frederick 2 fence-frederick_2'],
+    'molly 1 fence-molly',
+    'frederick 1 fence-frederick',
+    'molly 2 fence-molly_2',
+    'frederick 2 fence-frederick_2',
   ]);
   expect(fenceDevicesOf(lab).map(({ name }) => name)).toEqual(['ipmi', 'pdu']);
 });

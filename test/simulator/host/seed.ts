@@ -10,8 +10,16 @@ import { saveState } from './world.ts';
 
 /** The packages of a fresh host. The hypervisor and libvirt are installed, but some tools that lab needs are missing. */
 const hostPackages = [
-  ...['coreutils', 'dpkg', 'e2fsprogs', 'iproute2', 'iputils-ping', 'openssh-client', 'openssh-server', 'systemd-sysv'],
-  ...['libvirt-daemon-system', 'libvirt-clients'],
+  'coreutils',
+  'dpkg',
+  'e2fsprogs',
+  'iproute2',
+  'iputils-ping',
+  'openssh-client',
+  'openssh-server',
+  'systemd-sysv',
+  'libvirt-daemon-system',
+  'libvirt-clients',
 ];
 const xenPackages = ['xen-system-amd64', 'libvirt-daemon-driver-xen', 'qemu-system-xen'];
 

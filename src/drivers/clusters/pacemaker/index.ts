@@ -46,8 +46,14 @@ export const pacemaker: ClusterDriver = {
   rules: (spec) => gfs2Rules(spec, { perJournal: 20 * MiB, longestName: 30 }),
 
   packages: ({ cluster: { tieBreaker } }) => [
-    // The resource agents for dlm and file systems call killall and fuser (psmisc).
-    ...'corosync pacemaker pacemaker-cli-utils resource-agents dlm-controld gfs2-utils psmisc'.split(' '),
+    'corosync',
+    'pacemaker',
+    'pacemaker-cli-utils',
+    'resource-agents',
+    'dlm-controld',
+    'gfs2-utils',
+    // The resource agents for dlm and file systems call killall and fuser.
+    'psmisc',
     // Install sbd only with a tie breaker, because pacemaker does not start if sbd is installed without a configuration.
     ...(tieBreaker ? ['sbd'] : []),
   ],

@@ -24,8 +24,17 @@ export interface Device {
 
 /** Agents that need no address, because they act on the lab's host, on a disk of the guests, on the guest itself, or on nothing. */
 const localAgents = [
-  ...['fence_xvm', 'fence_sbd', 'fence_watchdog', 'fence_scsi', 'fence_mpath', 'fence_kdump', 'fence_dummy'],
-  ...['fence_heuristics_ping', 'external/sbd', 'null', 'suicide'],
+  'fence_xvm',
+  'fence_sbd',
+  'fence_watchdog',
+  'fence_scsi',
+  'fence_mpath',
+  'fence_kdump',
+  'fence_dummy',
+  'fence_heuristics_ping',
+  'external/sbd',
+  'null',
+  'suicide',
 ];
 
 /** Whether lab.yaml copies the agent into the guests. The user then tests this agent on purpose. */

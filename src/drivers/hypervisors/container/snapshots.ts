@@ -22,7 +22,10 @@ export function containerSnapshots(lab: Lab): Snapshots {
   const files = directoryOf(lab.image.path);
   const names = [...lab.guests.map(({ name }) => name), ...(lab.sharedDirectory === undefined ? [] : [sharedFiles])];
   const placed = (name: string, title: string) => ({
-    ...{ id: `snapshot.${name}`, title, on: lab.firstHost.name, after: [] },
+    id: `snapshot.${name}`,
+    title,
+    on: lab.firstHost.name,
+    after: [],
     provides: lab.guests.map((guest) => guest.name),
   });
   return {

@@ -45,7 +45,11 @@ export function kvmWith(special: Pick<LibvirtSpecial, 'cluster' | 'own'> = {}): 
     sandbox: 'box',
     ready: { name: 'host', how: hostCanRunGuests },
     packages: (lab) => [
-      ...'libvirt-daemon-system libvirt-clients qemu-system-x86 qemu-utils perl-base'.split(' '),
+      'libvirt-daemon-system',
+      'libvirt-clients',
+      'qemu-system-x86',
+      'qemu-utils',
+      'perl-base',
       ...hostPackages(lab),
       // libvirt needs these packages for the bridges that lab makes.
       ...(lab.usersHosts ? [] : ['dnsmasq-base', 'iptables']),

@@ -50,7 +50,11 @@ const installPackages: Readonly<Partial<Record<Install['by'], readonly string[]>
 
 /** What every host with libvirt needs besides the hypervisor, by the names of Debian's packages. */
 export const hostPackages = (lab: Lab): readonly string[] => [
-  ...'attr e2fsprogs iproute2 iputils-ping openssh-client'.split(' '),
+  'attr',
+  'e2fsprogs',
+  'iproute2',
+  'iputils-ping',
+  'openssh-client',
   ...new Set(imagesOf(lab).flatMap(({ install }) => installPackages[install.by] ?? [])),
 ];
 

@@ -17,7 +17,11 @@ export const xenLibvirt: HypervisorDriver = {
   host: (spec) => ({ ...xenHost, ...libvirtHost(spec) }),
   sandbox: 'machine',
   packages: (lab) => [
-    ...'xen-system-amd64 libvirt-daemon-system libvirt-clients libvirt-daemon-driver-xen qemu-system-xen'.split(' '),
+    'xen-system-amd64',
+    'libvirt-daemon-system',
+    'libvirt-clients',
+    'libvirt-daemon-driver-xen',
+    'qemu-system-xen',
     ...hostPackages(lab),
   ],
   checks: (lab) => [dom0Answers(lab), ...libvirtChecks(lab, libvirt, 'libvirt-daemon-driver-xen', xenLibvirt)],

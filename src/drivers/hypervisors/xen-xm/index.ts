@@ -67,7 +67,13 @@ export const xenXm: HypervisorDriver = {
   // RHEL 5 has no /run, and its OpenSSH has no ed25519. The script network-bridge of xend leaves the host's address on eth0.
   host: () => ({ ...xenHost, domainFiles, runDirectory: '/var/run', sshKeyType: 'rsa', addressOnBridge: false }),
   packages: ({ image: { install } }) => [
-    ...'xen attr e2fsprogs iproute iputils openssh-clients util-linux'.split(' '),
+    'xen',
+    'attr',
+    'e2fsprogs',
+    'iproute',
+    'iputils',
+    'openssh-clients',
+    'util-linux',
     ...(install.by === 'virtInstall' ? ['python-virtinst'] : []),
   ],
   tools: rpms,

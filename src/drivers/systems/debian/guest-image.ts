@@ -8,8 +8,22 @@ import copyCertificates from './copy-certificates.sh';
 import unpackKernel from './unpack-kernel.sh';
 
 /** Packages that every guest needs. The cloud kernel lacks gfs2 and dlm, so this is the full kernel. */
-const basics =
-  'linux-image-amd64 systemd-sysv udev dbus openssh-server rsync iproute2 iputils-ping netbase kmod procps tiny-initramfs xz-utils acpid';
+const basics = [
+  'linux-image-amd64',
+  'systemd-sysv',
+  'udev',
+  'dbus',
+  'openssh-server',
+  'rsync',
+  'iproute2',
+  'iputils-ping',
+  'netbase',
+  'kmod',
+  'procps',
+  'tiny-initramfs',
+  'xz-utils',
+  'acpid',
+];
 /** Packages for people who work in a guest. */
 const forPeople = ['less', 'nano', 'vim-tiny'];
 /** The packages of `basics` that a container does not need, because it has no kernel. */
@@ -42,15 +56,38 @@ ExecStart=-udevadm trigger --type=devices --action=add --subsystem-match=tty --s
  * Units that lab switches off, because they load kernel modules at boot, which takes a second without KVM. The kernel loads these modules
  * itself when a program opens their devices.
  */
-const needlessUnits =
-  'modprobe@dm_mod.service modprobe@fuse.service modprobe@loop.service proc-sys-fs-binfmt_misc.automount sys-fs-fuse-connections.mount';
+const needlessUnits = [
+  'modprobe@dm_mod.service',
+  'modprobe@fuse.service',
+  'modprobe@loop.service',
+  'proc-sys-fs-binfmt_misc.automount',
+  'sys-fs-fuse-connections.mount',
+];
 
 /** Units that fail or do nothing in a container, because it has no kernel of its own. */
-const kernelUnits =
-  'modprobe@configfs.service sys-kernel-debug.mount sys-kernel-tracing.mount systemd-modules-load.service systemd-network-generator.service systemd-remount-fs.service systemd-tmpfiles-setup-dev.service';
+const kernelUnits = [
+  'modprobe@configfs.service',
+  'sys-kernel-debug.mount',
+  'sys-kernel-tracing.mount',
+  'systemd-modules-load.service',
+  'systemd-network-generator.service',
+  'systemd-remount-fs.service',
+  'systemd-tmpfiles-setup-dev.service',
+];
 
 /** Generators of systemd (systemd.generator(7)) that lab switches off, because a guest does not need them. */
-const generators = 'debug getty gpt-auto hibernate-resume integritysetup run ssh system-update tpm2 veritysetup';
+const generators = [
+  'debug',
+  'getty',
+  'gpt-auto',
+  'hibernate-resume',
+  'integritysetup',
+  'run',
+  'ssh',
+  'system-update',
+  'tpm2',
+  'veritysetup',
+];
 
 const emptyFile = (path: string) => ({ path, mode: 0o644, text: '' });
 
@@ -65,7 +102,7 @@ export function guestImage({ archive }: Lab, { install, packages }: Image, needs
     suite,
     archive,
     packages: [
-      ...basics.split(' ').filter((name) => !(isContainer && kernelPackages.includes(name))),
+      ...basics.filter((name) => !(isContainer && kernelPackages.includes(name))),
       ...forPeople,
       ...(usesHttps ? ['ca-certificates'] : []),
       ...needs.packages,
@@ -79,8 +116,8 @@ export function guestImage({ archive }: Lab, { install, packages }: Image, needs
       { path: '/etc/kernel/postinst.d/cluster-lab', mode: 0o755, text: unpackKernel },
       { path: `/etc/systemd/system/${coldplug}.d/cluster-lab.conf`, mode: 0o644, text: coldplugged },
       // An empty file masks a unit (systemd.unit(5)) or a generator (systemd.generator(7)) of the same name.
-      ...needlessUnits.split(' ').map((name) => emptyFile(`/etc/systemd/system/${name}`)),
-      ...generators.split(' ').map((name) => emptyFile(`/etc/systemd/system-generators/systemd-${name}-generator`)),
+      ...needlessUnits.map((name) => emptyFile(`/etc/systemd/system/${name}`)),
+      ...generators.map((name) => emptyFile(`/etc/systemd/system-generators/systemd-${name}-generator`)),
       // Do not mount configfs at boot. It is mounted when dlm_controld starts.
       emptyFile('/etc/systemd/system/sysinit.target.wants/sys-kernel-config.mount'),
       // A container does not start systemd-logind at boot. D-Bus starts it when a program needs it.
@@ -95,7 +132,7 @@ export function guestImage({ archive }: Lab, { install, packages }: Image, needs
     disable: [...needs.offAtBoot, 'logd.service', 'rsync.service'],
     // console-getty offers a login on the console. Unlike serial-getty, it does not wait until udev has found the terminal.
     enable: ['systemd-networkd.service', 'console-getty.service'],
-    mask: isContainer ? kernelUnits.split(' ') : undefined,
+    mask: isContainer ? kernelUnits : undefined,
     hooks: [
       ...(isContainer ? [] : ['ln "$1"/boot/initrd.img-* "$1"/boot/initrd.img']),
       'install -d -m 0700 "$1"/root/.ssh',

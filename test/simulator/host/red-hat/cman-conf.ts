@@ -72,8 +72,20 @@ function domainOf(root: XmlElement, node: XmlElement): string | undefined {
 }
 
 const allowed = [
-  ...['cman', 'totem', 'quorumd', 'fence_daemon', 'fence_xvmd', 'dlm', 'gfs_controld', 'group', 'logging', 'uidgid'],
-  ...['clusternodes', 'fencedevices', 'rm', 'clvmd'],
+  'cman',
+  'totem',
+  'quorumd',
+  'fence_daemon',
+  'fence_xvmd',
+  'dlm',
+  'gfs_controld',
+  'group',
+  'logging',
+  'uidgid',
+  'clusternodes',
+  'fencedevices',
+  'rm',
+  'clvmd',
 ];
 
 /** Checks only those rules of cluster.rng that people often break. */

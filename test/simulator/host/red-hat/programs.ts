@@ -41,9 +41,26 @@ const own6: Readonly<Record<string, Handler>> = { ...own, ccs_config_validate: c
 
 /** Programs that Red Hat machines do not have. */
 const younger = new Set([
-  ...['apt-get', 'dpkg-query', 'systemctl', 'journalctl', 'virsh', 'xl', 'mmdebstrap', 'fence_virtd'],
-  ...['timeout', 'stdbuf', 'cibadmin', 'crm_mon', 'corosync-quorumtool', 'stonith_admin', 'sbd'],
-  ...['corosync-cfgtool', 'corosync-cmapctl', 'crm_node', 'crm_resource', 'gfs2_edit'],
+  'apt-get',
+  'dpkg-query',
+  'systemctl',
+  'journalctl',
+  'virsh',
+  'xl',
+  'mmdebstrap',
+  'fence_virtd',
+  'timeout',
+  'stdbuf',
+  'cibadmin',
+  'crm_mon',
+  'corosync-quorumtool',
+  'stonith_admin',
+  'sbd',
+  'corosync-cfgtool',
+  'corosync-cmapctl',
+  'crm_node',
+  'crm_resource',
+  'gfs2_edit',
 ]);
 
 /** Options that RHEL 5 lacks (coreutils 5.97, util-linux 2.13, e2fsprogs 1.39). lab does not need them on RHEL 6. */

@@ -7,7 +7,12 @@ import { hasRpm, rpmOf, setRpms } from './rpms.ts';
 /** The packages of a dom0 with RHEL 5.1. None is missing, because lab installs nothing on such a system. */
 const dom0Rpms = [
   ...new Set(Object.values(rpmOf)),
-  ...['coreutils', 'initscripts', 'kernel-xen', 'openssh-server', 'lvm2-cluster', 'rgmanager'],
+  'coreutils',
+  'initscripts',
+  'kernel-xen',
+  'openssh-server',
+  'lvm2-cluster',
+  'rgmanager',
 ];
 
 export interface RedHatSeed {
