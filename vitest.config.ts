@@ -4,7 +4,7 @@ import { scriptImports } from './tools/script-imports.ts';
 
 /** The slow files. They start first, so that the workers end at about the same time. */
 const long =
-  /test\/(faults|hosts\/ssh(-login)?|cli\/(lab|interrupted|pty|fence-test)|document\/document|doctor\/(causes|fix)|lab\/hostile|real\/box)\.test\.ts$/;
+  /test\/(interruptions|hosts\/ssh(-login)?|cli\/(lab|interrupted|pty|fence-test)|document\/document|doctor\/(causes|fix)|lab\/hostile|real\/box)\.test\.ts$/;
 
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
@@ -42,7 +42,7 @@ export default defineConfig({
           tags,
           globalSetup: 'test/scratch.ts',
           include: ['test/**/*.test.ts'],
-          exclude: ['test/real/**', 'test/long/**', 'test/faults/**', ...journeys],
+          exclude: ['test/real/**', 'test/long/**', 'test/interruptions/**', ...journeys],
           testTimeout: 60_000,
           // A worker loads each module, and prepares each simulated lab, only once. No test changes them.
           isolate: false,
@@ -64,9 +64,9 @@ export default defineConfig({
       {
         plugins,
         test: {
-          name: 'faults',
+          name: 'interruptions',
           globalSetup: 'test/scratch.ts',
-          include: ['test/faults/**/*.test.ts'],
+          include: ['test/interruptions/**/*.test.ts'],
           // More than two cores, because these runs wait for simulated boots half of the time.
           maxConcurrency: 4,
           testTimeout: 120_000,

@@ -1,5 +1,5 @@
 import { writeFile } from 'node:fs/promises';
-import { readFault } from '../engine/apply.ts';
+import { readInterruption } from '../engine/apply.ts';
 import type { RunOptions } from '../engine/run-options.ts';
 import { dryRun, up } from '../engine/up.ts';
 import { badInput, Interrupted, LabError, NotYet } from '../model/errors.ts';
@@ -54,8 +54,8 @@ export async function runChapters(
   await assertOurs(context, choices);
   const { lab, hosts, journal, sandbox, silent } = context;
   const resume = resumeCommand(command, choices);
-  // For tests of lab: LAB_FAULT=HOW:N makes the N-th change of a run fail (docs/faults.md).
-  const fault = readFault(process.env.LAB_FAULT);
+  // For tests of lab: LAB_INTERRUPT=HOW:N makes the N-th change of a run fail (docs/faults.md).
+  const interruption = readInterruption(process.env.LAB_INTERRUPT);
   const isDryRun = choices.dryRun === true;
   // If a host does not answer, lab does not know all guests and addresses, so it can only plan or destroy. A host that is off (NotYet)
   // is no problem, because no guest runs there.
@@ -91,7 +91,7 @@ export async function runChapters(
     foresee: isBoxOff ? newBox(lab, await boxesGetKvm(machine)) : undefined,
     slowness: context.slowness,
     pause: context.pause,
-    fault,
+    interruption,
     signal,
     broken,
     yes: choices.yes === true,

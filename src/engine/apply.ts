@@ -6,19 +6,19 @@ const defaultTimeoutMs = 600_000;
 
 const hows = ['fail', 'kill-before', 'kill-after', 'kill-during'] as const;
 
-/** A fault to inject at the N-th change of a run. Changes are counted from 1 (docs/faults.md). */
-export interface InjectedFault {
+/** How the N-th change of a run goes wrong on purpose. Changes are counted from 1 (docs/faults.md). */
+export interface Interruption {
   readonly how: (typeof hows)[number];
   readonly at: number;
 }
 
-/** Reads LAB_FAULT: `HOW:N`. @throws BadInput */
-export function readFault(text: string | undefined): InjectedFault | undefined {
+/** Reads LAB_INTERRUPT: `HOW:N`. @throws BadInput */
+export function readInterruption(text: string | undefined): Interruption | undefined {
   if (!text) return undefined;
   const [, how, at] = /^([a-z-]+):([1-9]\d{0,8})$/.exec(text) ?? [];
   const known = hows.find((name) => name === how);
   if (known) return { how: known, at: Number(at) };
-  throw badInput('LAB_FAULT', `found "${text}", expected HOW:N, N from 1, HOW one of ${hows.join(', ')}`);
+  throw badInput('LAB_INTERRUPT', `found "${text}", expected HOW:N, N from 1, HOW one of ${hows.join(', ')}`);
 }
 
 const die = () => void process.kill(process.pid, 'SIGKILL');
@@ -27,7 +27,7 @@ const die = () => void process.kill(process.pid, 'SIGKILL');
  * Makes a change.
  * @param says reports progress
  * @param slowness the factor for timeouts
- * @param fault the fault to inject at this change
+ * @param interruption how this change goes wrong on purpose
  * @throws CommandFailed if the command fails
  */
 export async function makeChange(
@@ -35,15 +35,17 @@ export async function makeChange(
   host: Host,
   says: (text: string) => void,
   slowness = 1,
-  fault?: InjectedFault,
+  interruption?: Interruption,
 ): Promise<void> {
   if (change.is === 'wait') return says(change.says);
-  if (fault?.how === 'fail')
-    throw new LabError(`LAB_FAULT: change ${fault.at} (${sayChange(change)}) on ${host.name} was made to fail`);
-  if (fault?.how === 'kill-before') die();
+  if (interruption?.how === 'fail')
+    throw new LabError(
+      `LAB_INTERRUPT: change ${interruption.at} (${sayChange(change)}) on ${host.name} was made to fail`,
+    );
+  if (interruption?.how === 'kill-before') die();
   says(brief(sayChange(change)));
   // Kills lab in the middle of the change.
-  const midway = fault?.how === 'kill-during' ? die : undefined;
+  const midway = interruption?.how === 'kill-during' ? die : undefined;
   if (change.is === 'file') await host.writeFile(change.path, change.after, change.mode, midway);
   else if (change.is === 'command') await run(change, host, slowness, midway);
   else {
@@ -51,7 +53,7 @@ export async function makeChange(
     await change.act(host, says);
   }
   // For kill-after, and for kill-during if the change was too quick.
-  if (fault) die();
+  if (interruption) die();
 }
 
 /** Runs the command of a change. @param midway is called while the command runs @throws CommandFailed */

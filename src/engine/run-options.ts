@@ -2,7 +2,7 @@ import type { FileChange } from '../model/change.ts';
 import type { Emit } from '../model/event.ts';
 import type { Hosts } from '../model/host.ts';
 import type { Chapter, Evidence, Trial } from '../model/step.ts';
-import type { InjectedFault } from './apply.ts';
+import type { Interruption } from './apply.ts';
 import type { Journal } from './journal.ts';
 import type { Foresight } from './plan.ts';
 import type { Proofs } from './readers.ts';
@@ -21,7 +21,7 @@ export interface RunOptions {
   readonly slowness: () => Promise<number>;
   /** In milliseconds, default 50. The shortest pause between two checks during a wait. */
   readonly pause?: number;
-  readonly fault?: InjectedFault;
+  readonly interruption?: Interruption;
   /** When this signal is aborted, no new step starts. The run then ends with the reason of the signal, a LabError. */
   readonly signal?: AbortSignal;
   /** When this signal is aborted, a running trial ends early. The trial still undoes its changes. */

@@ -5,9 +5,12 @@ import type { Node } from '../model/step.ts';
 import { type Plan, plan } from './plan.ts';
 import { gateOf, providersOf } from './readers.ts';
 import type { RunOptions } from './run-options.ts';
-import { type CurrentRun, editedByHand, type Result, work } from './work.ts';
+import { type CurrentRun, editedByHand, type StepResult, work } from './work.ts';
 
-/** The most steps that run at the same time. With LAB_FAULT=HOW:N (apply.ts), steps run one after the other, so that N is always the same change. */
+/**
+ * The most steps that run at the same time. With LAB_INTERRUPT=HOW:N (apply.ts), steps run one after the other, so that
+ * N is always the same change.
+ */
 const maxRunning = 8;
 
 const nodesOf = ({ chapters }: RunOptions) => chapters.flatMap(({ nodes }) => nodes);
@@ -26,7 +29,7 @@ export async function dryRun(options: RunOptions): Promise<SummaryEvent> {
 
 /** Runs the steps in the order of their graph. After a failure, no new step starts, but running steps finish. */
 export async function up(options: RunOptions): Promise<SummaryEvent> {
-  const { journal, signal, fault } = options;
+  const { journal, signal, interruption } = options;
   const nodes = nodesOf(options);
   const planned = await plan(nodes, options);
   // If this throws, the run must end in the journal, where cli/run.ts has begun it.
@@ -46,7 +49,7 @@ export async function up(options: RunOptions): Promise<SummaryEvent> {
       const others = [...working.values()];
       // Steps that wait for each other must all start, even if too many steps are running.
       if (others.length >= maxRunning && !others.some((other) => areTogether(node, other))) continue;
-      if (fault && !others.every((other) => areTogether(node, other))) continue;
+      if (interruption && !others.every((other) => areTogether(node, other))) continue;
       waiting.delete(node);
       const done: Promise<void> = runNode(node).finally(() => working.delete(done));
       working.set(done, node);
@@ -87,7 +90,7 @@ async function blockedSteps(planned: Plan, { agree, consent }: RunOptions): Prom
 /** Runs single steps of a plan, and remembers which of them have finished. */
 function runnerOf(planned: Plan, options: RunOptions, report: ReturnType<typeof beginReport>) {
   const { hosts, proofs, signal } = options;
-  const ended = new Map<Node, Result['verdict']>();
+  const ended = new Map<Node, StepResult['verdict']>();
   const providers = providersOf(nodesOf(options));
   const gate = gateOf(providers, (step) => ended.has(step) || planned.get(step)?.is === 'met');
   const run: CurrentRun = { ...options, viewpoint: { hosts, proofs, gate }, providers, changes: 0 };
@@ -105,13 +108,14 @@ function runnerOf(planned: Plan, options: RunOptions, report: ReturnType<typeof 
   /** Runs a step or trial, and reports the result. Never rejects. */
   async function runNode(node: Node): Promise<void> {
     const began = performance.now();
-    const tell = (result: Result) => report.finished(node, { ...result, ms: Math.round(performance.now() - began) });
+    const tell = (result: StepResult) =>
+      report.finished(node, { ...result, ms: Math.round(performance.now() - began) });
     report.started(node);
     const judged = planned.get(node);
     // If this run changed something before the step, lab must check the step again.
     const isUntouched = !isUnsettled && node.after.every((before) => ended.get(before) !== 'change');
     try {
-      const result: Result =
+      const result: StepResult =
         judged?.is === 'met' && isUntouched
           ? { verdict: 'met', changes: judged.changes }
           : await work(run, node, judged?.is === 'change' ? judged.changes : []);
@@ -140,7 +144,7 @@ function beginReport({ lab, where, chapters, emit }: RunOptions, dryRun: boolean
   return {
     hasFailure: () => counts.failed > 0,
     started: (node: Node) => emit({ event: 'started', ...infoOf(node) }),
-    finished(node: Node, result: Result) {
+    finished(node: Node, result: StepResult) {
       counts[result.verdict === 'change' ? 'changed' : result.verdict]++;
       emit({ event: 'step', ...infoOf(node), changes: [], ms: 0, ...result });
     },

@@ -10,10 +10,10 @@ import { diagnosisOf, type Says, untilBack, untilMet, type Waiting } from './wai
 
 const maxAttempts = 3;
 
-export type Result = Pick<StepEvent, 'verdict'> & Partial<StepEvent>;
+export type StepResult = Pick<StepEvent, 'verdict'> & Partial<StepEvent>;
 
 export interface CurrentRun extends RunOptions, Waiting {
-  /** How many changes lab has made, for LAB_FAULT. */
+  /** How many changes lab has made, for LAB_INTERRUPT. */
   changes: number;
 }
 
@@ -22,7 +22,7 @@ export interface CurrentRun extends RunOptions, Waiting {
  * @param planned the changes that the plan showed to the user. Other losses and edited files need a new agreement
  * @throws LabError
  */
-export async function work(run: CurrentRun, node: Node, planned: readonly Change[]): Promise<Result> {
+export async function work(run: CurrentRun, node: Node, planned: readonly Change[]): Promise<StepResult> {
   const says = (text: string) => run.emit({ event: 'doing', id: node.id, says: text });
   try {
     return await workOnce(run, node, planned, says);
@@ -34,7 +34,7 @@ export async function work(run: CurrentRun, node: Node, planned: readonly Change
   }
 }
 
-async function workOnce(run: CurrentRun, node: Node, planned: readonly Change[], says: Says): Promise<Result> {
+async function workOnce(run: CurrentRun, node: Node, planned: readonly Change[], says: Says): Promise<StepResult> {
   const judged = await judge(node, run.viewpoint);
   if (judged.is === 'met') return { verdict: 'met', changes: judged.changes };
   if (judged.is === 'failed') throw judged.error;
@@ -77,13 +77,13 @@ async function applyChange(
   { isOnlyChange, slowness }: { readonly isOnlyChange: boolean; readonly slowness: number },
   says: Says,
 ): Promise<void> {
-  const { hosts, fault, signal } = run;
+  const { hosts, interruption, signal } = run;
   const on = (change.is === 'file' && change.on) || step.on;
   for (let attempt = 1; ; attempt++) {
     if (change.is !== 'wait') run.changes++;
-    const faultHere = fault?.at === run.changes ? fault : undefined;
+    const interruptionHere = interruption?.at === run.changes ? interruption : undefined;
     try {
-      return await makeChange(change, withRetries(hosts.host(on)), says, slowness, faultHere);
+      return await makeChange(change, withRetries(hosts.host(on)), says, slowness, interruptionHere);
     } catch (error) {
       if (signal?.aborted || !(error instanceof CommandFailed) || !step.settle) throw error;
       Object.assign(error, { hint: [error.hint, step.settle.hint].filter(Boolean).join('\n') });

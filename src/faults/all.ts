@@ -2,7 +2,7 @@ import { bandwidth } from './bandwidth.ts';
 import { clock } from './clock.ts';
 import { cut } from './cut.ts';
 import { delay } from './delay.ts';
-import { device } from './device.ts';
+import { misbehavingDevice } from './device.ts';
 import { diskErrors } from './disk-errors.ts';
 import { failMonitor } from './fail-monitor.ts';
 import type { Fault } from './fault.ts';
@@ -10,7 +10,7 @@ import { frozenDisk } from './frozen-disk.ts';
 import { killProcess } from './kill-process.ts';
 import { killResource } from './kill-resource.ts';
 import { loss } from './loss.ts';
-import { move } from './move.ts';
+import { moveResource } from './move.ts';
 import { panic } from './panic.ts';
 import { pause } from './pause.ts';
 import { power } from './power.ts';
@@ -24,7 +24,7 @@ import { stopProcess } from './stop-process.ts';
 
 /** All faults, by the names that users type after `lab fault`. To add a fault, add its file and a line here. */
 export const faults: Readonly<Record<string, Fault>> = {
-  move,
+  move: moveResource,
   standby,
   'stop-cluster': stopCluster,
   'fail-monitor': failMonitor,
@@ -45,5 +45,5 @@ export const faults: Readonly<Record<string, Fault>> = {
   clock,
   'silent-fencing': silentFencing,
   'slow-fencing': slowFencing,
-  device,
+  device: misbehavingDevice,
 };

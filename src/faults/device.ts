@@ -2,7 +2,7 @@ import { driversFor } from '../drivers/index.ts';
 import { badInput } from '../model/errors.ts';
 import { type Fault, guestOf } from './fault.ts';
 
-export const device: Fault = {
+export const misbehavingDevice: Fault = {
   takes: '<guest> <how>',
   does: 'the fence device of a guest misbehaves: late, slow, stuck, lies, stays-off, dead or locked',
   see: '`lab fence-test --real` shows what the fence agent and the cluster make of it (docs/fence-devices.md)',

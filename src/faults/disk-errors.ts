@@ -1,6 +1,6 @@
 import { sh } from '../model/sh.ts';
 import script from './disk-errors.sh';
-import { deviceOf, type Fault, guestOf, virshFor } from './fault.ts';
+import { diskDeviceOf, type Fault, guestOf, virshFor } from './fault.ts';
 
 export const diskErrors: Fault = {
   takes: '<guest> [disk]',
@@ -10,7 +10,7 @@ export const diskErrors: Fault = {
   needs: 'a KVM host',
   harm(asked) {
     // vda is disk 0, vdb is disk 1.
-    const number = String(deviceOf(asked).charCodeAt(2) - 'a'.charCodeAt(0));
+    const number = String(diskDeviceOf(asked).charCodeAt(2) - 'a'.charCodeAt(0));
     const run = (what: 'begin' | 'end') => sh(script, number, what, ...virshFor(asked, 'qemu-monitor-command'));
     return { on: [guestOf(asked).host], begin: run('begin'), end: run('end') };
   },

@@ -166,7 +166,7 @@ export const stutter = (on: readonly HostName[], pid: string, stopped: number, r
 });
 
 /** The device in the guest of the disk that the user named, such as vdb. Without a name, that of the disk with the system. @throws BadInput */
-export function deviceOf(asked: Asked): string {
+export function diskDeviceOf(asked: Asked): string {
   const { lab, words } = asked;
   const name = words[1];
   if (name === undefined) return `${lab.firstHost.disks}a`;
@@ -178,7 +178,7 @@ export function deviceOf(asked: Asked): string {
 
 /** Limits a disk of a guest. @param limit an option of `virsh blkdeviotune` */
 export function diskLimit(asked: Asked, limit: string, value: number): Harm {
-  const set = (to: number) => virshFor(asked, 'blkdeviotune', deviceOf(asked), '--live', limit, String(to));
+  const set = (to: number) => virshFor(asked, 'blkdeviotune', diskDeviceOf(asked), '--live', limit, String(to));
   // 0 removes the limit.
   return { on: [guestOf(asked).host], begin: set(value), end: set(0) };
 }

@@ -1,6 +1,6 @@
 import { administrationOf, type Fault, inGuest } from './fault.ts';
 
-export const move: Fault = {
+export const moveResource: Fault = {
   takes: '<resource>',
   does: 'a resource must leave its guest; a promoted one is demoted there: `move db`',
   see: 'the cluster stops or demotes the resource, and starts or promotes it on another guest',

@@ -1,4 +1,4 @@
-import { children, descend, type Element, escaped, parseXml, XmlElement, XmlText } from './xml.ts';
+import { children, descend, type Element, escapedXml, parseXml, XmlElement, XmlText } from './xml.ts';
 
 /** Matches a start tag at `lastIndex`. Quoted values may contain `>`. */
 const START_TAG = /<(?:"[^"]*"|'[^']*'|[^>"'])*>/y;
@@ -79,12 +79,13 @@ export class XmlEditor {
 
   /** Returns a node as text. A node whose `start` is -1 is new, so it is not in the old text. */
   #write(node: Element['children'][number]): string {
-    if (node instanceof XmlText && node.start === -1) return node.text.trim() === '' ? node.text : escaped(node.text);
+    if (node instanceof XmlText && node.start === -1)
+      return node.text.trim() === '' ? node.text : escapedXml(node.text);
     if (!(node instanceof XmlElement)) return this.#text.slice(node.start, node.end);
     const inner = node.children.map((child) => this.#write(child)).join('');
     const end = `</${node.name}>`;
     if (node.start === -1 || this.#changed.has(node)) {
-      const quoted = (value: string) => this.#quote + escaped(value) + this.#quote;
+      const quoted = (value: string) => this.#quote + escapedXml(value) + this.#quote;
       const words = Object.entries(node.attributes).map(([name, value]) => `${name}=${quoted(value)}`);
       return `<${[node.name, ...words].join(' ')}${inner === '' ? '/>' : `>${inner}${end}`}`;
     }

@@ -17,7 +17,7 @@ const ENTITIES: Readonly<Record<string, string>> = {
  * Escapes a text for XML.
  * @throws BadInput for characters that XML does not allow, and for tabs and line breaks, because no value that lab writes has any
  */
-export function escaped(text: string): string {
+export function escapedXml(text: string): string {
   if (/[\p{Cc}\p{Cs}\uFFFE\uFFFF]/u.test(text))
     throw badInput('XML', `${JSON.stringify(text)} has a character that XML cannot hold`);
   return text.replace(/[&<>"']/g, (char) => ENTITIES[char] as string);
@@ -34,8 +34,8 @@ export function element(
   content: string | readonly (string | undefined)[] = [],
 ): string {
   const given = Object.entries(attributes).filter(([, value]) => value !== undefined);
-  const start = [name, ...given.map(([key, value]) => `${key}="${escaped(String(value))}"`)].join(' ');
-  if (typeof content === 'string') return `<${start}>${escaped(content)}</${name}>`;
+  const start = [name, ...given.map(([key, value]) => `${key}="${escapedXml(String(value))}"`)].join(' ');
+  if (typeof content === 'string') return `<${start}>${escapedXml(content)}</${name}>`;
   const childTexts = content.filter((child) => child !== undefined);
   if (childTexts.length === 0) return `<${start}/>`;
   const lines = childTexts.join('\n').split('\n');

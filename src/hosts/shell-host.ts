@@ -123,7 +123,7 @@ export class ShellHost implements Host {
     const channel = await this.channel();
     const locked = (inner: Argv) =>
       channel.wrap(this.lockFile === undefined ? inner : withWorkLock(this.lockFile, inner), false, this.#lockBelow());
-    // LAB_FAULT uses `midway` to kill lab during a command. After 30 ms, a short command may have ended already.
+    // LAB_INTERRUPT uses `midway` to kill lab during a command. After 30 ms, a short command may have ended already.
     if (midway) setTimeout(midway, 30);
     if (channel.sharesShells && fitsShell(argv, options)) return this.#commandShells.run(locked(['sh']), argv, options);
     // Programs must print English, because lab looks for words in their output.

@@ -54,9 +54,9 @@ test('the lines of --json are those of the contract', async () => {
 
 test('a failed step ends with 1, says how to go on, and up goes on', async () => {
   const cwd = scratch();
-  const failed = await lab(['up', '--host', 'simulated:world'], { cwd, LAB_FAULT: 'fail:12' });
+  const failed = await lab(['up', '--host', 'simulated:world'], { cwd, LAB_INTERRUPT: 'fail:12' });
   expect(failed.code).toBe(1);
-  expect(failed.stderr).toContain('LAB_FAULT: change 12');
+  expect(failed.stderr).toContain('LAB_INTERRUPT: change 12');
   expect(failed.stderr).toContain('To resume: lab up --host simulated:world');
   expect((await lab(['up', '--host', 'simulated:world'], { cwd })).code).toBe(0);
 });

@@ -25,12 +25,15 @@ function waiting(id: string, begun: Set<string>, other: string, more: Partial<St
 test.each([
   ['together', 0],
   [undefined, 1],
-])('with a fault one thing is done at a time, but for what has to be together: %s', async (together, failed) => {
-  const begun = new Set<string>();
-  const more = together === undefined ? {} : { together };
-  const { options } = rig([waiting('a', begun, 'b', more), waiting('b', begun, 'a', more)]);
-  expect((await up({ ...options, fault: { how: 'fail', at: 99 } })).failed).toBe(failed);
-});
+])(
+  'with an interruption one thing is done at a time, but for what has to be together: %s',
+  async (together, failed) => {
+    const begun = new Set<string>();
+    const more = together === undefined ? {} : { together };
+    const { options } = rig([waiting('a', begun, 'b', more), waiting('b', begun, 'a', more)]);
+    expect((await up({ ...options, interruption: { how: 'fail', at: 99 } })).failed).toBe(failed);
+  },
+);
 
 const packages = Array.from({ length: 200 }, (_, n) => `package${n}`);
 

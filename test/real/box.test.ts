@@ -66,7 +66,7 @@ afterAll(async () => {
     const before = plan
       .slice(0, clone)
       .reduce((sum, { changes, verdict }) => sum + (verdict === 'change' ? changes.length : 0), 0);
-    const run = await lab(up, { LAB_FAULT: `kill-during:${before + 1}` });
+    const run = await lab(up, { LAB_INTERRUPT: `kill-during:${before + 1}` });
     expect(run.signal).toBe('SIGKILL');
     expect(await onHost('ls /guests')).not.toMatch(/^molly\.img$/m);
   });

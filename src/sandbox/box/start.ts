@@ -5,7 +5,7 @@ import { ifReachable } from '../../model/errors.ts';
 import type { Argv, Reader } from '../../model/host.ts';
 import { sh } from '../../model/sh.ts';
 import type { Readers, Step } from '../../model/step.ts';
-import { boot, gather, leaveMachine } from '../../steps/boot-in-namespaces/index.ts';
+import { bootInNamespaces, gather, leaveMachine } from '../../steps/boot-in-namespaces/index.ts';
 import type { Placed } from '../../steps/step.ts';
 import type { Machine } from '../../lab/lab.ts';
 import { inUserNamespace, withDirectoryGiven } from '../namespaces.ts';
@@ -46,7 +46,7 @@ export function boxCommand(
   const state = `${directory}/`;
   const gathering = (next: Argv) => sh(gather, state, ...binds, '--', ...next);
   const newNamespaces = ['unshare', ...boxNamespaces, '--cgroup', '--fork', '--kill-child'] as const;
-  const booting = sh(boot, state, host, leaveMachine, ...binds);
+  const booting = sh(bootInNamespaces, state, host, leaveMachine, ...binds);
   return byRoot
     ? ['unshare', '--mount', ...withDirectoryGiven(gathering(inNamespace([...newNamespaces, ...booting])))]
     : inNamespace([...newNamespaces, ...gathering(booting)]);

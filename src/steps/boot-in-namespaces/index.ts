@@ -13,7 +13,7 @@ import onlyVariables from './only-variables.pl';
  * - changes: the box's own files
  */
 
-export { default as boot } from './boot.sh';
+export { default as bootInNamespaces } from './boot.sh';
 export { default as gather } from './gather.sh';
 
 /** The text for `perl -e` that first takes the user's login from the process, and then runs `program`. */

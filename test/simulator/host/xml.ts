@@ -1,5 +1,5 @@
 import { parseXml, XmlComment, XmlElement, type XmlNode, XmlText } from '@rgrove/parse-xml';
-import { children, escaped } from '../../../src/formats/xml.ts';
+import { children, escapedXml } from '../../../src/formats/xml.ts';
 
 export { children, XmlElement, XmlText };
 
@@ -7,9 +7,9 @@ export { children, XmlElement, XmlText };
 export function onOneLine(node: XmlNode): string {
   if (node instanceof XmlComment) return `<!--${node.content}-->`;
   if (!(node instanceof XmlElement)) return '';
-  const attributes = Object.entries(node.attributes).map(([key, value]) => `${key}="${escaped(value)}"`);
+  const attributes = Object.entries(node.attributes).map(([key, value]) => `${key}="${escapedXml(value)}"`);
   const start = [node.name, ...attributes].join(' ');
-  const within = node.children.map(onOneLine).join('') || escaped(node.text.trim());
+  const within = node.children.map(onOneLine).join('') || escapedXml(node.text.trim());
   return within === '' ? `<${start}/>` : `<${start}>${within}</${node.name}>`;
 }
 

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { Disk } from '../../../src/lab/lab.ts';
 import type { SeedOptions } from '../host/index.ts';
 import { versionTold } from '../../../src/drivers/clusters/cman/configuration.ts';
-import { quorumDisk, quorumVotes } from '../../../src/drivers/clusters/cman/quorum-disk.ts';
+import { makeQdisk, quorumVotes } from '../../../src/drivers/clusters/cman/quorum-disk.ts';
 import { lookAt, withQuorumDisk } from '../world.ts';
 import {
   aMoment,
@@ -260,7 +260,7 @@ test('fence_node takes the device of cluster.conf', async () => {
 const tied = withQuorumDisk(documentLab());
 
 const check = ({ hosts }: TestWorld) =>
-  quorumDisk(slotOn('molly'), tied, tied.cluster.tieBreaker as Disk).check(lookAt(hosts, 'molly'));
+  makeQdisk(slotOn('molly'), tied, tied.cluster.tieBreaker as Disk).check(lookAt(hosts, 'molly'));
 
 /** Two guests made by hand, which share a blank disk. */
 async function withDisk(seed: SeedOptions = {}): Promise<TestWorld> {

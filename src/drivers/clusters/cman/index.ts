@@ -9,7 +9,7 @@ import type { ClusterDriver } from '../cluster-driver.ts';
 import { cmanView } from './cman-tool.ts';
 import { clusterConfOn, cmanChangeable, confPath, isTwoNode, versionTold } from './configuration.ts';
 import { initService } from './init-service.ts';
-import { quorumDisk, quorumVotes } from './quorum-disk.ts';
+import { makeQdisk, quorumVotes } from './quorum-disk.ts';
 import { cmanRules } from './rules.ts';
 import { cmanStorage, gfs2Unmounted } from './storage.ts';
 
@@ -49,7 +49,7 @@ export const cman: ClusterDriver = {
       packages: (slot) => rpms({ ...slot, title: `See the cluster packages on ${slot.on}` }, cman.packages(lab)),
       configuration: (slot) => clusterConfOn(slot, lab),
       version: versionTold,
-      quorumDisk: tieBreaker && ((slot) => quorumDisk(slot, lab, tieBreaker)),
+      quorumDisk: tieBreaker && ((slot) => makeQdisk(slot, lab, tieBreaker)),
       membership: startedTogether(lab, 'cman'),
       quorum: { name: 'members', how: (slot) => allMembers(slot, lab) },
       quorumDaemon: tieBreaker && started('qdiskd'),

@@ -9,7 +9,7 @@ import { cmanStatus } from './cman-tool.ts';
 import { QUORUMD } from './rules.ts';
 
 /** Makes the quorum disk. This step must run before cman starts, because qdiskd exits if it finds no disk with its label. */
-export function quorumDisk(slot: Slot, { name: label }: Lab, disk: Disk): Step {
+export function makeQdisk(slot: Slot, { name: label }: Lab, disk: Disk): Step {
   const { on } = slot;
   const device = `/dev/${disk.device}`;
   const make = command(['mkqdisk', '-c', device, '-l', label], { input: 'y\n' });

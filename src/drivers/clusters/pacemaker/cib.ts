@@ -77,7 +77,7 @@ export function valuesIn(cibXml: string): ReadonlyMap<string, string> {
 export const isFalse = (value = ''): boolean => /^(false|off|no|n|0)$/i.test(value);
 
 /** The names of the cluster nodes in a CIB, without remote nodes. @throws BadInput if it is no CIB */
-export function nodesIn(cibXml: string): readonly string[] {
+export function nodeNamesIn(cibXml: string): readonly string[] {
   const nodes = children(children(configurationOf(cibXml), 'nodes')[0], 'node');
   return nodes.flatMap(({ attributes: { type = 'member', uname } }) => (type === 'member' && uname ? uname : []));
 }

@@ -14,7 +14,7 @@ import { crmMon } from './crm-mon.ts';
 import { eventIn } from './events.ts';
 import { delaysAndTimeOuts, fencingRuns } from './fencing-checks.ts';
 import { joinAtBoot } from './join-at-boot.ts';
-import { usersResources } from './users-resources.ts';
+import { resourceSteps } from './users-resources.ts';
 import { sbdFiles } from './quorum-disk.ts';
 import { unitStopped } from './services.ts';
 import { startSteps } from './start.ts';
@@ -106,6 +106,6 @@ export const pacemaker: ClusterDriver = {
   start: startSteps,
   startWithout: startWithoutSteps,
   storage: pacemakerStorage,
-  resources: usersResources,
+  resources: resourceSteps,
   stop: { manager: unitStopped('pacemaker'), membership: unitStopped('corosync') },
 };

@@ -3,7 +3,7 @@ import type { Lab } from '../../../lab/lab.ts';
 import { command } from '../../../model/change.ts';
 import type { Step } from '../../../model/step.ts';
 import { type Slot, step } from '../../../steps/step.ts';
-import { nodesIn, readCib } from './cib.ts';
+import { nodeNamesIn, readCib } from './cib.ts';
 
 /**
  * Makes a running corosync read its new list of nodes. `corosync-cfgtool -R` reloads corosync.conf on all members (corosync 3.1). So
@@ -27,7 +27,7 @@ export function formerForgotten(slot: Slot, lab: Lab): Step {
   const settle = { timeoutMs: 30_000, hint: `look at: lab ssh ${slot.on} -- cibadmin -Q` };
   const title = 'Remove former guests from the cluster';
   return step({ ...slot, title, settle }, async ({ host }) => {
-    const former = nodesIn(await readCib(host)).filter((node) => !lab.guests.some(({ name }) => name === node));
+    const former = nodeNamesIn(await readCib(host)).filter((node) => !lab.guests.some(({ name }) => name === node));
     return former.map((node) => command(['crm_node', '--force', '--remove', node]));
   });
 }

@@ -31,7 +31,7 @@ export function sbdFiles(lab: Lab): readonly GuestFile[] {
  * Makes the quorum disk with `sbd create`, unless sbd already uses the disk: `sbd create` would empty the slots of running nodes. Any other
  * disk must be blank, because `sbd create` overwrites it without a question.
  */
-export function quorumDisk(slot: Slot, lab: Lab, disk: Disk): Step {
+export function makeSbdDisk(slot: Slot, lab: Lab, disk: Disk): Step {
   const { on } = slot;
   const device = `/dev/${disk.device}`;
   const token = tokenOf(lab);

@@ -12,7 +12,7 @@ import { fencerKnows } from './fencer.ts';
 import { stoppedFencing } from './fencing-checks.ts';
 import { groupSteps, isLarge } from './large-cluster.ts';
 import { formerForgotten, nodesTold } from './nodes.ts';
-import { quorumDisk, sbdWatches } from './quorum-disk.ts';
+import { makeSbdDisk, sbdWatches } from './quorum-disk.ts';
 import { unitStarted } from './services.ts';
 import { wantedFencing } from './wanted-resources.ts';
 
@@ -23,7 +23,7 @@ export function startSteps(lab: Lab, agents: readonly FenceAgent[]): StartSteps 
   return {
     nodeList: (slot) => nodesTold(slot, lab),
     journals: storage && ((slot) => journalsFor(slot, lab, storage, 'skip')),
-    quorumDisk: tieBreaker && ((slot) => quorumDisk(slot, lab, tieBreaker)),
+    quorumDisk: tieBreaker && ((slot) => makeSbdDisk(slot, lab, tieBreaker)),
     membership: unitStarted('corosync'),
     quorum: { name: 'quorate', how: (slot) => quorate(slot, lab) },
     watchdog: tieBreaker && { name: 'sbd-watches', how: (slot) => sbdWatches(slot, tieBreaker) },

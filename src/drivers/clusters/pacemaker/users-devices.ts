@@ -68,7 +68,7 @@ function optionSets(root: Element, resource: Element | undefined): readonly Elem
 }
 
 /** The fence device that an element of a `<configuration>` is. Undefined if it is something else. */
-export function deviceOf(root: Element, at: Element): Device | undefined {
+export function fenceDeviceOf(root: Element, at: Element): Device | undefined {
   if (at.name !== 'primitive') return undefined;
   const { class: kind, type = '' } = {
     ...byId(root, 'template', at.attributes.template)?.attributes,
@@ -88,7 +88,7 @@ export function deviceOf(root: Element, at: Element): Device | undefined {
 /** The fence devices of a `<configuration>` that may switch a machine outside the lab, each with the reason. */
 export const devicesOutside = (lab: Lab, root: Element): readonly { readonly id: string; readonly why: string }[] =>
   within(root).flatMap((at) => {
-    const device = deviceOf(root, at);
+    const device = fenceDeviceOf(root, at);
     const why = device && whyOutside(lab, device);
     return device && why ? { id: device.id, why } : [];
   });
@@ -97,7 +97,7 @@ export const devicesOutside = (lab: Lab, root: Element): readonly { readonly id:
 export function setsOfReplaced(lab: Lab, root: Element): readonly Element[] {
   const all = within(root);
   const isReplaced = (at: Element) => {
-    const device = deviceOf(root, at);
+    const device = fenceDeviceOf(root, at);
     if (device) return whyOutside(lab, device) !== undefined;
     return at.name === 'template' && at.attributes.class === 'stonith';
   };

@@ -25,7 +25,7 @@ import type { ResourceSteps } from '../cluster-steps.ts';
 import { crmMon, isIdle, settled, startedAgain } from './crm-mon.ts';
 import { deadtime, isLarge } from './large-cluster.ts';
 import {
-  deviceOf,
+  fenceDeviceOf,
   devicesInCommands,
   devicesOutside,
   replacement,
@@ -35,7 +35,7 @@ import {
 import { storageIds, wantedFencing, wantedStorage } from './wanted-resources.ts';
 
 /** Applies the user's file, which contains a `<configuration>` or commands, and waits for its resources. @throws BadInput */
-export function usersResources(lab: Lab, agents: readonly FenceAgent[]): ResourceSteps | undefined {
+export function resourceSteps(lab: Lab, agents: readonly FenceAgent[]): ResourceSteps | undefined {
   const text = usersText(lab);
   if (text.trim() === '') return undefined;
   const wanted = isXml(text) ? usersConfiguration(lab, agents) : undefined;
@@ -206,7 +206,7 @@ function usersConfiguration(lab: Lab, agents: readonly FenceAgent[]): string {
     const absent = Object.values(at.attributes).find((one) => lacking.includes(one));
     if (absent)
       complain(`found ${absent}, which containers lack: they share a directory, and mount no disk`, useMachines);
-    const device = deviceOf(root, at);
+    const device = fenceDeviceOf(root, at);
     const outside = device && whyOutside(lab, device);
     if (!device || outside === undefined) return element(at.name, at.attributes, children(at).map(write));
     const own = lab.fencing.replace ? replacement(lab, agents, device) : { message: outside, hint: replaceIt };

@@ -6,12 +6,12 @@ import { textOf } from '../../../model/change.ts';
 import { unitState } from '../../../facts/unit-state.ts';
 import { configuredAgain } from '../causes.ts';
 import { fenceVirtConf, settingsIn } from './fence-virt-conf.ts';
-import { again, systemctl, virtdOf } from './unit.ts';
+import { restartVirtd, systemctl, virtdOf } from './unit.ts';
 
 export const fenceVirtdChecks = (lab: LabOnHost): readonly Check[] => [
   virtdConfigured(lab),
   virtdRuns(lab),
-  ...multicastPath(lab, again(lab), virtdOf(lab).unit),
+  ...multicastPath(lab, restartVirtd(lab), virtdOf(lab).unit),
 ];
 
 /** Checks that fence_virt.conf agrees with lab.yaml, and that fence_virtd has read it. */
@@ -33,7 +33,11 @@ const virtdConfigured = (lab: LabOnHost): Check =>
     if (wrong) return broken(wrong.says, wrong);
     if (active === 'active' && (written?.modified ?? 0) > started) {
       const says = `${path} was written after fence_virtd was started`;
-      return broken(says, { name: 'daemon-stale', says: `${says}, so fence_virtd has not read it`, cure: again(lab) });
+      return broken(says, {
+        name: 'daemon-stale',
+        says: `${says}, so fence_virtd has not read it`,
+        cure: restartVirtd(lab),
+      });
     }
     return holds(`multicast ${fencing.address}:${fencing.port} on ${network.bridge}`, `as ${name} uses it`);
   });
@@ -117,7 +121,7 @@ function causeOfDeath(lab: LabOnHost, log: string, hasKey: boolean): Cause {
   if (/Could not connect to any hypervisors|Backend plugin libvirt failed/.test(log)) {
     // `lab doctor` has checked libvirt before, so libvirt answers now.
     const says = 'fence_virtd exited because libvirt did not answer; libvirt answers now';
-    return { name: 'hypervisor-not-found', says, cure: again(lab) };
+    return { name: 'hypervisor-not-found', says, cure: restartVirtd(lab) };
   }
   return { ...stoppedCause(lab), name: 'fence_virtd-fails', says: `fence_virtd exited: see journalctl -u ${unit}` };
 }

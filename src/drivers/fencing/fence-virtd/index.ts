@@ -15,7 +15,7 @@ import { type Daemon, deniedCause, isDenied } from '../causes.ts';
 import { request, runFenceXvm, says, xvmAgent } from '../fence-xvm.ts';
 import { agentFor, type FencingDriver } from '../fencing-driver.ts';
 import { nullRequest, nullTest, pathTrial, transcriptOf } from '../null-test.ts';
-import { again, followLog, virtdOf } from './unit.ts';
+import { restartVirtd, followLog, virtdOf } from './unit.ts';
 
 /**
  * Whether fence_virtd was active or inactive before lab changed it. lab's drop-in for the unit records this. Without a drop-in, the present
@@ -28,7 +28,7 @@ const stateBefore = (dropIn: string | undefined, active: string) =>
 export const daemon: Daemon = {
   name: 'fence_virtd',
   reinstall: 'apt-get install --reinstall fence-virt',
-  again,
+  again: restartVirtd,
   silent: {
     name: 'log-silent',
     says: 'fencing does not work, and fence_virtd does not log requests, so lab cannot tell why',

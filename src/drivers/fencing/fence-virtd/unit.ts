@@ -42,7 +42,7 @@ export const systemctl = (lab: LabOnHost, verb: 'start' | 'restart', says: strin
   commandCure(says, lab.host.name, ['systemctl', verb, virtdOf(lab).unit]);
 
 /** fence_virtd reads its configuration and key only when it starts. */
-export const again = (lab: LabOnHost): Cure => systemctl(lab, 'restart', 'start fence_virtd again');
+export const restartVirtd = (lab: LabOnHost): Cure => systemctl(lab, 'restart', 'start fence_virtd again');
 
 /**
  * Starts to follow the log of fence_virtd on all hosts, because a request goes to all of them, and the first one that calls back answers.

@@ -4,21 +4,24 @@ import type { LabOnHost } from '../../../lab/lab.ts';
 import { chapterIds } from '../../../../recipes/ids.ts';
 import { daemonOn } from './process.ts';
 
-export const fenceXvmdChecks = (lab: LabOnHost): readonly Check[] => [daemonRuns(lab), ...multicastPath(lab, again)];
+export const fenceXvmdChecks = (lab: LabOnHost): readonly Check[] => [
+  daemonRuns(lab),
+  ...multicastPath(lab, restartXvmd),
+];
 
-export const again = chaptersAgain('start it with the options of the lab', chapterIds.fencingHost);
+export const restartXvmd = chaptersAgain('start it with the options of the lab', chapterIds.fencingHost);
 
 const daemonRuns = (lab: LabOnHost): Check =>
   check('fence_xvmd', lab, async ({ host }) => {
     const { found, wanted, route, isRight } = await daemonOn(host, lab);
     if (!found) {
       const says = 'fence_xvmd does not run on dom0 (without -L it also waits for a quorate cluster of dom0)';
-      return broken('it does not run', { name: 'fence_xvmd-stopped', says, cure: again });
+      return broken('it does not run', { name: 'fence_xvmd-stopped', says, cure: restartXvmd });
     }
     if (isRight) return holds(found.line);
     const says =
       route.length > 0
         ? `the route to ${lab.fencing.address} does not lead to the guests, so fence_xvmd listens on another card`
         : `fence_xvmd was not started as ${wanted.join(' ')}`;
-    return broken(found.line, { name: 'listens-elsewhere', says, cure: again });
+    return broken(found.line, { name: 'listens-elsewhere', says, cure: restartXvmd });
   });

@@ -12,10 +12,15 @@ import { type Daemon, noAnswer } from '../causes.ts';
 import { request, runFenceXvm, says, usual, xvmAgent } from '../fence-xvm.ts';
 import type { FenceDeviceSteps, FencingDriver, Pair } from '../fencing-driver.ts';
 import { nullRequest, nullTest, pathTrial } from '../null-test.ts';
-import { again, fenceXvmdChecks } from './checks.ts';
+import { restartXvmd, fenceXvmdChecks } from './checks.ts';
 import { daemonArgv, daemonOn, inForeground, knownFlags, needKey, runningDaemon, withoutRoute } from './process.ts';
 
-const daemon: Daemon = { name: 'fence_xvmd', reinstall: 'yum reinstall cman', again: () => again, silent: noAnswer };
+const daemon: Daemon = {
+  name: 'fence_xvmd',
+  reinstall: 'yum reinstall cman',
+  again: () => restartXvmd,
+  silent: noAnswer,
+};
 
 /** The fencing driver for the systems of the cookbook: fence_xvmd, which uses xend, and needs a quorate cluster on dom0. */
 export const fenceXvmd: FencingDriver = {

@@ -10,7 +10,7 @@ import { kvmWith } from '../kvm/index.ts';
 import { libvirtOfKvm as libvirt } from '../libvirt/connection.ts';
 import openConsole from './console.sh';
 import { containerSnapshots } from './snapshots.ts';
-import { filesOf, firmware, namespaces, programsFor, start, systems, unitOf } from './programs.ts';
+import { filesOf, firmware, namespaces, programsFor, start, systemsDirectory, unitOf } from './programs.ts';
 
 const script = (...commands: readonly Argv[]): Argv => ['sh', '-c', commands.map(quote).join(' && ')];
 
@@ -96,7 +96,7 @@ export const container: HypervisorDriver = {
     }),
   modules: [],
   bootFiles: undefined,
-  systemOf: ({ install }) => `${systems}/${'suite' in install ? install.suite : ''}`,
+  systemOf: ({ install }) => `${systemsDirectory}/${'suite' in install ? install.suite : ''}`,
   filesFrom: (guest) => filesOf(guest),
   defaultDomainFile: async (_, { image }) => domain(image.uuid),
   // Containers have none of these features of KVM guests.

@@ -2,7 +2,7 @@ import { shellVariables } from '../../../hosts/quote.ts';
 import type { Guest, Lab } from '../../../lab/lab.ts';
 import type { Argv } from '../../../model/host.ts';
 import { sh } from '../../../model/sh.ts';
-import { boot, gather, leaveMachine } from '../../../steps/boot-in-namespaces/index.ts';
+import { bootInNamespaces, gather, leaveMachine } from '../../../steps/boot-in-namespaces/index.ts';
 import { imageMark } from '../../../steps/installed-image.ts';
 import apply from './apply.sh';
 import bootContainer from './boot-container.sh';
@@ -17,7 +17,7 @@ import startScript from './start.sh';
  */
 
 /** The systems of the guests on the host, one directory for each Debian release. */
-export const systems = '/var/lib/cluster-lab-systems';
+export const systemsDirectory = '/var/lib/cluster-lab-systems';
 
 /** The unit of systemd that runs a container. */
 export const unitOf = (name: string) => `container@${name}.service`;
@@ -62,7 +62,7 @@ RestartForceExitStatus=SIGHUP
 /** The values of boot-container.sh. SHARED_IN_GUEST is empty if the guests share no directory. */
 const valuesOf = ({ sharedDirectory = '' }: Lab) =>
   shellVariables({
-    SYSTEMS: systems,
+    SYSTEMS: systemsDirectory,
     IMAGE_MARK: imageMark,
     SHARED_FILES: sharedFiles,
     SHARED_IN_GUEST: sharedDirectory,
@@ -76,7 +76,7 @@ export const programsFor = (lab: Lab) =>
     { path: `${directory}/values`, mode: 0o644, text: valuesOf(lab) },
     { path: `${directory}/boot-container`, mode: 0o644, text: bootContainer },
     { path: `${directory}/gather`, mode: 0o644, text: gather },
-    { path: `${directory}/boot`, mode: 0o644, text: boot },
+    { path: `${directory}/boot`, mode: 0o644, text: bootInNamespaces },
     { path: `${directory}/leave-machine`, mode: 0o644, text: leaveMachine },
     { path: `${directory}/connect`, mode: 0o644, text: connect },
     { path: `${directory}/apply`, mode: 0o755, text: apply },

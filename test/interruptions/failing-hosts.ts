@@ -17,19 +17,19 @@ const atReads = ['look', 'look-always', 'look-drop'] as const;
  * - `drop`: the command does its work, then the connection is lost. `reboot`: dom0 loses its power as well.
  * - `look`: half of what was read arrives, with exit code 139. `look-always`: each time. `look-drop`: the connection is lost.
  */
-export interface HostFault {
+export interface HostInterruption {
   readonly how: (typeof atCommands | typeof atReads)[number];
   readonly at: number;
 }
 
-/** `HOW:N`; undefined for a fault that is not one of these. */
-export function hostFault(text: string | undefined): HostFault | undefined {
+/** `HOW:N`; undefined for an interruption that is not one of these. */
+export function hostInterruption(text: string | undefined): HostInterruption | undefined {
   const [name, at] = text?.split(':') ?? [];
   const how = [...atCommands, ...atReads].find((one) => one === name);
   return how && { how, at: Number(at) };
 }
 
-const isRead = ({ how }: HostFault) => how.startsWith('look');
+const isRead = ({ how }: HostInterruption) => how.startsWith('look');
 
 /** Programs that fail when the disk is full. */
 const writers = /^(cp|curl|dd|dpkg|apt-get|install|ln|mke2fs|mkdir|mkfs\.\w+|mmdebstrap|ssh-keygen|write|yum)$/;
@@ -37,16 +37,16 @@ const writers = /^(cp|curl|dd|dpkg|apt-get|install|ln|mke2fs|mkdir|mkfs\.\w+|mmd
 const noSpace = 'No space left on device';
 
 /**
- * Wraps hosts so that one command or one read fails as `HostFault` describes. All others pass through.
+ * Wraps hosts so that one command or one read fails as `HostInterruption` describes. All others pass through.
  */
-export function faulty(hosts: Hosts & { reboot?(): void }, fault: HostFault): Hosts {
-  const trigger = new Trigger(fault, () => hosts.reboot?.());
-  return wrapHosts(hosts, (host) => faultyHost(host, trigger));
+export function failingHosts(hosts: Hosts & { reboot?(): void }, interruption: HostInterruption): Hosts {
+  const trigger = new Trigger(interruption, () => hosts.reboot?.());
+  return wrapHosts(hosts, (host) => failingHost(host, trigger));
 }
 
 /** Counts commands and reads, and decides which one fails. */
 class Trigger {
-  readonly #fault: HostFault;
+  readonly #interruption: HostInterruption;
   readonly reboot: () => void;
   #commands = 0;
   #reads = 0;
@@ -55,40 +55,40 @@ class Trigger {
   /** The next read fails, because it uses the same connection. */
   #broken = false;
 
-  constructor(fault: HostFault, reboot: () => void) {
-    this.#fault = fault;
+  constructor(interruption: HostInterruption, reboot: () => void) {
+    this.#interruption = interruption;
     this.reboot = reboot;
   }
 
-  command(key: string, program: string): HostFault['how'] | undefined {
-    const { how, at } = this.#fault;
+  command(key: string, program: string): HostInterruption['how'] | undefined {
+    const { how, at } = this.#interruption;
     if (how === 'full') {
       if (!writers.test(program)) return undefined;
       return ++this.#commands >= at ? how : undefined;
     }
-    return this.#hit(++this.#commands === at && !isRead(this.#fault), key);
+    return this.#hit(++this.#commands === at && !isRead(this.#interruption), key);
   }
 
-  read(key: string): HostFault['how'] | undefined {
+  read(key: string): HostInterruption['how'] | undefined {
     if (this.#broken) {
       this.#broken = false;
       return 'look-drop';
     }
-    return this.#hit(++this.#reads === this.#fault.at && isRead(this.#fault), key);
+    return this.#hit(++this.#reads === this.#interruption.at && isRead(this.#interruption), key);
   }
 
   cut(): void {
     this.#broken = true;
   }
 
-  #hit(now: boolean, key: string): HostFault['how'] | undefined {
-    const { how } = this.#fault;
+  #hit(now: boolean, key: string): HostInterruption['how'] | undefined {
+    const { how } = this.#interruption;
     if (now) this.#failed = key;
     return now || (how.endsWith('-always') && this.#failed === key) ? how : undefined;
   }
 }
 
-function faultyHost(host: Host, trigger: Trigger): Host {
+function failingHost(host: Host, trigger: Trigger): Host {
   const { name } = host;
   const readOrFail = async <T>(
     what: readonly string[],
@@ -97,11 +97,11 @@ function faultyHost(host: Host, trigger: Trigger): Host {
   ): Promise<T> => {
     const how = trigger.read(JSON.stringify([name, ...what]));
     if (how === undefined) return read();
-    if (how === 'look-drop') throw new Unreachable(name, 'LAB_FAULT: the connection was lost');
+    if (how === 'look-drop') throw new Unreachable(name, 'LAB_INTERRUPT: the connection was lost');
     return killed(await read());
   };
   const dead = (): never => {
-    throw new Unreachable(name, 'LAB_FAULT: the read was killed');
+    throw new Unreachable(name, 'LAB_INTERRUPT: the read was killed');
   };
   const files = (what: readonly string[], reader: FileReader): FileReader => ({
     readFile: (path) => readOrFail(['file', ...what, path], () => reader.readFile(path), dead),
@@ -135,17 +135,17 @@ function faultyHost(host: Host, trigger: Trigger): Host {
 }
 
 function killedMidway(ran: Ran): Ran {
-  return { ...ran, code: 139, stdout: ran.stdout.slice(0, ran.stdout.length / 2), stderr: 'LAB_FAULT: killed' };
+  return { ...ran, code: 139, stdout: ran.stdout.slice(0, ran.stdout.length / 2), stderr: 'LAB_INTERRUPT: killed' };
 }
 
 async function fail(
   host: Host,
   trigger: Trigger,
-  how: HostFault['how'],
+  how: HostInterruption['how'],
   argv: Argv,
   options: CommandOptions & { instead?: () => Promise<Ran> },
 ): Promise<Ran> {
-  const ended = (code: number, stderr: string): Ran => ({ argv, code, stdout: '', stderr: `LAB_FAULT: ${stderr}` });
+  const ended = (code: number, stderr: string): Ran => ({ argv, code, stdout: '', stderr: `LAB_INTERRUPT: ${stderr}` });
   const really = options.instead ?? (() => host.run(argv, options));
   if (how === 'full') {
     // The command writes a part of its data. `writeFile` is atomic, so it writes nothing.

@@ -2,8 +2,8 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
-import { readFault } from '../../src/engine/apply.ts';
-import { faulty, type HostFault } from '../faults/faulty.ts';
+import { readInterruption } from '../../src/engine/apply.ts';
+import { failingHosts, type HostInterruption } from '../interruptions/failing-hosts.ts';
 import { Journal } from '../../src/engine/journal.ts';
 import { breakable, readersFor, withRetries } from '../../src/engine/readers.ts';
 import { untilMet } from '../../src/engine/waits.ts';
@@ -14,7 +14,7 @@ import type { Step } from '../../src/model/step.ts';
 import { until } from '../../src/model/until.ts';
 import { service } from '../../src/steps/service.ts';
 
-const directory = mkdtempSync(join(tmpdir(), 'lab-faults-'));
+const directory = mkdtempSync(join(tmpdir(), 'lab-interruptions-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 const placed = { id: '1.x', title: 'X', on: 'dom0', after: [] };
@@ -188,9 +188,9 @@ test('a journal has the last run, and the last evidence of each trial', async ()
   expect(await again.unfinished()).toMatchObject({ command: 'lab up', ids: ['4.x'] });
 });
 
-test('a fault strikes what it counts, and nothing else', async () => {
-  const struck = async (how: HostFault['how']) => {
-    const dom0 = faulty({ host: () => answering({}) } as unknown as Hosts, { how, at: 1 }).host('dom0');
+test('an interruption strikes what it counts, and nothing else', async () => {
+  const struck = async (how: HostInterruption['how']) => {
+    const dom0 = failingHosts({ host: () => answering({}) } as unknown as Hosts, { how, at: 1 }).host('dom0');
     return [(await dom0.read(['true'])).code, (await dom0.run(['true'])).code];
   };
   expect(await struck('crash')).toEqual([0, 139]);
@@ -198,8 +198,9 @@ test('a fault strikes what it counts, and nothing else', async () => {
   expect(await struck('look')).toEqual([139, 0]);
 });
 
-test('LAB_FAULT says what it knows', () => {
-  expect(readFault('kill-after:12')).toEqual({ how: 'kill-after', at: 12 });
-  expect(readFault(undefined)).toBeUndefined();
-  for (const text of ['crash', 'crash:0', 'burn:1', 'crash:1e9']) expect(() => readFault(text)).toThrow(BadInput);
+test('LAB_INTERRUPT says what it knows', () => {
+  expect(readInterruption('kill-after:12')).toEqual({ how: 'kill-after', at: 12 });
+  expect(readInterruption(undefined)).toBeUndefined();
+  for (const text of ['crash', 'crash:0', 'burn:1', 'crash:1e9'])
+    expect(() => readInterruption(text)).toThrow(BadInput);
 });

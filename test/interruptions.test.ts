@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { disturbed, points, undisturbed, type Which } from './faults/kill-points.ts';
+import { disturbed, points, undisturbed, type Which } from './interruptions/kill-points.ts';
 
 // @module-tag slow
 
-/** Every so manieth change; `npm run test:faults` takes all of them, in every way. */
+/** Every so manieth change; `npm run test:interruptions` takes all of them, in every way. */
 const strides: readonly (readonly [Which, number])[] = [
   ['default', 36],
   ['document', 28],
@@ -14,7 +14,7 @@ test.concurrent.each(strides)(
   { timeout: 110_000 },
   async (which, stride) => {
     const reference = await undisturbed(which);
-    expect(reference.changes, 'changes counted in faults/kill-points.ts').toBe(points[which]);
+    expect(reference.changes, 'changes counted in interruptions/kill-points.ts').toBe(points[which]);
     for (let n = stride; n <= reference.changes; n += stride) {
       const { first, second, world } = await disturbed(which, `kill-during:${n}`);
       expect([first, second], `kill-during:${n}`).toEqual(['SIGKILL', 0]);

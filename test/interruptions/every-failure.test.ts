@@ -4,15 +4,15 @@ import { type FromNothing, world } from './kill-points.ts';
 
 /*
  * Commands and looks that go wrong (docs/faults.md). Every command is refused, once and always; in the other ways each third command
- * and each tenth look go wrong, other ones for each way. With LAB_FAULTS=all every one of them, which takes hours.
- * With LAB_FAULTS=sample, as in .ci/run, three points go wrong in each way.
+ * and each tenth look go wrong, other ones for each way. With LAB_INTERRUPTIONS=all every one of them, which takes hours.
+ * With LAB_INTERRUPTIONS=sample, as in .ci/run, three points go wrong in each way.
  */
 
-const all = process.env.LAB_FAULTS === 'all';
+const all = process.env.LAB_INTERRUPTIONS === 'all';
 
 /** From one point to the next: three of the five commands whose failure nobody saw lay between the thirds. */
 function strideOf(how: string, points: number): number {
-  if (process.env.LAB_FAULTS === 'sample') return Math.ceil(points / 3);
+  if (process.env.LAB_INTERRUPTIONS === 'sample') return Math.ceil(points / 3);
   if (all || how.startsWith('refuse')) return 1;
   return how.startsWith('look') ? 10 : 3;
 }
@@ -32,7 +32,7 @@ function undisturbed(which: FromNothing, booted: boolean): Promise<Reference> {
   const make = async () => {
     const lab = labsInProcess[which];
     const { directory, gone } = await freshDom0(lab, booted);
-    const { failed, commands, looks } = await run(lab, directory, { fault: 'fail:99999' });
+    const { failed, commands, looks } = await run(lab, directory, { interruption: 'fail:99999' });
     expect(failed).toEqual([]);
     const reference = { commands, looks, world: world(directory) };
     gone();
@@ -46,7 +46,7 @@ function undisturbed(which: FromNothing, booted: boolean): Promise<Reference> {
 
 /** What a failure has to say: where, what, and that it was this. */
 const cause =
-  /LAB_FAULT|No space left|signal killed|Broken pipe|cannot reach|lost|does not run| after \d+ s|still missing/;
+  /LAB_INTERRUPT|No space left|signal killed|Broken pipe|cannot reach|lost|does not run| after \d+ s|still missing/;
 
 const cases = (['default', 'document'] as const).flatMap((which) =>
   [...ofCommands, ...ofLooks].map((how, n) => [which, how, n] as const),

@@ -2,8 +2,8 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { recipes } from '../../recipes/index.ts';
-import { readFault } from '../../src/engine/apply.ts';
-import { faulty, hostFault } from './faulty.ts';
+import { readInterruption } from '../../src/engine/apply.ts';
+import { failingHosts, hostInterruption } from './failing-hosts.ts';
 import { wrapHosts } from '../simulator/host/wrap-hosts.ts';
 import { Journal } from '../../src/engine/journal.ts';
 import { up } from '../../src/engine/up.ts';
@@ -16,7 +16,7 @@ import { hostPaths } from '../../src/lab/paths.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
 import { type FromNothing, world } from './kill-points.ts';
 
-/* Runs of a lab without a process for each, which is what costs: some hundred faults, two runs each. */
+/* Runs of a lab without a process for each, which is what costs: some hundred interruptions, two runs each. */
 
 const small = '\nimage: {size: 1G}\ndisks: {quorum: {size: 10M}, shared: {size: 40M}}\n';
 
@@ -36,7 +36,7 @@ export interface Outcome {
 
 /** A directory with a fresh simulated dom0 for a lab. `booted`: with what a boot leaves on its disk, such as ssh's host keys. */
 export async function freshDom0(lab: Lab, booted = false): Promise<{ directory: string; gone(): void }> {
-  const directory = mkdtempSync(join(tmpdir(), 'lab-fault-'));
+  const directory = mkdtempSync(join(tmpdir(), 'lab-interruption-'));
   await seedSimulated(directory, hostOf(lab));
   if (booted) hostsOf(lab, directory).reboot();
   return { directory, gone: () => rmSync(directory, { recursive: true, force: true }) };
@@ -53,21 +53,21 @@ export async function run(
   lab: Lab,
   directory: string,
   {
-    fault: text,
+    interruption: text,
     chapters = recipes(lab),
     all = lab.guests,
-  }: { fault?: string; chapters?: readonly Chapter[]; all?: Lab['guests'] } = {},
+  }: { interruption?: string; chapters?: readonly Chapter[]; all?: Lab['guests'] } = {},
 ): Promise<Outcome> {
   for (const { nodes } of chapters)
     for (const node of nodes)
       if ('check' in node && node.settle)
         Object.assign(node, { settle: { ...node.settle, timeoutMs: node.settle.timeoutMs / 100 } });
   const counts = { commands: 0, looks: 0 };
-  const struckHost = hostFault(text);
-  // With any fault, the engine makes one change at a time.
-  const fault = struckHost ? readFault('fail:99999') : readFault(text);
+  const struckHost = hostInterruption(text);
+  // With any interruption, the engine makes one change at a time.
+  const interruption = struckHost ? readInterruption('fail:99999') : readInterruption(text);
   const plain = counted(hostsOf(lab, directory, all), counts);
-  const hosts = struckHost ? faulty(plain, struckHost) : plain;
+  const hosts = struckHost ? failingHosts(plain, struckHost) : plain;
   const journal = new Journal(join(directory, `journal-${lab.name}.jsonl`));
   await journal.begin('lab up');
   const failed: StepEvent[] = [];
@@ -81,7 +81,7 @@ export async function run(
     proofs: journal,
     slowness: async () => 1,
     pause: 1,
-    fault,
+    interruption,
     emit: (event: Event) => {
       if (event.event === 'step' && event.verdict === 'failed') failed.push(event);
     },
@@ -89,7 +89,7 @@ export async function run(
   return { changed: summary.changed, failed, ...counts, ms: performance.now() - began };
 }
 
-/** Counts as faulty() does: by the hosts below it. */
+/** Counts as failingHosts() does: by the hosts below it. */
 function counted(hosts: SimulatedHosts, counts: { commands: number; looks: number }): SimulatedHosts {
   const count = <T extends FileReader>(reader: T): T =>
     new Proxy(reader, {
@@ -106,12 +106,12 @@ function counted(hosts: SimulatedHosts, counts: { commands: number; looks: numbe
   return wrapHosts(hosts, count);
 }
 
-/** A run with a fault, then one without. */
-export async function struck(which: FromNothing, fault: string) {
+/** A run with an interruption, then one without. */
+export async function struck(which: FromNothing, interruption: string) {
   const lab = labsInProcess[which];
-  const { directory, gone } = await freshDom0(lab, fault.startsWith('reboot'));
+  const { directory, gone } = await freshDom0(lab, interruption.startsWith('reboot'));
   try {
-    const first = await run(lab, directory, { fault });
+    const first = await run(lab, directory, { interruption });
     const between = world(directory);
     const second = await run(lab, directory);
     return { first, between, second, world: world(directory) };

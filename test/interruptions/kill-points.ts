@@ -16,8 +16,8 @@ export function world(directory: string): Readonly<Record<string, string>> {
   return Object.fromEntries(rows.map(([path, what]) => [path, random.test(path) ? 'there' : what]));
 }
 
-const two = ['--file', resolve('test/faults/labs/two.yaml')];
-const three = ['--file', resolve('test/faults/labs/three.yaml')];
+const two = ['--file', resolve('test/interruptions/labs/two.yaml')];
+const three = ['--file', resolve('test/interruptions/labs/three.yaml')];
 
 /**
  * The labs that are killed: the default one, the cookbook's, and one that is up and gets a guest, or loses one.
@@ -26,8 +26,8 @@ const three = ['--file', resolve('test/faults/labs/three.yaml')];
 export const labs: Readonly<Record<Which, { readonly before?: readonly string[]; readonly up: readonly string[] }>> = {
   default: { up: [] },
   document: { up: ['--file', resolve('examples/document.yaml')] },
-  'quorum disk': { up: ['--file', resolve('test/faults/labs/quorum-disk.yaml')] },
-  'document’s quorum disk': { up: ['--file', resolve('test/faults/labs/document-quorum-disk.yaml')] },
+  'quorum disk': { up: ['--file', resolve('test/interruptions/labs/quorum-disk.yaml')] },
+  'document’s quorum disk': { up: ['--file', resolve('test/interruptions/labs/document-quorum-disk.yaml')] },
   adding: { before: two, up: three },
   removing: { before: three, up: [...two, '--yes'] },
 };
@@ -53,7 +53,7 @@ const models = new Map<Which, Promise<string>>();
 
 /** A directory with a copy of it. */
 async function beginning(which: Which): Promise<string> {
-  const cwd = mkdtempSync(join(tmpdir(), 'lab-fault-'));
+  const cwd = mkdtempSync(join(tmpdir(), 'lab-interruption-'));
   const { before } = labs[which];
   if (!before) return cwd;
   const model = models.get(which) ?? made(before);
@@ -63,7 +63,7 @@ async function beginning(which: Which): Promise<string> {
 }
 
 async function made(up: readonly string[]): Promise<string> {
-  const cwd = mkdtempSync(join(tmpdir(), 'lab-fault-model-'));
+  const cwd = mkdtempSync(join(tmpdir(), 'lab-interruption-model-'));
   const run = await lab(['up', '--host', 'simulated:world', ...up], { cwd });
   if (run.code !== 0) throw new Error(run.stderr + run.stdout);
   return cwd;
@@ -75,7 +75,7 @@ export async function undisturbed(which: Which): Promise<{ world: Readonly<Recor
   try {
     const run = await lab(['up', '--json', '--host', 'simulated:world', ...labs[which].up], {
       cwd,
-      LAB_FAULT: 'fail:9999',
+      LAB_INTERRUPT: 'fail:9999',
     });
     if (run.code !== 0) throw new Error(run.stderr + run.stdout);
     const changes = lines(run.stdout)
@@ -91,12 +91,12 @@ export async function undisturbed(which: Which): Promise<{ world: Readonly<Recor
 /** A run that goes wrong at the N-th change, then a run that is left alone. @returns what the two came to */
 export async function disturbed(
   which: Which,
-  fault: string,
+  interruption: string,
 ): Promise<{ first: number | string | null; second: number | null; world: Readonly<Record<string, string>> }> {
   const cwd = await beginning(which);
   try {
     const up = ['up', '--host', 'simulated:world', ...labs[which].up];
-    const first = await lab(up, { cwd, LAB_FAULT: fault });
+    const first = await lab(up, { cwd, LAB_INTERRUPT: interruption });
     const second = await lab(up, { cwd });
     return { first: first.signal ?? first.code, second: second.code, world: world(join(cwd, 'world')) };
   } finally {
@@ -115,16 +115,17 @@ export async function destroyed(
   which: FromNothing,
   { up, destroy = [] }: { up?: string; destroy?: readonly string[] },
 ) {
-  const cwd = mkdtempSync(join(tmpdir(), 'lab-fault-'));
+  const cwd = mkdtempSync(join(tmpdir(), 'lab-interruption-'));
   const at = ['--host', 'simulated:world'];
   try {
-    await lab(['up', ...at, ...labs[which].up], { cwd, LAB_FAULT: 'fail:9999' });
+    await lab(['up', ...at, ...labs[which].up], { cwd, LAB_INTERRUPT: 'fail:9999' });
     // The package's own configuration comes with the packages, which stay: so the first destroy makes the dom0 to compare with.
     await lab(['destroy', '--name', 'lolcats', '--yes', ...at], { cwd });
     const before = dom0(join(cwd, 'world'));
-    await lab(['up', ...at, ...labs[which].up], { cwd, ...(up ? { LAB_FAULT: up } : {}) });
+    await lab(['up', ...at, ...labs[which].up], { cwd, ...(up ? { LAB_INTERRUPT: up } : {}) });
     const hasCopy = existsSync(join(cwd, 'world/dom0/var/lib/cluster-lab/lolcats/lab.yaml'));
-    for (const fault of destroy) await lab(['destroy', '--name', 'lolcats', '--yes', ...at], { cwd, LAB_FAULT: fault });
+    for (const interruption of destroy)
+      await lab(['destroy', '--name', 'lolcats', '--yes', ...at], { cwd, LAB_INTERRUPT: interruption });
     const { code } = await lab(['destroy', '--name', 'lolcats', '--yes', ...at], { cwd });
     return { code, hasCopy, before, after: dom0(join(cwd, 'world')) };
   } finally {

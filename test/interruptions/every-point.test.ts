@@ -1,10 +1,11 @@
 import { beforeAll, describe, expect, test } from 'vitest';
 import { disturbed, labs, points, undisturbed, type Which } from './kill-points.ts';
 
-// `npm run test:faults`: every change of each lab, each gone wrong in every way. That takes hours.
+// `npm run test:interruptions`: every change of each lab, each gone wrong in every way. That takes hours.
 
-/** With LAB_FAULTS=sample, as in .ci/run, each way takes every 60th change, and other ones than the other ways. */
-const isChosen = (change: number, way: number) => process.env.LAB_FAULTS !== 'sample' || (change + way * 15) % 60 === 5;
+/** With LAB_INTERRUPTIONS=sample, as in .ci/run, each way takes every 60th change, and other ones than the other ways. */
+const isChosen = (change: number, way: number) =>
+  process.env.LAB_INTERRUPTIONS !== 'sample' || (change + way * 15) % 60 === 5;
 
 const ways = ['kill-before', 'kill-during', 'kill-after', 'fail'];
 

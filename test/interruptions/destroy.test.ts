@@ -2,10 +2,10 @@ import { hash } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import { destroyed, fromNothing } from './kill-points.ts';
 
-// `npm run test:faults`: `lab destroy --name` of a lab that is half built, or half destroyed, leaves the dom0 as it was.
+// `npm run test:interruptions`: `lab destroy --name` of a lab that is half built, or half destroyed, leaves the dom0 as it was.
 
 /** Every so many changes of `lab up`, and of `lab destroy`. */
-const stride = process.env.LAB_FAULTS === 'sample' ? 29 : Number(process.env.LAB_STRIDE ?? 4);
+const stride = process.env.LAB_INTERRUPTIONS === 'sample' ? 29 : Number(process.env.LAB_STRIDE ?? 4);
 const points = (last: number) => Array.from({ length: Math.ceil(last / stride) }, (_, n) => 1 + n * stride);
 
 const emptyFile = `600 ${hash('sha256', '')}`;
@@ -29,8 +29,8 @@ describe.concurrent.each(fromNothing)('the %s lab', (which) => {
 
   test.each(points(24).flatMap((n) => [`kill-before:${n}`, `kill-during:${n}`]))(
     'destroyed again after %s',
-    async (fault) => {
-      const { code, before, after } = await destroyed(which, { destroy: [fault] });
+    async (interruption) => {
+      const { code, before, after } = await destroyed(which, { destroy: [interruption] });
       expect(code).toBe(0);
       expect(after).toEqual(before);
     },

@@ -1,0 +1,64 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import ts from 'typescript';
+import { expect, test } from 'vitest';
+
+/** Each file of a command exports `command`. */
+const isCommand = (file: string, name: string) => name === 'command' && file.startsWith('src/cli/commands/');
+
+/** Temporary: these names still have a second meaning in src/cli or src/report/data.ts. */
+const notYetRenamed = ['Journal', 'Chapter', 'Ended'];
+
+/** The names that a statement gives to things and exports. A re-export counts only if it gives a new name. */
+function namesOf(statement: ts.Statement): string[] {
+  if (ts.isExportDeclaration(statement)) {
+    const list = statement.exportClause;
+    if (!list || !ts.isNamedExports(list)) return [];
+    return list.elements.filter(({ propertyName }) => propertyName).map(({ name }) => name.text);
+  }
+  const modifiers = ts.canHaveModifiers(statement) ? ts.getModifiers(statement) : undefined;
+  if (!modifiers?.some(({ kind }) => kind === ts.SyntaxKind.ExportKeyword)) return [];
+  if (ts.isVariableStatement(statement)) return statement.declarationList.declarations.flatMap(variablesOf);
+  const { name } = statement as ts.DeclarationStatement;
+  return name ? [name.text] : [];
+}
+
+function variablesOf({ name }: ts.VariableDeclaration | ts.BindingElement): string[] {
+  if (ts.isIdentifier(name)) return [name.text];
+  return name.elements.flatMap((element) => (ts.isBindingElement(element) ? variablesOf(element) : []));
+}
+
+/** Each name that more than one file exports, with these files. @param sources the text of each file, by its path */
+function doubleNames(sources: Record<string, string>): Record<string, string[]> {
+  const files = new Map<string, string[]>();
+  for (const [file, text] of Object.entries(sources)) {
+    const { statements } = ts.createSourceFile(file, text, ts.ScriptTarget.Latest);
+    for (const name of new Set(statements.flatMap(namesOf))) {
+      if (!isCommand(file, name)) files.set(name, [...(files.get(name) ?? []), file]);
+    }
+  }
+  return Object.fromEntries([...files].filter(([, exporters]) => exporters.length > 1));
+}
+
+test('no name is exported with two meanings', () => {
+  const files = ['src', 'recipes']
+    .flatMap((folder) => readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((name) => `${folder}/${name}`))
+    .filter((file) => file.endsWith('.ts'));
+
+  const doubles = doubleNames(Object.fromEntries(files.map((file) => [file, readFileSync(file, 'utf8')])));
+
+  expect(Object.entries(doubles).filter(([name]) => !notYetRenamed.includes(name))).toEqual([]);
+});
+
+test.each([
+  'export const move = 1;',
+  'export const { move } = verbs;',
+  'export async function move() {}',
+  'export interface move {}',
+  "export { default as move } from './move.sh';",
+])('a second meaning is found: %s', (second) => {
+  expect(doubleNames({ 'a.ts': 'export class move {}', 'b.ts': second })).toEqual({ move: ['a.ts', 'b.ts'] });
+});
+
+test.each(["export { move } from './a.ts';", 'const move = 1;'])('this is no second meaning: %s', (second) => {
+  expect(doubleNames({ 'a.ts': 'export class move {}', 'b.ts': second })).toEqual({});
+});
