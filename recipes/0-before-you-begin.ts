@@ -7,7 +7,7 @@ import { markLine } from '../src/formats/seal.ts';
 import { type Change, command, file, textOf } from '../src/model/change.ts';
 import { Refused } from '../src/model/errors.ts';
 import type { Chapter, Readers, Node, Step } from '../src/model/step.ts';
-import { isDevice, type Lab, type LabOnHost, type Network } from '../src/lab/lab.ts';
+import { hasNewGuests, isDevice, type Lab, type LabOnHost, type Network } from '../src/lab/lab.ts';
 import { linesWith } from '../src/lab/line.ts';
 import { nodesOnly } from '../src/lab/nodes.ts';
 import { hostPaths } from '../src/lab/paths.ts';
@@ -86,9 +86,8 @@ function addLabDirectory(recipe: Recipe, lab: LabOnHost, ready: Step): Step {
 /** Adds the check that an existing cluster can take in new guests, or let guests go. */
 function addMembersCheck(recipe: Recipe, lab: LabOnHost, ready: Step): void {
   const { hypervisor, cluster } = driversFor(lab);
-  const { guests, existing, leaving, host } = lab;
-  const hasNewGuests = existing.length > 0 && existing.length < guests.length;
-  if (leaving.length === 0 && !hasNewGuests) return;
+  const { leaving, host } = lab;
+  if (leaving.length === 0 && !hasNewGuests(lab)) return;
   const placed = { id: '0.members', title: 'Check that guests can join and leave', on: host.name, after: [ready] };
   recipe.add(requirement(placed, async (readers) => cluster.changeable?.(readers, nodesOnly(lab), hypervisor)));
 }

@@ -5,7 +5,7 @@ import { type Guest, hostOfDisks, type Lab } from '../src/lab/lab.ts';
 import { nodesOnly } from '../src/lab/nodes.ts';
 import { hostPaths } from '../src/lab/paths.ts';
 import { driversFor } from '../src/drivers/index.ts';
-import { textOf } from '../src/model/change.ts';
+import { described, textOf } from '../src/model/change.ts';
 import { missingOwnFile } from '../src/steps/own-file.ts';
 import { filesInDirectory, filesOnGuestDisk } from '../src/steps/guest-disk.ts';
 import type { GuestFile } from '../src/steps/guest-files.ts';
@@ -75,7 +75,8 @@ function keysCopied(lab: Lab, on: string, login: Node, after: readonly Node[]): 
 function knownHostsOn(lab: Lab, on: string, after: readonly Node[]): Step {
   const paths = hostPaths(lab);
   const id = `5.known-hosts${on === lab.firstHost.name ? '' : `@${on}`}`;
-  return step({ id, title: 'Write the guests’ ssh host keys to known_hosts', on, after }, async (readers) => {
+  const foreseen = [described(`write ${paths.knownHosts}: the address and the public host key of each guest`)];
+  return step({ id, title: 'Write the guests’ ssh host keys to known_hosts', on, after, foreseen }, async (readers) => {
     const first = readers.on(lab.firstHost.name);
     const keys = await Promise.all(lab.guests.map((guest) => first.readFile(`${paths.hostKey(guest)}.pub`)));
     const lines = lab.guests.map((guest, index) => {

@@ -74,7 +74,7 @@ function filesGone(lab: LabOnHost, domains: readonly Node[], allHostsAnswer: boo
   );
   const bridge = remove('bridge', 'Undo the changes to bridges', domains, ({ host }) => withoutQueriers(host, lab));
   const directories = remove('directories', 'Remove empty directories that lab made', [files], async (readers) =>
-    unusedDirectories(readers, lab, await pathsOn(readers)),
+    unusedDirectories(readers, lab, await pathsOn(readers), [service, files]),
   );
   const labDirectory = remove('state', 'Remove its own directory', [bridge, directories], (readers) =>
     ownDirectory(readers, lab),
@@ -155,24 +155,40 @@ async function withoutQueriers(host: Reader, lab: Lab): Promise<readonly Change[
   ]);
 }
 
-/** Removes empty directories that a lab made for these files and for its fencing daemon, the deepest first. */
-async function unusedDirectories({ host }: Readers, lab: Lab, files: readonly string[]): Promise<readonly Change[]> {
+/**
+ * Removes empty directories that a lab made for these files and for its fencing daemon, the deepest first.
+ * @param earlier the steps that remove the files. In a dry run, these files still exist
+ */
+async function unusedDirectories(
+  readers: Readers,
+  lab: Lab,
+  files: readonly string[],
+  earlier: readonly Step[],
+): Promise<readonly Change[]> {
+  const { host } = readers;
   const directories = [...files, ...driversFor(lab).fencing.files(lab)].map(directoryOf);
   const paths = [...new Set([lab.firstHost.domainFiles, ...directories].flatMap(directoriesTo))];
   paths.sort((a, b) => b.length - a.length);
   // A killed run may have left directories with temporary names.
   const unfinishedPaths = paths.map((path) => unfinished(path, lab.name));
-  const [marked, names, leftovers] = await Promise.all([
+  const [marked, names, leftovers, earlierChanges] = await Promise.all([
     filterAsync(paths, async (path) => (await markOn(host, path, 'directory')) !== undefined),
     Promise.all(paths.map((path) => host.list(path))),
     filterAsync(unfinishedPaths, (path) => host.stat(path)),
+    flatMapAsync(earlier, (one) => one.check(readers)),
   ]);
   const removable = new Set<string>();
+  const removedFiles = new Set(earlierChanges.flatMap(removedBy));
+  const goes = (path: string) => removable.has(path) || removedFiles.has(path);
   // A directory also counts as empty if lab removes everything in it. The paths are sorted, so its subdirectories came before.
   for (const [n, path] of paths.entries())
-    if (marked.includes(path) && names[n]?.every((name) => removable.has(`${path}/${name}`))) removable.add(path);
+    if (marked.includes(path) && names[n]?.every((name) => goes(`${path}/${name}`))) removable.add(path);
   return [...leftovers, ...removable].map((path) => command(['rmdir', path]));
 }
+
+/** The paths that a change removes with rm(1). */
+const removedBy = (change: Change): readonly string[] =>
+  change.is === 'command' && change.argv[0] === 'rm' ? change.argv.filter((word) => word.startsWith('/')) : [];
 
 /** Removes the lab's own directory, or the directory of all labs if there is no other lab. */
 async function ownDirectory({ host }: Readers, lab: Lab): Promise<readonly Change[]> {

@@ -282,3 +282,7 @@ export const libvirtFromOthers = ({ libvirt, address = unknownAddress }: LabHost
 
 /** In a sandbox with several hosts, the network card that leads to the host `host2` is named `to-host2`. */
 export const linkPrefix = 'to-';
+
+/** Whether lab.yaml adds guests to a lab that exists. */
+export const hasNewGuests = ({ guests, existing }: Lab): boolean =>
+  existing.length > 0 && guests.some(({ name }) => !existing.includes(name));

@@ -75,6 +75,12 @@ const decoder = new TextDecoder();
 /** Tells the user a fact that lab does not change. A step whose check returns only notes is up to date. */
 export const note = (tells: string): Wait => ({ ...wait('', tells), tells });
 
+/**
+ * Describes a change for the dry run, if its exact file or command depends on something that does not exist yet.
+ * It does nothing, because the check returns the real change when the step runs.
+ */
+export const described = (says: string): Change => ({ is: 'act', says, act: () => Promise.resolve() });
+
 export function file(path: string, mode: number, content: string | Uint8Array, before?: Uint8Array): FileChange {
   const after = typeof content === 'string' ? encoder.encode(content) : content;
   return { is: 'file', path, mode, before, after };

@@ -41,7 +41,10 @@ export interface Step extends Work {
   /** Returns the missing changes, or [] if the step is up to date. The result must depend only on what the check reads. */
   check(readers: Readers): Promise<readonly Change[]>;
   readonly settle?: Settle;
-  /** The changes that a new host certainly needs. A dry run shows them if the host does not run, because `check` cannot read it then. */
+  /**
+   * The changes that a dry run shows if `check` cannot read yet, for example because the guest does not run. Set this
+   * for each step that changes something in a guest. Use `described` for a change whose exact form is not known yet.
+   */
   readonly foreseen?: readonly Change[];
   /** Steps with the same value run at the same time, because each of them ends only when the others have begun. */
   readonly together?: string;

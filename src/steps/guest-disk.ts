@@ -5,7 +5,7 @@ import { CommandFailed, Refused } from '../model/errors.ts';
 import type { FileReader, Reader } from '../model/host.ts';
 import { sh } from '../model/sh.ts';
 import type { Readers, Step } from '../model/step.ts';
-import { type GuestFile, type GuestPlace, missingIn, unwantedIn } from './guest-files.ts';
+import { foreseenIn, type GuestFile, type GuestPlace, missingIn, unwantedIn } from './guest-files.ts';
 import { directoriesTo, directoryOf } from './marks.ts';
 import { type Placed, step } from './step.ts';
 import copyIntoImage from './copy-into-image.sh';
@@ -71,7 +71,9 @@ export function filesOnGuestDisk(placed: Placed, { guest, image, original, stagi
       flatMapAsync(files, (file) => unwantedIn(place, file)),
     ]);
     if (changes.length + requests.length === 0 && !unfinished) return [];
-    await refuseLinks(host, place, image, files);
+    const [etc] = await Promise.all([place.files.list('/etc'), refuseLinks(host, place, image, files)]);
+    // Without /etc, an earlier step has still to put the system on the disk.
+    const foreseen = etc === undefined ? files.flatMap(foreseenIn) : [];
     const sayRequests = requests.map((request) => `; ${request}`).join('');
     return [
       ...(unfinished ? [command(['rm', '-rf', staging])] : []),
@@ -90,6 +92,7 @@ export function filesOnGuestDisk(placed: Placed, { guest, image, original, stagi
           if (code !== 0) throw new CommandFailed({ host: host.name, argv: what, code, stderr, hint });
         },
       },
+      ...foreseen,
     ];
   });
 }

@@ -1,5 +1,5 @@
 import { addedBelow, readMark, withSeal, withoutSeal } from '../formats/seal.ts';
-import { type Change, command, file } from '../model/change.ts';
+import { type Change, command, described, file } from '../model/change.ts';
 import type { FileReader, Reader } from '../model/host.ts';
 import { overwriteEdited } from './own-file.ts';
 
@@ -123,6 +123,14 @@ export async function unwantedIn({ files, original }: GuestPlace, file: GuestFil
     const [start, kill] = [`${path}/${name}`, `${path}/${killName}`];
     return [...(names.includes(killName) ? [`rm ${kill}`] : []), `ln ${start} ${kill}`, `unlink ${start}`];
   });
+}
+
+/** What `unwantedIn` may find on a disk that does not exist yet, for the dry run. */
+export function foreseenIn(file: GuestFile): readonly Change[] {
+  if (!('absent' in file)) return [];
+  const { path, absent } = file;
+  if (absent === true) return [described(`foreseen: remove ${path}, if the image has it`)];
+  return [described(`foreseen: turn off at boot, in ${path}: ${absent.join(', ')}`)];
 }
 
 /** The text of a file without the lines that people added below lab's own lines. */

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { isSecret, type Setup, type SetupFile } from '../lab/lab.ts';
-import { type Change, command, file, type FileChange, textOf } from '../model/change.ts';
+import { type Change, command, described, file, type FileChange, textOf } from '../model/change.ts';
 import type { Reader } from '../model/host.ts';
 import type { Step } from '../model/step.ts';
 import { overwriteEdited } from './own-file.ts';
@@ -29,7 +29,14 @@ export function guestSetup(placed: Placed, { packages, packageFiles, files, run 
     return { line: lineOf(text, why.replaceAll(/\s+/g, ' ')), change: command(runScript(text), { why, timeoutMs }) };
   });
   const wanted = [...debs, ...copies.map(({ after, path }) => ({ line: lineOf(after, path) })), ...commands];
-  const foreseen = [...debs.map(({ upload }) => upload), ...copies, ...commands.map(({ change }) => change)];
+  const names = [...packages, ...packageFiles.map(({ name }) => name)];
+  const foreseen = [
+    ...debs.map(({ upload }) => upload),
+    ...(names.length > 0 ? [described(`install these packages, if they are missing: ${names.join(' ')}`)] : []),
+    ...copies,
+    ...commands.map(({ change }) => change),
+    ...(wanted.length > 0 ? [described(`record in ${record} what is done`)] : []),
+  ];
   return step({ ...placed, foreseen }, async ({ host }) => {
     const found = await host.readFile(record);
     const recorded = textOf(found) ?? '';

@@ -1,4 +1,4 @@
-import { type Change, command } from '../model/change.ts';
+import { type Change, command, described } from '../model/change.ts';
 import { NotYet } from '../model/errors.ts';
 import type { Node, Readers, Step } from '../model/step.ts';
 import {
@@ -72,7 +72,10 @@ export function copiedKeys(
       mark(path, owner.name),
     ];
   }
-  return step(placed, async (readers) => (await Promise.all(paths.map((path) => missing(readers, path)))).flat());
+  const foreseen = paths.map((path) => described(`copy ${path} from ${made.on}`));
+  return step({ ...placed, foreseen }, async (readers) =>
+    (await Promise.all(paths.map((path) => missing(readers, path)))).flat(),
+  );
 }
 
 /** Makes an ssh key pair without a passphrase. Renames the private key last, so if it exists, the public key does too. */

@@ -3,9 +3,9 @@ import { diskSpace } from '../../facts/machine.ts';
 import { KNOWN_DISKS } from '../../lab/decide.ts';
 import type { Mistake } from '../../lab/mistakes.ts';
 import type { Spec } from '../../lab/schema.ts';
-import type { Lab, Storage } from '../../lab/lab.ts';
+import { hasNewGuests, type Lab, type Storage } from '../../lab/lab.ts';
 import { MiB } from '../../lab/sizes.ts';
-import { command, textOf, wait } from '../../model/change.ts';
+import { command, described, textOf, wait } from '../../model/change.ts';
 import { Refused } from '../../model/errors.ts';
 import type { Reader } from '../../model/host.ts';
 import { mustRun } from '../../model/must-run.ts';
@@ -60,7 +60,9 @@ export function journalsFor(
   const device = `/dev/${disk.device}`;
   const hint = `add them where it is mounted: lab ssh ${on} -- gfs2_jadd -j 1 -J ${journalSize} ${directory}`;
   const work = { ...slot, title: 'Add a GFS2 journal for each new guest', settle: { timeoutMs: 180_000, hint } };
-  return step(work, async ({ host }) => {
+  const add = `for each new guest: gfs2_jadd -j 1 -J ${journalSize} ${directory}; sync; blockdev --flushbufs ${device}`;
+  const foreseen = unmounted === 'wait' && hasNewGuests(lab) ? [described(add)] : [];
+  return step({ ...work, foreseen }, async ({ host }) => {
     const [found, mounts, { free }] = await Promise.all([
       gfs2On(host, device),
       host.readFile('/proc/mounts'),

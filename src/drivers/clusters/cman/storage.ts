@@ -1,5 +1,5 @@
 import type { Lab, Storage } from '../../../lab/lab.ts';
-import { command, file, textOf } from '../../../model/change.ts';
+import { command, described, file, textOf } from '../../../model/change.ts';
 import { Refused } from '../../../model/errors.ts';
 import type { Reader } from '../../../model/host.ts';
 import type { Step } from '../../../model/step.ts';
@@ -30,15 +30,16 @@ function fstabLine(slot: Slot, { directory }: Storage, device: string): Step {
   const { on } = slot;
   const title = `Write ${device} and ${directory} into ${fstab} on ${on}`;
   const make = command(['mkdir', '-p', directory]);
-  return step({ ...slot, title, foreseen: [make] }, async ({ host }) => {
+  const line = `${device} ${directory} gfs2 defaults,noatime,nodiratime 0 0`;
+  const foreseen = [make, described(`add this line to ${fstab}: ${line}`)];
+  return step({ ...slot, title, foreseen }, async ({ host }) => {
     const [bytes, stat] = await Promise.all([host.readFile(fstab), host.stat(directory)]);
     const text = textOf(bytes) ?? '';
     const made = stat?.kind === 'directory' ? [] : [make];
     const existing = fieldsOf(text).find(([, mountPoint]) => mountPoint === directory);
     if (!existing) {
-      const line = `${device} ${directory} gfs2 defaults,noatime,nodiratime 0 0\n`;
       // The regular expression adds a line end if the last line has none.
-      return [...made, file(fstab, 0o644, `${text.replace(/(?<=[^\n])$/, '\n')}${line}`, bytes)];
+      return [...made, file(fstab, 0o644, `${text.replace(/(?<=[^\n])$/, '\n')}${line}\n`, bytes)];
     }
     const [source, , type, options = ''] = existing;
     if (source === device && type === 'gfs2' && !options.includes('noauto')) return made;

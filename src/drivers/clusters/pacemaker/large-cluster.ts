@@ -31,7 +31,7 @@ export const groupSteps = (lab: Lab): GroupSteps => ({
 
 function deadtimeInCluster(slot: Slot, lab: Lab): Step {
   const update = command(['crm_attribute', '--name', 'dc-deadtime', '--update', deadtime.large(lab)]);
-  return step({ ...slot, title: `Set dc-deadtime on ${slot.on}` }, async ({ host }) =>
+  return step({ ...slot, title: `Set dc-deadtime on ${slot.on}`, foreseen: [update] }, async ({ host }) =>
     property(valuesIn(await readCib(host)), 'dc-deadtime') === deadtime.small ? [update] : [],
   );
 }
@@ -39,7 +39,9 @@ function deadtimeInCluster(slot: Slot, lab: Lab): Step {
 /** A new node uses its own file until it has joined. Pacemaker writes the file anew when it starts. */
 function deadtimeInFile(slot: Slot, lab: Lab): Step {
   const update = command(['sed', '-i', `s/"${deadtime.small}"/"${deadtime.large(lab)}"/`, cibFile.path]);
-  return step({ ...slot, title: `Set dc-deadtime on ${slot.on}` }, async ({ host }) =>
+  // A container changes the file itself when it boots (join-at-boot.ts).
+  const foreseen = lab.firstHost.sharesKernel ? [] : [update];
+  return step({ ...slot, title: `Set dc-deadtime on ${slot.on}`, foreseen }, async ({ host }) =>
     textOf(await host.readFile(cibFile.path))?.trim() === cibFile.text ? [update] : [],
   );
 }

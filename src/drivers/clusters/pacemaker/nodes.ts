@@ -26,8 +26,10 @@ export function nodesTold(slot: Slot, lab: Lab): Step {
 export function formerForgotten(slot: Slot, lab: Lab): Step {
   const settle = { timeoutMs: 30_000, hint: `look at: lab ssh ${slot.on} -- cibadmin -Q` };
   const title = 'Remove former guests from the cluster';
-  return step({ ...slot, title, settle }, async ({ host }) => {
+  const remove = (node: string) => command(['crm_node', '--force', '--remove', node]);
+  const foreseen = lab.leaving.filter((guest) => guest.cluster).map(({ name }) => remove(name));
+  return step({ ...slot, title, settle, foreseen }, async ({ host }) => {
     const former = nodeNamesIn(await readCib(host)).filter((node) => !lab.guests.some(({ name }) => name === node));
-    return former.map((node) => command(['crm_node', '--force', '--remove', node]));
+    return former.map(remove);
   });
 }

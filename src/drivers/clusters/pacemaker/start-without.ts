@@ -20,12 +20,12 @@ export const startWithoutSteps = (lab: Lab, present: readonly Guest[]): StartWit
 function quorateAtOnce(slot: Slot): Step {
   const title = 'Configure corosync not to wait for the other guests';
   const hint = 'without wait_for_all too, more than half of the guests are needed, or one of two';
-  return step({ ...slot, title, settle: { timeoutMs: 30_000, hint } }, async ({ host }) => {
+  // two_node implies wait_for_all: a cluster that starts has no quorum until it has seen all nodes (votequorum(5)).
+  const endWait = command(['corosync-cmapctl', '-s', 'quorum.cancel_wait_for_all', 'u8', '1']);
+  return step({ ...slot, title, settle: { timeoutMs: 30_000, hint }, foreseen: [endWait] }, async ({ host }) => {
     const { stdout } = await host.read(['corosync-quorumtool', '-s']);
     if (/^Quorate:\s*Yes/m.test(stdout)) return [];
-    // two_node implies wait_for_all: a cluster that starts has no quorum until it has seen all nodes (votequorum(5)).
-    // This command ends that wait.
-    return [command(['corosync-cmapctl', '-s', 'quorum.cancel_wait_for_all', 'u8', '1'])];
+    return [endWait];
   });
 }
 

@@ -1,11 +1,14 @@
-import type { Guest, Lab, Storage } from '../../../lab/lab.ts';
+import { type Guest, hasNewGuests, type Lab, type Storage } from '../../../lab/lab.ts';
 import type { Step } from '../../../model/step.ts';
 import { type Slot, step } from '../../../steps/step.ts';
 import { fileSystemMade, journalsFor, storageProof } from '../gfs2.ts';
 import type { StorageSteps } from '../cluster-steps.ts';
+import { described } from '../../../model/change.ts';
 import { apply, readCib } from './cib.ts';
 import { crmMon, startedAgain } from './crm-mon.ts';
 import { storageIds, wantedStorage } from './wanted-resources.ts';
+
+const mountAgain = described('if a new guest tried to mount the disk before it had a journal: crm_resource --cleanup');
 
 /** Makes a GFS2 file system on the shared disk, and lets pacemaker mount it on all guests. */
 export function pacemakerStorage(lab: Lab, storage: Storage): StorageSteps {
@@ -14,7 +17,7 @@ export function pacemakerStorage(lab: Lab, storage: Storage): StorageSteps {
     fileSystem: (slot) => fileSystemMade(slot, lab, storage, relabel),
     byCluster: {
       resources: (slot) => mountConfigured(slot, wantedStorage(lab, storage)),
-      mounted: (slot) => allMounted(slot, lab.guests),
+      mounted: (slot) => ({ ...allMounted(slot, lab.guests), foreseen: hasNewGuests(lab) ? [mountAgain] : [] }),
     },
     journals: (slot) => journalsFor(slot, lab, storage, 'wait'),
     proof: (slot) => storageProof(slot, lab, storage),

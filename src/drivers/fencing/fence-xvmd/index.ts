@@ -13,7 +13,16 @@ import { request, runFenceXvm, says, usual, xvmAgent } from '../fence-xvm.ts';
 import type { FenceDeviceSteps, FencingDriver, Pair } from '../fencing-driver.ts';
 import { nullRequest, nullTest, pathTrial } from '../null-test.ts';
 import { restartXvmd, fenceXvmdChecks } from './checks.ts';
-import { daemonArgv, daemonOn, inForeground, knownFlags, needKey, runningDaemon, withoutRoute } from './process.ts';
+import {
+  daemonArgv,
+  daemonOn,
+  foreseenStart,
+  inForeground,
+  knownFlags,
+  needKey,
+  runningDaemon,
+  withoutRoute,
+} from './process.ts';
 
 const daemon: Daemon = {
   name: 'fence_xvmd',
@@ -128,7 +137,7 @@ function canRunAlone(slot: Slot): Step {
 /** Runs fence_xvmd in the background with the options of the lab, because the init script of cman starts it without them. */
 function inBackground(slot: Slot, lab: LabOnHost): Step {
   const settle = { timeoutMs: 30_000, hint: `is ${lab.fencing.key} there on dom0? try: fence_xvmd -fdddd` };
-  const foreseen = [command(['fence_xvmd'])];
+  const foreseen = foreseenStart(lab);
   const title = 'Run fence_xvmd in the background';
   return step({ ...slot, title, foreseen, settle }, async ({ host }) => {
     const { found, wanted, route, isRight } = await daemonOn(host, lab);

@@ -1,6 +1,6 @@
 import { firstGuest, type Lab } from '../../../lab/lab.ts';
 import { hostPaths } from '../../../lab/paths.ts';
-import { type Change, command, textOf } from '../../../model/change.ts';
+import { type Change, command, described, textOf } from '../../../model/change.ts';
 import { CommandFailed, NotYet } from '../../../model/errors.ts';
 import type { Argv, Host, Reader } from '../../../model/host.ts';
 import { mustRun } from '../../../model/must-run.ts';
@@ -17,6 +17,18 @@ export async function knownFlags(host: Reader): Promise<ReadonlySet<string>> {
   return new Set([...`${stdout}${stderr}`.matchAll(/^\s+(-[A-Za-z])\b/gm)].map(([, flag]) => flag as string));
 }
 
+/** The options of fence_xvmd that follow from lab.yaml alone. */
+const labOptions = (lab: Lab) => [...(lab.dom0Cluster === 'none' ? ['-LX'] : []), ...pathOptions(lab)];
+
+/** How lab will start fence_xvmd, for a dry run before the key exists. */
+export const foreseenStart = (lab: Lab): readonly Change[] => [
+  described(`if fence_xvmd does not know -I: ip route replace ${lab.fencing.address}, to the card of the guests`),
+  described('if fence_xvmd runs with other options: killall fence_xvmd'),
+  command(['fence_xvmd', ...labOptions(lab)], {
+    why: `also with -I ${lab.network.bridge} and -U xen:///, if fence_xvmd knows these options`,
+  }),
+];
+
 /**
  * The command that starts fence_xvmd for this lab. It names the URI of Xen, because the default since 2008 is that of QEMU.
  * @param foreground options that keep fence_xvmd in the foreground, for a test
@@ -26,8 +38,7 @@ export async function daemonArgv(host: Reader, lab: Lab, ...foreground: readonly
   return [
     'fence_xvmd',
     ...foreground,
-    ...(lab.dom0Cluster === 'none' ? ['-LX'] : []),
-    ...pathOptions(lab),
+    ...labOptions(lab),
     ...(flags.has('-I') ? ['-I', lab.network.bridge] : []),
     ...(flags.has('-U') ? ['-U', 'xen:///'] : []),
   ];

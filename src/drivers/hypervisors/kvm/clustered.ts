@@ -1,7 +1,7 @@
-import { command, file, textOf } from '../../../model/change.ts';
+import { command, described, file, textOf } from '../../../model/change.ts';
 import type { Reader } from '../../../model/host.ts';
 import { mark, owned } from '../../../steps/marks.ts';
-import { cibFile, missingConfiguration, readCib } from '../../clusters/pacemaker/cib.ts';
+import { cibFile, configure, missingConfiguration, readCib } from '../../clusters/pacemaker/cib.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
 import type { GuestsCluster } from '../libvirt/driver.ts';
 import { stepIds } from '../../../../recipes/ids.ts';
@@ -24,6 +24,10 @@ const cluster: GuestsCluster = {
       ...missingConfiguration(cib, wanted),
     ];
   },
+  foreseen: (guest) => [
+    described(`write ${xmlPath(guest)}: the domain file of ${guest.name}, with the mark of the lab`),
+    configure(guestResource(guest, guest.host)),
+  ],
 };
 const plain = kvmWith({ cluster });
 

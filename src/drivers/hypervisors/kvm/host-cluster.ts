@@ -8,7 +8,14 @@ import { withoutMarked } from '../../../steps/marks.ts';
 import { ownFile, withoutOwnFile } from '../../../steps/own-file.ts';
 import { service } from '../../../steps/service.ts';
 import { type NamedHow, requirement, type Slot, step } from '../../../steps/step.ts';
-import { cibFile, configuration, missingConfiguration, primitive, readCib } from '../../clusters/pacemaker/cib.ts';
+import {
+  cibFile,
+  configuration,
+  configure,
+  missingConfiguration,
+  primitive,
+  readCib,
+} from '../../clusters/pacemaker/cib.ts';
 import { corosyncConf } from '../../clusters/pacemaker/corosync-conf.ts';
 import { allOnline } from '../../clusters/pacemaker/crm-mon.ts';
 import { stepIds } from '../../../../recipes/ids.ts';
@@ -43,8 +50,9 @@ export function hostClusterSteps(lab: Lab): HostClusterSteps {
     manager: startedOnHost('pacemaker'),
     online: (slot) => allOnline(slot, lab.hosts, `${slot.on}#`),
     fencing: (slot) =>
-      step({ ...slot, title: 'Configure the fencing of the hosts' }, async ({ host }) =>
-        missingConfiguration(await readCib(host, stepIds.hostsOnline), hostFencing(lab)),
+      step(
+        { ...slot, title: 'Configure the fencing of the hosts', foreseen: [configure(hostFencing(lab))] },
+        async ({ host }) => missingConfiguration(await readCib(host, stepIds.hostsOnline), hostFencing(lab)),
       ),
   };
 }

@@ -30,6 +30,8 @@ export interface GuestsCluster {
   argv(verb: 'start' | 'shutdown', guest: Pick<Guest, 'name'>): Argv;
   /** The changes that make the cluster run the guest with this libvirt XML. Empty if it already does. */
   missing(host: Reader, lab: Lab, guest: Guest, xml: string): Promise<readonly Change[]>;
+  /** What `missing` will return for a new guest, for a dry run while the cluster is off. */
+  foreseen(guest: Guest): readonly Change[];
 }
 
 /** How lab uses every host with libvirt. */
@@ -163,7 +165,7 @@ export function libvirtDriver(libvirt: Libvirt, { freeMemory, refuseUnknown, clu
     define(slot, lab, guest) {
       const { name } = guest;
       const title = cluster ? `Let the cluster of the hosts run ${name}` : `Define ${name} in libvirt`;
-      return step({ ...slot, title }, async ({ host }) => {
+      return step({ ...slot, title, foreseen: cluster?.foreseen(guest) }, async ({ host }) => {
         const [changes] = await Promise.all([missingDefinition(host, lab, guest), refuseHalfRestored(host, lab)]);
         return changes;
       });
