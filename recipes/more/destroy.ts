@@ -171,13 +171,15 @@ async function unusedDirectories(
   paths.sort((a, b) => b.length - a.length);
   // A killed run may have left directories with temporary names.
   const unfinishedPaths = paths.map((path) => unfinished(path, lab.name));
-  const [marked, names, leftovers, earlierChanges] = await Promise.all([
+  const [marked, names, leftovers] = await Promise.all([
     filterAsync(paths, async (path) => (await markOn(host, path, 'directory')) !== undefined),
     Promise.all(paths.map((path) => host.list(path))),
     filterAsync(unfinishedPaths, (path) => host.stat(path)),
-    flatMapAsync(earlier, (one) => one.check(readers)),
   ]);
   const removable = new Set<string>();
+  const hasFiles = (path: string, n: number) => names[n]?.some((name) => !marked.includes(`${path}/${name}`));
+  const hasFilesLeft = paths.some((path, n) => marked.includes(path) && hasFiles(path, n));
+  const earlierChanges = hasFilesLeft ? await flatMapAsync(earlier, (one) => one.check(readers)) : [];
   const removedFiles = new Set(earlierChanges.flatMap(removedBy));
   const goes = (path: string) => removable.has(path) || removedFiles.has(path);
   // A directory also counts as empty if lab removes everything in it. The paths are sorted, so its subdirectories came before.

@@ -26,7 +26,7 @@ export class Recipe {
     return how ? [this.add(how({ id, on, after }))] : [];
   }
 
-  /** As `addOn`, for each of these guests or hosts. The id `9.cman` becomes `9.cman-molly` on molly. */
+  /** As `addOn`, for each of these guests or hosts. Each id ends with the name of its machine: `-molly`. */
   addOnEach<N extends Node>(
     machines: readonly { readonly name: HostName }[],
     id: StepId,

@@ -12,7 +12,7 @@ export type Placed = Slot & Pick<Step, 'title'>;
 /** How a driver does a step. The recipe calls it with the slot of the step. */
 export type How<N extends Node = Step> = (slot: Slot) => N;
 
-/** A step whose id contains a name that differs between drivers, such as `cman` in `9.cman-molly`. */
+/** A step whose id contains a name that differs between drivers, such as the name of the service that it starts. */
 export interface NamedHow {
   readonly name: string;
   readonly how: How;

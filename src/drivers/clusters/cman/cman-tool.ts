@@ -15,7 +15,7 @@ export async function cmanView(guest: Reader): Promise<ClusterView | undefined> 
   if (status?.get('Membership state') !== 'Cluster-Member') return undefined;
   // The columns are Node, Sts, Inc, Joined and Name. The status M means member. Node 0 is the quorum disk.
   const rows = nodes.stdout.split('\n').map((line) => line.trim().split(/\s+/));
-  const online = rows.filter(([id, sts]) => sts === 'M' && id !== '0').map((row) => row.at(-1) ?? '');
+  const online = rows.filter(([nodeId, sts]) => sts === 'M' && nodeId !== '0').map((row) => row.at(-1) ?? '');
   const quorate = !(status.get('Quorum') ?? 'blocked').includes('blocked');
   // With cman, each member can fence: fenced(8) runs on all of them.
   return { quorate, online, fencing: { xvm: online.join(' and ') } };

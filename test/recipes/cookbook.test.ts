@@ -1,0 +1,83 @@
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { recipes } from '../../recipes/index.ts';
+import { readLab } from '../../src/drivers/read-lab.ts';
+import { sayChange } from '../../src/model/change.ts';
+import { scratch } from '../cli/process.ts';
+import { seedSimulated } from '../simulator/host/index.ts';
+import { openWorld } from '../simulator/red-hat/world.ts';
+import { course } from '../simulator/trees.ts';
+
+/* Somebody who has only the cookbook searches recipes/ for one of its commands, and finds the step. */
+
+const files = readdirSync('recipes', { encoding: 'utf8', recursive: true }).filter((name) => name.endsWith('.ts'));
+const recipeTexts = files.map((name) => readFileSync(`recipes/${name}`, 'utf8'));
+
+/** A recipe has one paragraph for each step: its comment, and the lines that add it. */
+const paragraphs = recipeTexts.flatMap((text) => text.split('\n\n'));
+
+/** What the reader searches for, the id as the recipe writes it, and what the dry run of that step shows. */
+const cookbook: readonly (readonly [words: string, id: string, shown: string])[] = [
+  ['you must create a cluster of one', '7.configuration', 'write /etc/cluster/cluster.conf'],
+  ['dd if=/dev/urandom of=/etc/cluster/fence_xvm.key bs=4k count=1', '1.key', 'dd if=/dev/urandom'],
+  ['mkdir /guests', '2.directory', 'mkdir -p /guests'],
+  ['dd if=/dev/zero of=/guests/default.img bs=1M count=10240', '2.default', 'of=/guests/default.img'],
+  ['dd if=/dev/zero of=/guests/quorum.dsk bs=1M count=10', '2.', 'of=/guests/quorum.dsk'],
+  ['dd if=/dev/zero of=/guests/shared.dsk bs=1M count=10240', '2.', 'of=/guests/shared.dsk'],
+  ['virt-install', '3.install', 'virt-install --paravirt'],
+  ['cp /guests/default.img /guests/molly.img', '4.clone', '/guests/default.img /guests/molly.img'],
+  ['cp /etc/xen/Default /etc/xen/molly', '4.domain-file', 'write /etc/xen/molly'],
+  ['uuidgen', '4.domain-file', 'write /etc/xen/molly'],
+  ['xm create', '6.boot', 'xm create /etc/xen/molly'],
+  ['/etc/sysconfig/network-scripts/ifcfg-eth0', '5.disk', 'ifcfg-eth0'],
+  ['Install the cluster packages', '9.packages', ''],
+  ['turned off at boot', '5.disk', 'turn off at boot'],
+  ['chkconfig', '5.disk', 'turn off at boot'],
+  ['Be sure to use fence_xvm as the agent', '9.configuration', 'write /etc/cluster/cluster.conf'],
+  ['Copy /etc/cluster/fence_xvm.key', '5.disk', '/etc/cluster/fence_xvm.key'],
+  ['/etc/init.d/cman start', '7.service', 'service cman start'],
+  ['killall fence_xvmd', '8.', 'killall fence_xvmd'],
+  ['fence_xvmd -fdddd', '8.', 'fence_xvmd -fdddd'],
+  ['fence_xvm -H frederick -ddd -o null', '8.', 'fence_xvm -H frederick -ddd -o null'],
+  ['Restart fence_xvmd in the background', '7.listening', 'fence_xvmd'],
+  ['Start the cluster software in the Xen guests', '9.', 'service cman start'],
+  ['make a GFS file system on /dev/xvdc', '10.file-system', 'mkfs.gfs2'],
+  ['mkfs', '10.file-system', 'mkfs.gfs2'],
+  ['mount it from both nodes', '10.mounted', 'service gfs2 start'],
+];
+
+test.each(cookbook)('"%s" stands in recipes/, beside the step %s', (words, id) => {
+  const beside = paragraphs.filter((paragraph) => paragraph.includes(words));
+
+  expect(beside.some((paragraph) => paragraph.includes(`'${id}`) || paragraph.includes(`\`${id}`))).toBe(true);
+});
+
+test('in the cookbook’s lab, each of these steps does what the cookbook says', async () => {
+  const lab = readLab(readFileSync('examples/document.yaml', 'utf8'), 'document.yaml');
+  const directory = scratch();
+  await seedSimulated(directory, { era: 'red-hat', hostname: 'ayanami' });
+
+  const { steps } = await course(openWorld(directory, 40, lab).hosts, recipes(lab), { dry: true });
+
+  const isShown = (id: string, shown: string) =>
+    steps.some((step) => step.id.startsWith(id) && step.changes.map(sayChange).join('\n').includes(shown));
+  expect(cookbook.filter(([, id, shown]) => !isShown(id, shown))).toEqual([]);
+});
+
+/** Lines such as `//   $ service cman start  src/…/init-service.ts`. A word in capitals stands for any value. */
+const commandLines = recipeTexts.flatMap((text) => text.match(/(?<=\/\/ +\$ ).*/g) ?? []);
+
+test.each([...new Set(commandLines)])('the command is one jump away: %s', (line) => {
+  const words = line.split(/[ =]+/);
+  const source = readFileSync(words.pop() ?? '', 'utf8');
+  const code = source.replaceAll(/^\s*(\/\/|\/?\*).*/gm, '').replaceAll('fenceXvm(', 'fence_xvm ');
+
+  expect(words.filter((word) => !/^[A-Z]{2,}$/.test(word) && !code.includes(word))).toEqual([]);
+});
+
+test('the files that the comments of the recipes name exist', () => {
+  const named = recipeTexts.flatMap((text) => text.match(/(?<=[ (])src\/[\w/.-]+\w/g) ?? []);
+
+  expect(commandLines.length).toBeGreaterThan(20);
+  expect(named.filter((path) => !existsSync(path))).toEqual([]);
+});

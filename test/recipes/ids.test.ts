@@ -1,0 +1,53 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { chapterIds, endOfFaults, stepIds } from '../../recipes/ids.ts';
+import { recipes } from '../../recipes/index.ts';
+import { readLab } from '../../src/drivers/read-lab.ts';
+
+/** The ways in which code or a comment can name a chapter by its number. */
+const numbered = [
+  // The id of a step: '9.online', `7.${name}`.
+  /['"`](10|\d)\.([a-z]|\$\{)/,
+  /--only (10|\d)\b/,
+  /\b([Cc]hapters?|[Ss]teps?) (10|\d)\b/,
+  // The id of a chapter, as an argument or in a list: chaptersAgain('…', '7'), chapters: ['6'].
+  /(chapters\w*|placesOn|Recipe)(\(|: \[| = \[)[^)]*?(?<!\w)'(10|\d)'/,
+  /\b(id|chapter)(:| [!=]==) '(10|\d)'/,
+];
+
+const numbersIn = (text: string) => numbered.flatMap((pattern) => pattern.exec(text)?.[0] ?? []);
+
+test.each([
+  "step({ id: '9.online' })",
+  'new NotYet(`4.domain-file-${name}`)',
+  "command: 'lab up --only 6'",
+  "chaptersAgain(\n  'make a key',\n  '1',\n)",
+  "chapters: ['6']",
+  "placesOn('6', on)",
+  "id === '8'",
+  '// Chapter 10 adds the journals.',
+])('the test notices %j', (text) => {
+  expect(numbersIn(text)).not.toEqual([]);
+});
+
+test('no file outside recipes/ knows a chapter by its number', () => {
+  const files = readdirSync('src', { encoding: 'utf8', recursive: true })
+    .filter((name) => name.endsWith('.ts'))
+    .filter((name) => !name.startsWith('cli/'));
+
+  const found = files.flatMap((name) =>
+    numbersIn(readFileSync(`src/${name}`, 'utf8')).map((text) => `${name}: ${text}`),
+  );
+
+  expect(found).toEqual([]);
+});
+
+test('each name in recipes/ids.ts stands for a chapter or a step that exists', () => {
+  const text = 'hypervisor: kvm\nguests: {molly: {}, frederick: {}}';
+  const chapters = recipes({ ...readLab(text, 'lab.yaml'), hostCluster: 'pacemaker' });
+
+  const named = [endOfFaults, ...Object.values(stepIds).map((id) => (typeof id === 'string' ? id : id('molly')))];
+
+  expect(chapters.map(({ id }) => id)).toEqual(expect.arrayContaining(Object.values(chapterIds)));
+  expect(chapters.flatMap(({ nodes }) => nodes.map(({ id }) => id))).toEqual(expect.arrayContaining(named));
+});
