@@ -60,6 +60,12 @@ module.exports = {
       to: { path: 'node_modules/inquirer/' },
     },
     {
+      name: 'code for the browser takes only types from outside',
+      severity: 'error',
+      from: { path: '^src/report/browser/' },
+      to: { pathNot: '^src/report/browser/', dependencyTypesNot: ['type-only'] },
+    },
+    {
       name: 'no circles',
       severity: 'error',
       from: {},
@@ -68,8 +74,7 @@ module.exports = {
     {
       name: 'nothing dead',
       severity: 'error',
-      // A browser runs draw.js. page.ts reads it as a text.
-      from: { orphan: true, path: '^(src|recipes)/', pathNot: '^src/report/draw\\.js$' },
+      from: { orphan: true, path: '^(src|recipes)/' },
       to: {},
     },
   ],

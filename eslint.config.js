@@ -54,12 +54,15 @@ export default ts.config(
     rules: { 'no-restricted-syntax': ['error', xenHost] },
   },
   {
-    // It runs in a browser.
-    files: ['src/report/draw.js'],
-    languageOptions: {
-      globals: Object.fromEntries(
-        ['document', 'history', 'location', 'onresize', 'setInterval'].map((name) => [name, 'writable']),
-      ),
+    files: ['src/report/browser/**'],
+    rules: {
+      'no-restricted-properties': [
+        'error',
+        ...['innerHTML', 'outerHTML', 'insertAdjacentHTML'].map((property) => ({
+          property,
+          message: 'Texts may come from guests: make elements one by one (elements.ts).',
+        })),
+      ],
     },
   },
   {

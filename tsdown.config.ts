@@ -4,6 +4,7 @@ import { relative } from 'node:path';
 import { defineConfig, type UserConfig } from 'tsdown';
 import { sourceIn, sourcesFile } from './src/cli/build.ts';
 import { licences } from './tools/licences.ts';
+import { pageFilesRead, pageImports } from './tools/page-imports.ts';
 import { scriptImports, scriptsRead } from './tools/script-imports.ts';
 
 const common = {
@@ -12,11 +13,8 @@ const common = {
   target: 'node20.19',
   fixedExtension: false,
   logLevel: 'warn',
-  plugins: [scriptImports, licences],
+  plugins: [scriptImports, pageImports, licences],
 } satisfies UserConfig;
-
-/** The files of the picture of a test (src/report/page.ts). */
-const copied = ['src/report/page.html', 'src/report/draw.js'];
 
 /** The commit of this clone, for `lab --version`. Empty without git, and in a copy of the sources. */
 function commit(): string {
@@ -27,12 +25,14 @@ function commit(): string {
 
 /** Writes the list of the sources, so that lab can tell when its build is old. package-lock.json stands for the libraries. */
 function listSources(modules: readonly string[]): void {
-  const own = [...modules, ...scriptsRead].filter((id) => existsSync(id)).map((id) => relative('', id));
+  const own = [...modules, ...scriptsRead, ...pageFilesRead]
+    .filter((id) => existsSync(id))
+    .map((id) => relative('', id));
   const paths = [
     'package-lock.json',
     'tsdown.config.ts',
     'tools/script-imports.ts',
-    ...copied,
+    'tools/page-imports.ts',
     ...own.filter((path) => !path.includes('node_modules/')),
   ];
   writeFileSync(sourcesFile, JSON.stringify([...new Set(paths)].map((path) => sourceIn('.', path))));
@@ -48,7 +48,6 @@ export default defineConfig([
     dts: false,
     inlineOnly: false,
     define: { BUILT_COMMIT: JSON.stringify(commit()) },
-    copy: copied,
     hooks: {
       'build:done': ({ chunks }) =>
         listSources(chunks.flatMap((chunk) => (chunk.type === 'chunk' ? chunk.moduleIds : []))),

@@ -1,5 +1,6 @@
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
+import { pageImports } from './tools/page-imports.ts';
 import { scriptImports } from './tools/script-imports.ts';
 
 /** The slow files. They start first, so that the workers end at about the same time. */
@@ -19,8 +20,8 @@ const tags = [
   { name: 'system', description: 'needs root with all privileges, or a program that a minimal Debian lacks' },
 ];
 
-/** Each project needs these, because the code of lab imports scripts. */
-const plugins = [scriptImports];
+/** Each project needs these, because the code of lab imports scripts and the page of a report. */
+const plugins = [scriptImports, pageImports];
 
 const real = {
   globalSetup: 'test/real/setup.ts',

@@ -1,9 +1,8 @@
 import { hash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import { clean, elapsed } from '../model/text.ts';
+import script from './browser/main.ts?bundle';
+import template from './browser/page.html?text';
 import type { TestData } from './data.ts';
-
-const fileHere = (name: string) => readFileSync(new URL(name, import.meta.url), 'utf8');
 
 /** Escapes a text for HTML. */
 export const escaped = (text: string) => clean(text).replace(/[&<>"]/g, (one) => `&#${one.charCodeAt(0)};`);
@@ -18,11 +17,10 @@ export function verdictIn({ name, passed, isLive, wrong, ms }: Summary): string 
 }
 
 /**
- * Draws a test as one HTML file, which needs no network. The texts in `data` may come from guests. So the browser runs only the script with the right
- * digest, and loads nothing.
+ * Draws a test as one HTML file, which needs no network. The texts in `data` may come from guests. So the browser runs
+ * only the script with the right digest, and loads nothing.
  */
 export function page(data: TestData): string {
-  const script = fileHere('draw.js');
   const { wrong, command, began, seed, versions, labFile } = data;
   const facts = [new Date(began).toUTCString(), ...(seed === undefined ? [] : [`seed ${seed}`]), ...versions]
     .map(escaped)
@@ -41,5 +39,5 @@ export function page(data: TestData): string {
     SCRIPTS: `<script type="application/json" id="data">${JSON.stringify(data).replaceAll('<', '\\u003c')}</script>
 <script>${script}</script>`,
   };
-  return fileHere('page.html').replace(/\b[A-Z]+\b/g, (word) => parts[word] ?? word);
+  return template.replace(/\b[A-Z]+\b/g, (word) => parts[word] ?? word);
 }

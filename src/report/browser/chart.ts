@@ -1,0 +1,55 @@
+import type { TestData } from '../data.ts';
+import { palette } from './colours.ts';
+import { findElement, svgElement } from './elements.ts';
+import { drawActions } from './parts/actions.ts';
+import { drawAxis } from './parts/axis.ts';
+import { drawClients } from './parts/clients.ts';
+import { drawGuests } from './parts/guests.ts';
+import type { ChartPart } from './parts/part.ts';
+import { drawResources } from './parts/resources.ts';
+import { type TimeRange, TimeScale } from './time-scale.ts';
+
+/** The parts of the chart, from top to bottom. */
+const parts: readonly ChartPart[] = [drawAxis, drawActions, drawGuests, drawResources, drawClients];
+
+/** Where the cursor and the selection begin, below the texts of the axis. */
+const marksTop = 14;
+
+/** The picture of a test. */
+export class Chart {
+  readonly element = findElement('#chart', SVGSVGElement);
+  scale: TimeScale;
+  readonly #data: TestData;
+  readonly #drawing = findElement('#drawing', SVGGElement);
+  readonly #marks = findElement('#marks', SVGGElement);
+
+  constructor(data: TestData, range: TimeRange) {
+    this.#data = data;
+    this.scale = new TimeScale(range, this.element.clientWidth);
+  }
+
+  /** Draws this time, as wide as the window is now. */
+  show(range: TimeRange): void {
+    this.scale = new TimeScale(range, this.element.clientWidth);
+    this.#drawing.replaceChildren();
+    this.#marks.replaceChildren();
+    let top = 0;
+    for (const part of parts) {
+      const { shapes, height } = part(this.#data, this.scale, top);
+      for (const shape of shapes) this.#drawing.append(shape);
+      top += height;
+    }
+    this.element.setAttribute('height', String(top + 4));
+  }
+
+  /** Draws the cursor at a time. While the user drags, also shades the time between `dragBegan` and the cursor. */
+  mark(at: number, dragBegan = at): void {
+    const x = this.scale.x(at);
+    const began = this.scale.x(dragBegan);
+    const selection = { x: Math.min(x, began), y: marksTop, width: Math.abs(x - began), height: '100%' };
+    this.#marks.replaceChildren(
+      svgElement('rect', { ...selection, fill: palette.chosen, opacity: 0.15 }),
+      svgElement('line', { x1: x, x2: x, y1: marksTop, y2: '100%', stroke: palette.text }),
+    );
+  }
+}

@@ -1,0 +1,20 @@
+import { svgText } from '../elements.ts';
+import type { ChartPart } from './part.ts';
+
+const stepsInSeconds = [0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1200, 3600];
+const mostTicks = 14;
+
+/** The times above the chart. */
+export const drawAxis: ChartPart = (_data, scale, top) => {
+  const stepMs = 1000 * (stepsInSeconds.find((seconds) => scale.ms / (1000 * seconds) < mostTicks) ?? 7200);
+  const shapes = [];
+  for (let at = Math.ceil(scale.range.from / stepMs) * stepMs; at <= scale.range.to; at += stepMs) {
+    shapes.push(svgText(scale.x(at), top + 10, sayTick(at, stepMs), { class: 'soft', 'text-anchor': 'middle' }));
+  }
+  return { shapes, height: 18 };
+};
+
+function sayTick(at: number, stepMs: number): string {
+  if (stepMs < 1000) return `${(at / 1000).toFixed(1)} s`;
+  return stepMs < 60_000 ? `${at / 1000} s` : `${at / 60_000} min`;
+}

@@ -1,0 +1,63 @@
+import type { Lane } from '../../lanes.ts';
+import { colourOfGuest, palette } from '../colours.ts';
+import { type SvgAttributes, svgText } from '../elements.ts';
+import type { TimeScale } from '../time-scale.ts';
+import { type ChartPart, partHeading, timeBar } from './part.ts';
+
+const rowHeight = 14;
+
+/** A time in which a resource had one state on one guest. */
+type Stay = Lane['spans'][number] & { readonly guest: string; readonly resource: string };
+
+interface Row {
+  readonly resource: string;
+  readonly stays: Stay[];
+}
+
+/** A resource gets one row, or several if it runs on several guests at once. The colour tells the guest. */
+export const drawResources: ChartPart = ({ lanes, guests }, scale, top) => {
+  const rows = rowsOf(lanes);
+  if (rows.length === 0) return { shapes: [], height: 0 };
+  const shapes = rows.flatMap(({ resource, stays }, n) => {
+    const y = top + 16 + n * rowHeight;
+    const name = rows[n - 1]?.resource === resource ? [] : [svgText(8, y + 9, resource)];
+    return [...name, ...stays.flatMap((stay) => drawStay(stay, colourOfGuest(stay.guest, guests), scale, y))];
+  });
+  return { shapes: [partHeading('resources', top), ...shapes], height: rows.length * rowHeight + 22 };
+};
+
+/** Puts each lane of a resource into the first row of that resource in which it covers nothing. */
+function rowsOf(lanes: readonly Lane[]): readonly Row[] {
+  const rows: Row[] = [];
+  for (const { resource, guest, spans } of lanes) {
+    if (resource === undefined) continue;
+    // Each guest has a fencing resource. These rows would hide the user's resources, so they need a failure to appear.
+    if (resource.startsWith('fence-') && !spans.some(({ state }) => state === 'failed')) continue;
+    const stays = spans.map((span) => ({ ...span, guest, resource }));
+    const isFree = (row: Row) => row.stays.every((a) => stays.every((b) => a.to <= b.from || b.to <= a.from));
+    const free = rows.find((row) => row.resource === resource && isFree(row));
+    if (free) free.stays.push(...stays);
+    else rows.push({ resource, stays });
+  }
+  return rows;
+}
+
+/** Whether an operation runs: starting, stopping, promoting or demoting. */
+const isBusy = ({ state }: Stay) => state.endsWith('ing');
+
+function drawStay(stay: Stay, colour: string, scale: TimeScale, y: number): SVGElement[] {
+  const { resource, guest, state } = stay;
+  const bar = timeBar(scale, stay, `${resource} on ${guest}: ${state}`, { y, height: 11, ...lookOf(stay, colour) });
+  const text = state === 'promoted' || state === 'failed' ? `${guest}: ${state}` : guest;
+  const x = scale.x(stay.from);
+  const hasRoom = scale.x(stay.to) - x > text.length * 6.5 + 8;
+  if (isBusy(stay) || !hasRoom) return bar;
+  return [...bar, svgText(x + 4, y + 9, text, state === 'started' ? {} : { fill: '#fff' })];
+}
+
+function lookOf(stay: Stay, colour: string): SvgAttributes {
+  if (stay.state === 'failed') return { fill: palette.bad };
+  // page.html has the pattern.
+  if (isBusy(stay)) return { fill: 'url(#busy)', stroke: colour, 'stroke-width': 0.6 };
+  return { fill: colour, opacity: stay.state === 'promoted' ? 1 : 0.4 };
+}

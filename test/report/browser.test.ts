@@ -1,0 +1,274 @@
+import { existsSync, writeFileSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import type { Browser, Page } from 'playwright-core';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import type { TestData } from '../../src/report/data.ts';
+import { page as htmlOf } from '../../src/report/page.ts';
+import { scratch } from '../cli/process.ts';
+import { failover } from './failover.ts';
+
+let browser: Browser;
+
+async function launchChromium(): Promise<Browser> {
+  const paths = (process.env.PATH ?? '').split(delimiter).map((directory) => join(directory, 'chromium'));
+  const executablePath = paths.find((path) => existsSync(path));
+  if (!executablePath) throw new Error('these tests need the package chromium');
+  const { chromium } = await import('playwright-core');
+  // No name resolves, so that Chromium cannot call its maker.
+  return chromium.launch({ executablePath, args: ['--host-resolver-rules=MAP * ~NOTFOUND', '--disable-quic'] });
+}
+
+interface Opened {
+  readonly page: Page;
+  readonly file: string;
+  /** The errors and warnings of the browser so far. If any is left at the end of a test, the test fails. */
+  readonly complaints: string[];
+}
+
+/** Opens the report of a test as a user does, from a file. The clock of the page stands at the end of the test. */
+async function open(data: TestData, { hash = '', html = htmlOf(data) } = {}): Promise<Opened> {
+  const file = join(scratch(), 'report.html');
+  writeFileSync(file, html);
+  const url = pathToFileURL(file).href;
+  const page = await browser.newPage({ viewport: { width: 1300, height: 900 } });
+  const complaints: string[] = [];
+  page.on('console', (message) => complaints.push(message.text()));
+  page.on('pageerror', (error) => complaints.push(error.message));
+  page.on('request', (request) => request.url().startsWith(url) || complaints.push(`loads ${request.url()}`));
+  onTestFinished(async () => {
+    await page.close();
+    expect(complaints).toEqual([]);
+  });
+  const end = Date.parse(data.began) + data.ms;
+  await page.clock.install({ time: end - 3_600_000 });
+  await page.clock.pauseAt(end);
+  await page.goto(url + hash);
+  return { page, file, complaints };
+}
+
+const chartTexts = (page: Page) => page.locator('#chart text').allTextContents();
+const barTitles = (page: Page) => page.locator('#chart rect title').allTextContents();
+const logTexts = (page: Page) => page.locator('#log span').allTextContents();
+const shownRange = (page: Page) => page.locator('#range').textContent();
+
+async function boxOf(page: Page, selector: string, hasText?: string | RegExp) {
+  const box = await page.locator(selector, { hasText }).boundingBox();
+  if (!box) throw new Error(`the page does not show ${selector} with ${String(hasText)}`);
+  return box;
+}
+
+/** Where the axis shows a second, in pixels of the window. */
+async function xOf(page: Page, second: number): Promise<number> {
+  const { x, width } = await boxOf(page, '#chart text[text-anchor=middle]', new RegExp(`^${second} s$`));
+  return x + width / 2;
+}
+
+async function moveTo(page: Page, second: number): Promise<void> {
+  await page.mouse.move(await xOf(page, second), (await boxOf(page, '#chart')).y + 60);
+}
+
+async function drag(page: Page, fromSecond: number, toSecond: number): Promise<void> {
+  await moveTo(page, fromSecond);
+  await page.mouse.down();
+  await moveTo(page, toSecond);
+  await page.mouse.up();
+}
+
+describe('report.html in Chromium', { tags: 'system' }, () => {
+  beforeAll(async () => {
+    browser = await launchChromium();
+    return () => browser.close();
+  }, 60_000);
+
+  test('the chart shows what the test did, the guests, the resources and the clients', async () => {
+    const { page } = await open(failover);
+
+    expect(await chartTexts(page)).toEqual(
+      expect.arrayContaining([
+        'lab fault power molly',
+        'fenced',
+        'frederick: promoted',
+        'no answer',
+        '1 write is lost',
+      ]),
+    );
+    expect(await barTitles(page)).toEqual(
+      expect.arrayContaining(['molly: lost, 10.0 s – 15.0 s', 'db on frederick: promoting, 15.0 s – 20.0 s']),
+    );
+    expect(await page.locator('#chart .wrong-writes').count()).toBe(1);
+  });
+
+  test('a bar lies below its times on the axis, also after the window got another width', async () => {
+    const { page } = await open(failover);
+    const expectBarAtItsTimes = async () => {
+      const { x, width } = await boxOf(page, '#chart rect', 'molly: fenced');
+      expect(Math.abs(x - (await xOf(page, 15)))).toBeLessThan(2);
+      expect(Math.abs(x + width - (await xOf(page, 25)))).toBeLessThan(2);
+    };
+    await expectBarAtItsTimes();
+
+    await page.setViewportSize({ width: 800, height: 900 });
+
+    await expect.poll(() => xOf(page, 40), { timeout: 30_000 }).toBeLessThan(800);
+    await expectBarAtItsTimes();
+  });
+
+  test('instances that run at the same time get a row each, and a resource that moves keeps its row', async () => {
+    const { page } = await open(failover);
+    const rowOf = async (title: string) => (await boxOf(page, '#chart rect', title)).y;
+
+    expect(await rowOf('db on molly: promoted')).not.toBe(await rowOf('db on frederick: promoted'));
+    expect(await rowOf('web on molly: started')).toBe(await rowOf('web on frederick: started'));
+  });
+
+  test('a fencing resource appears only if it failed', async () => {
+    const { page } = await open(failover);
+
+    expect((await chartTexts(page)).filter((text) => text.startsWith('fence-'))).toEqual(['fence-frederick']);
+  });
+
+  test('answers have the colour of their guest, and a slower answer lies higher', async () => {
+    const { page } = await open(failover);
+    const answersOf = async (guest: string) => {
+      const colour = await page.locator('#chart rect', { hasText: `${guest}: in the cluster, 0` }).getAttribute('fill');
+      return boxOf(page, `#chart .answers[stroke="${String(colour)}"]`);
+    };
+
+    const fast = await answersOf('molly');
+    const slow = await answersOf('frederick');
+
+    expect(fast.x).toBeLessThan(slow.x);
+    expect(slow.y + slow.height).toBeLessThan(fast.y);
+  });
+
+  test.each([
+    [10, 20],
+    [20, 10],
+  ])('a drag from %i s to %i s chooses this time, and a double click shows all again', async (from, to) => {
+    const { page } = await open(failover);
+
+    await drag(page, from, to);
+
+    const [begin = NaN, end = NaN] = new URL(page.url()).hash.slice(1).split('-').map(Number);
+    expect([Math.round(begin / 1000), Math.round(end / 1000)]).toEqual([10, 20]);
+    expect(await logTexts(page)).toEqual(['corosync: A processor failed', 'pacemaker-fenced: molly was fenced']);
+    expect((await barTitles(page)).join()).not.toContain('booting');
+
+    await page.locator('#chart').dblclick();
+
+    expect(await shownRange(page)).toBe('0.00 s – 40.0 s');
+    expect(new URL(page.url()).hash).toBe('');
+  });
+
+  test('a click chooses no time', async () => {
+    const { page } = await open(failover);
+
+    await drag(page, 10, 10);
+
+    expect(await shownRange(page)).toBe('0.00 s – 40.0 s');
+  });
+
+  test.each([
+    ['#11000-16000', '11.0 s – 16.0 s'],
+    ['#30000-99999999999999', '30.0 s – 40.0 s'],
+    ['#5000-5000', '0.00 s – 40.0 s'],
+    ['#nonsense', '0.00 s – 40.0 s'],
+  ])('the address %s shows %s', async (hash, range) => {
+    const { page } = await open(failover, { hash });
+
+    expect(await shownRange(page)).toBe(range);
+  });
+
+  test('the log marks the line at the time of the mouse', async () => {
+    const { page } = await open(failover);
+
+    await moveTo(page, 15);
+
+    expect(await page.locator('#log .now span').allTextContents()).toEqual(['pacemaker-fenced: molly was fenced']);
+  });
+
+  test('the search finds texts and guests in any case, and boot messages only on request', async () => {
+    const { page } = await open(failover);
+
+    await page.getByRole('searchbox').fill('FENCED');
+    expect(await logTexts(page)).toEqual(['pacemaker-fenced: molly was fenced']);
+
+    await page.getByRole('searchbox').fill('molly kernel');
+    expect(await logTexts(page)).toEqual(['kernel: Linux version 6.1']);
+
+    await page.getByLabel('without boot messages').uncheck();
+    expect(await logTexts(page)).toEqual(['kernel: Linux version 6.1', 'kernel: ACPI: bus type PCI registered']);
+  });
+
+  test.each([
+    ['an ended test shows its first lines', undefined, 'line 0'],
+    ['a running watch shows its last lines', true, 'line 500'],
+  ] as const)('of a long log, %s, and says that there are more', async (_, isLive, first) => {
+    const log = Array.from({ length: 1500 }, (_, at) => ({ at, from: 'molly', text: `line ${at}` }));
+    const { page } = await open({ ...failover, log, isLive });
+
+    const shown = await logTexts(page);
+
+    expect([shown[0], shown.length]).toEqual([first, 1000]);
+    expect(await page.locator('#log').textContent()).toContain('These are only 1000 lines');
+  });
+
+  test('the page of a running watch loads itself again, but not while somebody searches', async () => {
+    const { page, file } = await open({ ...failover, isLive: true });
+    writeFileSync(file, htmlOf({ ...failover, isLive: true, ms: 50_000 }));
+
+    await page.getByRole('searchbox').fill('fenced');
+    await page.clock.runFor(10_000);
+    expect(await page.getByRole('searchbox').inputValue()).toBe('fenced');
+
+    await page.getByRole('searchbox').clear();
+    await Promise.all([page.waitForEvent('load'), page.clock.runFor(2000)]);
+    expect(await shownRange(page)).toBe('0.00 s – 50.0 s');
+  });
+
+  test('a test that recorded nothing has a page without errors', async () => {
+    const { page } = await open({ ...failover, ms: 0, lanes: [], did: [], log: [], clients: undefined });
+
+    expect(await chartTexts(page)).toEqual(['0.0 s', 'what the test did', 'guests']);
+  });
+
+  test.each([
+    '</script><script>console.log(1)</script>',
+    '"><img src=x onerror=console.log(1)>',
+    '</title></text><image href="x"/>',
+    "<!--<script> &lt; $& $' SCRIPTS",
+  ])('a text of a guest stays a text: %s', async (text) => {
+    const entries = [{ at: 1000, from: text, text }];
+    const spans = [{ from: 0, to: 40_000, state: 'started' } as const];
+    const { page } = await open({
+      ...failover,
+      name: text,
+      wrong: [text, text],
+      command: text,
+      versions: [text],
+      labFile: text,
+      guests: [text],
+      lanes: [{ guest: text, resource: text, spans }],
+      did: entries,
+      log: entries,
+      clients: { requests: [], troubles: [{ from: 0, to: 1000, says: text }] },
+    });
+
+    expect(await page.title()).toBe(`${text} failed after 40.0 s: ${text}`);
+    expect(await logTexts(page)).toEqual([text]);
+    // The action, the resource, its guest and the trouble.
+    expect((await chartTexts(page)).filter((shown) => shown === text)).toHaveLength(4);
+    expect(await page.locator('img, image').count()).toBe(0);
+    expect(await page.locator('script').count()).toBe(2);
+  });
+
+  test('the browser refuses a script that lab did not write', async () => {
+    const html = htmlOf(failover).replace('</body>', '<script>document.title = "taken"</script></body>');
+
+    const { page, complaints } = await open(failover, { html });
+
+    expect(await page.title()).not.toBe('taken');
+    expect(complaints.splice(0)).toEqual([expect.stringContaining('Content Security Policy')]);
+  });
+});
