@@ -10,7 +10,7 @@ const inclusion = /^\. (\.\.?\/\S+)$/;
 /** The path of each script that has been read, for the list of the sources of a build. */
 export const scriptsRead = new Set<string>();
 
-/** The lines of a script without comments and empty lines. The lines of an included file replace the line that names it. */
+/** The lines of a script without comments and empty lines. An included file replaces the line that names it. */
 function codeOf(path: string): readonly string[] {
   scriptsRead.add(path);
   const lines = readFileSync(path, 'utf8').split('\n');

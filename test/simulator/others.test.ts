@@ -264,7 +264,7 @@ describe('a file of ours', () => {
   const at7 = recipes(lab).filter(({ id }) => id === '7');
   const configuration = at7.map((chapter) => ({ ...chapter, nodes: chapter.nodes.slice(0, 1) }));
 
-  test('of another lab.yaml is written again; one that was edited by hand is asked about, and a copy stays', async () => {
+  test('of another lab.yaml is written again; an edited one is asked about, and a copy stays', async () => {
     const world = await worldOf(lab);
     const stock = conf(world);
     expect((await course(world.hosts, configuration)).failed).toEqual([]);
