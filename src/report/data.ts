@@ -92,7 +92,9 @@ export function dataOf(
   const first = eventsAtBegin(guests, atBegin);
   const events = [...first.map((event) => ({ at: 0, ...event })), ...eventsIn(log, first, eventIn)];
   return {
-    ...{ ...test, ...recorded, ms },
+    ...test,
+    ...recorded,
+    ms,
     began: new Date(began).toISOString(),
     lanes: lanesOf(guests, events, ms),
     did: sorted(did),

@@ -6,8 +6,13 @@ import { withoutSecrets } from '../../src/report/without-secrets.ts';
 import { eventIn } from '../../src/drivers/clusters/pacemaker/events.ts';
 
 const ended: Ended = {
-  ...{ passed: true, wrong: [], command: 'lab test moves.sh', seed: 1 },
-  ...{ began: 1_000_000, ms: 9000, output: [{ at: 1_000_500, text: 'moving' }] },
+  passed: true,
+  wrong: [],
+  command: 'lab test moves.sh',
+  seed: 1,
+  began: 1_000_000,
+  ms: 9000,
+  output: [{ at: 1_000_500, text: 'moving' }],
 };
 const recorded = { name: 'moves', guests: ['molly', 'frederick'], versions: [], labFile: '', calls: [] };
 
@@ -22,7 +27,9 @@ const shown = ({ guest, resource, spans }: Lane) =>
 
 test('the lanes show where a resource ran, and in which role, also before the first line of the log', () => {
   const atBegin = {
-    ...{ quorate: true, online: ['molly', 'frederick'], fencing: {} },
+    quorate: true,
+    online: ['molly', 'frederick'],
+    fencing: {},
     runs: new Map([['tally', ['molly', 'frederick']]]),
     promoted: new Map([['tally', ['molly']]]),
   };

@@ -7,20 +7,19 @@ import { newReport, writeIndex } from '../../src/report/reports.ts';
 import { scratch } from '../cli/process.ts';
 
 const data: TestData = {
-  ...{
-    name: 'moves',
-    passed: false,
-    wrong: ['no answer for 9 s', 'two instances'],
-    command: 'lab test moves.sh --seed 7',
-  },
-  ...{
-    began: '2026-12-22T11:00:00.000Z',
-    ms: 31_000,
-    seed: 7,
-    versions: ['lab 0.1.0'],
-    labFile: 'guests: {molly: {}}',
-  },
-  ...{ guests: ['molly'], lanes: [], did: [], log: [] },
+  name: 'moves',
+  passed: false,
+  wrong: ['no answer for 9 s', 'two instances'],
+  command: 'lab test moves.sh --seed 7',
+  began: '2026-12-22T11:00:00.000Z',
+  ms: 31_000,
+  seed: 7,
+  versions: ['lab 0.1.0'],
+  labFile: 'guests: {molly: {}}',
+  guests: ['molly'],
+  lanes: [],
+  did: [],
+  log: [],
 };
 
 test('a report begins with the verdict, in words, and with the command that repeats the run', () => {
