@@ -1,5 +1,5 @@
 import { filterAsync } from '../model/at-once.ts';
-import { command, textOf } from '../model/change.ts';
+import { command, described, textOf } from '../model/change.ts';
 import { NotYet } from '../model/errors.ts';
 import type { Node, Step } from '../model/step.ts';
 import { type Lab, type LabOnHost, linkPrefix } from '../lab/lab.ts';
@@ -58,7 +58,8 @@ export function probeFound(slot: Slot, lab: Lab, written: Node): Step {
 
 /** Attaches the network cards that lead to other hosts to the bridge of the lab, so that the guests have one network. */
 export function linksAttached(placed: Placed, { network: { bridge } }: Lab): Step {
-  return step(placed, async ({ host }) => {
+  const foreseen = [described(`for each card that leads to another host: ip link set dev CARD master ${bridge} up`)];
+  return step({ ...placed, foreseen }, async ({ host }) => {
     const links = ((await host.list('/sys/class/net')) ?? []).filter((card) => card.startsWith(linkPrefix));
     const detached = await filterAsync(links, async (card) => {
       const path = `/sys/class/net/${card}`;

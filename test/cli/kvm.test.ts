@@ -52,6 +52,16 @@ test('with several hosts, the dry run prepares each of them', async () => {
   expect(hosts).toEqual(['host1', 'host2', 'host3']);
 });
 
+test('the dry run shows the changes on a further host that does not exist yet', async () => {
+  const run = await lab(['up', '--dry-run', '--json', '--host', 'sandbox', '--hosts', '2'], { cwd: scratch() });
+
+  const changing = lines(run.stdout).filter(({ event, changes }) => event === 'step' && changes.length > 0);
+
+  expect(changing.map(({ id }) => id)).toEqual(
+    expect.arrayContaining(['sandbox.link-host2', '0.bridge@host2', '5.disk-frederick', '6.define-frederick']),
+  );
+});
+
 test('no guest can have the address of a further host', async () => {
   const cwd = scratch();
   writeFileSync(join(cwd, 'lab.yaml'), 'hypervisor: kvm\nguests: {a: {address: 192.168.77.2}}\n');

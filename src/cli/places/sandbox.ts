@@ -202,5 +202,8 @@ export function newBox(lab: Lab, hasKvm: boolean): Foresight {
       stderr: '',
     }),
   };
-  return (name) => (name === lab.firstHost.name ? { host: () => box as Host } : undefined);
+  const boxes = { host: (name: HostName) => ({ ...box, name }) as Host };
+  // With 256 guests on 16 hosts, the changes of all hosts would fill 166,000 lines, and take twice the time.
+  const shown = lab.guests.length > 32 ? [lab.firstHost] : lab.hosts;
+  return (name) => (shown.some((host) => host.name === name) ? boxes : undefined);
 }

@@ -1,5 +1,5 @@
 import { type Lab, type LabHost, linkPrefix } from '../../lab/lab.ts';
-import { type Change, command, file, wait } from '../../model/change.ts';
+import { type Change, command, described, file, wait } from '../../model/change.ts';
 import { NotYet } from '../../model/errors.ts';
 import { type Argv, sayHost } from '../../model/host.ts';
 import { sh } from '../../model/sh.ts';
@@ -76,7 +76,12 @@ export function boxesMade(
  * Before the box is online, it gets the routes that keep it away from the machine and from private addresses (routes.ts).
  */
 export function connected(placed: Placed, box: Box, lab: Lab): Step {
-  return step({ ...placed, settle: { timeoutMs: 30_000, hint: `read its log: ${box.network}` } }, async (readers) => {
+  const settle = { timeoutMs: 30_000, hint: `read its log: ${box.network}` };
+  const foreseen = [
+    described('in the box, add routes that keep the guests away from its machine and from private addresses'),
+    described('start slirp4netns, which connects the box'),
+  ];
+  return step({ ...placed, settle, foreseen }, async (readers) => {
     const { leader, exists, ip } = await cardIn(readers, box, 'tap0');
     const [found, wanted] = await Promise.all([routesIn(readers.on(box.name)), closingRoutes(readers.host, lab)]);
     const why = `keep the guests away from ${sayHost(box.machine.name)}, and from the networks that lab.yaml does not open`;
@@ -94,7 +99,8 @@ export function connected(placed: Placed, box: Box, lab: Lab): Step {
 
 /** Opens the way to the DNS servers, the mirror and the proxy of the guests. This comes after `connected`, because the routes need its card. */
 export function serversOpened(placed: Placed, box: Box, lab: Lab): Step {
-  return step(placed, async (readers) => {
+  const foreseen = [described('in the box, add routes to the DNS servers, the mirror and the proxy of the guests')];
+  return step({ ...placed, foreseen }, async (readers) => {
     const { ip } = await cardIn(readers, box, 'tap0');
     const { opening } = await routesIn(readers.on(box.name));
     const wanted = await openingRoutes(readers.host, lab, opening);
@@ -107,7 +113,8 @@ export function serversOpened(placed: Placed, box: Box, lab: Lab): Step {
  * minutes, until the kernel has closed all connections of the ended box. So the step first removes a card whose partner is missing.
  */
 export function linked(placed: Placed, first: Box, other: Box): Step {
-  return step(placed, async (readers) => {
+  const foreseen = [described(`add a pair of network cards (veth) between ${first.name} and ${other.name}`)];
+  return step({ ...placed, foreseen }, async (readers) => {
     const cardTo = (from: Box, to: Box) => cardIn(readers, from, `${linkPrefix}${to.name}`);
     const [one, two] = await Promise.all([cardTo(first, other), cardTo(other, first)]);
     if (one.exists && two.exists) return [];

@@ -1,13 +1,13 @@
 import { dirname, join } from 'node:path';
 import { addressOfMadeHost, type Lab, onHost } from '../../lab/lab.ts';
-import { command, file, textOf, wait } from '../../model/change.ts';
+import { command, described, file, textOf, wait } from '../../model/change.ts';
 import { NotYet } from '../../model/errors.ts';
 import type { Reader } from '../../model/host.ts';
 import type { Node, Step } from '../../model/step.ts';
 import { filesOnGuestDisk } from '../../steps/guest-disk.ts';
 import type { GuestFile } from '../../steps/guest-files.ts';
 import { sshKeyPair } from '../../steps/keys.ts';
-import { placesOn, step } from '../../steps/step.ts';
+import { type Placed, placesOn, step } from '../../steps/step.ts';
 import { whyNoKvm } from '../../facts/kvm-works.ts';
 import { refuseHalfRestored } from '../../facts/unfinished-restore.ts';
 import { type BoxPaths, boxPaths } from '../box/paths.ts';
@@ -26,6 +26,9 @@ async function isOff(host: Reader, outer: Lab): Promise<boolean> {
   return true;
 }
 
+/** Tells what a step will do, because a dry run cannot read a box that does not run yet. */
+const foreseeing = (placed: Placed, says: string) => ({ ...placed, foreseen: [described(says)] });
+
 /**
  * The steps in the box that boot Xen with its dom0.
  * @param lab the lab whose host is dom0
@@ -34,18 +37,22 @@ async function isOff(host: Reader, outer: Lab): Promise<boolean> {
 export function dom0Steps(lab: Lab, outer: Lab, after: readonly Node[]): readonly Step[] {
   const place = placesOn('sandbox', outer.firstHost.name);
   const guest = outer.guests[0]!;
-  const key = sshKeyPair(place('dom0-key', 'Make the ssh key of dom0', after), {
+  const keyPlaced = foreseeing(place('dom0-key', 'Make the ssh key of dom0', after), `make ${dom0Key} with ssh-keygen`);
+  const key = sshKeyPair(keyPlaced, {
     path: dom0Key,
     comment: 'dom0',
     type: 'ed25519',
   });
-  const knownHosts = step(place('dom0-known-hosts', 'Trust the host key of dom0', [key]), async ({ host }) => {
+  const trust = place('dom0-known-hosts', 'Trust the host key of dom0', [key]);
+  const knownHosts = step(foreseeing(trust, `write ${dom0KnownHosts}`), async ({ host }) => {
     const [ownKey, found] = await Promise.all([host.readFile(`${dom0Key}.pub`), host.readFile(dom0KnownHosts)]);
     if (ownKey === undefined) throw new NotYet(key.id);
     const wanted = `${dom0Address} ${textOf(ownKey)}`;
     return textOf(found) === wanted ? [] : [file(dom0KnownHosts, 0o644, wanted)];
   });
-  const files = filesOnGuestDisk(place('dom0-files', 'Write the files of dom0 into its disk', [key]), {
+  const write = place('dom0-files', 'Write the files of dom0 into its disk', [key]);
+  const paths = filesOf(lab).map(({ path }) => path);
+  const files = filesOnGuestDisk(foreseeing(write, `write into ${guest.disk}: ${paths.join(', ')}`), {
     guest: 'dom0',
     image: guest.disk,
     // The disk counts as its own original. So lab does not take files without a mark for edited ones, and replaces them.
@@ -62,7 +69,7 @@ export function dom0Steps(lab: Lab, outer: Lab, after: readonly Node[]): readonl
     return lines.slice(-count);
   };
   const boot: Step = {
-    ...place('dom0', 'Boot dom0', [knownHosts, files]),
+    ...foreseeing(place('dom0', 'Boot dom0', [knownHosts, files]), 'start the machine of dom0 with virsh create'),
     provides: 'dom0',
     settle: {
       timeoutMs: 300_000,
