@@ -90,7 +90,9 @@ function addStart(recipe: Recipe, lab: LabOfNodes, how: StartSteps, after: reado
   return recipe.addOnEach(lab.guests, `9.${manager.name}`, ready, manager.how);
 }
 
-/** Pacemaker gets its fencing while it runs. cman has none of these steps, because cluster.conf contains its fencing. */
+/**
+ * Pacemaker gets its fencing while it runs. cman has none of these steps, because cluster.conf contains its fencing.
+ */
 function addFencing(recipe: Recipe, lab: LabOfNodes, how: StartSteps, after: readonly Node[]): void {
   const first = firstGuest(lab).name;
 

@@ -7,7 +7,9 @@ import type { NamedHow } from '../../src/steps/step.ts';
 /** A guest of lab.yaml, or a former guest. */
 type AnyGuest = Pick<Guest, 'name' | 'host' | 'cluster'>;
 
-/** Stops the cluster software on those of these guests that run. Otherwise the others would fence a guest that leaves. */
+/**
+ * Stops the cluster software on those of these guests that run. Otherwise the others would fence a guest that leaves.
+ */
 export function clusterStopped(lab: Lab, guests: readonly AnyGuest[], after: readonly Node[]): readonly Step[] {
   const { hypervisor, cluster } = driversFor(lab);
   const nodes = guests.filter((guest) => guest.cluster);

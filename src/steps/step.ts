@@ -20,7 +20,9 @@ export interface NamedHow {
 
 export const step = (work: Omit<Step, 'check'>, check: Step['check']): Step => ({ ...work, check });
 
-/** Returns a function that places steps on a host: in the chapter `sandbox`, `place('run', …)` has the id `sandbox.run`. */
+/**
+ * Returns a function that places steps on a host: in the chapter `sandbox`, `place('run', …)` has the id `sandbox.run`.
+ */
 export const placesOn =
   (chapter: string, on: HostName) =>
   (name: string, title: string, after: readonly Node[]): Placed => ({ id: `${chapter}.${name}`, title, on, after });

@@ -24,7 +24,7 @@ import { usersResources } from '../../recipes/more/users-resources.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'labtest-'));
 const lab = nodesOnly(readLab('guests: { a: {}, b: {} }\nstorage: none', 'lab.yaml'));
-const { cluster, fencing } = driversFor(lab);
+const { cluster } = driversFor(lab);
 const machines: ChildProcess[] = [];
 const hosts = new Map<string, ShellHost>();
 const host = (name: string) => hosts.get(name) as ShellHost;

@@ -47,8 +47,10 @@ export function fileSystemMade(slot: Slot, lab: Lab, { table, disk }: Storage, r
 const journalSize = 32;
 
 /**
- * Adds missing journals, because each guest needs one to mount the file system. gfs2_jadd(8) works only while it is mounted.
- * @param unmounted what the step does while the guest has not mounted the disk. After `skip`, a later step adds the journals
+ * Adds missing journals, because each guest needs one to mount the file system. gfs2_jadd(8) works only while it is
+ * mounted.
+ * @param unmounted what the step does while the guest has not mounted the disk. After `skip`, a later step adds the
+ * journals
  */
 export function journalsFor(
   slot: Slot,

@@ -32,8 +32,8 @@ function wantedConf(lab: Lab) {
 }
 
 /**
- * Writes cluster.conf on a guest, and keeps settings that people added. lab does not run ccs_config_validate, because that program refuses
- * settings with which cman starts.
+ * Writes cluster.conf on a guest, and keeps settings that people added. lab does not run ccs_config_validate, because
+ * that program refuses settings with which cman starts.
  */
 export function clusterConfOn(slot: Slot, lab: Lab): Step {
   const { configVersion = 1 } = lab.cluster;

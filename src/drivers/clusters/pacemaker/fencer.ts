@@ -26,13 +26,13 @@ export async function fencerIsLost(guest: Reader): Promise<boolean> {
 export const restart = command(['systemctl', 'restart', 'pacemaker'], { timeoutMs: 600_000 });
 
 /**
- * Restarts pacemaker on a guest whose fencer has no configuration. Checks only nodes that are online, because their fencers have already
- * read the configuration or given up.
+ * Restarts pacemaker on a guest whose fencer has no configuration. Checks only nodes that are online, because their
+ * fencers have already read the configuration or given up.
  */
 export function fencerKnows(slot: Slot): Step {
   const { on } = slot;
-  // On a busy guest, the restarted fencer may give up too. Then only another restart helps, so there are many repeats. Each restart waits
-  // until the node is online, because the guest is then less busy.
+  // On a busy guest, the restarted fencer may give up too. Then only another restart helps, so there are many repeats.
+  // Each restart waits until the node is online, because the guest is then less busy.
   const hint = `look at: lab ssh ${on} -- journalctl -b -t pacemaker-fenced`;
   const settle = { timeoutMs: 180_000, repeats: 20, hint };
   const title = `Check that ${on}’s fencer has its configuration`;

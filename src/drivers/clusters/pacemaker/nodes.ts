@@ -6,16 +6,16 @@ import { type Slot, step } from '../../../steps/step.ts';
 import { nodeNamesIn, readCib } from './cib.ts';
 
 /**
- * Makes a running corosync read its new list of nodes. `corosync-cfgtool -R` reloads corosync.conf on all members (corosync 3.1). So
- * usually only the step on the first node has something to do.
+ * Makes a running corosync read its new list of nodes. `corosync-cfgtool -R` reloads corosync.conf on all members
+ * (corosync 3.1). So usually only the step on the first node has something to do.
  */
 export function nodesTold(slot: Slot, lab: Lab): Step {
   const wanted = new Set(lab.guests.map(({ name }) => name));
   const title = `Update the list of nodes in ${slot.on}’s corosync`;
   const settle = { timeoutMs: 30_000, hint: `look at: lab ssh ${slot.on} -- journalctl -u corosync` };
   return step({ ...slot, title, settle }, async ({ host }) => {
-    // The command prints lines such as `nodelist.node.0.name (str) = molly`. It fails if corosync is off. corosync then reads the list
-    // when it starts.
+    // The command prints lines such as `nodelist.node.0.name (str) = molly`. It fails if corosync is off. corosync then
+    // reads the list when it starts.
     const { code, stdout } = await host.read(['corosync-cmapctl', 'nodelist.node.']);
     const running = new Set([...stdout.matchAll(/\.name \(str\) = (.*)$/gm)].map(([, name]) => name));
     return code !== 0 || isDeepStrictEqual(running, wanted) ? [] : [command(['corosync-cfgtool', '-R'])];

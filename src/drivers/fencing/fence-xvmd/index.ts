@@ -117,7 +117,9 @@ function cmanStarted(slot: Slot, lab: LabOnHost): Step {
   });
 }
 
-/** Checks that this version of fence_xvmd runs without a cluster (`-LX`), and that no cluster of dom0 runs it already. */
+/**
+ * Checks that this version of fence_xvmd runs without a cluster (`-LX`), and that no cluster of dom0 runs it already.
+ */
 function canRunAlone(slot: Slot): Step {
   return requirement({ ...slot, title: 'See that fence_xvmd can do without a cluster' }, async ({ host }) => {
     const [flags, found] = await Promise.all([knownFlags(host), runningDaemon(host)]);
