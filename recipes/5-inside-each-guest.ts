@@ -42,7 +42,7 @@ export function insideEachGuest(lab: Lab, after: readonly Node[]): Chapter {
   // "Copy /etc/cluster/fence_xvm.key from the host (domain-0) to the guest domains in /etc/cluster."
   // "make sure they are turned off at boot for now"
   // lab renames the links in /etc/rc.d as `chkconfig cman off` would (src/steps/guest-files.ts).
-  //   $ debugfs  src/steps/guest-disk.ts
+  //   $ debugfs  src/steps/copy-into-image.sh
   const filesOf = guestFiles(lab);
   for (const guest of lab.guests) {
     const slot = { id: `5.disk-${guest.name}`, on: hostOfDisks(lab, guest), after: [...made, ...copies] };
