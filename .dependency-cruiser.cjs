@@ -11,10 +11,15 @@ const rooms = {
   'src/drivers': ['src/model', 'src/formats', 'src/lab', 'src/facts', 'src/steps', 'src/checks'],
   'src/doctor': ['src/model', 'src/formats', 'src/lab', 'src/steps', 'src/checks', 'src/drivers'],
   'src/faults': ['src/model', 'src/lab', 'src/drivers', 'src/sandbox'],
-  'src/fence-trials': ['src/model', 'src/lab', 'src/drivers', 'src/faults'],
   'src/sandbox': ['src/model', 'src/formats', 'src/lab', 'src/facts', 'src/steps', 'src/engine', 'src/hosts'],
   recipes: ['src/model', 'src/formats', 'src/lab', 'src/facts', 'src/steps', 'src/checks', 'src/drivers', 'src/faults'],
+  'src/report': ['src/model', 'src/formats', 'src/drivers'],
 };
+// A run may also start and stop the hosts of a sandbox.
+rooms['recipes/runs'] = [...rooms.recipes, 'recipes', 'src/sandbox'];
+// The three floors on top. Each imports all that stands below it. Nothing imports src/cli.
+rooms['src/api'] = Object.keys(rooms);
+rooms['src/experiment'] = Object.keys(rooms);
 
 const inside = (room) => `^${room}/`;
 
@@ -26,13 +31,19 @@ module.exports = {
     ...Object.entries(rooms).map(([room, allowed]) => ({
       name: `${room} imports only what stands below it`,
       severity: 'error',
-      from: { path: inside(room) },
+      from: { path: inside(room), ...(room === 'recipes' && { pathNot: inside('recipes/runs') }) },
       to: { path: '^(src|recipes|test)/', pathNot: [forAll, ...[room, ...allowed].map(inside)] },
     })),
     {
-      name: 'no zx in what users run',
+      name: 'the library does not import the command line',
       severity: 'error',
-      from: { path: '^(src|recipes)/' },
+      from: { path: '^src/index\\.ts$' },
+      to: { path: inside('src/cli') },
+    },
+    {
+      name: 'zx only for the shell of a guest',
+      severity: 'error',
+      from: { path: '^(src|recipes)/', pathNot: '^src/api/guest-shell\\.ts$' },
       to: { path: 'node_modules/zx/' },
     },
     {
@@ -54,10 +65,10 @@ module.exports = {
       to: { path: 'node_modules/listr2/' },
     },
     {
-      name: 'inquirer only in the questions',
+      name: 'commander and inquirer only in the command line',
       severity: 'error',
       from: { pathNot: '^src/cli/' },
-      to: { path: 'node_modules/inquirer/' },
+      to: { path: 'node_modules/(commander|inquirer)/' },
     },
     {
       name: 'code for the browser takes only types from outside',

@@ -49,6 +49,21 @@ export default ts.config(
     rules: { 'lab/no-program-in-string': 'error' },
   },
   {
+    files: ['src/**', 'recipes/**'],
+    ignores: ['src/cli/**'],
+    rules: {
+      'no-restricted-properties': [
+        'error',
+        ...['stdin', 'stdout', 'stderr', 'exit', 'exitCode', 'on', 'umask', 'chdir'].map((property) => ({
+          object: 'process',
+          property,
+          message:
+            'Only src/cli prints, asks, exits and changes the process. Emit an event, or throw (api/session.ts).',
+        })),
+      ],
+    },
+  },
+  {
     files: ['src/drivers/**'],
     ignores: ['src/drivers/hypervisors/xen*', 'src/drivers/hypervisors/xen-*/**'],
     rules: { 'no-restricted-syntax': ['error', xenHost] },

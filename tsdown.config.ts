@@ -43,7 +43,7 @@ export default defineConfig([
   // `ansi-styles` and `overrides` in package.json are there so that dist contains each library once.
   {
     ...common,
-    entry: { lab: 'src/cli/lab.ts', simulator: 'test/simulator/host/index.ts' },
+    entry: { lab: 'src/cli/lab.ts', index: 'src/index.ts', simulator: 'test/simulator/host/index.ts' },
     external: ['#simulator'],
     dts: false,
     inlineOnly: false,
@@ -53,6 +53,6 @@ export default defineConfig([
         listSources(chunks.flatMap((chunk) => (chunk.type === 'chunk' ? chunk.moduleIds : []))),
     },
   },
-  // What tests import, with its types.
-  { ...common, entry: ['src/index.ts'], dts: true, clean: false },
+  // The types of the library.
+  { ...common, entry: ['src/index.ts'], dts: { emitDtsOnly: true }, clean: false },
 ]);

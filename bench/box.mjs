@@ -41,24 +41,24 @@ export async function box({ directory, runs, from }) {
   });
 }
 
-/** Gives `work` a new lab, and removes it afterwards. @param options further options of `lab up` */
+/** Gives `work` a new lab, and removes it afterwards. `options` are further options of `lab up`, and `program` is its lab.js. */
 export async function inBox(
   directory,
   cache,
   work,
-  { guests = ['molly', 'frederick'], hypervisor = 'kvm', options = [] } = {},
+  { guests = ['molly', 'frederick'], hypervisor = 'kvm', options = [], program = lab } = {},
 ) {
   const home = mkdtempSync(join(directory, 'lab-'));
   const file = join(home, 'lab.yaml');
   const names = guests.map((guest) => `${guest}: {}`).join(', ');
   writeFileSync(file, `name: bench\nhost: sandbox\nhypervisor: ${hypervisor}\nguests: { ${names} }\n`);
   const env = { ...process.env, XDG_CACHE_HOME: cache, XDG_STATE_HOME: join(home, 'state') };
-  const run = (...args) => timed([...args, '--file', file], env);
+  const run = (...args) => timed([program, ...args, '--file', file], { env, cwd: home });
   const up = async () => {
     let fencing;
     const seconds = await timed(
-      ['up', '--yes', '--json', ...options, '--file', file],
-      env,
+      [program, 'up', '--yes', '--json', ...options, '--file', file],
+      { env, cwd: home },
       ({ chapter, verdict }, now) => {
         if (chapter === '8' && verdict === 'change') fencing = now;
       },
@@ -74,12 +74,12 @@ export async function inBox(
 }
 
 /** @param onStep gets each step of `--json`, and the seconds since the start @returns how many seconds `lab` took @throws if it fails */
-async function timed(args, env, onStep) {
+async function timed(args, where, onStep) {
   const began = performance.now();
   const now = () => (performance.now() - began) / 1000;
-  const child = spawn('node', [lab, ...args], { env, stdio: ['ignore', 'pipe', 'inherit'] });
+  const child = spawn('node', args, { ...where, stdio: ['ignore', 'pipe', 'inherit'] });
   const code = new Promise((resolve) => child.on('close', resolve));
   for await (const line of createInterface(child.stdout)) if (onStep) onStep(JSON.parse(line), now());
-  if ((await code) !== 0) throw new Error(`lab ${args.join(' ')} ended with ${await code}`);
+  if ((await code) !== 0) throw new Error(`${args.join(' ')} ended with ${await code}`);
   return now();
 }

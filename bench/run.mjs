@@ -1,4 +1,5 @@
 import { argv } from 'zx';
+import { before } from './before.mjs';
 import { box } from './box.mjs';
 import { containers } from './containers.mjs';
 import { hosts } from './hosts.mjs';
@@ -19,7 +20,11 @@ const help = `npm run build && npm run bench [NAME…] [-- OPTIONS]
              takes as long
   containers the life of a lab whose guests are containers; also with 16 and 32 guests;
              takes a quarter of an hour
+  before     this build against that of another clone (--clone): start-up, plan, the life of a lab,
+             and the time between two faults of lab fault random; takes ten minutes
 
+  --clone=DIR     before: the other clone, with its dist/
+  --hypervisor=kvm  before: what runs the guests; default: container
   --runs=7        how often each command runs
   --guests=2,16   noop: how many guests the labs have
   --from=nothing  box: build the images in each run, not only in the first
@@ -29,15 +34,24 @@ Commands that are compared run in turn, because the speed of a machine changes.
 Compare ratios, not seconds.
 `;
 
-const benches = { 'start-up': startUp, noop, plan, box, hosts, containers };
+const benches = { 'start-up': startUp, noop, plan, box, hosts, containers, before };
 
-const { _: positionals, runs = 7, guests = '2,16', from, json, help: wantsHelp } = argv;
+const {
+  _: positionals,
+  runs = 7,
+  guests = '2,16',
+  from,
+  clone,
+  hypervisor = 'container',
+  json,
+  help: wantsHelp,
+} = argv;
 const names = positionals.length > 0 ? positionals : ['start-up', 'noop'];
 
 if (wantsHelp || names.some((name) => !Object.hasOwn(benches, name))) {
   console.log(help);
 } else {
-  const options = { runs, guests: String(guests).split(',').map(Number), from };
+  const options = { runs, guests: String(guests).split(',').map(Number), from, clone, hypervisor };
   const rows = await inScratch(async (directory) => {
     const all = [];
     for (const name of names) all.push(...(await benches[name]({ ...options, directory })));

@@ -31,8 +31,8 @@ test('each chapter of the cookbook has a file in recipes/', () => {
 
 const chapterFiles = readdirSync('recipes').filter((name) => /^\d/.test(name));
 
-test('beside the chapters, recipes/ has only its table of contents, its ids and the folder more', () => {
-  expect(readdirSync('recipes').filter((name) => !chapterFiles.includes(name))).toEqual(['ids.ts', 'index.ts', 'more']);
+test('beside the chapters, recipes/ has only its table of contents, its ids and the folders more and runs', () => {
+  expect(readdirSync('recipes').filter((name) => !chapterFiles.includes(name))).toEqual(['ids.ts', 'index.ts', 'more', 'runs']);
 });
 
 test.each(['examples/lab.yaml', 'examples/document.yaml'])(

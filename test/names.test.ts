@@ -5,9 +5,6 @@ import { expect, test } from 'vitest';
 /** Each file of a command exports `command`. */
 const isCommand = (file: string, name: string) => name === 'command' && file.startsWith('src/cli/commands/');
 
-/** Temporary: these names still have a second meaning in src/cli or src/report/data.ts. */
-const notYetRenamed = ['Journal', 'Chapter', 'Ended'];
-
 /** The names that a statement gives to things and exports. A re-export counts only if it gives a new name. */
 function namesOf(statement: ts.Statement): string[] {
   if (ts.isExportDeclaration(statement)) {
@@ -46,7 +43,7 @@ test('no name is exported with two meanings', () => {
 
   const doubles = doubleNames(Object.fromEntries(files.map((file) => [file, readFileSync(file, 'utf8')])));
 
-  expect(Object.entries(doubles).filter(([name]) => !notYetRenamed.includes(name))).toEqual([]);
+  expect(doubles).toEqual({});
 });
 
 test.each([

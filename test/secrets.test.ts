@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { recipes } from '../recipes/index.ts';
 import { observerOf } from '../src/cli/observer.ts';
-import { diffOf } from '../src/cli/reporters/changes.ts';
+import { diffOf } from '../src/report/changes.ts';
 import { examine } from '../src/doctor/examine.ts';
 import { readersFor } from '../src/engine/readers.ts';
 import { Journal } from '../src/engine/journal.ts';
@@ -98,7 +98,7 @@ async function overhear(lab: Lab, { directory, hosts: real }: { directory: strin
   const failed: Event[] = [];
   const log = join(directory, 'debug.log');
   vi.stubEnv('LAB_DEBUG', log);
-  const hosts = observed(overheard(real, seen), observerOf({}));
+  const hosts = observed(overheard(real, seen), observerOf(false));
   vi.unstubAllEnvs();
   const emit = (event: Event) => {
     seen.push(JSON.stringify(event));

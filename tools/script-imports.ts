@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 
 /** The name of a file that TypeScript can import as text. scripts.d.ts has the same endings. */
-const scriptName = /\.(sh|pl|py)$/;
+const scriptName = /\.(sh|bash|zsh|fish|pl|py)$/;
 
 /** A line of sh that includes another file: `. ./bind.sh`. */
 const inclusion = /^\. (\.\.?\/\S+)$/;

@@ -5,6 +5,21 @@ declare module '*.sh' {
   export default text;
 }
 
+declare module '*.bash' {
+  const text: string;
+  export default text;
+}
+
+declare module '*.zsh' {
+  const text: string;
+  export default text;
+}
+
+declare module '*.fish' {
+  const text: string;
+  export default text;
+}
+
 declare module '*.pl' {
   const text: string;
   export default text;

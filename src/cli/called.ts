@@ -25,7 +25,8 @@ export const labProgram = [process.execPath, script] as const;
 function asCalled(): string {
   const { PATH = '' } = process.env;
   if (script.includes('/node_modules/.bin/')) return 'npx lab';
-  const fromPath = PATH.split(':').map((directory) => resolve(directory, 'lab')).find(existsSync); // prettier-ignore
+  const candidates = PATH.split(':').map((directory) => resolve(directory, 'lab'));
+  const fromPath = candidates.find(existsSync);
   if (script === fromPath || !['lab', 'lab.js'].includes(basename(script))) return 'lab';
   const near = relative('', script);
   const path = near.length > script.length ? script : near;

@@ -1,8 +1,4 @@
 import { closeSync } from 'node:fs';
-import type { Hosts } from '../model/host.ts';
-
-/** The hosts to which lab has connections. `main` closes these at the end, because open connections keep the process running. */
-export const openHosts = new Set<Hosts>();
 
 /** Ctrl-C, kill(1), and a closed terminal. */
 export const endingSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;

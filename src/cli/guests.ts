@@ -6,7 +6,7 @@ import { killGroup } from '../hosts/shell.ts';
 import type { Guest } from '../lab/lab.ts';
 import type { Argv, HostName, Hosts } from '../model/host.ts';
 import { typed } from './called.ts';
-import type { Context } from './context.ts';
+import type { Context } from '../api/context.ts';
 import { onSignals } from './exit.ts';
 import { readingLine } from './reading-line.ts';
 

@@ -1,12 +1,12 @@
 import { accessSync, constants } from 'node:fs';
 import { inspect } from 'node:util';
 import { Command, CommanderError } from 'commander';
-import { LabError } from '../model/errors.ts';
+import { LabError, RunFailed } from '../model/errors.ts';
 import { typed } from './called.ts';
-import { openHosts, outputFailed } from './exit.ts';
+import { outputFailed } from './exit.ts';
 import { readingLine } from './reading-line.ts';
 import { cleanAll } from './terminal.ts';
-import { version } from './version.ts';
+import { version } from '../report/version.ts';
 
 /** All commands, in the order of `lab --help`. lab loads the file of a command only when somebody calls the command. */
 const commands: Readonly<Record<string, readonly [string, () => Promise<{ readonly command: Command }>]>> = {
@@ -68,8 +68,6 @@ export async function main(argv: readonly string[]): Promise<void> {
   process.umask(0o022);
   // lab listens for signals once for each program that it runs. Without this, Node warns if there are more than ten.
   process.setMaxListeners(0);
-  // Debian leaves the directories of mke2fs(8) and ip(8) out of the PATH of ordinary users.
-  process.env.PATH = `${process.env.PATH ?? '/usr/bin:/bin'}:/usr/sbin:/sbin`;
   // After su(1), TMPDIR may still be the directory of another user (pam_tmpdir). lab and its programs then use /tmp.
   if (process.env.TMPDIR && !isWritable(process.env.TMPDIR)) delete process.env.TMPDIR;
   for (const stream of [process.stdout, process.stderr]) {
@@ -91,11 +89,10 @@ export async function main(argv: readonly string[]): Promise<void> {
     readingLine.hide(true);
     if (error instanceof CommanderError) process.exitCode = error.exitCode === 0 ? 0 : 2;
     else if (error instanceof LabError) {
-      process.stderr.write(`lab: ${error.explain(typed)}\n`);
+      // The summary of a run has shown which steps failed.
+      if (!(error instanceof RunFailed)) process.stderr.write(`lab: ${error.explain(typed)}\n`);
       process.exitCode = error.exitCode;
     } else throw error;
-  } finally {
-    await Promise.all([...openHosts].map((hosts) => hosts.close()));
   }
 }
 

@@ -1,7 +1,6 @@
 import { openSync, writeSync } from 'node:fs';
 import type { Observer } from '../hosts/shell-host.ts';
 import { badInput } from '../model/errors.ts';
-import type { WhichLab } from './options.ts';
 import { readingLine } from './reading-line.ts';
 import { indented, tidy } from '../model/text.ts';
 
@@ -10,7 +9,7 @@ const shortened = (command: string) =>
   command.length > 300 ? `${command.slice(0, 200)} … ${command.slice(-100)}` : command;
 
 /** Shows which hosts lab is reading, and logs reads and commands for `--debug` and LAB_DEBUG. @throws BadInput */
-export function observerOf({ debug = false }: WhichLab): Observer {
+export function observerOf(debug: boolean): Observer {
   const path = process.env.LAB_DEBUG;
   const file = path ? openLog(path) : undefined;
   if (debug) readingLine.terminal = false; // Otherwise log lines would mix with the line that lab overwrites.

@@ -1,25 +1,15 @@
 import { createRequire } from 'node:module';
 import { Command, Option } from 'commander';
 import { hypervisors } from '../drivers/index.ts';
-import { quoteWord } from '../hosts/quote.ts';
 import { WHERE_EXPECTED } from '../lab/values.ts';
 import { badInput } from '../model/errors.ts';
 import { stateDirectory } from '../sandbox/machines.ts';
+import type { Session } from '../api/session.ts';
 
-/** The options that choose a lab. All commands for labs have them. */
-export interface WhichLab {
-  readonly file?: string;
-  readonly host?: string;
-  readonly hypervisor?: string;
-  /** Whether `file` and `host` come from `--cookbook`. */
-  readonly cookbook?: boolean;
-  /** How many hosts lab makes on this machine. */
-  readonly hosts?: number;
-  /** Domains and files that lab takes over, although it did not make them. */
-  readonly adopt?: readonly string[];
+/** The options that commands for labs have in common. */
+export interface LabFlags extends Pick<Session, 'file' | 'host' | 'hypervisor' | 'hosts' | 'adopt' | 'cookbook'> {
+  readonly json?: boolean;
   readonly debug?: boolean;
-  /** The environment variables of this lab, if they differ from those of lab. XDG_STATE_HOME names the directory of its files. */
-  readonly env?: NodeJS.ProcessEnv;
 }
 
 /** Gives a command with `--cookbook` the `--file` and the `--host` of the rehearsal. */
@@ -59,18 +49,8 @@ export function subcommand(parent: Command, name: string, description: string): 
   return command;
 }
 
-/** Writes values as options: `--file trixie.yaml --host local`. Leaves out those that are undefined. */
-export const asOptions = (values: Readonly<Record<string, string | number | undefined>>): readonly string[] =>
-  Object.entries(values).flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, String(value)]));
-
-/** Adds the options that choose the same lab again to a command. */
-export function resumeCommand(command: string, { file, host, hypervisor, hosts, cookbook }: WhichLab): string {
-  const options = cookbook ? ['--cookbook'] : asOptions({ file, host, hypervisor, hosts });
-  return [command, ...options.map(quoteWord)].join(' ');
-}
-
 /** Separates the two meanings of `--host`: a host of the lab (`host2`), or the place of the lab (`ssh://root@ayanami`). */
-export function splitHost<T extends WhichLab>(options: T): { readonly which: T; readonly hostName?: string } {
+export function splitHost<T extends LabFlags>(options: T): { readonly which: T; readonly hostName?: string } {
   const { host, ...rest } = options;
   if (host === undefined || ['local', 'sandbox'].includes(host) || host.includes(':')) return { which: options };
   return { which: rest as T, hostName: host };
@@ -99,3 +79,13 @@ export function time(text: string): number {
 /** An option whose value is a time, in milliseconds. @param byDefault such as `90s` */
 export const timeOption = (flags: string, description: string, byDefault: string) =>
   new Option(flags, description).argParser(time).default(time(byDefault), byDefault);
+
+/** Adds the options of the clients (`ClientOptions`). */
+export const withClientOptions = (command: Command): Command =>
+  command
+    .option(
+      '--write <program>',
+      'a client: stores its argument, a number; exit code 0: acknowledged; may print who answered',
+    )
+    .option('--read <program>', 'a client: prints all stored numbers; default of both: clients in lab.yaml')
+    .addOption(timeOption('--back-within <time>', 'how long the clients may get no answer', '60s'));

@@ -5,9 +5,6 @@ export interface Output {
   write(text: string, written?: (error?: Error | null) => void): boolean;
 }
 
-/** An output that drops everything. */
-export const nowhere: Output = { write: (_, written) => (written?.(), true) };
-
 /** Whether a terminal understands escape sequences. */
 const isSmart = ({ isTTY }: NodeJS.WriteStream) => isTTY && !['', 'dumb'].includes(process.env.TERM ?? '');
 

@@ -27,7 +27,7 @@ export function withDrivers(written: WrittenLab, hypervisor = usualHypervisor(wr
     fenceDevicesOf(written).some(({ usesQuorumDisk }) => usesQuorumDisk);
   // Containers use no disks, so they get none of the default disks. Disks with settings stay, and driverRules reports them.
   const isDefault = Object.values(written.disks).every((disk) => Object.keys(disk).length === 0);
-  const disks = hypervisorFor({ ...written, hypervisor })?.systemOf && isDefault ? {} : written.disks;
+  const disks = hypervisorFor({ ...written, hypervisor })?.isContainer && isDefault ? {} : written.disks;
   return { ...written, hypervisor, system, storage, disks, hasQuorumDisk, cluster: { ...written.cluster, stack } };
 }
 

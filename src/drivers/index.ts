@@ -111,3 +111,6 @@ export function known<T>(driver: T | undefined): T {
   if (driver === undefined) throw new Error('no driver has this name');
   return driver;
 }
+
+/** Whether the guests are containers, which share the kernel of their host. */
+export const hasContainers = (lab: Lab): boolean => driversFor(lab).hypervisor.isContainer === true;

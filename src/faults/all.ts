@@ -23,7 +23,7 @@ import { stopCluster } from './stop-cluster.ts';
 import { stopProcess } from './stop-process.ts';
 
 /** All faults, by the names that users type after `lab fault`. To add a fault, add its file and a line here. */
-export const faults: Readonly<Record<string, Fault>> = {
+export const faults = {
   move: moveResource,
   standby,
   'stop-cluster': stopCluster,
@@ -46,4 +46,4 @@ export const faults: Readonly<Record<string, Fault>> = {
   'silent-fencing': silentFencing,
   'slow-fencing': slowFencing,
   device: misbehavingDevice,
-};
+} as const satisfies Readonly<Record<string, Fault>>;

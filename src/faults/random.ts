@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { ClusterView } from '../drivers/clusters/cluster-driver.ts';
 import { activeInstances } from '../drivers/clusters/places.ts';
-import { driversFor } from '../drivers/index.ts';
+import { driversFor, hasContainers } from '../drivers/index.ts';
 import type { Lab } from '../lab/lab.ts';
 import { nodesOnly } from '../lab/nodes.ts';
 import { faults } from './all.ts';
@@ -21,7 +21,7 @@ export interface RandomFault {
 export function randomFault(lab: Lab, view: ClusterView, seed: number, n: number): RandomFault {
   const random = (what: string) => createHash('sha256').update(`${seed} ${what}`).digest().readUInt32BE();
   const pick = <T>(all: readonly T[], what: string) => all[random(`${n} ${what}`) % all.length];
-  const { cluster, hypervisor } = driversFor(lab);
+  const { cluster } = driversFor(lab);
   const ofLab = [...Object.keys(view.fencing), ...(cluster.administration?.storage ?? [])];
   const resources = [...(view.runs?.keys() ?? [])].filter((id) => !ofLab.includes(id));
   const instances = resources.flatMap((id) => activeInstances(view, id));
@@ -30,8 +30,7 @@ export function randomFault(lab: Lab, view: ClusterView, seed: number, n: number
   const possible = Object.entries(faults).filter(
     ([, fault]) =>
       fault.atRandom &&
-      // Only the driver for containers has `systemOf`.
-      !(fault.ofMachines && hypervisor.systemOf) &&
+      !(fault.ofMachines && hasContainers(lab)) &&
       !(fault.isGentle && !cluster.administration) &&
       !(takesResource(fault) && !instance),
   );

@@ -16,9 +16,15 @@ export interface Channel {
   close(): Promise<void>;
 }
 
+/**
+ * Files that lab makes must not depend on the user's umask. Debian leaves the directories of mke2fs(8) and ip(8) out of the PATH of
+ * ordinary users. lab sets both for each program, because the library must not change the process of its user.
+ */
+const inUsualEnvironment = 'umask 022; export PATH="$PATH:/usr/sbin:/sbin"; exec "$@"';
+
 /** The channel to the machine that lab runs on. */
 export const localChannel: Channel = {
-  wrap: (argv) => argv,
+  wrap: (argv) => ['sh', '-c', inUsualEnvironment, 'sh', ...argv],
   isLost: () => false,
   close: async () => {},
 };

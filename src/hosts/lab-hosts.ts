@@ -20,8 +20,6 @@ export interface Routes {
   readonly machine?: HostName;
   /** The hosts from which lab logs in to the guests. lab uses the first host that answers. Undefined: all except `machine`. */
   readonly through?: readonly HostName[];
-  /** How the hosts in `through` log in to each guest, by name of the guest. */
-  readonly guests: Pick<ReadonlyMap<HostName, Login>, 'get'>;
 }
 
 /** Connects to the machines of a lab: the one that runs lab, the hosts, and their guests. */
@@ -30,11 +28,17 @@ export class LabHosts implements Hosts {
   readonly #observe: Observer | undefined;
   readonly #hosts = new Map<HostName, ShellHost>();
   readonly #locks: Promise<Lock>[] = [];
+  #guests: ReadonlyMap<HostName, Login> = new Map();
   #closed = false;
 
   constructor(routes: Routes, observe?: Observer) {
     this.#routes = routes;
     this.#observe = observe;
+  }
+
+  /** Tells how the hosts in `through` log in to each guest, by name of the guest. */
+  setGuests(logins: ReadonlyMap<HostName, Login>): void {
+    this.#guests = logins;
   }
 
   host(name: HostName): ShellHost {
@@ -54,10 +58,10 @@ export class LabHosts implements Hosts {
     // A read may still be running after `close`. It must not open a connection, because nobody would close that.
     if (this.#closed) throw new Unreachable(name, 'lab closed the connection');
     if (name === 'local') return localChannel;
-    const { hosts, guests, machine, through = [...hosts.keys()].filter((one) => one !== machine) } = this.#routes;
+    const { hosts, machine, through = [...hosts.keys()].filter((one) => one !== machine) } = this.#routes;
     const open = hosts.get(name);
     if (open) return open(this);
-    const guest = guests.get(name);
+    const guest = this.#guests.get(name);
     if (!guest) throw new NotYet(name);
     return throughHost(await this.#firstThatAnswers(through), guest);
   }

@@ -1,6 +1,7 @@
-import { spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
+import type { Socket } from 'node:net';
 import { brief, CommandHangs, Unreachable } from '../model/errors.ts';
 import type { Argv } from '../model/host.ts';
 import type { Answer } from './scriptlets.ts';
@@ -66,6 +67,8 @@ export class Shell {
     this.#host = host;
     const child = spawn(program, rest, { stdio: 'pipe', detached: true });
     this.#child = child;
+    // During a read, its timer keeps Node running.
+    inBackground(child);
     let stderr = '';
     child.stderr.on('data', (chunk: Buffer) => (stderr = `${stderr}${chunk}`.slice(-longestStderr)));
     child.stdin.on('error', () => {}); // Ignore the error here, because the promise `#end` reports it.
@@ -157,6 +160,12 @@ export class Shell {
     this.#child.kill('SIGTERM');
     for (const stream of [this.#child.stdout, this.#child.stderr]) stream.destroy();
   }
+}
+
+/** Lets Node exit while this process still runs. The process must end when its stdin does. */
+export function inBackground(child: ChildProcess): void {
+  child.unref();
+  for (const stream of child.stdio) (stream as Socket | null)?.unref();
 }
 
 /** Ends a process that lab started, and its children on this machine. */

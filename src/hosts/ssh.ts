@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { existsSync, lstatSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import { tmpdir, userInfo } from 'node:os';
@@ -126,7 +127,7 @@ const loginTimeoutMs = 180_000;
  * @throws Unreachable, NotTrusted
  */
 async function logIn(login: Login, host: string, socket: string, mayAsk: boolean): Promise<void> {
-  const log = `${socket}.${process.pid}.log`;
+  const log = `${socket}.${randomBytes(4).toString('hex')}.log`;
   const script = mayAsk ? 'set -m; "$@" >> "$0"; exit' : 'exec "$@" >> "$0" 2>&1';
   const asking = [`BatchMode=${mayAsk ? 'no' : 'yes'}`, 'LogLevel=INFO'];
   const to = toHost(withSettings(login, ...asking, 'ControlMaster=yes', `ControlPersist=${sharedFor}`));
@@ -175,7 +176,7 @@ export function socketOf(name: string): string {
 
 /**
  * Uses the open connection of an earlier command or of the user, or logs in.
- * @param shared the name of a connection that several runs of lab share. Undefined: `close` ends the connection, and a run can have only one such
+ * @param shared the name of a connection that several runs of lab share. Undefined: `close` ends the connection
  * @param terminal Default: ssh never asks questions
  * @throws Unreachable, NotTrusted
  */
@@ -185,7 +186,7 @@ export async function openSsh(
   shared?: string,
   terminal: Terminal = (_, enter) => enter(false),
 ): Promise<Channel> {
-  const name = shared ?? `${process.pid}`;
+  const name = shared ?? randomBytes(6).toString('hex');
   const ownSocket = socketOf(name);
   const channel = (socket: string): Channel => ({
     wrap: overSocket(socket, login),

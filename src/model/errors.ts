@@ -158,6 +158,9 @@ export class CannotRead extends LabError {
 /** The host has another ssh host key than the known one. This is not Unreachable, because waiting does not help. */
 export class NotTrusted extends LabError {}
 
+/** Steps of a run have failed. The message names each of them. The events of the run have told the same. */
+export class RunFailed extends LabError {}
+
 /** Another run holds the lock of the lab. */
 export class Held extends LabError {
   override readonly exitCode = 4;

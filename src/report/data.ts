@@ -1,12 +1,17 @@
 import type { ClusterDriver, ClusterView } from '../drivers/clusters/cluster-driver.ts';
 import { clean } from '../model/text.ts';
 import { eventsAtBegin, eventsIn } from './events.ts';
-import type { Entry } from '../cli/test-run/journal.ts';
 import { type Lane, lanesOf } from './lanes.ts';
-import type { Outcome } from '../cli/test-run/program.ts';
 import { withoutSecrets } from './without-secrets.ts';
+import type { Entry } from './entry.ts';
 
-/** A request of a client (cli/clients/). */
+/** A line of output, and when it came, in milliseconds since 1970. */
+export interface Line {
+  readonly at: number;
+  readonly text: string;
+}
+
+/** A request of a client (experiment/clients/). */
 export interface Request {
   readonly is: 'write' | 'read';
   readonly from: number;
@@ -59,14 +64,17 @@ export interface TestData {
   readonly log: readonly Entry[];
 }
 
-/** What lab knows about a test only when the test has ended. */
-export interface Ended
-  extends
-    Pick<TestData, 'passed' | 'isLive' | 'wrong' | 'command' | 'seed' | 'clients'>,
-    Pick<Outcome, 'began' | 'ms' | 'output'> {}
+/** What the runner knows about an experiment. */
+export interface Played extends Pick<TestData, 'passed' | 'isLive' | 'wrong' | 'seed' | 'clients'> {
+  readonly command?: string;
+  /** What the scenario did or printed. */
+  readonly output: readonly Line[];
+}
 
-/** What lab recorded while the test ran. */
-interface Recorded extends Pick<TestData, 'name' | 'guests' | 'versions' | 'labFile'> {
+/** What lab recorded while the experiment ran. */
+interface Recorded extends Pick<TestData, 'name' | 'guests' | 'versions' | 'labFile' | 'ms'> {
+  /** In milliseconds since 1970. */
+  readonly began: number;
   /** The cluster when the test began. Undefined if no guest answered. */
   readonly atBegin?: ClusterView;
   /** The commands that the test called. */
@@ -76,8 +84,8 @@ interface Recorded extends Pick<TestData, 'name' | 'guests' | 'versions' | 'labF
 
 /** @param eventIn reads the journals (ClusterDriver). Undefined if there is no cluster */
 export function dataOf(
-  { began, output, ...test }: Ended,
-  { atBegin, calls, journals, ...recorded }: Recorded,
+  { output, command = '', ...played }: Played,
+  { began, atBegin, calls, journals, ...recorded }: Recorded,
   eventIn: ClusterDriver['eventIn'],
 ): TestData {
   const { guests } = recorded;
@@ -88,12 +96,13 @@ export function dataOf(
   const did = [...calls, ...output.map((line) => ({ ...line, from: 'test' }))];
   const log = sorted([...did, ...journals]);
   // The guests may log their last lines after the test has ended.
-  const ms = Math.max(test.ms, log.at(-1)?.at ?? 0);
+  const ms = Math.max(recorded.ms, log.at(-1)?.at ?? 0);
   const first = eventsAtBegin(guests, atBegin);
   const events = [...first.map((event) => ({ at: 0, ...event })), ...eventsIn(log, first, eventIn)];
   return {
-    ...test,
+    ...played,
     ...recorded,
+    command,
     ms,
     began: new Date(began).toISOString(),
     lanes: lanesOf(guests, events, ms),

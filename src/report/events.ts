@@ -1,5 +1,5 @@
 import type { ClusterDriver, ClusterEvent, ClusterView } from '../drivers/clusters/cluster-driver.ts';
-import type { Entry } from '../cli/test-run/journal.ts';
+import type { Entry } from './entry.ts';
 
 export interface TimedEvent extends ClusterEvent {
   /** In milliseconds, by the same clock as the lines of the log. */

@@ -1,10 +1,13 @@
 import { element } from '../formats/xml.ts';
 import { clean } from '../model/text.ts';
-import type { Outcome } from '../cli/test-run/program.ts';
 
-export interface TestResult extends Outcome {
+export interface TestResult {
   /** The name of the run (runs.ts). */
   readonly name: string;
+  /** How long the test took, in milliseconds. */
+  readonly ms: number;
+  /** Why the test failed. Undefined if it passed. */
+  readonly failure?: string;
 }
 
 /** The tests that have no result, and why. They count as errors. With `isSkipped`, the user chose to leave them out. */
@@ -19,7 +22,7 @@ const oneLine = (text: string) => clean(text).replace(/[\t\n]/g, ' ');
 
 /** The results as JUnit XML, which CI services show. */
 export function junit(results: readonly TestResult[], { names, why, isSkipped }: NotRun): string {
-  const seconds = ({ ms }: Outcome) => (ms / 1000).toFixed(3);
+  const seconds = ({ ms }: TestResult) => (ms / 1000).toFixed(3);
   const cases = results.map((result) => {
     const failure = result.failure && element('failure', { message: oneLine(result.failure) });
     return element('testcase', { classname: 'lab', name: result.name, time: seconds(result) }, [failure]);

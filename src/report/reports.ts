@@ -35,15 +35,19 @@ type Run = z.infer<typeof runSchema> & { readonly directory: string };
 /** The broken files that lab has named already. lab reads all reports after each test. */
 const named = new Set<string>();
 
-/** Reads the report in a directory. Undefined if it has no `data.json`, or a broken one, as after a power cut. */
-function runIn(reports: string, directory: string): Run | undefined {
+/**
+ * Reads the report in a directory. Undefined if it has no `data.json`, or a broken one, as after a power cut.
+ * @param broken gets a message about a broken file, the first time
+ */
+function runIn(reports: string, directory: string, broken?: string[]): Run | undefined {
   const file = join(reports, directory, 'data.json');
   if (!existsSync(file)) return undefined;
   try {
     return { directory, ...runSchema.parse(JSON.parse(readFileSync(file, 'utf8'))) };
   } catch (error) {
     const why = error instanceof z.ZodError ? 'it is not a report of lab' : (error as Error).message;
-    if (!named.has(file)) process.stderr.write(`lab: ${file} is broken, so the list of tests leaves it out: ${why}\n`);
+    if (!broken || named.has(file)) return undefined;
+    broken.push(`${file} is broken, so the list of tests leaves it out: ${why}`);
     named.add(file);
     return undefined;
   }
@@ -60,9 +64,11 @@ export function prepareReports(reports = labReport): void {
 }
 
 /** All runs whose reports exist, the newest first. */
-function allRuns(reports: string): readonly Run[] {
+function allRuns(reports: string, broken?: string[]): readonly Run[] {
   const entries = existsSync(reports) ? readdirSync(reports) : [];
-  return entries.flatMap((directory) => runIn(reports, directory) ?? []).sort((a, b) => b.began.localeCompare(a.began));
+  return entries
+    .flatMap((directory) => runIn(reports, directory, broken) ?? [])
+    .sort((a, b) => b.began.localeCompare(a.began));
 }
 
 /** Makes the directory for the report of a test. The report of its last run gets another name: `moves.2026-12-22T11-53-34`. */
@@ -78,9 +84,10 @@ export function newReport(name: string, reports = labReport): string {
   return directory;
 }
 
-/** Writes `lab-report/index.html`, which lists all tests. */
-export function writeIndex(reports = labReport): void {
-  const runs = allRuns(reports);
+/** Writes `lab-report/index.html`, which lists all tests. @returns a message for each broken report that lab has not named yet */
+export function writeIndex(reports = labReport): readonly string[] {
+  const broken: string[] = [];
+  const runs = allRuns(reports, broken);
   const link = ({ directory }: Run, text: string) =>
     `<a href="${encodeURIComponent(directory)}/report.html">${escaped(text)}</a>`;
   const timeOf = ({ began }: Run) => began.slice(0, 19).replace('T', ' ');
@@ -92,7 +99,7 @@ export function writeIndex(reports = labReport): void {
       const others = earlier.map((one) => link(one, `${timeOf(one)}${one.passed === false ? ' failed' : ''}`));
       return `<tr class="${run.passed === false ? 'failed' : ''}"><td>${link(run, verdictIn(run))}<td>${timeOf(run)}<td>${lastPassed ? link(lastPassed, timeOf(lastPassed)) : ''}<td>${others.join('<br>')}`;
     });
-  if (rows.length === 0) return;
+  if (rows.length === 0) return broken;
   writeFileSync(
     join(reports, 'index.html'),
     `<!doctype html>
@@ -110,4 +117,5 @@ ${rows.join('\n')}
 </table>
 `,
   );
+  return broken;
 }

@@ -1,8 +1,9 @@
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { copyLabThatIsUp, lab, lines, scratch } from './process.ts';
+import type { TrialSummary } from '../../src/experiment/fence-trials/fence-trial.ts';
 
 const on = ['--host', 'simulated:world'];
 
@@ -25,13 +26,10 @@ describe('a guest that was really fenced is brought back in', { timeout: 60_000 
       'A real fencing',
       'Back in the cluster',
     ]);
-    const [, path = ''] = /^Report: .*, (.*\.json)$/m.exec(run.stdout) ?? [];
-    const report = JSON.parse(readFileSync(path, 'utf8'));
-    expect(report).toMatchObject({ lab: 'lolcats', passed: true, fenced: 'frederick' });
-    const { detectedMs, fencedMs, wroteOnMs, rejoinedMs } = report.measured;
-    const times = [detectedMs, fencedMs, wroteOnMs, rejoinedMs];
-    expect(times).toEqual(times.toSorted((a, b) => a - b));
-    expect(existsSync(path.replace('.json', '.txt'))).toBe(true);
+    const [, path = ''] = /^Report: (lab-report\/.*\/report\.html)$/m.exec(run.stdout) ?? [];
+    expect(readFileSync(join(cwd, path), 'utf8')).toMatch(
+      /<title>\S+ passed in .*molly knows that frederick was fenced/s,
+    );
     const again = await lab(['up', '--json', ...on], { cwd });
     expect(lines(again.stdout).at(-1)).toMatchObject({ changed: 0, later: 0, failed: 0 });
   }
@@ -40,6 +38,15 @@ describe('a guest that was really fenced is brought back in', { timeout: 60_000 
 
   // With --split, the first guest must live, because its fencing waits.
   test.each(['--crash frederick', '--split'])('%s', { tags: 'slow' }, fencesFrederick);
+
+  test('with --json, the last line has the verdict and the times', async () => {
+    const run = await lab(['fence-test', '--real', 'frederick', '--yes', '--json', ...on], { cwd });
+    const report = JSON.parse(run.stdout.trim().split('\n').at(-1) ?? '') as TrialSummary;
+    expect(report).toMatchObject({ event: 'report', lab: 'lolcats', passed: true, fenced: 'frederick' });
+    const times = ['detectedMs', 'fencedMs', 'wroteOnMs', 'rejoinedMs'].map((key) => Number(report.measured[key]));
+    expect(times).toEqual(times.filter(Number.isFinite).toSorted((a, b) => a - b));
+    expect(JSON.parse(readFileSync(report.path, 'utf8'))).toMatchObject({ passed: true });
+  });
 
   test('a test that fails names the cause that the doctor finds', async () => {
     writeFileSync(join(cwd, 'world/frederick/etc/cluster/fence_xvm.key'), 'of another lab');

@@ -2,7 +2,7 @@ import { chmodSync, mkdirSync, symlinkSync, truncateSync, writeFileSync } from '
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { describe, expect, test } from 'vitest';
-import { loadLab } from '../../src/cli/lab-file.ts';
+import { loadLab } from '../../src/api/lab-file.ts';
 import { Journal } from '../../src/engine/journal.ts';
 import { BadInput, LabError } from '../../src/model/errors.ts';
 import { scratch } from './process.ts';

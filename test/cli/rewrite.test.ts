@@ -1,7 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { command, type RewriteOptions, rewritten } from '../../src/cli/commands/rewrite.ts';
+import { type RewriteOptions, rewritten } from '../../src/api/rewrite.ts';
+import { command } from '../../src/cli/commands/rewrite.ts';
 import { lab, scratch } from './process.ts';
 
 const uuid = '54a64a64-1db9-4c32-9e0d-0e9d63c4a86c';

@@ -72,15 +72,6 @@ test('an ordinary user who wants to use this machine as the host gets a command 
   expect(stderr).toContain(` ${quote([process.execPath, resolve('lab')])} up --host qemu:///system\n`);
 });
 
-test('a lab that an earlier release made in the libvirt of this machine is found, and lab says how to go on', async () => {
-  const stat =
-    '#!/bin/sh\ncase "$*" in */var/lib/cluster-lab/*) set -- "$1" "$2" "$3" / ;; esac\nexec /usr/bin/stat "$@"\n';
-  const { code, stderr, before, after } = await labWith({ stat }, 'up', '--host', 'local');
-  expect(code).toBe(1);
-  expect(stderr).toContain('are in the libvirt of this machine\n  to go on with them: --host qemu:///system\n');
-  expect(after).toEqual(before);
-});
-
 test(
   'on an unknown distribution, lab up first names the missing programs, and makes nothing',
   { tags: 'system' },

@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { chosenLab } from '../../src/cli/lab-file.ts';
-import { outsideFiles } from '../../src/cli/outside-files.ts';
+import { writtenLab } from '../../src/api/lab-file.ts';
+import { outsideFiles } from '../../src/api/outside-files.ts';
 import { lab, scratch, tree } from './process.ts';
 
 /* lab.yaml, and the files beside it, may come from a stranger. */
@@ -54,7 +54,7 @@ describe('a file outside the project', () => {
     'toolstack: xm\ncluster: {stack: cman}\nimage: {install: {virtInstall: {location: HOME/project-key}}}',
   ])('is found by its real path in %s', (text) => {
     const { key, file } = homeWith((home) => text.replace('HOME', home));
-    expect(outsideFiles(chosenLab({ file }), { file })).toEqual([key]);
+    expect(outsideFiles(writtenLab({ file }), { file })).toEqual([key]);
   });
 
   test.each([
@@ -62,7 +62,7 @@ describe('a file outside the project', () => {
     ['/srv/payroll.img', 'image: {path: /srv/payroll.img, install: none}'],
   ])('may be %s of the host', (path, text) => {
     const { file } = homeWith(() => `host: qemu+ssh://root@rei/system\n${text}`);
-    expect(outsideFiles(chosenLab({ file }), { file })).toEqual([`${path} on qemu+ssh://root@rei/system`]);
+    expect(outsideFiles(writtenLab({ file }), { file })).toEqual([`${path} on qemu+ssh://root@rei/system`]);
   });
 
   test('goes into a guest only after the user has agreed, and lab asks only once', async () => {

@@ -3,9 +3,9 @@ import { join, resolve } from 'node:path';
 import { execa } from 'execa';
 import { expect, test } from 'vitest';
 import { ended, startApart } from '../../src/cli/guests.ts';
-import { sshConfig } from '../../src/cli/ssh-config.ts';
+import { sshConfig } from '../../src/api/ssh-config.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
-import { hostsFile, sharedConnections } from '../../src/cli/test-run/surroundings.ts';
+import { hostsFile, sharedConnections } from '../../src/experiment/surroundings.ts';
 import { lab, labThatIsUp, scratch } from './process.ts';
 
 test('ssh understands the configuration for each guest', { tags: 'system' }, async () => {

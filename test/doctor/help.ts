@@ -1,4 +1,4 @@
-import { findingsOf } from '../../src/cli/diagnosis.ts';
+import { findingsOf } from '../../src/api/diagnosis.ts';
 import type { Finding } from '../../src/checks/check.ts';
 import { diagnose } from '../../src/doctor/examine.ts';
 import type { Host, Hosts } from '../../src/model/host.ts';

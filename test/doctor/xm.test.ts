@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { withCause } from '../../src/cli/diagnosis.ts';
+import { withCause } from '../../src/api/diagnosis.ts';
 import { nodesOnly } from '../../src/lab/nodes.ts';
 import type { Hosts } from '../../src/model/host.ts';
 import { documentLab, freshWorld } from '../simulator/red-hat/world.ts';

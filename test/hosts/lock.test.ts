@@ -14,7 +14,7 @@ let directory: string;
 const opened: LabHosts[] = [];
 const at = (name: string) => join(directory, name);
 const open = () => {
-  const hosts = new LabHosts({ hosts: new Map([['dom0', async () => localChannel]]), guests: new Map() });
+  const hosts = new LabHosts({ hosts: new Map([['dom0', async () => localChannel]]) });
   opened.push(hosts);
   return hosts;
 };

@@ -67,7 +67,6 @@ describe('a real sshd', { tags: 'system' }, () => {
   const onHost = async <T>(use: (hosts: LabHosts) => Promise<T>) => {
     const hosts = new LabHosts({
       hosts: new Map([['dom0', () => openSsh({ destination }, 'dom0')]]),
-      guests: new Map(),
     });
     try {
       return await use(hosts);

@@ -10,7 +10,7 @@ import { LabHosts, type Routes } from '../../src/hosts/lab-hosts.ts';
 import { sshError } from '../../src/hosts/ssh-error.ts';
 import { disconnect, type Login, openSsh } from '../../src/hosts/ssh.ts';
 import { NotTrusted, Unreachable } from '../../src/model/errors.ts';
-import { loginOf, readWhere, showWhere } from '../../src/cli/where.ts';
+import { loginOf, readWhere, showWhere } from '../../src/api/where.ts';
 
 /* A real sshd on loopback: which hosts lab trusts. LAB_SSHD: where it is, if not where Debian puts it. */
 
@@ -93,7 +93,7 @@ describe(`a real sshd (${sshd})`, { tags: 'system' }, () => {
   };
 
   test('a host with the known key is reached, and what is made there does not depend on its umask', async () => {
-    const hosts = new LabHosts({ hosts: dom0(login(known('host'))), guests: new Map() });
+    const hosts = new LabHosts({ hosts: dom0(login(known('host'))) });
     try {
       const host = hosts.host('dom0');
       expect((await host.run(['sh', '-c', 'umask'])).stdout.trim()).toBe('0022');
@@ -114,7 +114,7 @@ describe(`a real sshd (${sshd})`, { tags: 'system' }, () => {
       const local = ['PermitLocalCommand yes', 'LocalCommand echo welcome'];
       const shared = kind === 'shared' ? 'people' : undefined;
       const to = login(known('host'), ...settings, ...local);
-      const hosts = new LabHosts({ hosts: dom0(to, shared), guests: new Map() });
+      const hosts = new LabHosts({ hosts: dom0(to, shared) });
       try {
         expect((await hosts.host('dom0').read(['uname'])).stdout).toBe('Linux\n');
         expect((await hosts.host('dom0').run(['echo', 'done'])).stdout).toBe('done\n');
@@ -130,7 +130,8 @@ describe(`a real sshd (${sshd})`, { tags: 'system' }, () => {
   test('programs speak English to lab on dom0 and in guests, and the user’s language in `lab ssh`', async () => {
     vi.stubEnv('LC_ALL', 'de_DE.UTF-8');
     const to = login(known('host'), 'SendEnv LC_*');
-    const hosts = new LabHosts({ hosts: dom0(to), guests: new Map([['molly', to]]) });
+    const hosts = new LabHosts({ hosts: dom0(to) });
+    hosts.setGuests(new Map([['molly', to]]));
     try {
       for (const name of ['dom0', 'molly']) {
         expect(String(await hosts.host(name).readFile('/proc/self/environ'))).toContain('LC_ALL=C\0');
@@ -147,7 +148,7 @@ describe(`a real sshd (${sshd})`, { tags: 'system' }, () => {
   test('the next command uses the open connection, until `disconnect` ends it', async () => {
     const shared = 'dom0';
     const sharedSocket = at(`lab-${userInfo().uid}/dom0`);
-    const routes = { hosts: dom0(login(known('host')), shared), guests: new Map() };
+    const routes = { hosts: dom0(login(known('host')), shared) };
     const command = () => loginsOf(routes, 'dom0');
     try {
       expect([await command(), await command(), await command()]).toEqual([1, 0, 0]);
@@ -168,7 +169,7 @@ describe(`a real sshd (${sshd})`, { tags: 'system' }, () => {
 
   test('a connection that stood, and says no word, is made anew, and the lock is taken over the new one', async () => {
     const shared = 'dead';
-    const routes = { hosts: dom0(login(known('host')), shared), guests: new Map() };
+    const routes = { hosts: dom0(login(known('host')), shared) };
     const before = await children(server?.pid);
     expect(await loginsOf(routes, 'dom0')).toBe(1);
     const dead = (await children(server?.pid)).filter((pid) => !before.includes(pid));

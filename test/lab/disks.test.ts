@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { chosenLab } from '../../src/cli/lab-file.ts';
+import { writtenLab } from '../../src/api/lab-file.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
 import { scratch } from '../cli/process.ts';
 
@@ -63,5 +63,5 @@ test.each([
   const file = join(scratch(), 'lab.yaml');
   writeFileSync(file, `hypervisor: kvm\nguests: {a: {${setting}}}`);
 
-  for (const name of [path, 'all']) expect(chosenLab({ file, adopt: [name] }).adopt).toContain(path);
+  for (const name of [path, 'all']) expect(writtenLab({ file, adopt: [name] }).adopt).toContain(path);
 });

@@ -1,9 +1,12 @@
-import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, describe, expect, it, vi } from 'vitest';
+import { withContext } from '../../src/api/context.ts';
+import { runChapters } from '../../src/api/run.ts';
 import {
   directory,
+  environment,
   essence,
   expectDone,
   expectNothingToDo,
@@ -89,9 +92,10 @@ afterAll(async () => {
     const before = await hostChecksum(false);
     const run = await expectNothingToDo();
     told('up that changes nothing', run);
-    const trips = Object.fromEntries(
-      [...run.stderr.matchAll(/(\w+) (\d+)/g)].map(([, host, count]) => [host, Number(count)]),
-    );
+    const trips = await withContext({ file, env: environment }, async (context) => {
+      await runChapters(context, context.chapters(), { command: 'lab up' });
+      return context.hosts.roundTrips();
+    });
     for (const guest of ['molly', 'frederick']) expect(trips[guest]).toBeLessThanOrEqual(4);
     expect(await hostChecksum(false)).toBe(before);
   });
@@ -247,7 +251,7 @@ afterAll(async () => {
     expect(refused.code).toBe(2);
     expect(refused.stderr).toContain(`the sandbox of ${name}, with all its guests`);
     expectDone(await lab(['destroy', '--yes', '--file', file]));
-    expect(readdirSync(join(directory, 'state/lab', name))).toEqual(['reports']);
+    expect(existsSync(join(directory, 'state/lab', name))).toBe(false);
     expect((await lab(['sandbox', 'status', '--file', file])).code).toBe(1);
     const processes = () =>
       readdirSync('/proc')

@@ -70,6 +70,8 @@ export function start(
 ): { child: ChildProcess; ended: Promise<Ended> } {
   const began = performance.now();
   const child = spawn(program, args, {
+    // The reports of fence trials go there.
+    cwd: directory,
     env: { ...environment, ...more },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
@@ -201,7 +203,7 @@ export function expectDone(run: Ended): void {
 
 /** Expects that `lab up` finds nothing to change. */
 export async function expectNothingToDo(): Promise<Ended> {
-  const run = await lab(['up', '--file', file, '--json', '--trace']);
+  const run = await lab(['up', '--file', file, '--json']);
   expectDone(run);
   const changed = steps(run).filter(({ verdict }) => verdict !== 'met');
   expect(changed.map(({ id, verdict }) => `${verdict} ${id}`)).toEqual([]);

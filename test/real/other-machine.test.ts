@@ -126,7 +126,7 @@ describe.sequential.each(releases)('an ordinary user of a new machine with %s', 
     await lab('destroy --yes');
     const lines = async (script: string) => (await machine.root(`cd /home/Ada*; ${script}`)).stdout.split('\n');
     expect((await lines('ls .cache/lab')).filter((name) => !inCache.test(name))).toEqual([]);
-    expect(await lines('find . -type f -not -path "./.cache/lab/*" -not -path "*/reports/*" | sort')).toEqual([
+    expect(await lines('find . -type f -not -path "./.cache/lab/*" -not -path "*/lab-report/*" | sort')).toEqual([
       './.bash_logout',
       './.bashrc',
       './.profile',

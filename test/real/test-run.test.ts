@@ -43,16 +43,63 @@ describe.sequential('lab test', () => {
     expect(timeline).toMatch(/ test {7}lost\n/);
   });
 
-  it('useLab returns a fresh cluster', async () => {
-    const library = pathToFileURL(resolve('dist/index.js'));
-    const script = `import { useLab } from '${library}';
-      const { guests, ssh } = await useLab();
-      console.log(Object.keys(guests).join(), await ssh('molly', 'ls /shared; hostname'));`;
-    const { stdout, stderr } = await run(process.execPath, '--input-type=module', '--eval', script);
-    expect(stdout, stderr).toBe('molly,frederick molly');
-    // lab writes the report after the test has ended.
-    const report = join(directory, 'lab-report/useLab/report.html');
-    await expect.poll(() => existsSync(report), { timeout: 60_000 }).toBe(true);
-    expect(readFileSync(report, 'utf8')).toMatch(/<title>useLab ended after .*ssh molly ls \/shared; hostname/s);
+  /** Runs a program that imports the library. @returns what it printed */
+  async function printed(script: string): Promise<unknown> {
+    const imports = `import { openLab, useLab } from '${pathToFileURL(resolve('dist/index.js')).href}';`;
+    const { stdout, stderr, exitCode } = await run(process.execPath, '--input-type=module', '--eval', imports + script);
+    expect({ stderr, exitCode }).toEqual({ stderr: '', exitCode: 0 });
+    return JSON.parse(stdout);
+  }
+
+  it('useLab returns a fresh cluster each time, and the reports are complete when the program has ended', async () => {
+    const files = await printed(`
+      await (await useLab({ name: 'first' })).guest('molly').$\`touch /shared/used\`;
+      const lab = await useLab();
+      console.log(JSON.stringify(await lab.guest('molly').$\`ls /shared; hostname\`.lines()));`);
+    expect(files).toEqual(['molly']);
+    const report = readFileSync(join(directory, 'lab-report/useLab/report.html'), 'utf8');
+    expect(report).toMatch(/<title>useLab ended after .*ssh molly ls \/shared; hostname/s);
+    for (const name of ['first', 'useLab'])
+      expect(existsSync(join(directory, 'lab-report', name, 'molly-cib.xml'))).toBe(true);
+  });
+
+  it('the $ of a guest quotes, pipes and fails as that of zx does', async () => {
+    const results = await printed(`
+      const lab = await openLab();
+      const [molly, frederick] = [lab.guest('molly').$, lab.guest('frederick').$];
+      const failed = await molly\`echo why >&2; false | cat\`.catch((output) => output);
+      console.log(JSON.stringify({
+        quoted: await molly\`printf '[%s]' \${["it's $HOME; *", 'a\\nb']}\`.text(),
+        piped: await molly\`hostname\`.pipe(frederick\`cat; hostname\`).lines(),
+        input: await molly({ input: 'hello', cwd: '/etc' })\`cat; pwd\`.text(),
+        failed: [failed.exitCode, failed.stderr],
+        nothrow: (await molly\`exit 7\`.nothrow()).exitCode,
+      }));`);
+    expect(results).toEqual({
+      quoted: "[it's $HOME; *][a\nb]",
+      piped: ['molly', 'frederick'],
+      input: 'hello/etc\n',
+      failed: [1, 'why\n'],
+      nothrow: 7,
+    });
+  });
+
+  it('the example of docs/library.md runs from the packed package', async () => {
+    const project = join(parent, 'project');
+    mkdirSync(project);
+    const npm = execa({ cwd: project, env: { npm_config_ignore_scripts: 'true', npm_config_offline: 'true' } });
+    const { stdout: packed } = await npm`npm pack --silent ${resolve('.')}`;
+    writeFileSync(join(project, 'package.json'), '{}');
+    await npm`npm install ./${packed.split('\n').at(-1) ?? ''}`;
+    const docs = readFileSync('docs/library.md', 'utf8');
+    const blocks = { 'example.mjs': 'js', 'lab.yaml': 'yaml', 'resources.xml': 'xml' };
+    for (const [name, language] of Object.entries(blocks))
+      writeFileSync(join(project, name), docs.split(`\`\`\`${language}\n`)[1]?.split('```')[0] ?? '');
+
+    const { stdout, stderr } = await execa(process.execPath, ['example.mjs'], { cwd: project, env: environment });
+
+    expect(stdout).toMatch(/web\b.*Started frederick/);
+    expect(stderr).toBe('');
+    expect(existsSync(join(environment.XDG_STATE_HOME ?? '', 'lab/demo'))).toBe(false);
   });
 });

@@ -1,20 +1,26 @@
 import { expect, test } from 'vitest';
-import { dataOf, type Ended, timeline } from '../../src/report/data.ts';
+import { dataOf, type Played, timeline } from '../../src/report/data.ts';
 import { sayEvent } from '../../src/report/events.ts';
 import type { Lane } from '../../src/report/lanes.ts';
 import { withoutSecrets } from '../../src/report/without-secrets.ts';
 import { eventIn } from '../../src/drivers/clusters/pacemaker/events.ts';
 
-const ended: Ended = {
+const ended: Played = {
   passed: true,
   wrong: [],
   command: 'lab test moves.sh',
   seed: 1,
-  began: 1_000_000,
-  ms: 9000,
   output: [{ at: 1_000_500, text: 'moving' }],
 };
-const recorded = { name: 'moves', guests: ['molly', 'frederick'], versions: [], labFile: '', calls: [] };
+const recorded = {
+  name: 'moves',
+  guests: ['molly', 'frederick'],
+  versions: [],
+  labFile: '',
+  calls: [],
+  began: 1_000_000,
+  ms: 9000,
+};
 
 /** Lines of journals: seconds since the test began, the guest, and its text. */
 const lines = (...all: readonly (readonly [number, string, string])[]) =>
@@ -27,9 +33,7 @@ const shown = ({ guest, resource, spans }: Lane) =>
 
 test('the lanes show where a resource ran, and in which role, also before the first line of the log', () => {
   const atBegin = {
-    quorate: true,
-    online: ['molly', 'frederick'],
-    fencing: {},
+    ...{ quorate: true, online: ['molly', 'frederick'], fencing: {} },
     runs: new Map([['tally', ['molly', 'frederick']]]),
     promoted: new Map([['tally', ['molly']]]),
   };

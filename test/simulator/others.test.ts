@@ -4,7 +4,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { destroy } from '../../recipes/more/destroy.ts';
 import { down } from '../../recipes/more/down.ts';
 import { recipes } from '../../recipes/index.ts';
-import { labOnHost } from '../../src/cli/commands/destroy.ts';
+import { labOnHost } from '../../src/api/destroy.ts';
 import { readMark, withSeal } from '../../src/formats/seal.ts';
 import type { Guest, Lab } from '../../src/lab/lab.ts';
 import { readDomain } from './host/domain-xml.ts';

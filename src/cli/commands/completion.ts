@@ -1,31 +1,15 @@
 import { Argument, Command, Option } from 'commander';
-import { chosenLab } from '../lab-file.ts';
+import { writtenLab } from '../../api/lab-file.ts';
+import { asArgument } from '../../model/sh.ts';
+import bash from './completion.bash';
+import fish from './completion.fish';
+import zsh from './completion.zsh';
 
 /**
  * Shell functions that call `lab completion words`. If it prints no suggestions, the shell suggests files. They drop its errors, because
  * these would appear in the middle of the line that the user is typing.
  */
-const scripts = {
-  bash: `_lab() {
-  local IFS=$'\\n'
-  COMPREPLY=($(lab completion words -- "\${COMP_WORDS[@]:1:COMP_CWORD}" 2> /dev/null))
-}
-complete -o default -F _lab lab
-`,
-  zsh: `_lab() {
-  local -a found
-  found=(\${(f)"$(lab completion words -- "\${(@)words[2,CURRENT]}" 2> /dev/null)"})
-  if (( $#found )); then compadd -a found; else _files; fi
-}
-compdef _lab lab
-`,
-  fish: `function __lab
-  set -l found (lab completion words -- (commandline -opc)[2..] (commandline -ct) 2> /dev/null)
-  if set -q found[1]; printf '%s\\n' $found; else; __fish_complete_path (commandline -ct); end
-end
-complete -c lab -f -a '(__lab)'
-`,
-};
+const scripts = { bash, zsh, fish };
 
 export const command = new Command()
   .addArgument(new Argument('<shell>').choices(Object.keys(scripts)))
@@ -37,7 +21,7 @@ Completes commands, options and the guests in lab.yaml. Write one of these lines
   source <(lab completion zsh)     # ~/.zshrc, after compinit
   lab completion fish | source     # ~/.config/fish/config.fish`,
   )
-  .action((shell: keyof typeof scripts) => void process.stdout.write(scripts[shell]));
+  .action((shell: keyof typeof scripts) => void process.stdout.write(`${asArgument(scripts[shell])}\n`));
 
 command
   .command('words', { hidden: true })
@@ -69,6 +53,6 @@ function candidates(called: Command, expected: Option | Argument | undefined, ty
   if (typed.startsWith('-') && !(expected instanceof Option)) return called.options.flatMap(({ long }) => long ?? []);
   if (expected?.argChoices) return expected.argChoices;
   const takesGuest = expected instanceof Option ? expected.flags.endsWith('<guest>') : expected?.name() === 'guest';
-  if (takesGuest) return chosenLab(called.opts()).guests.map(({ name }) => name);
+  if (takesGuest) return writtenLab(called.opts()).guests.map(({ name }) => name);
   return expected ? [] : called.commands.map((one) => one.name());
 }

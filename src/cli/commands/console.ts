@@ -1,22 +1,24 @@
 import { guestNamed } from '../../lab/named.ts';
 import { driversFor } from '../../drivers/index.ts';
 import { LabError } from '../../model/errors.ts';
-import { openContext } from '../context.ts';
+import { withContext } from '../../api/context.ts';
 import { handOver } from '../guests.ts';
-import { labCommand, type WhichLab } from '../options.ts';
+import { labCommand, type LabFlags } from '../options.ts';
+import { sessionFor } from '../session.ts';
 
 export const command = labCommand()
   .argument('<guest>')
-  .action(async (name: string, options: WhichLab) => {
-    const { lab, hosts } = await openContext(options);
-    const guest = guestNamed(lab, name);
-    if (!process.stdin.isTTY)
-      throw new LabError(
-        'a console needs a terminal',
-        `its log, on ${guest.host}: ${lab.firstHost.consoles}/guest-${name}.log`,
-      );
-    process.stderr.write(`lab: the console of ${name}; leave it with Ctrl-]\n`);
-    const argv = driversFor(lab).hypervisor.argv('console', guest);
-    // `true` gives the command a terminal.
-    process.exitCode = await handOver(await hosts.argv(guest.host, argv, true));
-  });
+  .action((name: string, options: LabFlags) =>
+    withContext(sessionFor(options), async ({ lab, hosts }) => {
+      const guest = guestNamed(lab, name);
+      if (!process.stdin.isTTY)
+        throw new LabError(
+          'a console needs a terminal',
+          `its log, on ${guest.host}: ${lab.firstHost.consoles}/guest-${name}.log`,
+        );
+      process.stderr.write(`lab: the console of ${name}; leave it with Ctrl-]\n`);
+      const argv = driversFor(lab).hypervisor.argv('console', guest);
+      // `true` gives the command a terminal.
+      process.exitCode = await handOver(await hosts.argv(guest.host, argv, true));
+    }),
+  );

@@ -1,10 +1,11 @@
 import { guestNamed } from '../../lab/named.ts';
 import type { Guest, Lab } from '../../lab/lab.ts';
 import { badInput } from '../../model/errors.ts';
-import { openContext } from '../context.ts';
+import { withContext } from '../../api/context.ts';
 import { handOver, tellIfSilent } from '../guests.ts';
-import { labCommand, type WhichLab } from '../options.ts';
-import { writeSshConfig } from '../ssh-config.ts';
+import { labCommand, type LabFlags } from '../options.ts';
+import { writeSshConfig } from '../../api/ssh-config.ts';
+import { sessionFor } from '../session.ts';
 
 export const command = labCommand(`
 Copies files and whole directories with scp(1), and keeps modes and times.
@@ -14,13 +15,14 @@ Examples:
   lab copy molly:/var/log/pacemaker .`)
   .argument('<path...>')
   .usage('[options] SOURCE... GUEST:TARGET\n       lab copy [options] GUEST:SOURCE... TARGET')
-  .action(async (paths: readonly string[], options: WhichLab) => {
-    const context = await openContext(options);
-    const guests = guestsIn(context.lab, paths);
-    const { path } = await writeSshConfig(context);
-    for (const guest of guests) void tellIfSilent(context, guest);
-    process.exitCode = await handOver(['scp', '-F', path, '-r', '-p', '--', ...paths]);
-  });
+  .action((paths: readonly string[], options: LabFlags) =>
+    withContext(sessionFor(options), async (context) => {
+      const guests = guestsIn(context.lab, paths);
+      const { path } = await writeSshConfig(context);
+      for (const guest of guests) void tellIfSilent(context, guest);
+      process.exitCode = await handOver(['scp', '-F', path, '-r', '-p', '--', ...paths]);
+    }),
+  );
 
 /** The guests that the paths name. @throws BadInput if a path names another host, because scp would connect to it, or if no path names a guest */
 function guestsIn(lab: Lab, paths: readonly string[]): readonly Guest[] {

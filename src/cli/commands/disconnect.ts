@@ -1,10 +1,10 @@
-import { chosenLab } from '../lab-file.ts';
-import { labCommand, type WhichLab } from '../options.ts';
-import { endSharedConnections } from '../places/users-hosts.ts';
-import { showHosts } from '../where.ts';
+import { writtenLab } from '../../api/lab-file.ts';
+import { labCommand, type LabFlags } from '../options.ts';
+import { endSharedConnections } from '../../api/places/users-hosts.ts';
+import { showHosts } from '../../api/where.ts';
 
-export const command = labCommand().action(async (options: WhichLab) => {
-  const lab = chosenLab(options);
+export const command = labCommand().action(async (options: LabFlags) => {
+  const lab = writtenLab(options);
   const ended = await endSharedConnections(lab);
   process.stdout.write(`${ended ? 'disconnected from' : 'there is no open connection to'} ${showHosts(lab)}\n`);
 });

@@ -1,21 +1,17 @@
-import { type Cause, type Finding, typedCommand } from '../../checks/check.ts';
-import { checksOf, diagnose, type Diagnosis } from '../../doctor/examine.ts';
-import { doctorChapter } from '../../doctor/fix.ts';
-import { type Lab, onHost } from '../../lab/lab.ts';
+import { doctor } from '../../api/doctor.ts';
+import type { Examination } from '../../api/examination.ts';
+import { resumeCommand } from '../../api/resume.ts';
+import type { SessionEvent } from '../../api/session.ts';
+import { type Finding, typedCommand } from '../../checks/check.ts';
 import type { Change } from '../../model/change.ts';
-import { typed } from '../called.ts';
-import { openContext } from '../context.ts';
-import { findingsOf } from '../diagnosis.ts';
-import { changeAsJson } from '../reporters/changes.ts';
 import { tidy } from '../../model/text.ts';
+import { changeAsJson } from '../../report/changes.ts';
+import { typed } from '../called.ts';
+import { json, labCommand, type LabFlags } from '../options.ts';
 import { type Paint, painter } from '../reporters/words.ts';
-import { showHosts } from '../where.ts';
-import { json, labCommand, resumeCommand, type WhichLab } from '../options.ts';
+import { sessionFor } from '../session.ts';
 import { showsColours, withColours } from '../terminal.ts';
-import { askForOutsideFiles } from '../outside-files.ts';
-import { runChapters } from '../run.ts';
 import { wrapped } from '../wrapped.ts';
-import { runAtWork, showRunAtWork } from '../run-at-work.ts';
 
 export const command = labCommand(`
 lab doctor checks layer by layer, names the one cause, and says how to repair it. Without --fix it only reads,
@@ -31,54 +27,19 @@ Examples:
     process.exitCode = await doctorCommand(options);
   });
 
-type DoctorOptions = WhichLab & { readonly json?: boolean; readonly fix?: boolean };
+type DoctorOptions = LabFlags & { readonly fix?: boolean };
 
+/** @returns the exit code */
 export async function doctorCommand(options: DoctorOptions): Promise<number> {
-  const { cause, layer, allHold } = await examination(options);
-  if (!options.fix || !cause || layer === undefined) return allHold ? 0 : 1;
-  if (!(await cure(options, cause, layer))) return 1;
-  return (await examination(options)).allHold ? 0 : 1;
+  const onEvent = (event: SessionEvent) => {
+    if (event.event === 'examined')
+      withColours(process.stdout).write(options.json ? asJson(event) : asText(event, options));
+  };
+  const { diagnosis } = await doctor(sessionFor(options, { onEvent }), options.fix);
+  return diagnosis.allHold ? 0 : 1;
 }
 
-async function examination(options: DoctorOptions): Promise<Diagnosis> {
-  const context = await openContext(options);
-  const [found, atWork] = await Promise.all([findingsOf(context), runAtWork(context)]);
-  if (atWork) process.stderr.write(`lab: ${showRunAtWork(atWork)}; the cause may be only that it has not ended\n`);
-  const findings = found.map((finding) => ({
-    ...finding,
-    cause: finding.cause && withOptions(finding.cause, options),
-  }));
-  const diagnosis = diagnose(findings);
-  const text = options.json ? asJson(findings, diagnosis) : asText(context.lab, findings, diagnosis, options);
-  withColours(process.stdout).write(text);
-  return diagnosis;
-}
-
-/** Adds the --file and --host of this run to the command that cures a cause. */
-function withOptions(cause: Cause, { file, host }: DoctorOptions): Cause {
-  // A command that names another host keeps it: `lab up --host sandbox`.
-  const commands = /\blab (up|down|ssh|fence-test)\b(?! --host)/g;
-  const command = cause.cure.command.replace(commands, (labCall) => resumeCommand(labCall, { file, host }));
-  return { ...cause, cure: { ...cause.cure, command } };
-}
-
-/** Removes the cause with a normal run, which takes the lock. @returns whether the run succeeded */
-async function cure(options: DoctorOptions, cause: Cause, layer: string): Promise<boolean> {
-  const context = await openContext(options);
-  const { chapters } = cause.cure;
-  const repair = doctorChapter(checksOf(onHost(context.lab)), layer, cause);
-  if (!repair && !chapters) {
-    const command = typedCommand(cause.cure);
-    process.stderr.write(`lab: nothing was changed, because lab cannot do this repair; run: ${typed(command)}\n`);
-    return false;
-  }
-  if (!repair) await askForOutsideFiles(context, options);
-  const chaptersToRun = repair ? [repair] : context.chapters(chapters);
-  // `yes`, because --fix agrees to the cure. This is safe: no cure runs a chapter that removes guests or makes their disks.
-  return (await runChapters(context, chaptersToRun, { ...options, yes: true, brief: true }, 'lab doctor --fix')) === 0;
-}
-
-function asJson(findings: readonly Finding[], { cause, layer, says, allHold }: Diagnosis): string {
+function asJson({ findings, diagnosis: { cause, layer, says, allHold } }: Examination): string {
   const lines = [
     ...findings.map((finding) => ({ event: 'finding', ...finding })),
     { event: 'diagnosis', holds: allHold, layer, says, cause: cause ?? null },
@@ -88,12 +49,12 @@ function asJson(findings: readonly Finding[], { cause, layer, says, allHold }: D
   return lines.map((line) => `${JSON.stringify(line, plain)}\n`).join('');
 }
 
-function asText(lab: Lab, findings: readonly Finding[], diagnosis: Diagnosis, options: DoctorOptions): string {
+function asText({ lab, where, findings, diagnosis }: Examination, options: DoctorOptions): string {
   const { cause, says, allHold } = diagnosis;
   const paint = painter(showsColours(process.stdout));
   const width = Math.max(...findings.map(({ layer }) => layer.length));
   const lines = [
-    `${lab.name} on ${showHosts(lab)}`,
+    `${lab} on ${where}`,
     ...findings.map((finding) => line(finding, width, paint)),
     '',
     cause ? `cause: ${paint('bold', cause.name)}: ${tidy(cause.says)}` : paint(allHold ? 'green' : 'yellow', says),

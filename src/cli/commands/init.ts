@@ -7,7 +7,7 @@ import { quoteWord } from '../../hosts/quote.ts';
 import { type InitAnswers, DEFAULT_ANSWERS, labYaml } from '../../lab/template.ts';
 import { typed } from '../called.ts';
 import { withCursor } from '../terminal.ts';
-import { readWhere, showWhere } from '../where.ts';
+import { readWhere, showWhere } from '../../api/where.ts';
 
 export const command = new Command()
   .option('--yes', 'do not ask; write the defaults')

@@ -1,17 +1,17 @@
 import { quote } from '../../hosts/quote.ts';
-import { openContext } from '../context.ts';
-import { labCommand, type WhichLab } from '../options.ts';
-import { writeSshConfig } from '../ssh-config.ts';
+import { withContext } from '../../api/context.ts';
+import { labCommand, type LabFlags } from '../options.ts';
+import { writeSshConfig } from '../../api/ssh-config.ts';
+import { sessionFor } from '../session.ts';
 
 export const command = labCommand(`
 Ansible needs Python in the guests. Guests with Pacemaker have it.
 
 Example:
   lab inventory > inventory.ini
-  ansible -i inventory.ini all -m ping`).action(async (options: WhichLab) => {
-  const context = await openContext(options);
-  const { path } = await writeSshConfig(context);
+  ansible -i inventory.ini all -m ping`).action(async (options: LabFlags) => {
+  const { path, guests } = await withContext(sessionFor(options), writeSshConfig);
   // Quoted twice, because Ansible first splits the line, and then the arguments of ssh.
   const variables = quote(['ansible_user=root', `ansible_ssh_common_args=${quote(['-F', path])}`]);
-  process.stdout.write(context.lab.guests.map(({ name }) => `${name} ${variables}\n`).join(''));
+  process.stdout.write(guests.map((name) => `${name} ${variables}\n`).join(''));
 });

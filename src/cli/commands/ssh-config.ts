@@ -1,6 +1,7 @@
-import { openContext } from '../context.ts';
-import { labCommand, type WhichLab } from '../options.ts';
-import { writeSshConfig } from '../ssh-config.ts';
+import { withContext } from '../../api/context.ts';
+import { labCommand, type LabFlags } from '../options.ts';
+import { writeSshConfig } from '../../api/ssh-config.ts';
+import { sessionFor } from '../session.ts';
 
 export const command = labCommand(`
 Example:
@@ -11,6 +12,6 @@ Example:
 To type only "ssh molly", write this line at the top of ~/.ssh/config:
   Include ~/.local/state/lab/*/ssh/config
 
-Call lab ssh-config again for guests that you added later.`).action(async (options: WhichLab) => {
-  process.stdout.write((await writeSshConfig(await openContext(options))).text);
+Call lab ssh-config again for guests that you added later.`).action(async (options: LabFlags) => {
+  process.stdout.write((await withContext(sessionFor(options), writeSshConfig)).text);
 });

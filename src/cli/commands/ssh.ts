@@ -2,9 +2,10 @@ import { guestNamed } from '../../lab/named.ts';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { badInput } from '../../model/errors.ts';
-import { type Context, openContext } from '../context.ts';
+import { type Context, withContext } from '../../api/context.ts';
 import { commandOf, ended, shellOn, startApart, tellIfSilent } from '../guests.ts';
-import { labCommand, type WhichLab } from '../options.ts';
+import { labCommand, type LabFlags } from '../options.ts';
+import { sessionFor } from '../session.ts';
 
 export const command = labCommand(`
 Examples:
@@ -14,18 +15,17 @@ Examples:
   .argument('[guest]')
   .argument('[command...]')
   .option('--all', 'run the command in all guests at the same time; the exit code is the highest one')
-  .action(async (first: string | undefined, words: readonly string[], options: WhichLab & { all?: boolean }) => {
+  .action(async (first: string | undefined, words: readonly string[], options: LabFlags & { all?: boolean }) => {
     if (first === undefined)
       throw options.all
         ? badInput('--all', 'found no command, expected: lab ssh --all -- COMMAND')
         : badInput('lab ssh', 'found no guest, expected its name, or --all');
-    const context = await openContext(options);
-    const guests = options.all ? context.lab.guests : [guestNamed(context.lab, first)];
-    for (const guest of guests) void tellIfSilent(context, guest);
-    // With --all, no guest is named, so `first` is the first word of the command.
-    process.exitCode = options.all
-      ? await inAllGuests(context, [first, ...words])
-      : await shellOn(context.hosts, first, words);
+    process.exitCode = await withContext(sessionFor(options), (context) => {
+      const guests = options.all ? context.lab.guests : [guestNamed(context.lab, first)];
+      for (const guest of guests) void tellIfSilent(context, guest);
+      // With --all, no guest is named, so `first` is the first word of the command.
+      return options.all ? inAllGuests(context, [first, ...words]) : shellOn(context.hosts, first, words);
+    });
   });
 
 /** Runs a command in all guests. Each line of output begins with the guest's name. @returns the highest exit code: 255 if ssh failed */

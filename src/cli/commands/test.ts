@@ -1,24 +1,20 @@
-import { existsSync, readdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { Option } from 'commander';
-import { badInput } from '../../model/errors.ts';
-import { chosenClients, type ClientOptions, withClientOptions } from '../clients/users-clients.ts';
-import { openContext } from '../context.ts';
-import { chosenLab } from '../lab-file.ts';
-import { count, labCommand, timeOption } from '../options.ts';
-import { askForOutsideFiles, outsideFiles } from '../outside-files.ts';
-import { askConsent } from '../questions.ts';
-import { testAlone } from '../test-run/alone.ts';
-import { freshClusters, savedTests } from '../test-run/fresh.ts';
-import { furtherLabs, spareLabs, startFurther } from '../test-run/jobs.ts';
-import { assertProgram } from '../test-run/program.ts';
-import { recordInput } from '../test-run/record-input.ts';
-import { prepareReports } from '../../report/reports.ts';
-import { type TestChoices, runTests } from '../test-run/run.ts';
-import { readShard, runsOf, type WhichRuns } from '../test-run/runs.ts';
-import { inherited } from '../test-run/surroundings.ts';
+import { writtenLab } from '../../api/lab-file.ts';
+import { resumeCommand } from '../../api/resume.ts';
+import { type ClientOptions, clientWords } from '../../experiment/clients/choices.ts';
+import type { Stage } from '../../experiment/experiment.ts';
+import { recordOutsideTest } from '../../experiment/scenarios/outside-test.ts';
+import { readShard, type TestRun, testsIn, type WhichRuns } from '../../experiment/tests/runs.ts';
+import { agreeToTests, runTests, type TestChoices } from '../../experiment/tests/tests.ts';
+import { quote } from '../../hosts/quote.ts';
+import { firstGuest } from '../../lab/lab.ts';
+import { typed } from '../called.ts';
+import { count, labCommand, type LabFlags, timeOption, withClientOptions } from '../options.ts';
+import { testsView } from '../reporters/tests.ts';
+import { sessionFor } from '../session.ts';
 
-interface Options extends WhichRuns, Omit<TestChoices, keyof ClientOptions>, ClientOptions {
+interface Options extends LabFlags, WhichRuns, ClientOptions, Pick<TestChoices, 'within' | 'keep' | 'junit'> {
   readonly jobs?: number;
   readonly yes?: boolean;
   readonly record?: string;
@@ -64,44 +60,23 @@ Exit codes: 0 all tests passed; 1 a test failed; 2 bad input; 3 the cluster did 
   .option('--junit <FILE>', 'also write the results as JUnit XML')
   .option('--record <NAME>', 'run no test: print "ready" when the cluster is fresh, and record it until stdin ends')
   .action(async (tests: readonly string[], options: Options) => {
-    const { record } = options;
-    const paths = tests.length > 0 || record !== undefined ? tests : testsIn('test');
-    paths.forEach(assertProgram);
-    // Also sets LAB_FILE and similar variables, so that lab commands in the tests use the same lab.
-    const which = inherited(options);
-    const clients = chosenClients(chosenLab(which), options);
-    // Ask now, because the further clusters start without a terminal.
-    if (outsideFiles(chosenLab(which), which).length > 0)
-      await askForOutsideFiles(await openContext(which), { ...which, yes: options.yes });
-    const question =
-      'The tests take the guests back to how they were after lab up. What happened there since is lost. Go on?';
-    // Without a terminal, nobody could answer. Before the first test, there is no snapshot to go back to.
-    const asks = process.stdin.isTTY && (await savedTests()).length > 0;
-    if (asks && !(await askConsent(options.yes, 'lab test', question))) return;
-    prepareReports();
-    if (record !== undefined) {
-      await testAlone(chosenLab(which), []);
-      return recordInput(record, freshClusters(which));
+    // stdout has only the results. Without a terminal, nobody could answer a question.
+    const session = sessionFor(options, { steps: process.stderr });
+    const choices = { ...options, asks: process.stdin.isTTY };
+    if (options.record !== undefined) {
+      await agreeToTests(session, choices);
+      return recordOutsideTest(session, options.record, tellInput);
     }
-    const runs = runsOf(paths, options);
-    const { jobs, keep } = options;
-    const hasSpare = jobs === undefined && !keep;
-    const further = await (hasSpare
-      ? spareLabs(which, runs.length)
-      : furtherLabs(which, Math.min(jobs ?? 1, runs.length)));
-    await testAlone(chosenLab(which), further);
-    // With three clusters or more, lab reads a starting cluster less often, because the others need the processors.
-    const pause = further.length > 1 ? 500 : undefined;
-    process.exitCode = await runTests(runs, { ...options, clients, hasSpare }, [
-      freshClusters(which, undefined, pause),
-      ...further.map((lab) => freshClusters(lab, (snapshot) => startFurther(lab, snapshot), pause)),
-    ]);
+    const paths = tests.length > 0 ? tests : testsIn('test');
+    const view = testsView(paths, firstGuest(writtenLab(session)).name);
+    const commandOf = ({ path, seed }: TestRun) =>
+      typed(resumeCommand(quote(['lab', 'test', path, '--seed', String(seed), ...clientWords(options)]), options));
+    const running = session.interruptibly(() => runTests(session, paths, { ...choices, ...view, commandOf }));
+    if (!(await running.finally(view.close))) process.exitCode = 1;
   });
 
-/** The files in a directory, sorted. @throws BadInput if there are none */
-function testsIn(directory: string): readonly string[] {
-  const entries = existsSync(directory) ? readdirSync(directory, { withFileTypes: true }) : [];
-  const files = entries.filter((entry) => entry.isFile()).map(({ name }) => join(directory, name));
-  if (files.length > 0) return files.sort();
-  throw badInput(directory, 'found no tests', 'a test is any program that ends with exit code 0 if it passes');
+/** Prints `ready`. Then each line of stdin tells what the test does, and the end of stdin is the end of the test. */
+async function tellInput({ tell }: Stage): Promise<void> {
+  process.stdout.write('ready\n');
+  for await (const text of createInterface({ input: process.stdin })) tell(text);
 }

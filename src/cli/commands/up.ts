@@ -1,16 +1,13 @@
 import { Option } from 'commander';
-import { badInput } from '../../model/errors.ts';
-import { withoutGuests } from '../../../recipes/more/without.ts';
-import type { Chapter } from '../../model/step.ts';
+import { resumeCommand } from '../../api/resume.ts';
+import { bringUp, type UpChoices } from '../../api/up.ts';
+import { readWhere } from '../../api/where.ts';
 import type { Lab } from '../../lab/lab.ts';
 import { nodesOnly } from '../../lab/nodes.ts';
+import { badInput } from '../../model/errors.ts';
 import { typed } from '../called.ts';
-import type { Context } from '../context.ts';
-import { json, labCommand, repeated, resumeCommand, type WhichLab } from '../options.ts';
-import { prepareOutput } from '../output-file.ts';
-import { type RunChoices, runChapters } from '../run.ts';
-import { onStartedHosts } from '../started-hosts.ts';
-import { readWhere } from '../where.ts';
+import { json, labCommand, type LabFlags, repeated } from '../options.ts';
+import { sessionFor } from '../session.ts';
 
 export const command = labCommand(`
 Examples:
@@ -42,20 +39,10 @@ Examples:
       .argParser(repeated)
       .conflicts('only'),
   )
-  .option('--trace', 'print at the end how many round trips each host took')
-  .addOption(
-    new Option('--timeline [FILE.svg]', 'print or draw at the end what ran when, and the critical path')
-      .argParser(svgFile)
-      .conflicts('dryRun'),
-  )
-  .action(async (options: UpOptions) => {
-    if (typeof options.timeline === 'string') prepareOutput('--timeline', options.timeline);
+  .action(async (options: LabFlags & UpChoices) => {
     const { dryRun, json: isJson, only, brief } = options;
-    process.exitCode = await onStartedHosts(options, async (context, choices) => {
-      const code = await up(context, choices);
-      if (code === 0 && !dryRun && !isJson && !only && !brief) printNext(context.lab, options);
-      return code;
-    });
+    const { lab } = await bringUp(sessionFor(options), options);
+    if (!dryRun && !isJson && !only && !brief) printNext(lab, options);
   });
 
 /** @throws BadInput */
@@ -65,24 +52,7 @@ function hostCount(text: string): number {
   throw badInput('--hosts', `found "${text}", expected a number from 1 to 16`);
 }
 
-interface UpOptions extends RunChoices {
-  readonly only?: readonly string[];
-  readonly without?: readonly string[];
-}
-
-async function up(context: Context, options: UpOptions): Promise<number> {
-  const { lab } = context;
-  const { adopt = [], without = [] } = options;
-  const leaving = lab.leaving.map(({ name }) => name).join(', ');
-  const why = leaving === '' ? '' : `lab.yaml no longer has ${leaving}: `;
-  // Without `losses`, lab does not ask. The user has named the guests that lose their power.
-  const losses = without.length > 0 ? undefined : `${why}lab up removes from ${lab.name}`;
-  const flags = [...adopt.flatMap((name) => ['--adopt', name]), ...without.flatMap((name) => ['--without', name])];
-  const resume = ['lab up', ...flags].join(' ');
-  return runChapters(context, chaptersFor(context, options), { ...options, losses }, resume);
-}
-
-function printNext(lab: Lab, { hosts: _onlyForUp, ...which }: WhichLab): void {
+function printNext(lab: Lab, { hosts: _onlyForUp, ...which }: LabFlags): void {
   const { guests, cluster } = nodesOnly(lab);
   const name = guests[0]?.name ?? '';
   const next = [
@@ -93,18 +63,4 @@ function printNext(lab: Lab, { hosts: _onlyForUp, ...which }: WhichLab): void {
   ];
   for (const [purpose = '', command = ''] of next)
     process.stdout.write(`${purpose.padEnd(15)}${typed(resumeCommand(command, which))}\n`);
-}
-
-function chaptersFor(context: Context, { only, without }: UpOptions): readonly Chapter[] {
-  if (!without) return context.chapters(only);
-  // Chapter 7 starts the fencing daemon on the host. The cluster needs it early, because it fences absent guests before it uses the shared disk.
-  const fencing = context.chapters(['7']);
-  const before = fencing.flatMap(({ nodes }) => nodes);
-  return [...fencing, withoutGuests(context.lab, without, before)];
-}
-
-/** @throws BadInput */
-function svgFile(path: string): string {
-  if (path.endsWith('.svg')) return path;
-  throw badInput('--timeline', `found "${path}", expected a file that ends in .svg, or nothing`);
 }

@@ -1,6 +1,6 @@
-import type { Event, StepEvent } from '../../model/event.ts';
+import type { Event } from '../../model/event.ts';
 import type { Output } from '../terminal.ts';
-import { changeAsJson } from './changes.ts';
+import { shownStep } from '../../report/changes.ts';
 import { plainView } from './plain.ts';
 import { History, summaryOf } from './summary.ts';
 import { terminalView } from './terminal-view.ts';
@@ -33,7 +33,6 @@ export function reporterFor({ json, tty, colours, brief = false, stdout, stderr,
     tty ? terminalView(history, paint, stdout as NodeJS.WriteStream) : plainView(history, paint, stdout, brief);
   const view: View = json ? jsonView(stdout) : textView();
   return {
-    history,
     emit(event: Event): void {
       history.note(event);
       view.tell(event);
@@ -58,13 +57,7 @@ const flushed = (output: Output) => new Promise((resolve) => output.write('', re
 
 const jsonView = (stdout: Output) => ({
   tell(event: Event) {
-    if (event.event === 'step') stdout.write(`${JSON.stringify(stepAsJson(event))}\n`);
+    if (event.event === 'step') stdout.write(`${JSON.stringify(shownStep(event))}\n`);
     if (event.event === 'summary') stdout.write(`${JSON.stringify(event)}\n`);
   },
-});
-
-const stepAsJson = ({ failure, changes, ...step }: StepEvent) => ({
-  ...step,
-  changes: changes.map(changeAsJson),
-  error: failure,
 });

@@ -1,9 +1,9 @@
 import type { Event, NodeInfo, StepEvent } from '../../model/event.ts';
 import type { Output } from '../terminal.ts';
-import { changeAsText } from './changes.ts';
+import { changeAsText } from '../../report/changes.ts';
 import type { History } from './summary.ts';
 import { elapsed, indented, tidy } from '../../model/text.ts';
-import { type Chapter, heading, type Outline, type Paint } from './words.ts';
+import { type OutlinedChapter, heading, type Outline, type Paint } from './words.ts';
 
 /** The greatest width of the column with titles, in characters. */
 const TITLE_WIDTH = 58;
@@ -20,7 +20,7 @@ const withoutNumbers = (says: string) => says.replace(/\d+/g, '');
  */
 export function plainView(history: History, paint: Paint, stdout: Output, isBrief: boolean) {
   /** The chapters that lab has not printed to their end. The first one is the current chapter. */
-  let chapters: Chapter[] = [];
+  let chapters: OutlinedChapter[] = [];
   /** How many steps of the current chapter lab has printed, and whether it has printed the heading. */
   let done = { steps: 0, heading: false };
   const ended = new Map<string, StepEvent>();
@@ -59,7 +59,7 @@ export function plainView(history: History, paint: Paint, stdout: Output, isBrie
   }
 
   /** Prints the next steps of the current chapter, up to the first step that has not ended. */
-  function printSteps(chapter: Chapter, isOver: boolean): void {
+  function printSteps(chapter: OutlinedChapter, isOver: boolean): void {
     for (const { id } of chapter.nodes.slice(done.steps)) {
       const step = ended.get(id);
       if (!step && !isOver) return;
@@ -68,7 +68,7 @@ export function plainView(history: History, paint: Paint, stdout: Output, isBrie
     }
   }
 
-  function printStep(chapter: Chapter, step: StepEvent): void {
+  function printStep(chapter: OutlinedChapter, step: StepEvent): void {
     const { verdict, changes } = step;
     const dryRun = history.outline?.dryRun ?? false;
     // lab has not decided this step yet. Only a dry run prints it. After a real run, the summary lists what remains.
@@ -102,7 +102,7 @@ export function plainView(history: History, paint: Paint, stdout: Output, isBrie
   }
 
   /** Prints a line of the current chapter. The heading comes before the first line. */
-  function print(chapter: Chapter, text: string): void {
+  function print(chapter: OutlinedChapter, text: string): void {
     if (!done.heading) write(`\n${paint('bold', heading(chapter))}`);
     done.heading = true;
     write(text);

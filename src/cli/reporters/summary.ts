@@ -6,16 +6,11 @@ import { heading, type Outline, type Paint, titleAndHost } from './words.ts';
 /** If more steps than this remain, lab prints only their number in each chapter. */
 const FEW = 5;
 
-/** A step that has ended, and when, in milliseconds since the run began. */
-export interface Ended extends StepEvent {
-  readonly at: number;
-}
-
 /** What a run has reported so far. */
 export class History {
   readonly #began = performance.now();
   outline: Outline | undefined;
-  readonly ended: Ended[] = [];
+  readonly ended: StepEvent[] = [];
   readonly running = new Map<string, { readonly node: NodeInfo; readonly began: number; says: string }>();
 
   note(event: Event): void {
@@ -24,7 +19,7 @@ export class History {
     const running = 'id' in event ? this.running.get(event.id) : undefined;
     if (event.event === 'doing' && running) running.says = event.says;
     if (event.event !== 'step') return;
-    this.ended.push({ ...event, at: performance.now() - this.#began });
+    this.ended.push(event);
     this.running.delete(event.id);
   }
 

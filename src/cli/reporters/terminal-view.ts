@@ -3,7 +3,7 @@ import type { Event } from '../../model/event.ts';
 import { withCursor } from '../terminal.ts';
 import type { History } from './summary.ts';
 import { elapsed, tidy } from '../../model/text.ts';
-import { type Chapter, heading, type Paint, titleAndHost } from './words.ts';
+import { type OutlinedChapter, heading, type Paint, titleAndHost } from './words.ts';
 
 /** A renderer for listr2 that does not check again whether stdout is a terminal. */
 class Renderer extends DefaultRenderer {
@@ -27,17 +27,17 @@ export function terminalView(history: History, paint: Paint, stdout: NodeJS.Writ
   /** The last message of `note`. Empty before the first one. */
   let lastNote: readonly string[] = [];
   /** The tasks of the chapters that have not ended, in their order. `end` ends the task. */
-  const open = new Map<Chapter, { readonly task: Task; readonly end: () => void }>();
+  const open = new Map<OutlinedChapter, { readonly task: Task; readonly end: () => void }>();
   let list: Promise<unknown> = Promise.resolve();
   let isClosed = false;
   // Draw by the clock and not after each event, because a run has hundreds of events, and the elapsed times change without any.
   const timer = setInterval(draw, 100).unref();
 
-  const endedIn = ({ id }: Chapter) =>
+  const endedIn = ({ id }: OutlinedChapter) =>
     history.ended.filter(({ chapter, verdict }) => chapter === id && verdict !== 'later');
-  const remaining = (chapter: Chapter) => chapter.nodes.length - endedIn(chapter).length;
+  const remaining = (chapter: OutlinedChapter) => chapter.nodes.length - endedIn(chapter).length;
 
-  function begin(chapters: readonly Chapter[]): void {
+  function begin(chapters: readonly OutlinedChapter[]): void {
     const tasks = chapters.map((chapter) => ({
       title: titleOf(chapter),
       task: async (_: unknown, task: Task) => {
@@ -55,7 +55,7 @@ export function terminalView(history: History, paint: Paint, stdout: NodeJS.Writ
     list = new Listr(tasks, {
       concurrent: true,
       exitOnError: false,
-      // The code in run.ts handles Ctrl-C.
+      // interruptions.ts handles Ctrl-C.
       registerSignalListeners: false,
       renderer: Renderer,
       rendererOptions: { logger, icon: { OUTPUT: ' ' }, collapseErrors: false, formatOutput: 'truncate' },
@@ -63,7 +63,7 @@ export function terminalView(history: History, paint: Paint, stdout: NodeJS.Writ
   }
 
   /** A chapter with counts: `4 The guests · 2 changed, 1 up to date, 2 to go`. */
-  function titleOf(chapter: Chapter): string {
+  function titleOf(chapter: OutlinedChapter): string {
     const steps = endedIn(chapter);
     const counts = Object.entries(verdicts).map(
       ([name, words]) => [steps.filter(({ verdict }) => verdict === name).length, words] as const,
@@ -73,7 +73,7 @@ export function terminalView(history: History, paint: Paint, stdout: NodeJS.Writ
   }
 
   /** A line for each running step of a chapter. */
-  function runningIn({ id }: Chapter): string[] {
+  function runningIn({ id }: OutlinedChapter): string[] {
     const running = [...history.running.values()].filter(({ node }) => node.chapter === id);
     return running.map(({ node, began, says }) => {
       const seconds = Math.floor((performance.now() - began) / 1000);

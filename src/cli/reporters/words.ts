@@ -4,7 +4,7 @@ import type { Event, NodeInfo } from '../../model/event.ts';
 /** The event that lists all steps of a run. */
 export type Outline = Extract<Event, { event: 'outline' }>;
 
-export type Chapter = Outline['chapters'][number];
+export type OutlinedChapter = Outline['chapters'][number];
 
 export type Paint = (format: Parameters<typeof styleText>[0], text: string) => string;
 

@@ -82,6 +82,8 @@ export interface HypervisorDriver {
   readonly modules: readonly string[];
   /** The directory on the host with the system of an image, which all its guests share. Missing if each guest has a copy on its disk. */
   systemOf?(image: Image): string;
+  /** Set if the guests share the kernel of their host, and have no disks. */
+  readonly isContainer?: true;
   /**
    * The directory on the host from which a guest gets lab's files when it boots. Missing if lab writes them to the guest's disk.
    */

@@ -12,7 +12,7 @@ const taken = [...hostNames, 'images', 'local'];
 
 /** The hosts of a lab on a simulated dom0. `seedSimulated` makes the dom0. */
 export class SimulatedHosts implements Hosts {
-  readonly #options: SimulatedOptions;
+  readonly #options: Omit<SimulatedOptions, 'guests'> & { guests: SimulatedOptions['guests'] };
   readonly #hosts = new Map<HostName, SimulatedHost>();
   readonly #worlds: Worlds;
   readonly #locks: Promise<Lock>[] = [];
@@ -20,8 +20,13 @@ export class SimulatedHosts implements Hosts {
   constructor(options: SimulatedOptions) {
     const clash = options.guests.find(({ name }) => taken.includes(name));
     if (clash) throw new LabError(`a simulated guest cannot be called ${clash.name}`, 'name it otherwise in lab.yaml');
-    this.#options = options;
-    this.#worlds = new Worlds(options);
+    this.#options = { ...options };
+    this.#worlds = new Worlds(this.#options);
+  }
+
+  /** Replaces the guests of lab.yaml by those that lab has decided. */
+  setGuests(guests: SimulatedOptions['guests']): void {
+    this.#options.guests = guests;
   }
 
   host(name: HostName): SimulatedHost {
@@ -76,7 +81,14 @@ export class SimulatedHosts implements Hosts {
       );
     // A simulated machine has no shell.
     const [program, , line = '', , ...words] = argv;
-    const plain = program !== 'sh' ? argv : words.length > 0 ? words : line.split(' ');
+    const plain =
+      program === 'bash'
+        ? argv.at(-1)?.split(' ')
+        : program !== 'sh'
+          ? argv
+          : words.length > 0
+            ? words
+            : line.split(' ');
     const { code, stdout, stderr } = await this.host(name).run(plain as unknown as Argv);
     return ['sh', '-c', 'printf %s "$1"; printf %s "$2" >&2; exit "$3"', 'sh', stdout, stderr, String(code)];
   }

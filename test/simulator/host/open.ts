@@ -4,24 +4,16 @@ import type { Observer } from '../../../src/hosts/shell-host.ts';
 import { SimulatedHosts } from './hosts.ts';
 import { refuseLinksIn } from './no-links.ts';
 import { observed } from './observed.ts';
-import type { SimulatedOptions } from './options.ts';
 import { type SeedOptions, seedSimulated } from './seed.ts';
+import type { Connections } from '../../../src/api/places/place.ts';
 
-/**
- * Opens the simulated host of a lab. Makes the host if the directory has none.
- * @param guests lab changes this array when it has read which guests exist
- */
-export async function openSimulated(
-  directory: string,
-  lab: Lab,
-  guests: SimulatedOptions['guests'],
-  observe?: Observer,
-): Promise<SimulatedHosts> {
+/** Opens the simulated host of a lab. Makes the host if the directory has none. */
+export async function openSimulated(directory: string, lab: Lab, observe?: Observer): Promise<Connections> {
   refuseLinksIn(directory);
   await seedSimulated(directory, hostOf(lab));
   const { loginKey: key, knownHosts } = hostPaths(lab);
-  const hosts = new SimulatedHosts({ directory, guests, login: { key, knownHosts } });
-  return observe ? observed(hosts, observe) : hosts;
+  const hosts = new SimulatedHosts({ directory, guests: lab.guests, login: { key, knownHosts } });
+  return { hosts: observe ? observed(hosts, observe) : hosts, setGuests: (guests) => hosts.setGuests(guests) };
 }
 
 /** The fresh host that a lab needs. */

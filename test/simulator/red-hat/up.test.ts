@@ -4,7 +4,7 @@ import { destroy } from '../../../recipes/more/destroy.ts';
 import { down } from '../../../recipes/more/down.ts';
 import { tree } from '../../cli/process.ts';
 import { course, dom0Tree } from '../trees.ts';
-import { labReaderFor } from '../../../src/cli/lab-file.ts';
+import { readLabFile } from '../../../src/api/lab-file.ts';
 import { recipes } from '../../../recipes/index.ts';
 import { readLab } from '../../../src/drivers/read-lab.ts';
 import type { Lab } from '../../../src/lab/lab.ts';
@@ -71,7 +71,7 @@ test('a lab whose first chapters somebody typed by hand is taken over by `--adop
 
   const lab = documentLab();
   const consent = async () => true; // --yes
-  const { adopt } = labReaderFor({ file: 'examples/document.yaml', adopt: ['all'] })();
+  const { adopt } = readLabFile({ file: 'examples/document.yaml', adopt: ['all'] })();
   const taken = await course(world.hosts, recipes({ ...lab, adopt }), { consent });
   expect(taken.failed).toEqual([]);
 

@@ -96,6 +96,7 @@ export const container: HypervisorDriver = {
     }),
   modules: [],
   bootFiles: undefined,
+  isContainer: true,
   systemOf: ({ install }) => `${systemsDirectory}/${'suite' in install ? install.suite : ''}`,
   filesFrom: (guest) => filesOf(guest),
   defaultDomainFile: async (_, { image }) => domain(image.uuid),

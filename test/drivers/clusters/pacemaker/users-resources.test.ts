@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { recipes } from '../../../../recipes/index.ts';
-import { changeAsJson, changeAsText } from '../../../../src/cli/reporters/changes.ts';
+import { changeAsJson, changeAsText } from '../../../../src/report/changes.ts';
 import { readLab } from '../../../../src/drivers/read-lab.ts';
 import { nodesOnly } from '../../../../src/lab/nodes.ts';
 import { sayChange } from '../../../../src/model/change.ts';

@@ -1,0 +1,31 @@
+import type { Lab } from '../../src/lab/lab.ts';
+import type { Snapshots } from '../../src/model/snapshots.ts';
+import type { Chapter, Step } from '../../src/model/step.ts';
+import { clocksSet } from '../more/clocks.ts';
+
+/** A step, and then the clocks that stood still meanwhile. Guests that boot read the right time themselves. */
+const withClocks = (lab: Lab, { boots }: Snapshots, step: Step) => [step, ...(boots ? [] : clocksSet(lab, step))];
+
+/** `lab snapshot save` */
+export const saveRun = (lab: Lab, snapshots: Snapshots, name: string): readonly Chapter[] => [
+  { id: 'snapshot', title: 'Save the lab', nodes: withClocks(lab, snapshots, snapshots.save(name)) },
+];
+
+/** `lab snapshot delete` */
+export const deleteRun = (snapshots: Snapshots, name: string): readonly Chapter[] => [
+  { id: 'snapshot', title: 'Delete a snapshot', nodes: [snapshots.remove(name)] },
+];
+
+/** `lab snapshot restore`. If the snapshot has no memory, `bootRun` follows. */
+export const restoreRun = (lab: Lab, snapshots: Snapshots, name: string): readonly Chapter[] => [
+  { id: 'snapshot', title: 'Go back', nodes: withClocks(lab, snapshots, snapshots.restore(name)) },
+];
+
+/** The steps that a restore leaves out, because the guests must be as they were saved, whatever lab.yaml says now. */
+const comparesWithLabFile = /^(6\.define-|6\.verify-|6\.setup-|9\.nodes-|9\.former$|resources\.applied$)/;
+
+/** Boots restored guests (chapter 6), starts the cluster (7 and 9), and waits for the user's resources. @param chapters those of `lab up` */
+export const bootRun = (chapters: readonly Chapter[]): readonly Chapter[] =>
+  chapters
+    .filter(({ id }) => ['6', '7', '9', 'resources'].includes(id))
+    .map((chapter) => ({ ...chapter, nodes: chapter.nodes.filter(({ id }) => !comparesWithLabFile.test(id)) }));

@@ -1,0 +1,51 @@
+import type { Lab } from '../../src/lab/lab.ts';
+import { badInput } from '../../src/model/errors.ts';
+import type { HostName } from '../../src/model/host.ts';
+import type { Chapter, Step } from '../../src/model/step.ts';
+import { withoutGuests } from '../more/without.ts';
+
+/*
+ * `lab up` runs all chapters of ../index.ts. The functions here take that list, and choose from it.
+ */
+
+/** Adds the step that notes who made the lab. It is the last step of chapter 0, because this chapter makes the directory for the note. */
+export function withNoteOfMaker(chapters: readonly Chapter[], maker: { readonly on: HostName } & Pick<Step, 'check'>) {
+  return chapters.map((chapter): Chapter => {
+    if (chapter.id !== '0') return chapter;
+    const { nodes } = chapter;
+    const noted: Step = {
+      id: '0.maker',
+      title: 'Note who made the lab',
+      on: maker.on,
+      after: nodes,
+      check: (readers) => maker.check(readers),
+    };
+    return { ...chapter, nodes: [...nodes, noted] };
+  });
+}
+
+/** `lab up --only`: the chapters with these ids, or all. @throws BadInput */
+export function chosenChapters(chapters: readonly Chapter[], only?: readonly string[]): readonly Chapter[] {
+  if (!only) return chapters;
+  const ids = chapters.map(({ id }) => id);
+  const unknown = only.find((id) => !ids.includes(id));
+  // Chapter 5 copies the fencing key into the guests. So lab also runs the chapters that check that this lab owns the key.
+  const needed = ({ id, nodes }: Chapter) =>
+    only.includes(id) || (only.includes('5') && nodes.some((node) => node.id.startsWith('1.key')));
+  if (unknown === undefined) return chapters.filter(needed);
+  throw badInput('--only', `found "${unknown}", expected a chapter: ${ids.join(', ')}`);
+}
+
+/** `lab sandbox up`: builds and starts the hosts. */
+export const hostsRun = (chapters: readonly Chapter[]): readonly Chapter[] => chosenChapters(chapters, ['sandbox']);
+
+/** The chapters that a stopped sandbox needs before a restore: its start, and that of the fencing daemon. */
+export const beforeRestore: readonly string[] = ['sandbox', '7'];
+
+/** `lab up --without`. @throws BadInput */
+export function withoutRun(lab: Lab, chapters: readonly Chapter[], names: readonly string[]): readonly Chapter[] {
+  // The cluster needs the fencing daemon early, because it fences absent guests before it uses the shared disk.
+  const fencing = chosenChapters(chapters, ['7']);
+  const before = fencing.flatMap(({ nodes }) => nodes);
+  return [...fencing, withoutGuests(lab, names, before)];
+}

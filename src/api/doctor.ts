@@ -1,0 +1,61 @@
+import { chosenChapters } from '../../recipes/runs/up.ts';
+import { type Cause, typedCommand } from '../checks/check.ts';
+import { checksOf, diagnose } from '../doctor/examine.ts';
+import { doctorChapter } from '../doctor/fix.ts';
+import { onHost } from '../lab/lab.ts';
+import { type Context, withContext } from './context.ts';
+import { findingsOf } from './diagnosis.ts';
+import type { Examination } from './examination.ts';
+import { askForOutsideFiles } from './outside-files.ts';
+import { resumeCommand } from './resume.ts';
+import { runAtWork, showRunAtWork } from './run-at-work.ts';
+import { runChapters } from './run.ts';
+import { emit, notify, type Session } from './session.ts';
+import { showHosts } from './where.ts';
+
+/**
+ * Checks fencing layer by layer. Without `fix`, it only reads, needs no lock, and fences nobody. Each examination is an event too.
+ * @param fix whether to repair the cause, if lab can, and to check again
+ * @returns the last examination
+ * @throws what `runChapters` throws, if the repair fails
+ */
+export async function doctor(session: Session, fix = false): Promise<Examination> {
+  const first = await withContext(session, examine);
+  const { cause, layer } = first.diagnosis;
+  if (!fix || !cause || layer === undefined) return first;
+  const isCured = await withContext(session, (context) => cure(context, cause, layer));
+  return isCured ? withContext(session, examine) : first;
+}
+
+async function examine(context: Context): Promise<Examination> {
+  const { session, lab } = context;
+  const [found, atWork] = await Promise.all([findingsOf(context), runAtWork(context)]);
+  if (atWork) notify(session, `${showRunAtWork(atWork)}; the cause may be only that it has not ended`);
+  const findings = found.map((one) => ({ ...one, cause: one.cause && withOptions(one.cause, session) }));
+  const examination = { lab: lab.name, where: showHosts(lab), findings, diagnosis: diagnose(findings) };
+  emit(session, { event: 'examined', ...examination });
+  return examination;
+}
+
+/** Adds the --file and --host of this session to the command that cures a cause. */
+function withOptions(cause: Cause, { file, host }: Session): Cause {
+  // A command that names another host keeps it: `lab up --host sandbox`.
+  const commands = /\blab (up|down|ssh|fence-test)\b(?! --host)/g;
+  const command = cause.cure.command.replace(commands, (labCall) => resumeCommand(labCall, { file, host }));
+  return { ...cause, cure: { ...cause.cure, command } };
+}
+
+/** Removes the cause with a normal run, which takes the lock. @returns false if lab cannot do this repair */
+async function cure(context: Context, cause: Cause, layer: string): Promise<boolean> {
+  const { chapters } = cause.cure;
+  const repair = doctorChapter(checksOf(onHost(context.lab)), layer, cause);
+  if (!repair && !chapters) {
+    notify(context.session, `nothing was changed, because lab cannot do this repair; run: ${typedCommand(cause.cure)}`);
+    return false;
+  }
+  if (!repair) await askForOutsideFiles(context, {});
+  const chaptersToRun = repair ? [repair] : chosenChapters(context.chapters(), chapters);
+  // `yes`, because --fix agrees to the cure. This is safe: no cure runs a chapter that removes guests or makes their disks.
+  await runChapters(context, chaptersToRun, { yes: true, brief: true, command: 'lab doctor --fix' });
+  return true;
+}

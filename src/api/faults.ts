@@ -1,0 +1,117 @@
+import type { Instance } from '../drivers/clusters/cluster-driver.ts';
+import { activeInstances } from '../drivers/clusters/places.ts';
+import { hasContainers, machinesInstead } from '../drivers/index.ts';
+import { faults } from '../faults/all.ts';
+import { commandsOf, faultsOn } from '../faults/begun.ts';
+import { type Asked, type Fault, takesResource } from '../faults/fault.ts';
+import { badInput, CommandFailed, ifReachable, LabError } from '../model/errors.ts';
+import { mustRun } from '../model/must-run.ts';
+import { type Context, withContext } from './context.ts';
+import { assertOurs } from './run.ts';
+import type { Session } from './session.ts';
+import { assertResource, quorateView } from './wait-for-view.ts';
+
+export interface FaultOptions {
+  /** How long the fault lasts, in milliseconds. Default: 10 minutes. The host ends it then, also if this process has ended. */
+  readonly forMs?: number;
+  /** The other options of `lab fault NAME`: `oneWay: true` for `--one-way`, `network: 'ring'` for `--network ring`. */
+  readonly [option: string]: string | number | true | undefined;
+}
+
+/** A fault that has begun. */
+export interface BegunFault {
+  /** `pause frederick, until 14:03:10` */
+  readonly says: string;
+  /** What the cluster should do now. Undefined if the fault hits a guest outside the cluster. */
+  readonly see?: string;
+}
+
+const defaultDurationMs = 600_000;
+
+/** Begins a fault. @param words its arguments @throws BadInput; LabError if the fault did not begin */
+export async function beginFault(session: Session, name: string, words: readonly string[], given: FaultOptions = {}) {
+  const { forMs, ...others } = given;
+  const fault = faultFor(name, words, others);
+  const options = Object.fromEntries(
+    Object.entries(others).map(([key, value]) => [key, typeof value === 'number' ? String(value) : value]),
+  );
+  return withContext(session, async (context): Promise<BegunFault> => {
+    const { lab } = context;
+    await assertOurs(context);
+    // A unit name cannot contain a comma. So for molly,frederick the id has only molly.
+    const id = [name, ...words.slice(0, 1)].join('-').replace(/,.*/, '');
+    const instance = takesResource(fault) ? await instanceOf(context, words[0] ?? '') : undefined;
+    if (fault.ofMachines && hasContainers(lab))
+      throw badInput(`lab fault ${name}`, 'found containers, which have neither a kernel nor disks', machinesInstead);
+    const says = await inflict(context, name, fault, { lab, id, words, options, instance }, forMs);
+    const isOutside = lab.guests.some((guest) => !guest.cluster && words.includes(guest.name));
+    return { says, see: isOutside ? undefined : fault.see };
+  });
+}
+
+/** The fault with this name. @throws BadInput if there is none, or if it does not take these arguments and options */
+function faultFor(name: string, words: readonly string[], options: object): Fault {
+  const fault = new Map(Object.entries(faults)).get(name);
+  if (!fault) throw badInput('lab fault', `found "${name}", expected one of ${Object.keys(faults).join(', ')}`);
+  const takes = fault.takes.split(' ').filter(Boolean);
+  if (words.length > takes.length || words.length < takes.filter((one) => one.startsWith('<')).length)
+    throw badInput(`lab fault ${name}`, `found "${words.join(' ')}", expected ${fault.takes || 'no argument'}`);
+  // `--one-way` has the key oneWay.
+  const known = Object.keys(fault.options ?? {}).map((flags) =>
+    flags.replace(/^--| .*/g, '').replace(/-(.)/g, (_, letter: string) => letter.toUpperCase()),
+  );
+  const unknown = Object.keys(options).find((key) => !known.includes(key));
+  if (unknown === undefined) return fault;
+  throw badInput(`lab fault ${name}`, `found the option ${unknown}, expected ${['forMs', ...known].join(', ')}`);
+}
+
+/** Runs the commands that begin a fault. @returns its description */
+async function inflict({ hosts }: Context, name: string, fault: Fault, asked: Asked, forMs?: number): Promise<string> {
+  const { words, instance } = asked;
+  const harm = fault.harm(asked);
+  if (forMs !== undefined && !harm.end) throw badInput('--for', `found it with ${name}, which only lab up can repair`);
+  const durationMs = forMs ?? defaultDurationMs;
+  const until = harm.end ? `, until ${new Date(Date.now() + durationMs).toLocaleTimeString('en-GB')}` : '';
+  const says = [name, ...words, ...(instance ? ['on', instance.guest] : [])].join(' ') + until;
+  const commands = commandsOf(asked, harm, durationMs / 1000, says);
+  try {
+    for (const [host, argv] of commands.begin) await mustRun(hosts.host(host), argv);
+    return says;
+  } catch (error) {
+    // The fault may have begun on some of the hosts. On the others, these commands fail, so their exit codes tell nothing.
+    for (const [host, argv] of commands.end) await hosts.host(host).run(argv);
+    if (!(error instanceof CommandFailed)) throw error;
+    const why = error.stderr.trim() || `exit code ${error.code}`;
+    throw new LabError(`${name} did not begin on ${error.host}: ${why}`, fault.needs && `it needs ${fault.needs}`);
+  }
+}
+
+/** Where a resource is promoted, or else runs. @throws BadInput if there is no such resource; LabError if it does not run */
+async function instanceOf(context: Context, resource: string): Promise<Instance> {
+  const view = await quorateView(context);
+  assertResource(view, resource);
+  const [instance] = activeInstances(view, resource);
+  if (instance) return instance;
+  throw new LabError(`${resource} runs on no guest`, `to wait for it: lab wait ${resource}`);
+}
+
+/** The descriptions of the present faults that end by themselves. A fault on several hosts counts once. */
+export const listFaults = (session: Session): Promise<readonly string[]> =>
+  withContext(session, async (context) => [...new Set((await presentFaults(context)).map(({ says }) => says))]);
+
+/** Ends all faults. @returns their descriptions, once for each host @throws CommandFailed */
+export const endAllFaults = (session: Session): Promise<readonly string[]> =>
+  withContext(session, async (context) => {
+    const present = await presentFaults(context);
+    for (const { host, unit } of present) await mustRun(host, ['systemctl', 'stop', unit]);
+    return present.map(({ says }) => says);
+  });
+
+/** The present faults on all hosts that answer. */
+async function presentFaults({ lab, hosts }: Context) {
+  const reads = lab.hosts.map(async ({ name }) => {
+    const host = hosts.host(name);
+    return ((await ifReachable(() => faultsOn(host, lab))) ?? []).map((fault) => ({ host, ...fault }));
+  });
+  return (await Promise.all(reads)).flat();
+}

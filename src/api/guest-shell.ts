@@ -1,0 +1,91 @@
+import { type ChildProcess, spawn, type SpawnOptions } from 'node:child_process';
+import { once } from 'node:events';
+import { createRequire } from 'node:module';
+import type { Writable } from 'node:stream';
+import type * as Zx from 'zx/core';
+import { quote } from '../hosts/quote.ts';
+import { guestNamed } from '../lab/named.ts';
+import { badInput } from '../model/errors.ts';
+import type { Argv } from '../model/host.ts';
+import { withContext } from './context.ts';
+import type { Session } from './session.ts';
+
+/**
+ * The `$` of zx (https://google.github.io/zx/process-promise). It runs its commands with bash in a guest, as root.
+ * As in zx, a command with an exit code other than 0 rejects with a `ProcessOutput`. The exit code is 255 if lab cannot reach the guest.
+ *
+ * It differs from a local `$` in these ways:
+ * - It is quiet, and its stdio is always pipes.
+ * - It refuses `env` and `sync`. Write `NAME=value` into the command.
+ * - zx wants `cwd` to exist on this machine too. `cd` in the command always works.
+ * - `timeout` and `kill` end the connection. The command in the guest may go on.
+ * - A command after `.pipe` runs on this machine, unless it comes from a guest's `$` too.
+ */
+export interface GuestShell {
+  (pieces: TemplateStringsArray, ...args: readonly unknown[]): Zx.ProcessPromise;
+  (options: Partial<Zx.Options>): GuestShell;
+}
+
+/** Gets the text of a call when it begins. lab calls the function that it returns when the call has ended. */
+export type OnCall = (text: string) => () => void;
+
+/** Loads zx at its first use, because no command of lab needs it. */
+const loadZx = () => createRequire(import.meta.url)('zx/core') as typeof Zx;
+
+/** zx needs a process at once, but lab must first connect to the host. So this shell waits for its command on descriptor 3. */
+const waitForCommand = 'eval "exec $(cat <&3) 3<&-"';
+
+/** The options that zx itself gives to bash. Without --norc, bash reads ~/.bashrc because sshd has started it (bash(1)). */
+const bash = ['bash', '--norc', '-euo', 'pipefail', '-c'] as const;
+
+/** The `$` for the guest with this name. */
+export function guestShell(session: Session, guest: string, onCall?: OnCall): GuestShell {
+  const zx = loadZx();
+  const refuse = (option: string, hint: string) => badInput(`the $ of ${guest}`, `found the option ${option}`, hint);
+
+  function spawnInGuest(line: string, _args: unknown, { cwd, env = {}, stdio, signal }: SpawnOptions): ChildProcess {
+    if (Object.keys(env).length > 0) throw refuse('env', 'write NAME=value into the command');
+    // With a file of the user, root in a box could open that file again in another mode (/proc/self/fd).
+    const streams = Array.isArray(stdio) ? stdio : [stdio, stdio, stdio];
+    if (streams.some((one) => one !== 'pipe' && one !== 'ignore')) throw refuse('stdio', 'use .pipe() instead');
+    const pipes = [...streams, 'pipe'] as ('pipe' | 'ignore')[];
+    const child = spawn('sh', ['-c', waitForCommand], { stdio: pipes, signal, detached: true });
+    const onEnd = onCall?.(`ssh ${guest} ${line}`);
+    if (onEnd) child.once('exit', onEnd);
+    void connect(session, guest, [...bash, cwd === '.' ? line : `cd ${zx.quote(String(cwd))}; ${line}`], child);
+    return child;
+  }
+
+  return zx.$({
+    shell: 'bash',
+    prefix: '',
+    postfix: '',
+    quote: zx.quote,
+    cwd: '.',
+    env: {},
+    preferLocal: false,
+    quiet: true,
+    // zx then signals the whole process group.
+    detached: true,
+    spawn: spawnInGuest as typeof spawn,
+    spawnSync: () => {
+      throw refuse('sync', 'await the command instead');
+    },
+  });
+}
+
+/** Gives the waiting shell its command, and keeps the connection open until the command has ended. Never rejects. */
+async function connect(session: Session, guest: string, argv: Argv, child: ChildProcess): Promise<void> {
+  const commands = child.stdio[3] as Writable;
+  commands.on('error', () => {}); // Somebody has killed the shell, and zx reports that.
+  const ended = once(child, 'close').catch(() => undefined); // zx reports an error of the process.
+  try {
+    await withContext(session, async ({ lab, hosts }) => {
+      commands.end(quote(await hosts.argv(guestNamed(lab, guest).name, argv, false)));
+      await ended;
+    });
+  } catch (error) {
+    const fail = ['sh', '-c', 'printf "lab: %s\\n" "$0" >&2; exit 255', (error as Error).message];
+    if (!commands.writableEnded) commands.end(quote(fail));
+  }
+}

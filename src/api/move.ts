@@ -1,0 +1,74 @@
+import { spawn } from 'node:child_process';
+import { createInterface } from 'node:readline';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { move } from '../../recipes/more/move.ts';
+import { driversFor } from '../drivers/index.ts';
+import { guestNamed, hostNamed } from '../lab/named.ts';
+import { LabError } from '../model/errors.ts';
+import { type Context, withContext } from './context.ts';
+import { type RunChoices, runChapters } from './run.ts';
+import type { Session } from './session.ts';
+
+interface Moved {
+  /** Whether the guest was on that host before. */
+  readonly wasThere: boolean;
+  /** The longest time in which the guest answered no ping, in milliseconds. Undefined if it is off, and after a dry run. */
+  readonly pauseMs?: number;
+}
+
+/** Moves a guest to another host of the lab. A running guest keeps running. @throws what `runChapters` throws */
+export function moveGuest(session: Session, name: string, hostName: string, choices: RunChoices = {}): Promise<Moved> {
+  const work = async (context: Context): Promise<Moved> => {
+    const { lab } = context;
+    const guest = guestNamed(lab, name);
+    const host = hostNamed(lab, hostName);
+    if (guest.host === host.name) return { wasThere: true };
+    if (!lab.image.shared)
+      throw new LabError(
+        `only ${guest.host} has the disk of ${name}, because lab.yaml says image: {shared: false}`,
+        `to make ${name} anew on ${host.name}: remove it from lab.yaml, lab up, add it with host: ${host.name}, lab up`,
+      );
+    const { moves } = driversFor(lab).hypervisor;
+    if (!moves) throw new LabError(`lab cannot move guests of ${lab.hypervisor} with ${lab.toolstack}`);
+    const stopPinging = choices.dryRun ? undefined : await pinging(context, guest.address);
+    const command = `lab move ${name} ${host.name}`;
+    let pauseMs: number | undefined;
+    try {
+      await runChapters(context, [move(lab, moves, guest, host)], { ...choices, command });
+    } finally {
+      pauseMs = await stopPinging?.();
+    }
+    return { wasThere: false, pauseMs };
+  };
+  return withContext(session, work, { locked: !choices.dryRun });
+}
+
+/** The time between two pings, in milliseconds. */
+const betweenPings = 50;
+
+/**
+ * Pings a guest 20 times a second from the first host of the lab.
+ * @returns a function that stops the pings. It returns the longest time without an answer, in milliseconds; undefined without any
+ */
+async function pinging({ lab, hosts }: Context, address: string): Promise<() => Promise<number | undefined>> {
+  const ping = ['ping', '-i', String(betweenPings / 1000), '-w', '3600', address] as const;
+  const [program, ...args] = await hosts.argv(lab.firstHost.name, ping, false);
+  // The errors of ping only say that the guest does not answer, which the numbers below show too.
+  const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'ignore'] });
+  const answers: number[] = [];
+  createInterface({ input: child.stdout }).on('line', (line) => {
+    const [, number] = /icmp_seq=(\d+)/.exec(line) ?? [];
+    if (number !== undefined) answers.push(Number(number));
+  });
+  return async () => {
+    // The guest may still be silent now. So wait up to 5 s for its next answer, which shows how long the pause was.
+    const before = answers.length;
+    for (let n = 0; before > 0 && n < 100 && answers.length === before; n++) await sleep(betweenPings);
+    // On another host, kill() ends only ssh. ping ends at its next answer, because it can no longer write its output.
+    child.stdout.destroy();
+    child.kill();
+    // Each answer has the number of its ping. So a gap in these numbers tells how many pings got no answer.
+    const missing = answers.map((number, n) => number - (answers[n - 1] ?? number - 1) - 1);
+    return before === 0 ? undefined : Math.max(0, ...missing) * betweenPings;
+  };
+}

@@ -1,0 +1,191 @@
+import { dirname } from 'node:path/posix';
+import { hostTools } from '../../../recipes/0-before-you-begin.ts';
+import { recipes } from '../../../recipes/index.ts';
+import { driversFor, guestSystem, hasContainers, hypervisorOf } from '../../drivers/index.ts';
+import { readLab } from '../../drivers/read-lab.ts';
+import type { Foresight } from '../../engine/plan.ts';
+import type { Channel } from '../../hosts/channel.ts';
+import { LabHosts, type Opener } from '../../hosts/lab-hosts.ts';
+import { withWorkLock } from '../../hosts/lock.ts';
+import { openSsh, proxyThrough } from '../../hosts/ssh.ts';
+import { imagesOf, type Lab, type Machine } from '../../lab/lab.ts';
+import { asBadInput } from '../../lab/mistakes.ts';
+import { readSource } from '../../lab/source.ts';
+import { type BadInput, badInput } from '../../model/errors.ts';
+import { type FileReader, type Host, type HostName, type Reader, type Stat } from '../../model/host.ts';
+import { boxCount, boxesOf, type BoxPaths, boxPaths } from '../../sandbox/box/paths.ts';
+import { boxChannel, proxyIntoBox } from '../../sandbox/box/reach.ts';
+import { boxChapter } from '../../sandbox/box/steps.ts';
+import { machineMemory } from '../../sandbox/dom0/domain.ts';
+import { dom0Login } from '../../sandbox/dom0/steps.ts';
+import { otherMachine, thisMachine } from '../../sandbox/machines.ts';
+import { imageMark } from '../../steps/installed-image.ts';
+import { debianName } from '../../steps/package-names.ts';
+import { labFile } from '../lab-file.ts';
+import { loginOf, readWhere, showWhere } from '../where.ts';
+import { sharedConnection } from './users-hosts.ts';
+import { connectionsOver, type Place } from './place.ts';
+import { resumeCommand } from '../resume.ts';
+import type { Session } from '../session.ts';
+
+/**
+ * The hosts that lab makes on a machine. Usually each host is a box, in namespaces of its own. With Xen, the host is a dom0, in a virtual
+ * machine that runs in the only box.
+ */
+export const sandbox: Place = {
+  async find(lab, session) {
+    const login = loginOfMachine(lab);
+    const hosts = new LabHosts({ hosts: machineOpeners(login, session) }, session.observe);
+    try {
+      const host = hosts.host(login?.destination ?? 'local');
+      const machine = login ? await otherMachine(host, hosts.host('local'), login) : thisMachine(session.env);
+      const box = boxPaths(lab.name, machine);
+      const reads = [host.list(box.images), host.list(box.layers), boxCount(host, box)] as const;
+      const [images, layers = [], count] = await Promise.all(reads);
+      // An existing sandbox keeps its hypervisor. Only a sandbox with Xen has xen.img, and only one with containers has layers.
+      // `control_d` is what a dom0 has in /proc/xen/capabilities.
+      const hypervisor = hypervisorOf(images?.includes('xen.img') ? 'control_d' : undefined, layers.length > 0);
+      // If a run ended before it copied the images, the boxes can still get KVM or Xen. They can no longer get layers.
+      const isHypervisorFixed =
+        images !== undefined || layers.length > 0 || (count !== undefined && hasContainers(lab));
+      return { machine, hosts: countBoxes(lab, session, count), hypervisor, isHypervisorFixed, silent: new Map() };
+    } finally {
+      await hosts.close();
+    }
+  },
+  open(lab, session) {
+    const outer = labOfBoxes(lab);
+    const boxes = boxesOf(outer);
+    const { name: machine, login } = boxes[0].machine;
+    const hosts = machineOpeners(login, session);
+    for (const box of boxes) hosts.set(box.name, async (all) => boxChannel(all.host(machine), box));
+    const { name } = lab.firstHost;
+    // With Xen, the host of the lab is the dom0 in the only box.
+    if (outer !== lab) hosts.set(name, async (all) => dom0Channel(all.host(machine), boxes[0], name));
+    // With Xen, lab logs in to the guests from the dom0, not from the box.
+    const through = lab.hosts.map((host) => host.name);
+    return connectionsOver({ hosts, machine, through }, lab, session);
+  },
+  async proxy(lab, host, local) {
+    const boxes = boxesOf(lab);
+    const box = boxes[lab.hosts.indexOf(host)] ?? boxes[0];
+    return labOfBoxes(lab) === lab ? proxyIntoBox(box) : proxyThrough(await dom0Login(local, box));
+  },
+  chapters(lab) {
+    const outer = labOfBoxes(lab);
+    const guestImages = imagesOf(lab).map((image) => ({ image, ...guestSystem(lab, image) }));
+    const dom0 = outer === lab ? undefined : { lab, packages: hostTools(lab).map(debianName) };
+    const chapter = boxChapter({ lab: outer, hostPackages: hostTools(outer).map(debianName), guestImages, dom0 });
+    return [chapter, ...recipes(lab, chapter.nodes)];
+  },
+};
+
+/** How lab reaches the machine of the boxes. Undefined for this machine. @throws BadInput if lab.yaml has several machines */
+function loginOfMachine(lab: Lab): Machine['login'] {
+  const where = readWhere(lab.firstHost.at, lab.firstHost.name);
+  const login = loginOf(where);
+  if (lab.hosts.length > 1)
+    throw badInput(
+      'hosts',
+      'found several machines, and the boxes that lab makes there cannot reach each other',
+      'use their own libvirt: at: qemu+ssh://root@HOST/system; or several boxes on one machine: lab up --hosts 2',
+    );
+  return login && { ...login, at: showWhere(where), shared: sharedConnection(lab, lab.firstHost) };
+}
+
+/** How to connect to the machine of the boxes. Empty for this machine, because LabHosts always knows it as `local`. */
+const machineOpeners = (login: Machine['login'], { terminal }: Session) =>
+  new Map<HostName, Opener>(
+    login && [[login.destination, () => openSsh(login, login.destination, login.shared, terminal)]],
+  );
+
+/**
+ * Connects to the dom0 in the sandbox. Commands there hold the work lock on this machine, as commands in a box do, so that the next run
+ * waits for those of a killed run.
+ */
+async function dom0Channel(local: Reader, box: BoxPaths, name: HostName): Promise<Channel> {
+  const channel = await openSsh(await dom0Login(local, box), name);
+  const wrap: Channel['wrap'] = (argv, tty, lock) =>
+    lock === undefined ? channel.wrap(argv, tty) : withWorkLock(lock, channel.wrap(argv, tty));
+  return { ...channel, wrap };
+}
+
+/** The number of hosts, from `--hosts` or from the existing boxes. @throws BadInput if they differ */
+function countBoxes({ name }: Lab, session: Session, existing: number | undefined): number {
+  const { hosts } = session;
+  if (existing === undefined || hosts === undefined || hosts === existing) return hosts ?? existing ?? 1;
+  throw badInput(
+    '--hosts',
+    `found ${hosts}, expected ${existing}: the lab ${name} already has ${existing === 1 ? 'one host' : `${existing} hosts`}`,
+    destroyFirst(session),
+  );
+}
+
+/** The error for a lab that exists with another hypervisor. @param lab as the user asks for it now */
+export function otherHypervisor(lab: Lab, existing: string, session: Session): BadInput {
+  const expected = `${existing}: the lab ${lab.name} was made with it`;
+  const hint = destroyFirst(session);
+  if (session.hypervisor) return badInput('--hypervisor', `found ${lab.hypervisor}, expected ${expected}`, hint);
+  return asBadInput(readSource(lab.source, session.file ?? labFile), [{ path: ['hypervisor'], expected, hint }]);
+}
+
+const destroyFirst = ({ file, host }: Session) =>
+  `to change this, destroy the lab first: ${resumeCommand('lab destroy', { file, host })}`;
+
+/** The lab whose hosts are the boxes of a sandbox. With Xen, this is a second lab, whose only guest is the dom0. Else it is `lab`. */
+export function labOfBoxes(lab: Lab): Lab {
+  if (driversFor(lab).hypervisor.sandbox !== 'machine') return lab;
+  const text = `name: ${lab.name}
+hypervisor: kvm
+guests: { xen: { memory: ${machineMemory(lab)}M, vcpus: 2 } }
+disks: { guests: { size: 200G } }
+network: { internet: false }
+cluster: { stack: none }
+`;
+  const outer = readLab(text, 'the lab of dom0');
+  // The guest gets the name of the host only here, because a lab.yaml cannot give a guest the name of a host.
+  const guests = outer.guests.map((guest) => ({ ...guest, name: lab.firstHost.name }));
+  // `existing` has the dom0, because kvm/snapshots.ts refuses a lab in which a guest is missing.
+  return { ...outer, guests, machine: lab.machine, archive: lab.archive, existing: [lab.firstHost.name] };
+}
+
+/** Simulates a box as it will be after its first boot, so that a dry run shows what lab will do there. */
+export function newBox(lab: Lab, hasKvm: boolean): Foresight {
+  // virt-install runs in the box, so the images that it makes do not exist at the first boot.
+  const built = imagesOf(lab).filter(({ install }) => install.by !== 'virtInstall');
+  const images = new Map(built.map(({ path, bytes }) => [path, bytes]));
+  const { domainFiles } = lab.firstHost;
+  const directories = ['/etc', '/etc/systemd', '/etc/systemd/system', domainFiles, dirname(lab.image.path)];
+  const stat = async (path: string): Promise<Stat | undefined> => {
+    const bytes = images.get(path);
+    const isKernel = path.endsWith('.kernel') || path.endsWith('/vmlinuz');
+    const isKvm = path === '/dev/kvm' && hasKvm;
+    const isThere = bytes !== undefined || directories.includes(path) || isKernel || isKvm;
+    if (!isThere) return undefined;
+    const kind = bytes === undefined ? 'directory' : 'file';
+    return { kind, size: bytes ?? 0, allocated: 1, mode: 0o755, modified: 0 };
+  };
+  const readsNothing = async () => undefined;
+  const emptyFiles: FileReader = { readFile: readsNothing, stat, digest: readsNothing, list: readsNothing };
+  // Each image has the mark of a complete image, so that lab does not plan to make it again.
+  const builtImage: FileReader = {
+    ...emptyFiles,
+    readFile: async (path) => (path === imageMark ? new Uint8Array() : undefined),
+  };
+  const box: Reader = {
+    ...emptyFiles,
+    name: lab.firstHost.name,
+    disk: (image) => (images.has(image) ? builtImage : emptyFiles),
+    // Every command succeeds without output. Only the test of KVM needs some output (facts/kvm-works.ts).
+    read: async (argv) => ({
+      argv,
+      code: 0,
+      stdout: argv.includes('-accel') ? 'SeaBIOS, Linux version' : '',
+      stderr: '',
+    }),
+  };
+  const boxes = { host: (name: HostName) => ({ ...box, name }) as Host };
+  // With 256 guests on 16 hosts, the changes of all hosts would fill 166,000 lines, and take twice the time.
+  const shown = lab.guests.length > 32 ? [lab.firstHost] : lab.hosts;
+  return (name) => (shown.some((host) => host.name === name) ? boxes : undefined);
+}

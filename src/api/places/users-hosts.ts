@@ -1,0 +1,95 @@
+import { hash } from 'node:crypto';
+import { recipes } from '../../../recipes/index.ts';
+import { hypervisorOf } from '../../drivers/index.ts';
+import { type Channel, localChannel } from '../../hosts/channel.ts';
+import { disconnect, openSsh, proxyThrough } from '../../hosts/ssh.ts';
+import type { Lab, LabHost } from '../../lab/lab.ts';
+import { LabError } from '../../model/errors.ts';
+import type { HostName } from '../../model/host.ts';
+import { sudoLab } from '../../sandbox/namespaces.ts';
+import { textOf } from '../../model/change.ts';
+import { userUnlessRoot } from '../../facts/machine.ts';
+import { loginOf, readWhere, showWhere } from '../where.ts';
+import { connectionsOver, type Place } from './place.ts';
+import type { Session } from '../session.ts';
+
+const whereIs = ({ at, name }: LabHost) => readWhere(at, name);
+
+/** The user's own hosts: this machine, and hosts that lab reaches with ssh. */
+export const usersHosts: Place = {
+  async find(lab, session) {
+    const { hosts } = await usersHosts.open(lab, session);
+    const silent = new Map<HostName, LabError>();
+    const read = async (labHost: LabHost) => {
+      const host = hosts.host(labHost.name);
+      const reads = [host.readFile('/proc/xen/capabilities'), userUnlessRoot(host)] as const;
+      const found = await Promise.all(reads).catch((error: unknown) => {
+        if (!(error instanceof LabError)) throw error;
+        silent.set(host.name, error);
+      });
+      if (!found) return [];
+      const [capabilities, user] = found;
+      if (user !== undefined) throw notRoot(user, labHost);
+      return [hypervisorOf(textOf(capabilities))];
+    };
+    const found = (await Promise.all(lab.hosts.map(read)).finally(() => hosts.close())).flat();
+    // If no host answered, throw now, because all later reads would fail too.
+    const [error] = silent.values();
+    if (error && found.length === 0) throw error;
+    return { usersHosts: true, hypervisor: found[0], silent };
+  },
+  open(lab, session) {
+    const hosts = new Map(lab.hosts.map((host) => [host.name, () => open(lab, host, session)]));
+    return connectionsOver({ hosts }, lab, session);
+  },
+  proxy(_, host) {
+    const login = loginOf(whereIs(host));
+    return login && proxyThrough(login);
+  },
+  chapters: (lab) => recipes(lab),
+};
+
+/** Whether the hosts of a lab are Xen hosts. Uses the first answer. @throws LabError if none answers */
+export async function isDom0(lab: Lab, session: Session): Promise<boolean> {
+  const { hosts } = await usersHosts.open(lab, session);
+  const read = async ({ name }: LabHost) => textOf(await hosts.host(name).readFile('/proc/xen/capabilities')) ?? '';
+  try {
+    return (await Promise.any(lab.hosts.map(read))).includes('control_d');
+  } catch (error) {
+    throw (error as AggregateError).errors[0];
+  } finally {
+    await hosts.close();
+  }
+}
+
+async function open(lab: Lab, host: LabHost, { terminal }: Session): Promise<Channel> {
+  const login = loginOf(whereIs(host));
+  return login ? openSsh(login, host.name, sharedConnection(lab, host), terminal) : localChannel;
+}
+
+function notRoot(user: string, labHost: LabHost): LabError {
+  const where = whereIs(labHost);
+  const login = loginOf(where);
+  if (!login)
+    return new LabError(
+      `${user} is not root on this machine, and lab needs root to manage its guests`,
+      `type: ${sudoLab()}`,
+    );
+  const host = login.destination.replace(/^.*@/, '');
+  // `ssh://ada@ayanami` and `ssh://ayanami` become `ssh://root@ayanami`.
+  const asRoot = showWhere(where).replace(/\/\/(.*@)?/, '//root@');
+  return new LabError(
+    `${user} is not root on ${host}, and lab needs root there`,
+    `use --host ${asRoot}; if ${host} does not let root in by ssh, run lab on ${host} itself, with sudo`,
+  );
+}
+
+/** The name of the shared ssh connection to a host. This connection stays open, so that the next lab command starts faster. */
+export const sharedConnection = ({ name }: Lab, host: LabHost) =>
+  hash('sha256', `${name} ${showWhere(whereIs(host))}`).slice(0, 12);
+
+/** Closes the shared connections to the hosts. @returns whether there was one */
+export async function endSharedConnections(lab: Lab): Promise<boolean> {
+  const ended = await Promise.all(lab.hosts.map((host) => disconnect(sharedConnection(lab, host))));
+  return ended.includes(true);
+}

@@ -1,0 +1,138 @@
+import { isAlive } from '../drivers/hypervisors/hypervisor-driver.ts';
+import { driversFor } from '../drivers/index.ts';
+import type { Unfinished } from '../engine/journal.ts';
+import { kvmNote } from '../facts/kvm-works.ts';
+import type { Guest, Lab } from '../lab/lab.ts';
+import { nodesOnly } from '../lab/nodes.ts';
+import { LabError, NotYet, Unreachable } from '../model/errors.ts';
+import type { Reader } from '../model/host.ts';
+import { boxesLackKvm } from '../sandbox/box/kvm.ts';
+import { boxElsewhere } from '../sandbox/elsewhere.ts';
+import { type Context, withContext } from './context.ts';
+import { type RunAtWork, runAtWork } from './run-at-work.ts';
+import type { Session } from './session.ts';
+import { interruptedRestore } from './snapshots.ts';
+import { showHosts } from './where.ts';
+
+export interface GuestStatus {
+  readonly name: string;
+  readonly host: string;
+  /** The IPv4 address in the first network. */
+  readonly address: string;
+  /** The state of its domain, such as `running`. `absent`: the host has no such domain. `unknown`: the host does not answer. */
+  readonly domain: string;
+  /** How far its system has booted, in words. `off` if the domain does not run. */
+  readonly system: string;
+  /** Whether it is in the cluster. `none`: the guest is no node. */
+  readonly node: 'online' | 'offline' | 'unknown' | 'none';
+}
+
+/** The state of a lab. `lab status --json` prints it, so its keys must not be renamed. */
+export interface Status {
+  readonly lab: string;
+  /** Where the hosts are, in words. */
+  readonly where: string;
+  /** Whether the hosts run. The key is `dom0` for all kinds of hosts. Only the hosts of a sandbox can be `down`. */
+  readonly dom0: 'up' | 'down';
+  /** The hosts that do not answer, if at least one other host answers. */
+  readonly unreachable?: readonly string[];
+  /** `kvm` or `emulation`. Undefined for Xen and for containers. */
+  readonly accelerator?: string;
+  readonly whyEmulated?: string;
+  /** Empty if the hosts are down. */
+  readonly guests: readonly GuestStatus[];
+  /** Undefined if there is no cluster, or if lab cannot tell. */
+  readonly quorate?: boolean;
+  /** The node on which each fencing resource runs. */
+  readonly fencing?: Readonly<Record<string, string>>;
+  readonly atWork?: RunAtWork;
+  /** The last run, if it was killed. */
+  readonly unfinished?: Unfinished;
+  /** The snapshot whose restore was interrupted. */
+  readonly restoring?: string;
+  /** How to use another running sandbox with this lab's name, for example one that `sudo lab up` made. */
+  readonly elsewhere?: string;
+}
+
+/** Reads the state of the lab without its lock. @throws Unreachable if no host answers, because the state of the guests is then unknown */
+export const readStatus = (session: Session): Promise<{ readonly lab: Lab; readonly status: Status }> =>
+  withContext(session, async (context) => ({ lab: context.lab, status: await statusOf(context) }));
+
+async function statusOf(context: Context): Promise<Status> {
+  const { lab, hosts, journal, silent, sandbox } = context;
+  const drivers = driversFor(lab);
+  const found = await Promise.all(lab.guests.map((guest) => readGuest(context, guest))).catch((error: unknown) => {
+    if (error instanceof NotYet) return undefined; // The sandbox does not run.
+    throw error;
+  });
+  const guests = found ?? [];
+  const cluster = guests.find((guest) => guest.cluster !== undefined)?.cluster;
+  const hasCluster = drivers.cluster.view !== undefined;
+  const nodes = nodesOnly(lab).guests.map(({ name }) => name);
+  const nodeOf = (guest: string, answers: boolean) => {
+    if (!hasCluster || !nodes.includes(guest)) return 'none';
+    if (cluster?.online.includes(guest)) return 'online';
+    // A guest that does not answer may still be in the cluster. A guest that is off is offline, so `readGuest` sets its `answers` to true.
+    return cluster || answers ? 'offline' : 'unknown';
+  };
+  const allAnswer = found !== undefined && guests.every(({ answers, guest }) => answers || !nodes.includes(guest.name));
+  const isKnown = hasCluster && (cluster !== undefined || allAnswer);
+  const hostWithGuest = found && lab.guests.find(({ host }) => !silent.has(host))?.host;
+  // Read the lock before the journal. Otherwise a run that ends in between looks interrupted.
+  const atWork = await runAtWork(context);
+  const [unfinished, restoring, accelerator] = await Promise.all([
+    journal.unfinished(),
+    interruptedRestore(context),
+    hostWithGuest ? drivers.hypervisor.accelerator?.(hosts.host(hostWithGuest), lab) : undefined,
+  ]);
+  return {
+    lab: lab.name,
+    where: showHosts(lab),
+    dom0: found ? 'up' : 'down',
+    unreachable: silent.size > 0 ? [...silent.keys()] : undefined,
+    accelerator,
+    whyEmulated:
+      accelerator === 'emulation' && hostWithGuest ? await whyEmulated(context, hosts.host(hostWithGuest)) : undefined,
+    guests: guests.map(({ answers, guest }) => ({ ...guest, node: nodeOf(guest.name, answers) })),
+    quorate: isKnown ? (cluster?.quorate ?? false) : undefined,
+    fencing: isKnown ? (cluster?.fencing ?? {}) : undefined,
+    atWork,
+    unfinished: atWork ? undefined : unfinished,
+    restoring: atWork ? undefined : restoring,
+    elsewhere: found || !sandbox ? undefined : await boxElsewhere(hosts.host(sandbox.machine.name), sandbox),
+  };
+}
+
+/** @throws NotYet if the sandbox does not run */
+async function readGuest({ hosts, lab, silent }: Context, guest: Guest) {
+  const { name, host, address } = guest;
+  const drivers = driversFor(lab);
+  const state = silent.has(host) ? 'unknown' : await drivers.hypervisor.stateOf(hosts.host(host), guest);
+  const found = { name, host, address, domain: state ?? 'absent' };
+  // If the host does not answer, the state is `unknown`, which counts as alive. So lab asks the guest itself.
+  if (!isAlive(state)) return { guest: { ...found, system: 'off' }, answers: true, cluster: undefined };
+  try {
+    const system = hosts.host(name);
+    const [{ says }, cluster] = await Promise.all([
+      drivers.system.bootState(system),
+      guest.cluster ? drivers.cluster.view?.(system) : undefined,
+    ]);
+    return { guest: { ...found, system: says }, answers: true, cluster };
+  } catch (error) {
+    if (!(error instanceof LabError)) throw error;
+    const isSilent = error instanceof Unreachable || error instanceof NotYet;
+    const says = isSilent ? 'does not answer' : (error.message.split('\n')[0] ?? '');
+    return { guest: { ...found, system: says }, answers: false, cluster: undefined };
+  }
+}
+
+/** Why the guests run without KVM, and what to do about it. */
+async function whyEmulated({ hosts, sandbox }: Context, host: Reader): Promise<string> {
+  const lacking = sandbox && (await boxesLackKvm(hosts.host(sandbox.machine.name)));
+  if (lacking) return `${lacking.says}; ${lacking.hint}`;
+  const note = sandbox && (await kvmNote(hosts.host(sandbox.machine.name), sandbox.machine));
+  if (note?.why) return note.why;
+  return (await host.stat('/dev/kvm'))
+    ? 'KVM did not work when lab made them; a new lab tries it again'
+    : `${host.name} has no /dev/kvm`;
+}

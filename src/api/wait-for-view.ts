@@ -1,0 +1,71 @@
+import { setTimeout } from 'node:timers/promises';
+import type { ClusterView } from '../drivers/clusters/cluster-driver.ts';
+import { idsIn } from '../drivers/clusters/places.ts';
+import { driversFor } from '../drivers/index.ts';
+import type { Guest } from '../lab/lab.ts';
+import { nodesOnly } from '../lab/nodes.ts';
+import { badInput, LabError } from '../model/errors.ts';
+import { until } from '../model/until.ts';
+import { runningPid } from '../sandbox/running-pid.ts';
+import type { Context } from './context.ts';
+import { assertGoesOn, emit, notify } from './session.ts';
+
+/** Says what lab still waits for, as the end of an error message. Undefined if the wait is over. */
+type Problem = (view: ClusterView) => string | undefined;
+
+/**
+ * Reads the cluster on all nodes at the same time, until `problem` finds nothing in the view of one node. A node that hangs does not delay the wait.
+ * @param except a node that lab does not read
+ * @param spentMs the part of the timeout that an earlier wait has used
+ * @throws Interrupted; LabError after the timeout
+ */
+export async function waitForView(
+  { session, lab, hosts, sandbox }: Context,
+  problem: Problem,
+  timeoutMs: number,
+  { except = '', spentMs = 0 } = {},
+) {
+  const { view: read } = driversFor(lab).cluster;
+  if (!read) throw new LabError(`${lab.name} has no cluster`, 'cluster.stack in lab.yaml chooses one');
+  // lab waits all the same, because another run may be about to start the sandbox.
+  if (sandbox && lab.hosts.length === 1 && (await runningPid(hosts.host(sandbox.machine.name), sandbox)) === undefined)
+    notify(session, 'the sandbox does not run; to start it: lab up');
+  const guests = nodesOnly(lab).guests.filter(({ name }) => name !== except);
+  let lastProblem = 'no guest with a running cluster answers';
+  let known: ReadonlySet<string> | undefined;
+  const tellNewFailures = ({ failed = [] }: ClusterView) => {
+    // The first view has the failures from before.
+    const news = known === undefined ? [] : failed.filter((text) => !known?.has(text));
+    for (const says of news) emit(session, { event: 'resource-failed', says });
+    known = new Set([...(known ?? []), ...failed]);
+  };
+  const stopper = new AbortController();
+  const signal = session.signal ? AbortSignal.any([session.signal, stopper.signal]) : stopper.signal;
+  const watch = (guest: Guest) => {
+    const readOnce = async () => {
+      const view = await read(hosts.host(guest.name));
+      if (view) tellNewFailures(view);
+      const currentProblem = view && problem(view);
+      lastProblem = currentProblem ?? lastProblem;
+      return view && currentProblem === undefined && { guest, view };
+    };
+    return until(readOnce, timeoutMs, signal);
+  };
+  const timeout = setTimeout(Math.max(0, timeoutMs - spentMs), undefined, { signal }).catch(() => undefined);
+  const seen = await Promise.race([timeout, ...guests.map(watch)]).finally(() => stopper.abort());
+  if (seen) return seen;
+  assertGoesOn(session);
+  throw new LabError(`after ${timeoutMs / 1000} s, ${lastProblem}`);
+}
+
+/** The cluster as a guest with quorum sees it. @throws LabError if no such guest answers within a minute */
+export async function quorateView(context: Context): Promise<ClusterView> {
+  const problem: Problem = ({ quorate }) => (quorate ? undefined : 'the cluster has no quorum');
+  return (await waitForView(context, problem, 60_000)).view;
+}
+
+/** @throws BadInput if the cluster has no such resource, group or clone */
+export function assertResource(view: ClusterView, id: string): void {
+  if (idsIn(view).includes(id)) return;
+  throw badInput('RESOURCE', `found "${id}", expected a resource of the cluster: ${idsIn(view).join(', ')}`);
+}

@@ -1,0 +1,75 @@
+import type { Session, SessionEvent } from '../api/session.ts';
+import { labProgram, typed } from './called.ts';
+import { Interruptions } from './interruptions.ts';
+import { observerOf } from './observer.ts';
+import type { LabFlags } from './options.ts';
+import { answer, showDetails } from './questions.ts';
+import { leaveTerminal, readingLine } from './reading-line.ts';
+import { reporterFor } from './reporters/index.ts';
+import { canOverwrite, showsColours, withColours } from './terminal.ts';
+
+/** A session whose user sits at this terminal. */
+export interface TerminalSession extends Session {
+  /** Handles Ctrl-C while `work` runs, so that an experiment can write its report. */
+  readonly interruptibly: <T>(work: () => Promise<T>) => Promise<T>;
+}
+
+interface Display {
+  /** Where the steps of a run go. Default: stdout. */
+  readonly steps?: NodeJS.WriteStream;
+  /** Gets each event before lab shows it. */
+  readonly onEvent?: (event: SessionEvent) => void;
+}
+
+/** Connects the library with the terminal: prints its events, asks its questions, and passes Ctrl-C on. @throws BadInput */
+export function sessionFor(flags: LabFlags, { steps = process.stdout, onEvent }: Display = {}): TerminalSession {
+  const { file, host, hypervisor, hosts, adopt, cookbook, json = false, debug = false } = flags;
+  /** The run that lab shows now. */
+  let run: { readonly reporter: ReturnType<typeof reporterFor>; readonly stopListening: () => void } | undefined;
+  const note = (says: string) => (run ? run.reporter.note(says) : void process.stderr.write(`lab: ${says}\n`));
+  const interruptions = new Interruptions((says) => run?.reporter.note(says));
+
+  function begin({ resume, dryRun, isBrief }: Extract<SessionEvent, { event: 'run-began' }>): void {
+    // Do not overwrite lines in a dry run, because people scroll and search its output. With --debug, log lines would break the display.
+    const tty = canOverwrite(steps) && !dryRun && !debug;
+    const streams = { stdout: withColours(steps), stderr: withColours(process.stderr) };
+    const reporter = reporterFor({ ...streams, json, tty, colours: showsColours(steps), brief: isBrief, resume });
+    run = { reporter, stopListening: interruptions.listen() };
+  }
+
+  async function end(): Promise<void> {
+    await run?.reporter.end();
+    readingLine.hide(false);
+    run?.stopListening();
+    run = undefined;
+  }
+
+  function show(event: SessionEvent): Promise<void> | undefined {
+    onEvent?.(event);
+    if (event.event === 'run-ended') return end();
+    // Hide `reading HOST …`, because the reporter now shows what lab is doing. With --json, it shows only steps that have ended.
+    if (event.event === 'outline' && !event.dryRun && !json) readingLine.hide(true);
+    if (event.event === 'run-began') begin(event);
+    else if (event.event === 'notice') note(typed(event.says));
+    else if (event.event === 'resource-failed') note(event.says);
+    else if (event.event === 'unasked') showDetails(event.question);
+    else if (event.event !== 'examined') run?.reporter.emit(event);
+    return undefined;
+  }
+
+  const which = { file, host, hypervisor, hosts, adopt, cookbook };
+  return {
+    ...which,
+    onEvent: show,
+    ask: answer,
+    signal: interruptions.signal,
+    broken: interruptions.broken,
+    observe: observerOf(debug),
+    terminal: leaveTerminal,
+    program: labProgram,
+    interruptibly(work) {
+      const stopListening = interruptions.listen();
+      return work().finally(stopListening);
+    },
+  };
+}

@@ -1,0 +1,19 @@
+import type { Operation } from '../clients/start-clients.ts';
+import { always } from '../experiment.ts';
+import { readsIn } from './answers.ts';
+
+/** Numbers that a read contains twice. */
+export function doubledNumbers(operations: readonly Operation[]): readonly number[] {
+  const doubled = new Set<number>();
+  for (const { numbers } of readsIn(operations)) {
+    const seen = new Set<number>();
+    for (const number of numbers) (seen.has(number) ? doubled : seen).add(number);
+  }
+  return [...doubled];
+}
+
+/** The software stores each write only once. */
+export const doubledWrites = always((operations) => {
+  const doubled = doubledNumbers(operations);
+  return doubled.length > 0 ? [`written once, but read twice: ${doubled.slice(0, 5).join(', ')}`] : [];
+});

@@ -1,0 +1,10 @@
+import type { ClientChoices } from '../clients/choices.ts';
+import type { Checker } from '../experiment.ts';
+import { doubledWrites } from './doubled-writes.ts';
+import { lostWrites } from './lost-writes.ts';
+import { oneActive } from './one-active.ts';
+import { silence } from './silence.ts';
+
+/** The checkers that judge the answers that clients got. Empty without clients. */
+export const checkersOf = (clients: Pick<ClientChoices, 'backWithin'> | undefined): readonly Checker[] =>
+  clients ? [lostWrites, doubledWrites, oneActive, silence(clients.backWithin)] : [];

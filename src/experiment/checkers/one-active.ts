@@ -1,0 +1,29 @@
+import { elapsed } from '../../model/text.ts';
+import type { Operation } from '../clients/start-clients.ts';
+import { always } from '../experiment.ts';
+import { writesIn } from './answers.ts';
+
+/** Finds two instances that were active at the same time. Each is active at least from its first answer until its last request began. */
+export function activeAtOnce(operations: readonly Operation[]) {
+  const spans = new Map<string, { from: number; to: number }>();
+  for (const { instance, from, to } of writesIn(operations)) {
+    const span = spans.get(instance) ?? { from: Infinity, to: 0 };
+    spans.set(instance, { from: Math.min(span.from, to), to: Math.max(span.to, from) });
+  }
+  // The user's program did not tell which instance answered these writes.
+  spans.delete('');
+  const sorted = [...spans].sort(([, a], [, b]) => a.from - b.from);
+  return sorted.flatMap(([name, { from, to }], n) => {
+    const earlier = sorted.slice(0, n).find(([, span]) => span.to > from);
+    if (!earlier) return [];
+    const [other, span] = earlier;
+    return [{ from, to: Math.max(from, Math.min(to, span.to)), names: [other, name] }];
+  });
+}
+
+/** Only one instance of the software acknowledges writes at a time. */
+export const oneActive = always((operations) =>
+  activeAtOnce(operations).map(
+    ({ from, names }) => `two active instances after ${elapsed(from)}: ${names.join(' and ')}`,
+  ),
+);

@@ -1,0 +1,66 @@
+import { appendFileSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { counted, elapsed } from '../../model/text.ts';
+import type { Clients } from '../../report/data.ts';
+import { longestSilence } from '../checkers/silence.ts';
+import { runProgram } from '../program.ts';
+import type { Surroundings } from '../surroundings.ts';
+import type { ClientChoices } from './choices.ts';
+import { seenBy } from './seen.ts';
+import { type Ask, type Operation, startClients } from './start-clients.ts';
+
+/** How long a program of the user may take for one request, in milliseconds. */
+const requestTimeoutMs = 10_000;
+
+export interface UsersClients {
+  /** What the clients saw until now, for the picture. */
+  readonly seen: () => Clients;
+  /** Waits until a read is answered, or until that takes too long. @returns all requests, with that read as the last one @throws Interrupted */
+  readonly readAll: () => Promise<readonly Operation[]>;
+  /** Ends the clients, and then does the same as `readAll`. */
+  readonly stop: () => Promise<readonly Operation[]>;
+  /** Ends the clients without a last read. */
+  readonly halt: () => Promise<void>;
+  /** One sentence about all requests. */
+  readonly summary: () => string;
+}
+
+/**
+ * Runs the user's programs as clients, and writes their requests into history.jsonl.
+ * @param directory the directory of the report
+ * @throws LabError if the first write or read fails; Interrupted
+ */
+export async function usersClients(
+  { write, read, backWithin }: ClientChoices,
+  { env, wrap }: Surroundings,
+  directory: string,
+  signal?: AbortSignal,
+): Promise<UsersClients> {
+  const history = join(directory, 'history.jsonl');
+  writeFileSync(history, '');
+  // Without LAB_CALLS, the picture does not list each ssh of a client as something that the test did.
+  const asClient = { ...env, LAB_CALLS: '', LAB_CLIENT: 'yes' };
+  const ask: Ask = async (number) => {
+    const argv = number === undefined ? wrap([resolve(read)]) : wrap([resolve(write), String(number)]);
+    const { failure, output } = await runProgram(argv, asClient, requestTimeoutMs, signal);
+    return { answered: failure === undefined, says: failure ?? output.map(({ text }) => text).join('\n') };
+  };
+  const clients = await startClients(ask, (line) => appendFileSync(history, `${JSON.stringify(line)}\n`));
+  const { operations, halt } = clients;
+  const readAll = async () => {
+    await clients.read(backWithin);
+    return [...operations];
+  };
+  return {
+    seen: () => seenBy(operations),
+    readAll,
+    stop: () => halt().then(readAll),
+    halt,
+    summary() {
+      const writes = operations.filter(({ f }) => f === 'add');
+      const unanswered = writes.filter(({ answered }) => !answered).length;
+      const silence = elapsed(longestSilence(operations));
+      return `${counted(writes.length, 'write')}, ${unanswered} without an answer; the longest silence was ${silence}`;
+    },
+  };
+}

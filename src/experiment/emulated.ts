@@ -1,0 +1,12 @@
+import { driversFor } from '../drivers/index.ts';
+import { firstGuest } from '../lab/lab.ts';
+import type { Context } from '../api/context.ts';
+import { notify } from '../api/session.ts';
+
+/** Tells that a test on emulated guests can pass although the software has a race. */
+export async function warnIfEmulated({ session, lab, hosts }: Context): Promise<void> {
+  const accelerator = await driversFor(lab).hypervisor.accelerator?.(hosts.host(firstGuest(lab).host), lab);
+  if (accelerator !== 'emulation') return;
+  const instead = 'a new lab of containers runs at full speed: lab up --hypervisor container';
+  notify(session, `the guests are emulated, so races of a few seconds may not show\n  ${instead}`);
+}

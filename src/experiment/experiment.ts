@@ -1,0 +1,76 @@
+import { LabError } from '../model/errors.ts';
+import type { TimedEvent } from '../report/events.ts';
+import type { Operation } from './clients/start-clients.ts';
+import type { ClientChoices } from './clients/choices.ts';
+
+/** Disturbs a cluster, and judges what happens. `runExperiment` runs all of them, and each gets the same report. */
+export interface Experiment {
+  /** The name of the report: `lab-report/NAME/report.html`. */
+  readonly name: string;
+  /** The command that repeats the experiment, as the user types it. */
+  readonly command?: string;
+  readonly seed?: number;
+  /** The programs of the user that write and read while the scenario plays. */
+  readonly clients?: ClientChoices;
+  /** Does something to the cluster. @throws LabError if the cluster does not react as it must. The experiment has failed then */
+  readonly scenario: (stage: Stage) => Promise<void>;
+  /** Undefined if lab only records, so that the experiment neither passes nor fails. */
+  readonly checkers?: readonly Checker[];
+}
+
+/** What the runner gives to a scenario. */
+export interface Stage {
+  /** When the recording began, in milliseconds since 1970. */
+  readonly began: number;
+  /** The directory of the report. */
+  readonly directory: string;
+  /** After this signal, the scenario must end. */
+  readonly signal?: AbortSignal;
+  /** Writes into the report what the scenario does. @param at in milliseconds since 1970. Default: now */
+  readonly tell: (text: string, at?: number) => void;
+  /** The changes of guests and resources until now. */
+  readonly events: () => readonly TimedEvent[];
+  /** Writes the report as it is now. @param isLive whether the page loads itself again */
+  readonly draw: (isLive?: true) => void;
+  /** Has the checkers judge now, for example before lab repairs the cluster. @throws Misbehaved, which the scenario must pass on */
+  readonly check: () => Promise<void>;
+}
+
+/** Gets all requests of the clients until now. The last one is a read. @returns a sentence for each mistake */
+export type Judge = (operations: readonly Operation[]) => readonly string[] | Promise<readonly string[]>;
+
+/** Something that must hold, whatever the scenario does. */
+export interface Checker {
+  /** The layer that has failed if this checker finds a mistake, as `lab doctor` names it. */
+  readonly layer?: string;
+  /** Runs before the scenario. @throws LabError */
+  readonly prepare?: () => Promise<void>;
+  /** Judges each time that the scenario calls `check`. */
+  readonly meanwhile?: Judge;
+  /** Judges after the scenario, also after one that has failed. */
+  readonly atEnd?: Judge;
+}
+
+/** A checker that judges in the same way meanwhile and at the end. */
+export const always = (judge: Judge): Checker => ({ meanwhile: judge, atEnd: judge });
+
+/** The cluster, or the software in it, did not react as it must. */
+export class Misbehaved extends LabError {
+  readonly layer: string | undefined;
+  constructor(layer: string | undefined, message: string) {
+    super(message);
+    this.layer = layer;
+  }
+}
+
+/** How an experiment has ended. */
+export interface Verdict {
+  /** A sentence for each mistake. Empty if the experiment has passed. */
+  readonly wrong: readonly string[];
+  /** One sentence about all requests of the clients. Undefined without clients. */
+  readonly ofClients?: string;
+  /** In milliseconds, without the time that lab needs for the report. */
+  readonly ms: number;
+  /** The path of report.html. */
+  readonly report: string;
+}

@@ -1,0 +1,51 @@
+import { hostNamed } from '../../lab/named.ts';
+import type { LabOfNodes } from '../../lab/nodes.ts';
+import { crash, type crashes } from '../scenarios/crash.ts';
+import { cutLink } from '../scenarios/cut-link.ts';
+import { hostPower, splitHosts } from '../scenarios/lost-host.ts';
+import { realFencing } from '../scenarios/real-fencing.ts';
+import { split } from '../scenarios/split.ts';
+import { badTrial, type Disturbance } from './disturbance.ts';
+
+/** The options of `lab fence-test` that choose a trial, or say how it fences. */
+export interface TrialChoice {
+  readonly real?: string;
+  readonly off?: boolean;
+  readonly direct?: boolean;
+  readonly crash?: string;
+  readonly by?: keyof typeof crashes;
+  readonly split?: boolean;
+  readonly cutLink?: string;
+  /** The name of the host that loses its power (`--host`). */
+  readonly power?: string;
+  readonly splitHosts?: boolean;
+}
+
+const trialOptions = ['real', 'crash', 'split', 'cutLink', 'splitHosts', 'power'] as const;
+
+/** Whether the options choose a trial, which really fences. @throws BadInput if the options contradict each other */
+export function choosesTrial(options: TrialChoice): boolean {
+  const { real, off, direct, crash: crashed, by } = options;
+  const chosen = trialOptions.filter((name) => options[name] !== undefined);
+  // --off and --direct need --real, and --by needs --crash.
+  const isAlone = ((off || direct) && real === undefined) || (by && crashed === undefined);
+  if (chosen.length <= 1 && !isAlone) return chosen.length === 1;
+  throw badTrial(
+    'expected one of --real, --crash, --split, --cut-link, --split-hosts and --host HOST',
+    '--off and --direct belong to --real GUEST, --by to --crash GUEST',
+  );
+}
+
+/** What the options choose. @throws BadInput */
+export function disturbanceOf(lab: LabOfNodes, options: TrialChoice): Disturbance {
+  const [former] = lab.leaving;
+  if (former)
+    throw badTrial(`lab.yaml no longer has ${former.name}, but the guest still exists`, 'to remove it: lab up');
+  if (options.power !== undefined) return hostPower(lab, hostNamed(lab, options.power));
+  if (options.splitHosts) return splitHosts(lab);
+  if (options.split) return split(lab);
+  if (options.cutLink !== undefined) return cutLink(lab, options.cutLink);
+  if (options.crash !== undefined) return crash(lab, options.crash, options.by ?? 'panic');
+  const request = { operation: options.off ? 'off' : 'reboot', direct: options.direct === true } as const;
+  return realFencing(lab, options.real ?? '', request);
+}

@@ -1,0 +1,57 @@
+import { driversFor } from '../../drivers/index.ts';
+import { type Command, commandsOf } from '../../faults/begun.ts';
+import { cut } from '../../faults/cut.ts';
+import type { Asked } from '../../faults/fault.ts';
+import type { Guest, Lab } from '../../lab/lab.ts';
+import { guestNamed } from '../../lab/named.ts';
+import { type BadInput, badInput } from '../../model/errors.ts';
+import type { Stage } from '../experiment.ts';
+import type { Witness } from './witness.ts';
+
+/** The first half of a fence trial: a fault, and what the cluster must do then. The second half is always `lab up`. */
+export interface Disturbance {
+  /** The name of the report: `pause-frederick`. */
+  readonly name: string;
+  readonly title: string;
+  /** What happens, and what must follow. */
+  readonly says: string;
+  /** The guests that lose their power, in words. Undefined if nobody must be fenced. */
+  readonly loses?: string;
+  /** The guest that lab expects to be fenced. */
+  readonly victim?: Guest;
+  /** The guest on which lab watches the cluster. It must live on. */
+  readonly survivor: Guest;
+  /** The commands that begin the fault, for the dry run. */
+  readonly begin: readonly Command[];
+  /** Makes the fault happen, and returns when the cluster has coped with it. @throws Misbehaved */
+  readonly play: (witness: Witness, stage: Pick<Stage, 'check'>) => Promise<void>;
+}
+
+export const badTrial = (message: string, hint: string): BadInput => badInput('lab fence-test', message, hint);
+
+/** The victim and the survivor of a trial that fences at most one guest. @throws BadInput if there is no second guest */
+export function rolesIn(lab: Lab, wanted = lab.guests[0]?.name): { victim: Guest; survivor: Guest } {
+  const victim = guestNamed(lab, wanted, 'node');
+  const survivor = lab.guests.find((guest) => guest !== victim);
+  if (survivor) return { victim, survivor };
+  throw badTrial('there is nobody to fence the only guest', 'a lab of two guests at least');
+}
+
+/** @throws BadInput if the cluster software cannot do this trial */
+export function assertPossible(lab: Lab, trial: 'off' | 'split', options: string): void {
+  const why = driversFor(lab).cluster.noTrials?.[trial];
+  if (why) throw badTrial(`found ${options} with ${lab.cluster.stack}, expected --real GUEST or --crash GUEST`, why);
+}
+
+/** In seconds. The host ends a cut after this time if the trial was killed. */
+const longestCut = 1800;
+
+/**
+ * The commands that cut the network between two groups of guests, as `lab fault cut` does.
+ * @param words the groups: `molly,rei`, `frederick`. Without a second group, it is all other guests
+ * @throws BadInput
+ */
+export function cutBetween(lab: Lab, name: string, words: readonly string[], options: Asked['options'] = {}) {
+  const asked = { lab, id: name, words, options };
+  return commandsOf(asked, cut.harm(asked), longestCut, `lab fence-test: ${name}`);
+}

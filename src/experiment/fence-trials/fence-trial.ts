@@ -1,0 +1,271 @@
+import { randomUUID } from 'node:crypto';
+import { dirname, join, resolve } from 'node:path';
+import { type Context, withContext } from '../../api/context.ts';
+import { confirm } from '../../api/questions.ts';
+import { assertOurs, type RunChoices, runChapters } from '../../api/run.ts';
+import type { Session } from '../../api/session.ts';
+import { onStartedHosts } from '../../api/started-hosts.ts';
+import { plan } from '../../engine/plan.ts';
+import { endOfFaults } from '../../faults/begun.ts';
+import { nodesOnly } from '../../lab/nodes.ts';
+import { command } from '../../model/change.ts';
+import { LabError, RunFailed } from '../../model/errors.ts';
+import type { Chapter, Evidence, Trial } from '../../model/step.ts';
+import { prepareReports } from '../../report/reports.ts';
+import { rightVictim } from '../checkers/right-victim.ts';
+import { sharedDisk } from '../checkers/shared-disk.ts';
+import { type Checker, Misbehaved, type Stage } from '../experiment.ts';
+import { runExperiment } from '../run.ts';
+import { subjectOf } from '../subject.ts';
+import { disturbanceOf, type TrialChoice } from './choice.ts';
+import type { Disturbance } from './disturbance.ts';
+import { clusterTimeoutMs, Witness } from './witness.ts';
+
+/** How a fence trial has ended. `lab fence-test --json` prints it, so its keys must not be renamed. */
+export interface TrialSummary {
+  readonly lab: string;
+  /** When the trial began, in ISO 8601. */
+  readonly at: string;
+  /** The name of the trial and of its report. */
+  readonly ordeal: string;
+  readonly says: string;
+  readonly passed: boolean;
+  /** Undefined if nobody had to be fenced. */
+  readonly victim?: string;
+  readonly fenced?: string;
+  readonly verdict: string;
+  /** In milliseconds since the fault began (docs/fence-trials.md). */
+  readonly measured: Readonly<Record<string, number | string>>;
+  readonly transcript: readonly string[];
+  /** The absolute path of the report's data.json. */
+  readonly path: string;
+  /** The path of report.html, from the current directory. */
+  readonly report: string;
+}
+
+interface TrialChoices extends TrialChoice, RunChoices {
+  /** The command that repeats the trial, for its report. */
+  readonly command?: string;
+  /** Called when the user has agreed, before lab checks that the lab is complete. */
+  readonly onAgreed?: () => void;
+}
+
+/**
+ * Really disturbs the cluster, watches what it does, brings the guests back with `lab up`, and writes a report.
+ * @returns undefined after a dry run
+ * @throws BadInput, Declined, Held, Interrupted; LabError if the lab is not complete
+ */
+export function runFenceTrial(session: Session, choices: TrialChoices): Promise<TrialSummary | undefined> {
+  return withContext(session, async (context) => {
+    const lab = nodesOnly(context.lab);
+    const disturbance = disturbanceOf(lab, choices);
+    const { title, loses, survivor } = disturbance;
+    const witness = new Witness(lab, survivor, (name) => context.hosts.host(name));
+    if (choices.dryRun) {
+      const chapter = firstHalf(witness, disturbance, () => Promise.resolve(''));
+      await runChapters(context, [chapter], { dryRun: true, command: 'lab up' });
+      return undefined;
+    }
+    await assertOurs(context);
+    const question = loses
+      ? `This powers off ${loses} for real. Go on?`
+      : `${title}? If the cluster has no other link that works, a guest is fenced.`;
+    if (!choices.yes) await confirm(session, 'lab fence-test', question);
+    choices.onAgreed?.();
+    await context.takeLock();
+    await assertComplete(context);
+    prepareReports();
+    return playTrial(context, witness, disturbance, choices.command);
+  });
+}
+
+/** The trial as an experiment. */
+export async function playTrial(context: Context, witness: Witness, disturbance: Disturbance, repeat?: string) {
+  const { name, says, victim } = disturbance;
+  const at = new Date().toISOString();
+  const proven: string[] = [];
+  const { wrong, report } = await runExperiment(subjectOf(context), {
+    name,
+    command: repeat,
+    checkers: checkersFor(witness),
+    scenario: (stage) => bothHalves(context, witness, disturbance, stage, proven),
+  });
+  const passed = wrong.length === 0;
+  const { fenced, ...measured } = witness.measured;
+  return {
+    lab: witness.lab.name,
+    at,
+    ordeal: name,
+    says,
+    passed,
+    victim: victim?.name,
+    fenced: fenced === undefined ? undefined : String(fenced),
+    verdict: [...proven, ...(passed ? [sayBack(witness)] : wrong)].join('; '),
+    measured,
+    transcript: witness.transcript,
+    path: resolve(join(dirname(report), 'data.json')),
+    report,
+  } satisfies TrialSummary;
+}
+
+function checkersFor(witness: Witness): readonly Checker[] {
+  const { sharedDirectory: directory, guests } = witness.lab;
+  if (!directory) return [rightVictim(witness)];
+  const disk = sharedDisk({
+    directory,
+    guests: guests.map(({ name }) => name),
+    host: (name) => witness.host(name),
+    survivor: () => witness.survivor.name,
+    timeoutMs: clusterTimeoutMs,
+    onWorks: () =>
+      witness.mark('wroteOnMs', `${witness.survivor.name} reads what all guests wrote before, and can write`),
+  });
+  return [disk, rightVictim(witness)];
+}
+
+/**
+ * Each half is a run, so that it has the lock and shows its progress. lab brings the guests back also after a first half that failed.
+ * @param proven gets a sentence if the first half succeeds
+ * @throws the first failure
+ */
+async function bothHalves(
+  context: Context,
+  witness: Witness,
+  disturbance: Disturbance,
+  stage: Stage,
+  proven: string[],
+) {
+  witness.onEvent = stage.tell;
+  const failures: unknown[] = [];
+  /** The engine turns an error of a step into RunFailed. The experiment needs the error itself. */
+  const noting = (work: () => Promise<string>) => () =>
+    work().catch((error: unknown) => {
+      failures.push(error);
+      throw error;
+    });
+  const noteRun = (error: unknown) => {
+    if (!(error instanceof RunFailed)) throw error;
+    failures.push(new LabError(`not all guests are back in the cluster: ${error.message}`));
+  };
+  const disturb = noting(async () => {
+    await witness.begin();
+    witness.tell(disturbance.says);
+    await disturbance.play(witness, stage);
+    proven.push(sayCoped(witness));
+    return sayCoped(witness);
+  });
+  await runChapters(context, [firstHalf(witness, disturbance, disturb)], { yes: true, command: 'lab up' }).catch(
+    noteRun,
+  );
+  if (witness.bootsBefore.size > 0) {
+    // If the cluster should have fenced a guest and did not, lab need not wait for a guest to come back.
+    const lacksFencing = disturbance.loses !== undefined && witness.measured.fenced === undefined;
+    await secondHalf(
+      context.session,
+      witness,
+      disturbance,
+      lacksFencing ? undefined : noting(() => rejoined(witness)),
+    ).catch(noteRun);
+  }
+  if (failures.length > 0) throw failures[0];
+}
+
+function firstHalf(
+  witness: Witness,
+  { name, title, says, loses, begin }: Disturbance,
+  work: () => Promise<string>,
+): Chapter {
+  const why = { why: says, destroys: loses && `what runs in ${loses}` };
+  const changes = begin.map(([, argv]) => command(argv, why));
+  return { id: 'real', title: 'A real fencing', nodes: [{ ...asTrial(witness, name, title, work), changes }] };
+}
+
+/** `lab up`, as one chapter. @param check runs after all its steps */
+async function secondHalf(
+  session: Session,
+  witness: Witness,
+  { name }: Disturbance,
+  check?: () => Promise<string>,
+): Promise<void> {
+  await onStartedHosts(session, { brief: true }, (context, choices) => {
+    const steps = context.chapters().flatMap((chapter) => chapter.nodes);
+    const last = check && {
+      ...asTrial(witness, `rejoined-${name}`, 'Check that all guests are back', check),
+      after: steps,
+    };
+    const back = { id: 'back', title: 'Back in the cluster', nodes: last ? [...steps, last] : steps };
+    // The user agreed only to the fencing. So `lab up` asks again before it removes something.
+    return runChapters(context, [back], {
+      ...choices,
+      losses: `lab up removes from ${context.lab.name}`,
+      command: 'lab up',
+    });
+  });
+}
+
+/** A step of the engine that calls `work`. @param work returns a sentence about its success */
+function asTrial(witness: Witness, id: string, title: string, work: () => Promise<string>): Trial {
+  const { measured, transcript } = witness;
+  return {
+    id: `real.${id}`,
+    title,
+    on: witness.survivor.name,
+    after: [],
+    changes: [],
+    // The random value makes lab run the trial each time, even if an earlier trial succeeded.
+    basis: () => Promise.resolve(randomUUID()),
+    async run(host): Promise<Evidence> {
+      witness.host = host;
+      try {
+        return { passed: true, says: await work(), measured, transcript };
+      } catch (error) {
+        if (!(error instanceof Misbehaved)) throw error;
+        const { layer, message: says } = error;
+        return { passed: false, layer, says, hint: 'lab up brings all guests back', measured, transcript };
+      }
+    },
+  };
+}
+
+/** Checks that all guests are in the cluster, and reads their boot ids for the checker `rightVictim`. @throws Misbehaved */
+async function rejoined(witness: Witness): Promise<string> {
+  await witness.assertAllOnline('not online');
+  const says = `all of ${witness.lab.guests.map(({ name }) => name).join(', ')} are in the cluster`;
+  witness.mark('rejoinedMs', says);
+  witness.bootsAfter = await witness.boots();
+  for (const [name, boot] of witness.bootsAfter)
+    witness.tell(`${name} ${boot === witness.bootsBefore.get(name) ? 'has not rebooted' : 'has rebooted'} (boot id)`);
+  return says;
+}
+
+function sayCoped({ measured: { fenced }, survivor, lab }: Witness): string {
+  const goesOn = `stayed quorate${lab.sharedDirectory ? ' and wrote on' : ''}`;
+  return fenced === undefined
+    ? `nobody was fenced, and the cluster ${goesOn}`
+    : `${fenced} was fenced, ${survivor.name} ${goesOn}`;
+}
+
+function sayBack({ losers, measured }: Witness): string {
+  if (losers.length === 0) return 'no guest has rebooted';
+  const are = losers.length > 1 ? 'are' : 'is';
+  const seconds = Math.round(Number(measured.rejoinedMs) / 1000);
+  return `${losers.join(' and ')} booted again and ${are} back in the cluster, ${seconds} s after it began`;
+}
+
+/**
+ * Checks that `lab up` has nothing to do. lab runs it after the trial to bring the fenced guest back, and it must not change anything else.
+ * @throws LabError
+ */
+async function assertComplete({ lab, hosts, journal, chapters }: Context): Promise<void> {
+  const nodes = chapters().flatMap((chapter) => chapter.nodes);
+  const planned = await plan(nodes, { hosts, proofs: journal });
+  // Faults of `lab fault` may continue, so that users can test whether fencing works in spite of them.
+  const missing = [...planned].flatMap(([{ id, title }, { is }]) =>
+    is === 'met' || id === endOfFaults ? [] : [title],
+  );
+  if (missing.length === 0) return;
+  const more = missing.length > 3 ? `, and ${missing.length - 3} more` : '';
+  const steps = `${missing.slice(0, 3).join('; ')}${more}`;
+  const message = `${lab.name} is not as lab.yaml says, and nobody is fenced. lab up would still: ${steps}`;
+  throw new LabError(message, 'first: lab up');
+}

@@ -1,0 +1,103 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { createInterface } from 'node:readline';
+import { setTimeout } from 'node:timers/promises';
+import { inBackground, killGroup } from '../../hosts/shell.ts';
+import type { Argv, HostName, Hosts } from '../../model/host.ts';
+import { sh } from '../../model/sh.ts';
+import type { Entry } from '../../report/entry.ts';
+import followLogs from './follow-logs.sh';
+import { HostLog } from './host-log.ts';
+
+/** How often lab compares the clocks, in milliseconds. */
+const clockInterval = 5000;
+
+/** How long `stop` waits for a host, in milliseconds. It may be off. */
+const stopTimeoutMs = 3000;
+
+/**
+ * Follows the logs of a host while a test runs, because a guest that is fenced loses the last seconds of its files.
+ * Until `stop`, it does not keep Node running.
+ */
+export class FollowedLogs {
+  /** The lines of the log files of the cluster software. */
+  readonly clusterLog = new Set<string>();
+  readonly host: HostName;
+  readonly #journal: HostLog;
+  readonly #argv: (secondsAgo: number) => Promise<Argv>;
+  readonly #stopper = new AbortController();
+  readonly #ended: Promise<void>;
+  #child: ChildProcess | undefined;
+  #gaveUp = false;
+
+  /**
+   * @param since when the journal begins, in milliseconds since 1970
+   * @param options of journalctl(1), to read only a part of the journal
+   */
+  constructor(hosts: Pick<Hosts, 'argv'>, host: HostName, since: number, options: readonly string[] = []) {
+    this.host = host;
+    this.#journal = new HostLog(host, since);
+    this.#argv = (secondsAgo) => hosts.argv(host, sh(followLogs, String(secondsAgo), ...options), false);
+    this.#ended = this.#follow();
+  }
+
+  get journal(): readonly Entry[] {
+    return this.#journal.entries;
+  }
+
+  /** Reads what is left, and ends. */
+  async stop(): Promise<void> {
+    this.#stopper.abort();
+    const waiting = new AbortController();
+    await Promise.race([this.#ended, setTimeout(stopTimeoutMs, undefined, waiting)]);
+    waiting.abort();
+    this.#gaveUp = true;
+    this.disconnect();
+  }
+
+  /** Connects again each time that the connection is lost, until the logs are complete. Errors are normal here, because tests power guests off. */
+  async #follow(): Promise<void> {
+    const { signal } = this.#stopper;
+    while (!(await this.#connect().catch(() => false)) && !this.#gaveUp) {
+      // `stop` ends the first kind of pause, and has little time for further tries.
+      const pause = signal.aborted ? setTimeout(100) : setTimeout(1000, undefined, { signal, ref: false });
+      await pause.catch(() => undefined);
+    }
+  }
+
+  /** Reads the logs until the connection or the script ends. @returns whether the script ended, so that the logs are complete */
+  async #connect(): Promise<boolean> {
+    const secondsAgo = Math.ceil((Date.now() - this.#journal.last) / 1000);
+    const [program, ...args] = await this.#argv(secondsAgo);
+    const child = spawn(program, args, { detached: true });
+    this.#child = child;
+    inBackground(child);
+    const ended = new Promise<boolean>((resolve) => {
+      child.once('error', () => resolve(false)).once('close', (code) => resolve(code === 0));
+    });
+    let asked = 0;
+    const askTime = () => {
+      asked = Date.now();
+      child.stdin.write('\n');
+    };
+    child.stdin.on('error', () => {}); // The connection is lost.
+    createInterface({ input: child.stdout }).on('line', (line) => {
+      if (/^\d+\.\d+$/.test(line)) this.#journal.compareClock(Number(line), asked, Date.now());
+      else this.#journal.add(line, Date.now());
+    });
+    // A power cut leaves NUL bytes in files that were being written.
+    createInterface({ input: child.stderr }).on('line', (line) => this.clusterLog.add(line.replaceAll('\0', '')));
+    askTime();
+    const timer = setInterval(askTime, clockInterval).unref();
+    const endInput = () => child.stdin.end();
+    const { signal } = this.#stopper;
+    if (signal.aborted) endInput();
+    signal.addEventListener('abort', endInput);
+    return ended.finally(() => {
+      clearInterval(timer);
+      signal.removeEventListener('abort', endInput);
+    });
+  }
+
+  /** Ends the connection. Until `stop`, lab connects again. */
+  readonly disconnect = () => killGroup(this.#child?.pid, 'SIGKILL');
+}

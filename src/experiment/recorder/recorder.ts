@@ -1,0 +1,147 @@
+import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+import type { Context } from '../../api/context.ts';
+import { labFile } from '../../api/lab-file.ts';
+import { notify } from '../../api/session.ts';
+import { driversFor } from '../../drivers/index.ts';
+import { nodesOnly } from '../../lab/nodes.ts';
+import type { HostName } from '../../model/host.ts';
+import { sh } from '../../model/sh.ts';
+import { dataOf, type Played, type TestData, timeline } from '../../report/data.ts';
+import type { Entry } from '../../report/entry.ts';
+import { eventsAtBegin, eventsIn, type TimedEvent } from '../../report/events.ts';
+import { page } from '../../report/page.ts';
+import { newReport, writeIndex } from '../../report/reports.ts';
+import { version } from '../../report/version.ts';
+import { withoutSecrets } from '../../report/without-secrets.ts';
+import { FollowedLogs } from './follow-logs.ts';
+
+/** Follows the logs of a lab, and writes them into a report. */
+export interface Recording {
+  /** The directory of the report. */
+  readonly directory: string;
+  /** In milliseconds since 1970. */
+  readonly began: number;
+  /** The changes of guests and resources until now. Their times are in milliseconds since 1970. */
+  readonly events: () => readonly TimedEvent[];
+  /** Writes the picture of what happened until now. */
+  readonly draw: (played: Played) => void;
+  /** Ends the recording, and writes the whole report. */
+  readonly end: (played: Played) => Promise<void>;
+}
+
+/** Prints the distribution, the kernel and the cluster software of a guest. */
+const versionsScript =
+  '. /etc/os-release; echo "$PRETTY_NAME"; uname -sr; corosync -v | head -1; pacemakerd --version | head -1';
+
+/** The output of `versionsScript` for each cluster. All tests of a cluster begin with the same software, so one login is enough. */
+const knownVersions = new WeakMap<Context['hosts'], string | undefined>();
+
+/** How long a guest may take to answer, in milliseconds. The experiment may have left it off. */
+const timeoutMs = 5000;
+
+/**
+ * Begins to follow the logs of a lab. Call it before the experiment begins.
+ * @param name the name of the report
+ * @param calls a file that will contain the commands that a test calls (surroundings.ts)
+ * @throws BadInput if lab cannot write the report
+ */
+export async function record(context: Context, name: string, calls?: string): Promise<Recording> {
+  const { session, lab, hosts } = context;
+  const directory = newReport(name);
+  const { view, eventIn } = driversFor(lab).cluster;
+  const guests = lab.guests.map((guest) => guest.name);
+  const followed = followLogs(context);
+  const [atBegin, versions] = await Promise.all([
+    ofAnyNode(context, async (node) => view?.(hosts.host(node))),
+    versionsIn(context),
+    calls !== undefined && rm(calls, { force: true }),
+  ]);
+  const began = Date.now();
+  const journals = () => followed.flatMap(({ journal }) => journal).sort((a, b) => a.at - b.at);
+  const hasLabFile = session.file !== undefined || existsSync(labFile);
+  const fixed = { name, guests, versions, atBegin, began, labFile: hasLabFile ? withoutSecrets(lab.source) : '' };
+
+  function draw(played: Played, ms = Date.now() - began): void {
+    const called = calls !== undefined && existsSync(calls) ? callsIn(readFileSync(calls, 'utf8')) : [];
+    writePicture(directory, dataOf(played, { ...fixed, ms, calls: called, journals: journals() }, eventIn));
+    for (const broken of writeIndex()) notify(session, broken);
+  }
+
+  async function end(played: Played): Promise<void> {
+    // The time that lab needs for the report does not count.
+    const ms = Date.now() - began;
+    const [files] = await Promise.all([filesOfGuests(context), ...followed.map((logs) => logs.stop())]);
+    for (const { host, clusterLog } of followed)
+      files.set(`${host}-cluster.log`, [...clusterLog].map((line) => `${line}\n`).join(''));
+    for (const [file, text] of files) if (text !== '') writeFileSync(join(directory, file), withoutSecrets(text));
+    draw(played, ms);
+  }
+
+  return { directory, began, draw, end, events: () => eventsIn(journals(), eventsAtBegin(guests, atBegin), eventIn) };
+}
+
+/** Follows the journal of each guest, and what each host logs about fencing and faults. Simulated hosts have no journal. */
+function followLogs({ lab, hosts, isSimulated }: Context): readonly FollowedLogs[] {
+  if (isSimulated) return [];
+  const now = Date.now();
+  return [
+    ...lab.hosts.map(({ name }) => new FollowedLogs(hosts, name, now, ['--unit=fence_*', '--unit=lab-fault-*'])),
+    ...lab.guests.map(({ name }) => new FollowedLogs(hosts, name, now)),
+  ];
+}
+
+/** Asks all nodes, and uses the first answer, because some nodes may be off. If none answers, the report lacks this part. */
+function ofAnyNode<T>({ lab }: Context, ask: (node: HostName) => Promise<T | undefined>): Promise<T | undefined> {
+  const answers = nodesOnly(lab).guests.map(
+    async ({ name }) => (await ask(name)) ?? Promise.reject(new Error('no answer')),
+  );
+  return Promise.any(answers).catch(() => undefined);
+}
+
+/** The versions of lab and of the software in the guests, a line each. */
+async function versionsIn(context: Context): Promise<readonly string[]> {
+  const { hosts, isSimulated } = context;
+  const ask = async (node: HostName) =>
+    (await hosts.host(node).run(sh(versionsScript), { timeoutMs })).stdout || undefined;
+  const text = isSimulated ? undefined : (knownVersions.get(hosts) ?? (await ofAnyNode(context, ask)));
+  knownVersions.set(hosts, text);
+  return [`lab ${version}`, ...(text?.trim().split('\n') ?? [])];
+}
+
+/** The CIB and the console of each guest, by the name of their file in the report. If lab cannot read one, its file tells why. */
+async function filesOfGuests({ lab, hosts }: Context): Promise<Map<string, string>> {
+  const reads = lab.guests.flatMap(({ name, host }) => {
+    const { consoles } = lab.hosts.find((one) => one.name === host) ?? lab.firstHost;
+    const console = hosts.host(host).run(['tail', '-n', '+1', `${consoles}/guest-${name}.log`], { timeoutMs });
+    // This read needs no new login, because the shell for reads is open.
+    const cib = hosts.host(name).read(['cibadmin', '--query']);
+    return [[`${name}-cib.xml`, cib] as const, [`${name}-console.log`, console] as const];
+  });
+  const late = setTimeout(timeoutMs, '', { ref: false });
+  const texts = reads.map(async ([file, read]) => {
+    const text = read.then(
+      ({ stdout }) => stdout,
+      (error: unknown) => `${(error as Error).message}\n`,
+    );
+    return [file, await Promise.race([text, late])] as const;
+  });
+  return new Map(await Promise.all(texts));
+}
+
+function writePicture(directory: string, data: TestData): void {
+  const files = { 'timeline.log': timeline(data), 'report.html': page(data), 'data.json': JSON.stringify(data) };
+  // A browser or another test may read these files now. So each of them appears only when it is complete.
+  for (const [name, text] of Object.entries(files)) {
+    writeFileSync(join(directory, `${name}.new`), text);
+    renameSync(join(directory, `${name}.new`), join(directory, name));
+  }
+}
+
+/** The commands that a test called, from the file that the scripts in its PATH write. */
+const callsIn = (text: string): readonly Entry[] =>
+  [...text.matchAll(/^(\d+\.\d+) (.*)$/gm)].map(([, seconds, command = '']) => {
+    return { at: 1000 * Number(seconds), from: 'lab', text: command };
+  });

@@ -1,0 +1,113 @@
+import { join } from 'node:path';
+import { assertGoesOn } from '../api/session.ts';
+import { LabError } from '../model/errors.ts';
+import type { Line } from '../report/data.ts';
+import type { Operation } from './clients/start-clients.ts';
+import { type UsersClients, usersClients } from './clients/users-clients.ts';
+import { type Checker, type Experiment, Misbehaved, type Stage, type Verdict } from './experiment.ts';
+import type { Recording } from './recorder/recorder.ts';
+import type { Surroundings } from './surroundings.ts';
+
+/** The cluster on which an experiment runs. */
+export interface Subject {
+  /** Begins to record what happens in the cluster. @param name the name of the report */
+  readonly record: (name: string) => Promise<Recording>;
+  /** What programs of the user need to reach the guests. */
+  readonly surroundings: () => Promise<Surroundings>;
+  readonly signal?: AbortSignal;
+}
+
+/**
+ * Runs an experiment: records, starts the clients, plays the scenario, has the checkers judge, and writes the report.
+ * @throws Interrupted, BadInput, Held or Declined. The report is written then too, without a verdict
+ */
+export async function runExperiment(subject: Subject, experiment: Experiment): Promise<Verdict> {
+  const { name, command, seed, checkers } = experiment;
+  const recording = await subject.record(name);
+  const { began, directory } = recording;
+  const output: Line[] = [];
+  const findings = new Findings(checkers ?? []);
+  let clients: UsersClients | undefined;
+  const known = () => ({ command, seed, output, wrong: findings.wrong, clients: clients?.seen() });
+  const stage: Stage = {
+    began,
+    directory,
+    signal: subject.signal,
+    tell: (text, at = Date.now()) => void output.push({ at, text }),
+    events: recording.events,
+    draw: (isLive) => recording.draw({ ...known(), isLive }),
+    check: async () => findings.meanwhile((await clients?.readAll()) ?? []),
+  };
+
+  let passed: boolean | undefined;
+  let ms: number;
+  try {
+    const isReady = await findings.attempt(async () => {
+      const chosen = experiment.clients;
+      clients = chosen && (await usersClients(chosen, await subject.surroundings(), directory, subject.signal));
+      for (const checker of checkers ?? []) await checker.prepare?.();
+    });
+    if (isReady) await findings.attempt(() => experiment.scenario(stage));
+    const operations = (await clients?.stop()) ?? [];
+    assertGoesOn(subject);
+    if (isReady) await findings.attempt(() => findings.atEnd(operations));
+    passed = checkers && findings.wrong.length === 0;
+  } finally {
+    await clients?.halt();
+    ms = Date.now() - began;
+    await recording.end({ ...known(), passed });
+  }
+  return { wrong: findings.wrong, ofClients: clients?.summary(), ms, report: join(directory, 'report.html') };
+}
+
+/** What went wrong in an experiment. A later judgment never takes a mistake back. */
+class Findings {
+  readonly #checkers: readonly Checker[];
+  readonly #errors: string[] = [];
+  /** The last mistakes that each checker has found. */
+  readonly #mistakes = new Map<Checker, readonly string[]>();
+  /** The error with which `meanwhile` has ended the scenario. Its mistake is in `#mistakes` already. */
+  #thrown: Misbehaved | undefined;
+
+  constructor(checkers: readonly Checker[]) {
+    this.#checkers = checkers;
+  }
+
+  get wrong(): readonly string[] {
+    const mistakes = [...this.#mistakes].flatMap(([{ layer }, texts]) => texts.map((text) => inLayer(layer, text)));
+    return [...this.#errors, ...mistakes];
+  }
+
+  /** Runs `work`, and notes its failure. @returns whether it has succeeded @throws errors that say nothing about the cluster */
+  async attempt(work: () => Promise<void>): Promise<boolean> {
+    try {
+      await work();
+      return true;
+    } catch (error) {
+      // Bad input, a held lock and Ctrl-C have other exit codes.
+      if (!(error instanceof LabError) || error.exitCode !== 1) throw error;
+      const layer = error instanceof Misbehaved ? error.layer : undefined;
+      if (error !== this.#thrown) this.#errors.push(inLayer(layer, error.message));
+      return false;
+    }
+  }
+
+  /** @throws Misbehaved at the first mistake */
+  async meanwhile(operations: readonly Operation[]): Promise<void> {
+    for (const checker of this.#checkers) {
+      const [first] = this.#note(checker, await checker.meanwhile?.(operations));
+      if (first !== undefined) throw (this.#thrown = new Misbehaved(checker.layer, first));
+    }
+  }
+
+  async atEnd(operations: readonly Operation[]): Promise<void> {
+    for (const checker of this.#checkers) this.#note(checker, await checker.atEnd?.(operations));
+  }
+
+  #note(checker: Checker, mistakes: readonly string[] = []): readonly string[] {
+    if (mistakes.length > 0) this.#mistakes.set(checker, mistakes);
+    return mistakes;
+  }
+}
+
+const inLayer = (layer: string | undefined, text: string) => (layer === undefined ? text : `${layer}: ${text}`);

@@ -1,0 +1,30 @@
+import { faults } from '../../faults/all.ts';
+import type { Command } from '../../faults/begun.ts';
+import type { Lab } from '../../lab/lab.ts';
+import { type Disturbance, rolesIn } from '../fence-trials/disturbance.ts';
+import { isFenced } from '../fence-trials/reactions.ts';
+
+/** The values of `--by`, and the fault that each one means. */
+export const crashes = { panic: 'panic', pause: 'pause', destroy: 'power' } as const;
+
+/** `--crash GUEST`: one guest stops dead. @throws BadInput */
+export function crash(lab: Lab, guest: string, how: keyof typeof crashes): Disturbance {
+  const { victim, survivor } = rolesIn(lab, guest);
+  const fault = faults[crashes[how]];
+  // These faults do not use the id. They need no end, because the fencing ends them.
+  const harm = fault.harm({ lab, id: '', words: [guest], options: {} });
+  const begin = harm.on.map((host): Command => [host, harm.begin]);
+  return {
+    name: `${how}-${guest}`,
+    title: `Have ${guest} fenced (${how})`,
+    says: `${fault.does} (${guest}); the cluster must notice, and fence it`,
+    loses: guest,
+    victim,
+    survivor,
+    begin,
+    async play(witness, stage) {
+      await witness.run(begin);
+      await isFenced(witness, stage, victim);
+    },
+  };
+}

@@ -1,0 +1,49 @@
+import { driversFor } from '../../drivers/index.ts';
+import type { Lab } from '../../lab/lab.ts';
+import { tokenOf } from '../../lab/token.ts';
+import { until } from '../../model/until.ts';
+import { Misbehaved } from '../experiment.ts';
+import { badTrial, cutBetween, type Disturbance, rolesIn } from '../fence-trials/disturbance.ts';
+import { goesOn } from '../fence-trials/reactions.ts';
+import { mustHappen, type Witness } from '../fence-trials/witness.ts';
+
+/** `--cut-link NETWORK`: one of several networks between the guests is cut. Nobody must be fenced. @throws BadInput */
+export function cutLink(lab: Lab, network: string): Disturbance {
+  const links = lab.networks.filter(({ cluster }) => cluster).map(({ name }) => name);
+  if (links.length < 2)
+    throw badTrial('the cluster has only one link', 'to cut it: --split. For a second one: networks in lab.yaml');
+  if (!links.includes(network)) throw badTrial(`found "${network}", expected a link of the cluster`, links.join(', '));
+  const name = `cut-link-${network}`;
+  const all = lab.guests.map((guest) => guest.name).join(',');
+  // Both groups are all guests, so each guest loses all others in this network.
+  const cut = cutBetween(lab, name, [all, all], { network });
+  return {
+    name,
+    title: `Cut the network ${network} between the guests`,
+    says: `the guests cannot reach each other through ${network}; the cluster must go on, and fence nobody`,
+    survivor: rolesIn(lab).survivor,
+    begin: cut.begin,
+    play: (witness, stage) =>
+      witness.during(cut, async () => {
+        await nobodyIsFenced(witness);
+        await goesOn(witness, stage);
+      }),
+  };
+}
+
+/** @throws Misbehaved */
+async function nobodyIsFenced(witness: Witness): Promise<void> {
+  const { lab, survivor } = witness;
+  const { lostLinks } = driversFor(lab).cluster;
+  const { name } = survivor;
+  await mustHappen('cluster', `${name} did not notice the cut`, async () => lostLinks?.(witness.host(name)));
+  witness.mark('linkLostMs', `${name} sees that the link is lost`);
+  // A node counts as lost after token and consensus, together 2.2 × token.
+  const fenced = await until(() => witness.restarted(), 3 * tokenOf(lab));
+  if (fenced) {
+    witness.measured.fenced = fenced.name;
+    throw new Misbehaved('fencing', `${fenced.name} was fenced, although only one link was cut`);
+  }
+  await witness.assertAllOnline('not online');
+  witness.mark('quietMs', 'all guests are still in the cluster, and no domain has restarted');
+}

@@ -1,0 +1,26 @@
+import type { Session } from '../../api/session.ts';
+import { badInput } from '../../model/errors.ts';
+import { prepareReports } from '../../report/reports.ts';
+import type { Stage } from '../experiment.ts';
+import { runExperiment } from '../run.ts';
+import { testAlone } from '../tests/alone.ts';
+import { testCluster } from '../tests/fresh.ts';
+
+/**
+ * Records a test that lab does not run, such as one of vitest, on a fresh cluster. lab does not know whether the test passed.
+ * @param name the name of the report
+ * @param scenario called when the cluster is fresh. The recording ends with it
+ * @throws BadInput, NotStarted, Held
+ */
+export async function recordOutsideTest(session: Session, name: string, scenario: (stage: Stage) => Promise<void>) {
+  if (!/^[^./][^/]*$/.test(name)) throw badInput('--record', `found "${name}", expected the name of a directory`);
+  prepareReports();
+  const release = await testAlone(session);
+  const cluster = testCluster(session);
+  try {
+    await runExperiment(await cluster.fresh(), { name, scenario });
+  } finally {
+    await cluster.close();
+    release();
+  }
+}

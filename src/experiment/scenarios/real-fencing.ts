@@ -1,0 +1,70 @@
+import { driversFor } from '../../drivers/index.ts';
+import type { Guest, Lab } from '../../lab/lab.ts';
+import { brief } from '../../model/errors.ts';
+import { mustRun } from '../../model/must-run.ts';
+import { until } from '../../model/until.ts';
+import { Misbehaved } from '../experiment.ts';
+import { assertPossible, type Disturbance, rolesIn } from '../fence-trials/disturbance.ts';
+import { isFenced } from '../fence-trials/reactions.ts';
+import { answerOf, clusterTimeoutMs, type Witness } from '../fence-trials/witness.ts';
+
+interface FenceRequest {
+  readonly operation: 'reboot' | 'off';
+  /** Whether the survivor asks the fencing host itself, without the cluster. */
+  readonly direct: boolean;
+  /** In milliseconds, default 60 000. When a fence device says that a guest was fenced, lab must see it within this time. */
+  readonly deviceTimeoutMs?: number;
+}
+
+/** `--real GUEST`: a healthy guest is fenced, because another guest asks for it. @throws BadInput */
+export function realFencing(lab: Lab, guest: string, request: FenceRequest): Disturbance {
+  const { operation, direct, deviceTimeoutMs = 60_000 } = request;
+  if (operation === 'off' && !direct) assertPossible(lab, 'off', '--off without --direct');
+  const { cluster, fencing } = driversFor(lab);
+  const { victim, survivor } = rolesIn(lab, guest);
+  const argv = (direct ? undefined : cluster.fence?.(guest, operation)) ?? fencing.request(lab, victim, operation);
+  return {
+    name: [operation, ...(direct ? ['direct'] : []), guest].join('-'),
+    title: `Have ${guest} fenced (${operation}${direct ? ', directly' : ''})`,
+    says: `${survivor.name} has ${guest} fenced: ${argv.join(' ')}`,
+    loses: guest,
+    victim,
+    survivor,
+    begin: [[survivor.name, argv]],
+    async play(witness, stage) {
+      const asker = witness.host(survivor.name);
+      const ran = await (direct ? fencing.run(asker, argv) : asker.run(argv, { timeoutMs: clusterTimeoutMs }));
+      witness.mark('answeredMs', `${argv[0]} ${answerOf(ran)}`);
+      if (ran.code !== 0) throw new Misbehaved('fencing', `${brief(argv.join(' '))} ${answerOf(ran)}`);
+      // Some fence devices keep the domain. lab then sees the fencing only when the guest answers again, which can take longer.
+      if (!fencing.keepsDomain) await assertRestarted(witness, victim, deviceTimeoutMs);
+      await isFenced(witness, stage, victim);
+      if (operation !== 'off') return;
+      if ((await witness.domainOf(victim)) !== '') throw new Misbehaved('fencing', `${guest} is not off`);
+      // A guest that the cluster powered off stays off until `lab up` starts it.
+      if (direct && fencing.powersOn) await powerOn(witness, victim);
+    },
+  };
+}
+
+/**
+ * Waits until the fence device has restarted the victim.
+ * @throws Misbehaved if it does not. lab first powers the victim off, because the victim could still write to the shared disk
+ */
+async function assertRestarted(witness: Witness, victim: Guest, timeoutMs: number): Promise<void> {
+  if (await until(() => witness.restarted(), timeoutMs)) return;
+  await mustRun(witness.host(victim.host), driversFor(witness.lab).hypervisor.argv('destroy', victim));
+  witness.tell(`lab cut the power of ${victim.name}`);
+  throw new Misbehaved('fencing', `the fence device says that it fenced ${victim.name}, but the guest ran on`);
+}
+
+/** Checks that the survivor can have the victim powered on. @throws Misbehaved */
+async function powerOn(witness: Witness, victim: Guest): Promise<void> {
+  const { fencing } = driversFor(witness.lab);
+  const argv = fencing.request(witness.lab, victim, 'on');
+  const ran = await fencing.run(witness.host(witness.survivor.name), argv);
+  const domain = await witness.domainOf(victim);
+  const request = `${argv[0]} -o on`;
+  if (ran.code !== 0 || domain === '') throw new Misbehaved('fencing', `${request} ${answerOf(ran)}`);
+  witness.mark('onMs', `${request}: the domain of ${victim.name} is ${domain} now`);
+}

@@ -1,0 +1,29 @@
+import type { Lab } from '../../lab/lab.ts';
+import { assertPossible, badTrial, cutBetween, type Disturbance, rolesIn } from '../fence-trials/disturbance.ts';
+import { goesDown, goesOn, knowsOfFencing, noticingLoss } from '../fence-trials/reactions.ts';
+
+/** `--split`: two guests do not reach each other, but both reach the host. Either may fence the other. @throws BadInput */
+export function split(lab: Lab): Disturbance {
+  const { victim, survivor } = rolesIn(lab);
+  if (lab.guests.length !== 2) throw badTrial('--split is there for two guests only', 'with more: --crash GUEST');
+  assertPossible(lab, 'split', '--split');
+  const cut = cutBetween(lab, 'split', [victim.name]);
+  return {
+    name: 'split',
+    title: 'Cut the network between the guests',
+    says: 'the guests cannot reach each other; one of them must fence the other',
+    loses: 'one of the guests',
+    victim,
+    survivor,
+    begin: cut.begin,
+    play: (witness, stage) =>
+      witness.during(cut, () =>
+        noticingLoss(witness, lab.guests, async () => {
+          const loser = await goesDown(witness, lab.guests);
+          if (loser === survivor) witness.survivor = victim;
+          await knowsOfFencing(witness, loser);
+          await goesOn(witness, stage);
+        }),
+      ),
+  };
+}

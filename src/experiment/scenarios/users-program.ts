@@ -1,0 +1,31 @@
+import { resolve } from 'node:path';
+import { checkersOf } from '../checkers/of-clients.ts';
+import type { ClientChoices } from '../clients/choices.ts';
+import { type Experiment, Misbehaved } from '../experiment.ts';
+import { runProgram } from '../program.ts';
+import type { Surroundings } from '../surroundings.ts';
+import type { TestRun } from '../tests/runs.ts';
+
+interface Choices extends Pick<Experiment, 'command'> {
+  /** The timeout, in milliseconds. */
+  readonly within: number;
+  readonly clients?: ClientChoices;
+}
+
+/** A test of `lab test`: a program of the user, which ends with exit code 0 if it passes. */
+export const usersProgram = (
+  { path, seed, logs }: TestRun,
+  { env, wrap }: Surroundings,
+  { command, within, clients }: Choices,
+): Experiment => ({
+  name: logs,
+  command,
+  seed,
+  clients,
+  checkers: checkersOf(clients),
+  async scenario({ signal, tell }) {
+    const seeded = { ...env, LAB_SEED: String(seed) };
+    const { failure } = await runProgram(wrap([resolve(path)]), seeded, within, signal, tell);
+    if (failure !== undefined) throw new Misbehaved(undefined, failure);
+  },
+});

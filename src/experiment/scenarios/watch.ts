@@ -1,0 +1,53 @@
+import { setTimeout } from 'node:timers/promises';
+import { withContext } from '../../api/context.ts';
+import { assertGoesOn, type Session } from '../../api/session.ts';
+import { quorateView } from '../../api/wait-for-view.ts';
+import { LabError } from '../../model/errors.ts';
+import type { TimedEvent } from '../../report/events.ts';
+import { chosenClients, type ClientOptions } from '../clients/choices.ts';
+import type { Stage } from '../experiment.ts';
+import { runExperiment } from '../run.ts';
+import { subjectOf } from '../subject.ts';
+
+export interface Watcher {
+  /** Gets the directory of the report when its first picture is there. */
+  readonly onPicture: (directory: string) => void;
+  /** Gets each change of a guest or a resource once. */
+  readonly onChange: (event: TimedEvent) => void;
+}
+
+/** lab passes an event on only after this many milliseconds, because another guest may still send an earlier line. */
+const lagMs = 500;
+
+/**
+ * `lab watch`: disturbs nothing, and keeps a report up to date until the signal of the session.
+ * @throws Interrupted at its end; LabError if no cluster runs, or if the clients get no first answer
+ */
+export function watch(session: Session, options: ClientOptions, watcher: Watcher): Promise<never> {
+  return withContext(session, async (context) => {
+    const clients = chosenClients(context.lab, options);
+    await quorateView(context);
+    const scenario = (stage: Stage) => watching(stage, watcher);
+    const { wrong } = await runExperiment(subjectOf(context), { name: 'watch', clients, scenario });
+    throw new LabError(wrong.join('\n'));
+  });
+}
+
+export async function watching({ draw, directory, events, signal }: Stage, watcher: Watcher): Promise<never> {
+  draw(true);
+  watcher.onPicture(directory);
+  const passedOn = new Set<string>();
+  for (;;) {
+    assertGoesOn({ signal });
+    const now = Date.now();
+    for (const event of events()) {
+      const key = JSON.stringify(event);
+      if (event.at >= now - lagMs || passedOn.has(key)) continue;
+      passedOn.add(key);
+      watcher.onChange(event);
+    }
+    draw(true);
+    // A long log takes longer to draw. lab never uses more than a fifth of a processor for it. After an abort, the next round ends the loop.
+    await setTimeout(Math.max(500, 4 * (Date.now() - now)), undefined, { signal }).catch(() => undefined);
+  }
+}

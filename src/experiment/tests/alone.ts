@@ -1,0 +1,42 @@
+import { spawn } from 'node:child_process';
+import { mkdir } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { writtenLab } from '../../api/lab-file.ts';
+import { sharedConnection } from '../../api/places/users-hosts.ts';
+import type { Session } from '../../api/session.ts';
+import { sshDirectory } from '../../api/ssh-config.ts';
+import { inBackground } from '../../hosts/shell.ts';
+import { Held, LabError } from '../../model/errors.ts';
+import { sh } from '../../model/sh.ts';
+import type { BoxPaths } from '../../sandbox/box/paths.ts';
+import { stateDirectory } from '../../sandbox/machines.ts';
+import alone from './alone.sh';
+
+/** Whether `lab test` has started this process. Only its tests have LAB_SEED. */
+export const isInTest = (): boolean => process.env.LAB_SEED !== undefined;
+
+/**
+ * Lets only one `lab test` at a time use a lab, because two would reset each other's cluster.
+ * @param further the boxes to end at the release
+ * @returns a function that releases the lock. The end of this process does that too
+ * @throws Held; LabError if there can be no lock file
+ */
+export async function testAlone(session: Session, further: readonly BoxPaths[] = []): Promise<() => void> {
+  // A test may use its own cluster through useLab().
+  if (isInTest()) return () => {};
+  const lab = writtenLab(session);
+  const state = stateDirectory(lab.name, session.env);
+  const path = join(sshDirectory({ state }), `test-${sharedConnection(lab, lab.firstHost)}.lock`);
+  await mkdir(dirname(path), { recursive: true });
+  const [program, ...args] = sh(alone, path, String(process.pid), ...further.map((box) => box.state));
+  const holder = spawn(program, args, { detached: true, stdio: ['pipe', 'pipe', 'ignore'] });
+  const answer = await new Promise<string>((resolve, reject) => {
+    holder.once('error', reject).once('close', () => resolve(''));
+    holder.stdout.once('data', (bytes) => resolve(String(bytes).trim()));
+  });
+  if (answer === '') throw new Held(`another lab test uses the lab ${lab.name}`, 'wait for it to end, or stop it');
+  if (answer !== 'held') throw new LabError(`cannot take the lock ${path}: ${answer}`);
+  // Otherwise lab would wait for the script, which waits for lab.
+  inBackground(holder);
+  return () => void holder.stdin.destroy();
+}

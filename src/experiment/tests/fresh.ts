@@ -1,0 +1,133 @@
+import { hash } from 'node:crypto';
+import { type Context, openContext } from '../../api/context.ts';
+import { writtenLab } from '../../api/lab-file.ts';
+import { notify, quietly, type Session } from '../../api/session.ts';
+import {
+  deleteSnapshot,
+  listSnapshots,
+  restoreIn,
+  restoreSnapshot,
+  saveSnapshot,
+  snapshotsIn,
+} from '../../api/snapshots.ts';
+import { bringUp } from '../../api/up.ts';
+import type { Lab } from '../../lab/lab.ts';
+import { BadInput, Declined, Interrupted, LabError, RunFailed } from '../../model/errors.ts';
+import { record } from '../recorder/recorder.ts';
+import type { Subject } from '../run.ts';
+import { sharedConnections, surroundingsOf } from '../surroundings.ts';
+
+/** The cluster did not start, so the test did not run. `cause` tells why. */
+export class NotStarted extends LabError {
+  override readonly exitCode = 3;
+}
+
+/** Whether an error is a failure that lab expects, and no wish of the user to stop. */
+export const isFailure = (error: unknown): error is LabError =>
+  error instanceof LabError && !(error instanceof Interrupted || error instanceof Declined);
+
+/** The name of the snapshot of a fresh cluster. It changes with lab.yaml, and with each file that lab.yaml names. */
+export function snapshotOf(lab: Lab): string {
+  // A value with the method `read` is a file that lab.yaml names. Use its content.
+  const withContent = (_: string, value: { readonly read?: unknown } | null | undefined) =>
+    typeof value?.read === 'function' ? (value as { read(): Buffer }).read().toString('base64') : value;
+  return `test-${hash('sha256', JSON.stringify(lab, withContent)).slice(0, 12)}`;
+}
+
+/** The snapshots of earlier tests of this lab. */
+export async function savedTests(session: Session): Promise<readonly string[]> {
+  try {
+    return (await listSnapshots(session)).map(({ name }) => name).filter((name) => name.startsWith('test-'));
+  } catch (error) {
+    if (isFailure(error)) return []; // The host does not run yet. `lab up` follows, and reports any other cause.
+    throw error;
+  }
+}
+
+/** A cluster as `lab up` made it. lab saves it as a snapshot, and restores it before each test. */
+export interface TestCluster {
+  /** Makes the cluster fresh. @throws NotStarted; BadInput if lab cannot save this lab */
+  readonly fresh: () => Promise<Subject>;
+  readonly close: () => Promise<void>;
+}
+
+interface ClusterOptions {
+  /** Starts the cluster, and saves the snapshot with this name. lab calls it if the snapshot does not exist, or if its restore fails. */
+  readonly start?: (session: Session, snapshot: string) => Promise<void>;
+  /** The shortest pause between two reads while the cluster starts, in milliseconds. */
+  readonly pause?: number;
+  /** Called once, when the hosts run. */
+  readonly onOpen?: (context: Context) => Promise<void>;
+}
+
+/** The cluster of a lab, for tests. Its connections stay open from test to test. */
+export function testCluster(session: Session, { start = startFirst, pause, onOpen }: ClusterOptions = {}): TestCluster {
+  let context: Context | undefined;
+  let isFirstUse = true;
+
+  async function close(): Promise<void> {
+    await context?.hosts.close();
+    context = undefined;
+  }
+
+  /** @returns undefined if lab could not restore the cluster. `lab up` then repairs it, or tells what is wrong */
+  async function restored(snapshot: string): Promise<Context | undefined> {
+    try {
+      if (!context) {
+        context = await openContext(session);
+        if (!(await snapshotsIn(context)).some(({ name }) => name === snapshot)) return undefined;
+      }
+      await restoreIn({ ...context, session: quietly(session), pause: pause ?? context.pause }, snapshot);
+      return context;
+    } catch (error) {
+      if (!isFailure(error) || error instanceof BadInput) throw error;
+      return undefined;
+    }
+  }
+
+  async function started(snapshot: string): Promise<Context> {
+    await close();
+    await start(session, snapshot);
+    return (context = await openContext(session));
+  }
+
+  async function fresh(): Promise<Subject> {
+    const snapshot = snapshotOf(writtenLab(session));
+    const opened = (await restored(snapshot)) ?? (await started(snapshot));
+    if (isFirstUse) await onOpen?.(opened);
+    isFirstUse = false;
+    const { env, wrap, calls } = await surroundingsOf(opened, await sharedConnections());
+    return {
+      record: (name) => record(opened, name, calls),
+      surroundings: () => Promise.resolve({ env: { ...env, LAB_CALLS: calls }, wrap, calls }),
+      signal: session.signal,
+    };
+  }
+
+  return { fresh, close };
+}
+
+/** Starts the cluster with `lab up`, and saves it. @throws NotStarted */
+async function startFirst(session: Session, snapshot: string): Promise<void> {
+  const failsWith = (message: string) => (error: unknown) => {
+    if (!isFailure(error)) throw error;
+    // The events of a run have told why it failed.
+    if (!(error instanceof RunFailed)) notify(session, error.explain(String));
+    throw Object.assign(new NotStarted(message), { cause: error });
+  };
+  const yes = { yes: true };
+  // Restore any earlier snapshot first, because a test may have damaged the cluster so that `lab up` fails.
+  const [earlier] = await savedTests(session);
+  if (earlier !== undefined)
+    await restoreSnapshot(quietly(session), earlier, yes).catch((error: unknown) => {
+      if (!isFailure(error)) throw error; // `lab up` repairs the cluster, or tells what is wrong.
+    });
+  await bringUp(session, { brief: true }).catch(failsWith('the cluster did not start, so lab ran no test'));
+  const save = async () => {
+    const saved = await savedTests(session);
+    for (const old of saved) if (old !== snapshot) await deleteSnapshot(quietly(session), old);
+    // If the snapshot exists, its restore failed before. Try again, because `lab up` may have repaired the cause.
+    await (saved.includes(snapshot) ? restoreSnapshot(session, snapshot, yes) : saveSnapshot(session, snapshot));
+  };
+  await save().catch(failsWith('lab could not save the cluster, so it ran no test'));
+}

@@ -1,0 +1,94 @@
+import { existsSync } from 'node:fs';
+import { beforeRestore } from '../../../recipes/runs/up.ts';
+import { type Context, withContext } from '../../api/context.ts';
+import { destroyLab } from '../../api/destroy.ts';
+import { labOfBoxes } from '../../api/places/sandbox.ts';
+import { notify, quietly, type Session } from '../../api/session.ts';
+import { restoreSnapshot, saveSnapshot } from '../../api/snapshots.ts';
+import { bringUp } from '../../api/up.ts';
+import { showHosts } from '../../api/where.ts';
+import { driversFor } from '../../drivers/index.ts';
+import { largeAbove } from '../../lab/nodes.ts';
+import { badInput } from '../../model/errors.ts';
+import { counted, indented, tidy } from '../../model/text.ts';
+import { memoryOf } from '../../sandbox/box/machine.ts';
+import { type BoxPaths, furtherBox, furtherState } from '../../sandbox/box/paths.ts';
+import { isInTest } from './alone.ts';
+import { isFailure, NotStarted } from './fresh.ts';
+
+/*
+ * `lab test --jobs 4` uses four clusters. The first one is the cluster of `lab up`. Each further one is the same lab with another
+ * XDG_STATE_HOME, so it has a box of its own. Boxes cannot reach each other, so all clusters have the same names and addresses.
+ */
+
+export interface FurtherLab {
+  readonly session: Session;
+  readonly box: BoxPaths;
+}
+
+/**
+ * The clusters beside the first one. There are fewer than `jobs - 1` if the memory is not enough.
+ * @throws BadInput if the lab is not in a sandbox on this machine
+ */
+export const furtherLabs = async (session: Session, jobs: number): Promise<readonly FurtherLab[]> =>
+  jobs <= 1 ? [] : withContext(session, (context) => Promise.resolve(labsBeside(context, jobs)));
+
+/**
+ * Further clusters that boot while a test runs on another one. Empty if the guests are machines, which need no boot, or if a spare would take
+ * longer to start than it saves.
+ */
+export async function spareLabs(session: Session, runs: number): Promise<readonly FurtherLab[]> {
+  // The `lab test` that has started this process may use the spares already.
+  if (runs < 5 || isInTest()) return [];
+  return withContext(session, (context) => {
+    const { lab, sandbox } = context;
+    const boots = driversFor(lab).hypervisor.snapshots?.(lab).boots;
+    // A large cluster that boots would slow the test down.
+    const helps = boots && sandbox && !sandbox.machine.login && lab.guests.length <= largeAbove;
+    return Promise.resolve(helps ? labsBeside(context, runs < 20 ? 2 : 3) : []);
+  });
+}
+
+function labsBeside({ session, lab, sandbox }: Context, jobs: number): readonly FurtherLab[] {
+  if (!sandbox || sandbox.machine.login)
+    throw badInput(
+      '--jobs',
+      `found the host ${showHosts(lab)}, and lab makes further clusters only on the machine that runs it`,
+      'leave out --jobs; or run lab on that machine, with --host sandbox',
+    );
+  const possible = Math.max(1, Math.floor(process.availableMemory() / 2 ** 20 / memoryOf(labOfBoxes(lab))));
+  if (possible < jobs)
+    notify(session, `the free memory is enough for ${counted(possible, 'cluster')}, not for ${jobs}`);
+  return Array.from({ length: Math.min(jobs, possible) - 1 }, (_, n) => {
+    const cluster = String(n + 2);
+    // LAB_JOB marks the tests of this run, so that none outlives lab (alone.sh).
+    const env = { ...process.env, XDG_STATE_HOME: furtherState(sandbox, cluster), LAB_JOB: String(process.pid) };
+    // Without `hypervisor`, a new cluster would not get that of the first one.
+    const further = { ...quietly(session), hypervisor: lab.hypervisor, env };
+    return { session: further, box: furtherBox(lab.name, sandbox, cluster) };
+  });
+}
+
+/** Starts a further cluster from its snapshot. If that fails, makes the cluster anew, because nobody keeps data there. @throws NotStarted */
+export async function startFurther({ session, box }: FurtherLab, snapshot: string): Promise<void> {
+  // `lab test` has asked for the files outside the project already.
+  const yes = { yes: true };
+  if (existsSync(box.state)) {
+    try {
+      // The box is off since the last `lab test`.
+      await bringUp(session, { ...yes, only: beforeRestore });
+      await restoreSnapshot(session, snapshot, yes);
+      return;
+    } catch (error) {
+      if (!isFailure(error)) throw error; // lab.yaml has changed, or an earlier run was killed while it made the cluster.
+    }
+  }
+  try {
+    await destroyLab(session, yes);
+    await bringUp(session, yes);
+    await saveSnapshot(session, snapshot);
+  } catch (error) {
+    if (!isFailure(error)) throw error;
+    throw new NotStarted(`a further cluster did not start:\n${indented(tidy(error.message), 2)}`);
+  }
+}

@@ -1,0 +1,57 @@
+import { existsSync, readdirSync } from 'node:fs';
+import { join, parse } from 'node:path';
+import { badInput } from '../../model/errors.ts';
+
+/** One run of a test. With --repeat, a test has several. */
+export interface TestRun {
+  /** The program. */
+  readonly path: string;
+  /** The variable LAB_SEED of the test. */
+  readonly seed: number;
+  /** The name in the JUnit file. */
+  readonly name: string;
+  /** The name of the report: a directory in lab-report. No other run has it. */
+  readonly logs: string;
+}
+
+export interface WhichRuns {
+  readonly repeat: number;
+  /** The seed of the first run of each test. */
+  readonly seed: number;
+  readonly shard?: ReturnType<typeof readShard>;
+}
+
+/** The runs of all tests, or those of one shard. The names do not depend on the shard, so the results of all shards can be merged. */
+export function runsOf(paths: readonly string[], { repeat, seed: first, shard }: WhichRuns): readonly TestRun[] {
+  const taken = new Set<string>();
+  const unused = (name: string) => {
+    let free = name;
+    for (let n = 2; taken.has(free); n++) free = `${name}.${n}`;
+    taken.add(free);
+    return free;
+  };
+  const runs = paths.flatMap((path) =>
+    Array.from({ length: repeat }, (_, n) => {
+      const seed = first + n;
+      const [name, logs] =
+        repeat > 1 ? [`${path} (seed ${seed})`, `${parse(path).name}-${seed}`] : [path, parse(path).name];
+      return { path, seed, name, logs: unused(logs) };
+    }),
+  );
+  return shard ? runs.filter((_, n) => n % shard.of === shard.number - 1) : runs;
+}
+
+/** Reads the value of `--shard`: `2/5` is the second of five parts of all tests. @throws BadInput */
+export function readShard(text: string) {
+  const [number = 0, of = 0] = /^\d{1,6}\/\d{1,6}$/.test(text) ? text.split('/').map(Number) : [];
+  if (number >= 1 && number <= of) return { number, of };
+  throw badInput('--shard', `found "${text}", expected two numbers, such as 2/5 for the second of five parts`);
+}
+
+/** The files in a directory, sorted. @throws BadInput if there are none */
+export function testsIn(directory: string): readonly string[] {
+  const entries = existsSync(directory) ? readdirSync(directory, { withFileTypes: true }) : [];
+  const files = entries.filter((entry) => entry.isFile()).map(({ name }) => join(directory, name));
+  if (files.length > 0) return files.sort();
+  throw badInput(directory, 'found no tests', 'a test is any program that ends with exit code 0 if it passes');
+}

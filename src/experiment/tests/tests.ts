@@ -1,0 +1,164 @@
+import { writeFileSync } from 'node:fs';
+import { withContext } from '../../api/context.ts';
+import { writtenLab } from '../../api/lab-file.ts';
+import { askForOutsideFiles, outsideFiles } from '../../api/outside-files.ts';
+import { confirm } from '../../api/questions.ts';
+import { notify, type Session } from '../../api/session.ts';
+import { junit, type NotRun, type TestResult } from '../../report/junit.ts';
+import { prepareOutput } from '../../report/output-file.ts';
+import { prepareReports } from '../../report/reports.ts';
+import { chosenClients, type ClientChoices, type ClientOptions } from '../clients/choices.ts';
+import { warnIfEmulated } from '../emulated.ts';
+import { assertProgram } from '../program.ts';
+import { runExperiment, type Subject } from '../run.ts';
+import { usersProgram } from '../scenarios/users-program.ts';
+import { testAlone } from './alone.ts';
+import { isFailure, savedTests, testCluster } from './fresh.ts';
+import { furtherLabs, spareLabs, startFurther } from './further.ts';
+import { runsOf, type TestRun, type WhichRuns } from './runs.ts';
+import { type Fresh, oneByOne, sideBySide } from './schedule.ts';
+
+/** How `lab test` asks before it resets the guests. */
+export interface TestConsent {
+  /** Agrees to files from outside the project, and to the reset. */
+  readonly yes?: boolean;
+  /** Whether to ask before the reset. */
+  readonly asks?: boolean;
+}
+
+/** How each test runs. */
+export interface TestChoices {
+  /** The timeout of each test, in milliseconds. */
+  readonly within: number;
+  /** Whether to stop after the first failure. */
+  readonly keep?: boolean;
+  /** The path of a file for the results, as JUnit XML. */
+  readonly junit?: string;
+  /** The command that repeats a run, for its report. */
+  readonly commandOf: (run: TestRun) => string;
+  /** Gets the tests that run now. If none does, it gets the next one. */
+  readonly onRunning: (runs: readonly TestRun[]) => void;
+  readonly onResult: (result: RunResult) => void;
+}
+
+export interface RunResult extends TestResult {
+  readonly run: TestRun;
+  /** The path of report.html. */
+  readonly report: string;
+  /** Whether the cluster stays as this test left it. */
+  readonly isKept: boolean;
+  /** Whether the test ran on a spare cluster. */
+  readonly isOnSpare: boolean;
+}
+
+/** Asks the questions that come before any test. @throws Declined, BadInput */
+export async function agreeToTests(session: Session, { yes, asks }: TestConsent): Promise<void> {
+  // Ask now, because nobody answers the questions of further clusters.
+  if (outsideFiles(writtenLab(session), session).length > 0)
+    await withContext(session, (context) => askForOutsideFiles(context, { yes }));
+  const question =
+    'The tests take the guests back to how they were after lab up. What happened there since is lost. Go on?';
+  // Before the first test, there is no snapshot to go back to.
+  if (asks && !yes && (await savedTests(session)).length > 0) await confirm(session, 'lab test', question);
+  prepareReports();
+}
+
+/**
+ * `lab test`: runs each program on a fresh cluster.
+ * @returns whether all have passed
+ * @throws BadInput before the first test; NotStarted, Held, Declined, Interrupted
+ */
+export async function runTests(
+  session: Session,
+  paths: readonly string[],
+  options: TestChoices & TestConsent & WhichRuns & ClientOptions & { readonly jobs?: number },
+): Promise<boolean> {
+  const { jobs, keep } = options;
+  paths.forEach(assertProgram);
+  const clients = chosenClients(writtenLab(session), options);
+  await agreeToTests(session, options);
+  const runs = runsOf(paths, options);
+  const further = await (jobs === undefined && !keep
+    ? spareLabs(session, runs.length)
+    : furtherLabs(session, Math.min(jobs ?? 1, runs.length)));
+  const boxes = further.map(({ box }) => box);
+  const release = await testAlone(session, boxes);
+  // With three clusters or more, lab reads a starting cluster less often, because the others need the processors.
+  const pause = further.length > 1 ? 500 : undefined;
+  const first = testCluster(session, { pause, onOpen: warnIfEmulated });
+  const others = further.map((lab) => testCluster(lab.session, { pause, start: (_, name) => startFurther(lab, name) }));
+  const onLostSpare = (error: unknown) => {
+    if (!isFailure(error)) throw error;
+    notify(session, `the tests go on without a spare cluster: ${error.message}`);
+  };
+  try {
+    const clusters = [first.fresh, ...others.map(({ fresh }) => fresh)] as const;
+    return await runOn(clusters, runs, { ...options, clients }, jobs === undefined ? onLostSpare : undefined);
+  } finally {
+    await Promise.all([first, ...others].map(({ close }) => close()));
+    release();
+  }
+}
+
+/**
+ * Runs tests on these clusters, and keeps the JUnit file true.
+ * @param onLostSpare if given, the further clusters are only spares (`oneByOne`)
+ * @returns whether all have passed
+ */
+export async function runOn(
+  clusters: readonly [Fresh, ...Fresh[]],
+  runs: readonly TestRun[],
+  choices: TestChoices & { readonly clients?: ClientChoices },
+  onLostSpare?: (error: unknown) => void,
+): Promise<boolean> {
+  const { keep, junit: file, onRunning, onResult } = choices;
+  const waiting = [...runs];
+  const running = new Set<TestRun>();
+  const results: RunResult[] = [];
+  const showRunning = () => onRunning(running.size > 0 ? [...running] : waiting.slice(0, 1));
+
+  /** lab writes the JUnit file at the start and after each test, so that the file is true even if somebody kills lab. */
+  function writeJunit(reason: Omit<NotRun, 'names'> = { why: 'lab ended before this test had a result' }): void {
+    const ended = new Set(results.map(({ run }) => run));
+    const names = runs.filter((run) => !ended.has(run)).map(({ name }) => name);
+    if (file !== undefined) writeFileSync(file, junit(results, { names, ...reason }));
+  }
+
+  async function runOne(run: TestRun, cluster: Subject, isFirst: boolean): Promise<void> {
+    running.add(run);
+    showRunning();
+    const experiment = usersProgram(run, await cluster.surroundings(), { ...choices, command: choices.commandOf(run) });
+    const { wrong, ms, report } = await runExperiment(cluster, experiment);
+    running.delete(run);
+    const [failure] = wrong;
+    if (keep && failure !== undefined) waiting.length = 0;
+    // If another test follows, it restores the cluster. Further clusters end with lab.
+    const isKept = isFirst && waiting.length === 0;
+    const result = {
+      run,
+      name: run.name,
+      ms,
+      failure,
+      report,
+      isKept,
+      isOnSpare: !isFirst && onLostSpare !== undefined,
+    };
+    results.push(result);
+    writeJunit();
+    onResult(result);
+    showRunning();
+  }
+
+  if (file !== undefined) prepareOutput('--junit', file);
+  writeJunit();
+  showRunning();
+  const work = { waiting, run: runOne };
+  try {
+    await (onLostSpare ? oneByOne(clusters, work, onLostSpare) : sideBySide(clusters, work));
+  } catch (error) {
+    writeJunit({ why: error instanceof Error ? error.message : String(error) });
+    throw error;
+  }
+  writeJunit({ why: '--keep stops after the first failure', isSkipped: true });
+  return results.every(({ failure }) => failure === undefined);
+}

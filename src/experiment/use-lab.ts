@@ -1,0 +1,76 @@
+import type { LabHandle, LabOptions } from '../api/lab-handle.ts';
+import { handleOf, sessionOf } from '../api/open-lab.ts';
+import type { Stage } from './experiment.ts';
+import { recordOutsideTest } from './scenarios/outside-test.ts';
+
+export interface UseLabOptions extends LabOptions {
+  /** The name of the report: `lab-report/NAME/report.html`. Default: `useLab`. */
+  readonly name?: string;
+}
+
+/** A lab whose cluster is fresh, and which lab records. */
+export interface RecordedLab extends LabHandle {
+  /** Ends the recording, and completes the report with the last lines of the logs, the CIB and the consoles. The cluster runs on. */
+  readonly endRecording: () => Promise<void>;
+}
+
+/** Ends the recording of the last call. */
+let endLast: (() => Promise<void>) | undefined;
+
+/**
+ * Returns the same object as `openLab`, on a fresh cluster. The first call starts the cluster. Each further call resets the guests within
+ * seconds, so that all changes in them are lost. Two tests must therefore not run at the same time.
+ *
+ * lab writes `lab-report/NAME/report.html` after each call of the test. It completes the report at the next `useLab`, or when this
+ * process ends by itself. vitest kills its processes, so call `endRecording` there for the last test.
+ * @throws NotStarted if the cluster does not start; BadInput; Held if another process tests this lab
+ * @example
+ * test('both guests see the shared disk', async () => {
+ *   const lab = await useLab();
+ *   await lab.guest('molly').$`echo hello > /shared/greeting`;
+ *   expect(await lab.guest('frederick').$`cat /shared/greeting`.text()).toBe('hello\n');
+ * });
+ */
+export async function useLab({ name = 'useLab', ...options }: UseLabOptions = {}): Promise<RecordedLab> {
+  // A test of `lab test` finds its lab in these variables.
+  const { LAB_FILE: file, LAB_HOST: host, LAB_HYPERVISOR: hypervisor } = process.env;
+  const session = sessionOf({ file, host, hypervisor, ...options });
+  await endLast?.();
+  const begun = later<Stage>();
+  const over = later<undefined>();
+  const recorded = recordOutsideTest(session, name, async (stage) => {
+    begun.resolve(stage);
+    await over.promise;
+  });
+  const { tell, draw } = await Promise.race([begun.promise, recorded.then(() => begun.promise)]);
+
+  let isRecording = true;
+  const atExit = () => void endRecording();
+  async function endRecording(): Promise<void> {
+    if (endLast === endRecording) endLast = undefined;
+    isRecording = false;
+    process.off('beforeExit', atExit);
+    over.resolve(undefined);
+    await recorded;
+  }
+  endLast = endRecording;
+  process.once('beforeExit', atExit);
+
+  const drawWhileRecording = () => {
+    if (isRecording) draw();
+  };
+  drawWhileRecording();
+  const lab = handleOf(session, (text) => {
+    tell(text);
+    drawWhileRecording();
+    return drawWhileRecording;
+  });
+  return { ...lab, endRecording };
+}
+
+/** The same as Promise.withResolvers, which Node 20 lacks. */
+function later<T>() {
+  let resolve: (value: T) => void = () => {};
+  const promise = new Promise<T>((given) => (resolve = given));
+  return { promise, resolve };
+}

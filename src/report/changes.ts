@@ -1,0 +1,104 @@
+import { isUtf8 } from 'node:buffer';
+import { hash } from 'node:crypto';
+import { createTwoFilesPatch, FILE_HEADERS_ONLY } from 'diff';
+import { quote } from '../hosts/quote.ts';
+import type { Change, FileChange } from '../model/change.ts';
+import { clean, indented } from '../model/text.ts';
+import type { Failure, StepEvent } from '../model/event.ts';
+
+const showMode = (mode: number) => mode.toString(8).padStart(4, '0');
+
+/** Undefined if the bytes are not text. */
+const textOf = (bytes: Uint8Array) => (isUtf8(bytes) && !bytes.includes(0) ? Buffer.from(bytes).toString() : undefined);
+
+/** Hides the values of passwords in XML for Pacemaker. */
+function withoutPasswords(text: string): string {
+  const secret = /<nvpair\b[^>]*\bname="[^"]*(passw|secret|token)[^"]*"[^>]*>/gi;
+  return text.replace(secret, (pair) => pair.replace(/\bvalue="[^"]*"/, 'value="(secret)"'));
+}
+
+/** lab shows no diff with more changes than this. The time grows with their square, and a guest can write files that differ everywhere. */
+const mostEdits = 2000;
+
+/** The unified diff of a change to a file. Undefined for secrets and for files that are not text. */
+export function diffOf({ path, before, after, secret }: FileChange): string | undefined {
+  if (secret) return undefined;
+  const [old, text] = [before && textOf(before), textOf(after)];
+  if (text === undefined || (before && old === undefined)) return undefined;
+  const from = before === undefined ? '/dev/null' : path;
+  const maxEditLength = old === undefined ? Infinity : mostEdits;
+  const options = { context: 3, headerOptions: FILE_HEADERS_ONLY, maxEditLength };
+  const diff = createTwoFilesPatch(from, path, old ?? '', text, undefined, undefined, options);
+  return withoutPasswords(diff ?? `(no diff, because more than ${mostEdits} lines differ)`);
+}
+
+/** A change as `--json` prints it. Of a secret, it contains only the digest. */
+export interface ShownChange {
+  /** `file`: lab writes `path`. `command`: lab runs `argv`. `act` and `wait`: `says` tells what happens. */
+  readonly is: Change['is'];
+  /** The host of the file, if it is not that of the step. */
+  readonly on?: string;
+  readonly path?: string;
+  /** In octal: `0644`. */
+  readonly mode?: string;
+  /** The digest of the new content, in hexadecimal. */
+  readonly sha256?: string;
+  readonly secret?: true;
+  /** A unified diff. Undefined for secrets, and for files that are not text. */
+  readonly diff?: string;
+  readonly argv?: readonly string[];
+  /** The stdin of the command. */
+  readonly input?: string;
+  readonly why?: string;
+  readonly says?: string;
+  /** What the change destroys. */
+  readonly destroys?: string;
+}
+
+/** A step that has ended, as `--json` prints it. */
+export interface ShownStep extends Omit<StepEvent, 'changes' | 'failure'> {
+  readonly changes: readonly ShownChange[];
+  readonly error?: Failure;
+}
+
+export const shownStep = ({ failure, changes, ...step }: StepEvent): ShownStep => ({
+  ...step,
+  changes: changes.map(changeAsJson),
+  error: failure,
+});
+
+export function changeAsJson(change: Change): ShownChange {
+  if (change.is === 'file') {
+    const { is, on, path, mode, after, secret } = change;
+    return { is, on, path, mode: showMode(mode), sha256: hash('sha256', after), secret, diff: diffOf(change) };
+  }
+  if (change.is === 'wait') return { is: change.is, says: change.says };
+  if (change.is === 'act') return { is: change.is, says: change.says, destroys: change.destroys };
+  const { is, argv, input, why, destroys } = change;
+  return { is, argv, input: input && withoutPasswords(input), why, destroys };
+}
+
+export function changeAsText(change: Change): string {
+  const loss = 'destroys' in change && change.destroys !== undefined ? `\n! destroys ${change.destroys}` : '';
+  return clean(changeInWords(change) + loss);
+}
+
+function changeInWords(change: Change): string {
+  if (change.is === 'file') return fileInWords(change);
+  if (change.is !== 'command') return `* ${change.says}`;
+  const why = change.why === undefined ? '' : `# ${change.why}\n`;
+  const stdin =
+    change.input === undefined ? '' : ` <<'EOF'\n${indented(withoutPasswords(change.input).trimEnd(), 4)}\nEOF`;
+  return `${why}$ ${quote(change.argv)}${stdin}`;
+}
+
+function fileInWords(change: FileChange): string {
+  const { on, path, mode, before, after, secret } = change;
+  const line = `write ${path}${on ? ` on ${on}` : ''} (mode ${showMode(mode)})`;
+  const digest = `sha256 ${hash('sha256', after)}`;
+  if (secret) return `${line}: secret, ${digest}`;
+  const diff = diffOf(change);
+  if (diff === undefined) return `${line}: ${after.length} bytes that are not text, ${digest}`;
+  if (before && Buffer.compare(before, after) === 0) return `${line}: its content stays`;
+  return `${line}\n${indented(diff.trimEnd(), 2)}`;
+}

@@ -1,0 +1,8 @@
+/** Something that happened on a host, or in the test. */
+export interface Entry {
+  /** In milliseconds since 1970, by the clock of this machine. */
+  readonly at: number;
+  /** The name of the host, `test` for what the test printed, or `lab` for a command that the test called. */
+  readonly from: string;
+  readonly text: string;
+}

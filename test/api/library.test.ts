@@ -1,0 +1,150 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { execa } from 'execa';
+import { describe, expect, test } from 'vitest';
+import { ProcessOutput } from 'zx/core';
+import { guestShell } from '../../src/api/guest-shell.ts';
+import {
+  BadInput,
+  Declined,
+  Interrupted,
+  type LabEvent,
+  type LabOptions,
+  openLab,
+  RunFailed,
+} from '../../src/index.ts';
+import { environmentIn, lab as command, labThatIsUp, lines, scratch, tree } from '../cli/process.ts';
+
+const open = (cwd: string, options: LabOptions = {}) =>
+  openLab({ host: `simulated:${join(cwd, 'world')}`, ...options });
+
+test('a program goes through the life of a lab, which prints nothing, and the program ends by itself', async () => {
+  const cwd = await labThatIsUp();
+  const script = `import { openLab } from '${pathToFileURL(resolve('dist/index.js')).href}';
+    const lab = await openLab({ host: 'simulated:world' });
+    await lab.up();
+    await lab.fault('power', 'molly');
+    await lab.waitFor({ fenced: 'molly' });
+    const { stdout } = await lab.guest('frederick').$\`uname -n\`;
+    await lab.up();
+    await lab.destroy();
+    console.log(stdout.trim(), (await lab.status()).guests.map(({ domain }) => domain).join());`;
+
+  const run = await execa(process.execPath, ['--input-type=module', '--eval', script], {
+    cwd,
+    env: environmentIn(cwd),
+  });
+
+  expect(run).toMatchObject({ stdout: 'frederick absent,absent', stderr: '' });
+});
+
+test('the plan has the steps of lab up --dry-run --json, and no event has a secret', async () => {
+  const cwd = scratch();
+  const events: LabEvent[] = [];
+  const lab = await open(cwd, { onEvent: (event) => events.push(event) });
+
+  const steps = await lab.plan();
+
+  const dryRun = lines((await command(['up', '--dry-run', '--json', '--host', 'simulated:world'], { cwd })).stdout);
+  const essence = ({ id, verdict, changes }: { id: string; verdict: string; changes: readonly unknown[] }) =>
+    `${id} ${verdict} ${changes.length}`;
+  expect(steps.map(essence)).toEqual(dryRun.slice(0, -1).map(essence));
+  expect(events.filter(({ event }) => event === 'step')).toEqual(steps);
+  expect(JSON.stringify(events.filter(({ event }) => event === 'step'))).not.toMatch(/"(after|before)":/);
+});
+
+test('destroy asks the callback, and changes nothing after a no', async () => {
+  const cwd = await labThatIsUp();
+  const asked: string[] = [];
+  const lab = await open(cwd, { ask: ({ about, details }) => asked.push(about, ...details) === 0 });
+  const before = tree(join(cwd, 'world/molly'));
+
+  await expect(lab.destroy()).rejects.toThrow(Declined);
+
+  expect(asked.join('\n')).toMatch(/^losses\nlab destroy removes from lolcats:[^]*molly\.img/);
+  expect(Object.keys(tree(join(cwd, 'world/molly')))).toEqual(Object.keys(before));
+});
+
+test('up deletes no guest if nobody can answer its question', async () => {
+  const cwd = await labThatIsUp();
+  const file = join(cwd, 'one.yaml');
+  writeFileSync(file, readFileSync('examples/lab.yaml', 'utf8').replace(/^ +frederick:.*\n/m, ''));
+  const lab = await open(cwd, { file });
+  await expect(lab.up()).rejects.toThrow(/nobody can answer this question:\nlab.yaml no longer has frederick/);
+});
+
+test('a step that fails is an error with its reason', async () => {
+  const cwd = await labThatIsUp();
+  writeFileSync(join(cwd, 'world/frederick/etc/cluster/fence_xvm.key'), 'of another lab');
+  const lab = await open(cwd);
+  const error = await lab.fenceTest().catch((thrown: unknown) => thrown);
+  expect(error).toBeInstanceOf(RunFailed);
+  expect(String(error)).toContain('keys-differ');
+  expect((await lab.doctor()).diagnosis).toMatchObject({ allHold: false, cause: { name: 'keys-differ' } });
+});
+
+test('a signal ends a run, and the next one is not locked out', async () => {
+  const cwd = scratch();
+  const stopper = new AbortController();
+  const lab = await open(cwd, { signal: stopper.signal, onEvent: ({ event }) => event === 'step' && stopper.abort() });
+  await expect(lab.up()).rejects.toThrow(Interrupted);
+  await expect(lab.status()).rejects.toThrow(Interrupted);
+  expect(await (await open(cwd)).up({ only: ['0'] })).not.toEqual([]);
+});
+
+test('a signal ends a wait', async () => {
+  const lab = await open(await labThatIsUp(), { signal: AbortSignal.timeout(500) });
+  await expect(lab.waitFor({ fenced: 'molly' })).rejects.toThrow(Interrupted);
+});
+
+describe('wrong arguments are refused', () => {
+  type Call = (lab: Awaited<ReturnType<typeof open>>) => unknown;
+  test.each<[Call, RegExp]>([
+    [(lab) => lab.waitFor({ resource: 'web', noton: 'molly' } as object), /noton[^]*its options are resource/],
+    [(lab) => lab.waitFor({ withinMs: '90s' } as object), /waitFor: withinMs: .*expected number/],
+    [(lab) => lab.up({ dryRun: true } as object), /dryRun/],
+    [(lab) => lab.fault('toString', 'molly'), /found "toString", expected one of move/],
+    [(lab) => lab.fault('power'), /found "", expected <guest>/],
+    [(lab) => lab.fault('power', 'molly', 'frederick'), /found "molly frederick", expected <guest>/],
+    [(lab) => lab.fault('cut', 'molly', { oneway: true }), /found the option oneway, expected forMs, oneWay, network/],
+    [(lab) => lab.guest('fred'), /found "fred", expected a guest/],
+    [() => openLab({ fille: 'x' } as object), /fille/],
+    [() => openLab({ file: 'no-such.yaml' }), /no-such\.yaml/],
+  ])('%s', async (call, message) => {
+    const called = open(scratch()).then(call);
+    await expect(called).rejects.toThrow(BadInput);
+    await expect(called).rejects.toThrow(message);
+  });
+});
+
+describe('the $ of a guest', () => {
+  test('runs nothing on this machine with sync', () => {
+    const cwd = scratch();
+    const output: unknown = guestShell({}, 'molly')({ sync: true, nothrow: true })`touch ${join(cwd, 'here')}`;
+    expect(output).toMatchObject({ ok: false, message: expect.stringContaining('found the option sync') as string });
+    expect(tree(cwd)).toEqual({});
+  });
+
+  test('rejects with a ProcessOutput of zx, unless nothrow is set', async () => {
+    const { $ } = (await open(await labThatIsUp())).guest('molly');
+    await expect($`systemctl is-active nosuch`).rejects.toBeInstanceOf(ProcessOutput);
+    expect((await $`systemctl is-active nosuch`.nothrow()).ok).toBe(false);
+  });
+
+  test('ends with 255 and the reason if lab cannot reach the guest', async () => {
+    const output = await guestShell({ file: 'no-such.yaml' }, 'molly')`true`.nothrow();
+    expect(output.exitCode).toBe(255);
+    expect(output.stderr).toMatch(/^lab: no-such\.yaml/);
+  });
+
+  test.each([{ env: { A: 'b' } }, { stdio: 'inherit' as const }])(
+    'refuses %j, and runs nothing here',
+    async (options) => {
+      const cwd = scratch();
+      const { $ } = (await open(cwd)).guest('molly');
+      await expect((async () => await $(options)`touch ${join(cwd, 'here')}`)()).rejects.toThrow(/found the option/);
+      expect(tree(cwd)).toEqual({});
+    },
+  );
+});

@@ -1,0 +1,161 @@
+import { describe, expect, test } from 'vitest';
+import { lostWritesIn } from '../../src/experiment/checkers/lost-writes.ts';
+import { checkersOf } from '../../src/experiment/checkers/of-clients.ts';
+import { activeAtOnce } from '../../src/experiment/checkers/one-active.ts';
+import { type Boots, rightVictim } from '../../src/experiment/checkers/right-victim.ts';
+import { sharedDisk } from '../../src/experiment/checkers/shared-disk.ts';
+import type { Operation } from '../../src/experiment/clients/start-clients.ts';
+import { Unreachable } from '../../src/model/errors.ts';
+import type { Host } from '../../src/model/host.ts';
+import { read, unanswered, verdictOn, write } from './operations.ts';
+
+const seven = [1, 2, 3, 4, 5, 6, 7];
+
+test.each<[string, readonly Operation[], readonly string[]]>([
+  ['a write that is read', [write(1, 0, 10), read(20, 1)], []],
+  ['a write during a read', [read(20), write(1, 0, 30)], []],
+  ['a write that ends when the read begins', [write(1, 0, 20), read(20)], []],
+  ['a write without an answer', [unanswered(write(1, 0, 10)), read(20)], []],
+  ['a read without an answer', [write(1, 0, 10), unanswered(read(20, 2, 2)), read(30, 1)], []],
+  ['a number that one read has, and that nobody wrote', [read(10, 7), read(20)], []],
+  [
+    'a lost write',
+    [write(1, 0, 1000), write(2, 0, 1000), read(2000, 2)],
+    ['1 acknowledged write lost: 1 was acknowledged after 1.0 s, and a read after 2.0 s lacks it'],
+  ],
+  [
+    'two writes that come back after a read has lacked them',
+    [write(1, 0, 1000), write(2, 0, 1000), read(2000), read(3000, 1, 2)],
+    ['2 acknowledged writes lost: 1 was acknowledged after 1.0 s, and a read after 2.0 s lacks it'],
+  ],
+  ['a doubled write', [write(1, 0, 10), read(20, 1, 1)], ['written once, but read twice: 1']],
+  ['many doubled writes', [read(20, ...seven, ...seven)], ['written once, but read twice: 1, 2, 3, 4, 5']],
+  ['a service that moves', [write(1, 0, 10, 'a'), write(2, 20, 30, 'b'), read(40, 1, 2)], []],
+  [
+    'a service that moves while its last request is on the way',
+    [write(1, 0, 10, 'a'), write(2, 20, 30, 'b'), write(3, 30, 35, 'a'), read(40, 1, 2, 3)],
+    [],
+  ],
+  [
+    'answers that name no instance, around one that does',
+    [write(1, 0, 10), write(2, 20, 30, 'b'), write(3, 40, 50), read(60, 1, 2, 3)],
+    [],
+  ],
+  [
+    'a service that runs twice',
+    [write(1, 0, 1000, 'a'), write(2, 2000, 3000, 'b'), write(3, 4000, 5000, 'a'), read(6000, 1, 2, 3)],
+    ['two active instances after 3.0 s: a and b'],
+  ],
+  ['the longest silence that is allowed', [write(1, 0, 60_000), read(60_000, 1)], []],
+  ['a late first answer', [read(69_999)], ['no answer for 70.0 s, allowed are 60.0 s']],
+  [
+    'a long silence with failed requests in it',
+    [write(1, 0, 10), unanswered(read(45_000)), write(2, 20, 90_010), read(90_020, 1, 2)],
+    ['no answer for 90.0 s, allowed are 60.0 s'],
+  ],
+  ['no answer in the end', [write(1, 0, 10), read(15, 1), unanswered(read(20))], ['the last read failed']],
+  ['no request at all', [], ['the last read failed']],
+  [
+    'a silence that never ends',
+    [write(1, 0, 10), unanswered(read(70_009))],
+    ['no answer for 70.0 s, allowed are 60.0 s', 'the last read failed'],
+  ],
+])('the verdict on %s', async (_, operations, wrong) => {
+  expect(await verdictOn(operations, 'meanwhile')).toEqual(wrong);
+  expect(await verdictOn(operations, 'atEnd')).toEqual(wrong);
+});
+
+test('without clients, no checker misses their answers', () => {
+  expect(checkersOf(undefined)).toEqual([]);
+});
+
+test('a lost write names the instance that acknowledged it, and the first read that lacks it', () => {
+  const lost = lostWritesIn([write(1, 0, 10, 'a'), read(20, 1), read(30), read(40)]);
+  expect(lost).toEqual([{ number: 1, to: 10, instance: 'a', readFrom: 30 }]);
+});
+
+test('two instances are active at once until the first of them gets its last request', () => {
+  const operations = [write(1, 20, 30, 'b'), write(2, 0, 10, 'a'), write(3, 50, 55, 'a'), write(4, 70, 75, 'b')];
+  expect(activeAtOnce(operations)).toEqual([{ from: 30, to: 50, names: ['a', 'b'] }]);
+});
+
+describe('the right victim', () => {
+  const boots = (molly: string, frederick: string) => new Map(Object.entries({ molly, frederick }));
+  const verdict = (bootsAfter: Boots['bootsAfter'], ...losers: readonly string[]) =>
+    rightVictim({ bootsBefore: boots('m', 'f'), bootsAfter, losers }).atEnd?.([]);
+
+  test('holds if exactly the fenced guests have booted again', async () => {
+    expect(await verdict(boots('m', 'new'), 'frederick')).toEqual([]);
+    expect(await verdict(boots('m', 'f'))).toEqual([]);
+  });
+
+  test('fails if the victim ran on', async () => {
+    expect(await verdict(boots('m', 'f'), 'frederick')).toEqual(['frederick never went down, by its boot id']);
+  });
+
+  test('fails if the survivor went down too', async () => {
+    expect(await verdict(boots('new', 'new'), 'frederick')).toEqual(['molly went down as well, by its boot id']);
+  });
+
+  test('says nothing about guests that did not come back', async () => {
+    expect(await verdict(undefined, 'frederick')).toEqual([]);
+  });
+});
+
+describe('the shared disk', () => {
+  /** Two guests with a disk. What they write reaches the disk only with sync(1). */
+  async function prepared(survivor: Partial<Host> = {}) {
+    const [cache, disk] = [new Map<string, Uint8Array>(), new Map<string, Uint8Array>()];
+    let works = false;
+    const guest = (name: string): Partial<Host> => ({
+      name,
+      readFile: (path) => Promise.resolve(disk.get(path)),
+      writeFile: (path, bytes) => Promise.resolve(void cache.set(path, bytes)),
+      run(argv) {
+        if (argv[0] === 'sync') cache.forEach((bytes, path) => disk.set(path, bytes));
+        if (argv.slice(0, 2).join(' ') === 'rm -f') for (const path of argv) cache.delete(path);
+        return Promise.resolve({ argv, code: 0, stdout: '', stderr: '' });
+      },
+    });
+    let hasFault = false;
+    const checker = sharedDisk({
+      directory: '/shared',
+      guests: ['molly', 'frederick'],
+      host: (name) => ({ ...guest(name), ...(hasFault && survivor) }) as Host,
+      survivor: () => 'molly',
+      timeoutMs: 50,
+      onWorks: () => (works = true),
+    });
+    await checker.prepare?.();
+    hasFault = true;
+    return { cache, disk, works: () => works, verdict: async () => checker.meanwhile?.([]) };
+  }
+
+  test('holds if the survivor reads what all guests synced, and leaves no file', async () => {
+    const { cache, works, verdict } = await prepared();
+    expect(await verdict()).toEqual([]);
+    expect(works()).toBe(true);
+    expect([...cache.keys()]).toEqual([]);
+  });
+
+  test.each([undefined, Buffer.from('of an earlier trial')])('fails if the file of the victim is %s', async (bytes) => {
+    const { disk, works, verdict } = await prepared();
+    if (bytes) disk.set('/shared/.real-frederick', bytes);
+    else disk.delete('/shared/.real-frederick');
+    expect(await verdict()).toEqual(['/shared/.real-frederick is lost, although frederick wrote and synced it before']);
+    expect(works()).toBe(false);
+  });
+
+  test('fails if the survivor cannot read', async () => {
+    const { verdict } = await prepared({ readFile: () => Promise.reject(new Unreachable('molly', 'it hangs')) });
+    expect(await verdict()).toEqual(['molly could not read /shared/.real-molly']);
+  });
+
+  test('fails if the survivor cannot write', async () => {
+    const { works, verdict } = await prepared({
+      writeFile: (path) => Promise.reject(new Error(`${path} is read-only`)),
+    });
+    await expect(verdict()).rejects.toThrow('/shared/.real-after is read-only');
+    expect(works()).toBe(false);
+  });
+});

@@ -1,0 +1,84 @@
+import { expect, test } from 'vitest';
+import { type HistoryLine, startClients } from '../../src/experiment/clients/start-clients.ts';
+import { seenBy } from '../../src/experiment/clients/seen.ts';
+import { read, verdictOn, write } from './operations.ts';
+
+test('the picture marks lost and doubled writes, long silences, and two instances at once', () => {
+  const operations = [
+    ...[write(1, 0, 1000, 'a'), write(2, 0, 1500, 'a'), write(3, 5000, 5500, 'b'), write(4, 5600, 5700, 'a')],
+    read(6000, 3, 3, 4),
+  ];
+  const { requests, troubles } = seenBy(operations);
+  expect(requests.map(({ wrong }) => wrong)).toEqual(['lost', 'lost', 'twice', undefined, undefined]);
+  expect(troubles).toEqual([
+    { from: 1500, to: 5500, says: 'no answer for 4.0 s' },
+    { from: 5500, to: 5500, says: 'a and b answered at the same time' },
+    { from: 1000, to: 1500, says: '2 writes lost, acknowledged by a' },
+  ]);
+});
+
+test('clients write and read, and the history has the form that Jepsen reads', async () => {
+  // The numbers of an earlier run do not count.
+  const [stored, lines]: [number[], HistoryLine[]] = [[5, 6, 6], []];
+  const ask = async (number?: number) => {
+    if (number !== undefined) stored.push(number);
+    return { answered: number !== 1_000_002, says: number === undefined ? stored.join(' ') : 'molly:17' };
+  };
+  const clients = await startClients(ask, (line) => lines.push(line));
+  await expect.poll(() => stored.length).toBeGreaterThan(8);
+  await clients.halt();
+  await clients.read(60_000);
+  expect(await verdictOn(clients.operations)).toEqual([]);
+  expect(lines.slice(0, 4)).toMatchObject([
+    { type: 'invoke', f: 'read', value: [0, null], process: 0, index: 0 },
+    { type: 'ok', f: 'read', value: [0, [5, 6, 6]], process: 0, index: 1 },
+    { type: 'invoke', f: 'add', value: [0, 1_000_000], process: 0, index: 2 },
+    { type: 'ok', f: 'add', value: [0, 1_000_000], process: 0, index: 3 },
+  ]);
+  expect(lines.find(({ type }) => type === 'info')).toMatchObject({ f: 'add', value: [0, 1_000_002] });
+});
+
+test('clients do not begin if the software does not work without a fault', async () => {
+  const ask = async () => ({ answered: false, says: 'Connection refused' });
+  await expect(startClients(ask, () => {})).rejects.toThrow(
+    'the first read failed, before any fault: Connection refused',
+  );
+});
+
+test('clients that a test starts beside those of lab test do not disturb them', async () => {
+  const stored: number[] = [];
+  const ask = async (number?: number) => {
+    if (number !== undefined) stored.push(number);
+    return { answered: true, says: number === undefined ? stored.join(' ') : '' };
+  };
+  const both = [await startClients(ask, () => {}), await startClients(ask, () => {})];
+  await expect.poll(() => stored.length).toBeGreaterThan(20);
+  for (const clients of both) {
+    await clients.halt();
+    await clients.read(0);
+    expect(await verdictOn(clients.operations)).toEqual([]);
+  }
+});
+
+test('the last read waits for software that is still starting', async () => {
+  let refusals = 0;
+  const ask = async (number?: number) => ({ answered: number !== undefined || refusals-- <= 0, says: '' });
+  const clients = await startClients(ask, () => {});
+  refusals = 2;
+  await clients.halt();
+  await clients.read(60_000);
+  expect(clients.operations.at(-1)).toMatchObject({ f: 'read', answered: true });
+});
+
+test('lab does not wait for ever for a read while the writes are answered', async () => {
+  let canRead = true;
+  const clients = await startClients(
+    async (number) => ({ answered: number !== undefined || canRead, says: '' }),
+    () => {},
+  );
+  canRead = false;
+  expect(await clients.read(200)).toBe(false);
+  await clients.halt();
+  await clients.read(0);
+  expect(await verdictOn(clients.operations)).toContain('the last read failed');
+});

@@ -1,0 +1,147 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { withContext } from '../../src/api/context.ts';
+import type { ClusterView } from '../../src/drivers/clusters/cluster-driver.ts';
+import { labReader } from '../../src/drivers/read-lab.ts';
+import { disturbanceOf, type TrialChoice } from '../../src/experiment/fence-trials/choice.ts';
+import { playTrial } from '../../src/experiment/fence-trials/fence-trial.ts';
+import { Witness } from '../../src/experiment/fence-trials/witness.ts';
+import type { Guest } from '../../src/lab/lab.ts';
+import { nodesOnly } from '../../src/lab/nodes.ts';
+import type { Host } from '../../src/model/host.ts';
+import { thisMachine } from '../../src/sandbox/machines.ts';
+import { labThatIsUp } from '../cli/process.ts';
+
+/** What a cluster does after the fault. */
+interface Reaction {
+  /** The exit code of the command that begins the fault. */
+  readonly code?: number;
+  /** The domains that are no longer those from before. '' is off. */
+  readonly domains?: Readonly<Record<string, string>>;
+  readonly view?: Partial<ClusterView>;
+}
+
+const rings = 'networks: {lan: {cluster: true}, ring: {cluster: true}}';
+
+/** Plays the first half of a trial on a cluster that only pretends. @returns what went wrong, or that the checkers were called */
+async function played(choice: TrialChoice, { code = 0, domains = {}, view }: Reaction): Promise<string> {
+  const hasHosts = choice.power !== undefined || choice.splitHosts;
+  const text = `hypervisor: kvm\nguests: {molly: {}, frederick: {}}\n${hasHosts ? 'hostCluster: pacemaker' : rings}`;
+  const lab = nodesOnly(labReader(text, 'lab.yaml')({ machine: thisMachine(), hosts: hasHosts ? 2 : 1 }));
+  const disturbance = disturbanceOf(lab, choice);
+  let hasBegun = false;
+  const host: Partial<Host> = {
+    run(argv) {
+      hasBegun = true;
+      return Promise.resolve({ argv, code, stdout: '', stderr: '' });
+    },
+    // corosync-cfgtool(8) shows a lost link.
+    read: (argv) => Promise.resolve({ argv, code: 0, stdout: 'nodeid: 2: disconnected', stderr: '' }),
+    readFile: () => Promise.resolve(Buffer.from('a boot id')),
+  };
+  const witness = new Witness(lab, disturbance.survivor, () => host as Host);
+  witness.domainOf = ({ name }: Guest) => Promise.resolve((hasBegun ? domains[name] : undefined) ?? 'old');
+  witness.viewOf = () =>
+    Promise.resolve({ quorate: true, online: ['molly', 'frederick'], fencing: {}, ...(hasBegun && view) });
+  let result = 'the checkers were not called';
+  const check = () => Promise.resolve(void (result = 'checked'));
+  await witness.begin();
+  const playing = disturbance.play(witness, { check }).catch((error: unknown) => (result = (error as Error).message));
+  await vi.runAllTimersAsync();
+  await playing;
+  return result;
+}
+
+describe('the first half of a trial', () => {
+  beforeEach(() => void vi.useFakeTimers());
+  afterEach(() => void vi.useRealTimers());
+
+  const fenced = { domains: { frederick: 'new' }, view: { online: ['molly'] } };
+  const fencings: readonly TrialChoice[] = [
+    { real: 'frederick' },
+    { crash: 'frederick' },
+    { split: true },
+    { power: 'host2' },
+    { splitHosts: true },
+  ];
+
+  describe.each(fencings)('%j', (choice) => {
+    test.each<[string, Reaction, RegExp]>([
+      ['passes if the victim is fenced', fenced, /^checked$/],
+      ['fails if its fault does not begin', { ...fenced, code: 1 }, /ended with 1$/],
+      ['fails if nobody goes down', { view: fenced.view }, /^nobody was fenced|but the guest ran on$/],
+      ['fails if the victim stays online', { domains: fenced.domains }, /^molly does not know that frederick/],
+      [
+        'fails if the victim stays unclean',
+        { ...fenced, view: { online: ['molly'], unclean: ['frederick'] } },
+        /^molly does not know that frederick/,
+      ],
+      ['fails without quorum', { ...fenced, view: { online: ['molly'], quorate: false } }, /^molly lost its quorum$/],
+    ])('%s', async (_, reaction, result) => {
+      expect(await played(choice, reaction)).toMatch(result);
+    });
+
+    test('only a split may fence the other guest', async () => {
+      const result = await played(choice, { domains: { molly: 'new' }, view: { online: ['frederick'] } });
+      expect(result).toBe(choice.split ? 'checked' : 'molly was fenced, and not frederick');
+    });
+  });
+
+  test.each<[TrialChoice, Reaction, string]>([
+    [{ real: 'frederick', off: true }, fenced, 'frederick is not off'],
+    [{ power: 'host2' }, { ...fenced, domains: { frederick: '' } }, 'frederick did not start on another host'],
+    [{ cutLink: 'ring' }, {}, 'checked'],
+    [{ cutLink: 'ring' }, fenced, 'frederick was fenced, although only one link was cut'],
+    [{ cutLink: 'ring' }, { view: fenced.view }, 'not online: frederick'],
+  ])('%j with %j ends with: %s', async (choice, reaction, result) => {
+    expect(await played(choice, reaction)).toBe(result);
+  });
+});
+
+/** Really fences frederick in a simulated lab. @param reads may replace what lab reads in a file of a guest */
+async function trialWith(reads: (path: string, bytes: Uint8Array | undefined) => Uint8Array | undefined) {
+  const cwd = await labThatIsUp();
+  const before = process.cwd();
+  process.chdir(cwd);
+  onTestFinished(() => process.chdir(before));
+  const summary = await withContext({ host: 'simulated:world' }, (context) => {
+    const lab = nodesOnly(context.lab);
+    const disturbance = disturbanceOf(lab, { real: 'frederick' });
+    const witness = new Witness(lab, disturbance.survivor, (name) => context.hosts.host(name));
+    const own = (host: Host): Partial<Host> => ({ readFile: async (path) => reads(path, await host.readFile(path)) });
+    const lying = (host: Host) =>
+      new Proxy(host, {
+        get(target, key: keyof Host) {
+          const value = own(target)[key] ?? Reflect.get(target, key);
+          return typeof value === 'function' ? value.bind(target) : value;
+        },
+      });
+    // Each run gives the witness its own connections.
+    let { host } = witness;
+    Object.defineProperty(witness, 'host', {
+      get: () => (name: string) => lying(host(name)),
+      set: (given: typeof host) => (host = given),
+    });
+    return playTrial(context, witness, disturbance);
+  });
+  return { ...summary, page: readFileSync(join(cwd, summary.report), 'utf8') };
+}
+
+test('a fence trial fails if the shared disk has lost a file, and still brings the guest back', async () => {
+  const { passed, verdict, measured, page } = await trialWith((path, bytes) =>
+    path.endsWith('.real-frederick') ? undefined : bytes,
+  );
+  expect(passed).toBe(false);
+  expect(verdict).toBe('shared disk: /shared/.real-frederick is lost, although frederick wrote and synced it before');
+  expect(measured).toHaveProperty('rejoinedMs');
+  expect(page).toMatch(/<title>reboot-frederick failed .* is lost/);
+});
+
+test('a fence trial fails if the victim has the same boot id afterwards', async () => {
+  const { passed, verdict } = await trialWith((path, bytes) =>
+    path.endsWith('/boot_id') ? Buffer.from('same') : bytes,
+  );
+  expect(passed).toBe(false);
+  expect(verdict).toMatch(/; fencing: frederick never went down, by its boot id$/);
+});

@@ -1,0 +1,30 @@
+import { checkersOf } from '../../src/experiment/checkers/of-clients.ts';
+import type { Operation } from '../../src/experiment/clients/start-clients.ts';
+
+/** An acknowledged write. Times are in milliseconds. */
+export const write = (number: number, from: number, to: number, instance = ''): Operation => ({
+  f: 'add',
+  numbers: [number],
+  from,
+  to,
+  instance,
+  answered: true,
+});
+
+/** A read that is answered after a millisecond. */
+export const read = (from: number, ...numbers: readonly number[]): Operation => ({
+  f: 'read',
+  numbers,
+  from,
+  to: from + 1,
+  instance: '',
+  answered: true,
+});
+
+export const unanswered = (operation: Operation): Operation => ({ ...operation, answered: false });
+
+/** What all checkers of clients find, if a minute of silence is allowed. */
+export async function verdictOn(operations: readonly Operation[], when: 'meanwhile' | 'atEnd' = 'atEnd') {
+  const found = checkersOf({ backWithin: 60_000 }).map(async (checker) => (await checker[when]?.(operations)) ?? []);
+  return (await Promise.all(found)).flat();
+}

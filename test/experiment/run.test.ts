@@ -1,0 +1,178 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { always, type Experiment } from '../../src/experiment/experiment.ts';
+import { runExperiment } from '../../src/experiment/run.ts';
+import { randomFaults, type Target } from '../../src/experiment/scenarios/random-faults.ts';
+import { watching } from '../../src/experiment/scenarios/watch.ts';
+import { oneByOne, sideBySide } from '../../src/experiment/tests/schedule.ts';
+import { faults } from '../../src/faults/all.ts';
+import { Held, Interrupted, LabError } from '../../src/model/errors.ts';
+import type { Played } from '../../src/report/data.ts';
+import { scratch } from '../cli/process.ts';
+import { subjectWithoutGuests } from './subject.ts';
+
+/** A subject, and the reports that the runner has ended. */
+function recorded() {
+  const reports: Played[] = [];
+  return { ...subjectWithoutGuests({}, (_, played) => void reports.push(played)), reports };
+}
+
+const calm: Experiment = { name: 'calm', scenario: () => Promise.resolve(), checkers: [] };
+
+describe('the runner', () => {
+  test('passes an experiment in which nothing went wrong, and gives none without checkers a verdict', async () => {
+    const { subject, reports } = recorded();
+    await runExperiment(subject, calm);
+    await runExperiment(subject, { ...calm, checkers: undefined });
+    expect(reports.map(({ passed }) => passed)).toEqual([true, undefined]);
+  });
+
+  test('reports the failure of a scenario, and what the checkers find after it', async () => {
+    const { subject, reports } = recorded();
+    const scenario = () => Promise.reject(new LabError('no quorum'));
+    const { wrong } = await runExperiment(subject, {
+      ...calm,
+      scenario,
+      checkers: [{ layer: 'disk', atEnd: () => ['lost'] }],
+    });
+    expect(wrong).toEqual(['no quorum', 'disk: lost']);
+    expect(reports).toMatchObject([{ passed: false, wrong }]);
+  });
+
+  test('keeps a mistake that is gone at the end', async () => {
+    const mistakes = ['lost'];
+    const checkers = [always(() => mistakes.splice(0))];
+    const { wrong } = await runExperiment(recorded().subject, { ...calm, checkers, scenario: ({ check }) => check() });
+    expect(wrong).toEqual(['lost']);
+  });
+
+  test.each([new Interrupted('interrupted'), new Held('held'), new TypeError('a bug')])(
+    'writes a report without a verdict after %s',
+    async (error) => {
+      const { subject, reports } = recorded();
+      await expect(runExperiment(subject, { ...calm, scenario: () => Promise.reject(error) })).rejects.toBe(error);
+      expect(reports).toMatchObject([{ passed: undefined }]);
+    },
+  );
+});
+
+describe('random faults', () => {
+  /** Software that keeps its numbers in a file, in a lab whose calls all succeed unless `calls` replaces them. */
+  async function wrongWith(calls: (more: { stored: string } & ReturnType<typeof recorded>) => Partial<Target['lab']>) {
+    const here = scratch();
+    const [write, read, stored] = [join(here, 'write'), join(here, 'read'), join(here, 'stored')];
+    writeFileSync(write, `#!/bin/sh\necho $1 >> ${stored}\n`, { mode: 0o755 });
+    writeFileSync(read, `#!/bin/sh\ntouch ${stored}; cat ${stored}\n`, { mode: 0o755 });
+    const cluster = recorded();
+    const none = () => Promise.resolve([]);
+    const lab = { fault: () => Promise.resolve({ says: '' }), endFaults: none, up: none, waitFor: none };
+    const target: Target = {
+      lab: { ...lab, ...calls({ ...cluster, stored }) },
+      next: () => Promise.resolve({ fault: faults.standby, words: ['standby', 'molly'] }),
+      lasts: () => 0,
+    };
+    const experiment = randomFaults(target, { write, read, backWithin: 60_000 }, { seed: 1, for: 0, onLine() {} });
+    return (await runExperiment(cluster.subject, experiment)).wrong;
+  }
+
+  test('pass if the software keeps all numbers', async () => {
+    expect(await wrongWith(() => ({}))).toEqual([]);
+  });
+
+  test('fail if a fault loses a number', async () => {
+    const wrong = await wrongWith(({ stored }) => ({
+      fault() {
+        writeFileSync(stored, '');
+        return Promise.resolve({ says: '' });
+      },
+    }));
+    expect(wrong).toEqual([expect.stringMatching(/^\d+ acknowledged writes? lost/)]);
+  });
+
+  test('fail if an agent fails after a gentle fault', async () => {
+    const failure = { operation: 'stop', result: 'error' };
+    const wrong = await wrongWith(({ events }) => ({
+      endFaults() {
+        events.push({ at: Date.now() + 1, guest: 'molly', resource: 'db', state: 'failed', failure });
+        return Promise.resolve([]);
+      },
+    }));
+    expect(wrong).toEqual(['db on molly: stop failed: error, after lab fault standby molly']);
+  });
+
+  test('fail if the cluster does not become whole', async () => {
+    const wrong = await wrongWith(() => ({ waitFor: () => Promise.reject(new LabError('the cluster lacks molly')) }));
+    expect(wrong).toEqual(['lab wait failed: the cluster lacks molly']);
+  });
+
+  test('fail if no fault begins', async () => {
+    const wrong = await wrongWith(() => ({ fault: () => Promise.reject(new LabError('no such module')) }));
+    expect(wrong).toEqual(['five faults in a row did not begin']);
+  });
+});
+
+test('a watch passes each change on once, and ends with its signal', async () => {
+  const { subject, events, reports } = recorded();
+  const stopper = new AbortController();
+  const seen: string[] = [];
+  events.push({ at: 1, guest: 'molly', state: 'lost' });
+  const onChange = ({ state }: { state: string }) => {
+    if (seen.push(state) === 1) events.push({ at: Date.now(), guest: 'molly', state: 'fenced' });
+    else stopper.abort();
+  };
+  const scenario: Experiment['scenario'] = (stage) => watching(stage, { onPicture() {}, onChange });
+
+  const watched = runExperiment({ ...subject, signal: stopper.signal }, { name: 'watch', scenario });
+
+  await expect(watched).rejects.toThrow(Interrupted);
+  expect(seen).toEqual(['lost', 'fenced']);
+  expect(reports).toHaveLength(1);
+});
+
+describe('tests begin in their order', () => {
+  /** Three clusters. Each needs so many turns of the event loop to become fresh. */
+  function clustersWith(...turns: readonly [number, number, number]) {
+    const { subject } = subjectWithoutGuests();
+    const pass = async (count: number) => {
+      for (let n = 0; n < count; n++) await new Promise(setImmediate);
+    };
+    const cluster = (count: number) => () => pass(count).then(() => subject);
+    const begun: (readonly [number, boolean])[] = [];
+    const waiting = Array.from({ length: 30 }, (_, n) => n);
+    const order = [...waiting];
+    const run = (one: number, _: unknown, isFirst: boolean) => pass(begun.push([one, isFirst]) % 4);
+    return {
+      clusters: [cluster(turns[0]), cluster(turns[1]), cluster(turns[2])] as const,
+      work: { waiting, run },
+      begun,
+      order,
+    };
+  }
+
+  test.each([
+    [9, 1, 3],
+    [1, 9, 3],
+    [3, 3, 3],
+  ])('with spares that take %i, %i and %i turns', async (a, b, c) => {
+    const { clusters, work, begun, order } = clustersWith(a, b, c);
+    await oneByOne(clusters, work, () => expect.unreachable());
+    expect(begun.map(([one]) => one)).toEqual(order);
+    expect(begun.some(([, isFirst]) => !isFirst)).toBe(true);
+    expect(begun.at(-1)).toEqual([29, true]);
+  });
+
+  test('side by side', async () => {
+    const { clusters, work, begun, order } = clustersWith(9, 1, 3);
+    await sideBySide(clusters, work);
+    expect(begun.map(([one]) => one)).toEqual(order);
+  });
+
+  test('also if a spare does not start, and lab hears of it', async () => {
+    const { clusters, work, begun, order } = clustersWith(3, 3, 3);
+    const errors: unknown[] = [];
+    await oneByOne([clusters[0], () => Promise.reject(new Error('no memory'))], work, (error) => errors.push(error));
+    expect(begun.map(([one]) => one)).toEqual(order);
+    expect(errors).toEqual([new Error('no memory')]);
+  });
+});

@@ -1,0 +1,26 @@
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Subject } from '../../src/experiment/run.ts';
+import type { Played } from '../../src/report/data.ts';
+import type { TimedEvent } from '../../src/report/events.ts';
+import { scratch } from '../cli/process.ts';
+
+/**
+ * A cluster that is none. Programs run on this machine.
+ * @param onEnd gets what the runner writes into a report
+ * @returns also the events of the cluster, to which a test can add
+ */
+export function subjectWithoutGuests(env: NodeJS.ProcessEnv = {}, onEnd?: (name: string, played: Played) => void) {
+  const reports = join(scratch(), 'lab-report');
+  const events: TimedEvent[] = [];
+  const subject: Subject = {
+    surroundings: () => Promise.resolve({ env: { ...process.env, ...env }, wrap: (argv) => argv, calls: '' }),
+    record(name) {
+      const directory = join(reports, name);
+      mkdirSync(directory, { recursive: true });
+      const end = (played: Played) => Promise.resolve(onEnd?.(name, played));
+      return Promise.resolve({ directory, began: Date.now(), events: () => events, draw() {}, end });
+    },
+  };
+  return { subject, events };
+}

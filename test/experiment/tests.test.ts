@@ -1,0 +1,257 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { NotStarted, snapshotOf } from '../../src/experiment/tests/fresh.ts';
+import { newReport, writeIndex } from '../../src/report/reports.ts';
+import { runProgram } from '../../src/experiment/program.ts';
+import { writtenLab } from '../../src/api/lab-file.ts';
+import { readShard, runsOf, type WhichRuns } from '../../src/experiment/tests/runs.ts';
+import { lab, scratch } from '../cli/process.ts';
+import { testsView } from '../../src/cli/reporters/tests.ts';
+import type { ClientChoices } from '../../src/experiment/clients/choices.ts';
+import { runOn, type TestChoices } from '../../src/experiment/tests/tests.ts';
+import { subjectWithoutGuests } from './subject.ts';
+
+const usual = { repeat: 1, seed: 1, within: 60_000, commandOf: () => '', onRunning() {}, onResult() {} };
+
+interface Choices extends TestChoices, WhichRuns {
+  readonly jobs: number;
+  readonly hasSpare: boolean;
+  readonly clients: ClientChoices;
+}
+
+/** Runs scripts as tests, on clusters that are none. @param jobs how many clusters; LAB_GUESTS has the name of the cluster, too */
+async function run(
+  scripts: Readonly<Record<string, string>>,
+  { jobs = 1, hasSpare, ...choices }: Partial<Choices> = {},
+) {
+  const directory = scratch();
+  const printed: string[] = [];
+  const write = vi.spyOn(process.stdout, 'write').mockImplementation((text) => printed.push(String(text)) > 0);
+  onTestFinished(() => write.mockRestore());
+  const calls: string[] = [];
+  const paths = Object.entries(scripts).map(([name, script]) => {
+    writeFileSync(join(directory, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+    return join(directory, name);
+  });
+  const cluster = (n: number) => () => {
+    calls.push('fresh');
+    const { subject } = subjectWithoutGuests(
+      { CLUSTER: String(n) },
+      (name, { passed, command }) => void calls.push(`${name} ${String(passed)} ${String(command)}`),
+    );
+    return Promise.resolve(subject);
+  };
+  const others = Array.from({ length: jobs - 1 }, (_, n) => cluster(n + 1));
+  const commandOf: TestChoices['commandOf'] = ({ path, seed }) => `lab test ${path} --seed ${seed}`;
+  const all = { ...usual, ...testsView(paths, 'molly'), commandOf, ...choices };
+  const code = (await runOn([cluster(0), ...others], runsOf(paths, all), all, hasSpare ? () => {} : undefined)) ? 0 : 1;
+  write.mockRestore();
+  const plain = (text: string) => text.replaceAll(`${directory}/`, '').replaceAll(/\S*\/(?=lab-report)/g, '');
+  return { code, calls: calls.map(plain), printed: plain(printed.join('')) };
+}
+
+test('each test gets a fresh cluster, and a failed one tells why and where its logs are', async () => {
+  const { code, calls, printed } = await run({ 'moves.sh': 'true', 'no-loss.sh': 'echo too long >&2; exit 3' });
+  expect(printed.replaceAll(/\d s/g, '0 s')).toBe(`ok      moves.sh      0 s
+FAILED  no-loss.sh    0 s: too long
+        the cluster is kept: lab ssh molly; see lab-report/no-loss/report.html
+`);
+  expect(calls).toEqual([
+    'fresh',
+    'moves true lab test moves.sh --seed 1',
+    'fresh',
+    'no-loss false lab test no-loss.sh --seed 1',
+  ]);
+  expect(code).toBe(1);
+});
+
+test('a repeated test gets another seed each time, and --keep stops after the first failure', async () => {
+  const { calls } = await run({ 'odd.sh': 'test $LAB_SEED != 8' }, { repeat: 5, seed: 7, keep: true });
+  expect(calls).toEqual([
+    'fresh',
+    'odd-7 true lab test odd.sh --seed 7',
+    'fresh',
+    'odd-8 false lab test odd.sh --seed 8',
+  ]);
+});
+
+test('a test that takes too long ends, with all that it started', async () => {
+  const file = join(scratch(), 'alive');
+  const { printed } = await run({ 'slow.sh': `(sleep 2; touch ${file}) & sleep 60` }, { within: 500 });
+  expect(printed).toContain('did not end within 0.5 s');
+  await new Promise((resolve) => setTimeout(resolve, 2000));
+  expect(() => readFileSync(file)).toThrow('ENOENT');
+});
+
+test('two clusters run two tests at the same time, and each result is in one piece', async () => {
+  const here = scratch();
+  // Each test ends only after the other one has begun.
+  const meet = (own: string, other: string) =>
+    `touch ${here}/${own}; until [ -e ${here}/${other} ]; do sleep 0.05; done; echo on $CLUSTER; exit 1`;
+  const { code, printed } = await run({ 'a.sh': meet('a', 'b'), 'b.sh': meet('b', 'a') }, { jobs: 2 });
+  const results = printed.replaceAll(/\d s/g, '0 s').match(/FAILED.*\n {8}.*\n/g);
+  expect(results?.toSorted()).toEqual([
+    'FAILED  a.sh    0 s: on 0\n        the cluster is kept: lab ssh molly; see lab-report/a/report.html\n',
+    'FAILED  b.sh    0 s: on 1\n        see lab-report/b/report.html\n',
+  ]);
+  expect(code).toBe(1);
+});
+
+test('with a spare, one test runs at a time, and the last one runs on the cluster that is kept', async () => {
+  const here = scratch();
+  const script = `mkdir ${here}/running || exit; sleep 0.1; rmdir ${here}/running; echo on $CLUSTER; exit 1`;
+  const { printed } = await run({ 'a.sh': script }, { jobs: 2, repeat: 6, hasSpare: true });
+  expect(printed.match(/: on \d/g)).toHaveLength(6);
+  expect(printed).toContain(': on 1');
+  expect(printed.match(/the cluster is kept.*/g)).toEqual([
+    'the cluster is kept: lab ssh molly; see lab-report/a-6/report.html',
+  ]);
+});
+
+test('a test that passes by itself fails if the clients lose a write', async () => {
+  const here = scratch();
+  const [write, read] = [join(here, 'write'), join(here, 'read')];
+  writeFileSync(write, `#!/bin/sh\necho $1 >> ${here}/stored\n`, { mode: 0o755 });
+  writeFileSync(read, `#!/bin/sh\ntouch ${here}/stored; cat ${here}/stored\n`, { mode: 0o755 });
+  const clients = { write, read, backWithin: 60_000 };
+  const { printed } = await run({ 'keeps.sh': 'true', 'loses.sh': `: > ${here}/stored` }, { clients });
+  expect(printed).toMatch(/^ok +keeps.sh.*\nFAILED +loses.sh.*: \d+ acknowledged writes? lost/);
+});
+
+test('if the clients get no first answer, the test fails, and the next one runs', async () => {
+  const clients = { write: '/bin/false', read: '/bin/false', backWithin: 60_000 };
+  const { printed } = await run({ 'a.sh': 'true', 'b.sh': 'true' }, { clients });
+  expect(printed.match(/^FAILED.*the first read failed/gm)).toHaveLength(2);
+});
+
+test('if a cluster does not start, the tests that run end, and no other begins', async () => {
+  const path = join(scratch(), 'a.sh');
+  writeFileSync(path, '#!/bin/sh\nsleep 0.5\n', { mode: 0o755 });
+  const file = join(scratch(), 'results.xml');
+  const good = () => Promise.resolve(subjectWithoutGuests().subject);
+  const bad = () => Promise.reject(new Error('no memory'));
+  const running = runOn([good, bad], runsOf([path], { repeat: 5, seed: 1 }), { ...usual, junit: file });
+  await expect(running).rejects.toThrow('no memory');
+  expect(readFileSync(file, 'utf8')).toContain('tests="5" failures="0" errors="4"');
+});
+
+test('if the cluster does not start, each test is an error in the JUnit file', async () => {
+  const file = join(scratch(), 'results.xml');
+  const cluster = () => Promise.reject(new NotStarted('the cluster did not start:\nno memory'));
+
+  const running = runOn([cluster], runsOf(['a.sh'], usual), { ...usual, junit: file });
+
+  await expect(running).rejects.toThrow(NotStarted);
+  expect(readFileSync(file, 'utf8')).toBe(`<testsuite name="lab test" tests="1" failures="0" errors="1" skipped="0">
+  <testcase classname="lab" name="a.sh">
+    <error message="the cluster did not start: no memory"/>
+  </testcase>
+</testsuite>
+`);
+});
+
+test('lab makes the directory of the JUnit file, and the file is true while a test runs', async () => {
+  const file = join(scratch(), 'results/of/today.xml');
+
+  const { code } = await run({ 'a.sh': `grep 'tests="1" failures="0" errors="1"' ${file}` }, { junit: file });
+
+  expect(code).toBe(0);
+  expect(readFileSync(file, 'utf8')).toContain('tests="1" failures="0" errors="0"');
+});
+
+test('tests that --keep leaves out are skipped in the JUnit file', async () => {
+  const file = join(scratch(), 'results.xml');
+  await run({ 'a.sh': 'false', 'b.sh': 'true' }, { junit: file, keep: true });
+  expect(readFileSync(file, 'utf8')).toContain('tests="2" failures="1" errors="0" skipped="1"');
+});
+
+test.each(['', '{}'])(
+  'a report whose data.json is %j is named once, and the other reports stay in the list',
+  (text) => {
+    const reports = scratch();
+    const good = { name: 'good', passed: true, wrong: [], ms: 1, began: '2026-01-01T00:00:00Z' };
+    writeFileSync(join(newReport('good', reports), 'data.json'), JSON.stringify(good));
+    writeFileSync(join(newReport('broken', reports), 'data.json'), text);
+
+    const messages = [...writeIndex(reports), ...writeIndex(reports)];
+
+    expect(messages).toEqual([expect.stringContaining(`${reports}/broken/data.json is broken`)]);
+    expect(readFileSync(join(reports, 'index.html'), 'utf8')).toContain('good passed');
+  },
+);
+
+test.each([
+  [['test', '/bin/true', '--junit', 'file/r.xml'], 'file', '--junit: found "file/r.xml", expected a file that lab can'],
+  [['test', '/bin/true'], 'lab-report', 'lab-report: expected a directory where lab can write'],
+])('lab %j ends with exit code 2 before its work if %s is a file', async (args, file, message) => {
+  const cwd = scratch();
+  writeFileSync(join(cwd, file), '');
+  const run = await lab([...args, '--host', 'simulated:world'], { cwd });
+  expect(run).toMatchObject({ code: 2, stdout: '', stderr: expect.stringContaining(message) });
+});
+
+test('all shards together run each test once, and their names differ', () => {
+  const paths = ['test/a.sh', 'test/a.py', 'more/a.sh', 'test/b.sh'];
+  const choices = { repeat: 3, seed: 1 };
+  const shards = ['1/5', '2/5', '3/5', '4/5', '5/5'].map((text) =>
+    runsOf(paths, { ...choices, shard: readShard(text) }),
+  );
+  expect(shards.map(({ length }) => length)).toEqual([3, 3, 2, 2, 2]);
+  const runs = shards.flat();
+  expect(new Set(runs)).toEqual(new Set(runsOf(paths, choices)));
+  for (const key of ['name', 'logs'] as const) expect(new Set(runs.map((one) => one[key])).size).toBe(12);
+});
+
+test.each(['0/5', '6/5', '2', '2/', 'a/b', '-1/5', '1/0'])('--shard %s is refused', (text) => {
+  expect(() => readShard(text)).toThrow(/--shard: found .* expected two numbers/);
+});
+
+test('--junit writes what CI services read', async () => {
+  const file = join(scratch(), 'results.xml');
+  await run({ 'a.sh': 'true', 'b.sh': "printf 'a < b\\t\\033[1m'; exit 1" }, { junit: file });
+  const text = readFileSync(file, 'utf8').replaceAll(/time="[^"]*"|name="[^"]*\//g, '…');
+  expect(text).toMatchInlineSnapshot(`
+    "<testsuite name="lab test" tests="2" failures="1" errors="0" skipped="0">
+      <testcase classname="lab" …a.sh" …/>
+      <testcase classname="lab" …b.sh" …>
+        <failure message="a &lt; b \\u001b[1m"/>
+      </testcase>
+    </testsuite>
+    "
+  `);
+});
+
+test.each([
+  ['no tests', [], /test: found no tests/],
+  ['a missing file', ['a.sh'], /a\.sh: there is no such file/],
+  ['a directory', ['.'], /\.: is a directory/],
+  ['a report outside lab-report', ['--record', '../x'], /--record: found "\.\.\/x"/],
+  ['only one client', ['/bin/true', '--write', '/bin/true'], /--write: found one client, expected both/],
+  ['a file that is no program', ['lab.yaml'], /lab\.yaml: is not executable\n {2}chmod \+x/],
+])('lab test with %s ends with exit code 2', async (_, args, message) => {
+  const cwd = scratch();
+  writeFileSync(join(cwd, 'lab.yaml'), 'guests: {molly: {}}\n');
+  expect(await lab(['test', ...args], { cwd })).toMatchObject({ code: 2, stderr: expect.stringMatching(message) });
+});
+
+test('a test whose interpreter does not exist fails, and the message tells why', async () => {
+  const path = join(scratch(), 'a.sh');
+  writeFileSync(path, '#!/no/such/shell\n', { mode: 0o755 });
+  expect((await runProgram([path], process.env, 60_000)).failure).toMatch(/did not start.*its first line/);
+});
+
+test('the snapshot of a fresh cluster gets another name if lab.yaml changes, or a file that it names', () => {
+  const here = scratch();
+  const nameWith = (memory: string, content: string) => {
+    const file = join(here, 'lab.yaml');
+    writeFileSync(file, `guests: {molly: {memory: ${memory}}}\nsetup: {files: [{from: agent, to: /root/agent}]}\n`);
+    writeFileSync(join(here, 'agent'), content);
+    return snapshotOf(writtenLab({ file }));
+  };
+
+  const names = [nameWith('1G', 'old'), nameWith('1G', 'new'), nameWith('2G', 'old')];
+
+  expect(new Set(names).size).toBe(3);
+  expect(nameWith('1G', 'old')).toBe(names[0]);
+});
