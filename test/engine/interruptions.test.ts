@@ -13,6 +13,7 @@ import type { Host, Hosts, Ran } from '../../src/model/host.ts';
 import type { Step } from '../../src/model/step.ts';
 import { until } from '../../src/model/until.ts';
 import { service } from '../../src/steps/service.ts';
+import { virtualClock } from './virtual-clock.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'lab-interruptions-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
@@ -69,6 +70,7 @@ test.each([
 );
 
 test('a connection that is lost while something is awaited is waited for, up to the limit', async () => {
+  const clock = virtualClock();
   const says: string[] = [];
   let looks = 0;
   const lost = async () => {
@@ -80,9 +82,9 @@ test('a connection that is lost while something is awaited is waited for, up to 
     { timeoutMs: 60_000 },
   );
   expect(says).toEqual([expect.stringMatching(/^waiting, \d+ s of \d+ s/), expect.stringMatching(/^waiting/)]);
-  const began = performance.now();
+  const began = clock.now;
   await expect(waited(lost, () => {})).rejects.toThrow('cannot reach dom0');
-  expect(performance.now() - began).toBeGreaterThan(290);
+  expect(clock.now - began).toBeGreaterThanOrEqual(300);
 });
 
 test('while lab waits, it says what it waits for', async () => {

@@ -1,10 +1,13 @@
-import { expect, test } from 'vitest';
+import { beforeEach, expect, test } from 'vitest';
 import { up } from '../../src/engine/up.ts';
 import { command, file, wait } from '../../src/model/change.ts';
 import { CommandFailed, NotYet, Unreachable } from '../../src/model/errors.ts';
 import { rig, step } from './rig.ts';
+import { virtualClock } from './virtual-clock.ts';
 
 /* Hosts that are lost while a step waits in them, or works. */
+
+beforeEach(() => void virtualClock());
 
 /** The step that starts a machine, which must keep running. */
 const lasting = { provides: 'dom0', settle: { timeoutMs: 300, hint: '', lasts: true } };

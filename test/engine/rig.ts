@@ -3,9 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Journal } from '../../src/engine/journal.ts';
 import type { RunOptions } from '../../src/engine/run-options.ts';
+import type { Change } from '../../src/model/change.ts';
 import type { Event, StepEvent } from '../../src/model/event.ts';
 import type { FileReader, Host, Hosts } from '../../src/model/host.ts';
-import type { Node, Step } from '../../src/model/step.ts';
+import type { Evidence, Node, Step, Trial } from '../../src/model/step.ts';
 
 /* The engine's own tests: steps over a world that is a map of files. */
 
@@ -42,6 +43,7 @@ export function rig(nodes: readonly Node[], files = new Map<string, string>()) {
   const writes: string[] = [];
   const host = mapHost(files, writes);
   const steps: StepEvent[] = [];
+  const events: Event[] = [];
   const no = async () => {
     throw new Error('not in this test');
   };
@@ -66,10 +68,11 @@ export function rig(nodes: readonly Node[], files = new Map<string, string>()) {
     slowness: async () => 1,
     pause: 1,
     emit: (event: Event) => {
+      events.push(event);
       if (event.event === 'step') steps.push(event);
     },
   };
-  return { options, files, writes, steps, journal };
+  return { options, files, writes, steps, events, journal };
 }
 
 export const step = (id: string, after: readonly Node[], check: Step['check'], more: Partial<Step> = {}): Step => ({
@@ -80,3 +83,55 @@ export const step = (id: string, after: readonly Node[], check: Step['check'], m
   check,
   ...more,
 });
+
+/** A step with one change, which is missing until `act` has ended without an error. */
+export function acting(
+  id: string,
+  after: readonly Node[],
+  act: () => unknown = () => {},
+  more: Partial<Step> = {},
+): Step {
+  let isDone = false;
+  const change: Change = {
+    is: 'act',
+    says: id,
+    async act() {
+      await act();
+      isDone = true;
+    },
+  };
+  return step(id, after, async () => (isDone ? [] : [change]), more);
+}
+
+/** A step whose check throws. */
+export const throwing = (id: string, after: readonly Node[], error: unknown, more: Partial<Step> = {}): Step =>
+  step(
+    id,
+    after,
+    async () => {
+      throw error;
+    },
+    more,
+  );
+
+export const passed: Evidence = { passed: true, says: 'molly was fenced', transcript: [] };
+
+/** A trial that passes, unless `more` has another `run`. */
+export const trial = (more: Partial<Trial> = {}): Trial => ({
+  id: 'trial',
+  title: 'trial',
+  on: 'dom0',
+  after: [],
+  changes: [{ is: 'command', argv: ['fence', 'molly'] }],
+  basis: async () => 'the key',
+  run: async () => passed,
+  ...more,
+});
+
+/** The verdict on each step of a run, by its id. */
+export const verdictsOf = (steps: readonly StepEvent[]) =>
+  Object.fromEntries(steps.map(({ id, verdict }) => [id, verdict]));
+
+/** What the steps of a run said about their progress. */
+export const progressIn = (events: readonly Event[]) =>
+  events.flatMap((event) => (event.event === 'doing' ? event.says : []));

@@ -15,9 +15,6 @@ import type { ResourceSteps, StartSteps, StartWithoutSteps, StopSteps, StorageSt
 /** Tells whether a guest runs. */
 export type Running = Pick<HypervisorDriver, 'isRunning'>;
 
-/** A guest of lab.yaml, or a former guest. */
-type AnyGuest = Pick<Guest, 'name' | 'host' | 'cluster'>;
-
 /** The cluster as one guest sees it. */
 export interface ClusterView {
   readonly quorate: boolean;
@@ -134,22 +131,4 @@ export interface ClusterDriver {
   resources?(lab: LabOfNodes, agents: readonly FenceAgent[]): ResourceSteps | undefined;
   /** How the cluster software stops. */
   readonly stop: StopSteps;
-}
-
-/**
- * Checks that a running cluster keeps its quorum when guests leave it. Until the cluster has its new configuration, the votes of all leaving
- * guests count, also of those that are off. Of the guests that stay, only the running ones count, because the others may be new. The running guests
- * that stay must be more than half of all these, or one of two.
- */
-export async function quorumKept(readers: Readers, lab: Lab, { isRunning }: Running): Promise<Broken | undefined> {
-  const { leaving } = lab;
-  const countRunning = async (guests: readonly AnyGuest[]) =>
-    (await Promise.all(guests.map((guest) => isRunning(readers, guest)))).filter(Boolean).length;
-  const [going, staying] = await Promise.all([countRunning(leaving), countRunning(lab.guests)]);
-  const all = leaving.length + staying;
-  if (going === 0 || staying * 2 > all || (all === 2 && staying === 1)) return undefined;
-  return {
-    says: `lab.yaml takes ${leaving.map(({ name }) => name).join(', ')} out of a running cluster of ${all}: the ${staying} that would stay have no quorum`,
-    hint: 'take fewer guests away at once, or stop the lab first: lab down, then lab up',
-  };
 }

@@ -5,7 +5,8 @@ import { ifReachable } from '../../../model/errors.ts';
 import type { Readers, Step } from '../../../model/step.ts';
 import { type Broken, type Slot, step } from '../../../steps/step.ts';
 import { usual } from '../../fencing/fence-xvm.ts';
-import { quorumKept, type Running } from '../cluster-driver.ts';
+import type { Running } from '../cluster-driver.ts';
+import { quorumKept } from '../quorum.ts';
 import { cmanStatus } from './cman-tool.ts';
 import { QUORUMD } from './rules.ts';
 

@@ -1,7 +1,7 @@
 import type { Lab } from '../../../lab/lab.ts';
 import { type Change, wait } from '../../../model/change.ts';
 import type { Reader } from '../../../model/host.ts';
-import type { Readers, Step } from '../../../model/step.ts';
+import type { Step } from '../../../model/step.ts';
 import { awaited, type Slot, step } from '../../../steps/step.ts';
 import type { FenceAgent } from '../../fencing/fencing-driver.ts';
 import type { StartSteps } from '../cluster-steps.ts';
@@ -13,6 +13,7 @@ import { stoppedFencing } from './fencing-checks.ts';
 import { groupSteps, isLarge } from './large-cluster.ts';
 import { formerForgotten, nodesTold } from './nodes.ts';
 import { makeSbdDisk, sbdWatches } from './quorum-disk.ts';
+import { missingQuorum } from './quorum.ts';
 import { unitStarted } from './services.ts';
 import { wantedFencing } from './wanted-resources.ts';
 
@@ -56,14 +57,6 @@ function fencingStarted(slot: Slot, lab: Lab, agents: readonly FenceAgent[]): St
   const settle = { timeoutMs: 180_000, repeats: 3, hint: `look at: lab ssh ${slot.on} -- crm_mon -1` };
   const title = 'Wait for the fencing resources to start';
   return step({ ...slot, title, settle }, ({ host }) => missingFencing(host, lab, agents));
-}
-
-/** Tells that the cluster has no quorum, or that votes of guests are missing. Undefined if all guests vote. */
-async function missingQuorum({ host }: Readers, lab: Lab): Promise<string | undefined> {
-  const { stdout, stderr } = await host.read(['corosync-quorumtool', '-s']);
-  const votes = Number(/^Total votes:\s*(\d+)/m.exec(stdout)?.[1] ?? 0);
-  if (!/^Quorate:\s*Yes/m.test(stdout)) return `not quorate${stderr ? ` (${stderr.trim()})` : ''}`;
-  return votes < lab.guests.length ? `${votes} of ${lab.guests.length} votes` : undefined;
 }
 
 /** Checks that each fencing resource runs. @returns the changes that start the missing ones */

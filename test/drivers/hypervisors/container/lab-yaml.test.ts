@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { driversFor } from '../../../src/drivers/index.ts';
-import { readLab } from '../../../src/drivers/read-lab.ts';
+import { driversFor } from '../../../../src/drivers/index.ts';
+import { readLab } from '../../../../src/drivers/read-lab.ts';
 
 const read = (text: string) =>
   readLab(`hypervisor: container\nguests: {molly: {}, frederick: {}}\n${text}`, 'lab.yaml');

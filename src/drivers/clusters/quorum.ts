@@ -1,0 +1,25 @@
+import type { Guest, Lab } from '../../lab/lab.ts';
+import type { Readers } from '../../model/step.ts';
+import type { Broken } from '../../steps/step.ts';
+import type { Running } from './cluster-driver.ts';
+
+/** Whether so many nodes of a cluster have quorum: more than half of all, or one of two (two_node in votequorum(5)). */
+const haveQuorum = (nodes: number, all: number) => nodes * 2 > all || (all === 2 && nodes === 1);
+
+/**
+ * Checks that a running cluster keeps its quorum when guests leave it. Until the cluster has its new configuration, the
+ * votes of all leaving guests count, also of those that are off. Of the guests that stay, only the running ones count,
+ * because the others may be new.
+ */
+export async function quorumKept(readers: Readers, lab: Lab, { isRunning }: Running): Promise<Broken | undefined> {
+  const { leaving } = lab;
+  const countRunning = async (guests: readonly Pick<Guest, 'name' | 'host'>[]) =>
+    (await Promise.all(guests.map((guest) => isRunning(readers, guest)))).filter(Boolean).length;
+  const [going, staying] = await Promise.all([countRunning(leaving), countRunning(lab.guests)]);
+  const all = leaving.length + staying;
+  if (going === 0 || haveQuorum(staying, all)) return undefined;
+  return {
+    says: `lab.yaml takes ${leaving.map(({ name }) => name).join(', ')} out of a running cluster of ${all}: the ${staying} that would stay have no quorum`,
+    hint: 'take fewer guests away at once, or stop the lab first: lab down, then lab up',
+  };
+}

@@ -1,0 +1,68 @@
+import { describe, expect, test } from 'vitest';
+import { missingQuorum } from '../../../src/drivers/clusters/pacemaker/quorum.ts';
+import { quorumKept } from '../../../src/drivers/clusters/quorum.ts';
+import type { Lab } from '../../../src/lab/lab.ts';
+import type { Reader } from '../../../src/model/host.ts';
+import type { Readers } from '../../../src/model/step.ts';
+
+/** A guest for each letter. */
+const guestsOf = (letters: string) => letters.split('').map((name) => ({ name }));
+
+describe('guests that leave a running cluster', () => {
+  /** A guest with a capital letter runs. */
+  const objection = (staying: string, leaving: string) =>
+    quorumKept({} as Readers, { guests: guestsOf(staying), leaving: guestsOf(leaving) } as unknown as Lab, {
+      isRunning: async (_, { name }) => name === name.toUpperCase(),
+    });
+
+  test.each([
+    ['two of three stay', 'AB', 'C'],
+    ['three of five stay', 'ABC', 'DE'],
+    ['one of two stays', 'A', 'B'],
+    ['new guests are still off', 'ABcde', 'F'],
+    ['all leaving guests are off', 'A', 'bc'],
+    ['no guest leaves', 'abc', ''],
+  ])('may leave if %s', async (_, staying, leaving) => {
+    expect(await objection(staying, leaving)).toBeUndefined();
+  });
+
+  test.each([
+    ['half of four stay', 'AB', 'CD'],
+    ['half of six stay', 'ABC', 'DEF'],
+    ['one of three stays', 'A', 'BC'],
+    ['none of two stays', 'c', 'AB'],
+    ['only guests that are off would make a majority', 'ABefg', 'CD'],
+    ['half stay, because a leaving guest that is off still has its vote', 'AB', 'Cd'],
+  ])('may not leave if %s', async (_, staying, leaving) => {
+    expect(await objection(staying, leaving)).toBeDefined();
+  });
+
+  test('are named with the way out', async () => {
+    expect(await objection('AB', 'CD')).toEqual({
+      says: 'lab.yaml takes C, D out of a running cluster of 4: the 2 that would stay have no quorum',
+      hint: 'take fewer guests away at once, or stop the lab first: lab down, then lab up',
+    });
+  });
+});
+
+describe('lab up waits until corosync has quorum with the votes of all guests', () => {
+  const status = (quorate: string, votes: number) =>
+    `Nodes:            ${votes}\nQuorate:          ${quorate}\n\nExpected votes:   12\nTotal votes:      ${votes}\n`;
+
+  test.each([
+    [status('Yes', 12), '', undefined],
+    [status('Yes', 13), '', undefined],
+    [status('Yes', 11), '', '11 of 12 votes'],
+    [status('No', 6), '', 'not quorate'],
+    ['Quorate:          Yes\n', '', '0 of 12 votes'],
+    ['', 'Cannot initialize QUORUM service\n', 'not quorate (Cannot initialize QUORUM service)'],
+  ])('%j %j: %s', async (stdout, stderr, missing) => {
+    const read: Reader['read'] = async (argv) => {
+      expect(argv).toEqual(['corosync-quorumtool', '-s']);
+      return { argv, code: 0, stdout, stderr };
+    };
+    const lab = { guests: guestsOf('ABCDEFGHIJKL') } as unknown as Lab;
+
+    expect(await missingQuorum({ host: { read } } as Readers, lab)).toBe(missing);
+  });
+});

@@ -1,0 +1,81 @@
+import { existsSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { containerSnapshots } from '../../../../src/drivers/hypervisors/container/snapshots.ts';
+import { readLab } from '../../../../src/drivers/read-lab.ts';
+import { hostPaths } from '../../../../src/lab/paths.ts';
+import type { Readers, Step } from '../../../../src/model/step.ts';
+import { directoryOf } from '../../../../src/steps/marks.ts';
+import { fakeHost, succeeded } from '../fake-host.ts';
+
+const lab = readLab('hypervisor: container\nguests: {molly: {}, frederick: {}}', 'lab.yaml');
+const snapshots = containerSnapshots(lab);
+const files = directoryOf(lab.image.path);
+const owners = ['molly', 'frederick', '@shared'];
+
+/** A host with the files of two containers and of their shared directory. */
+function hostWithContainers() {
+  const host = fakeHost({
+    systemctl: 'true',
+    virsh: 'echo "$*" >> "$ROOT/virsh.log"',
+    // start.sh writes to /run, so this program stands for it. `sh -c START sh GUEST` has the guest as its last argument.
+    sh: 'case $2 in "# start.sh"*) echo "start $4" >> "$ROOT/virsh.log" ;; *) exec /bin/sh "$@" ;; esac',
+  });
+  for (const { disk } of lab.guests) host.write(disk, '');
+  const readers = { host: { stat: async (path: string) => existsSync(host.root + path) || undefined } };
+  return {
+    ...host,
+    /** Writes a file in each guest and in the shared directory. */
+    writeAll(name: string, text: string) {
+      for (const owner of owners) host.write(`${files}/${owner}/changes/${name}`, text);
+    },
+    readAll: (name: string) => owners.map((owner) => host.read(`${files}/${owner}/changes/${name}`)),
+    async perform(step: Step) {
+      const changes = await step.check(readers as unknown as Readers);
+      for (const change of changes) if (change.is === 'command') expect(host.run(change.argv)).toEqual(succeeded);
+    },
+  };
+}
+
+test('each restore brings back the files of the snapshot that it names, and removes later files', async () => {
+  const { writeAll, readAll, perform } = hostWithContainers();
+  for (const name of ['first', 'second']) {
+    writeAll('data', name);
+    await perform(snapshots.save(name));
+  }
+
+  for (const name of ['second', 'first', 'first']) {
+    writeAll('data', 'used');
+    writeAll('later', 'used');
+
+    await perform(snapshots.restore(name));
+
+    expect(readAll('data')).toEqual([name, name, name]);
+    expect(readAll('later')).toEqual([undefined, undefined, undefined]);
+  }
+});
+
+test('a restore powers all guests off and starts them, so that no process keeps later data', async () => {
+  const { writeAll, perform, read } = hostWithContainers();
+  writeAll('data', 'saved');
+  await perform(snapshots.save('clean'));
+
+  await perform(snapshots.restore('clean'));
+
+  const calls = read('/virsh.log')?.match(/(destroy|start) \w+/g) ?? [];
+  expect(calls.slice(0, 2).sort()).toEqual(['destroy frederick', 'destroy molly']);
+  expect(calls.slice(2).sort()).toEqual(['start frederick', 'start molly']);
+});
+
+test('nothing that an interrupted save or restore has left comes back', async () => {
+  const { writeAll, readAll, perform, write, read } = hostWithContainers();
+  const directory = hostPaths(lab).snapshots;
+  write(`${directory}/.new/gone.tar`, 'left');
+  write(`${files}/.new/molly/changes/left`, 'left');
+  writeAll('data', 'saved');
+
+  await perform(snapshots.save('clean'));
+  await perform(snapshots.restore('clean'));
+
+  expect(read(`${directory}/clean/gone.tar`)).toBeUndefined();
+  expect(readAll('left')).toEqual([undefined, undefined, undefined]);
+});

@@ -1,0 +1,31 @@
+import { spawnSync } from 'node:child_process';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import type { Argv } from '../../../src/model/host.ts';
+import { scratch } from '../../cli/process.ts';
+
+/**
+ * A directory that plays the root of a host, on which the real scripts of a driver run.
+ * @param programs replace those of the host: a line of sh for each name. $ROOT is the directory
+ */
+export function fakeHost(programs: Readonly<Record<string, string>>) {
+  const root = scratch();
+  const write = (path: string, text: string) => {
+    mkdirSync(dirname(join(root, path)), { recursive: true });
+    writeFileSync(join(root, path), text, { mode: 0o755 });
+  };
+  /** Undefined if the file does not exist. */
+  const read = (path: string) => (existsSync(join(root, path)) ? readFileSync(join(root, path), 'utf8') : undefined);
+  /** Runs a command. Each argument that is an absolute path is moved into the directory. */
+  const run = ([program, ...args]: Argv) => {
+    const env = { ...process.env, ROOT: root, PATH: `${root}/bin:${process.env.PATH ?? ''}` };
+    const moved = args.map((arg) => (arg.startsWith('/') ? root + arg : arg));
+    const { status, stderr } = spawnSync(program, moved, { env, encoding: 'utf8' });
+    return { status, stderr };
+  };
+  for (const [name, line] of Object.entries(programs)) write(`/bin/${name}`, `#!/bin/sh\n${line}\n`);
+  return { root, write, read, run };
+}
+
+/** What `run` returns for a command that succeeds without a complaint. */
+export const succeeded = { status: 0, stderr: '' };

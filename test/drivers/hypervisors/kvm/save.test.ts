@@ -1,0 +1,36 @@
+import { readdirSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import saveScript from '../../../../src/drivers/hypervisors/kvm/save.sh';
+import { sh } from '../../../../src/model/sh.ts';
+import { fakeHost, succeeded } from '../fake-host.ts';
+
+/** Plays a guest that writes to its disk until the moment in which it stops, and again when it resumes. */
+const virsh = `shift 5
+case $1 in
+  suspend) printf 'at the stop' > "$ROOT/guests/$2.img" ;;
+  save) printf memory > "$3" ;;
+  resume) printf 'after the save' > "$ROOT/guests/$2.img" ;;
+esac`;
+
+const save = sh(saveScript, '/snapshots', 'clean', 'molly', '/guests/molly.img');
+
+test('a snapshot has the disk of the same moment as the memory, and the guest runs on', () => {
+  const { write, read, run } = fakeHost({ virsh });
+  write('/guests/molly.img', 'before the save');
+
+  expect(run(save)).toEqual(succeeded);
+
+  expect(read('/snapshots/clean/molly.save')).toBe('memory');
+  expect(read('/snapshots/clean/molly.img')).toBe('at the stop');
+  expect(read('/guests/molly.img')).toBe('after the save');
+});
+
+test('the memory that an interrupted save has left is not part of the next snapshot', () => {
+  const { root, write, run } = fakeHost({ virsh });
+  write('/guests/molly.img', 'before the save');
+  write('/snapshots/.new/frederick.save', 'old memory');
+
+  expect(run(save)).toEqual(succeeded);
+
+  expect(readdirSync(`${root}/snapshots/clean`)).toEqual(['molly.img', 'molly.save']);
+});

@@ -1,0 +1,122 @@
+import { setImmediate } from 'node:timers/promises';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { type Interruption, makeChange, readInterruption } from '../../src/engine/apply.ts';
+import { type Change, command, file, wait } from '../../src/model/change.ts';
+import type { CommandOptions, Host, Ran } from '../../src/model/host.ts';
+
+/** A host on which the commands end as `results` say, one after the other. Further commands succeed. */
+function hostWith(...results: Partial<Ran>[]) {
+  const runs: (CommandOptions | undefined)[] = [];
+  const run: Host['run'] = async (argv, options) => {
+    runs.push(options);
+    return { argv, code: 0, stdout: '', stderr: '', ...results.shift() };
+  };
+  return { host: { name: 'dom0', run } as Host, runs };
+}
+
+const quiet = () => {};
+const timedOut = { code: 124, timedOut: true };
+
+describe('a command', () => {
+  test.each([
+    [undefined, 1, 600_000],
+    [5000, 3, 15_000],
+  ])('with the timeout %s gets its input, and on a machine %i times slower %i ms', async (own, slowness, timeoutMs) => {
+    const { host, runs } = hostWith();
+
+    await makeChange(command(['tee'], { input: 'text', timeoutMs: own }), host, quiet, slowness);
+
+    expect(runs).toEqual([{ input: 'text', timeoutMs }]);
+  });
+
+  test('that exceeds its timeout fails, and the hint tells after how long', async () => {
+    const making = makeChange(command(['sleep'], { timeoutMs: 5000 }), hostWith(timedOut).host, quiet);
+
+    await expect(making).rejects.toMatchObject({ code: 124, hint: 'it was stopped after 5 s' });
+  });
+
+  test('may ask for a second try after a timeout, which is like the first', async () => {
+    const { host, runs } = hostWith(timedOut);
+
+    await makeChange(command(['apt-get'], { retryAfterTimeout: true, input: 'y' }), host, quiet);
+
+    expect(runs).toEqual([runs[0], runs[0]]);
+  });
+
+  test('gets no second try after another failure', async () => {
+    const making = makeChange(command(['apt-get'], { retryAfterTimeout: true }), hostWith({ code: 100 }).host, quiet);
+
+    await expect(making).rejects.toMatchObject({ code: 100, hint: undefined });
+  });
+
+  test('that fails shows its stdout if it has no stderr, and can explain its failure', async () => {
+    const change = command(['xm'], { explain: ({ code }) => `${code} means no memory` });
+
+    const making = makeChange(change, hostWith({ code: 3, stdout: 'Error: 12' }).host, quiet);
+
+    await expect(making).rejects.toMatchObject({ stderr: 'Error: 12', hint: '3 means no memory' });
+  });
+});
+
+describe('LAB_INTERRUPT', () => {
+  test.each(['fail', 'kill-before', 'kill-during', 'kill-after'])('knows %s', (how) => {
+    expect(readInterruption(`${how}:120`)).toEqual({ how, at: 120 });
+  });
+
+  test.each(['fail', 'fail:0', 'fail:1x', ' fail:1', 'burn:1'])('refuses %j, and lists what it knows', (text) => {
+    expect(() => readInterruption(text)).toThrow(
+      `LAB_INTERRUPT: found "${text}", expected HOW:N, N from 1, HOW one of fail, kill-before, kill-after, kill-during`,
+    );
+  });
+
+  /** Makes a change of a kind. @returns what happened until lab was killed, or until the end */
+  async function story(kind: 'file' | 'command' | 'act' | 'wait', how?: Interruption['how']): Promise<string> {
+    const happened: string[] = [];
+    const kill = vi.spyOn(process, 'kill').mockImplementation((pid, signal) => {
+      happened.push(pid === process.pid && signal === 'SIGKILL' ? 'killed' : 'another signal');
+      return true;
+    });
+    onTestFinished(() => kill.mockRestore());
+    const work = async (midway?: () => void) => {
+      happened.push('begun');
+      await setImmediate();
+      midway?.();
+      happened.push('ended');
+      return { argv: ['true'], code: 0, stdout: '', stderr: '' } as const;
+    };
+    const host: Pick<Host, 'name' | 'run' | 'writeFile'> = {
+      name: 'dom0',
+      run: (_argv, options) => work(options?.midway),
+      writeFile: async (_path, _bytes, _mode, midway) => void (await work(midway)),
+    };
+    const changes: Record<typeof kind, Change> = {
+      file: file('/etc/hosts', 0o644, ''),
+      command: command(['true']),
+      act: { is: 'act', says: 'act', act: async () => void (await work()) },
+      wait: wait('molly has not booted'),
+    };
+    await makeChange(changes[kind], host as Host, quiet, 1, how && { how, at: 7 });
+    return happened.join(', ').replace(/killed.*/, 'killed');
+  }
+
+  describe.each(['file', 'command', 'act'] as const)('at a change of the kind %s', (kind) => {
+    test.each([
+      [undefined, 'begun, ended'],
+      ['kill-before', 'killed'],
+      ['kill-during', 'begun, killed'],
+      ['kill-after', 'begun, ended, killed'],
+    ] as const)('%s: %s', async (how, happens) => {
+      expect(await story(kind, how)).toBe(happens);
+    });
+  });
+
+  test('names the change that it makes fail', async () => {
+    await expect(story('file', 'fail')).rejects.toThrow(
+      'LAB_INTERRUPT: change 7 (write /etc/hosts) on dom0 was made to fail',
+    );
+  });
+
+  test('does not hit a wait', async () => {
+    expect(await story('wait', 'kill-before')).toBe('');
+  });
+});

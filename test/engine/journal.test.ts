@@ -1,0 +1,134 @@
+import { appendFileSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { Journal } from '../../src/engine/journal.ts';
+import { passed } from './rig.ts';
+
+/** The path of a journal in a directory that does not exist yet. */
+function newPath(): string {
+  const directory = mkdtempSync(join(tmpdir(), 'lab-journal-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  return join(directory, 'lab/journal.jsonl');
+}
+
+async function begun(path = newPath(), command = 'lab up'): Promise<Journal> {
+  const journal = new Journal(path);
+  await journal.begin(command);
+  return journal;
+}
+
+/** The journal as the next process of lab finds it. */
+const reopened = ({ path }: Journal) => new Journal(path);
+
+const prove = (journal: Journal, id: string, basis = 'key 1', evidence = passed) =>
+  journal.add({ is: 'evidence', id, basis, evidence });
+
+test('without a journal, no run is unfinished and nothing is proven', async () => {
+  const journal = new Journal(newPath());
+
+  expect(await journal.unfinished()).toBeUndefined();
+  expect(await journal.evidence('fence', 'key 1')).toBeUndefined();
+});
+
+test('the next process learns which steps a killed run had begun and not finished', async () => {
+  const journal = await begun();
+  for (const id of ['clone', 'boot', 'fence']) await journal.add({ is: 'started', id });
+  await journal.add({ is: 'done', id: 'clone' });
+  await prove(journal, 'fence');
+  await prove(journal, 'another trial');
+
+  const unfinished = await reopened(journal).unfinished();
+
+  expect(unfinished).toMatchObject({ command: 'lab up', ids: ['boot', 'fence'] });
+  expect(unfinished?.at).toMatch(/^\d{4}-\d\d-\d\dT/);
+});
+
+test('a run that has ended is not unfinished, but a later run can be', async () => {
+  const journal = await begun();
+  await journal.add({ is: 'started', id: 'boot' });
+  await journal.add({ is: 'ended' });
+  expect(await reopened(journal).unfinished()).toBeUndefined();
+
+  await journal.add({ is: 'run', command: 'lab down' });
+
+  expect(await reopened(journal).unfinished()).toMatchObject({ command: 'lab down', ids: [] });
+});
+
+test('evidence counts only for its trial, and only while its basis is the same', async () => {
+  const journal = await begun();
+  await prove(journal, 'fence');
+  await journal.add({ is: 'done', id: 'fence' });
+
+  for (const reader of [journal, reopened(journal)]) {
+    expect(await reader.evidence('fence', 'key 1')).toEqual(passed);
+    expect(await reader.evidence('fence', 'key 2')).toBeUndefined();
+    expect(await reader.evidence('split', 'key 1')).toBeUndefined();
+  }
+});
+
+test('a later failure of a trial replaces its success, also in later runs', async () => {
+  const journal = await begun();
+  const failed = { passed: false, says: 'no answer', transcript: ['fence_xvm'], layer: 'multicast' };
+  await prove(journal, 'fence');
+  await prove(journal, 'fence', 'key 1', failed);
+
+  const next = await begun(journal.path);
+
+  expect(await next.evidence('fence', 'key 1')).toEqual(failed);
+});
+
+test('a new run keeps the evidence of all trials, also what another run added after this process read', async () => {
+  const other = await begun();
+  const waiting = reopened(other);
+  await waiting.unfinished();
+  await prove(other, 'fence');
+  await prove(other, 'split');
+
+  await waiting.begin('lab up');
+
+  expect(await reopened(waiting).evidence('fence', 'key 1')).toEqual(passed);
+  expect(await reopened(waiting).evidence('split', 'key 1')).toEqual(passed);
+});
+
+test.each([
+  ['is cut short', '{"is":"evidence","id":"fe'],
+  ['is no entry', '{"is":"evidence","id":"fence","basis":"key 1","at":"","evidence":{"passed":"yes"}}'],
+  ['has no time', '{"is":"ended"}'],
+])('a line that %s does not count', async (_, line) => {
+  const journal = await begun();
+  appendFileSync(journal.path, line);
+
+  expect(await reopened(journal).unfinished()).toMatchObject({ command: 'lab up' });
+  expect(await reopened(journal).evidence('fence', 'key 1')).toBeUndefined();
+});
+
+test('only its owner can read a journal, also if a crash left a file that everybody can read', async () => {
+  const { path } = await begun();
+  writeFileSync(`${path}.new`, 'left', { mode: 0o644 });
+
+  const journal = await begun(path);
+
+  expect(statSync(path).mode & 0o777).toBe(0o600);
+  expect(statSync(dirname(path)).mode & 0o777).toBe(0o700);
+
+  rmSync(path);
+  await journal.add({ is: 'ended' });
+
+  expect(statSync(path).mode & 0o777).toBe(0o600);
+});
+
+test.each([
+  ['read', '', (journal: Journal) => reopened(journal).unfinished()],
+  ['extend', '', (journal: Journal) => journal.add({ is: 'ended' })],
+  ['replace', '.new', (journal: Journal) => journal.begin('lab up')],
+])('if lab cannot %s the journal, it names the file and the way out', async (_, ending, use) => {
+  const journal = await begun();
+  rmSync(journal.path);
+  mkdirSync(journal.path + ending);
+
+  const using = use(journal);
+
+  await expect(using).rejects.toThrow(`cannot use the journal ${journal.path}: `);
+  await expect(using).rejects.toHaveProperty('hint', expect.stringContaining('move it away'));
+});

@@ -1,0 +1,157 @@
+import { describe, expect, test, vi } from 'vitest';
+import { dryRun } from '../../src/engine/up.ts';
+import { command, file, note, textOf, wait } from '../../src/model/change.ts';
+import { LabError, NotYet } from '../../src/model/errors.ts';
+import type { Node, Step } from '../../src/model/step.ts';
+import { acting, passed, rig, step, throwing, trial, verdictsOf } from './rig.ts';
+
+/** A step on a host that needs a file there. */
+const needing = (path: string, on: string, after: readonly Node[], more: Partial<Step> = {}) =>
+  step(path, after, async ({ host }) => ((await host.stat(path)) ? [] : [file(path, 0o644, '')]), { on, ...more });
+
+test.each([
+  ['nothing', [], 'met'],
+  ['only a note', [note('KVM is missing')], 'met'],
+  ['a wait', [wait('molly has not booted')], 'change'],
+  ['a note and a command', [note('KVM is missing'), command(['true'])], 'change'],
+  ['a command that tells something', [command(['true'], { tells: 'molly restarts' })], 'change'],
+])('a step whose check returns %s', async (_, changes, verdict) => {
+  const { options, steps } = rig([step('one', [], async () => changes)]);
+
+  await dryRun(options);
+
+  expect(steps).toMatchObject([{ verdict, changes, failure: undefined, waitsFor: undefined }]);
+});
+
+test('a dry run shows the error of a check, and goes on', async () => {
+  const { options, steps, events } = rig([throwing('bad', [], new LabError('no space')), acting('good', [])]);
+
+  const summary = await dryRun(options);
+
+  expect(steps[0]).toMatchObject({ verdict: 'failed', failure: { message: 'no space' }, changes: [] });
+  expect(summary).toEqual({ event: 'summary', met: 0, changed: 1, later: 0, failed: 1 });
+  expect(events[0]).toMatchObject({ event: 'outline', dryRun: true });
+});
+
+test('a step is checked only once, unless a step before it has something to do', async () => {
+  const met = vi.fn(async () => []);
+  const changing = vi.fn(async () => [command(['true'])]);
+  const behindBoth = vi.fn(async () => []);
+  const first = step('met', [], met);
+  const second = step('changing', [first], changing);
+
+  await dryRun(rig([first, second, step('behind both', [first, second], behindBoth)]).options);
+
+  expect([met, changing, behindBoth].map(({ mock }) => mock.calls.length)).toEqual([1, 1, 2]);
+});
+
+test('a check that cannot read yet gets a second chance with the files of earlier steps', async () => {
+  const key = needing('key', 'dom0', []);
+  const user = step('user', [], async ({ host }) => {
+    if (!(await host.stat('key'))) throw new NotYet('key');
+    return [];
+  });
+  const { options, steps } = rig([key, user]);
+
+  await dryRun(options);
+
+  expect(verdictsOf(steps)).toEqual({ key: 'change', user: 'met' });
+});
+
+test('later steps find a planned file on the host for which it is meant', async () => {
+  const writer = step('writer', [], async () => [{ ...file('key', 0o600, 'secret'), on: 'rei' }]);
+  const found: Record<string, string | undefined> = {};
+  const reader = step('reader', [writer], async ({ on }) => {
+    for (const name of ['dom0', 'rei']) found[name] = textOf(await on(name).readFile('key'));
+    return [];
+  });
+
+  await dryRun(rig([writer, reader]).options);
+
+  expect(found).toEqual({ dom0: undefined, rei: 'secret' });
+});
+
+test.each([
+  ['is off', [], 'later'],
+  ['runs', ['boot'], 'met'],
+])('a step in a guest that %s is %s, also if it comes before the boot', async (_, more, verdict) => {
+  const nodes = [needing('early', 'molly', []), needing('boot', 'dom0', [], { provides: 'molly' })];
+  const { options, steps } = rig(nodes, new Map(['early', ...more].map((path) => [path, ''])));
+
+  await dryRun(options);
+
+  expect(steps[0]?.verdict).toBe(verdict);
+});
+
+describe('a trial', () => {
+  test.each([
+    ['never ran', undefined, 'change'],
+    ['failed', { ...passed, passed: false }, 'change'],
+    ['passed', passed, 'met'],
+  ])('that %s', async (_, evidence, verdict) => {
+    const fence = trial();
+    const { options, steps, journal } = rig([fence]);
+    if (evidence) await journal.add({ is: 'evidence', id: fence.id, basis: 'the key', evidence });
+
+    await dryRun(options);
+
+    expect(steps).toMatchObject([{ verdict, changes: verdict === 'met' ? [] : fence.changes }]);
+  });
+
+  test('shows its commands, also if its host does not run yet', async () => {
+    const fence = trial({ basis: () => Promise.reject(new NotYet('boot')) });
+    const { options, steps } = rig([fence]);
+
+    await dryRun(options);
+
+    expect(steps).toMatchObject([{ verdict: 'later', waitsFor: 'boot', changes: fence.changes }]);
+  });
+});
+
+describe('on a host that does not exist yet', () => {
+  const foreseen = [command(['install'])];
+
+  /** Plans a step on the new host `box`. The simulation of `box` has the files `installed`. */
+  async function planned(check: Step['check'], installed?: readonly string[]) {
+    const nodes = [
+      acting('start box', [], undefined, { provides: 'box' }),
+      acting('boot molly', [], undefined, { provides: 'molly' }),
+      step('dom0 runs', [], async () => [], { provides: 'dom0' }),
+      step('inside', [], check, { on: 'box', foreseen }),
+    ];
+    const { options, steps } = rig(nodes);
+    const future = installed && rig([], new Map(installed.map((path) => [path, '']))).options.hosts;
+    await dryRun({ ...options, foresee: (host) => (host === 'box' ? future : undefined) });
+    return steps.at(-1);
+  }
+
+  const needsConfig: Step['check'] = async ({ host }) => ((await host.stat('config')) ? [] : [command(['configure'])]);
+
+  test('the plan shows the changes that a simulation of the host needs', async () => {
+    expect(await planned(needsConfig, [])).toMatchObject({ verdict: 'later', changes: [command(['configure'])] });
+  });
+
+  test('the plan shows the foreseen changes if no simulation finds any', async () => {
+    expect(await planned(needsConfig)).toMatchObject({ verdict: 'later', changes: foreseen });
+    expect(await planned(needsConfig, ['config'])).toMatchObject({ verdict: 'later', changes: foreseen });
+  });
+
+  test.each([
+    ['dom0', [command(['configure'])]],
+    ['molly', foreseen],
+  ])('a check in the simulation can read only hosts that run: %s', async (other, changes) => {
+    const check: Step['check'] = async (readers) => {
+      await readers.on(other).stat('anything');
+      return needsConfig(readers);
+    };
+
+    expect(await planned(check, [])).toMatchObject({ changes });
+  });
+
+  test('a step that needs no read keeps its own changes', async () => {
+    let checks = 0;
+    const check = async () => [command(['echo', String(++checks)])];
+
+    expect(await planned(check, [])).toMatchObject({ verdict: 'change', changes: [command(['echo', '1'])] });
+  });
+});

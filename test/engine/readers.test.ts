@@ -1,0 +1,115 @@
+import { hash } from 'node:crypto';
+import { expect, test } from 'vitest';
+import { breakable, gateOf, providersOf, readersFor, type Viewpoint, withRetries } from '../../src/engine/readers.ts';
+import { file } from '../../src/model/change.ts';
+import type { FileReader, Host, Reader } from '../../src/model/host.ts';
+import { step, trial } from './rig.ts';
+
+const asker = step('asker', [], async () => []);
+
+/** Readers of hosts that answer each read with its description. */
+function echoing(more: Partial<Viewpoint> = {}) {
+  const asked: string[] = [];
+  const answer = async (question: string) => {
+    asked.push(question);
+    return question as never;
+  };
+  const filesOf = (place: string): FileReader => ({
+    readFile: (path) => answer(`${place} readFile ${path}`),
+    stat: (path) => answer(`${place} stat ${path}`),
+    digest: (path) => answer(`${place} digest ${path}`),
+    list: (path) => answer(`${place} list ${path}`),
+  });
+  const host = (name: string): Reader => ({
+    name,
+    ...filesOf(name),
+    read: (argv) => answer(`${name} read ${argv.join()}`),
+    disk: (image) => filesOf(`${name} ${image}`),
+  });
+  const hosts = { host: (name: string) => host(name) as Host };
+  return { asked, ...readersFor(asker, { hosts, gate: async () => {}, ...more }) };
+}
+
+test('a plan reads everything once, and never takes the answer to one read for that to another', async () => {
+  const { on, asked } = echoing({ answers: new Map() });
+  const readAll = () =>
+    Promise.all(
+      [on('dom0'), on('molly')].flatMap((host) => [
+        ...[host, host.disk('a.img'), host.disk('b.img')].flatMap((files) =>
+          ['/a', '/b'].flatMap((path) => [
+            files.readFile(path),
+            files.stat(path),
+            files.digest(path),
+            files.list(path),
+          ]),
+        ),
+        host.read(['ls', 'a', 'b']),
+        host.read(['ls', 'ab']),
+      ]),
+    );
+
+  const first = await readAll();
+  const second = await readAll();
+
+  expect(second).toEqual(first);
+  expect(new Set(first).size).toBe(first.length);
+  expect(asked.toSorted()).toEqual(first.toSorted());
+  expect(first).toContain('molly b.img digest /a');
+});
+
+test('outside a plan, each read reaches the host', async () => {
+  const { host, asked } = echoing();
+
+  await host.stat('/a');
+  await host.stat('/a');
+
+  expect(asked).toEqual(['dom0 stat /a', 'dom0 stat /a']);
+});
+
+test('a file that an earlier step will write is read as it will be, on its host only', async () => {
+  const planned = file('/key', 0o600, 'secret');
+  const { host, on } = echoing({ overlay: new Map([['dom0:/key', planned]]) });
+
+  expect(await host.readFile('/key')).toEqual(planned.after);
+  expect(await host.digest('/key')).toBe(hash('sha256', 'secret'));
+  expect(await host.stat('/key')).toEqual({ kind: 'file', size: 6, allocated: 6, mode: 0o600, modified: Infinity });
+  expect(await on('molly').readFile('/key')).toBe('molly readFile /key');
+});
+
+const endingWith = (code: number) =>
+  ({ name: 'dom0', read: async (argv) => ({ argv, code, stdout: '', stderr: '' }) }) as Host;
+
+test.each([0, 128, 193, 255])('the exit code %i of a read is an answer', async (code) => {
+  expect(await withRetries(endingWith(code)).read(['git'])).toMatchObject({ code });
+});
+
+test.each([129, 192])('the exit code %i of a read means a signal, and the hint names a likely cause', async (code) => {
+  const reading = withRetries(endingWith(code)).read(['git']);
+
+  await expect(reading).rejects.toHaveProperty('hint', expect.stringContaining('out of memory'));
+});
+
+test('a trial that nobody can break off uses its hosts as they are', async () => {
+  const host = breakable(() => endingWith(0), undefined)('dom0');
+
+  expect(host.name).toBe('dom0');
+  expect(await host.read(['true'])).toMatchObject({ code: 0 });
+});
+
+test('each host has the step that starts it', () => {
+  const one = step('one', [], async () => [], { provides: 'dom0' });
+  const both = step('both', [], async () => [], { provides: ['molly', 'rei'] });
+
+  const providers = providersOf([one, asker, trial(), both]);
+
+  expect(Object.fromEntries(providers)).toEqual({ dom0: one, molly: both, rei: both });
+});
+
+test('a host that is not started yet can be read only by the step that starts it', async () => {
+  const boot = step('boot', [], async () => [], { provides: 'molly' });
+  const gate = gateOf(providersOf([boot]), () => false);
+
+  await expect(gate('molly', boot)).resolves.toBeUndefined();
+  await expect(gate('dom0', asker)).resolves.toBeUndefined();
+  await expect(gate('molly', asker)).rejects.toMatchObject({ waitsFor: 'boot', message: 'molly is there after boot' });
+});

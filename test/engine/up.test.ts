@@ -1,0 +1,322 @@
+import { setImmediate } from 'node:timers/promises';
+import { describe, expect, test, vi } from 'vitest';
+import { Journal } from '../../src/engine/journal.ts';
+import { up } from '../../src/engine/up.ts';
+import { type Change, type FileChange, file, note } from '../../src/model/change.ts';
+import { Declined, Foreign, Interrupted, LabError, NotYet, OfAnotherLab, Refused } from '../../src/model/errors.ts';
+import type { Node, Step } from '../../src/model/step.ts';
+import { acting, rig, step, throwing, trial, verdictsOf } from './rig.ts';
+import { virtualClock } from './virtual-clock.ts';
+
+test('a run reports its outline, then each step with its time, then the sum', async () => {
+  const clock = virtualClock();
+  const first = step('first', [], async () => [note('KVM is missing')]);
+  const second = acting('second', [first], () => (clock.now += 1500), { title: 'Do it', on: 'rei' });
+  const { options, events } = rig([first, second]);
+  const info = { id: 'second', chapter: '1', title: 'Do it', host: 'rei' };
+
+  await up(options);
+
+  const nodes = [{ id: 'first' }, { ...info, after: ['first'] }];
+  expect(events).toMatchObject([
+    { event: 'outline', lab: 'test', where: 'test', dryRun: false, chapters: [{ id: '1', title: 'One', nodes }] },
+    { event: 'started', id: 'first' },
+    { event: 'step', id: 'first', verdict: 'met', changes: [note('KVM is missing')] },
+    { event: 'started', ...info },
+    { event: 'doing', id: 'second', says: 'second' },
+    { event: 'step', ...info, verdict: 'change', changes: [{ says: 'second' }], ms: 1500 },
+    { event: 'summary', met: 1, changed: 1, later: 0, failed: 0 },
+  ]);
+});
+
+test('the journal tells at each moment which steps are at work, and at last that the run has ended', async () => {
+  const unfinished = () => new Journal(journal.path).unfinished();
+  let meanwhile;
+  const first = acting('first', []);
+  const { options, journal } = rig([first, acting('second', [first], async () => (meanwhile = await unfinished()))]);
+  await journal.begin('lab up');
+
+  await up(options);
+
+  expect(meanwhile).toMatchObject({ ids: ['second'] });
+  expect(await unfinished()).toBeUndefined();
+});
+
+test('a step is checked again only if this run has changed a step before it', async () => {
+  const checks = { untouched: vi.fn(async () => []), touched: vi.fn(async () => []) };
+  // Neither step unsettles the others: one has nothing to do, and one does not say so.
+  const met = step('met', [], async () => [], { unsettles: true });
+  const changed = acting('changed', []);
+  const between = step('between', [changed], async () => []);
+  const nodes = [step('untouched', [met, between], checks.untouched), step('touched', [met, changed], checks.touched)];
+  const { options } = rig([met, changed, between, ...nodes]);
+  const forgetChecksOfPlan = () => Object.values(checks).forEach((check) => check.mockClear());
+
+  await up({ ...options, emit: ({ event }) => event === 'outline' && forgetChecksOfPlan() });
+
+  expect([checks.untouched.mock.calls.length, checks.touched.mock.calls.length]).toEqual([0, 1]);
+});
+
+describe('steps at the same time', () => {
+  /** Runs steps that do not depend on each other. @returns the most steps that were at work at once */
+  async function mostAtOnce(settings: readonly Partial<Step>[], isInterruptible = false): Promise<number> {
+    const { options } = rig(settings.map((more, n) => acting(`s${n}`, [], undefined, more)));
+    const atWork = { now: 0, most: 0 };
+    await up({
+      ...options,
+      interruption: isInterruptible ? { how: 'fail', at: 99 } : undefined,
+      emit({ event }) {
+        if (event === 'started') atWork.most = Math.max(atWork.most, ++atWork.now);
+        if (event === 'step') atWork.now--;
+      },
+    });
+    return atWork.most;
+  }
+
+  const alone = (count: number) => Array.from({ length: count }, () => ({}));
+  const inGroup = (count: number, together: string) => Array.from({ length: count }, () => ({ together }));
+
+  test('are at most eight', async () => {
+    expect(await mostAtOnce(alone(12))).toBe(8);
+  });
+
+  test('are more if they wait for each other', async () => {
+    expect(await mostAtOnce([...alone(7), ...inGroup(3, 'cman'), ...inGroup(1, 'other')])).toBe(10);
+  });
+
+  test('with LAB_INTERRUPT are only those that wait for each other', async () => {
+    expect(await mostAtOnce([...inGroup(2, 'cman'), ...inGroup(1, 'other'), ...alone(2)], true)).toBe(2);
+  });
+
+  test('finish after a failure, but no further step starts', async () => {
+    const slow = acting('slow', [], async () => {
+      while (steps.length === 0) await setImmediate();
+    });
+    const { options, steps } = rig([throwing('bad', [], new LabError('no')), slow, acting('next', [slow])]);
+
+    await up(options);
+
+    expect(verdictsOf(steps)).toEqual({ bad: 'failed', slow: 'change', next: 'later' });
+    expect(steps.at(-1)).toMatchObject({ changes: [], ms: 0 });
+  });
+});
+
+describe('a run that is stopped', () => {
+  test.each([
+    [new LabError('the lock was lost'), new LabError('the lock was lost')],
+    ['no error of lab', new Interrupted('interrupted')],
+  ])('starts no further step, and ends with its reason: %s', async (reason, error) => {
+    const stop = new AbortController();
+    const first = acting('first', [], () => stop.abort(reason));
+    const { options, steps, events } = rig([first, acting('second', [first])]);
+
+    await expect(up({ ...options, signal: stop.signal })).rejects.toThrow(error);
+
+    expect(verdictsOf(steps)).toEqual({ first: 'change', second: 'later' });
+    expect(events.filter(({ event }) => event === 'started')).toHaveLength(1);
+  });
+
+  test('makes no further change of a step, and does not call that a failure', async () => {
+    const stop = new AbortController();
+    const changes: Change[] = [{ is: 'act', says: 'stop', act: async () => stop.abort() }, file('next', 0o644, '')];
+    const { options, steps, writes } = rig([step('one', [], async () => changes)]);
+
+    await expect(up({ ...options, signal: stop.signal })).rejects.toThrow(Interrupted);
+
+    expect(writes).toEqual([]);
+    expect(verdictsOf(steps)).toEqual({ one: 'later' });
+  });
+});
+
+describe('before the first change', () => {
+  async function verdicts(...nodes: Node[]) {
+    const { options, steps } = rig(nodes);
+    await up(options);
+    expect(steps).toHaveLength(nodes.length);
+    return verdictsOf(steps);
+  }
+
+  test('a thing that lab did not make stops the run, also behind steps that have something to do', async () => {
+    const first = acting('first', []);
+
+    expect(await verdicts(first, throwing('disk', [first], new Foreign('no')))).toEqual({
+      first: 'later',
+      disk: 'failed',
+    });
+  });
+
+  test('a refusal stops the run if no earlier step can remove its cause', async () => {
+    const met = step('met', [], async () => []);
+
+    const found = await verdicts(acting('other', []), met, throwing('disk', [met], new Refused('in use')));
+
+    expect(found).toEqual({ other: 'later', met: 'later', disk: 'failed' });
+  });
+
+  test('a refusal does not stop the run if an earlier step may remove its cause', async () => {
+    let isInUse = true;
+    const met = step('met', [], async () => []);
+    const stop = acting('stop', [], () => (isInUse = false));
+    const disk = step('disk', [met, stop], () =>
+      isInUse ? Promise.reject(new Refused('in use')) : Promise.resolve([]),
+    );
+
+    expect(await verdicts(met, stop, disk)).toEqual({ met: 'met', stop: 'change', disk: 'met' });
+  });
+
+  test('only the things of another lab are reported, because they cause the other errors', async () => {
+    const found = await verdicts(throwing('disk', [], new Foreign('no')), throwing('name', [], new OfAnotherLab('no')));
+
+    expect(found).toEqual({ disk: 'later', name: 'failed' });
+  });
+
+  test('lab asks nothing if nothing is lost', async () => {
+    const ask = vi.fn();
+
+    await up({ ...rig([acting('harmless', [])]).options, agree: ask, consent: ask });
+
+    expect(ask).not.toHaveBeenCalled();
+  });
+});
+
+/** A step that has the changes of `next()`, until the file `done` exists. */
+const untilDone = (after: readonly Node[], next: () => readonly Change[]) =>
+  step('risky', after, async ({ host }) => ((await host.stat('done')) ? [] : [...next(), file('done', 0o644, '')]));
+
+describe('a loss', () => {
+  const wipe = (destroys: string): Change => ({ is: 'act', says: 'wipe', destroys, act: async () => {} });
+
+  test('that the plan shows needs one agreement', async () => {
+    const { options, steps } = rig([untilDone([], () => [wipe('the disk')])]);
+    const agree = vi.fn(async () => {});
+
+    await up({ ...options, agree });
+
+    expect(agree.mock.calls).toEqual([[['the disk']]]);
+    expect(verdictsOf(steps)).toEqual({ risky: 'change' });
+  });
+
+  test('needs no question if the user has agreed before the run', async () => {
+    expect(await up(rig([untilDone([], () => [wipe('the disk')])]).options)).toMatchObject({ changed: 1 });
+  });
+
+  test('that the user declines ends the run, which has changed nothing and needs no resuming', async () => {
+    const { options, writes, journal } = rig([untilDone([], () => [wipe('the disk')])]);
+    await journal.begin('lab up');
+
+    await expect(up({ ...options, agree: () => Promise.reject(new Declined('no')) })).rejects.toThrow(Declined);
+
+    expect(writes).toEqual([]);
+    expect(await new Journal(journal.path).unfinished()).toBeUndefined();
+  });
+
+  test.each([
+    [
+      false,
+      { message: 'risky would destroy the key, which the plan did not show', hint: 'run it again with --yes to agree' },
+    ],
+    [true, undefined],
+  ])('that appears after the plan needs --yes: %s', async (yes, failure) => {
+    const changes = [wipe('the disk')];
+    const first = acting('first', [], () => changes.push(wipe('the key')));
+    const { options, steps, writes } = rig([first, untilDone([first], () => changes)]);
+
+    await up({ ...options, yes });
+
+    expect(steps[1]).toMatchObject(failure ? { failure } : { verdict: 'change' });
+    expect(writes).toEqual(yes ? ['done'] : []);
+  });
+});
+
+describe('a file that somebody edited', () => {
+  const edited = (backup: string): FileChange => ({
+    ...file('hosts', 0o644, ''),
+    byHand: { file: 'molly:hosts', backup },
+  });
+
+  test.each([
+    ['says no', async () => false],
+    ['cannot be asked', undefined],
+  ])('stops the whole run if the user %s', async (_, consent) => {
+    const { options, steps, writes } = rig([acting('other', []), untilDone([], () => [edited('hosts.1')])]);
+
+    await up({ ...options, consent });
+
+    expect(verdictsOf(steps)).toEqual({ other: 'later', risky: 'failed' });
+    expect(steps[0]?.failure?.message).toBe('molly:hosts was edited by hand since lab wrote it');
+    expect(steps[0]?.failure?.hint).toContain('keeps your version as hosts.1');
+    expect(writes).toEqual([]);
+  });
+
+  test('is overwritten after one question', async () => {
+    const { options, writes } = rig([untilDone([], () => [edited('hosts.1')])]);
+    const consent = vi.fn(async () => true);
+
+    await up({ ...options, consent });
+
+    expect(consent.mock.calls).toEqual([[[edited('hosts.1')]]]);
+    expect(writes).toContain('hosts');
+  });
+
+  test.each([true, false])('needs a new agreement after another edit: %s', async (agrees) => {
+    let backup = 'hosts.1';
+    const editor = acting('editor', [], () => (backup = 'hosts.2'));
+    const { options, writes } = rig([editor, untilDone([editor], () => [edited(backup)])]);
+    const consent = vi.fn(async () => agrees).mockResolvedValueOnce(true);
+
+    await up({ ...options, consent });
+
+    expect(consent).toHaveBeenLastCalledWith([edited('hosts.2')]);
+    expect(writes.includes('hosts')).toBe(agrees);
+  });
+
+  test('after the plan stays if the user cannot be asked', async () => {
+    const changes: Change[] = [];
+    const editor = acting('editor', [], () => changes.push(edited('hosts.1')));
+    const { options, steps } = rig([editor, untilDone([editor], () => changes)]);
+
+    await up(options);
+
+    expect(steps[1]?.failure?.message).toContain('edited by hand');
+  });
+});
+
+describe('the report of a failure', () => {
+  async function failureOf(error: unknown) {
+    const { options, steps } = rig([
+      trial({
+        run: async () => {
+          throw error;
+        },
+      }),
+    ]);
+    await up(options);
+    return steps[0]?.failure;
+  }
+
+  test('has the first five calls of the stack only for a bug', async () => {
+    const stack = ['TypeError: bug', 'at a', 'at b', 'at c', 'at d', 'at e', 'at f'];
+
+    const bug = await failureOf(Object.assign(new TypeError('bug'), { stack: stack.join('\n') }));
+
+    expect(bug).toEqual({ name: 'TypeError', message: 'bug', detail: ['at a', 'at b', 'at c', 'at d', 'at e'] });
+    expect(await failureOf(new LabError('full', 'make room'))).toEqual({
+      name: 'LabError',
+      message: 'full',
+      hint: 'make room',
+    });
+  });
+
+  test('copes with whatever is thrown', async () => {
+    expect(await failureOf('a text')).toEqual({ name: 'Error', message: 'a text' });
+    expect(await failureOf(Object.assign(new Error('bare'), { stack: undefined }))).toMatchObject({ message: 'bare' });
+  });
+
+  test.each([
+    [new Refused('in use', 'lab down'), true],
+    [new NotYet('boot', 'molly is off', 'lab up'), true],
+    [new Refused('in use'), undefined],
+  ])('tells whether the user must follow a hint before another try: %s', async (error, lasts) => {
+    expect((await failureOf(error))?.lasts).toBe(lasts);
+  });
+});

@@ -1,0 +1,188 @@
+import { describe, expect, test } from 'vitest';
+import { untilBack, untilMet, type Waiting } from '../../src/engine/waits.ts';
+import { type Change, command, wait } from '../../src/model/change.ts';
+import { LabError, NotYet, Unreachable } from '../../src/model/errors.ts';
+import type { Settle, Step } from '../../src/model/step.ts';
+import { rig, step, throwing } from './rig.ts';
+import { virtualClock } from './virtual-clock.ts';
+
+const booting = wait('molly has not booted');
+const start = command(['start', 'molly']);
+
+/** A run in which these steps start the hosts, by the name of the host. */
+function runWith(providers: Record<string, Step> = {}, slowness = 1): Waiting {
+  const { hosts, proofs } = rig([]).options;
+  const viewpoint = { hosts, proofs, gate: async () => {} };
+  return { slowness: async () => slowness, viewpoint, providers: new Map(Object.entries(providers)) };
+}
+
+/**
+ * Waits for a step on a virtual clock.
+ * @param check gets the milliseconds since the wait began
+ */
+async function waited(
+  check: (ms: number) => readonly Change[],
+  settle?: Partial<Settle>,
+  run = runWith(),
+  checkMs = 0,
+) {
+  const clock = virtualClock();
+  const began = clock.now;
+  const said: string[] = [];
+  const repeatedAt: number[] = [];
+  const slowCheck = async () => {
+    clock.now += checkMs;
+    return check(clock.now - began);
+  };
+  const awaited = step('awaited', [], slowCheck, { settle: settle && { timeoutMs: 10_000, hint: '', ...settle } });
+  const again = async () => void repeatedAt.push(clock.now - began);
+  const error = await untilMet(run, awaited, (text) => said.push(text), again).catch((thrown: unknown) => thrown);
+  return { error, said, repeatedAt, pauses: clock.pauses, seconds: Math.floor((clock.now - began) / 1000) };
+}
+
+describe('a wait', () => {
+  test.each([
+    [1, 10],
+    [3, 30],
+  ])('on a machine %i times slower ends after %i s', async (slowness, timeout) => {
+    const { seconds, said } = await waited(() => [booting], {}, runWith({}, slowness));
+
+    expect(seconds).toBeGreaterThanOrEqual(timeout);
+    expect(seconds).toBeLessThanOrEqual(timeout * 1.1);
+    expect(said[0]).toBe(`waiting, 0 s of ${timeout} s: molly has not booted`);
+  });
+
+  test.each([
+    [[booting, wait('rei is off'), start], 'molly has not booted; rei is off after 2 s'],
+    [[start, command(['mount'])], 'still missing 2 s after the changes were made: start molly; mount'],
+  ])('that ends in vain says what is missing', async (changes, message) => {
+    expect((await waited(() => changes, { timeoutMs: 2000 })).error).toMatchObject({ name: 'DidNotSettle', message });
+  });
+
+  test('for a host that no step starts names that host', async () => {
+    const { error, said } = await waited(
+      () => {
+        throw new NotYet('molly');
+      },
+      { timeoutMs: 2000 },
+    );
+
+    expect(said[0]).toBe('waiting, 0 s of 2 s');
+    expect(error).toMatchObject({ message: 'still missing 2 s after the changes were made: molly' });
+  });
+
+  test('does not happen in a step without settle', async () => {
+    expect(await waited(() => [start])).toMatchObject({ error: { name: 'DidNotSettle' }, pauses: [], repeatedAt: [] });
+  });
+
+  test('repeats no change while something is only awaited, and lasts anew after a repeat', async () => {
+    const check = (ms: number) => (ms < 8000 ? [booting] : [booting, start]);
+
+    const { repeatedAt, seconds } = await waited(check, { repeats: 1 });
+
+    expect(repeatedAt.map((ms) => Math.floor(ms / 1000))).toEqual([8]);
+    expect(seconds).toBeGreaterThanOrEqual(18);
+  });
+
+  test('for a machine that must keep running goes on while the machine boots', async () => {
+    expect((await waited((ms) => (ms < 5000 ? [booting] : []), { lasts: true })).error).toBeUndefined();
+  });
+
+  test('shows the state of its step only after 2 s, because that read takes time', async () => {
+    const { said } = await waited(() => [booting], { state: async () => 'GRUB' });
+
+    expect(said.filter((text) => / [01] s of .*GRUB/.test(text))).toEqual([]);
+    expect(said.filter((text) => / [3-9] s of .*booted/.test(text))).toEqual([]);
+    expect(said.at(-1)).toMatch(/^waiting, (9|10) s of 10 s: GRUB$/);
+  });
+
+  test('goes on if the state cannot be read', async () => {
+    const state = () => Promise.reject(new LabError('no console'));
+
+    const { error, said } = await waited((ms) => (ms < 5000 ? [booting] : []), { state });
+
+    expect(error).toBeUndefined();
+    expect(said.at(-1)).toMatch(/^waiting, \d s of 10 s$/);
+  });
+});
+
+describe('the pause between two checks', () => {
+  test.each([
+    [1, 1000],
+    [3, 3000],
+  ])('on a machine %i times slower grows from 50 ms to %i ms', async (slowness, longest) => {
+    const { pauses } = await waited(() => [booting], { timeoutMs: 60_000 }, runWith({}, slowness));
+
+    expect(pauses.slice(0, 5)).toEqual([50, 50, 50, 50, 50]);
+    expect(pauses).toEqual(pauses.toSorted((a, b) => a - b));
+    expect(pauses.at(-1)).toBe(longest);
+  });
+
+  test('is as long as a slow check, so that checks take at most half of the time', async () => {
+    expect((await waited(() => [booting], {}, runWith(), 400)).pauses[0]).toBe(400);
+  });
+});
+
+describe('a wait for a host that does not answer', () => {
+  const lasting = { settle: { timeoutMs: 0, hint: '', lasts: true } };
+  const lost = () => {
+    throw new Unreachable('dom0', 'broken pipe');
+  };
+  const off = step('start box', [], async () => [start], lasting);
+
+  test('ends at once if the machine below that host is off', async () => {
+    const providers = { dom0: throwing('start dom0', [], new Unreachable('box', 'refused')), box: off };
+
+    const { error, pauses } = await waited(lost, {}, runWith(providers));
+
+    expect(error).toMatchObject({ message: expect.stringMatching(/^box is gone/), hint: 'lab up starts it again' });
+    expect(pauses).toEqual([]);
+  });
+
+  test.each([
+    ['is another one', { box: off }],
+    ['does not answer either', { dom0: throwing('start dom0', [], new Unreachable('dom0', 'refused'), lasting) }],
+    ['waits for itself', { dom0: throwing('start dom0', [], new NotYet('start dom0'), lasting) }],
+    ['cannot be checked', { dom0: throwing('start dom0', [], new LabError('no'), lasting) }],
+  ])('lasts until the timeout if the machine that lab knows %s', async (_, providers) => {
+    const { error, seconds } = await waited(lost, {}, runWith(providers));
+
+    expect(error).toBeInstanceOf(Unreachable);
+    expect(seconds).toBe(10);
+  });
+});
+
+describe('a guest that was lost', () => {
+  const asker = step('asker', [], async () => []);
+  const settle = { timeoutMs: 600_000, hint: '' };
+
+  /** @param offMs how long the guest is off. Then it boots for two minutes */
+  async function cameBack(offMs: number, slowness = 1) {
+    const clock = virtualClock();
+    const on = clock.now + offMs;
+    const check = async () => (clock.now < on ? [start] : clock.now < on + 120_000 ? [booting] : []);
+    const said: string[] = [];
+    const run = runWith({ molly: step('boot', [], check, { settle }) }, slowness);
+    return { isBack: await untilBack(run, 'molly', asker, (text) => said.push(text)), said };
+  }
+
+  test.each([
+    [25_000, 1, true],
+    [35_000, 1, false],
+    [35_000, 2, true],
+  ])('and is off for %i ms on a machine %i times slower is awaited: %s', async (offMs, slowness, isBack) => {
+    const result = await cameBack(offMs, slowness);
+
+    expect(result.isBack).toBe(isBack);
+    expect(result.said[0]).toBe('molly was lost; waiting for it');
+  });
+
+  test('is not awaited by the step that starts it, or if no step can wait for its boot', async () => {
+    const boot = step('boot', [], async () => [], { settle });
+    const quiet = () => {};
+
+    expect(await untilBack(runWith({ molly: boot }), 'molly', boot, quiet)).toBe(false);
+    expect(await untilBack(runWith({ molly: step('boot', [], async () => []) }), 'molly', asker, quiet)).toBe(false);
+    expect(await untilBack(runWith(), 'molly', asker, quiet)).toBe(false);
+  });
+});

@@ -1,0 +1,212 @@
+import { describe, expect, test, vi } from 'vitest';
+import { up } from '../../src/engine/up.ts';
+import { type Change, file, note, wait } from '../../src/model/change.ts';
+import { CommandFailed, LabError, NotYet, Unreachable } from '../../src/model/errors.ts';
+import type { Evidence, Step } from '../../src/model/step.ts';
+import { acting, passed, progressIn, rig, step, throwing, trial, verdictsOf } from './rig.ts';
+
+test('a step that an earlier step has made needless changes nothing, and keeps its notes', async () => {
+  let changes: Change[] = [file('needless', 0o644, '')];
+  const first = acting('first', [], () => (changes = [note('all is there')]));
+  const { options, steps } = rig([first, step('second', [first], async () => changes)]);
+
+  await up(options);
+
+  expect(steps[1]).toMatchObject({ verdict: 'met', changes: [note('all is there')] });
+});
+
+test('a step whose host no earlier step has started fails, and says what is missing', async () => {
+  const { options, steps } = rig([throwing('inside', [], new NotYet('boot', 'molly is off', 'lab up'))]);
+
+  await up(options);
+
+  expect(steps[0]?.failure).toMatchObject({ message: 'an earlier step is missing: molly is off', hint: 'lab up' });
+});
+
+test('a step cannot read a guest that a later step starts, unless the guest runs already', async () => {
+  const verdictWith = async (boot: (after: Step[]) => Step) => {
+    const first = acting('first', []);
+    const early = step('early', [first], ({ on }) =>
+      on('molly')
+        .stat('up')
+        .then(() => []),
+    );
+    const { options, steps } = rig([first, early, boot([early])]);
+    await up(options);
+    return verdictsOf(steps).early;
+  };
+
+  expect(await verdictWith((after) => acting('boot', after, undefined, { provides: 'molly' }))).toBe('failed');
+  expect(await verdictWith((after) => step('boot', after, async () => [], { provides: 'molly' }))).toBe('met');
+});
+
+test('after a step has started guests, lab connects to them anew and can read them', async () => {
+  const boot = acting('boot', [], undefined, { provides: ['molly', 'rei'] });
+  const inside = step('inside', [boot], ({ on }) =>
+    on('molly')
+      .stat('up')
+      .then(() => []),
+  );
+  const { options, steps } = rig([boot, inside, acting('other', [])]);
+  const forget = vi.spyOn(options.hosts, 'forget');
+
+  await up(options);
+
+  expect(forget.mock.calls).toEqual([['molly'], ['rei']]);
+  expect(verdictsOf(steps).inside).toBe('met');
+});
+
+test('a file goes to the host of its step, unless it names another host', async () => {
+  const changes = [file('own', 0o644, ''), { ...file('other', 0o644, ''), on: 'rei' }];
+  const { options } = rig([step('write', [], async () => changes, { once: true })]);
+  const host = vi.spyOn(options.hosts, 'host');
+
+  await up(options);
+
+  expect(host.mock.calls).toEqual([['dom0'], ['rei']]);
+});
+
+test.each([
+  [true, 'change'],
+  [undefined, 'failed'],
+] as const)('a change that no check can see succeeds only in a step with once: %s', async (once, verdict) => {
+  const { options, steps, writes } = rig([step('restore', [], async () => [file('disk', 0o644, '')], { once })]);
+
+  await up(options);
+
+  expect(steps[0]?.verdict).toBe(verdict);
+  expect(writes).toEqual(['disk']);
+});
+
+test('LAB_INTERRUPT counts the changes of all steps, but no waits', async () => {
+  const first = step('first', [], async () => [file('a', 0o644, ''), wait('a boot')], { once: true });
+  const second = step('second', [first], async () => [file('b', 0o644, ''), file('c', 0o644, '')]);
+  const { options, writes } = rig([first, second]);
+
+  await up({ ...options, interruption: { how: 'fail', at: 3 } });
+
+  expect(writes).toEqual(['a', 'b']);
+});
+
+describe('a command that fails', () => {
+  const settle = { timeoutMs: 0, hint: 'look at the log', diagnose: async () => ['out of memory'] };
+  const failure = (code = 1) => new CommandFailed({ host: 'molly', argv: ['start'], code, stderr: 'crashed' });
+  const other: Change = { is: 'act', says: 'enable', act: async () => {} };
+
+  /**
+   * Runs a step with a change that always throws, in a guest that is up.
+   * @param check gets this change, and how often it has run
+   */
+  async function tried(
+    check: (start: Change, tries: number) => readonly Change[],
+    more: Partial<Step> = { settle },
+    error: Error = failure(),
+    stop?: AbortController,
+  ) {
+    let tries = 0;
+    const act = async () => {
+      tries++;
+      stop?.abort();
+      throw error;
+    };
+    const boot = step('boot', [], async () => [], { provides: 'molly', settle });
+    const service = step('service', [boot], async () => check({ is: 'act', says: 'start', act }, tries), more);
+    const { options, steps, events } = rig([boot, service]);
+    const running = up({ ...options, signal: stop?.signal });
+    await (stop ? expect(running).rejects.toThrow('interrupted') : running);
+    return { tries, ...steps[1], said: progressIn(events) };
+  }
+
+  test('is tried three times, and then reported with the diagnosis of its step', async () => {
+    expect(await tried((start) => [start])).toMatchObject({ tries: 3, failure: { detail: ['out of memory'] } });
+  });
+
+  test('is not repeated if it has done its work', async () => {
+    const result = await tried((start, tries) => (tries === 0 ? [start] : []));
+
+    expect(result).toMatchObject({ tries: 1, verdict: 'change' });
+    expect(result.said).toContain('on molly: `start` ended with exit code 1; checking what it did');
+  });
+
+  test('is repeated only if its own change is still missing', async () => {
+    expect(await tried((start, tries) => (tries === 0 ? [start] : [other]))).toMatchObject({ tries: 1 });
+    expect(await tried((start, tries) => (tries === 0 ? [start] : [other, start]))).toMatchObject({ tries: 3 });
+  });
+
+  test('is not repeated in a step with further changes, or without settle', async () => {
+    const failed = { tries: 1, failure: { name: 'CommandFailed' } };
+
+    expect(await tried((start) => [start, other])).toMatchObject(failed);
+    expect(await tried((start) => [start], {})).toMatchObject(failed);
+  });
+
+  test('is not repeated after Ctrl-C, also if its guest was lost', async () => {
+    const result = await tried((start) => [start], { settle }, failure(255), new AbortController());
+
+    expect(result).toMatchObject({ tries: 1, said: ['start'] });
+  });
+
+  test('is not confused with another error, which lab reports at once', async () => {
+    const result = await tried(
+      (start) => [start],
+      { settle },
+      Object.assign(new LabError('full'), { host: 'molly', code: 255 }),
+    );
+
+    expect(result).toMatchObject({ tries: 1, failure: { message: 'full', hint: undefined } });
+  });
+
+  test.each([
+    [new LabError('cannot parse'), 'CommandFailed'],
+    [new Unreachable('dom0', 'broken pipe'), 'Unreachable'],
+  ])('stays the reported failure if the next check fails too, unless the host is lost: %s', async (error, name) => {
+    const result = await tried((start, tries) => {
+      if (tries > 0) throw error;
+      return [start];
+    });
+
+    expect(result).toMatchObject({ tries: 1, failure: { name } });
+  });
+});
+
+describe('a trial', () => {
+  const lines = Array.from({ length: 30 }, (_, n) => `line ${n}`);
+  const failed: Evidence = { passed: false, says: 'molly got no answer', hint: 'lab doctor', transcript: lines };
+
+  test('that passes can use hosts, reports its evidence, and does not run a second time', async () => {
+    const fence = trial({
+      run: (host) =>
+        host('dom0')
+          .writeFile('fenced', Buffer.from(''), 0o644)
+          .then(() => passed),
+    });
+    const { options, steps, writes } = rig([fence]);
+    const explain = vi.fn();
+
+    await up({ ...options, explain });
+    await up({ ...options, explain });
+
+    expect(steps).toMatchObject([{ verdict: 'change', evidence: passed }, { verdict: 'met' }]);
+    expect(writes).toEqual(['fenced']);
+    expect(explain).not.toHaveBeenCalled();
+  });
+
+  test('that fails is a failure with the end of its transcript, in each run', async () => {
+    const { options, steps } = rig([trial({ run: async () => failed })]);
+
+    await up(options);
+    await up(options);
+
+    const failure = { message: 'molly got no answer', hint: 'lab doctor', detail: lines.slice(10) };
+    expect(steps).toMatchObject([{ failure }, { failure }]);
+  });
+
+  test('that fails names the cause that lab finds', async () => {
+    const { options, steps, events } = rig([trial({ run: async () => failed })]);
+
+    await up({ ...options, explain: async (_, evidence) => ({ ...evidence, layer: 'multicast' }) });
+
+    expect(progressIn(events)).toEqual(['searching for the cause']);
+    expect(steps[0]?.failure?.message).toBe('layer "multicast": molly got no answer');
+  });
+});

@@ -1,0 +1,43 @@
+import { expect, test } from 'vitest';
+import { readLab } from '../../src/drivers/read-lab.ts';
+import { cut } from '../../src/faults/cut.ts';
+import type { Asked } from '../../src/faults/fault.ts';
+import { cardsOf } from '../../src/lab/networks.ts';
+
+const lab = readLab('guests: {a: {}, b: {}, c: {}, d: {}}\nnetworks: {main: {}, ring: {}}', 'lab.yaml');
+
+/** The directions in which the rules of nft(8) drop packets in a network: `a>b`. */
+function droppedIn(network: string, words: readonly string[], options: Asked['options'] = {}): string {
+  const [, table = ''] = cut.harm({ lab, id: 'cut-a', words, options }).begin;
+  const rules = [...table.matchAll(/ether saddr \{(.*?)\} ether daddr \{(.*?)\} counter drop;/g)];
+  const guestsIn = (macs: string) =>
+    lab.guests.filter((guest) =>
+      cardsOf(lab, guest).some((card) => card.network.name === network && macs.includes(card.mac)),
+    );
+  const directions = rules.flatMap(([, senders = '', receivers = '']) =>
+    guestsIn(senders).flatMap((from) => guestsIn(receivers).map((to) => `${from.name}>${to.name}`)),
+  );
+  return directions.sort().join(' ');
+}
+
+test.each([
+  [['a', 'b'], 'a>b b>a'],
+  [['a,b', 'c'], 'a>c b>c c>a c>b'],
+  [['a'], 'a>b a>c a>d b>a c>a d>a'],
+])('cut %j drops the packets in both directions, in every network', (words, dropped) => {
+  expect(droppedIn('main', words)).toBe(dropped);
+  expect(droppedIn('ring', words)).toBe(dropped);
+});
+
+test('with --one-way, the second group can still send to the first', () => {
+  expect(droppedIn('main', ['a,b', 'c'], { oneWay: true })).toBe('a>c b>c');
+});
+
+test('with --network, the other network still works', () => {
+  expect(droppedIn('ring', ['a', 'b'], { network: 'ring' })).toBe('a>b b>a');
+  expect(droppedIn('main', ['a', 'b'], { network: 'ring' })).toBe('');
+});
+
+test('a cut between all guests and nobody is refused', () => {
+  expect(() => droppedIn('main', ['a,b,c,d'])).toThrow('no second group');
+});

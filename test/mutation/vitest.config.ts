@@ -1,0 +1,14 @@
+import { defineConfig } from 'vitest/config';
+import { pageImports } from '../../tools/page-imports.ts';
+import { scriptImports } from '../../tools/script-imports.ts';
+
+/** The tests that must kill the mutants. They run again for each mutant, so they start no process. */
+export default defineConfig({
+  plugins: [scriptImports, pageImports],
+  test: {
+    include: ['test/engine/*.test.ts', 'test/drivers/clusters/quorum.test.ts', 'test/experiment/checkers*.test.ts'],
+    globalSetup: 'test/scratch.ts',
+    setupFiles: 'test/mutation/setup.ts',
+    isolate: false,
+  },
+});
