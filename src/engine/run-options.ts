@@ -9,7 +9,7 @@ import type { Proofs } from './readers.ts';
 
 export interface RunOptions {
   readonly lab: string;
-  /** The places of the hosts, for messages (`showHosts` in cli/where.ts). */
+  /** The places of the hosts, for messages (`showHosts` in api/where.ts). */
   readonly where: string;
   readonly chapters: readonly Chapter[];
   readonly hosts: Hosts;

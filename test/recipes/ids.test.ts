@@ -31,9 +31,7 @@ test.each([
 });
 
 test('no file outside recipes/ knows a chapter by its number', () => {
-  const files = readdirSync('src', { encoding: 'utf8', recursive: true })
-    .filter((name) => name.endsWith('.ts'))
-    .filter((name) => !name.startsWith('cli/'));
+  const files = readdirSync('src', { encoding: 'utf8', recursive: true }).filter((name) => name.endsWith('.ts'));
 
   const found = files.flatMap((name) =>
     numbersIn(readFileSync(`src/${name}`, 'utf8')).map((text) => `${name}: ${text}`),

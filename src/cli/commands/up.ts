@@ -1,4 +1,5 @@
 import { Option } from 'commander';
+import { chapterIds } from '../../../recipes/ids.ts';
 import { resumeCommand } from '../../api/resume.ts';
 import { bringUp, type UpChoices } from '../../api/up.ts';
 import { readWhere } from '../../api/where.ts';
@@ -13,7 +14,7 @@ export const command = labCommand(`
 Examples:
   lab up --cookbook --dry-run  # every command and file of the cookbook's own lab
   lab up --dry-run --host simulated:/tmp/world
-  lab up --only 7 --only 8
+  lab up --only ${chapterIds.fencingHost} --only ${chapterIds.fencingTest}
   lab up --host ssh://root@ayanami --file mylab.yaml
   lab up --adopt molly --adopt /guests/molly.img
   lab up --adopt all --yes     # what somebody made by hand, as in the cookbook`)
@@ -30,7 +31,7 @@ Examples:
   .option('--brief', 'print no next commands; in a pipe or a log, print only the steps that change something')
   .addOption(json())
   .option('--hosts <N>', 'make several hosts on one machine, and spread the guests over them', hostCount)
-  .option('--only <CHAPTER>', 'run one chapter of the cookbook, e.g. 4 (repeatable)', repeated)
+  .option('--only <CHAPTER>', `run one chapter of the cookbook, e.g. ${chapterIds.guests} (repeatable)`, repeated)
   .addOption(
     new Option(
       '--without <guest>',
