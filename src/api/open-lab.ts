@@ -72,7 +72,10 @@ export function sessionOf(options: LabOptions): Session {
     const shown = asLabEvent(event);
     if (shown) onEvent?.(shown);
   };
-  const session = { ...others, onEvent: onEvent && passOn };
+  // The commands read the same variables. `lab test` sets them for its tests.
+  const { LAB_FILE, LAB_HOST, LAB_HYPERVISOR } = others.env ?? process.env;
+  const { file = LAB_FILE, host = LAB_HOST, hypervisor = LAB_HYPERVISOR } = others;
+  const session = { ...others, file, host, hypervisor, onEvent: onEvent && passOn };
   writtenLab(session);
   return session;
 }

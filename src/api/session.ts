@@ -4,7 +4,7 @@ import { Interrupted } from '../model/errors.ts';
 import type { Event } from '../model/event.ts';
 import type { Examination } from './examination.ts';
 
-/** The options that choose a lab. */
+/** The options that choose a lab. LAB_FILE, LAB_HOST and LAB_HYPERVISOR are the defaults of the first three. */
 export interface WhichLab {
   /** The path of lab.yaml. Default: lab.yaml in the current directory. Without one, the lab has two guests, molly and frederick. */
   readonly file?: string;
@@ -19,7 +19,7 @@ export interface WhichLab {
   readonly hosts?: number;
   /** Domains and files that lab takes over, although it did not make them. `all` takes whatever is there. */
   readonly adopt?: readonly string[];
-  /** Default: `process.env`. XDG_STATE_HOME names the directory of the lab's files, and XDG_CACHE_HOME that of the images. */
+  /** Default: `process.env`. XDG_STATE_HOME names the directory of the lab's files. */
   readonly env?: NodeJS.ProcessEnv;
 }
 

@@ -5,7 +5,7 @@ import { endingSignals, onSignals, terminalIsGone } from './exit.ts';
 /**
  * Turns signals into the two AbortSignals of a session. After the first Ctrl-C, running steps finish and no new one starts. The second
  * one interrupts the running steps, and trials undo their changes. The third one ends lab at once. SIGTERM and SIGHUP count as Ctrl-C.
- * While nobody listens, the first signal ends lab.
+ * Outside of a run, the second one ends lab. While nobody listens, the first one does.
  */
 export class Interruptions {
   readonly #stopping = new AbortController();
@@ -13,11 +13,13 @@ export class Interruptions {
   readonly signal = this.#stopping.signal;
   readonly broken = this.#breaking.signal;
   readonly #note: (says: string) => void;
+  readonly #isInRun: () => boolean;
   #listeners = 0;
   #stopListening = () => {};
 
-  constructor(note: (says: string) => void) {
+  constructor(note: (says: string) => void, isInRun: () => boolean) {
     this.#note = note;
+    this.#isInRun = isInRun;
     // Each test and each client listens.
     setMaxListeners(0, this.signal, this.broken);
   }
@@ -32,8 +34,10 @@ export class Interruptions {
 
   #handle(name: NodeJS.Signals): void {
     if (name === 'SIGHUP') terminalIsGone();
-    if (this.broken.aborted) process.exit(130);
-    if (this.signal.aborted) this.#note('interrupting the running steps; press Ctrl-C again to end lab at once');
+    const isInRun = this.#isInRun();
+    if ((isInRun ? this.broken : this.signal).aborted) process.exit(130);
+    if (!isInRun) this.#note('ending; press Ctrl-C again to end lab at once');
+    else if (this.signal.aborted) this.#note('interrupting the running steps; press Ctrl-C again to end lab at once');
     else this.#note('waiting for running steps to end; press Ctrl-C again to interrupt them');
     (this.signal.aborted ? this.#breaking : this.#stopping).abort(new Interrupted('interrupted'));
   }

@@ -27,7 +27,7 @@ export function sessionFor(flags: LabFlags, { steps = process.stdout, onEvent }:
   /** The run that lab shows now. */
   let run: { readonly reporter: ReturnType<typeof reporterFor>; readonly stopListening: () => void } | undefined;
   const note = (says: string) => (run ? run.reporter.note(says) : void process.stderr.write(`lab: ${says}\n`));
-  const interruptions = new Interruptions((says) => run?.reporter.note(says));
+  const interruptions = new Interruptions(note, () => run !== undefined);
 
   function begin({ resume, dryRun, isBrief }: Extract<SessionEvent, { event: 'run-began' }>): void {
     // Do not overwrite lines in a dry run, because people scroll and search its output. With --debug, log lines would break the display.

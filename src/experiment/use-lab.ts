@@ -32,9 +32,7 @@ let endLast: (() => Promise<void>) | undefined;
  * });
  */
 export async function useLab({ name = 'useLab', ...options }: UseLabOptions = {}): Promise<RecordedLab> {
-  // A test of `lab test` finds its lab in these variables.
-  const { LAB_FILE: file, LAB_HOST: host, LAB_HYPERVISOR: hypervisor } = process.env;
-  const session = sessionOf({ file, host, hypervisor, ...options });
+  const session = sessionOf(options);
   await endLast?.();
   const begun = later<Stage>();
   const over = later<undefined>();

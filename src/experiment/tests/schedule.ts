@@ -53,16 +53,20 @@ export async function oneByOne<T>(
 ): Promise<void> {
   type Prepared = { readonly fresh: Fresh } & ({ readonly cluster: Subject } | { readonly error: unknown });
   const preparing = new Map<Fresh, Promise<Prepared>>();
-  const prepare = (fresh: Fresh, after?: Promise<unknown>) => {
-    const prepared = Promise.resolve(after)
-      .then(async () => (waiting.length > 0 ? { fresh, cluster: await fresh() } : { fresh, error: undefined }))
-      .catch((error: unknown) => ({ fresh, error }));
+  const prepare = (fresh: Fresh, ready = fresh()) => {
+    const prepared = ready.then(
+      (cluster) => ({ fresh, cluster }),
+      (error: unknown) => ({ fresh, error }),
+    );
     preparing.set(fresh, prepared);
-    return prepared;
   };
-  // Start one cluster after the other, because the first one builds the images that all use.
-  let last = prepare(first);
-  for (const spare of spares) last = prepare(spare, last);
+  // Start one cluster after the other, because the first one builds the images that all use. If one fails, no further one starts.
+  let starting = first();
+  prepare(first, starting);
+  for (const spare of spares) {
+    starting = starting.then(spare);
+    prepare(spare, starting);
+  }
   try {
     while (waiting.length > 0) {
       const usable = [...preparing].filter(([fresh]) => waiting.length > 1 || fresh === first);
@@ -75,7 +79,7 @@ export async function oneByOne<T>(
         continue;
       }
       await run(waiting.shift() as T, prepared.cluster, fresh === first);
-      if (waiting.length > (fresh === first ? 0 : preparing.size)) void prepare(fresh);
+      if (waiting.length > (fresh === first ? 0 : preparing.size)) prepare(fresh);
     }
   } finally {
     waiting.length = 0;
