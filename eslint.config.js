@@ -23,11 +23,21 @@ const xenHost = {
 };
 
 export default ts.config(
-  { ignores: ['dist', 'coverage', 'node_modules'] },
+  { ignores: ['dist', 'coverage', '.tmp', 'node_modules'] },
   js.configs.recommended,
-  ts.configs.recommended,
+  ts.configs.strictTypeChecked,
   {
+    languageOptions: { parserOptions: { projectService: true, tsconfigRootDir: import.meta.dirname } },
     rules: {
+      // A number has one text, so it cannot surprise in a message. Undefined, objects and lists stay forbidden.
+      '@typescript-eslint/restrict-template-expressions': [
+        'error',
+        { allowNumber: true, allowAny: false, allowBoolean: false, allowNullish: false, allowRegExp: false },
+      ],
+      // `() => stop()` needs no braces. The compiler refuses any use of the result.
+      '@typescript-eslint/no-confusing-void-expression': ['error', { ignoreArrowShorthand: true }],
+      // A check is `async` also if it reads nothing, so that its errors become rejections like those of all others.
+      '@typescript-eslint/require-await': 'off',
       eqeqeq: 'error',
       'prefer-const': 'error',
       'no-console': 'error',
@@ -46,7 +56,7 @@ export default ts.config(
   {
     files: ['src/**', 'recipes/**'],
     plugins: { lab: { rules: { 'no-program-in-string': noProgramInString } } },
-    rules: { 'lab/no-program-in-string': 'error' },
+    rules: { 'lab/no-program-in-string': 'error', 'max-lines-per-function': ['error', 60] },
   },
   {
     files: ['src/**', 'recipes/**'],
@@ -80,6 +90,25 @@ export default ts.config(
       ],
     },
   },
+  {
+    files: ['test/**'],
+    rules: {
+      // Undefined, booleans and patterns are allowed, because no user reads these texts. A wrong one fails its test.
+      '@typescript-eslint/restrict-template-expressions': ['error', { allowAny: false }],
+    },
+  },
+  // Matchers such as `expect.stringMatching` have the type `any`, and stand in the objects that a test expects.
+  { files: ['test/**/*.test.ts'], rules: { '@typescript-eslint/no-unsafe-assignment': 'off' } },
+  // The state of the simulator is saved as JSON, so it has records where other code has maps.
+  { files: ['test/simulator/host/**'], rules: { '@typescript-eslint/no-dynamic-delete': 'off' } },
+  {
+    // Temporary: these files do not pass the strict rules yet.
+    files: ['{src,test}/{cli,api,experiment}/**', 'src/index.ts'],
+    extends: [ts.configs.disableTypeChecked],
+    rules: { 'max-lines-per-function': 'off', '@typescript-eslint/no-non-null-assertion': 'off' },
+  },
+  // JavaScript has no types to check.
+  { files: ['**/*.{js,cjs,mjs}'], extends: [ts.configs.disableTypeChecked] },
   {
     files: ['**/*.cjs', 'bench/**', 'docs/*.mjs'],
     languageOptions: { globals: { module: 'writable', console: 'readonly', performance: 'readonly' } },

@@ -60,7 +60,7 @@ function recording(host: Reader): Reader {
   };
 }
 
-const [file, directory] = process.argv.slice(2);
+const [file, directory = ''] = process.argv.slice(2);
 const context = await openContext({ ...(file === undefined ? {} : { file }), host: `simulated:${directory}` });
 const hosts = { ...context.hosts, warm: () => {}, host: (name: HostName) => recording(context.hosts.host(name)) };
 const summary = await dryRun({

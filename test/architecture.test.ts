@@ -1,12 +1,14 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ICruiseResult } from 'dependency-cruiser';
+import type { IConfiguration, ICruiseOptions, ICruiseResult } from 'dependency-cruiser';
 import { afterEach, expect, test } from 'vitest';
 // @ts-expect-error: a configuration, without types
-import config from '../.dependency-cruiser.cjs';
+import untypedConfig from '../.dependency-cruiser.cjs';
 import { recipes } from '../recipes/index.ts';
 import { clusters, fenceDevices, hypervisors, systems } from '../src/drivers/index.ts';
 import { readLab } from '../src/drivers/read-lab.ts';
+
+const config = untypedConfig as IConfiguration & { options: ICruiseOptions };
 
 /** The rules that `npm run check:imports` enforces, over planted files. */
 async function broken(paths: readonly string[]): Promise<readonly string[]> {
@@ -32,7 +34,12 @@ test('each chapter of the cookbook has a file in recipes/', () => {
 const chapterFiles = readdirSync('recipes').filter((name) => /^\d/.test(name));
 
 test('beside the chapters, recipes/ has only its table of contents, its ids and the folders more and runs', () => {
-  expect(readdirSync('recipes').filter((name) => !chapterFiles.includes(name))).toEqual(['ids.ts', 'index.ts', 'more', 'runs']);
+  expect(readdirSync('recipes').filter((name) => !chapterFiles.includes(name))).toEqual([
+    'ids.ts',
+    'index.ts',
+    'more',
+    'runs',
+  ]);
 });
 
 test.each(['examples/lab.yaml', 'examples/document.yaml'])(
@@ -60,7 +67,9 @@ test.each([
 
 async function lintErrors(text: string, filePath: string): Promise<readonly string[]> {
   const { ESLint } = await import('eslint');
-  const [result] = await new ESLint().lintText(text, { filePath });
+  const { configs } = await import('typescript-eslint');
+  // The planted file does not exist, so it has no types.
+  const [result] = await new ESLint({ overrideConfig: configs.disableTypeChecked }).lintText(text, { filePath });
   return (result?.messages ?? []).map(({ message }) => message);
 }
 

@@ -21,7 +21,7 @@ export async function copyModel(name: string, make: (directory: string) => Promi
     mkdirSync(directory);
     const error = await make(directory).then(
       () => '',
-      (reason: Error) => String(reason.stack),
+      (reason: unknown) => String(reason instanceof Error ? reason.stack : reason),
     );
     writeFileSync(`${result}.new`, error);
     renameSync(`${result}.new`, result);

@@ -4,7 +4,8 @@ import { readLab } from '../src/drivers/read-lab.ts';
 import { randomFault } from '../src/faults/random.ts';
 
 const guests = ['n1', 'n2', 'n3', 'n4', 'n5', 'n6'];
-const labWith = (line: string) => readLab(`${line}\nguests: {${guests.map((name) => `${name}: {}`)}}`, 'lab.yaml');
+const labWith = (line: string) =>
+  readLab(`${line}\nguests: {${guests.map((name) => `${name}: {}`).join()}}`, 'lab.yaml');
 const bare: ClusterView = {
   quorate: true,
   online: guests,
@@ -16,7 +17,7 @@ const bare: ClusterView = {
 };
 const withDatabase: ClusterView = {
   ...bare,
-  runs: new Map([...bare.runs!, ['db', ['n3', 'n4']]]),
+  runs: new Map([...(bare.runs ?? []), ['db', ['n3', 'n4']]]),
   promoted: new Map([['db', ['n4']]]),
 };
 

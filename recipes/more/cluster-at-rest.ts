@@ -27,7 +27,7 @@ export function clusterAtRest(lab: LabOnHost): How | undefined {
     const options = loginOptions(lab, { ServerAliveInterval: '5' });
     // `settled` is a script that ends when the cluster has nothing left to fence.
     const ssh = ['ssh', '-F', '/dev/null', ...options, `root@${witness.guest.address}`, settled];
-    const why = `wait until ${witness.guest.name} has fenced ${witness.view?.unclean?.join(', ')}`;
+    const why = `wait until ${witness.guest.name} has fenced ${(witness.view?.unclean ?? []).join(', ')}`;
     return [command(['sh', '-c', 'timeout 120 "$@"; true', 'sh', ...ssh], { why, timeoutMs: 180_000 })];
   };
   const title = 'Wait until the cluster has fenced lost guests';

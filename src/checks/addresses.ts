@@ -86,7 +86,7 @@ export async function takenAddress(readers: Readers, lab: Lab, isRunning: IsRunn
       (other.mac !== undefined && (await host.read(['ping', '-c', '1', '-W', '1', address])).code === 0);
     if (!isTaken) continue;
     return {
-      says: `${name} is off, but its address ${address} is in use by ${other.mac}`,
+      says: `${name} is off, but its address ${address} is in use by ${other.mac ?? 'another machine'}`,
       hint: `choose a free address of ${lab.network.subnet} in lab.yaml: guests: {${name}: {address: ADDRESS}}`,
     };
   }

@@ -18,7 +18,7 @@ export const bridgeThere = (lab: LabOnHost): Check =>
     ]);
     if (cause) return broken(cause.says, cause);
     const attached = ports === undefined ? '' : `, ${ports.length} ports`;
-    return holds(`${bridge} has ${address}${attached}`, 'guests and host share a network');
+    return holds(`${bridge} has ${address ?? 'no address'}${attached}`, 'guests and host share a network');
   });
 
 /** What is wrong with the bridge of a network. lab repairs only a bridge that it makes itself. */

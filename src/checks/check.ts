@@ -45,7 +45,7 @@ export type Result = Omit<Finding, 'layer'>;
 /** A check of one layer that fencing needs. It only reads. */
 export interface Check {
   readonly layer: string;
-  run(readers: Readers): Promise<Finding>;
+  readonly run: (readers: Readers) => Promise<Finding>;
 }
 
 /** The result of a read, or the LabError that it throws. */

@@ -64,7 +64,14 @@ export function driverRules(spec: Spec, network: WrittenLab['network']): readonl
   }
   const path = unsupported({ ...spec, network });
   if (path)
-    return [{ path, at: 'key', found: `${path.at(-1)} with hypervisor ${hypervisor}`, expected: 'hypervisor: kvm' }];
+    return [
+      {
+        path,
+        at: 'key',
+        found: `${path.at(-1) ?? 'the lab'} with hypervisor ${hypervisor}`,
+        expected: 'hypervisor: kvm',
+      },
+    ];
   for (const name of spec.fencing.device) {
     const device = known(fenceDevices[name]);
     if (device[toolstack]?.stacks.includes(stack)) continue;

@@ -37,7 +37,10 @@ export async function makeChange(
   slowness = 1,
   interruption?: Interruption,
 ): Promise<void> {
-  if (change.is === 'wait') return says(change.says);
+  if (change.is === 'wait') {
+    says(change.says);
+    return;
+  }
   if (interruption?.how === 'fail')
     throw new LabError(
       `LAB_INTERRUPT: change ${interruption.at} (${sayChange(change)}) on ${host.name} was made to fail`,

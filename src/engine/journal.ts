@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { appendFile, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import * as z from 'zod';
-import { LabError } from '../model/errors.ts';
+import { LabError, messageOf } from '../model/errors.ts';
 import { makeDirectory } from '../model/make-directory.ts';
 import type { Evidence } from '../model/step.ts';
 
@@ -45,7 +45,7 @@ export class Journal {
       return (this.#entries ??= readFileSync(this.path, 'utf8').split('\n').flatMap(parse));
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
-      throw unusable(this.path, error as Error);
+      throw unusable(this.path, error);
     }
   }
 
@@ -60,7 +60,7 @@ export class Journal {
       await writeFile(newPath, [...evidences.values()].map(asLine).join(''), { flag: 'wx', mode: 0o600, flush: true });
       await rename(newPath, this.path);
     } catch (error) {
-      throw unusable(this.path, error as Error);
+      throw unusable(this.path, error);
     }
     this.#entries = [...evidences.values()];
     this.#hasBegun = true;
@@ -71,7 +71,7 @@ export class Journal {
   async add(newEntry: z.infer<typeof newEntrySchema>): Promise<void> {
     const added = { ...newEntry, at: new Date().toISOString() };
     this.#entries = [...this.#read(), added];
-    await appendFile(this.path, asLine(added), { mode: 0o600, flush: true }).catch((error: Error) => {
+    await appendFile(this.path, asLine(added), { mode: 0o600, flush: true }).catch((error: unknown) => {
       throw unusable(this.path, error);
     });
   }
@@ -111,6 +111,9 @@ function parse(line: string): readonly Entry[] {
   }
 }
 
-function unusable(path: string, { message }: Error): LabError {
-  return new LabError(`cannot use the journal ${path}: ${message}`, 'move it away: lab does not need it to go on');
+function unusable(path: string, error: unknown): LabError {
+  return new LabError(
+    `cannot use the journal ${path}: ${messageOf(error)}`,
+    'move it away: lab does not need it to go on',
+  );
 }

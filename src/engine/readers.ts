@@ -62,7 +62,7 @@ export function withRetries(host: Host, before = () => {}): Host {
     get(target, key) {
       const value: unknown = key === 'read' ? (argv: Argv) => readTwice(host, argv) : Reflect.get(target, key, target);
       if (typeof value !== 'function') return value;
-      return (...args: unknown[]) => {
+      return (...args: unknown[]): unknown => {
         before();
         return value.apply(target, args);
       };
@@ -117,6 +117,6 @@ export function gateOf(
   return async (host, asker) => {
     const provider = providers.get(host);
     if (!provider || provider === asker || (await isUp(provider, host))) return;
-    throw new NotYet(provider.id, `${provider.provides} is there after ${provider.id}`);
+    throw new NotYet(provider.id, `${String(provider.provides)} is there after ${provider.id}`);
   };
 }

@@ -33,7 +33,7 @@ export async function up(options: RunOptions): Promise<SummaryEvent> {
   const nodes = nodesOf(options);
   const planned = await plan(nodes, options);
   // If this throws, the run must end in the journal, where api/run.ts has begun it.
-  const blocked = await blockedSteps(planned, options).catch(async (error) => {
+  const blocked = await blockedSteps(planned, options).catch(async (error: unknown) => {
     await journal.add({ is: 'ended' });
     throw error;
   });
@@ -100,9 +100,11 @@ function runnerOf(planned: Plan, options: RunOptions, report: ReturnType<typeof 
   const knownEarlier = new Map<Node, readonly Node[]>();
   /** The steps that must end before a step. With `--only`, a step in `after` may not be in the plan. Then the steps before that one count. */
   function earlier(node: Node): readonly Node[] {
-    if (!knownEarlier.has(node))
-      knownEarlier.set(node, [...new Set(node.after.flatMap((one) => (planned.has(one) ? one : earlier(one))))]);
-    return knownEarlier.get(node)!;
+    const found = knownEarlier.get(node) ?? [
+      ...new Set(node.after.flatMap((one) => (planned.has(one) ? one : earlier(one)))),
+    ];
+    knownEarlier.set(node, found);
+    return found;
   }
 
   /** Runs a step or trial, and reports the result. Never rejects. */

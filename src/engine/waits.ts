@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import { type Change, sayChange } from '../model/change.ts';
-import { brief, DidNotSettle, LabError, Unreachable } from '../model/errors.ts';
+import { brief, DidNotSettle, LabError, messageOf, Unreachable } from '../model/errors.ts';
 import type { HostName } from '../model/host.ts';
 import type { Node, Readers, Settle, Step } from '../model/step.ts';
 import { type Judged, judge } from './plan.ts';
@@ -101,9 +101,9 @@ export async function untilBack(run: Waiting, host: HostName, asker: Node, says:
 /**
  * Returns an error if a host will not come back, because lab started the machine for it, and that machine is off. Undefined if the host may
  * come back.
- * @param what the host, or the step that starts it
+ * @param what the name of the host, or the id of the step that starts it
  */
-async function errorIfGone(run: Waiting, what: HostName | Step['id']): Promise<LabError | undefined> {
+async function errorIfGone(run: Waiting, what: string): Promise<LabError | undefined> {
   const [host, provider] = [...run.providers].find(([name, { id }]) => name === what || id === what) ?? [];
   if (!host || !provider) return undefined;
   const now = await judge(provider, run.viewpoint);
@@ -120,7 +120,7 @@ async function errorIfGone(run: Waiting, what: HostName | Step['id']): Promise<L
 const hasChanges = (now: Judged) => now.is === 'change' && now.changes.some((change) => change.is !== 'wait');
 
 /** The unreachable host that prevented a check, or the id of the step that starts it. */
-function unreachableIn(judged: Judged): HostName | Step['id'] | undefined {
+function unreachableIn(judged: Judged): string | undefined {
   if (judged.is === 'later') return judged.waitsFor;
   return judged.is === 'failed' && judged.error instanceof Unreachable ? judged.error.host : undefined;
 }
@@ -146,5 +146,7 @@ export async function diagnosisOf(
   settle: Settle | undefined,
   readers: Readers,
 ): Promise<readonly string[] | undefined> {
-  return settle?.diagnose?.(readers).catch(({ message }: Error) => [`lab could not search for the cause: ${message}`]);
+  return settle
+    ?.diagnose?.(readers)
+    .catch((error: unknown) => [`lab could not search for the cause: ${messageOf(error)}`]);
 }

@@ -83,12 +83,13 @@ async function applyChange(
     if (change.is !== 'wait') run.changes++;
     const interruptionHere = interruption?.at === run.changes ? interruption : undefined;
     try {
-      return await makeChange(change, withRetries(hosts.host(on)), says, slowness, interruptionHere);
+      await makeChange(change, withRetries(hosts.host(on)), says, slowness, interruptionHere);
+      return;
     } catch (error) {
       if (signal?.aborted || !(error instanceof CommandFailed) || !step.settle) throw error;
       Object.assign(error, { hint: [error.hint, step.settle.hint].filter(Boolean).join('\n') });
       if (!isOnlyChange) throw error;
-      says(`${error.message.split('\n')[0]}; checking what it did`);
+      says(`${error.message.replace(/\n.*/s, '')}; checking what it did`);
       const now = await judge(step, run.viewpoint);
       if (now.is === 'failed') throw now.error instanceof Unreachable ? now.error : error;
       const missing = now.is === 'change' && now.changes.some((left) => sayChange(left) === sayChange(change));

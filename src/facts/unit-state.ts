@@ -23,6 +23,6 @@ export async function unitState(host: Reader, unit: string) {
 
 /** Converts a time such as `Mon 2026-11-23 02:43:33.123456 UTC` to seconds since 1970. Returns 0 if there is none. */
 function secondsOf(stamp: string): number {
-  const [, day, time] = /(\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d(?:\.\d+)?) UTC/.exec(stamp) ?? [];
+  const [, day, time = ''] = /(\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d(?:\.\d+)?) UTC/.exec(stamp) ?? [];
   return day === undefined ? 0 : Date.parse(`${day}T${time}Z`) / 1000;
 }

@@ -21,7 +21,7 @@ export function commandsOf({ lab, id }: Asked, harm: Harm, seconds: number, says
   // With `*`, systemctl does not fail if the unit does not exist.
   const stop: Argv = ['systemctl', 'stop', `${unit}.service*`];
   // JSON and systemd quote words in the same way. The colon keeps systemd from replacing variables (systemd.service(5)).
-  const undo = `ExecStopPost=:/usr/bin/env ${harm.end?.map((word) => JSON.stringify(word)).join(' ')}`;
+  const undo = `ExecStopPost=:/usr/bin/env ${(harm.end ?? []).map((word) => JSON.stringify(word)).join(' ')}`;
   const properties = [`--unit=${unit}`, `--description=${says}`, `--property=${undo}`];
   const during = ['timeout', String(seconds), ...(harm.meanwhile ?? ['sleep', 'infinity'])];
   const unitStarted: Argv = ['systemd-run', '--quiet', '--collect', ...properties, ...during];

@@ -21,7 +21,8 @@ export const cut: Fault = {
       const found = `found all guests of ${lab.name} in the first group, and no second group`;
       throw badInput('lab fault cut', found, 'name two groups: lab fault cut GUEST,GUEST GUEST');
     }
-    const [fromMacs, toMacs] = [from, to ?? others].map((group) => macs(lab, group, options.network));
+    const fromMacs = macs(lab, from, options.network);
+    const toMacs = macs(lab, to ?? others, options.network);
     const rules = [`ether saddr ${fromMacs} ether daddr ${toMacs}`, `ether saddr ${toMacs} ether daddr ${fromMacs}`];
     return packetLoss(asked, 'bridge forward', options.oneWay ? rules.slice(0, 1) : rules);
   },

@@ -1,4 +1,4 @@
-import { administrationOf, type Fault, inGuest } from './fault.ts';
+import { administrationOf, type Fault, inGuest, instanceAsked } from './fault.ts';
 
 export const failMonitor: Fault = {
   takes: '<resource>',
@@ -8,5 +8,5 @@ export const failMonitor: Fault = {
   isGentle: true,
   breaksResource: true,
   atRandom: [],
-  harm: (asked) => inGuest(asked, ...administrationOf(asked).fail(asked.instance!)),
+  harm: (asked) => inGuest(asked, ...administrationOf(asked).fail(instanceAsked(asked))),
 };

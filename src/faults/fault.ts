@@ -5,6 +5,7 @@ import type { Guest, Lab } from '../lab/lab.ts';
 import { guestNamed } from '../lab/named.ts';
 import { cardsOf } from '../lab/networks.ts';
 import { disksOf } from '../lab/nodes.ts';
+import { certain } from '../model/certain.ts';
 import { badInput } from '../model/errors.ts';
 import type { Argv, HostName } from '../model/host.ts';
 
@@ -46,6 +47,9 @@ export interface Asked {
 
 export const takesResource = ({ takes }: Fault): boolean => takes.startsWith('<resource>');
 
+/** Where the resource of a fault runs. Only for a fault that takes a resource. */
+export const instanceAsked = ({ instance }: Asked): Instance => certain(instance, 'the instance of the resource');
+
 /** The guest that the user named first, or on which the named resource runs. @throws BadInput */
 export const guestOf = ({ lab, words, instance }: Asked): Guest => guestNamed(lab, instance?.guest ?? words[0]);
 
@@ -77,7 +81,7 @@ const bad = (message: string) => badInput('lab fault', message);
 /** Checks a word before it becomes a part of a command. @param expected for example `a time: 200ms` @throws BadInput */
 export function checkedWord(word: string | true | undefined, pattern: RegExp, expected: string): string {
   if (typeof word === 'string' && pattern.test(word)) return word;
-  throw bad(`found "${word}", expected ${expected}`);
+  throw bad(`found "${String(word)}", expected ${expected}`);
 }
 
 /**
@@ -113,7 +117,7 @@ export const virshFor = (asked: Asked, command: string, ...args: readonly string
 export function macs(lab: Lab, guests: readonly Guest[], network?: string | true): string {
   const names = lab.networks.map(({ name }) => name);
   if (network !== undefined && !names.includes(String(network)))
-    throw bad(`found "${network}", expected a network of ${lab.name}: ${names.join(', ')}`);
+    throw bad(`found "${String(network)}", expected a network of ${lab.name}: ${names.join(', ')}`);
   const cards = guests.flatMap((guest) => cardsOf(lab, guest));
   return `{ ${cards.flatMap((card) => (network === undefined || card.network.name === network ? card.mac : [])).join(', ')} }`;
 }
@@ -123,7 +127,7 @@ export function macs(lab: Lab, guests: readonly Guest[], network?: string | true
  * @param hook `bridge forward` for packets between guests, `inet input` for those to the host
  */
 export function packetLoss({ lab, id }: Asked, hook: 'bridge forward' | 'inet input', rules: readonly string[]): Harm {
-  const [family, chain] = hook.split(' ');
+  const [family = '', chain = ''] = hook.split(' ');
   const table = `${family} lab-${lab.name}-${id}`;
   const drops = rules.map((rule) => `${rule} counter drop;`).join(' ');
   return {

@@ -1,4 +1,4 @@
-import { administrationOf, type Fault, inGuest } from './fault.ts';
+import { administrationOf, type Fault, inGuest, instanceAsked } from './fault.ts';
 
 export const moveResource: Fault = {
   takes: '<resource>',
@@ -7,5 +7,5 @@ export const moveResource: Fault = {
   needs: 'Pacemaker',
   isGentle: true,
   atRandom: [],
-  harm: (asked) => inGuest(asked, ...administrationOf(asked).ban(asked.instance!)),
+  harm: (asked) => inGuest(asked, ...administrationOf(asked).ban(instanceAsked(asked))),
 };

@@ -14,7 +14,7 @@ export const power: Fault = {
     // A name that both a guest and a host have means the guest.
     if (hostIndex < 0 || lab.guests.some(({ name }) => name === words[0]))
       return domainChange(asked, 'destroy', 'start');
-    const message = `found ${words[0]}, which lab did not make`;
+    const message = `found ${words.join(' ')}, which lab did not make`;
     if (!lab.machine) throw badInput('lab fault', message, 'switch it off yourself');
     const boxes = boxesOf(lab);
     // Each host has a box. `boxes[0]` is only there for the type checker.

@@ -4,6 +4,7 @@ import { activeInstances } from '../drivers/clusters/places.ts';
 import { driversFor, hasContainers } from '../drivers/index.ts';
 import type { Lab } from '../lab/lab.ts';
 import { nodesOnly } from '../lab/nodes.ts';
+import { certain } from '../model/certain.ts';
 import { faults } from './all.ts';
 import { type Fault, takesResource } from './fault.ts';
 
@@ -39,9 +40,11 @@ export function randomFault(lab: Lab, view: ClusterView, seed: number, n: number
   const othersBefore = cluster.administration ? Math.floor(n / 3) : n;
   const before = isGentle ? n - othersBefore : othersBefore;
   const rank = (name: string) => random(`round ${Math.floor(before / kinds.length)} ${name}`);
-  const [name, fault] = kinds.toSorted(([a], [b]) => rank(a) - rank(b))[before % kinds.length]!;
+  const round = kinds.toSorted(([a], [b]) => rank(a) - rank(b));
+  const [name, fault] = certain(round[before % round.length], 'a possible fault');
 
   const isAimed = isGentle || random(`${n} aimed`) % 3 > 0;
-  const guest = isAimed && instance ? instance.guest : pick(nodesOnly(lab).guests, 'guest')!.name;
-  return { fault, words: [name, takesResource(fault) ? instance!.resource : guest, ...fault.atRandom!] };
+  const guest = isAimed && instance ? instance.guest : certain(pick(nodesOnly(lab).guests, 'guest'), 'a node').name;
+  const target = takesResource(fault) ? certain(instance, 'an instance').resource : guest;
+  return { fault, words: [name, target, ...(fault.atRandom ?? [])] };
 }

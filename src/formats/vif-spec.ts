@@ -15,8 +15,8 @@ export function readVif(text: string, where: string): Vif {
   // Splits only at the first `=`. Because of the group, the result contains the value.
   const pairs = parts.map((part) => part.split(/\s*=\s*(.*)/s));
   const wrong = pairs.find(([, value]) => value === undefined);
-  if (!wrong) return Object.fromEntries(pairs);
-  const message = `vif \`${text}\`: \`${wrong[0]}\` is not KEY=VALUE`;
+  if (!wrong) return Object.fromEntries(pairs.map(([key = '', value = '']) => [key, value]));
+  const message = `vif \`${text}\`: \`${wrong.join('')}\` is not KEY=VALUE`;
   throw badInput(where, message, 'e.g. mac=00:16:3e:00:cf:fe,bridge=xenbr0');
 }
 

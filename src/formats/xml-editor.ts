@@ -35,7 +35,7 @@ export class XmlEditor {
       const wanted = value === undefined ? undefined : String(value);
       if (element.attributes[name] === wanted) continue;
       this.#changed.add(element);
-      if (wanted === undefined) delete element.attributes[name];
+      if (wanted === undefined) Reflect.deleteProperty(element.attributes, name);
       else element.attributes[name] = wanted;
     }
     if (text !== undefined && element.text.trim() !== text) element.children = [new XmlText(text)];

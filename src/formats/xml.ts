@@ -1,4 +1,5 @@
 import { parseXml as parse, XmlComment, XmlElement, XmlError, type XmlNode, XmlText } from '@rgrove/parse-xml';
+import { certain } from '../model/certain.ts';
 import { BadInput, badInput, placeAt } from '../model/errors.ts';
 
 /** An XML element. Names keep their namespace prefixes. */
@@ -53,7 +54,7 @@ export function parseXml(text: string, root: string | readonly string[], file: s
   let parsed: Element;
   try {
     // The parser throws if there is no root element.
-    parsed = parse(text, { includeOffsets: true, preserveComments: true }).root!;
+    parsed = certain(parse(text, { includeOffsets: true, preserveComments: true }).root, 'the root element');
   } catch (error) {
     const place = error instanceof XmlError ? { file, line: error.line, column: error.column } : { file };
     throw new BadInput([{ place, message: `not well-formed XML: ${whyOf(error)}` }]);

@@ -8,7 +8,7 @@ export interface Channel {
    * @param lock only for a host in a sandbox: the lab's lock file on the machine of the sandbox. While the command runs, it holds the
    * work lock of this file (lock.ts)
    */
-  wrap(argv: Argv, tty?: boolean, lock?: string): Argv;
+  readonly wrap: (argv: Argv, tty?: boolean, lock?: string) => Argv;
   /** Whether commands may share open shells (command-shells.ts). Over ssh they must not, because sshd allows only ten sessions. */
   readonly sharesShells?: boolean;
   /** Whether the connection is lost. lab then has to open a new channel. */

@@ -1,3 +1,4 @@
+import { certain } from '../model/certain.ts';
 import { CommandHangs } from '../model/errors.ts';
 import type { Argv, CommandOptions, Ran } from '../model/host.ts';
 import { asArgument } from '../model/sh.ts';
@@ -57,7 +58,7 @@ export class CommandShells {
       shell.close();
     }, idleMs);
     this.#idle.set(shell, timer.unref());
-    const { code, stdout, stderr } = answers[0]!;
+    const { code, stdout, stderr } = certain(answers[0], 'the answer of the shell');
     return { argv, code, stdout: stdout.toString(), stderr };
   }
 

@@ -20,7 +20,7 @@ export interface LockRequest {
   /** The text in the lock file, which tells other runs who holds the lock. */
   readonly owner: string;
   /** Called once if lab has to wait for a command of a killed run. */
-  onWait(says: string): void;
+  readonly onWait: (says: string) => void;
 }
 
 /**

@@ -16,7 +16,7 @@ export interface Scriptlet<T> {
    * @throws CannotRead if the host does not let lab read the file
    * @throws Unreachable if the output is incomplete, so that another attempt may help
    */
-  read(answer: Answer, host: string): T;
+  readonly read: (answer: Answer, host: string) => T;
 }
 
 /** Reads the output of a program. @returns undefined if the output has an unexpected format */

@@ -1,5 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { execa } from 'execa';
+import { messageOf } from '../model/errors.ts';
 import type { Argv, FileReader, Host, HostName, Ran, CommandOptions } from '../model/host.ts';
 import type { Channel } from './channel.ts';
 import { CommandShells, fitsShell } from './command-shells.ts';
@@ -26,7 +27,7 @@ export type Observer = (host: HostName, what: string) => (outcome: Outcome) => v
 interface Pending {
   readonly text: string;
   resolve(answer: scripts.Answer): void;
-  reject(error: unknown): void;
+  readonly reject: (error: unknown) => void;
 }
 
 /** In milliseconds. If a batch of reads takes longer, lab treats the connection as lost. */
@@ -113,7 +114,7 @@ export class ShellHost implements Host {
 
   async #observed<T extends Outcome>(what: string, work: Promise<T>): Promise<T> {
     const end = this.#observe(this.name, what);
-    work.then(end, ({ message }: Error) => end({ stderr: message }));
+    work.then(end, (error: unknown) => end({ stderr: messageOf(error) }));
     return work;
   }
 
@@ -136,19 +137,20 @@ export class ShellHost implements Host {
     });
     const { pid } = child;
     if (pid !== undefined) this.#running.add(pid);
-    let timedOut = false;
+    const timeout = { isOver: false };
     const onTimeout = () => {
-      timedOut = true;
+      timeout.isOver = true;
       killGroup(pid);
     };
     const timer = timeoutMs === undefined ? undefined : setTimeout(onTimeout, timeoutMs);
     const { exitCode, stdout, stderr, shortMessage } = await child;
     clearTimeout(timer);
     if (pid !== undefined) this.#running.delete(pid);
+    const timedOut = timeout.isOver;
     const code = timedOut ? 124 : exitCode;
     // There is no exit code if the local program did not start, or if a signal ended it.
     if (code === undefined) return { argv, code: 127, stdout: '', stderr: shortMessage ?? '' };
-    return { argv, code, stdout: String(stdout), stderr: String(stderr), timedOut };
+    return { argv, code, stdout, stderr, timedOut };
   }
 
   async writeFile(path: string, bytes: Uint8Array, mode: number, midway?: () => void): Promise<void> {
@@ -201,7 +203,7 @@ export class ShellHost implements Host {
       await setImmediate();
       const batch = this.#pending.splice(0);
       this.#answers.clear();
-      await this.#send(batch).catch((error) => batch.forEach(({ reject }) => reject(error)));
+      await this.#send(batch).catch((error: unknown) => batch.forEach(({ reject }) => reject(error)));
     });
   }
 
@@ -212,7 +214,8 @@ export class ShellHost implements Host {
       this.roundTrips++;
       try {
         const texts = batch.map(({ text }) => text);
-        return await shell.read(texts, batchTimeoutMs, (answer, n) => batch[n]?.resolve(answer));
+        await shell.read(texts, batchTimeoutMs, (answer, n) => batch[n]?.resolve(answer));
+        return;
       } catch (error) {
         this.#shell = undefined;
         this.#failed = this.#channel;

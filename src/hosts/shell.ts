@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
+import { certain } from '../model/certain.ts';
 import { brief, CommandHangs, Unreachable } from '../model/errors.ts';
 import type { Argv } from '../model/host.ts';
 import type { Answer } from './scriptlets.ts';
@@ -70,7 +71,7 @@ export class Shell {
     // During a read, its timer keeps Node running.
     inBackground(child);
     let stderr = '';
-    child.stderr.on('data', (chunk: Buffer) => (stderr = `${stderr}${chunk}`.slice(-longestStderr)));
+    child.stderr.on('data', (chunk: Buffer) => (stderr = (stderr + chunk.toString()).slice(-longestStderr)));
     child.stdin.on('error', () => {}); // Ignore the error here, because the promise `#end` reports it.
     this.#end = new Promise((_, reject) => {
       child.stdout.on('data', (chunk: Buffer) => {
@@ -81,7 +82,10 @@ export class Shell {
         this.close();
       });
       const end = () => {
-        if (this.ended) return reject(new Unreachable(host, 'lab closed the connection'));
+        if (this.ended) {
+          reject(new Unreachable(host, 'lab closed the connection'));
+          return;
+        }
         this.ended = true;
         this.mayRetry = this.#answered;
         reject(sshError(host, stderr, child.exitCode ?? undefined));
@@ -139,7 +143,7 @@ export class Shell {
       // The listener of the constructor comes first, and adds the chunk.
       if (n === this.#chunks.length) await once(this.#child.stdout, 'data');
       // The boundary may begin in the chunk before.
-      searched = Buffer.concat([searched.subarray(-boundary.length), this.#chunks[n]!]);
+      searched = Buffer.concat([searched.subarray(-boundary.length), certain(this.#chunks[n], 'the next output')]);
     }
     const all = Buffer.concat(this.#chunks);
     const at = all.indexOf(boundary);

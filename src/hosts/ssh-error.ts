@@ -20,9 +20,9 @@ const oldServers: readonly (readonly [RegExp, ...string[]])[] = [
 /**
  * Converts an error message of ssh(1). A changed host key is not Unreachable, because lab must not retry: somebody
  * installed the host again, or intercepts the connection. Only the user can find out which.
- * @param login what the user types after `ssh` to connect by hand. Undefined: the hints leave it out
+ * @param login what the user types after `ssh` to connect by hand. Empty: the hints leave it out
  */
-export function sshError(host: string, stderr: string, exitCode: number | undefined, login?: string): LabError {
+export function sshError(host: string, stderr: string, exitCode: number | undefined, login = ''): LabError {
   // Programs on the host can write to stderr too. So hints quote the words from it, because users type the hints into their shell.
   if (/REMOTE HOST IDENTIFICATION HAS CHANGED|Host key for .* has changed/.test(stderr)) {
     const [, knownHosts] = /Offending .*key in (\S+)/.exec(stderr) ?? [];
@@ -33,7 +33,7 @@ export function sshError(host: string, stderr: string, exitCode: number | undefi
       `if you installed ${host} again, remove the old key: ssh-keygen -R ${quoteWord(name)}${login ? `, and connect once by hand: ssh ${login}` : ''}; otherwise somebody may be intercepting the connection`,
     );
   }
-  const unreachable = (why: string, hint: string) => new Unreachable(host, why, login && hint);
+  const unreachable = (why: string, hint: string) => new Unreachable(host, why, login ? hint : undefined);
   const unknownName = /No \S+ host key is known for (\S+) and you have requested strict checking/.exec(stderr)?.[1];
   if (unknownName !== undefined) {
     const hint = `connect once by hand and compare the fingerprint: ssh ${login}`;
@@ -43,7 +43,7 @@ export function sshError(host: string, stderr: string, exitCode: number | undefi
     const [mismatch] = pattern.exec(stderr) ?? [];
     if (mismatch === undefined) continue;
     // Takes the host from `login`: `-p 2222 ada@server` → `server`.
-    const lines = [`  Host ${login?.replace(/^.*[ @]/, '')}`, ...allowOld.map((line) => `    ${line}`)];
+    const lines = [`  Host ${login.replace(/^.*[ @]/, '')}`, ...allowOld.map((line) => `    ${line}`)];
     return unreachable(mismatch, `for an old server, write at the top of ~/.ssh/config:\n${lines.join('\n')}`);
   }
   if (stderr.includes('Session open refused by peer')) {
@@ -51,7 +51,7 @@ export function sshError(host: string, stderr: string, exitCode: number | undefi
     return new Unreachable(host, 'its ssh server allows too few sessions over one connection', hint);
   }
   const lines = stderr.split(/[\r\n]+/).filter(Boolean);
-  const says = [...new Set(lines)].slice(-3).join('; ') || `ssh ended with exit code ${exitCode}`;
+  const says = [...new Set(lines)].slice(-3).join('; ') || `ssh ended with exit code ${exitCode ?? 'unknown'}`;
   // ssh itself exits with 255. With any other code, the host ended the login, as cloud images do for root.
   const hint =
     exitCode === 255

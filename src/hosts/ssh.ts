@@ -199,7 +199,7 @@ export async function openSsh(
   const userSocket = await socketOfUser(login);
   if (await answers(login, userSocket)) return channel(userSocket);
   await disconnect(name);
-  await terminal(login.destination, (mayAsk) => logIn(login, host, ownSocket, mayAsk)).catch(async (error) => {
+  await terminal(login.destination, (mayAsk) => logIn(login, host, ownSocket, mayAsk)).catch(async (error: unknown) => {
     await disconnect(name); // A connection to a host that runs no programs is of no use.
     throw error;
   });

@@ -1,6 +1,7 @@
 import { dirname, join } from 'node:path/posix';
 import { isDeepStrictEqual } from 'node:util';
 import { v5 } from 'uuid';
+import { certain } from '../model/certain.ts';
 import type { HostName } from '../model/host.ts';
 import { showSubnet, type Subnet, toAddress } from './addresses.ts';
 import { decideMacs, type ExistingGuests } from './existing-guests.ts';
@@ -27,7 +28,7 @@ export const KNOWN_DISKS: ReadonlyMap<string, { bytes: number; letter: string }>
 ]);
 
 /** The devices that a shared disk can have end with these letters, in this order. */
-const LETTERS = [...'bcdefghijklmnopqrstuvwxyz'];
+const LETTERS = Array.from('bcdefghijklmnopqrstuvwxyz');
 
 /** The last letter of a device: `c` of xvdc and of vdc. The hypervisor decides how the name begins. */
 export const letterOf = (device: string): string => device.slice(-1);
@@ -166,16 +167,16 @@ function decideGuests(
 ): Guest[] {
   const macs = decideMacs(Object.keys(guests), network.mac, existing);
   const letters = shared.disks.map(({ device }) => letterOf(device));
-  // The rules in rules.ts make sure that the values with `!` exist.
+  // The rules in rules.ts make sure that the `certain` values exist.
   return Object.entries(guests).map(([name, guest], n) => ({
     name,
     host: places?.get(name) ?? guest.host ?? (hosts[n % hosts.length] ?? hosts[0]).name,
     memoryMiB: guest.memory,
     vcpus: guest.vcpus,
-    address: guest.address!,
+    address: certain(guest.address, `the address of ${name}`),
     uuid: guest.uuid ?? v5(`${lab}/${name}`, NAMESPACE),
-    mac: macs[n]!,
-    nodeId: guest.nodeId!,
+    mac: certain(macs[n], `the MAC of ${name}`),
+    nodeId: certain(guest.nodeId, `the node id of ${name}`),
     cluster: guest.cluster,
     ...filesOf(name, path, hosts[0]),
     ...(guest.disk && { disk: guest.disk.device }),
@@ -227,13 +228,14 @@ function decideDisks(
   const decided = entries.map(([name, { size, device, target }]) => ({
     name,
     path: device ?? pathOf(name),
-    bytes: device === undefined ? (size ?? KNOWN_DISKS.get(name)?.bytes)! : undefined,
-    device: `${prefix}${target === undefined ? (usualOf(name) ?? free.shift()!) : letterOf(target)}`,
+    bytes: device === undefined ? certain(size ?? KNOWN_DISKS.get(name)?.bytes, `the size of ${name}`) : undefined,
+    device: `${prefix}${target === undefined ? (usualOf(name) ?? certain(free.shift(), 'a free letter')) : letterOf(target)}`,
   }));
   const sorted = decided.sort((a, b) => (a.device < b.device ? -1 : 1));
   if (prefix === 'xvd') return sorted;
   // The kernel of a KVM guest chooses the names itself: vdb, vdc … in this order, without gaps.
-  return sorted.map((disk, n) => ({ ...disk, device: `vd${LETTERS[(sharedLetters?.length ?? 0) + n]}` }));
+  const letters = LETTERS.slice(sharedLetters?.length);
+  return sorted.map((disk, n) => ({ ...disk, device: `vd${certain(letters[n], 'a free letter')}` }));
 }
 
 /** The name of the bridge that lab makes for a subnet: lab-c0a84d00 for 192.168.77.0. Labs in the same subnet share it. */

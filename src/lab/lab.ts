@@ -1,3 +1,4 @@
+import { certain } from '../model/certain.ts';
 import type { TextPlace } from '../model/errors.ts';
 import type { HostName } from '../model/host.ts';
 import { parseSubnet, type Subnet, toAddress } from './addresses.ts';
@@ -265,7 +266,7 @@ export const onHost = <L extends Lab>(lab: L, name: HostName = lab.firstHost.nam
 
 /** The guest through which lab reads and changes the cluster: an existing one, because the cluster may already run there. */
 export const firstGuest = ({ guests, existing }: Lab): Guest =>
-  guests.find(({ name }) => existing.includes(name)) ?? guests[0]!;
+  guests.find(({ name }) => existing.includes(name)) ?? certain(guests[0], 'the first guest');
 
 export const isDevice = (path: string): boolean => path.startsWith('/dev/');
 

@@ -47,7 +47,7 @@ export function mistakesOf(issues: readonly z.core.$ZodIssue[], within: Path = [
         }));
       }
       case 'invalid_key': {
-        const found = `the name ${quoted(`${path.at(-1)}`)}`;
+        const found = `the name ${quoted(String(path.at(-1)))}`;
         return mistakesOf(issue.issues).map((mistake) => ({ ...mistake, path, at: 'key', found }));
       }
       case 'invalid_union': {
@@ -68,8 +68,10 @@ export function mistakesOf(issues: readonly z.core.$ZodIssue[], within: Path = [
         if (issue.expected !== 'object') return [{ path, expected }];
         // As above, the message for a mapping is the list of the allowed keys.
         return [{ path, expected: `a mapping with ${listed(expected.split(' '))}` }];
-      case 'custom':
-        return [{ path, expected, found: issue.params?.found, hint: issue.params?.hint }];
+      case 'custom': {
+        const { found, hint }: Pick<Mistake, 'found' | 'hint'> = issue.params ?? {};
+        return [{ path, expected, found, hint }];
+      }
       default:
         return [{ path, expected }];
     }

@@ -34,10 +34,10 @@ interface Owned {
 /** Finds values that two owners have. @param expected what the second owner should have instead */
 function* takenTwice(all: readonly Owned[], expected: string): Findings {
   const owners = new Map<Owned['value'], string>();
-  for (const { owner, path, value, shown = value } of all) {
+  for (const { owner, path, value, shown } of all) {
     if (value === undefined) continue;
     const other = owners.get(value);
-    if (other !== undefined) yield { path, found: `${shown}, which ${other} has already`, expected };
+    if (other !== undefined) yield { path, found: `${shown ?? value}, which ${other} has already`, expected };
     owners.set(value, owner);
   }
 }
@@ -77,9 +77,10 @@ function* names({ name, guests }: Spec): Findings {
   const seen = new Map<string, string>();
   for (const guest of Object.keys(guests)) {
     const other = seen.get(guest.toLowerCase());
-    const found = `the names ${other} and ${guest}`;
-    if (other !== undefined)
+    if (other !== undefined) {
+      const found = `the names ${other} and ${guest}`;
       yield { path: ['guests', guest], at: 'key', found, expected: 'names that differ in more than capitals' };
+    }
     seen.set(guest.toLowerCase(), guest);
   }
   if (seen.has(name.toLowerCase())) yield { path: ['name'], expected: 'a name that no guest has' };

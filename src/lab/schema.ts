@@ -251,6 +251,22 @@ const usersHost = z
   })
   .transform((written) => (typeof written === 'string' ? { at: written } : written));
 
+/** The keys of lab.yaml that say where the guests run. */
+const keysOfHosts = {
+  host: is.where.optional().describe(`The host: ${is.HOST_EXPECTED}.`),
+  hosts: named(is.guestName, usersHost, 'your hosts, such as {ayanami: qemu+ssh://root@ayanami/system}', {
+    least: 1,
+  })
+    .optional()
+    .describe(
+      'Your own hosts, instead of `host`: {ayanami: qemu:///system, rei: {at: qemu+ssh://root@rei/system, fence: {agent: fence_ipmilan, ip: 10.0.0.2}}}.',
+    ),
+  hostCluster: z
+    .enum(['none', 'pacemaker'])
+    .default('none')
+    .describe('pacemaker: several hosts are a cluster too. It starts the guests of a lost host on another host.'),
+};
+
 /** The names of drivers that lab.yaml may contain. The first name in each list is the default. */
 export interface DriverNames {
   readonly hypervisors: readonly string[];
@@ -264,18 +280,7 @@ export interface DriverNames {
 export const labSchema = ({ hypervisors, toolstacks, fenceDevices, stacks, systems }: DriverNames) =>
   mapping({
     name: is.clusterName.default('lolcats').describe('The cluster’s name: at most 16 of A-Z a-z 0-9 _ -.'),
-    host: is.where.optional().describe(`The host: ${is.HOST_EXPECTED}.`),
-    hosts: named(is.guestName, usersHost, 'your hosts, such as {ayanami: qemu+ssh://root@ayanami/system}', {
-      least: 1,
-    })
-      .optional()
-      .describe(
-        'Your own hosts, instead of `host`: {ayanami: qemu:///system, rei: {at: qemu+ssh://root@rei/system, fence: {agent: fence_ipmilan, ip: 10.0.0.2}}}.',
-      ),
-    hostCluster: z
-      .enum(['none', 'pacemaker'])
-      .default('none')
-      .describe('pacemaker: several hosts are a cluster too. It starts the guests of a lost host on another host.'),
+    ...keysOfHosts,
     hypervisor: z
       .enum(hypervisors)
       .optional()

@@ -1,5 +1,6 @@
 import { readFileSync, statSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
+import { certain } from '../model/certain.ts';
 import { asBadInput } from './mistakes.ts';
 import type { Guest, LocalFile, Setup, SetupFile } from './lab.ts';
 import type { Spec } from './schema.ts';
@@ -34,7 +35,7 @@ export function withSetup(
     ? [{ from: localFile(['fencing', 'agent'], agent), to: `/usr/sbin/${basename(agent)}`, isProgram: true, place }]
     : [];
   return (guest) => {
-    const own = setupOf(guests[guest.name]!.setup, ['guests', guest.name, 'setup']);
+    const own = setupOf(certain(guests[guest.name], guest.name).setup, ['guests', guest.name, 'setup']);
     const combined: Setup = {
       packages: [...shared.packages, ...own.packages],
       packageFiles: [...shared.packageFiles, ...own.packageFiles],
@@ -59,7 +60,12 @@ export function localFiles(labFile: string, source: Source): (path: Path, writte
     let bytes: Uint8Array | undefined;
     const read = () => (bytes ??= readRegular(absolute, refuse));
     // `mode` calls `read` first, because `read` throws BadInput if lab cannot read the file.
-    return { path: absolute, name: basename(absolute), read, mode: () => read() && statSync(absolute).mode & 0o777 };
+    const mode = () => {
+      // The read refuses a file that is missing or is no regular file.
+      read();
+      return statSync(absolute).mode & 0o777;
+    };
+    return { path: absolute, name: basename(absolute), read, mode };
   };
 }
 

@@ -1,3 +1,5 @@
+import { certain } from '../model/certain.ts';
+
 export const MiB = 1024 ** 2;
 const UNITS = 'KMGT';
 
@@ -19,5 +21,5 @@ export function showSize(bytes: number): string {
   let count = bytes / 1024;
   let unit = 0;
   for (; count >= 1024 && count % 1024 === 0 && unit < UNITS.length - 1; unit++) count /= 1024;
-  return `${count}${UNITS[unit]}`;
+  return `${count}${certain(UNITS[unit], 'the unit')}`;
 }

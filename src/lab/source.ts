@@ -93,7 +93,7 @@ function find(document: Document.Parsed, path: Path) {
   let value = resolved(document.contents);
   for (const part of path) {
     const pair = isMap(value)
-      ? value.items.find((item) => isScalar(item.key) && `${item.key.value ?? ''}` === part)
+      ? value.items.find((item) => isScalar(item.key) && (item.key.value === null ? '' : item.key.toString()) === part)
       : undefined;
     const next = isSeq(value) ? value.items[Number(part)] : pair?.value;
     if (next === undefined) return { key, value, whole: false };
@@ -108,5 +108,5 @@ function inWords(node: Node): string {
   if (isSeq(node)) return 'a list';
   if (!isScalar(node) || node.value === null) return 'nothing';
   if (typeof node.value === 'string') return quoted(node.value);
-  return typeof node.value === 'number' ? `the number ${printable(node.source ?? '')}` : `${node.value}`;
+  return typeof node.value === 'number' ? `the number ${printable(node.source ?? '')}` : node.toString();
 }

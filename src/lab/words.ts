@@ -8,7 +8,7 @@ const ENOUGH = 60;
  */
 export function printable(text: string, most = ENOUGH): string {
   const short = text.length > most ? `${text.slice(0, most)}…` : text;
-  return short.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, (character) => `\\u{${character.codePointAt(0)?.toString(16)}}`);
+  return short.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, (character) => `\\u{${(character.codePointAt(0) ?? 0).toString(16)}}`);
 }
 
 export function quoted(text: string): string {
@@ -17,7 +17,7 @@ export function quoted(text: string): string {
 
 /** Joins names to a list: `debian, copy or virtInstall`. */
 export function listed(names: readonly string[]): string {
-  return names.length < 2 ? names.join() : `${names.slice(0, -1).join(', ')} or ${names.at(-1)}`;
+  return names.length < 2 ? names.join() : `${names.slice(0, -1).join(', ')} or ${names.at(-1) ?? ''}`;
 }
 
 /** Suggests the most similar name: `did you mean "memory"?` for `memroy`. Returns undefined if no name is similar. */

@@ -86,6 +86,8 @@ export function file(path: string, mode: number, content: string | Uint8Array, b
   return { is: 'file', path, mode, before, after };
 }
 
+export function textOf(bytes: Uint8Array): string;
+export function textOf(bytes: Uint8Array | undefined): string | undefined;
 export function textOf(bytes: Uint8Array | undefined): string | undefined {
   return bytes && decoder.decode(bytes);
 }

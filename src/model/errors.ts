@@ -35,6 +35,9 @@ export class LabError extends Error {
   }
 }
 
+/** The message of whatever was thrown. */
+export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+
 const withHint = (message: string, hint?: string) => (hint ? `${message}\n  ${hint}` : message);
 
 export interface Complaint {

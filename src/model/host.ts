@@ -34,9 +34,9 @@ export interface Stat {
 export interface FileReader {
   /** The bytes of a file. Undefined if the file does not exist. */
   readFile(path: string): Promise<Uint8Array | undefined>;
-  stat(path: string): Promise<Stat | undefined>;
+  readonly stat: (path: string) => Promise<Stat | undefined>;
   /** The sha256 digest of a file, in hexadecimal. The host computes it, so that a secret never leaves the host. */
-  digest(path: string): Promise<string | undefined>;
+  readonly digest: (path: string) => Promise<string | undefined>;
   /** The names in a directory, sorted. Undefined if the directory does not exist. */
   list(path: string): Promise<readonly string[] | undefined>;
 }

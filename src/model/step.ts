@@ -8,7 +8,7 @@ export interface Readers {
   /** The host that the step runs on. */
   readonly host: Reader;
   /** Any other host. Its methods throw NotYet if that host does not run. */
-  on(name: HostName): Reader;
+  readonly on: (name: HostName) => Reader;
 }
 
 /** How to wait until the changes of a step take effect. */
@@ -22,7 +22,7 @@ export interface Settle {
   /** Tells the user what to do if a command fails, or after a timeout. */
   readonly hint: string;
   /** Describes the present state in a few words. lab shows it during the wait. */
-  state?(readers: Readers): Promise<string>;
+  readonly state?: (readers: Readers) => Promise<string>;
   /** Returns lines that explain a timeout, such as the last lines of a console. */
   diagnose?(readers: Readers): Promise<readonly string[]>;
 }

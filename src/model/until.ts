@@ -14,7 +14,7 @@ export async function until<T>(
 ): Promise<T | undefined> {
   const end = performance.now() + timeoutMs;
   for (let pause = 200; performance.now() < end && !signal?.aborted; pause = Math.min(pause * 1.5, 3000)) {
-    const found = await read().catch((error) => {
+    const found = await read().catch((error: unknown) => {
       if (error instanceof Interrupted || !(error instanceof LabError)) throw error;
       return undefined; // The next attempt may succeed.
     });

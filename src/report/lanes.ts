@@ -24,7 +24,7 @@ export interface Lane {
 export function lanesOf(guests: readonly string[], events: readonly TimedEvent[], end: number): readonly Lane[] {
   const lanes = new Map<string, { guest: string; resource?: string; spans: Span[] }>();
   for (const { at, guest, resource, state } of events) {
-    const key = `${resource} ${guest}`;
+    const key = `${resource ?? ''} ${guest}`;
     const lane = lanes.get(key) ?? { guest, resource, spans: [] };
     lanes.set(key, lane);
     const last = lane.spans.pop();

@@ -11,9 +11,10 @@ type Summary = Pick<TestData, 'name' | 'passed' | 'isLive' | 'wrong' | 'ms'>;
 
 /** The verdict on a test, in words: `moves passed in 31.0 s`. */
 export function verdictIn({ name, passed, isLive, wrong, ms }: Summary): string {
-  if (isLive) return `${name} for ${elapsed(ms)}${wrong.length > 0 ? `: ${wrong[0]}` : ''}`;
+  const why = wrong[0] === undefined ? '' : `: ${wrong[0]}`;
+  if (isLive) return `${name} for ${elapsed(ms)}${why}`;
   if (passed === undefined) return `${name} ended after ${elapsed(ms)}`;
-  return passed ? `${name} passed in ${elapsed(ms)}` : `${name} failed after ${elapsed(ms)}: ${wrong[0]}`;
+  return passed ? `${name} passed in ${elapsed(ms)}` : `${name} failed after ${elapsed(ms)}${why}`;
 }
 
 /**

@@ -14,7 +14,7 @@ export interface Build {
   /** The directory in the cache for the complete image. Its name contains a digest of how the image is built. */
   readonly directory: string;
   /** Returns the changes that build the image in `fresh`. `work` is a path for temporary files. */
-  build(fresh: string, work: string): readonly Change[];
+  readonly build: (fresh: string, work: string) => readonly Change[];
 }
 
 /** An image that the boxes of a lab need. */

@@ -12,7 +12,7 @@ import { readProc } from './running-pid.ts';
 export async function boxElsewhere(host: Reader, { state, changes, machine }: BoxPaths): Promise<string | undefined> {
   // The last three parts of the path are lab/NAME/box. The process of a box has its directory as an argument (box/start.ts).
   const pathEnd = `/${state.split('/').slice(-3).join('/')}/`;
-  const name = state.split('/').at(-2);
+  const name = state.split('/').at(-2) ?? '';
   // In the regular expression for pgrep(1), a dot stands for any special character.
   const outputs = await Promise.all([
     host.read(['pgrep', '-f', pathEnd.replace(/[^\w/-]/g, '.')]),

@@ -47,7 +47,7 @@ export interface DaemonClaim {
   /** The name for messages: `the port 1229 of fence_virtd`. */
   readonly what: string;
   /** What the user can change if another lab uses the same thing: values for lab.yaml, or a sentence. @param port a port to suggest */
-  instead(port: number): Values | string;
+  readonly instead: (port: number) => Values | string;
 }
 
 type Claim = [string, Values | string];

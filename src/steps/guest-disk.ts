@@ -14,7 +14,7 @@ interface FilesForGuest {
   readonly guest: string;
   readonly files: readonly GuestFile[];
   /** Whether lab may write to the disk (HypervisorDriver.isOff). */
-  isOff(readers: Readers): Promise<boolean>;
+  readonly isOff: (readers: Readers) => Promise<boolean>;
 }
 
 interface GuestDisk extends FilesForGuest {

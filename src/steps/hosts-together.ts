@@ -21,10 +21,11 @@ export const sshToOthers = (placed: Placed, { host: thisHost, hosts, hostCluster
       host.read(['ssh', '-o', 'BatchMode=yes', '-o', 'ConnectTimeout=10', `root@${address}`, 'true']);
     const tried = await Promise.all(others.map(logIn));
     const failedIndex = tried.findIndex(({ code }) => code !== 0);
-    if (failedIndex === -1) return undefined;
+    const [other, failed] = [others[failedIndex], tried[failedIndex]];
+    if (other === undefined || !failed) return undefined;
     return {
-      says: `${thisHost.name} cannot log in to root@${others[failedIndex]}: ${tried[failedIndex]?.stderr.trim()}`,
-      hint: `on ${thisHost.name}, this must work without a question: ssh root@${others[failedIndex]}; see ssh-keygen(1) and ssh-copy-id(1)`,
+      says: `${thisHost.name} cannot log in to root@${other}: ${failed.stderr.trim()}`,
+      hint: `on ${thisHost.name}, this must work without a question: ssh root@${other}; see ssh-keygen(1) and ssh-copy-id(1)`,
     };
   });
 

@@ -79,9 +79,10 @@ const managers: readonly PackageManager[] = [
     repository(release) {
       const version = /^VERSION_ID="?(\d+)/m.exec(release)?.[1];
       // `ol` is Oracle Linux.
-      const hasEpel = /^ID(_LIKE)?=.*(rhel|centos|"ol")/m.test(release) && version !== undefined;
+      const hasEpel = /^ID(_LIKE)?=.*(rhel|centos|"ol")/m.test(release);
+      if (!hasEpel || version === undefined) return undefined;
       const address = `https://dl.fedoraproject.org/pub/epel/epel-release-latest-${version}.noarch.rpm`;
-      return hasEpel ? ['dnf', 'install', address] : undefined;
+      return ['dnf', 'install', address];
     },
     install: ['dnf', 'install'],
     unattended: ['dnf', 'install', '--assumeyes', '--setopt=install_weak_deps=False'],
@@ -156,7 +157,7 @@ async function lackingOn(host: Reader, names: readonly Package[], sudo = '') {
   const [installed, found, stats] = await Promise.all([
     manager && host.read(manager.query(wanted.flatMap(({ packages }) => packages))),
     host.read(['which', ...programs]),
-    Promise.all(wanted.map(({ file }) => (file.startsWith('/') ? host.stat(file) : undefined))),
+    Promise.all(wanted.map(async ({ file }) => (file.startsWith('/') ? host.stat(file) : undefined))),
   ]);
   const inPath = found.stdout.trim().split('\n');
   const output = installed?.stdout.split('\n') ?? [];

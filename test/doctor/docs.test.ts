@@ -11,7 +11,7 @@ test('docs/doctor.md lists every cause that doctor can name, and no other', () =
       /\bname: (?:\w+ \? )?'([\w-]+)'(?: : '([\w-]+)')?(?=,?\s*(?:\}|says|cure))|\bbecause\(\s*'([\w-]+)'/g,
     ),
   ]);
-  const names = new Set(named.flatMap(([, ...found]) => found.filter((name) => name !== undefined)));
+  const names = new Set(named.flatMap(([, ...found]) => found.filter(Boolean)));
   const docs = readFileSync('docs/doctor.md', 'utf8');
   const rows = docs.split('\n').filter((line) => line.startsWith('| ') && !line.startsWith('| ---'));
   const listed = new Set(

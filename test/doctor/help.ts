@@ -35,7 +35,7 @@ export function staged(hosts: Hosts, stage: Readonly<Record<string, Stage>>): Ho
             files[path] === undefined ? target.readFile(path) : Buffer.from(files[path] ?? '');
         }
         const value: unknown = Reflect.get(target, property, target);
-        return typeof value === 'function' ? value.bind(target) : value;
+        return typeof value === 'function' ? (value.bind(target) as unknown) : value;
       },
     });
   };
@@ -48,7 +48,7 @@ export async function doctor(
   stage: Readonly<Record<string, Stage>> = {},
   lab: Lab = debianLab,
 ) {
-  const findings = await findingsOf({ lab, hosts: staged(hosts as unknown as Hosts, stage) });
+  const findings = await findingsOf({ lab, hosts: staged(hosts, stage) });
   const diagnosis = diagnose(findings);
   return { findings, diagnosis, cause: diagnosis.cause?.name };
 }

@@ -102,7 +102,7 @@ const table: readonly (readonly [string, Partial<Attempt>, string | undefined])[
   ],
   [
     'groups deny',
-    { output: `${passed.replace('Operation failed', 'Permission denied')}`, code: 3, log: request },
+    { output: passed.replace('Operation failed', 'Permission denied'), code: 3, log: request },
     'denied-by-groups',
   ],
   ['a daemon that does not tell', { output: timedOut, log: undefined }, 'log-silent'],

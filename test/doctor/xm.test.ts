@@ -2,7 +2,6 @@ import { writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { withCause } from '../../src/api/diagnosis.ts';
 import { nodesOnly } from '../../src/lab/nodes.ts';
-import type { Hosts } from '../../src/model/host.ts';
 import { documentLab, freshWorld } from '../simulator/red-hat/world.ts';
 import { lookAt } from '../simulator/world.ts';
 import { theFencingTest } from '../../recipes/8-the-fencing-test.ts';
@@ -61,7 +60,7 @@ test('lab fence-test names the firewall of dom0, which lab doctor cannot tell wi
     dom0: { says: { 'iptables-save': '[30:4711] -A INPUT -j REJECT --reject-with icmp-host-prohibited\n' } },
   };
   expect((await doctor(world, stage, lab)).cause).toBe('no-answer');
-  const hosts = staged(world.hosts as unknown as Hosts, stage);
+  const hosts = staged(world.hosts, stage);
   const trial = theFencingTest(nodesOnly(lab), []).nodes.find((node): node is Trial => node.on === 'molly');
   const evidence = await trial?.run((name) => hosts.host(name), lookAt(world.hosts, 'molly'));
   expect(evidence && (await withCause({ lab, hosts }, evidence))).toMatchObject({

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { beforeAll, describe, expect, it, test } from 'vitest';
 import { type Ended, lab, lines, scratch } from '../cli/process.ts';
+import type { State } from '../simulator/host/state.ts';
 
 /* The cookbook's own lab (examples/document.yaml) on a simulated dom0 of its day. */
 
@@ -20,7 +21,7 @@ test('the dry-run reads like the cookbook', async () => {
   await expect(text).toMatchFileSnapshot('golden/dry-run.txt');
 });
 
-describe.sequential('the run', () => {
+describe('the run', () => {
   const world: { cwd: string } = { cwd: '' };
   const dom0 = (path: string) => readFileSync(join(world.cwd, 'world', 'dom0', path), 'utf8');
   const inside = (guest: string, path: string) => readFileSync(join(world.cwd, 'world', guest, path), 'utf8');
@@ -156,12 +157,12 @@ vif = [ "mac=00:16:3e:00:cf:fe,bridge=xenbr0" ]
   });
 
   it('makes the GFS file system, and mounts it from both nodes', async () => {
-    const made = JSON.parse(readFileSync(join(world.cwd, 'world', 'state.json'), 'utf8'));
+    const made = JSON.parse(readFileSync(join(world.cwd, 'world', 'state.json'), 'utf8')) as State;
     expect(made.gfs2['/guests/shared.dsk']).toMatchObject({ table: 'lolcats:shared', journals: 2 });
     for (const guest of ['molly', 'frederick']) {
       const line = '/dev/xvdc /shared gfs2 defaults,noatime,nodiratime 0 0\n';
       expect(inside(guest, 'etc/fstab')).toBe(`LABEL=/ / ext3 defaults 1 1\n${line}`);
-      expect(made.running[guest].mounts).toMatchObject([{ image: '/guests/shared.dsk', at: '/shared' }]);
+      expect(made.running[guest]?.mounts).toMatchObject([{ image: '/guests/shared.dsk', at: '/shared' }]);
     }
   });
 

@@ -87,12 +87,20 @@ describe('LAB_INTERRUPT', () => {
     const host: Pick<Host, 'name' | 'run' | 'writeFile'> = {
       name: 'dom0',
       run: (_argv, options) => work(options?.midway),
-      writeFile: async (_path, _bytes, _mode, midway) => void (await work(midway)),
+      writeFile: async (_path, _bytes, _mode, midway) => {
+        await work(midway);
+      },
     };
     const changes: Record<typeof kind, Change> = {
       file: file('/etc/hosts', 0o644, ''),
       command: command(['true']),
-      act: { is: 'act', says: 'act', act: async () => void (await work()) },
+      act: {
+        is: 'act',
+        says: 'act',
+        act: async () => {
+          await work();
+        },
+      },
       wait: wait('molly has not booted'),
     };
     await makeChange(changes[kind], host as Host, quiet, 1, how && { how, at: 7 });

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { makeChange } from '../../src/engine/apply.ts';
 import { dryRun, up } from '../../src/engine/up.ts';
 import { type Change, command, file } from '../../src/model/change.ts';
-import { CommandFailed, ifReachable, NotYet, Refused } from '../../src/model/errors.ts';
+import { CommandFailed, ifReachable, messageOf, NotYet, Refused } from '../../src/model/errors.ts';
 import type { Host } from '../../src/model/host.ts';
 import type { Step } from '../../src/model/step.ts';
 import { rig, step } from './rig.ts';
@@ -51,7 +51,7 @@ test.each([
   const run = async () => ({ argv: ['x'], code: 25, stdout: '', stderr: 'E: no such package\n' });
   const host = { ...options.hosts.host('dom0'), run } as unknown as Host;
   const failed = makeChange(change, host, (says) => said.push(says));
-  const message = await failed.then(String, (error: Error) => error.message);
+  const message = await failed.then(String, messageOf);
   const [, told] = /^on \w+: `(.*)` ended with exit code 25\n {4}E: no such package$/.exec(message) ?? [];
   expect([told, ...said]).toEqual([expect.stringMatching(shown), told]);
 });

@@ -118,7 +118,9 @@ test('a trial that is broken off ends at the next thing it asks for, and still p
     try {
       controller.abort(new Interrupted('broken off'));
       // As the trials wait: a look that fails is none.
-      await until(async () => (await on('dom0').run(['look'])) && undefined, 60_000);
+      await until(async () => {
+        await on('dom0').run(['look']);
+      }, 60_000);
     } finally {
       await on('dom0').run(['isolate', 'off']);
     }

@@ -312,7 +312,7 @@ describe('the report of a failure', () => {
     expect(await failureOf(Object.assign(new Error('bare'), { stack: undefined }))).toMatchObject({ message: 'bare' });
   });
 
-  test.each([
+  test.each<[LabError, true | undefined]>([
     [new Refused('in use', 'lab down'), true],
     [new NotYet('boot', 'molly is off', 'lab up'), true],
     [new Refused('in use'), undefined],

@@ -41,7 +41,7 @@ const input: fc.Arbitrary<ClusterConfInput> = fc
       names: fc.uniqueArray(word, { minLength: 1, maxLength: 5 }),
       token: fc.integer({ min: 200_000, max: 300_000 }),
       quorumd: fc.record({
-        label: fc.string({ unit: fc.constantFrom(...'ab <>&"\'é') }),
+        label: fc.string({ unit: fc.constantFrom(...Array.from('ab <>&"\'é')) }),
         votes: fc.integer({ min: 1, max: 4 }),
         interval: fc.integer({ min: 1, max: 5 }),
         tko: fc.integer({ min: 3, max: 20 }),
@@ -79,6 +79,10 @@ describe.skipIf(missing)("cman's schema", () => {
 
   test('takes whatever is written', () => {
     const complaint = validator();
-    fc.assert(fc.property(input, (one) => void expect(complaint(clusterConf(one))).toBeUndefined()));
+    fc.assert(
+      fc.property(input, (one) => {
+        expect(complaint(clusterConf(one))).toBeUndefined();
+      }),
+    );
   });
 });

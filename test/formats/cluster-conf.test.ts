@@ -196,7 +196,7 @@ test('nothing but BadInput is thrown for any text', () => {
       fc.constantFrom(dom0Text, guestsText),
       fc.nat(),
       fc.nat({ max: 9 }),
-      fc.string({ unit: fc.constantFrom(...'<>/="& a1-!?[]\n\0') }),
+      fc.string({ unit: fc.constantFrom(...Array.from('<>/="& a1-!?[]\n\0')) }),
     )
     .map(([text, at, length, put]) => {
       const start = at % (text.length + 1);
@@ -205,7 +205,7 @@ test('nothing but BadInput is thrown for any text', () => {
   const any = fc.oneof(
     cut,
     fc.string({ unit: anyCharacter }),
-    fc.string({ unit: fc.constantFrom(...'<cluster/>="&; ![]-?\n') }),
+    fc.string({ unit: fc.constantFrom(...Array.from('<cluster/>="&; ![]-?\n')) }),
   );
   fc.assert(
     fc.property(any, (text) => {

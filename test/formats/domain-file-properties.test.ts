@@ -8,7 +8,7 @@ const options = (annotate: boolean) => ({ file: 'f', annotate, notes: { name: ['
 
 // Generators: files of statements as people write them, in both dialects.
 const inner = fc
-  .string({ unit: fc.constantFrom(...'abc/:,.=#;[] \'"\\é!') })
+  .string({ unit: fc.constantFrom(...Array.from('abc/:,.=#;[] \'"\\é!')) })
   .map((text) => text.replaceAll('\\', '\\\\'));
 const stringSource = fc.oneof(
   inner.map((text) => `"${text.replaceAll('"', '\\"')}"`),
@@ -48,7 +48,7 @@ const domainFile = fc
   .tuple(fc.array(statement, { maxLength: 8 }), fc.boolean())
   .map(([parts, open]) => (open ? parts.join('').trimEnd() : parts.join('')));
 
-const written = fc.string({ unit: fc.constantFrom(...'abcm/:,.=#;[]! \'"\\é') });
+const written = fc.string({ unit: fc.constantFrom(...Array.from('abcm/:,.=#;[]! \'"\\é')) });
 const edits: fc.Arbitrary<DomainEdits> = fc.record(
   {
     name: written,
@@ -207,10 +207,15 @@ test('editing twice is editing once', () => {
 
 const fuzz = fc.oneof(
   fc.string({ unit: anyCharacter }),
-  fc.string({ unit: fc.constantFrom(...'namedisk=+[](){},;:#\'"\\ \n\r\t0x1L%\0\u2028\uFEFF') }),
+  fc.string({ unit: fc.constantFrom(...Array.from('namedisk=+[](){},;:#\'"\\ \n\r\t0x1L%\0\u2028\uFEFF')) }),
   // A valid file with something cut out and something put in.
   fc
-    .tuple(domainFile, fc.nat(), fc.nat({ max: 5 }), fc.string({ unit: fc.constantFrom(...'[]()"\'\\\n\r#;=+,:x1 ') }))
+    .tuple(
+      domainFile,
+      fc.nat(),
+      fc.nat({ max: 5 }),
+      fc.string({ unit: fc.constantFrom(...Array.from('[]()"\'\\\n\r#;=+,:x1 ')) }),
+    )
     .map(([text, at, length, put]) => {
       const start = at % (text.length + 1);
       return text.slice(0, start) + put + text.slice(start + length);

@@ -162,7 +162,7 @@ test('editing twice is editing once', () => {
 });
 
 test('only the name changes, whatever else the domain has', () => {
-  const text = fc.string({ unit: fc.constantFrom(...'ab \r\n\t\'"é😀;#=/>') });
+  const text = fc.string({ unit: fc.constantFrom(...Array.from('ab \r\n\t\'"é😀;#=/>')) });
   const other = fc.oneof(
     text.map((inner) => `<!--${inner}-->`),
     text.map((inner) => `<title>${inner}</title>`),

@@ -43,7 +43,7 @@ describe('a disk', () => {
   });
 
   test('nothing but BadInput is thrown for any text', () => {
-    const unit = fc.constantFrom(...'tap:aio,xvda=wr!\n', 'target=', 'phy:', ',raw,', ' ');
+    const unit = fc.constantFrom(...Array.from('tap:aio,xvda=wr!\n'), 'target=', 'phy:', ',raw,', ' ');
     fc.assert(
       fc.property(fc.oneof(fc.string({ unit }), fc.string({ unit: anyCharacter })), (text) => {
         for (const act of [() => readDisk(text, where), () => readVif(text, where)]) {

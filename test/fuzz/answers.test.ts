@@ -34,7 +34,7 @@ interface Recorded {
 
 /** Everything that lab looks at in a world, once. */
 async function record(lab: Lab, real: Hosts): Promise<Recorded> {
-  const recorded = { lab, real, answers: new Map() };
+  const recorded: Recorded = { lab, real, answers: new Map() };
   await everyLook(recorded, replayed(real, recorded.answers));
   return recorded;
 }
@@ -56,8 +56,8 @@ async function everyLook({ lab }: Recorded, hosts: Hosts) {
     lab.guests.flatMap((guest) => [
       driversFor(lab).hypervisor.stateOf(hosts.host(guest.host), guest),
       driversFor(lab).system.bootState(hosts.host(guest.name)),
-      driversFor(lab).cluster.view?.(hosts.host(guest.name)),
-      driversFor(lab).cluster.clusterOf!(hosts.host(guest.name)),
+      driversFor(lab).cluster.view?.(hosts.host(guest.name)) ?? Promise.resolve(),
+      driversFor(lab).cluster.clusterOf?.(hosts.host(guest.name)) ?? Promise.resolve(),
     ]),
   );
   return { planned, status };

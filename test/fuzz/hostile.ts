@@ -110,7 +110,8 @@ function lieAbout(look: string, answer: unknown, lie: Lie): unknown {
     if (how === 'empty' || answer === undefined) return how === 'empty' ? new Uint8Array() : bytes;
     return how === 'code' ? bytes : Buffer.from(splice(Buffer.from(answer).toString('latin1'), lie), 'latin1');
   }
-  if (Array.isArray(answer)) return how === 'empty' ? [] : [...answer, ...text.split('\n').filter(Boolean)];
+  if (Array.isArray(answer))
+    return how === 'empty' ? [] : [...(answer as unknown[]), ...text.split('\n').filter(Boolean)];
   return typeof answer === 'string' ? splice(answer, lie) : answer;
 }
 

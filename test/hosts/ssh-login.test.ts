@@ -113,7 +113,7 @@ describe('a real sshd', { tags: 'system' }, () => {
         shown = '';
         // Longer than lab waits before it shows which host it reads.
         setTimeout(() => {
-          whileAsked[asked - 1] += shown;
+          whileAsked[asked - 1] = (whileAsked[asked - 1] ?? '') + shown;
           child.write(`${answer}\r`);
         }, 1500);
       });
@@ -218,7 +218,7 @@ describe('a real sshd', { tags: 'system' }, () => {
       const uname = () => onHost((hosts) => hosts.host('dom0').read(['uname']));
       const { message, hint = '' } = await uname().then(
         () => expect.unreachable(),
-        (error: LabError) => error,
+        (error: unknown) => error as LabError,
       );
       expect(message).toContain(reason);
       people('old', { host, config: `${hint.replace(/^.*\n/, '')}\nHost *\n${usual}` });
@@ -229,8 +229,10 @@ describe('a real sshd', { tags: 'system' }, () => {
 });
 
 test.each(['sh', 'bash', 'zsh', 'fish', 'tcsh'])('the login shell may be %s', async (shell) => {
-  if ((await execa('which', [shell], { reject: false })).exitCode !== 0)
-    return skipped(`${shell} as the login shell`, 'it is not installed');
+  if ((await execa('which', [shell], { reject: false })).exitCode !== 0) {
+    skipped(`${shell} as the login shell`, 'it is not installed');
+    return;
+  }
   const words = ['a!b', 'c\\\\d', "it's\nnew", '$HOME `id`', '100%', 'ü'];
   const command =
     throughHost(localChannel, { destination: 'molly' })

@@ -35,7 +35,7 @@ export interface Outcome {
 }
 
 /** A directory with a fresh simulated dom0 for a lab. `booted`: with what a boot leaves on its disk, such as ssh's host keys. */
-export async function freshDom0(lab: Lab, booted = false): Promise<{ directory: string; gone(): void }> {
+export async function freshDom0(lab: Lab, booted = false): Promise<{ directory: string; readonly gone: () => void }> {
   const directory = mkdtempSync(join(tmpdir(), 'lab-interruption-'));
   await seedSimulated(directory, hostOf(lab));
   if (booted) hostsOf(lab, directory).reboot();
@@ -96,8 +96,8 @@ function counted(hosts: SimulatedHosts, counts: { commands: number; looks: numbe
       get(target, key) {
         const value: unknown = Reflect.get(target, key, target);
         if (typeof value !== 'function') return value;
-        if (key === 'disk') return (image: string) => count(value.call(target, image));
-        return (...args: unknown[]) => {
+        if (key === 'disk') return (image: string) => count(value.call(target, image) as FileReader);
+        return (...args: unknown[]): unknown => {
           counts[key === 'run' || key === 'writeFile' ? 'commands' : 'looks']++;
           return value.apply(target, args);
         };

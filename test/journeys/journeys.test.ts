@@ -21,6 +21,7 @@ let machine: Awaited<ReturnType<typeof bootAdasMachine>>;
 beforeAll(async () => {
   machine = await bootAdasMachine();
 });
+// eslint-disable-next-line @typescript-eslint/no-unnecessary-condition -- It is undefined if beforeAll failed.
 afterAll(() => machine?.end());
 
 test('the first hour shows what its file shows', async ({ expect }) => {

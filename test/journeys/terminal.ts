@@ -45,7 +45,7 @@ export async function openTerminal([program, ...args]: Argv) {
   /** The rows from `first` to the end of the screen. The rows of a wrapped line are one line again. */
   function textFrom(first: number): string {
     const rows = Array.from({ length: buffer.active.length - first }, (_, n) => buffer.active.getLine(first + n));
-    const text = rows.map((row) => (row?.isWrapped ? '' : '\n') + row?.translateToString()).join('');
+    const text = rows.map((row) => (row?.isWrapped ? '' : '\n') + (row?.translateToString() ?? '')).join('');
     return text.replace(/^\n| +$/gm, (found, at) => (found === '\n' && at > 0 ? found : '')).trimEnd();
   }
   const output = () => (firstRow === undefined ? '' : textFrom(firstRow));

@@ -318,7 +318,7 @@ describe('a single value', () => {
   );
 });
 
-const many = (count: number) => `guests: {${Array.from({ length: count }, (_, n) => `g${n}: `)}}\n`;
+const many = (count: number) => `guests: {${Array.from({ length: count }, (_, n) => `g${n}: `).join()}}\n`;
 
 describe('values that do not go together', () => {
   it.each([
@@ -343,7 +343,7 @@ describe('values that do not go together', () => {
       'lab.yaml:2:60: disks.y.target: found xvdb, which x has already, expected a device of its own',
     ],
     ['guests: {a: }\ndisks:\n  data: {}', 'lab.yaml:3:3: disks.data.size: found nothing, expected a size, such as 10G'],
-  ])('%j', (text, message) => expect(complaints(text as string)).toEqual([message]));
+  ])('%j', (text, message) => expect(complaints(text)).toEqual([message]));
 
   it('MACs that would leave the vendor’s range', () => {
     expect(complaints('guests: {a: , b: }\nnetwork: {mac: "00:16:3e:ff:ff:fe"}')).toEqual([

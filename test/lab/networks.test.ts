@@ -4,6 +4,7 @@ import { readLab } from '../../src/drivers/read-lab.ts';
 import { cardsOf, wayOut } from '../../src/lab/networks.ts';
 import type { Lab } from '../../src/lab/lab.ts';
 import { nodesOnly } from '../../src/lab/nodes.ts';
+import { certain } from '../../src/model/certain.ts';
 
 const lab = (networks: string, guests = '{molly: {}, frederick: {}}') =>
   readLab(`hypervisor: kvm\nguests: ${guests}\nnetworks: ${networks}\n`, 'lab.yaml');
@@ -11,7 +12,7 @@ const fileOf = (of: Lab, path: string) => {
   const { cluster, system } = driversFor(of);
   const files = [
     ...system.identity(of, of.guests[0] as Lab['guests'][number]),
-    ...cluster.guestFiles!(nodesOnly(of), []),
+    ...certain(cluster.guestFiles?.(nodesOnly(of), []), 'the files'),
   ];
   const found = files.find((file) => file.path === path);
   return found && 'text' in found ? found.text : undefined;

@@ -43,7 +43,7 @@ it('holds any answers as they were given, however they read', () => {
   fc.assert(
     fc.property(text, text, text, text, text, (name, guest, memory, subnet, host) => {
       fc.pre(guest !== '__proto__');
-      const written = parse(labYaml({ name, guests: [guest], memory, subnet, host }));
+      const written = parse(labYaml({ name, guests: [guest], memory, subnet, host })) as Record<string, unknown>;
       expect(written).toMatchObject({ name, host, network: { subnet } });
       expect(written.guests).toEqual({ [guest]: { memory, vcpus: 1 } });
     }),

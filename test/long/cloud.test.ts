@@ -44,6 +44,7 @@ describe.runIf(process.env.LAB_REAL_CLOUD)('guests from a cloud image, for an or
     const typed = await machine.root(`set -e; sudo() { "$@"; }; ${commands.join('; ')}`, 'y\ny\n');
     expect(typed.exitCode, all + typed.all).toBe(0);
   });
+  // eslint-disable-next-line @typescript-eslint/no-unnecessary-condition -- It is undefined if beforeAll failed.
   afterAll(() => machine?.end());
 
   it('form a cluster with a GFS2, and a second lab up changes nothing', async () => {

@@ -10,7 +10,9 @@ const fault = async (...args: readonly string[]) => expectDone(await of('fault',
 const now = async () => (await of('fault')).stdout.split('Going wrong now:\n')[1]?.trim();
 
 beforeAll(async () => expectDone(await of('up')));
-afterAll(async () => void (isGiven || (await of('destroy', '--yes'))));
+afterAll(async () => {
+  if (!isGiven) await of('destroy', '--yes');
+});
 
 test('the cluster survives the loss of one of two networks, and `lab fault end` connects it again', async () => {
   const lost = () => inGuest('molly', 'corosync-cfgtool -s | grep -c disconnected || true');

@@ -23,7 +23,7 @@ const really = {
   locked: 'runs on',
 } as const satisfies Record<keyof typeof misbehaviour, string>;
 
-describe.sequential.each(devices)('the fence device %s', (device) => {
+describe.each(devices)('the fence device %s', (device) => {
   mkdirSync(join(directory, device), { recursive: true });
   const file = join(directory, device, 'lab.yaml');
   const text = `name: ${device}\nhypervisor: kvm\nguests: { molly: {}, frederick: {} }\nfencing: { device: ${device} }\n`;
@@ -32,7 +32,9 @@ describe.sequential.each(devices)('the fence device %s', (device) => {
   const inMolly = (...argv: readonly string[]) => lab(['ssh', 'molly', '--file', file, '--', quote(argv)]);
   const onHost = async (script: string) =>
     (await lab(['sandbox', 'ssh', '--file', file, '--', 'sh', '-c', script])).stdout.trim();
-  afterAll(async () => void (await run('sandbox', 'destroy')));
+  afterAll(async () => {
+    await run('sandbox', 'destroy');
+  });
 
   it('fences a guest, which comes back', async () => {
     const up = await run('up', '--yes');

@@ -3,9 +3,11 @@ import { expectDone, expectNothingToDo, file, isGiven, lab, told } from '../real
 
 /* box.test.ts has the usual one, and hosts.test.ts those across hosts. */
 
-describe.sequential('lab fence-test', () => {
+describe('lab fence-test', () => {
   beforeAll(async () => expectDone(await lab(['up', '--yes', '--file', file])));
-  afterAll(async () => void (isGiven || (await lab(['sandbox', 'destroy', '--file', file]))));
+  afterAll(async () => {
+    if (!isGiven) await lab(['sandbox', 'destroy', '--file', file]);
+  });
 
   it.each([
     ['--crash frederick --by panic', 'frederick was fenced'],

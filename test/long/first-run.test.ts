@@ -19,7 +19,7 @@ const plan = fc.sample(
   { seed, numRuns: Number(process.env.LAB_REAL_FIRST_RUNS ?? 1) },
 );
 
-describe.sequential(`the first lab up of a machine (LAB_SEED=${seed})`, () => {
+describe(`the first lab up of a machine (LAB_SEED=${seed})`, () => {
   it.each(plan)('was ended by $by (signals after $after s), and the next one finishes', async ({ by, after }) => {
     const directory = mkdtempSync(join(tmpdir(), 'labfirst-'));
     const more = { XDG_CACHE_HOME: join(directory, 'cache'), XDG_STATE_HOME: join(directory, 'state') };

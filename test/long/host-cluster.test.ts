@@ -16,12 +16,16 @@ const run = async (...args: readonly string[]): Promise<Ended> => {
   return ended;
 };
 const places = async (): Promise<readonly string[]> =>
-  JSON.parse((await run('status', '--json')).stdout).guests.map((guest: { host: string }) => guest.host);
+  (JSON.parse((await run('status', '--json')).stdout) as { guests: { host: string }[] }).guests.map(
+    (guest) => guest.host,
+  );
 const nothingToDo = async () =>
   expect(summary(await run('up', '--json'))).toMatchObject({ changed: 0, later: 0, failed: 0 });
 
-describe.sequential('two hosts that are a cluster', () => {
-  afterAll(async () => void (await lab(['sandbox', 'destroy', '--file', file])));
+describe('two hosts that are a cluster', () => {
+  afterAll(async () => {
+    await lab(['sandbox', 'destroy', '--file', file]);
+  });
 
   it('come up with a cluster of guests on them, and a second lab up changes nothing', async () => {
     told('up with hostCluster', await run('up', '--yes', '--hosts', '2'));

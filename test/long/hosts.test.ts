@@ -21,12 +21,16 @@ const inGuest = async (guest: string, script: string) => (await run('ssh', guest
 /** Runs a script on the second host, through the first one. */
 const onSecond = (script: string) => run('sandbox', 'ssh', '--', 'ssh', 'root@192.168.77.2', script);
 const places = async (): Promise<readonly string[]> =>
-  JSON.parse((await run('status', '--json')).stdout).guests.map((guest: { host: string }) => guest.host);
+  (JSON.parse((await run('status', '--json')).stdout) as { guests: { host: string }[] }).guests.map(
+    (guest) => guest.host,
+  );
 const nothingToDo = async () =>
   expect(summary(await run('up', '--json'))).toMatchObject({ changed: 0, later: 0, failed: 0 });
 
-describe.sequential('a cluster on two hosts', () => {
-  afterAll(async () => void (await lab(['sandbox', 'destroy', '--file', file])));
+describe('a cluster on two hosts', () => {
+  afterAll(async () => {
+    await lab(['sandbox', 'destroy', '--file', file]);
+  });
 
   it('comes up after a kill, and a second lab up changes nothing', async () => {
     const up = ['up', '--yes', '--hosts', '2', '--file', file];

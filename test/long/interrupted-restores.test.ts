@@ -53,7 +53,7 @@ async function writeLater(): Promise<void> {
 const read = () =>
   inMolly('cat /root/word; dd if=/dev/vdb bs=1M skip=70 count=1 status=none | head -n 1; md5sum --quiet -c /root/sum');
 
-describe.skipIf(userInfo().uid !== 0).sequential(`${rounds} restores that end too early (LAB_SEED=${seed})`, () => {
+describe.skipIf(userInfo().uid !== 0)(`${rounds} restores that end too early (LAB_SEED=${seed})`, () => {
   let restoreMs = 0;
 
   beforeAll(async () => {

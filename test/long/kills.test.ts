@@ -43,7 +43,7 @@ async function world(): Promise<readonly string[]> {
   return [...(await hostTree()).filter((line) => !(random.test(line) && /^[0-9a-f]{64} /.test(line))), ...inGuests];
 }
 
-(isGiven ? describe.skip : describe.sequential)(`lab up with ${kills} kills (LAB_SEED=${seed})`, () => {
+describe.skipIf(isGiven)(`lab up with ${kills} kills (LAB_SEED=${seed})`, () => {
   let undisturbed: readonly string[];
 
   afterAll(async () => {

@@ -36,7 +36,7 @@ async function useServer(address: string, number: number): Promise<ChildProcess>
   return child;
 }
 
-describe.sequential('a lab in a network with one DNS server', () => {
+describe('a lab in a network with one DNS server', () => {
   let dns: ChildProcess;
 
   beforeAll(async () => {

@@ -20,7 +20,9 @@ async function randomFaults(agent: string, minutes: number) {
   expect(await lab('up')).toMatchObject({ exitCode: 0 });
   return lab('fault', 'random', '--for', `${minutes}m`);
 }
-afterEach(async () => void (await lab('sandbox', 'destroy')));
+afterEach(async () => {
+  await lab('sandbox', 'destroy');
+});
 
 test.each([
   ['demote', /^FAILED +\d+ acknowledged writes? lost/m],

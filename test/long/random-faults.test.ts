@@ -41,7 +41,9 @@ beforeAll(async () => {
   const { exitCode, all } = await lab('up', '--yes');
   expect(exitCode, all.slice(-4000)).toBe(0);
 });
-afterAll(async () => void (await lab('sandbox', 'destroy')));
+afterAll(async () => {
+  await lab('sandbox', 'destroy');
+});
 
 test('a service that keeps its data passes', async () => {
   const { exitCode, all } = await faults();

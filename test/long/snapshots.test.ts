@@ -26,12 +26,14 @@ async function expectWholeCluster(): Promise<void> {
   expect(summary(await lab('up', '--json'))).toMatchObject({ changed: 0, failed: 0 });
 }
 
-describe.sequential('snapshots on a KVM host', () => {
+describe('snapshots on a KVM host', () => {
   beforeAll(async () => {
     writeFileSync(file, 'name: snaptest\nhypervisor: kvm\nhost: sandbox\nguests: {molly: {}, frederick: {}}\n');
     await lab('up', '--yes');
   });
-  afterAll(async () => void (await run(['sandbox', 'destroy', '--file', file])));
+  afterAll(async () => {
+    await run(['sandbox', 'destroy', '--file', file]);
+  });
 
   it('saves while guests write, and restores memory and all disks', async () => {
     // The loop is in the memory of each guest, and writes to the shared disk.

@@ -59,7 +59,7 @@ const things = (pid: string) =>
     'virsh list --all --name; ls -A /guests /srv/own /etc/cluster /etc/corosync /var/lib/cluster-lab 2> /dev/null; systemctl is-active fence_virtd corosync pacemaker; true',
   );
 
-describe.sequential('two hosts of the user', () => {
+describe('two hosts of the user', () => {
   let before: readonly string[];
 
   beforeAll(async () => {

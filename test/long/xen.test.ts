@@ -49,7 +49,7 @@ afterAll(async () => {
 });
 
 // The whole life of a lab on a real Xen dom0, in a virtual machine. box.test.ts has the details.
-(isGiven ? describe.skip : describe.sequential)('a lab on a real Xen dom0', () => {
+describe.skipIf(isGiven)('a lab on a real Xen dom0', () => {
   let untouched: readonly string[];
 
   it('builds and boots the dom0', async () => {

@@ -36,7 +36,7 @@ afterAll(async () => {
 });
 
 // One box goes through the life of a lab. Each test continues where the one before ended.
-(isGiven ? describe.skip : describe.sequential)('a lab in the box', () => {
+describe.skipIf(isGiven)('a lab in the box', () => {
   let shown: Map<string, string>;
 
   it('starts the box', async () => {

@@ -89,7 +89,7 @@ const routeBack = `ip route replace ${subnet} dev ${bridge} proto kernel scope l
 const mistyped = join(directory, 'mistyped.yaml');
 function mistype(): void {
   const document = parseDocument(readFileSync(file, 'utf8'));
-  const own: object = document.toJS().guests[second?.name ?? ''] ?? {};
+  const own: object = (document.toJS() as { guests: Record<string, object | null> }).guests[second?.name ?? ''] ?? {};
   document.setIn(
     ['guests', second?.name],
     document.createNode({ ...own, uuid: '6f2a7e0e-0000-4000-8000-000000000000' }),

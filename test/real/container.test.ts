@@ -11,7 +11,7 @@ ssh molly '! ls /shared/used && touch /shared/used'
 ssh frederick 'ls /shared/used && crm_mon -1 | grep "Online:.*frederick"'
 `;
 
-describe.sequential('a lab with containers', () => {
+describe('a lab with containers', () => {
   const lab = async (...args: readonly string[]) => {
     const { exitCode, stdout, stderr } = await execa(resolve('lab'), args, {
       cwd: directory,
@@ -27,7 +27,9 @@ describe.sequential('a lab with containers', () => {
     const client = 'client: {cluster: false, setup: {run: [touch /root/is-set-up]}}';
     writeFileSync(join(directory, 'lab.yaml'), `name: containers\nguests: {molly: {}, frederick: {}, ${client}}\n`);
   });
-  afterAll(async () => void (await lab('sandbox', 'destroy')));
+  afterAll(async () => {
+    await lab('sandbox', 'destroy');
+  });
 
   it('is a cluster with proven fencing', async () => {
     await lab('up', '--hypervisor', 'container');
@@ -112,7 +114,9 @@ lab ssh molly -- ls /root/used
     const guests = Array.from({ length: 9 }, (_, n) => `n${n + 1}: {}`).join(', ');
     writeFileSync(join(directory, 'nine.yaml'), `name: nine\nhypervisor: container\nguests: {${guests}}\n`);
     const nine = (command: string, ...args: readonly string[]) => lab(command, '--file', 'nine.yaml', ...args);
-    onTestFinished(async () => void (await lab('sandbox', 'destroy', '--file', 'nine.yaml')));
+    onTestFinished(async () => {
+      await lab('sandbox', 'destroy', '--file', 'nine.yaml');
+    });
     await nine('up');
     expect((await nine('status')).match(/running +\w+ +online/g)).toHaveLength(9);
     expect(await nine('ssh', 'n9', '--', 'crm_attribute --name dc-deadtime --quiet')).toBe('9s');

@@ -218,7 +218,10 @@ describe('a KVM host with domains and networks of others', () => {
     await onHost(`echo "${xml}" | ${virsh} define /dev/stdin`);
     const [status, plan] = [await lab('status', '--json'), await up('--dry-run', '--json')];
     await onHost(`${virsh} undefine 'molly '`);
-    expect(JSON.parse(status.stdout).guests[0]).toMatchObject({ name: 'molly', domain: 'running' });
+    expect((JSON.parse(status.stdout) as { guests: unknown[] }).guests[0]).toMatchObject({
+      name: 'molly',
+      domain: 'running',
+    });
     expect(steps(plan).filter(({ verdict }) => verdict === 'failed')).toEqual([]);
   });
 
@@ -232,7 +235,7 @@ describe('a KVM host with domains and networks of others', () => {
     const onlyOwn = '--diskspec vdb,snapshot=no --diskspec vdc,snapshot=no';
     await onHost(`${virsh} snapshot-create-as molly nightly --disk-only ${onlyOwn}; ${virsh} managedsave molly`);
     const { stdout } = await lab('status', '--json');
-    expect(JSON.parse(stdout).guests[0]).toMatchObject({ name: 'molly', domain: 'saved' });
+    expect((JSON.parse(stdout) as { guests: unknown[] }).guests[0]).toMatchObject({ name: 'molly', domain: 'saved' });
     // A node must not come back into its cluster with old memory.
     expect(await plan()).toEqual({ disk: 'met', define: 'met', boot: 'failed' });
     // For libvirt, this is the same as after `virsh save` to a file, which somebody may still restore.

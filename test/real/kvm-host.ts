@@ -115,13 +115,13 @@ export function visitor(name: string) {
     file,
     write: (...lines: readonly string[]) =>
       writeFileSync(file, [`name: ${name}`, 'host: qemu+ssh://root@kvm-host/system', ...lines, ''].join('\n')),
-    async lab(verb: string, ...args: readonly string[]): Promise<Ended> {
+    lab: async (verb: string, ...args: readonly string[]): Promise<Ended> => {
       const ended = await run([verb, '--file', file, ...args], env);
       output += ended.stdout + ended.stderr;
       return ended;
     },
     /** Everything that lab printed, its debug log, and its journal. */
-    shown() {
+    shown: () => {
       const state = stateDirectory(name, environment);
       const journals = readdirSync(state).filter((path) => path.endsWith('.jsonl'));
       const logs = [debugLog, ...journals.map((path) => join(state, path))];

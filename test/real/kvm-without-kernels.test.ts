@@ -14,39 +14,36 @@ echo ${readFileSync('test/real/qemu-with-kvm.pl', 'base64')} | base64 -d > /usr/
 chmod +x /usr/bin/qemu-system-x86_64
 : > /dev/kvm && mount --bind /dev/null /dev/kvm && systemctl restart libvirtd`;
 
-(existsSync('/dev/kvm') ? describe.skip : describe.sequential)(
-  'guests that were defined with a KVM that starts no kernel',
-  () => {
-    afterAll(async () => {
-      await lab(['sandbox', 'destroy', '--file', file]);
-      // The note is about the stand-in, not about this machine.
-      rmSync(`${thisMachine().cache}/kvm-starts-no-kernel`, { force: true });
-      rmSync(directory, { recursive: true, force: true });
-    });
+describe.skipIf(existsSync('/dev/kvm'))('guests that were defined with a KVM that starts no kernel', () => {
+  afterAll(async () => {
+    await lab(['sandbox', 'destroy', '--file', file]);
+    // The note is about the stand-in, not about this machine.
+    rmSync(`${thisMachine().cache}/kvm-starts-no-kernel`, { force: true });
+    rmSync(directory, { recursive: true, force: true });
+  });
 
-    it('run without a word', async () => {
-      expectDone(await lab(['sandbox', 'up', '--file', file]));
-      await onHost(standIn);
-      // While lab tries it, this KVM works.
-      await killedAt(up, /Boot molly: /);
-      await onHost(
-        `: > /kvm-is-bad; for guest in molly frederick; do ${virsh} destroy $guest; ${virsh} start $guest; done`,
-      );
-      expect(await onHost(`${virsh} dumpxml molly`)).toMatch(/^<domain type='kvm'/);
-    });
+  it('run without a word', async () => {
+    expectDone(await lab(['sandbox', 'up', '--file', file]));
+    await onHost(standIn);
+    // While lab tries it, this KVM works.
+    await killedAt(up, /Boot molly: /);
+    await onHost(
+      `: > /kvm-is-bad; for guest in molly frederick; do ${virsh} destroy $guest; ${virsh} start $guest; done`,
+    );
+    expect(await onHost(`${virsh} dumpxml molly`)).toMatch(/^<domain type='kvm'/);
+  });
 
-    it('have a cause that lab doctor names', async () => {
-      const { stdout } = await lab(['doctor', '--file', file]);
-      expect(stdout).toContain('cause: kvm-does-not-work: molly, frederick cannot use KVM');
-    });
+  it('have a cause that lab doctor names', async () => {
+    const { stdout } = await lab(['doctor', '--file', file]);
+    expect(stdout).toContain('cause: kvm-does-not-work: molly, frederick cannot use KVM');
+  });
 
-    it('are emulated after the next lab up, which says why', async () => {
-      const run = await lab(up);
-      expectDone(run);
-      told('up', run);
-      expect(run.stdout).toContain('QEMU emulates molly, frederick, because KVM on host does not start their kernel');
-      expect(await inGuest('molly', 'findmnt -n -o FSTYPE -t gfs2')).toBe('gfs2\n');
-      await expectNothingToDo();
-    });
-  },
-);
+  it('are emulated after the next lab up, which says why', async () => {
+    const run = await lab(up);
+    expectDone(run);
+    told('up', run);
+    expect(run.stdout).toContain('QEMU emulates molly, frederick, because KVM on host does not start their kernel');
+    expect(await inGuest('molly', 'findmnt -n -o FSTYPE -t gfs2')).toBe('gfs2\n');
+    await expectNothingToDo();
+  });
+});

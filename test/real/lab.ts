@@ -78,10 +78,10 @@ export function start(
   let stdout = '';
   let stderr = '';
   child.stdout.on('data', (chunk) => {
-    stdout += chunk;
+    stdout += String(chunk);
   });
   child.stderr.on('data', (chunk) => {
-    stderr += chunk;
+    stderr += String(chunk);
   });
   const ended = new Promise<Ended>((done) => {
     child.on('close', (code, signal) =>
@@ -100,7 +100,7 @@ export async function killedAt(args: readonly string[], says: RegExp): Promise<E
   const { child, ended } = start(args);
   let text = '';
   child.stdout?.on('data', (chunk) => {
-    text += chunk;
+    text += String(chunk);
     if (says.test(text)) child.kill('SIGKILL');
   });
   return ended;
@@ -120,7 +120,7 @@ export function lines(text: string): { event: string }[] {
   return text
     .trim()
     .split('\n')
-    .map((line) => JSON.parse(line));
+    .map((line) => JSON.parse(line) as { event: string });
 }
 
 /** What a change does, as one text that can be compared. */

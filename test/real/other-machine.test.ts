@@ -13,13 +13,14 @@ const chosen = process.env.LAB_REAL_MACHINE;
 const releases = chosen === 'all' ? ['bookworm', 'trixie'] : [chosen ?? 'bookworm'];
 const inCache = /^(box|guests)-[0-9a-f]{16}$|^kvm-starts-no-kernel$/;
 
-describe.sequential.each(releases)('an ordinary user of a new machine with %s', (release) => {
+describe.each(releases)('an ordinary user of a new machine with %s', (release) => {
   let machine: Awaited<ReturnType<typeof bootMachine>>;
   beforeAll(async () => {
     const began = performance.now();
     machine = await bootMachine(release);
     told('a new machine', performance.now() - began);
   });
+  // eslint-disable-next-line @typescript-eslint/no-unnecessary-condition -- It is undefined if beforeAll failed.
   afterAll(() => machine?.end());
 
   const told = (what: string, ms: number) =>

@@ -17,9 +17,11 @@ async function passes(...args: readonly string[]): Promise<string> {
   return stdout;
 }
 
-describe.sequential('examples/promotable', () => {
+describe('examples/promotable', () => {
   beforeAll(() => cpSync('examples/promotable', directory, { recursive: true }));
-  afterAll(async () => void (await lab('sandbox', 'destroy')));
+  afterAll(async () => {
+    await lab('sandbox', 'destroy');
+  });
 
   it('passes its test while clients write', async () => {
     await passes('test');
@@ -38,7 +40,7 @@ describe.sequential('examples/promotable', () => {
     const watch = lab('watch');
     onTestFinished(() => void watch.kill());
     let printed = '';
-    watch.all.on('data', (chunk) => (printed += chunk));
+    watch.all.on('data', (chunk) => (printed += String(chunk)));
     await expect.poll(() => printed, { timeout: 120_000 }).toContain('The picture: file://');
 
     await passes('fault', ...fault.replace('PRIMARY', primary).split(' '));

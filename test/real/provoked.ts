@@ -3,7 +3,7 @@ import { type Provocation, whileItRuns, withoutCluster } from './causes.ts';
 import { type Ended, file, inGuest, lab, lines, onHost, spec, steps } from './lab.ts';
 
 interface Said {
-  readonly event: 'finding' | 'diagnosis';
+  readonly event: string;
   readonly layer?: string;
   readonly state?: string;
   readonly saw?: string;

@@ -48,7 +48,7 @@ async function namespace(): Promise<string> {
   return String(server.pid);
 }
 
-describe.sequential('a lab on a machine in a LAN', () => {
+describe('a lab on a machine in a LAN', () => {
   let onMachine: readonly string[] = [];
   const run = (...argv: readonly string[]) =>
     execa('env', [...onMachine, ...argv], { cwd: directory, env: environment, reject: false, stdin: 'ignore' });

@@ -47,7 +47,7 @@ ss -Hlntu | awk '{ print $1, $5 }' | sort
 ps -eo user=,args= | grep -vE '^(ada|[0-9]{6}) ' | grep -vE '(ps|sshd|awk|sort|grep|sh) |\\[|systemd-(executor|run)|\\(sd-pam\\)|sd_pam'
 systemctl list-units --type=service,socket,mount --state=active,failed --no-legend --plain --no-pager | cut -d' ' -f1 | grep -vE '^(user|run-user|home)'`;
 
-describe.sequential('an ordinary account on a server of others', () => {
+describe('an ordinary account on a server of others', () => {
   let server: Awaited<ReturnType<typeof bootMachine>>;
   let before: readonly string[];
 
@@ -96,6 +96,7 @@ ProxyCommand nsenter --target ${server.systemd} --net bash -c '${connect}'
     before = await things();
   });
   afterAll(async () => {
+    // eslint-disable-next-line @typescript-eslint/no-unnecessary-condition -- It is undefined if beforeAll failed.
     await server?.end();
     rmSync(directory, { recursive: true, force: true });
   });

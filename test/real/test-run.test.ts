@@ -19,7 +19,7 @@ const run = (program: string, ...args: readonly string[]) =>
   execa(program, args, { cwd: directory, env: environment, reject: false, stdin: 'ignore' });
 const lab = (...args: readonly string[]) => run(resolve('lab'), ...args);
 
-describe.sequential('lab test', () => {
+describe('lab test', () => {
   beforeAll(() => {
     mkdirSync(join(directory, 'test'), { recursive: true });
     writeFileSync(
@@ -29,7 +29,9 @@ describe.sequential('lab test', () => {
     for (const [name, script] of Object.entries(tests))
       writeFileSync(join(directory, 'test', name), `#!/bin/sh -e\n${script}\n`, { mode: 0o755 });
   });
-  afterAll(async () => void (await lab('sandbox', 'destroy')));
+  afterAll(async () => {
+    await lab('sandbox', 'destroy');
+  });
 
   it('gives each test a fresh cluster, and reports why one failed', async () => {
     const { exitCode, stdout, stderr } = await lab('test', 'test/fresh.sh', 'test/fresh.sh', 'test/loss.sh');

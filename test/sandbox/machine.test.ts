@@ -37,7 +37,7 @@ function machineWhere(words: string, answers: Texts = {}, moreFiles: Texts = {})
 }
 
 const check = (host: Host, machine = ofAda) =>
-  assertMachine(host, [], labOn(machine)).catch((error: LabError) => error.explain(String));
+  assertMachine(host, [], labOn(machine)).catch((error: unknown) => (error as LabError).explain(String));
 
 const refused = 'unshare: unshare failed: Operation not permitted';
 

@@ -14,6 +14,7 @@ import type { Lab } from '../../src/lab/lab.ts';
 import { hostPaths } from '../../src/lab/paths.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
 import { readExistingGuests } from '../../src/steps/domain-file.ts';
+import type { State } from './host/state.ts';
 
 /* A lab whose lab.yaml is edited between the runs, in one process, on a simulated dom0. */
 
@@ -40,10 +41,10 @@ export interface Run {
 
 export interface ChangingLab {
   /** @param guests names, or lines of lab.yaml: `client: {cluster: false}` */
-  up(...guests: readonly string[]): Promise<Run>;
+  readonly up: (...guests: readonly string[]) => Promise<Run>;
   down(...guests: readonly string[]): Promise<Run>;
   /** A file of a machine; undefined: there is none. */
-  text(machine: string, path: string): string | undefined;
+  readonly text: (machine: string, path: string) => string | undefined;
   sh(machine: string, line: string): Promise<{ code: number; stdout: string }>;
   state(): {
     running: Record<string, unknown>;
@@ -111,6 +112,6 @@ export async function changingLab(stack: Stack, shared = stack === 'cman' ? '240
         .host(machine)
         .run(line.split(' ') as [string, ...string[]]);
     },
-    state: () => JSON.parse(readFileSync(join(directory, 'state.json'), 'utf8')),
+    state: () => JSON.parse(readFileSync(join(directory, 'state.json'), 'utf8')) as State,
   };
 }

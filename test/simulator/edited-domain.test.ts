@@ -2,6 +2,7 @@ import { appendFileSync, cpSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { recipes } from '../../recipes/index.ts';
 import type { Guest, Lab } from '../../src/lab/lab.ts';
+import { certain } from '../../src/model/certain.ts';
 import { course } from './trees.ts';
 import { lab, labThatIsUp } from './world.ts';
 
@@ -71,7 +72,10 @@ test('a disk of lab.yaml does not replace a disk that somebody gave the domain',
   const [shared] = lab.disks;
   const more = {
     ...lab,
-    disks: [...lab.disks, { ...shared!, name: 'data', path: '/guests/data.dsk', device: 'xvdd' }],
+    disks: [
+      ...lab.disks,
+      { ...certain(shared, 'the shared disk'), name: 'data', path: '/guests/data.dsk', device: 'xvdd' },
+    ],
   };
   expect(await up(more)).toContain(
     '6.define-molly: the domain molly has a disk xvdd, which lab did not give it: /srv/own.img',

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { recipes } from '../../recipes/index.ts';
 import { driversFor } from '../../src/drivers/index.ts';
 import type { Guest } from '../../src/lab/lab.ts';
+import { certain } from '../../src/model/certain.ts';
 import { course } from './trees.ts';
 import { lab, labThatIsUp } from './world.ts';
 
@@ -36,7 +37,7 @@ test.each(exchanges)('lab keeps %s in place of its own disk, and does not write 
   expect(await plan(lab, '5.disk-molly', '6.define-molly')).toMatchObject([{ verdict: 'met' }, { verdict: 'met' }]);
 
   const [molly, ...others] = lab.guests;
-  const larger = { ...lab, guests: [{ ...molly!, memoryMiB: 700 }, ...others] };
+  const larger = { ...lab, guests: [{ ...certain(molly, 'molly'), memoryMiB: 700 }, ...others] };
   const [onDisk, define] = await plan(larger, '5.disk-molly', '6.define-molly');
   expect(onDisk).toMatchObject({ verdict: 'met' });
   const input = define?.changes.map((change) => (change.is === 'command' ? change.input : '')).join('');

@@ -8,6 +8,7 @@ import { labOnHost } from '../../src/api/destroy.ts';
 import { readMark, withSeal } from '../../src/formats/seal.ts';
 import type { Guest, Lab } from '../../src/lab/lab.ts';
 import { readDomain } from './host/domain-xml.ts';
+import type { State } from './host/state.ts';
 import { documentLab, freshWorld as oldWorld } from './red-hat/world.ts';
 import { type Course, course, dom0Tree } from './trees.ts';
 import { freshWorld, lab, labThatIsUp, startWithXl, type TestWorld } from './world.ts';
@@ -166,7 +167,7 @@ const foreign: readonly [string, Lab, (world: TestWorld) => Promise<unknown>, Re
 ];
 
 const worldOf = async (of: Lab): Promise<TestWorld> => {
-  if (of === old) return (await oldWorld()) as unknown as TestWorld;
+  if (of === old) return await oldWorld();
   const world = await freshWorld();
   await world.sh('dom0', tools);
   return world;
@@ -322,14 +323,14 @@ describe('destroy --name', () => {
     const world = await freshWorld();
     const text = 'name: dogs\nguests: {rex: {address: 192.168.77.40}}\nimage: {path: /srv/dogs/base.img}\n';
     await put(world, '/var/lib/cluster-lab/dogs/lab.yaml', text);
-    const found = await (await labOnHost('dogs', where(world)))();
+    const found = (await labOnHost('dogs', where(world)))();
     expect([found.guests[0]?.address, found.guests[0]?.disk]).toEqual(['192.168.77.40', '/srv/dogs/rex.img']);
   });
 
   test('and expects its disks at the usual place if the copy is damaged', async () => {
     const world = await freshWorld();
     await put(world, '/var/lib/cluster-lab/dogs/lab.yaml', 'name: [');
-    const found = await (await labOnHost('dogs', where(world)))();
+    const found = (await labOnHost('dogs', where(world)))();
     expect([found.name, found.image.path]).toEqual(['dogs', '/guests/default.img']);
     await expect(labOnHost('../dogs', where(world))).rejects.toThrow(/found "..\/dogs", expected a text of 1 to 16/);
   });
@@ -339,7 +340,7 @@ test('down does not stop a domain of somebody else, whatever its name', async ()
   const world = await freshWorld();
   await name(world, domain('molly'));
   const path = world.at('', 'state.json');
-  const state = JSON.parse(readFileSync(path, 'utf8'));
+  const state = JSON.parse(readFileSync(path, 'utf8')) as State;
   const begun = { state: 'running', since: 0, services: {}, loaded: {} };
   const xml = domain('molly');
   const running = { id: 7, by: 'libvirt', xml, domain: readDomain(xml), ...begun };

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { destroy } from '../../recipes/more/destroy.ts';
 import { recipes } from '../../recipes/index.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
+import type { State } from './host/state.ts';
 import { course, dom0Tree } from './trees.ts';
 
 import { freshWorld, lab, labThatIsUp } from './world.ts';
@@ -74,7 +75,7 @@ test('destroy stops the cluster first, and leaves dom0 as it was before the firs
   // That of the lock goes with the lock, which a command holds, and this test does not.
   const { '/guests': _, '/guests/foreign.img': __, '/run/cluster-lab': ___, ...rest } = left;
   expect(rest).toEqual(dom0Tree(before.at('dom0', '')));
-  expect(JSON.parse(readFileSync(world.at('', 'state.json'), 'utf8')).xattrs).toEqual({
+  expect((JSON.parse(readFileSync(world.at('', 'state.json'), 'utf8')) as State).xattrs).toEqual({
     '/guests': { 'user.cluster-lab-directory': '/guests:made' },
   });
 });

@@ -6,6 +6,7 @@ import { onTestFinished, vi } from 'vitest';
 import { recipes } from '../../recipes/index.ts';
 import { Journal } from '../../src/engine/journal.ts';
 import { up } from '../../src/engine/up.ts';
+import { certain } from '../../src/model/certain.ts';
 import { SimulatedHosts, seedSimulated } from './host/index.ts';
 import type { Event, StepEvent, SummaryEvent } from '../../src/model/event.ts';
 import type { Argv } from '../../src/model/host.ts';
@@ -14,6 +15,7 @@ import type { Guest, Lab } from '../../src/lab/lab.ts';
 import { hostPaths } from '../../src/lab/paths.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
 import { copyModel } from '../models.ts';
+import type { State } from './host/state.ts';
 
 export const lab: Lab = readLab(
   'guests: {molly: {}, frederick: {}}\nimage: {size: 1G}\ndisks: {quorum: {size: 10M}, shared: {size: 40M}}',
@@ -37,11 +39,15 @@ export interface TestWorld {
   readonly directory: string;
   readonly hosts: SimulatedHosts;
   /** Where a file of a machine is. */
-  at(machine: string, path: string): string;
+  readonly at: (machine: string, path: string) => string;
   /** Runs a command line without quotes on a machine. */
-  sh(machine: string, line: string, input?: string): Promise<{ code: number; stdout: string; stderr: string }>;
+  readonly sh: (
+    machine: string,
+    line: string,
+    input?: string,
+  ) => Promise<{ code: number; stdout: string; stderr: string }>;
   /** @param only chapters, as with --only */
-  up(...only: readonly string[]): Promise<{ summary: SummaryEvent; failed: readonly StepEvent[] }>;
+  readonly up: (...only: readonly string[]) => Promise<{ summary: SummaryEvent; failed: readonly StepEvent[] }>;
 }
 
 export function openWorld(directory: string, bootTime = 40, wanted = lab): TestWorld {
@@ -134,9 +140,10 @@ export function clockStands(): () => void {
 /** The fencer of a guest gave up asking the CIB manager when it started, as it does on a guest that is too slow (measured). */
 export async function loseFencer(world: TestWorld, guest: string): Promise<void> {
   const path = world.at('', 'state.json');
-  const state = JSON.parse(readFileSync(path, 'utf8'));
+  const state = JSON.parse(readFileSync(path, 'utf8')) as State;
   const text = 'Could not connect to the CIB manager: Transport endpoint is not connected (-107)';
   const from = 'pacemaker-fenced[901]';
-  state.journal.push({ ...state.journal.at(-1), n: ++state.lastEntry, host: guest, unit: 'pacemaker', from, text });
+  const last = certain(state.journal.at(-1), 'the last entry of the journal');
+  state.journal.push({ ...last, n: ++state.lastEntry, host: guest, unit: 'pacemaker', from, text });
   writeFileSync(path, JSON.stringify(state));
 }

@@ -99,7 +99,7 @@ test.each([
   const says = 'on the disk of molly, /root/.ssh is not a directory';
   const refused = await stepFor(image)
     .check(readers)
-    .catch((error: Error & { hint: string }) => error);
+    .catch((error: unknown) => error as Error & { hint: string });
 
   expect(refused).toMatchObject({ message: says });
   expect(fs.readFileSync(join(victim, 'authorized_keys'), 'utf8')).toBe('key of the administrator');

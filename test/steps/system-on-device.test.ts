@@ -1,12 +1,11 @@
 import { expect, test } from 'vitest';
 import type { Argv, Reader } from '../../src/model/host.ts';
-import type { Readers } from '../../src/model/step.ts';
 import { systemOnDevice } from '../../src/steps/system-on-device.ts';
 
 const [from, device, uuid] = ['/guests/default.img', '/dev/vg0/molly', 'uuid-of-molly'];
 
 /** A host whose device begins with zeros, or has a file system with this uuid. */
-function changesFor(found: string | 'zeros'): Promise<readonly unknown[]> {
+function changesFor(found: string): Promise<readonly unknown[]> {
   const host = {
     name: 'host',
     async read([program, ...args]: Argv) {
@@ -16,7 +15,7 @@ function changesFor(found: string | 'zeros'): Promise<readonly unknown[]> {
     },
   } as unknown as Reader;
   const step = systemOnDevice({ id: 'clone', title: 'Clone', on: 'host', after: [] }, { from, device, uuid });
-  return step.check({ host, on: () => host } as Readers) as Promise<readonly unknown[]>;
+  return step.check({ host, on: () => host });
 }
 
 test.each([

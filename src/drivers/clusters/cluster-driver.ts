@@ -97,15 +97,15 @@ export interface ClusterDriver {
   /** The cluster of which the host itself is a node, from its configuration file. lab refuses a host whose cluster has the lab's name. */
   clusterOf?(host: Reader): Promise<string | undefined>;
   /** The cluster as one guest sees it. Undefined if the cluster software does not run there. Without this method, there is no cluster. */
-  view?(guest: Reader): Promise<ClusterView | undefined>;
+  readonly view?: (guest: Reader) => Promise<ClusterView | undefined>;
   /** What a line in the journal of a guest tells about the cluster. Undefined if it tells nothing. */
-  eventIn?(line: string, guest: string): ClusterEvent | undefined;
+  readonly eventIn?: (line: string, guest: string) => ClusterEvent | undefined;
   /** For faults such as `lab fault move`. */
   readonly administration?: Administration;
   /** A script for sh. It ends when the cluster has nothing left to start, stop or fence. */
   readonly settled?: string;
   /** Whether a link of the cluster to another node is lost, as one guest sees it. Missing if the cluster has only one link. */
-  lostLinks?(guest: Reader): Promise<boolean>;
+  readonly lostLinks?: (guest: Reader) => Promise<boolean>;
   /** The command that makes the cluster fence a node. It runs on another node, and returns when the node is fenced. */
   fence?(node: string, operation: 'reboot' | 'off'): Argv;
   /**

@@ -63,7 +63,7 @@ function clientCause(daemon: Daemon, lab: LabOnHost, { from, output, code, log =
   if (code >= 126 && code < 255)
     return {
       name: 'fence_xvm-missing',
-      says: `fence_xvm cannot be run in ${from.name}: ${output.trim().split('\n').at(-1)}`,
+      says: `fence_xvm cannot be run in ${from.name}: ${output.trim().split('\n').at(-1) ?? ''}`,
       cure: { says: 'install its package again', command: daemon.reinstall, where: from.name },
     };
   if (/Invalid key file|trying without authentication/.test(output)) return keyMissingInGuest(lab, from);

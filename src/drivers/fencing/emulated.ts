@@ -1,10 +1,12 @@
-import { broken, check, commandCure, holds } from '../../checks/check.ts';
+import { broken, type Check, check, commandCure, holds } from '../../checks/check.ts';
 import { keysAreEqual } from '../../checks/keys.ts';
 import { unitState } from '../../facts/unit-state.ts';
 import { markedScript, markLine } from '../../formats/seal.ts';
 import { parseSubnet, type Subnet, toAddress } from '../../lab/addresses.ts';
-import type { Guest, Lab } from '../../lab/lab.ts';
+import type { Guest, Lab, LabOnHost } from '../../lab/lab.ts';
+import type { Mistake } from '../../lab/mistakes.ts';
 import { hostPaths } from '../../lab/paths.ts';
+import type { Spec } from '../../lab/schema.ts';
 import { command, textOf } from '../../model/change.ts';
 import { missingOwnFile } from '../../steps/own-file.ts';
 import { service } from '../../steps/service.ts';
@@ -40,133 +42,55 @@ export const login = ({ fencing: { key } }: Pick<Lab, 'fencing'>) => ({
   password_script: `sha256sum ${key} | cut -c 1-16`,
 });
 
+const unitOf = ({ name }: EmulatedDevice, lab: Lab) => `lab-${name}-${lab.name}`;
+const unitFile = (device: EmulatedDevice, lab: Lab) => `/etc/systemd/system/${unitOf(device, lab)}.service`;
+const home = ({ name }: EmulatedDevice, lab: Lab) => `${hostPaths(lab).state}/${name}`;
+const faultsPath = (device: EmulatedDevice, lab: Lab) => `${hostPaths(lab).run}/${unitOf(device, lab)}`;
+
+/**
+ * Devices have the last addresses of the subnet. A shared device has the very last one, others count down by the
+ * guest's number.
+ */
+const addressIn = ({ isShared }: EmulatedDevice, { broadcast }: Subnet, nodeId: number) =>
+  toAddress(broadcast - 1 - (isShared ? 0 : nodeId));
+const deviceOf = (device: EmulatedDevice, lab: Lab, { nodeId }: Guest) =>
+  addressIn(device, parseSubnet(lab.network.subnet) as Subnet, nodeId);
+
 /** The driver for an emulated device. Its service runs on the host of the lab. */
 export function emulated(device: EmulatedDevice): FencingDriver {
-  const { name, scripts, packages } = device;
-
-  const unitOf = (lab: Lab) => `lab-${name}-${lab.name}`;
-  const unitFile = (lab: Lab) => `/etc/systemd/system/${unitOf(lab)}.service`;
-  const home = (lab: Lab) => `${hostPaths(lab).state}/${name}`;
-  const faultsPath = (lab: Lab) => `${hostPaths(lab).run}/${unitOf(lab)}`;
-  /** Devices have the last addresses of the subnet. A shared device has the very last one, others count down by the guest's number. */
-  const addressIn = ({ broadcast }: Subnet, nodeId: number) =>
-    toAddress(broadcast - 1 - (device.isShared ? 0 : nodeId));
-  const deviceOf = (lab: Lab, { nodeId }: Guest) => addressIn(parseSubnet(lab.network.subnet) as Subnet, nodeId);
-
+  const { name, packages } = device;
   const usual: FenceAgent = {
     name: device.agent,
     // These are the packages for all kinds of devices, so that a lab can change its device without a new image.
     packages: ['fence-agents', 'ipmitool', 'snmp'],
     timeout: 180,
     slowStart: true,
-    options: (lab, guest) => ({ ip: deviceOf(lab, guest), ...device.options(lab, guest) }),
+    options: (lab, guest) => ({ ip: deviceOf(device, lab, guest), ...device.options(lab, guest) }),
   };
-
-  const again = (lab: Lab) =>
-    commandCure('start the fence devices again', lab.firstHost.name, ['systemctl', 'restart', unitOf(lab)]);
-
-  const unitText = (lab: Lab) => {
-    const devices = new Map<string, string[]>();
-    for (const guest of lab.guests) {
-      const address = deviceOf(lab, guest);
-      devices.set(address, [...(devices.get(address) ?? []), `${guest.nodeId}=${guest.name}`]);
-    }
-    return `[Unit]
-Description=Fence devices (${name}) of the lab ${lab.name}
-After=network-online.target libvirtd.service
-
-[Service]
-Environment=HERE=${home(lab)}
-Environment=FAULTS=${faultsPath(lab)}
-Environment=KEY=${lab.fencing.key}
-Environment=BRIDGE=${lab.network.bridge}
-Environment=LIBVIRT_DEFAULT_URI=${lab.firstHost.libvirt}
-RuntimeDirectory=${unitOf(lab)}
-WorkingDirectory=%t/${unitOf(lab)}
-ExecStart=/bin/bash ${home(lab)}/start ${[...devices].map(([address, guests]) => `"${[address, ...guests].join(' ')}"`).join(' ')}
-Restart=always
-`;
-  };
-
-  const files = (lab: Lab) => [
-    ...Object.entries({ power, start, ...scripts }).map(([file, script]) => ({
-      path: `${home(lab)}/${file}`,
-      text: markedScript(lab.name, script),
-    })),
-    { path: unitFile(lab), text: `${markLine(lab.name)}\n${unitText(lab)}` },
-  ];
 
   const driver: FencingDriver = {
     name,
     says: device.says,
     stacks: ['pacemaker', 'none'],
-    rules({ fencing, network, guests }, hosts) {
-      const path = ['fencing', 'device'];
-      if (hosts > 1) return [{ path, found: `${name} with ${hosts} hosts`, expected: 'xvm, or a lab with one host' }];
-      if (network.bridge !== undefined) {
-        const found = `${network.bridge} with fencing.device: ${fencing.device.join(', ')}`;
-        const expected = 'no bridge, because lab gives the devices addresses in a network of its own';
-        return [{ path: [...network.path, 'bridge'], found, expected }];
-      }
-      const taken = new Map(Object.entries(guests).map(([guest, { address }]) => [address, guest]));
-      return Object.entries(guests).flatMap(([owner, { nodeId = 0 }]) => {
-        const guest = taken.get(addressIn(network.subnet, nodeId));
-        if (guest === undefined) return [];
-        const expected = `another address, because the fence device of ${owner} has this one`;
-        return [{ path: ['guests', guest, 'address'], expected }];
-      });
-    },
+    rules: (spec, hosts) => mistakesWith(device, spec, hosts),
     ...byAgent(() => usual),
     packages,
     claims: ({ network: { subnet } }) => [
-      { what: `the fence devices (${name}) in ${subnet}`, instead: () => 'network: another bridge, with its subnet' },
-    ],
-    files: (lab) => files(lab).map(({ path }) => path),
-
-    steps: (lab) => ({
-      emulation: {
-        files: (slot) =>
-          step({ ...slot, title: `Write the programs of the fence devices (${name})` }, async (readers) => {
-            const [state, ...missing] = await Promise.all([
-              unitState(readers.host, unitOf(lab)),
-              ...files(lab).map(({ path, text }) => missingOwnFile(readers, lab, { path, mode: 0o644, text })),
-            ]);
-            const changes = missing.flat();
-            return changes.length > 0 || state.reload ? [...changes, command(['systemctl', 'daemon-reload'])] : [];
-          }),
-        start(slot) {
-          const unit = unitOf(lab);
-          const settle = { timeoutMs: 30_000, hint: `look at: ${slot.on}# journalctl -u ${unit}` };
-          return service(
-            { ...slot, title: `Start the fence devices (${name})`, settle },
-            { unit, running: true, staleAfter: [...driver.files(lab), lab.fencing.key] },
-          );
-        },
+      {
+        what: `the fence devices (${device.name}) in ${subnet}`,
+        instead: () => 'network: another bridge, with its subnet',
       },
-    }),
-
-    checks: (lab) => [
-      // If somebody restarts the bridge, the devices lose their addresses, although their service still runs.
-      check('listener', lab, async ({ host }) => {
-        const [{ active }, addresses] = await Promise.all([
-          unitState(host, unitOf(lab)),
-          host.read(['ip', 'address', 'show']),
-        ]);
-        const lost = lab.guests.find((guest) => !addresses.stdout.includes(` ${deviceOf(lab, guest)}/`));
-        if (active === 'active' && !lost) return holds(`${unitOf(lab)} runs, and the devices have their addresses`);
-        const says = lost
-          ? `the fence device of ${lost.name} has lost its address`
-          : `the fence devices are off: ${unitOf(lab)} is ${active}`;
-        return broken(says, { name: 'devices-off', says, cure: again(lab) });
-      }),
-      keysAreEqual(lab, { unit: unitOf(lab), again: again(lab) }),
     ],
+    files: (lab) => files(device, lab).map(({ path }) => path),
+
+    steps: (lab) => stepsOf(device, lab),
+    checks: (lab) => checksOf(device, lab),
 
     powersOn: true,
     async test(lab, on, pair) {
       const { from, at } = pair;
       const ran = await driver.run(on(from.name), driver.request(lab, at, 'status'));
-      const fault = textOf(await on(lab.firstHost.name).readFile(`${faultsPath(lab)}/${at.name}`))?.trim();
+      const fault = textOf(await on(lab.firstHost.name).readFile(`${faultsPath(device, lab)}/${at.name}`))?.trim();
       return { cause: deviceCause(ran, pair, fault), transcript: transcriptOf(from.name, ran) };
     },
     trials: {
@@ -178,7 +102,7 @@ Restart=always
     misbehaviour: {
       kinds: misbehaviour,
       argv(lab, { name: guest }, kind) {
-        const [directory, unit] = [faultsPath(lab), unitOf(lab)];
+        const [directory, unit] = [faultsPath(device, lab), unitOf(device, lab)];
         // $0: the directory of the faults; $1: guest; $2: unit; $3: kind. The files of a guest are GUEST and GUEST.claims-off (power.sh).
         const write = kind === undefined ? 'rm -f "$0/$1" "$0/$1.claims-off"' : 'mkdir -p "$0" && echo "$3" > "$0/$1"';
         return ['sh', '-c', `${write} && systemctl restart "$2"`, directory, guest, unit, kind ?? ''];
@@ -187,3 +111,94 @@ Restart=always
   };
   return driver;
 }
+
+function unitText(device: EmulatedDevice, lab: Lab): string {
+  const devices = new Map<string, string[]>();
+  for (const guest of lab.guests) {
+    const address = deviceOf(device, lab, guest);
+    devices.set(address, [...(devices.get(address) ?? []), `${guest.nodeId}=${guest.name}`]);
+  }
+  return `[Unit]
+Description=Fence devices (${device.name}) of the lab ${lab.name}
+After=network-online.target libvirtd.service
+
+[Service]
+Environment=HERE=${home(device, lab)}
+Environment=FAULTS=${faultsPath(device, lab)}
+Environment=KEY=${lab.fencing.key}
+Environment=BRIDGE=${lab.network.bridge}
+Environment=LIBVIRT_DEFAULT_URI=${lab.firstHost.libvirt}
+RuntimeDirectory=${unitOf(device, lab)}
+WorkingDirectory=%t/${unitOf(device, lab)}
+ExecStart=/bin/bash ${home(device, lab)}/start ${[...devices].map(([address, guests]) => `"${[address, ...guests].join(' ')}"`).join(' ')}
+Restart=always
+`;
+}
+
+const files = (device: EmulatedDevice, lab: Lab) => [
+  ...Object.entries({ power, start, ...device.scripts }).map(([file, script]) => ({
+    path: `${home(device, lab)}/${file}`,
+    text: markedScript(lab.name, script),
+  })),
+  { path: unitFile(device, lab), text: `${markLine(lab.name)}\n${unitText(device, lab)}` },
+];
+
+function mistakesWith(device: EmulatedDevice, { fencing, network, guests }: Spec, hosts: number): readonly Mistake[] {
+  const path = ['fencing', 'device'];
+  if (hosts > 1)
+    return [{ path, found: `${device.name} with ${hosts} hosts`, expected: 'xvm, or a lab with one host' }];
+  if (network.bridge !== undefined) {
+    const found = `${network.bridge} with fencing.device: ${fencing.device.join(', ')}`;
+    const expected = 'no bridge, because lab gives the devices addresses in a network of its own';
+    return [{ path: [...network.path, 'bridge'], found, expected }];
+  }
+  const taken = new Map(Object.entries(guests).map(([guest, { address }]) => [address, guest]));
+  return Object.entries(guests).flatMap(([owner, { nodeId = 0 }]) => {
+    const guest = taken.get(addressIn(device, network.subnet, nodeId));
+    if (guest === undefined) return [];
+    const expected = `another address, because the fence device of ${owner} has this one`;
+    return [{ path: ['guests', guest, 'address'], expected }];
+  });
+}
+
+const stepsOf = (device: EmulatedDevice, lab: LabOnHost): ReturnType<FencingDriver['steps']> => ({
+  emulation: {
+    files: (slot) =>
+      step({ ...slot, title: `Write the programs of the fence devices (${device.name})` }, async (readers) => {
+        const [state, ...missing] = await Promise.all([
+          unitState(readers.host, unitOf(device, lab)),
+          ...files(device, lab).map(({ path, text }) => missingOwnFile(readers, lab, { path, mode: 0o644, text })),
+        ]);
+        const changes = missing.flat();
+        return changes.length > 0 || state.reload ? [...changes, command(['systemctl', 'daemon-reload'])] : [];
+      }),
+    start(slot) {
+      const unit = unitOf(device, lab);
+      const settle = { timeoutMs: 30_000, hint: `look at: ${slot.on}# journalctl -u ${unit}` };
+      return service(
+        { ...slot, title: `Start the fence devices (${device.name})`, settle },
+        { unit, running: true, staleAfter: [...files(device, lab).map(({ path }) => path), lab.fencing.key] },
+      );
+    },
+  },
+});
+
+const again = (device: EmulatedDevice, lab: Lab) =>
+  commandCure('start the fence devices again', lab.firstHost.name, ['systemctl', 'restart', unitOf(device, lab)]);
+
+const checksOf = (device: EmulatedDevice, lab: LabOnHost): readonly Check[] => [
+  // If somebody restarts the bridge, the devices lose their addresses, although their service still runs.
+  check('listener', lab, async ({ host }) => {
+    const [{ active }, addresses] = await Promise.all([
+      unitState(host, unitOf(device, lab)),
+      host.read(['ip', 'address', 'show']),
+    ]);
+    const lost = lab.guests.find((guest) => !addresses.stdout.includes(` ${deviceOf(device, lab, guest)}/`));
+    if (active === 'active' && !lost) return holds(`${unitOf(device, lab)} runs, and the devices have their addresses`);
+    const says = lost
+      ? `the fence device of ${lost.name} has lost its address`
+      : `the fence devices are off: ${unitOf(device, lab)} is ${active}`;
+    return broken(says, { name: 'devices-off', says, cure: again(device, lab) });
+  }),
+  keysAreEqual(lab, { unit: unitOf(device, lab), again: again(device, lab) }),
+];

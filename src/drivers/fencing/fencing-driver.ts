@@ -21,7 +21,7 @@ export interface FenceAgent {
   /** Whether an emulated guest needs more than Pacemaker's usual 20 s to start the agent and get an answer. */
   readonly slowStart?: true;
   /** What the agent needs to fence a guest, by the names of its options in the cluster's configuration. */
-  options(lab: Lab, guest: Guest): AgentOptions;
+  readonly options: (lab: Lab, guest: Guest) => AgentOptions;
 }
 
 export type AgentOptions = Readonly<Record<string, string | number | true>>;
@@ -70,11 +70,11 @@ export interface FencingDriver {
   /** What powers a guest off, for the description of `fencing.device` in lab.yaml. */
   readonly says: string;
   /** A command for sh(1) that prints the process id of the daemon on a host. Missing for devices without a daemon for `fence_xvm`. */
-  daemonPid?(lab: Lab): string;
+  readonly daemonPid?: (lab: Lab) => string;
   /** The values of `cluster.stack` that can use the agent. */
   readonly stacks: readonly string[];
   /** Settings in lab.yaml that do not work with this device. @param hosts how many hosts the lab has */
-  rules?(spec: Spec, hosts: number): readonly Mistake[];
+  readonly rules?: (spec: Spec, hosts: number) => readonly Mistake[];
   /** Whether the device needs the disk `disks.quorum`, even if the cluster has no tie breaker. */
   readonly usesQuorumDisk?: true;
   /** Whether a fenced guest resets itself. Its domain then keeps its id, so only the guest's boot id shows the fencing. */
@@ -106,7 +106,7 @@ export interface FencingDriver {
     /** What the device does wrong, by the word that people type. */
     readonly kinds: Readonly<Record<string, string>>;
     /** The command that makes the device misbehave. Without `kind`, the device behaves again. */
-    argv(lab: Lab, guest: Guest, kind?: string): Argv;
+    readonly argv: (lab: Lab, guest: Guest, kind?: string) => Argv;
   };
   /** Stops a device that is no service of systemd, and removes its configuration, if this lab wrote it. */
   forget?(readers: Readers, lab: Lab): Promise<readonly Change[]>;
@@ -134,7 +134,7 @@ function requestWith({ name, options }: FenceAgent, lab: Lab, guest: Guest, acti
   const allOptions: AgentOptions = { ...options(lab, guest), action };
   const flags = Object.entries(allOptions).map(([option, value]) => {
     // The value is GUEST:PLUG.
-    if (option === 'pcmk_host_map') return `--plug=${String(value).split(':')[1]}`;
+    if (option === 'pcmk_host_map') return `--plug=${String(value).split(':')[1] ?? ''}`;
     return `--${option.replaceAll('_', '-')}${value === true ? '' : `=${value}`}`;
   });
   return [name, ...flags];
@@ -158,11 +158,11 @@ export function deviceCause(ran: Ran, { from, at }: Pair, fault?: string): Cause
   const cure = { says: 'ask the device by hand, with the command that this prints', command: 'lab status' };
   if (code === 2) return { name: 'device-lies', says: `${agent} says that ${at.name} is off, although it runs`, cure };
   const lines = `${stdout}\n${stderr}`.split('\n').filter((line) => line.trim() !== '' && !line.includes("use '-h'"));
-  if (code >= 126)
-    return { name: 'agent-missing', says: `${agent} cannot be run in ${from.name}: ${lines.at(-1)}`, cure };
+  const lastLine = lines.at(-1) ?? `exit code ${code}`;
+  if (code >= 126) return { name: 'agent-missing', says: `${agent} cannot be run in ${from.name}: ${lastLine}`, cure };
   return {
     name: 'device-fails',
-    says: `${from.name} cannot ask the fence device of ${at.name}: ${lines.at(-1)}`,
+    says: `${from.name} cannot ask the fence device of ${at.name}: ${lastLine}`,
     cure,
   };
 }

@@ -5,9 +5,9 @@ import { cardsOf } from '../../lab/networks.ts';
 import { command, wait } from '../../model/change.ts';
 import { Foreign, ifReachable } from '../../model/errors.ts';
 import type { Reader } from '../../model/host.ts';
-import type { Readers, Settle } from '../../model/step.ts';
+import type { Readers, Settle, Step } from '../../model/step.ts';
 import { alsoAdopted, foreign } from '../../steps/marks.ts';
-import { requirement, step } from '../../steps/step.ts';
+import { requirement, type Slot, step } from '../../steps/step.ts';
 import type { SystemDriver } from '../systems/system-driver.ts';
 import { type HypervisorDriver, isAlive, isShutOff, isStopped, savedToFile } from './hypervisor-driver.ts';
 
@@ -19,44 +19,70 @@ export interface DomainTool extends Pick<HypervisorDriver, 'argv' | 'stateOf' | 
   refuseOthers(host: Reader, lab: Lab): Promise<void>;
 }
 
+type Domains = DomainTool & Pick<HypervisorDriver, 'isRunning'>;
+
+/**
+ * How lab waits for a guest to boot. After a timeout, lab reports what `lab doctor` finds out, and whether the host lacks memory, because
+ * libvirt does not mention that.
+ */
+const bootSettles = (tool: Domains, lab: LabOnHost, guest: Guest, system: SystemDriver): Settle => ({
+  // Measured on the reference machine: 50 to 95 s without KVM.
+  timeoutMs: 240_000,
+  hint: `watch it boot: lab console ${guest.name}; look for other causes: lab doctor; then run lab up again`,
+  // Run few commands here, because they take processor time from the boot.
+  async state(readers) {
+    const { code } = await readers.host.read(['ping', '-c', '1', '-W', '1', guest.address]);
+    if (code !== 0) return `${guest.address} does not answer yet`;
+    const state = await bootState(readers, system, guest);
+    return state === undefined ? `${guest.address} answers; no login yet` : `logged in; boot: ${state.says}`;
+  },
+  async diagnose(readers) {
+    const [{ saw, cause }, console, free] = await Promise.all([
+      guestsAnswer({ ...lab, guests: [guest] }, tool.isRunning).run(readers),
+      readers.host.read(['tail', '-n', '15', `${lab.host.consoles}/guest-${guest.name}.log`]),
+      // The other two answers help also if lab cannot read the memory.
+      tool.freeMemory(readers.host).catch(() => Number.NaN),
+    ]);
+    return [
+      saw,
+      // A cure with chapters is `lab up`, which the hint above proposes anyway.
+      ...(cause && !cause.cure.chapters ? [`${cause.says}; ${hintOf(cause.cure)}`] : []),
+      ...(free < guest.memoryMiB
+        ? [`${lab.host.name} has ${free} MiB of memory free; ${guest.name} wants ${guest.memoryMiB}`]
+        : []),
+      ...(console.code === 0 ? ['last lines of its console:', ...console.stdout.trimEnd().split('\n')] : []),
+    ];
+  },
+});
+
+/** The step that starts a guest from whatever state its domain has, and waits until it has booted. */
+function bootStep(tool: Domains, slot: Slot, lab: Lab, guest: Guest, system: SystemDriver): Step {
+  const { argv, stateOf } = tool;
+  const { name, host: on } = guest;
+  const settle = bootSettles(tool, onHost(lab, on), guest, system);
+  return step({ ...slot, title: `Boot ${name}`, provides: name, settle }, async (readers) => {
+    const state = await stateOf(readers.host, guest);
+    const start = command(argv('start', guest));
+    if (state === savedToFile)
+      throw new Foreign(
+        `${name} is off since somebody saved its memory (virsh save)`,
+        `continue it: virsh restore FILE; or start it without its memory: ${start.argv.join(' ')}`,
+      );
+    if (isStopped(state)) return [start];
+    if (state === 'paused') return [command(argv('resume', guest))];
+    if (state === 'pmsuspended') return [command(argv('dompmwakeup', guest))];
+    if (state === 'crashed') return [command(argv('destroy', guest)), start];
+    if (state === 'shutdown' || state === 'dying') return [wait(`${name} is not gone`, `wait until ${name} is gone`)];
+    if ((await bootState(readers, system, guest))?.done) return [];
+    return [wait(`${name} has not booted`, `wait for ${name} to boot`)];
+  });
+}
+
 /** The parts of a driver that xm and libvirt have in common. */
 export function domainsBy(tool: DomainTool) {
   const { argv, stateOf } = tool;
   const isRunning: HypervisorDriver['isRunning'] = async ({ on }, guest) =>
     isAlive(await stateOf(on(guest.host), guest));
-  /**
-   * How lab waits for a guest to boot. After a timeout, lab reports what `lab doctor` finds out, and whether the host lacks memory, because
-   * libvirt does not mention that.
-   */
-  const bootSettles = (lab: LabOnHost, guest: Guest, system: SystemDriver): Settle => ({
-    // Measured on the reference machine: 50 to 95 s without KVM.
-    timeoutMs: 240_000,
-    hint: `watch it boot: lab console ${guest.name}; look for other causes: lab doctor; then run lab up again`,
-    // Run few commands here, because they take processor time from the boot.
-    async state(readers) {
-      const { code } = await readers.host.read(['ping', '-c', '1', '-W', '1', guest.address]);
-      if (code !== 0) return `${guest.address} does not answer yet`;
-      const state = await bootState(readers, system, guest);
-      return state === undefined ? `${guest.address} answers; no login yet` : `logged in; boot: ${state.says}`;
-    },
-    async diagnose(readers) {
-      const [{ saw, cause }, console, free] = await Promise.all([
-        guestsAnswer({ ...lab, guests: [guest] }, isRunning).run(readers),
-        readers.host.read(['tail', '-n', '15', `${lab.host.consoles}/guest-${guest.name}.log`]),
-        // The other two answers help also if lab cannot read the memory.
-        tool.freeMemory(readers.host).catch(() => Number.NaN),
-      ]);
-      return [
-        saw,
-        // A cure with chapters is `lab up`, which the hint above proposes anyway.
-        ...(cause && !cause.cure.chapters ? [`${cause.says}; ${hintOf(cause.cure)}`] : []),
-        ...(free < guest.memoryMiB
-          ? [`${lab.host.name} has ${free} MiB of memory free; ${guest.name} wants ${guest.memoryMiB}`]
-          : []),
-        ...(console.code === 0 ? ['last lines of its console:', ...console.stdout.trimEnd().split('\n')] : []),
-      ];
-    },
-  });
   return {
     ...tool,
     isRunning,
@@ -76,27 +102,7 @@ export function domainsBy(tool: DomainTool) {
       });
     },
 
-    boot(slot, lab, guest, system) {
-      const { name, host: on } = guest;
-      const settle = bootSettles(onHost(lab, on), guest, system);
-      return step({ ...slot, title: `Boot ${name}`, provides: name, settle }, async (readers) => {
-        const state = await stateOf(readers.host, guest);
-        const start = command(argv('start', guest));
-        if (state === savedToFile)
-          throw new Foreign(
-            `${name} is off since somebody saved its memory (virsh save)`,
-            `continue it: virsh restore FILE; or start it without its memory: ${start.argv.join(' ')}`,
-          );
-        if (isStopped(state)) return [start];
-        if (state === 'paused') return [command(argv('resume', guest))];
-        if (state === 'pmsuspended') return [command(argv('dompmwakeup', guest))];
-        if (state === 'crashed') return [command(argv('destroy', guest)), start];
-        if (state === 'shutdown' || state === 'dying')
-          return [wait(`${name} is not gone`, `wait until ${name} is gone`)];
-        if ((await bootState(readers, system, guest))?.done) return [];
-        return [wait(`${name} has not booted`, `wait for ${name} to boot`)];
-      });
-    },
+    boot: (slot, lab, guest, system) => bootStep({ ...tool, isRunning }, slot, lab, guest, system),
 
     stop(slot, lab, guest) {
       const { name, host: on } = guest;
@@ -151,5 +157,5 @@ export function refuseClash(lab: Lab, { name, uuid, macs }: Identity, owner: str
       `${hint}; or take it over: lab up --adopt ${alsoAdopted(lab.adopt, name)}`,
     );
   if (guest.uuid === uuid) throw new Foreign(`${has} the uuid of ${guest.name} (${guest.uuid})`, hint);
-  throw new Foreign(`${has} the MAC of ${guest.name} (${cardsOf(lab, guest).find(hasMac)?.mac})`, hint);
+  throw new Foreign(`${has} the MAC of ${guest.name} (${cardsOf(lab, guest).find(hasMac)?.mac ?? guest.mac})`, hint);
 }

@@ -73,7 +73,7 @@ export interface HypervisorDriver {
     /** Ends the cluster on one host. */
     remove(readers: Readers, lab: Lab): Promise<readonly Change[]>;
     /** The host on which each guest starts. Works while the cluster is off. */
-    homes(host: Reader): Promise<ReadonlyMap<string, HostName>>;
+    readonly homes: (host: Reader) => Promise<ReadonlyMap<string, HostName>>;
   };
 
   // The images of the guests.
@@ -81,7 +81,7 @@ export interface HypervisorDriver {
   /** The kernel modules that a guest needs for its disks and its network card. Empty for containers, which have no kernel. */
   readonly modules: readonly string[];
   /** The directory on the host with the system of an image, which all its guests share. Missing if each guest has a copy on its disk. */
-  systemOf?(image: Image): string;
+  readonly systemOf?: (image: Image) => string;
   /** Set if the guests share the kernel of their host, and have no disks. */
   readonly isContainer?: true;
   /**
@@ -91,7 +91,7 @@ export interface HypervisorDriver {
   /** Options of the host's cp(1) for a cheap and sparse copy. */
   readonly copy: readonly string[];
   /** Files in an image that the host needs to boot guests, and the paths of their copies on the host. */
-  bootFiles?(image: Image): readonly (readonly [string, string])[];
+  readonly bootFiles?: (image: Image) => readonly (readonly [string, string])[];
   /** Runs the distribution's installer in the default image, unattended. Missing if `virtInstall` is not supported. */
   install?(lab: LabOnHost, from: Extract<Install, { by: 'virtInstall' }>): InstallerSteps;
   /** The content of the default domain file if no installer wrote that file. */
@@ -101,11 +101,11 @@ export interface HypervisorDriver {
 
   // The guests.
 
-  argv(verb: Verb, guest: Pick<Guest, 'name' | 'domainFile'>): Argv;
+  readonly argv: (verb: Verb, guest: Pick<Guest, 'name' | 'domainFile'>) => Argv;
   /** The state of the guest's domain: running, paused, saved, shut off … Undefined if the hypervisor knows no such domain. */
-  stateOf(host: Reader, guest: Pick<Guest, 'name'>): Promise<string | undefined>;
+  readonly stateOf: (host: Reader, guest: Pick<Guest, 'name'>) => Promise<string | undefined>;
   /** Whether the guest runs. Reads this from its host. */
-  isRunning(readers: Pick<Readers, 'on'>, guest: Pick<Guest, 'name' | 'host'>): Promise<boolean>;
+  readonly isRunning: (readers: Pick<Readers, 'on'>, guest: Pick<Guest, 'name' | 'host'>) => Promise<boolean>;
   /**
    * Whether lab may write to the guest's disk: the guest is simply off (isShutOff below), and no other domain uses the disk. Reads this
    * from the guest's host.
@@ -144,7 +144,7 @@ export interface HypervisorDriver {
     /** Moves a guest, with its definition, to another host. It may run. In a cluster of hosts, a guest that is off only gets its new home. */
     running(lab: Lab, guest: Guest, to: LabHost, accelerator: Accelerator | undefined): Change;
     /** Removes the definition of a guest that is off. `lab up` defines it on its new host. */
-    off(guest: Guest): Argv;
+    readonly off: (guest: Guest) => Argv;
   };
 }
 

@@ -30,7 +30,7 @@ export async function boxesLackKvm(machine: Reader): Promise<Broken | undefined>
   const [user = '', group] = names.map(({ stdout }) => stdout.trim());
   if (device && user !== 'root') {
     // In a container, the device often belongs to the group root, or to a group without a name.
-    const isOfGroup = group !== 'root' && group !== 'UNKNOWN';
+    const isOfGroup = group !== undefined && group !== 'root' && group !== 'UNKNOWN';
     const hint = isOfGroup ? `type: sudo usermod -aG ${group} ${user}, then log in again` : await byAcl(machine, user);
     return { says: `${user} may not open ${path}`, hint };
   }
@@ -45,7 +45,7 @@ export async function boxesLackKvm(machine: Reader): Promise<Broken | undefined>
 
 /** The hint that opens /dev/kvm for one user (acl(5)). */
 async function byAcl(machine: Reader, user: string): Promise<string> {
-  const install = await installCommands(machine, ['acl'], 'sudo ').catch((error) => {
+  const install = await installCommands(machine, ['acl'], 'sudo ').catch((error: unknown) => {
     if (error instanceof Refused) return ''; // lab does not know the packages of this distribution.
     throw error;
   });

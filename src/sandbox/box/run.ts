@@ -48,7 +48,11 @@ export function boxesMade(
   { host, layers }: { readonly host: string; readonly layers: readonly string[] },
   hosts: readonly LabHost[],
 ): Step {
-  const names = ['127.0.0.1 localhost', ...hosts.map(({ name, address }) => `${address} ${name}`), ''].join('\n');
+  const names = [
+    '127.0.0.1 localhost',
+    ...hosts.flatMap(({ name, address }) => (address === undefined ? [] : `${address} ${name}`)),
+    '',
+  ].join('\n');
   const sharedFiles = ({ ssh, names: path }: BoxPaths) => [
     file(path, 0o644, names),
     command(sh(makeKey, ssh), { why: `make an ssh key in ${ssh}` }),

@@ -40,44 +40,16 @@ interface Wanted {
 }
 
 /** The chapter `sandbox`. It makes and starts the hosts of a lab as boxes on their machine, before the chapters of the cookbook. */
-export function boxChapter({ lab, hostPackages, guestImages, dom0 }: Wanted): Chapter {
+export function boxChapter(wanted: Wanted): Chapter {
+  const { lab, guestImages, dom0 } = wanted;
   const boxes = boxesOf(lab);
   const [first, ...others] = boxes;
   const { machine } = first;
   const place = placesOn('sandbox', machine.name);
   const hasOthers = others.length > 0;
-  const labImages = guestImages.map(({ image }) => image);
-  const rootIn = (cache: string) => hostRoot(cache, boxImage(hostPackages, lab.archive));
-  const root = rootIn(machine.cache);
   const cachedRoot = (guest: GuestImage) => join(guestsRoot(machine.cache, guest).directory, 'root');
   const layers = guestImages.filter(({ directory }) => directory !== undefined).map(cachedRoot);
-  const xenIn = (cache: string) => dom0Files(cache, dom0Image(dom0?.packages ?? [], lab.archive));
-  const xen = dom0 && xenIn(machine.cache);
-
-  // lab installs packages only on the machine that it runs on. On others, assertMachine (machine.ts) names the missing ones.
-  const tools = boxTools(machine, labImages);
-  const installed = machine.login ? [] : [packages(place('packages', 'Install the tools for the box', []), tools)];
-  const builder = machine.buildsImages ? machine : thisMachine();
-  // The steps that build an image, and copy it if the boxes are on another machine than the builder. If the path `used` exists, the boxes
-  // already have such an image, and lab builds none.
-  const built = (name: string, title: string, imageIn: (cache: string) => Build, used = first.images) => {
-    const image = imageIn(builder.cache);
-    const wanted = { unfinished: first.unfinished, machine, results: [imageIn(machine.cache).directory, used] };
-    const onBuilder = placesOn('sandbox', builder.name);
-    const build = cachedImage(onBuilder(name, `Build ${title}`, installed), image, wanted, builder);
-    if (builder === machine) return [build];
-    return [build, copiedImage(onBuilder(`${name}-copy`, `Copy ${title}`, []), build, image.directory, wanted)];
-  };
-  const hostBuilt = built('host-image', 'the system of the host', rootIn, join(first.host, 'root'));
-  const guestsBuilt = guestImages.flatMap((guest) =>
-    built(
-      `guests-image${guest.image.suffix}`,
-      basename(guest.image.path),
-      (cache) => guestsRoot(cache, guest),
-      guest.directory === undefined ? first.images : join(first.layers, '0'),
-    ),
-  );
-  const xenBuilt = xen ? built('dom0-image', 'the system of dom0', xenIn) : [];
+  const { root, xen, installed, hostBuilt, guestsBuilt, xenBuilt } = imageSteps(wanted);
 
   const title = `Make the directories of the ${hasOthers ? 'hosts' : 'box'}`;
   const made = boxesMade(place('directories', title, hostBuilt), boxes, { host: root.directory, layers }, lab.hosts);
@@ -88,17 +60,7 @@ export function boxChapter({ lab, hostPackages, guestImages, dom0 }: Wanted): Ch
     xen && ((fresh) => lab.disks.flatMap((disk) => forDom0(fresh, xen.directory, disk, machine))),
   );
   const power = hasOthers ? [powerSwitched(place('power', 'Start the power switch of the hosts', [made]), boxes)] : [];
-  const copied = labImages.flatMap(({ install }) => (install.by === 'copy' ? [install.from] : []));
-  const runs: Step[] = [];
-  for (const box of boxes) {
-    // The first box makes the user namespace, which the other boxes join.
-    const after = [made, images, ...power, ...runs.slice(0, 1)];
-    const placed = hasOthers
-      ? place(`run-${box.name}`, `Start ${box.name}`, after)
-      : place('run', 'Start the box', after);
-    const siblings = boxes.filter((other) => other !== box);
-    runs.push(boxStarted(placed, box, { images: dirname(lab.image.path), copied, others: siblings }));
-  }
+  const runs = startSteps(wanted, [made, images, ...power]);
   const links = others.map((other) =>
     linked(place(`link-${other.name}`, `Connect ${first.name} with ${other.name}`, runs), first, other),
   );
@@ -127,4 +89,59 @@ export function boxChapter({ lab, hostPackages, guestImages, dom0 }: Wanted): Ch
       ...(dom0 ? dom0Steps(dom0.lab, lab, runs) : []),
     ],
   };
+}
+
+/** The steps that install the tools and build the systems. `root` and `xen` are those of the host and of dom0. */
+function imageSteps({ lab, hostPackages, guestImages, dom0 }: Wanted) {
+  const [first] = boxesOf(lab);
+  const { machine } = first;
+  const place = placesOn('sandbox', machine.name);
+  const labImages = guestImages.map(({ image }) => image);
+  const rootIn = (cache: string) => hostRoot(cache, boxImage(hostPackages, lab.archive));
+  const xenIn = (cache: string) => dom0Files(cache, dom0Image(dom0?.packages ?? [], lab.archive));
+  const xen = dom0 && xenIn(machine.cache);
+
+  // lab installs packages only on the machine that it runs on. On others, assertMachine (machine.ts) names the missing ones.
+  const tools = boxTools(machine, labImages);
+  const installed = machine.login ? [] : [packages(place('packages', 'Install the tools for the box', []), tools)];
+  const builder = machine.buildsImages ? machine : thisMachine();
+  // The steps that build an image, and copy it if the boxes are on another machine than the builder. If the path `used` exists, the boxes
+  // already have such an image, and lab builds none.
+  const built = (name: string, title: string, imageIn: (cache: string) => Build, used = first.images) => {
+    const image = imageIn(builder.cache);
+    const wanted = { unfinished: first.unfinished, machine, results: [imageIn(machine.cache).directory, used] };
+    const onBuilder = placesOn('sandbox', builder.name);
+    const build = cachedImage(onBuilder(name, `Build ${title}`, installed), image, wanted, builder);
+    if (builder === machine) return [build];
+    return [build, copiedImage(onBuilder(`${name}-copy`, `Copy ${title}`, []), build, image.directory, wanted)];
+  };
+  const hostBuilt = built('host-image', 'the system of the host', rootIn, join(first.host, 'root'));
+  const guestsBuilt = guestImages.flatMap((guest) =>
+    built(
+      `guests-image${guest.image.suffix}`,
+      basename(guest.image.path),
+      (cache) => guestsRoot(cache, guest),
+      guest.directory === undefined ? first.images : join(first.layers, '0'),
+    ),
+  );
+  const xenBuilt = xen ? built('dom0-image', 'the system of dom0', xenIn) : [];
+
+  return { root: rootIn(machine.cache), xen, installed, hostBuilt, guestsBuilt, xenBuilt };
+}
+
+/** The step that starts each box. */
+function startSteps({ lab, guestImages }: Wanted, earlier: readonly Step[]): readonly Step[] {
+  const boxes = boxesOf(lab);
+  const place = placesOn('sandbox', boxes[0].machine.name);
+  const copied = guestImages.flatMap(({ image: { install } }) => (install.by === 'copy' ? [install.from] : []));
+  const runs: Step[] = [];
+  for (const box of boxes) {
+    // The first box makes the user namespace, which the other boxes join.
+    const after = [...earlier, ...runs.slice(0, 1)];
+    const placed =
+      boxes.length > 1 ? place(`run-${box.name}`, `Start ${box.name}`, after) : place('run', 'Start the box', after);
+    const siblings = boxes.filter((other) => other !== box);
+    runs.push(boxStarted(placed, box, { images: dirname(lab.image.path), copied, others: siblings }));
+  }
+  return runs;
 }

@@ -37,7 +37,7 @@ export function domain({ disks }: Lab, { disk, memoryMiB, vcpus }: Guest, consol
     <disk type='file' device='disk'>
       <driver name='qemu' type='raw' cache='unsafe' discard='unmap'/>
       <source file='${path}'/>
-      <target dev='vd${'ab'[n]}' bus='virtio'/>
+      <target dev='vd${'ab'.charAt(n)}' bus='virtio'/>
     </disk>`,
   );
   return `<domain type='${isKvm ? 'kvm' : 'qemu'}' xmlns:qemu='http://libvirt.org/schemas/domain/qemu/1.0'>

@@ -1,5 +1,6 @@
 import { dirname, join } from 'node:path';
 import { addressOfMadeHost, type Lab, onHost } from '../../lab/lab.ts';
+import { certain } from '../../model/certain.ts';
 import { command, described, file, textOf, wait } from '../../model/change.ts';
 import { NotYet } from '../../model/errors.ts';
 import type { Reader } from '../../model/host.ts';
@@ -36,7 +37,7 @@ const foreseeing = (placed: Placed, says: string) => ({ ...placed, foreseen: [de
  */
 export function dom0Steps(lab: Lab, outer: Lab, after: readonly Node[]): readonly Step[] {
   const place = placesOn('sandbox', outer.firstHost.name);
-  const guest = outer.guests[0]!;
+  const guest = certain(outer.guests[0], 'the guest that is dom0');
   const keyPlaced = foreseeing(place('dom0-key', 'Make the ssh key of dom0', after), `make ${dom0Key} with ssh-keygen`);
   const key = sshKeyPair(keyPlaced, {
     path: dom0Key,

@@ -28,7 +28,7 @@ network: {bridge: br0}
       },
     }) as unknown as Reader;
 
-  const says = await step.settle?.diagnose?.({ host: reader('rei'), on: reader as never });
+  const says = await step.settle?.diagnose?.({ host: reader('rei'), on: reader });
 
   expect(says).toContain('frederick runs, but 192.168.77.12 does not answer; its console shows the login');
   expect(says).toContain('rei has 100 MiB of memory free; frederick wants 512');

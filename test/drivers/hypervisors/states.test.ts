@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { driversFor } from '../../../src/drivers/index.ts';
 import { type DomainTool, domainsBy } from '../../../src/drivers/hypervisors/domains.ts';
 import type { Guest } from '../../../src/lab/lab.ts';
+import { messageOf } from '../../../src/model/errors.ts';
 import type { Reader } from '../../../src/model/host.ts';
 import type { Readers, Step } from '../../../src/model/step.ts';
 import { lab } from '../../simulator/world.ts';
@@ -20,7 +21,7 @@ const inState = (state: string | undefined) =>
   } as unknown as DomainTool);
 
 async function changes(step: Step | undefined): Promise<string> {
-  const missing = await Promise.resolve(step?.check(readers)).catch((error: Error) => error.message);
+  const missing = await Promise.resolve(step?.check(readers)).catch(messageOf);
   if (typeof missing === 'string') return missing;
   if (!missing) return '';
   return missing.map((change) => (change.is === 'command' ? change.argv.join(' ') : change.is)).join(', ');

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { driversFor, guestSystem } from '../../../src/drivers/index.ts';
 import { readLab } from '../../../src/drivers/read-lab.ts';
+import { certain } from '../../../src/model/certain.ts';
 import type { CommandChange } from '../../../src/model/change.ts';
 import { installDebian } from '../../../src/steps/debian-image.ts';
 
@@ -19,9 +20,9 @@ test('a Debian guest has its address on the card with its MAC', () => {
 function firstCard(hypervisor: string, guests: number, more = '') {
   const names = Array.from({ length: guests }, (_, n) => `n${n + 1}: {}`).join(', ');
   const lab = readLab(`hypervisor: ${hypervisor}\nguests: {${names}}\n${more}`, 'lab.yaml');
-  const [card] = driversFor(lab).system.identity(lab, lab.guests[0]!);
+  const [card] = driversFor(lab).system.identity(lab, certain(lab.guests[0], 'a guest'));
   if (!card || !('text' in card)) throw new Error('the guest has no card');
-  return { ...card, last: lab.guests.at(-1)! };
+  return { ...card, last: certain(lab.guests.at(-1), 'a guest') };
 }
 
 test('a container in a large lab knows the MAC of each other guest, and a machine does not', () => {

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { driversFor } from '../../../src/drivers/index.ts';
 import { readLab } from '../../../src/drivers/read-lab.ts';
+import { certain } from '../../../src/model/certain.ts';
 
 test('a guest of Red Hat 5 or 6 has the gateway and the DNS server of lab.yaml, and SELinux does not lock lab out', () => {
   const install = '{virtInstall: {location: http://ayanami.example/rhel5/os}}';
@@ -12,7 +13,7 @@ image: {install: ${install}}
 network: {gateway: 192.168.77.1, dns: [192.0.2.53]}`,
     'lab.yaml',
   );
-  const files = driversFor(lab).system.identity(lab, lab.guests[0]!);
+  const files = driversFor(lab).system.identity(lab, certain(lab.guests[0], 'a guest'));
   const textOf = (path: string) =>
     files.map((file) => ('text' in file && file.path === path ? file.text : '')).join('');
 
@@ -27,7 +28,7 @@ test.each(['none', `{copy: /srv/rhel6.img, sha256: ${'a'.repeat(64)}}`])(
     const text = `toolstack: xm\nguests: {molly: {}}\ncluster: {stack: cman}\nimage: {install: ${install}}`;
     const lab = readLab(text, 'lab.yaml');
 
-    const files = driversFor(lab).system.identity(lab, lab.guests[0]!);
+    const files = driversFor(lab).system.identity(lab, certain(lab.guests[0], 'a guest'));
 
     const config = files.find(({ path }) => path === '/etc/selinux/config');
     expect(config).toMatchObject({ text: expect.stringContaining('\nSELINUX=permissive\n') });

@@ -50,7 +50,11 @@ const cp: Handler = ({ world, machine, args, midway }) => {
   return ok();
 };
 
-function copyBytes(from: string, to: string, { bytes, mode, midway }: { bytes: number; mode: number; midway(): void }) {
+function copyBytes(
+  from: string,
+  to: string,
+  { bytes, mode, midway }: { bytes: number; mode: number; readonly midway: () => void },
+) {
   const input = openSync(from, 'r');
   const output = openSync(to, 'w', mode);
   const block = Math.min(1 << 20, Math.ceil(bytes / 2));

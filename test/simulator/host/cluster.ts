@@ -132,7 +132,7 @@ function cloneOf(primitive: XmlElement): string | undefined {
 /** instance_attributes of a resource. */
 function parametersOf(primitive: XmlElement): Readonly<Record<string, string>> {
   const pairs = descendants(primitive, 'nvpair');
-  return Object.fromEntries(pairs.map((pair) => [pair.attributes.name, pair.attributes.value]));
+  return Object.fromEntries(pairs.map((pair) => [pair.attributes.name ?? '', pair.attributes.value ?? '']));
 }
 
 /** The attributes of a fencing resource as options of fence_xvm(8). */

@@ -99,7 +99,7 @@ function hears({ dom0: { tree } }: World, device: string, bridge: string): boole
 /** The log of a request with a wrong key: the packet's hash with the sender's key, and with the daemon's own key. */
 const mismatch = (theirs: string, own: string, packet: number) => [
   'Hash mismatch:',
-  ...[`PKT = ${sha256(Buffer.from(theirs + packet))}`, `EXP = ${sha256(Buffer.from(own + packet))}`].map(
+  ...[`PKT = ${sha256(Buffer.from(`${theirs}${packet}`))}`, `EXP = ${sha256(Buffer.from(`${own}${packet}`))}`].map(
     (line) => line + '0'.repeat(64),
   ),
   'Key mismatch; dropping packet',
@@ -113,7 +113,7 @@ interface Wanted {
   readonly operation: string;
   readonly target: string;
   /** Whether the client may fence the domain with one of these names. */
-  may(...as: readonly string[]): boolean;
+  readonly may: (...as: readonly string[]) => boolean;
 }
 
 /** Executes a request through libvirt, as fence_virtd does. libvirt does not know domains that `xl create` made. */

@@ -23,7 +23,7 @@ export const blkid: Handler = ({ world, machine, args }) => {
   const fields = Object.entries(found);
   return isExport
     ? ok([['DEVNAME', device], ...fields].map((pair) => `${pair.join('=')}\n`).join(''))
-    : ok(`${device}: ${fields.map(([name, value]) => `${name}="${value}"`).join(' ')}\n`);
+    : ok(`${device}: ${fields.map(([name, value]) => `${name}="${String(value)}"`).join(' ')}\n`);
 };
 
 /** The smallest disk for mkfs.gfs2 3.5, in bytes. Measured: 2 journals fit into 40 MiB, and 16 into 300 MiB. */

@@ -162,13 +162,7 @@ export class SimulatedHost implements Host {
   /** All reads of one turn of the event loop are one round trip. */
   #look<T>(look: (world: World) => T): Promise<T> {
     return new Promise((resolve, reject) => {
-      this.#asked.push(async (world) => {
-        try {
-          resolve(look(await world));
-        } catch (error) {
-          reject(error);
-        }
-      });
+      this.#asked.push((world) => world.then(look).then(resolve, reject));
       if (this.#asked.length === 1) setImmediate(() => this.#flush());
     });
   }
@@ -178,7 +172,7 @@ export class SimulatedHost implements Host {
     const batch = this.#asked;
     this.#asked = [];
     const world = this.#slowWorld();
-    for (const ask of batch) ask(world);
+    for (const ask of batch) void ask(world);
   }
 
   async #slowWorld(): Promise<World> {

@@ -58,7 +58,7 @@ export const systemdRun: Handler = ({ world, machine, args }) => {
   const [, undo = ''] = /^ExecStopPost=:\/usr\/bin\/env (.*)$/s.exec(options.value('--property') ?? '') ?? [];
   const transient = {
     description: options.value('--description') ?? '',
-    undo: JSON.parse(`[${undo.replaceAll('" "', '", "')}]`),
+    undo: JSON.parse(`[${undo.replaceAll('" "', '", "')}]`) as string[],
   };
   machine.state.services[unit] = {
     active: 'active',

@@ -18,7 +18,7 @@ export interface Trouble {
 /** @throws SyntaxError if the file is not JSON */
 export function readTrouble(directory: string): Trouble {
   try {
-    return JSON.parse(readFileSync(join(directory, 'trouble.json'), 'utf8'));
+    return JSON.parse(readFileSync(join(directory, 'trouble.json'), 'utf8')) as Trouble;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return {};
     throw error;

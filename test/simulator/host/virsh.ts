@@ -132,7 +132,7 @@ const define: Verb = ({ world, machine: { tree }, input }, options) => {
   try {
     xml = asLibvirtKeepsIt(text);
   } catch (cause) {
-    return failed(`(domain_definition):1: ${cause instanceof Error ? cause.message.split('\n')[0] : cause}`);
+    return failed(`(domain_definition):1: ${cause instanceof Error ? cause.message.split('\n')[0] : String(cause)}`);
   }
   const { name, uuid } = readDomain(xml);
   const other = known(world).find((domain) => (domain.name === name) !== (domain.uuid === uuid));

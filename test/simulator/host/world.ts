@@ -35,7 +35,7 @@ export class World {
     forgetDirectories();
     this.options = options;
     this.changing = changing;
-    this.state = JSON.parse(readFileSync(join(directory, 'state.json'), 'utf8'));
+    this.state = JSON.parse(readFileSync(join(directory, 'state.json'), 'utf8')) as State;
     this.trouble = readTrouble(directory);
     const { dom0, local } = this.state.machines;
     this.dom0 = { name: 'dom0', tree: new Tree(join(directory, 'dom0'), this.clock), state: dom0 };

@@ -11,7 +11,7 @@ export function wrapHosts<T extends Hosts>(hosts: T, wrap: (host: Host) => Host)
   return new Proxy(hosts, {
     get(target, key) {
       const value: unknown = key === 'host' ? host : Reflect.get(target, key, target);
-      return typeof value === 'function' ? value.bind(target) : value;
+      return typeof value === 'function' ? (value.bind(target) as unknown) : value;
     },
   });
 }

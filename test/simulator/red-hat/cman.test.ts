@@ -4,6 +4,7 @@ import type { Disk } from '../../../src/lab/lab.ts';
 import type { SeedOptions } from '../host/index.ts';
 import { versionTold } from '../../../src/drivers/clusters/cman/configuration.ts';
 import { makeQdisk, quorumVotes } from '../../../src/drivers/clusters/cman/quorum-disk.ts';
+import type { State } from '../host/state.ts';
 import { lookAt, withQuorumDisk } from '../world.ts';
 import {
   aMoment,
@@ -173,7 +174,7 @@ test('cman 3.x: NetworkManager, validation, quorum', async () => {
   expect(await sh('molly', 'service cman start')).toMatchObject({ code: 0 });
   await sh('molly', 'service cman stop');
   configure(world, lolcats(1, '<cman expected_votes="2"/>'), 'molly');
-  const clock = () => JSON.parse(readFileSync(at('', 'state.json'), 'utf8')).clock as number;
+  const clock = () => (JSON.parse(readFileSync(at('', 'state.json'), 'utf8')) as State).clock;
   const before = clock();
   const alone = await sh('molly', 'service cman start');
   expect(alone.code).toBe(1);

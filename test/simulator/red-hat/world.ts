@@ -38,9 +38,13 @@ export interface TestWorld {
   readonly directory: string;
   readonly hosts: SimulatedHosts;
   /** Where a file of a machine is. */
-  at(machine: string, path: string): string;
+  readonly at: (machine: string, path: string) => string;
   /** Runs a command line on a machine; words in single quotes hold together. */
-  sh(machine: string, line: string, input?: string): Promise<{ code: number; stdout: string; stderr: string }>;
+  readonly sh: (
+    machine: string,
+    line: string,
+    input?: string,
+  ) => Promise<{ code: number; stdout: string; stderr: string }>;
   up(): Promise<{ summary: SummaryEvent; failed: readonly StepEvent[] }>;
 }
 

@@ -60,7 +60,7 @@ export function failedStage({ stdout }: Pick<Ran, 'stdout'>): string | undefined
     if (end?.[1] !== undefined) continue;
     const words = lines.map((line) => line.replace(END, '').replaceAll(/\p{Cc}/gu, ' '));
     const said = words.map((line) => line.trim()).filter(Boolean);
-    return `it failed at: ${parts[at]}${said.length > 0 ? ` (${said.join('; ')})` : ''}`;
+    return `it failed at: ${parts[at] ?? ''}${said.length > 0 ? ` (${said.join('; ')})` : ''}`;
   }
   return undefined;
 }

@@ -64,7 +64,7 @@ function mountedOn(slot: Slot, { directory }: Storage, device: string): Step {
     const [lines, lock] = await Promise.all([mountsOf(host), host.stat(lockFile)]);
     const mount = lines.findLast(([, mountPoint]) => mountPoint === directory);
     if (mount && (mount[0] !== device || mount[2] !== 'gfs2')) {
-      const says = `${directory} on ${on} is taken: ${mount[0]} is mounted there`;
+      const says = `${directory} on ${on} is taken: ${mount[0] ?? 'something'} is mounted there`;
       throw new Refused(says, `unmount it: lab ssh ${on} -- umount ${directory}`);
     }
     return mount && lock ? [] : [start];

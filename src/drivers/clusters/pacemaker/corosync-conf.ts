@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Lab } from '../../../lab/lab.ts';
 import { cardsOf } from '../../../lab/networks.ts';
 import { perFurtherNode } from '../../../lab/token.ts';
+import { certain } from '../../../model/certain.ts';
 
 interface CorosyncNode {
   readonly name: string;
@@ -35,7 +36,7 @@ interface Block {
 const linesOf = (block: Block): readonly string[] =>
   Object.entries(block).flatMap(([name, value]) => {
     if (typeof value === 'object')
-      return [`${name.split(' ')[0]} {`, ...linesOf(value).map((line) => `    ${line}`), '}'];
+      return [`${name.replace(/ .*/s, '')} {`, ...linesOf(value).map((line) => `    ${line}`), '}'];
     return value === undefined ? [] : `${name}: ${typeof value === 'boolean' ? Number(value) : value}`;
   });
 
@@ -49,12 +50,14 @@ export function corosyncConf({ name, guests, cluster }: CorosyncLab): string {
   const { token, perFurtherNode: token_coefficient = perFurtherNode } = cluster;
   const { consensus, wait_for_all, last_man_standing, auto_tie_breaker } = cluster;
   const nodes = guests.map((node) => {
-    const addresses = [node.address, ...(node.others ?? [])].map((address, link) => [`ring${link}_addr`, address]);
-    return [`node ${node.name}`, { ...Object.fromEntries(addresses), name: node.name, nodeid: node.nodeId }];
+    const addresses = [node.address, ...(node.others ?? [])].map(
+      (address, link) => [`ring${link}_addr`, address] as const,
+    );
+    return [`node ${node.name}`, { ...Object.fromEntries(addresses), name: node.name, nodeid: node.nodeId }] as const;
   });
   const knet_ping_interval = Math.min(Math.floor(token / 4), 1000);
   const numbers = [0, ...(guests[0]?.others ?? []).map((_, n) => n + 1)];
-  const links = numbers.map((linknumber) => [`interface ${linknumber}`, { linknumber, knet_ping_interval }]);
+  const links = numbers.map((linknumber) => [`interface ${linknumber}`, { linknumber, knet_ping_interval }] as const);
   const crypto = { crypto_cipher: 'aes256', crypto_hash: 'sha256' };
   const times = { token, token_coefficient, consensus };
   const two_node = (guests.length === 2 && !auto_tie_breaker) || undefined;
@@ -77,8 +80,9 @@ export function corosyncConf({ name, guests, cluster }: CorosyncLab): string {
 function settingsIn(text: string): Block {
   const all: Block = {};
   const stack: { readonly name: string; readonly block: Block }[] = [{ name: '', block: all }];
+  const innermost = () => certain(stack.at(-1), 'the outermost block');
   for (const line of text.split('\n').map((one) => one.trim())) {
-    const { name: blockName, block } = stack.at(-1)!;
+    const { name: blockName, block } = innermost();
     // `name: value`, or `name {`, which has no value.
     const [, name, value] = /^([^\s#:{}]+)\s*(?::\s*(.*)|\{)$/.exec(line) ?? [];
     if (name && value === undefined) stack.push({ name, block: {} });
@@ -87,7 +91,7 @@ function settingsIn(text: string): Block {
       stack.pop();
       const which = block.name ?? block.linknumber ?? block.subsys ?? block.uid ?? block.gid;
       // corosync.conf has three levels. Ignore very deep blocks, because a guest can write any file.
-      if (stack.length < 9) stack.at(-1)!.block[which === undefined ? blockName : `${blockName} ${which}`] = block;
+      if (stack.length < 9) innermost().block[typeof which === 'string' ? `${blockName} ${which}` : blockName] = block;
     }
   }
   return all;
@@ -108,10 +112,10 @@ export function isReloadable(found: string, next: string): boolean {
 /** Applies settings by the rule of `kubectl apply`: those that only `lastWrote` names go, and those that people added stay. */
 function applied(found: Block, wanted: Block, lastWrote: readonly string[]): Block {
   const isOfLab = (name: string) => name in wanted || lastWrote.includes(name) || /^(node .*|two_node|lab)$/.test(name);
-  const ownEntries = Object.entries(wanted).map(([name, value]) => [
-    name,
-    typeof value === 'object' ? applied(blockIn(found, name), value, lastWrote) : value,
-  ]);
+  const ownEntries = Object.entries(wanted).map(
+    ([name, value]) =>
+      [name, typeof value === 'object' ? applied(blockIn(found, name), value, lastWrote) : value] as const,
+  );
   return Object.fromEntries([...ownEntries, ...Object.entries(found).filter(([name]) => !isOfLab(name))]);
 }
 
@@ -121,11 +125,12 @@ function applied(found: Block, wanted: Block, lastWrote: readonly string[]): Blo
  */
 export function withOwnSettings(found: string, text: string): string {
   const now = settingsIn(found);
-  const next = applied(now, settingsIn(text), String(blockIn(now, 'lab').wrote).split(', '));
+  const { wrote } = blockIn(now, 'lab');
+  const next = applied(now, settingsIn(text), typeof wrote === 'string' ? wrote.split(', ') : []);
   const quorum = blockIn(next, 'quorum');
   // A cluster with a quorum device must not have two_node (votequorum(5)).
   if (quorum.device) delete quorum.two_node;
   // settingsIn skips comments, so put back the first line of `text`, which is lab's mark (formats/seal.ts).
-  const wanted = `${/^#.*\n/.exec(text) ?? ''}${linesOf(next).join('\n')}\n`;
+  const wanted = `${/^#.*\n/.exec(text)?.[0] ?? ''}${linesOf(next).join('\n')}\n`;
   return isDeepStrictEqual(now, settingsIn(wanted)) ? found : wanted;
 }

@@ -22,6 +22,33 @@ const withoutInstance = (id = '') => id.replace(/:\d+$/, '');
 
 const named = (nodes: readonly Element[]) => nodes.map(({ attributes: { name = '' } }) => name);
 
+/** The failed operations among the elements of crm_mon's XML, and `ClusterState.failCounts`. */
+function failuresIn(elements: readonly Element[]) {
+  const failCounts = new Map(
+    elements.flatMap(({ attributes: { id, 'fail-count': count }, parent }) => {
+      if (count === undefined || !(parent instanceof XmlElement)) return [];
+      // After a failed start, the count is 1000000, and Pacemaker does not try this node again.
+      return [[`${withoutInstance(id)} on ${parent.attributes.name ?? ''}`, Number(count) % 1_000_000] as const];
+    }),
+  );
+  const failures = elements.flatMap(({ name, attributes: values, parent }) => {
+    // Without an id, the key of the operation tells the resource: `web` in `web:0_start_0` and in `web_migrate_to_0`.
+    const { op_key: operation = '', id = operation.replace(/(:\d+)?_[a-z]+(_to|_from)?_\d+$/, '') } = values;
+    if (name === 'failure') {
+      const { node = '', exitreason, exitstatus = '' } = values;
+      const count = failCounts.get(`${id} on ${node}`) ?? 0;
+      const says = `${operation || id} on ${node}: ${exitreason || exitstatus}`;
+      return { id, says: count > 1 ? `${says} (${count} times)` : says };
+    }
+    // If a resource's program is not installed on a node, crm_mon does not list this as a failure.
+    const isNotInstalled =
+      name === 'operation_history' && values.task === 'probe' && values.rc_text === 'not installed';
+    const resource = isNotInstalled && parent instanceof XmlElement ? parent.attributes.id : undefined;
+    return resource === undefined ? [] : { id: resource, says: `${resource}: not installed` };
+  });
+  return { failCounts, failures };
+}
+
 /** @throws BadInput if the text is not crm_mon's XML */
 export function readCrmMon(xml: string): ClusterState {
   const root = parseXml(xml, 'pacemaker-result', 'crm_mon');
@@ -33,27 +60,7 @@ export function readCrmMon(xml: string): ClusterState {
     .filter(({ attributes: { status } }) => status === 'pending')
     .map(({ attributes: { target } }) => target);
   const elements = within(root);
-  const failCounts = new Map(
-    elements.flatMap(({ attributes: { id, 'fail-count': count }, parent }) => {
-      if (count === undefined || !(parent instanceof XmlElement)) return [];
-      // After a failed start, the count is 1000000, and Pacemaker does not try this node again.
-      return [[`${withoutInstance(id)} on ${parent.attributes.name}`, Number(count) % 1_000_000] as const];
-    }),
-  );
-  const failures = elements.flatMap(({ name, attributes: values, parent }) => {
-    // Without an id, the key of the operation tells the resource: `web` in `web:0_start_0` and in `web_migrate_to_0`.
-    const { op_key: operation = '', id = operation.replace(/(:\d+)?_[a-z]+(_to|_from)?_\d+$/, '') } = values;
-    if (name === 'failure') {
-      const count = failCounts.get(`${id} on ${values.node}`) ?? 0;
-      const says = `${operation || id} on ${values.node}: ${values.exitreason || values.exitstatus}`;
-      return { id, says: count > 1 ? `${says} (${count} times)` : says };
-    }
-    // If a resource's program is not installed on a node, crm_mon does not list this as a failure.
-    const isNotInstalled =
-      name === 'operation_history' && values.task === 'probe' && values.rc_text === 'not installed';
-    const resource = isNotInstalled && parent instanceof XmlElement ? parent.attributes.id : undefined;
-    return resource === undefined ? [] : { id: resource, says: `${resource}: not installed` };
-  });
+  const { failCounts, failures } = failuresIn(elements);
   const runs = new Map<string, readonly string[]>();
   const promoted = new Map<string, readonly string[]>();
   const broken = new Set<string>();
@@ -141,11 +148,11 @@ async function untilSettled(host: Host, says: (text: string) => void): Promise<v
     // The exit code is 124 after the timeout.
     if (code !== 124 || performance.now() > end) throw new CommandFailed({ host: host.name, argv, code, stderr });
     const now = await crmMon(host);
-    const news = now?.failed.filter((text) => !before?.failed.includes(text)).join('; ');
+    const news = now?.failed.filter((text) => !before?.failed.includes(text)).join('; ') ?? '';
     if (news) says(news);
     for (const [where, count] of now?.failCounts ?? []) {
       if (count - (before?.failCounts.get(where) ?? 0) < mostFailures) continue;
-      const [id, node] = where.split(' on ');
+      const [id = '', node = ''] = where.split(' on ');
       const hint = `to see what its agent printed: lab ssh ${node} -- 'journalctl -u pacemaker | grep ${id}_'`;
       throw new LabError(`${id} fails again and again: ${news}`, hint);
     }

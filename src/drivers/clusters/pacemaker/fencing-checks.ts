@@ -13,6 +13,7 @@ import {
 } from '../../../checks/check.ts';
 import { quote } from '../../../hosts/quote.ts';
 import { firstGuest, type Lab, type LabOnHost } from '../../../lab/lab.ts';
+import { certain } from '../../../model/certain.ts';
 import type { Readers } from '../../../model/step.ts';
 import type { FenceAgent } from '../../fencing/fencing-driver.ts';
 import { chapterIds } from '../../../../recipes/ids.ts';
@@ -69,7 +70,10 @@ export const fencingRuns = (lab: LabOnHost, agents: readonly FenceAgent[]): Chec
   pacemakerCheck('fencing resources', lab, async (cib, state, readers) => {
     const whereOf = (id: string) => state.runs.get(id)?.[0];
     const saw = fencingResources(lab, agents)
-      .map(({ id }) => `${id} ${whereOf(id) ? `on ${whereOf(id)}` : 'stopped'}`)
+      .map(({ id }) => {
+        const where = whereOf(id);
+        return where ? `${id} on ${where}` : `${id} stopped`;
+      })
       .join(', ');
     if (isFalse(property(valuesIn(cib), 'stonith-enabled'))) {
       const says = 'fencing is switched off in the cluster (stonith-enabled)';
@@ -89,7 +93,7 @@ export const fencingRuns = (lab: LabOnHost, agents: readonly FenceAgent[]): Chec
     if (outside) return broken(saw, { name: 'device-outside', says: outside.why, cure: removal(lab, outside.id) });
     const [stopped] = stoppedFencing(lab, agents, state);
     if (stopped !== undefined) {
-      const cleanup = `lab ssh ${lab.guests[0]?.name} -- crm_resource --cleanup --resource ${stopped}`;
+      const cleanup = `lab ssh ${certain(lab.guests[0], 'the first guest').name} -- crm_resource --cleanup --resource ${stopped}`;
       return broken(saw, {
         name: 'fencing-resource-stopped',
         says: [`${stopped} does not run`, ...state.failed].join('; '),

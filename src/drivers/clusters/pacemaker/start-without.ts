@@ -35,7 +35,7 @@ function othersFenced(slot: Slot, present: readonly Guest[]): Step {
     const view = await crmMon(host);
     if (!view) return 'pacemaker does not answer';
     const isAbsent = (name: string) => !present.some((guest) => guest.name === name);
-    const open = [...view.online, ...(view.unclean ?? [])].filter(isAbsent);
+    const open = [...view.online, ...view.unclean].filter(isAbsent);
     return open.length > 0 ? `not fenced yet: ${open.join(', ')}` : undefined;
   });
 }

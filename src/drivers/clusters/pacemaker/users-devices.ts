@@ -182,7 +182,7 @@ export function replacement(
     const message = `found the fence device ${id} for other machines, expected one for a node of lab.yaml`;
     return { message, hint: 'give the guests the names of these machines, or remove the device' };
   }
-  const delays = ['pcmk_delay_base', 'pcmk_delay_max', 'delay'].map((name) => [name, valueOf(device, name)]);
+  const delays = ['pcmk_delay_base', 'pcmk_delay_max', 'delay'].map((name) => [name, valueOf(device, name)] as const);
   for (const agent of agents) {
     const options = optionsFor(lab, agent, guests);
     if (options === undefined) continue;

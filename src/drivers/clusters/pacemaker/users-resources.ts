@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { children, type Element, element, parseXml } from '../../../formats/xml.ts';
 import { isSecret, type Lab } from '../../../lab/lab.ts';
+import { certain } from '../../../model/certain.ts';
 import { type Change, note, textOf, wait } from '../../../model/change.ts';
 import { BadInput, badInput, CommandFailed, type Complaint, placeAt, Refused } from '../../../model/errors.ts';
 import type { Host } from '../../../model/host.ts';
@@ -34,13 +35,15 @@ import {
 } from './users-devices.ts';
 import { storageIds, wantedFencing, wantedStorage } from './wanted-resources.ts';
 
+const fileNameOf = ({ resources }: Lab) => certain(resources, 'cluster.resources').name;
+
 /** Applies the user's file, which contains a `<configuration>` or commands, and waits for its resources. @throws BadInput */
 export function resourceSteps(lab: Lab, agents: readonly FenceAgent[]): ResourceSteps | undefined {
   const text = usersText(lab);
   if (text.trim() === '') return undefined;
   const wanted = isXml(text) ? usersConfiguration(lab, agents) : undefined;
   const changes = wanted === undefined ? usersCommands(lab, agents) : missingOf(lab, wanted);
-  const title = `Apply ${lab.resources?.name}`;
+  const title = `Apply ${fileNameOf(lab)}`;
   return {
     apply: (slot) => step({ ...slot, title, foreseen: changes() }, async ({ host }) => changes(await readCib(host))),
     started: (slot) => started(slot, wanted),
@@ -67,7 +70,7 @@ function usersCommands(lab: Lab, agents: readonly FenceAgent[]): Missing {
   });
   if (complaints.length > 0) throw new BadInput(complaints);
   const digest = createHash('sha256').update(usersText(lab)).digest('hex');
-  const says = `run the commands in ${lab.resources?.name}`;
+  const says = `run the commands in ${fileNameOf(lab)}`;
   const run = { is: 'act', says, act: (host: Host) => runAll(host, lab, agents) } as const;
   const changes = [run, settled, configure(configuration({ 'lab-resources': digest }))];
   return (cib = '<cib/>') => (property(valuesIn(cib), 'lab-resources') === digest ? [] : changes);
@@ -80,7 +83,7 @@ function usersCommands(lab: Lab, agents: readonly FenceAgent[]): Missing {
 async function runAll(host: Host, lab: Lab, agents: readonly FenceAgent[]): Promise<void> {
   const cibadmin = ['cibadmin', '-o', 'configuration'] as const;
   const before = await mustRun(host, [...cibadmin, '-Q']);
-  const argv = [`the commands in ${lab.resources?.name}`];
+  const argv = [`the commands in ${fileNameOf(lab)}`];
   // A file, because everybody can see the arguments of a process, and the text may contain a password. It is not in /run, because no program can
   // start there (noexec).
   const path = '/var/lib/cluster-lab/resources';
@@ -96,12 +99,15 @@ async function runAll(host: Host, lab: Lab, agents: readonly FenceAgent[]): Prom
   await mustRun(host, [...cibadmin, '--replace', '--xml-pipe'], { input: before.stdout });
   if (outside !== undefined) {
     const hint = `the commands have run, and the cluster has its earlier configuration again. Now ${replaceInXml}`;
-    throw badInput(lab.resources?.name ?? '', outside.why, hint);
+    throw badInput(fileNameOf(lab), outside.why, hint);
   }
   const hint =
     'the cluster has its earlier configuration again. Correct the file, then run lab up: all commands run again, so each must also work if its resource exists (pcs resource config ID || pcs resource create ID …)';
   if (code !== 0) throw new CommandFailed({ host: host.name, argv, code, stderr: stderr || stdout, hint });
-  throw new Refused(`${argv} remove what the fencing or the shared disk needs: ${damage}`, hint);
+  throw new Refused(
+    `${argv.join(' ')} remove what the fencing or the shared disk needs: ${certain(damage, 'the damage')}`,
+    hint,
+  );
 }
 
 /**

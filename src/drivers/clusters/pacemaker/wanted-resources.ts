@@ -71,7 +71,7 @@ export function wantedFencing(lab: Lab, agents: readonly FenceAgent[], cib = '<c
       level: element('fencing-level', { id: `${id}-level`, target: guest.name, index: level, devices: id }),
     };
   });
-  const values = Object.entries(properties).map(([name, value]) => [name, property(existing, name) ?? value]);
+  const values = Object.entries(properties).map(([name, value]) => [name, property(existing, name) ?? value] as const);
   return configuration(
     Object.fromEntries(values),
     devices.map(({ resource }) => resource),

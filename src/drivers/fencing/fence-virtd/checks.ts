@@ -70,7 +70,8 @@ export function difference(lab: LabOnHost, text: string): Cause | undefined {
       cure: configuredAgain,
     };
   const [setting = '', cause] = Object.entries(causes).find(([name]) => found.get(name) !== wanted.get(name)) ?? [];
-  const says = `the configuration of fence_virtd has the ${setting} ${found.get(setting) ?? '(none)'}, but the lab uses ${wanted.get(setting)}`;
+  const [has, uses] = [found.get(setting) ?? '(none)', wanted.get(setting) ?? '(none)'];
+  const says = `the configuration of fence_virtd has the ${setting} ${has}, but the lab uses ${uses}`;
   return cause && { ...cause, says, cure: configuredAgain };
 }
 

@@ -8,7 +8,7 @@ import { usual } from '../fence-xvm.ts';
 export function fenceVirtConf(lab: LabOnHost): string {
   const { name, host, hosts, guests, network } = lab;
   const { key, address, port } = lab.fencing;
-  const senders = ['127.0.0.1', host.address, ...guests.map((guest) => guest.address)].filter(Boolean);
+  const senders = ['127.0.0.1', ...(host.address ? [host.address] : []), ...guests.map((guest) => guest.address)];
   const group = [
     `name = "${name}";`,
     ...senders.map((from) => `ip = "${from}";`),

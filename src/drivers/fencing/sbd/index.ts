@@ -1,5 +1,6 @@
 import type { Lab } from '../../../lab/lab.ts';
 import { tokenOf } from '../../../lab/token.ts';
+import { certain } from '../../../model/certain.ts';
 import { sbdTimes } from '../../clusters/pacemaker/quorum-disk.ts';
 import { byAgent, deviceCause, type FenceAgent, type FencingDriver } from '../fencing-driver.ts';
 import { transcriptOf } from '../null-test.ts';
@@ -13,7 +14,7 @@ function agentOf(lab: Lab): FenceAgent {
     timeout: longest,
     slowStart: true,
     options: ({ cluster: { tieBreaker } }, { name }) => ({
-      devices: `/dev/${tieBreaker?.device}`,
+      devices: `/dev/${certain(tieBreaker, 'the quorum disk').device}`,
       power_timeout: longest,
       pcmk_host_map: `${name}:${name}`,
     }),

@@ -1,3 +1,4 @@
+import { certain } from '../../../model/certain.ts';
 import { command, described, file, textOf } from '../../../model/change.ts';
 import type { Reader } from '../../../model/host.ts';
 import { mark, owned } from '../../../steps/marks.ts';
@@ -58,7 +59,7 @@ export const clusteredKvm: HypervisorDriver = {
   moves: {
     running: (_lab, { name }, to) =>
       command(moveHome(name, to.name), { timeoutMs: moveTimeoutMs, why: `have Pacemaker move ${name} to ${to.name}` }),
-    off: plain.moves!.off,
+    off: certain(plain.moves, 'the moves of KVM').off,
   },
   forget: (slot, lab, only) => ({
     ...plain.forget(slot, lab, only),

@@ -13,7 +13,9 @@ export const moveTimeoutMs = 600_000;
 export const kvmMoves: NonNullable<HypervisorDriver['moves']> = {
   running(lab, { name }, to, accelerator) {
     // `--unsafe`, because libvirt recognises only a few network file systems as shared storage.
-    const options = ['--persistent', '--undefinesource', '--unsafe', '--migrateuri', `tcp://${to.address}`];
+    // Without --migrateuri, libvirt sends the memory to the name that the other host has for itself.
+    const uri = to.address === undefined ? [] : ['--migrateuri', `tcp://${to.address}`];
+    const options = ['--persistent', '--undefinesource', '--unsafe', ...uri];
     // Without KVM, QEMU misses some of the memory that a running guest writes (seen with 7.2: one kernel panic in 30 moves). So the
     // guest stops while its memory is copied, for about a second.
     const live = accelerator === 'kvm' ? ['--live'] : [];

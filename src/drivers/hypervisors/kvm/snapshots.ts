@@ -29,22 +29,6 @@ export function kvmSnapshots(lab: Lab): Snapshots {
   const placed = (name: string, title: string) => ({ id: `snapshot.${name}`, title, on, after: [] });
   const names = lab.guests.map(({ name }) => name);
 
-  /** The names of the guests that run. @throws Refused if a guest is neither on nor simply off, or writes to another disk than that of lab */
-  async function running(host: Reader): Promise<readonly string[]> {
-    const [states, definitions] = await Promise.all([libvirt.states(host), libvirt.definitions(host)]);
-    for (const guest of lab.guests) {
-      const disk = exchangedDisk(lab, guest, definitions.get(guest.name));
-      if (disk)
-        throw new Refused(
-          `${guest.name} writes to ${disk.path}, which lab did not make`,
-          `if it is a snapshot, merge it while ${guest.name} runs: ${libvirt.virsh('blockcommit', guest.name, disk.device, '--active', '--pivot').join(' ')}`,
-        );
-    }
-    const neither = names.find((name) => !isAlive(states.get(name)) && !isShutOff(states.get(name)));
-    if (neither !== undefined) throw new Refused(`${neither} is ${states.get(neither)}`, 'start it first: lab up');
-    return names.filter((name) => isAlive(states.get(name)));
-  }
-
   return {
     async list(on) {
       const host = on(lab.firstHost.name);
@@ -58,7 +42,7 @@ export function kvmSnapshots(lab: Lab): Snapshots {
         if (await host.stat(`${directory}/${name}`)) return [];
         await refuseHalfRestored(host, lab);
         assertComplete(lab, disks, 'lab up');
-        const guests = await running(host);
+        const guests = await runningGuests(host, lab);
         await assertSpace(host, lab, disks, guests);
         const argv = sh(saveScript, directory, name, guests.join(' '), ...disks);
         const why = `virsh save ${guests.join(', ')}; copy ${disks.join(', ')}`;
@@ -70,7 +54,7 @@ export function kvmSnapshots(lab: Lab): Snapshots {
         const hint = 'lab.yaml must name the guests and disks of that time: change it, then lab up';
         assertComplete(lab, disks, hint);
         const from = `${directory}/${name}`;
-        const [files = [], now] = await Promise.all([host.list(from), running(host)]);
+        const [files = [], now] = await Promise.all([host.list(from), runningGuests(host, lab)]);
         const then = files.flatMap((file) => /^(.+)\.save$/.exec(file)?.[1] ?? []);
         const copies = files.filter((file) => !file.endsWith('.save'));
         const wanted = disks.map((path) => path.slice(path.lastIndexOf('/') + 1)).sort();
@@ -93,6 +77,27 @@ export function kvmSnapshots(lab: Lab): Snapshots {
         ];
       }),
   };
+}
+
+/**
+ * The names of the guests that run.
+ * @throws Refused if a guest is neither on nor simply off, or writes to another disk than that of lab
+ */
+async function runningGuests(host: Reader, lab: Lab): Promise<readonly string[]> {
+  const names = lab.guests.map(({ name }) => name);
+  const [states, definitions] = await Promise.all([libvirt.states(host), libvirt.definitions(host)]);
+  for (const guest of lab.guests) {
+    const disk = exchangedDisk(lab, guest, definitions.get(guest.name));
+    if (disk)
+      throw new Refused(
+        `${guest.name} writes to ${disk.path}, which lab did not make`,
+        `if it is a snapshot, merge it while ${guest.name} runs: ${libvirt.virsh('blockcommit', guest.name, disk.device, '--active', '--pivot').join(' ')}`,
+      );
+  }
+  const neither = names.find((name) => !isAlive(states.get(name)) && !isShutOff(states.get(name)));
+  if (neither !== undefined)
+    throw new Refused(`${neither} is ${states.get(neither) ?? 'not defined'}`, 'start it first: lab up');
+  return names.filter((name) => isAlive(states.get(name)));
 }
 
 async function readSnapshot(host: Reader, directory: string, name: string): Promise<Snapshot> {

@@ -33,7 +33,8 @@ function exactNames(list: string): (shown: string) => string {
   const unused = list.split('\n').filter((name) => name !== '');
   return (shown) => {
     const at = unused.findIndex((name) => name.replace(/^ +| +$/g, '') === shown);
-    return at === -1 ? shown : unused.splice(at, 1)[0]!;
+    const [exact = shown] = at === -1 ? [] : unused.splice(at, 1);
+    return exact;
   };
 }
 

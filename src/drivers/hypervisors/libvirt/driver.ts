@@ -6,6 +6,7 @@ import { hostPaths, labsDirectory } from '../../../lab/paths.ts';
 import { type Change, command, file, textOf } from '../../../model/change.ts';
 import { Foreign, NotYet } from '../../../model/errors.ts';
 import type { Argv, Reader } from '../../../model/host.ts';
+import type { Step } from '../../../model/step.ts';
 import { alsoAdopted, foreign } from '../../../steps/marks.ts';
 import { packages } from '../../../steps/packages.ts';
 import { step } from '../../../steps/step.ts';
@@ -20,7 +21,7 @@ export interface LibvirtSpecial extends Pick<DomainTool, 'freeMemory'> {
   /** Commands to use instead of virsh(1), for example because a container shuts down in another way. */
   readonly own?: Readonly<Partial<Record<Verb, (name: string) => Argv>>>;
   /** @throws Foreign if a domain that libvirt does not know is in the way */
-  refuseUnknown?(host: Reader, lab: Lab): Promise<void>;
+  readonly refuseUnknown?: (host: Reader, lab: Lab) => Promise<void>;
   /** The cluster of the hosts, if it starts and stops the guests. Without it, lab does this with virsh. */
   readonly cluster?: GuestsCluster;
 }
@@ -61,77 +62,10 @@ export const hostPackages = (lab: Lab): readonly string[] => [
 ];
 
 /** The parts of a driver that every hypervisor with libvirt has in common. Domain files are libvirt XML. */
-export function libvirtDriver(libvirt: Libvirt, { freeMemory, refuseUnknown, cluster, own = {} }: LibvirtSpecial) {
-  const guests = domainsBy({
-    freeMemory,
-    argv: (verb, { name }) =>
-      cluster && (verb === 'start' || verb === 'shutdown')
-        ? cluster.argv(verb, { name })
-        : (own[verb]?.(name) ?? libvirt.virsh(verb === 'pause' ? 'suspend' : verb, name)),
-    stateOf: async (host, { name }) => (await libvirt.states(host)).get(name),
-    ownerOf: async (host, { name }) => (await libvirt.definitions(host)).get(name)?.mark?.lab,
-    async refuseOthers(host, lab) {
-      const [definitions] = await Promise.all([libvirt.definitions(host), refuseUnknown?.(host, lab)]);
-      for (const { name, uuid, interfaces, mark } of definitions.values())
-        if (mark?.lab !== lab.name) refuseClash(lab, { name, uuid, macs: interfaces.map(({ mac }) => mac) }, mark?.lab);
-    },
-  });
-
-  /**
-   * The changes that define a guest in libvirt. A new domain gets the content of the domain file. In an existing domain, lab changes only
-   * single values, because people may have edited the others. lab replaces an adopted domain, and keeps its XML.
-   */
-  async function missingDefinition(host: Reader, lab: Lab, guest: Guest): Promise<readonly Change[]> {
-    const { name, domainFile } = guest;
-    const [bytes, definitions] = await Promise.all([host.readFile(domainFile), libvirt.definitions(host)]);
-    const current = definitions.get(name);
-    const text = textOf(bytes);
-    if (text === undefined) throw new NotYet(stepIds.domainFile(name));
-    const mark = { lab: lab.name, guest: name, uuid: guest.uuid, given: givenTo(lab, guest) };
-    const log = `<log file='${lab.firstHost.consoles}/guest-${name}.log' append='on'/>`;
-    const wanted = withLabMark(text, mark).replace("<serial type='pty'/>", `<serial type='pty'>${log}</serial>`);
-    if (cluster) return cluster.missing(host, lab, guest, wanted);
-    const define = (input: string, why?: string) => command(libvirt.virsh('define', '/dev/stdin'), { input, why });
-    if (current === undefined) return [define(wanted)];
-    if (current.mark?.lab === lab.name) {
-      const { xml } = current;
-      const hardware = changedHardware(lab, guest, current, current.mark.given);
-      const edited = withLabMark(editDomainXml(xml, hardware, name), mark);
-      const changedLines = edited.split('\n').filter((line) => !xml.includes(line));
-      return edited === xml ? [] : [define(edited, `change ${changedLines.map((line) => line.trim()).join(' ')}`)];
-    }
-    if (!lab.adopt?.includes(name)) throw foreign(`a domain ${name}`, current.mark?.lab, alsoAdopted(lab.adopt, name));
-    const state = (await libvirt.states(host)).get(name);
-    if (!isShutOff(state)) {
-      const stop = `shutdown ${name}`;
-      throw new Foreign(
-        `the domain ${name}, which is to be adopted, is ${state}`,
-        `stop it first: virsh -c ${libvirt.uri} ${state === 'saved' ? `'start ${name}; ${stop}'` : stop}`,
-      );
-    }
-    return [
-      file(hostPaths(lab).adoptedDomain(guest), 0o600, current.xml),
-      // Remove the adopted domain first, because libvirt refuses a second domain with the same name and another uuid.
-      command(libvirt.virsh('undefine', name)),
-      define(wanted),
-    ];
-  }
-
-  /** The changes that power a domain off, and remove it with its console log. */
-  function removal(name: string, xml: string, state: string | undefined): readonly Change[] {
-    const log = /<log file='([^']+)'/.exec(xml)?.[1];
-    // Without these options, libvirt refuses if the domain has saved memory, snapshots or UEFI variables. On Xen, it knows only the first one.
-    const options = ['--managed-save', ...(libvirt.uri.startsWith('qemu') ? ['--snapshots-metadata', '--nvram'] : [])];
-    return [
-      ...(isStopped(state) ? [] : [command(libvirt.virsh('destroy', name), { destroys: `what runs in ${name}` })]),
-      // libvirt renames a full console log to LOG.0, and keeps up to three old ones.
-      ...(log === undefined ? [] : [command(['rm', '-f', log, ...[0, 1, 2].map((n) => `${log}.${n}`)])]),
-      command(libvirt.virsh('undefine', name, ...options), { destroys: `the domain ${name}` }),
-    ];
-  }
-
+export function libvirtDriver(libvirt: Libvirt, special: LibvirtSpecial) {
+  const { cluster } = special;
   return {
-    ...guests,
+    ...domainsBy(toolOf(libvirt, special)),
     tools: packages,
     /** libvirt names the cards vnet0, vnet1 … */
     async cards(host) {
@@ -166,34 +100,115 @@ export function libvirtDriver(libvirt: Libvirt, { freeMemory, refuseUnknown, clu
       const { name } = guest;
       const title = cluster ? `Let the cluster of the hosts run ${name}` : `Define ${name} in libvirt`;
       return step({ ...slot, title, foreseen: cluster?.foreseen(guest) }, async ({ host }) => {
-        const [changes] = await Promise.all([missingDefinition(host, lab, guest), refuseHalfRestored(host, lab)]);
+        const [changes] = await Promise.all([
+          missingDefinition(libvirt, cluster, host, lab, guest),
+          refuseHalfRestored(host, lab),
+        ]);
         return changes;
       });
     },
 
-    forget(slot, lab, only) {
-      const title = only ? `Remove the domain ${only.name}` : 'Remove its domains';
-      return step({ ...slot, title }, async ({ host }) => {
-        const backupPaths = (only ? [only] : [...lab.guests, ...lab.leaving]).map(hostPaths(lab).adoptedDomain);
-        const [definitions, states, ...backups] = await Promise.all([
-          libvirt.definitions(host),
-          libvirt.states(host),
-          ...backupPaths.map((path) => host.readFile(path)),
-        ]);
-        const removed = [...definitions].filter(
-          ([name, { mark }]) => mark?.lab === lab.name && (!only || name === only.name),
-        );
-        const remaining = new Set([...states.keys()].filter((name) => !removed.some(([other]) => other === name)));
-        // lab restores an adopted domain only if no other domain has its name now.
-        const restorable = backupPaths.filter(
-          (_, n) => backups[n] && !remaining.has(readDomainXml(textOf(backups[n]) ?? '').name),
-        );
-        const why = (path: string) => `define the domain in ${path}, as it was before lab adopted it`;
-        return [
-          ...removed.flatMap(([name, { xml }]) => removal(name, xml, states.get(name))),
-          ...restorable.map((path) => command(libvirt.virsh('define', path), { why: why(path) })),
-        ];
-      });
-    },
+    forget: (slot, lab, only) => domainsRemoved(libvirt, slot, lab, only),
   } satisfies Partial<HypervisorDriver>;
+}
+
+/** How libvirt does the operations on domains. */
+const toolOf = (libvirt: Libvirt, { freeMemory, refuseUnknown, cluster, own = {} }: LibvirtSpecial): DomainTool => ({
+  freeMemory,
+  argv: (verb, { name }) =>
+    cluster && (verb === 'start' || verb === 'shutdown')
+      ? cluster.argv(verb, { name })
+      : (own[verb]?.(name) ?? libvirt.virsh(verb === 'pause' ? 'suspend' : verb, name)),
+  stateOf: async (host, { name }) => (await libvirt.states(host)).get(name),
+  ownerOf: async (host, { name }) => (await libvirt.definitions(host)).get(name)?.mark?.lab,
+  async refuseOthers(host, lab) {
+    const [definitions] = await Promise.all([libvirt.definitions(host), refuseUnknown?.(host, lab)]);
+    for (const { name, uuid, interfaces, mark } of definitions.values())
+      if (mark?.lab !== lab.name) refuseClash(lab, { name, uuid, macs: interfaces.map(({ mac }) => mac) }, mark?.lab);
+  },
+});
+
+/**
+ * The changes that define a guest in libvirt. A new domain gets the content of the domain file. In an existing domain, lab changes only
+ * single values, because people may have edited the others. lab replaces an adopted domain, and keeps its XML.
+ */
+async function missingDefinition(
+  libvirt: Libvirt,
+  cluster: GuestsCluster | undefined,
+  host: Reader,
+  lab: Lab,
+  guest: Guest,
+): Promise<readonly Change[]> {
+  const { name, domainFile } = guest;
+  const [bytes, definitions] = await Promise.all([host.readFile(domainFile), libvirt.definitions(host)]);
+  const current = definitions.get(name);
+  const text = textOf(bytes);
+  if (text === undefined) throw new NotYet(stepIds.domainFile(name));
+  const mark = { lab: lab.name, guest: name, uuid: guest.uuid, given: givenTo(lab, guest) };
+  const log = `<log file='${lab.firstHost.consoles}/guest-${name}.log' append='on'/>`;
+  const wanted = withLabMark(text, mark).replace("<serial type='pty'/>", `<serial type='pty'>${log}</serial>`);
+  if (cluster) return cluster.missing(host, lab, guest, wanted);
+  const define = (input: string, why?: string) => command(libvirt.virsh('define', '/dev/stdin'), { input, why });
+  if (current === undefined) return [define(wanted)];
+  if (current.mark?.lab === lab.name) {
+    const { xml } = current;
+    const hardware = changedHardware(lab, guest, current, current.mark.given);
+    const edited = withLabMark(editDomainXml(xml, hardware, name), mark);
+    const changedLines = edited.split('\n').filter((line) => !xml.includes(line));
+    return edited === xml ? [] : [define(edited, `change ${changedLines.map((line) => line.trim()).join(' ')}`)];
+  }
+  if (!lab.adopt?.includes(name)) throw foreign(`a domain ${name}`, current.mark?.lab, alsoAdopted(lab.adopt, name));
+  const state = (await libvirt.states(host)).get(name);
+  if (!isShutOff(state)) {
+    const stop = `shutdown ${name}`;
+    throw new Foreign(
+      `the domain ${name}, which is to be adopted, is ${state ?? 'in an unknown state'}`,
+      `stop it first: virsh -c ${libvirt.uri} ${state === 'saved' ? `'start ${name}; ${stop}'` : stop}`,
+    );
+  }
+  return [
+    file(hostPaths(lab).adoptedDomain(guest), 0o600, current.xml),
+    // Remove the adopted domain first, because libvirt refuses a second domain with the same name and another uuid.
+    command(libvirt.virsh('undefine', name)),
+    define(wanted),
+  ];
+}
+
+/** The changes that power a domain off, and remove it with its console log. */
+function removal(libvirt: Libvirt, name: string, xml: string, state: string | undefined): readonly Change[] {
+  const log = /<log file='([^']+)'/.exec(xml)?.[1];
+  // Without these options, libvirt refuses if the domain has saved memory, snapshots or UEFI variables. On Xen, it knows only the first one.
+  const options = ['--managed-save', ...(libvirt.uri.startsWith('qemu') ? ['--snapshots-metadata', '--nvram'] : [])];
+  return [
+    ...(isStopped(state) ? [] : [command(libvirt.virsh('destroy', name), { destroys: `what runs in ${name}` })]),
+    // libvirt renames a full console log to LOG.0, and keeps up to three old ones.
+    ...(log === undefined ? [] : [command(['rm', '-f', log, ...[0, 1, 2].map((n) => `${log}.${n}`)])]),
+    command(libvirt.virsh('undefine', name, ...options), { destroys: `the domain ${name}` }),
+  ];
+}
+
+/** The step that removes the domains of a lab, or `only` one, and brings back those that lab has adopted. */
+function domainsRemoved(libvirt: Libvirt, ...[slot, lab, only]: Parameters<HypervisorDriver['forget']>): Step {
+  const title = only ? `Remove the domain ${only.name}` : 'Remove its domains';
+  return step({ ...slot, title }, async ({ host }) => {
+    const backupPaths = (only ? [only] : [...lab.guests, ...lab.leaving]).map(hostPaths(lab).adoptedDomain);
+    const [definitions, states, ...backups] = await Promise.all([
+      libvirt.definitions(host),
+      libvirt.states(host),
+      ...backupPaths.map((path) => host.readFile(path)),
+    ]);
+    const removed = [...definitions].filter(
+      ([name, { mark }]) => mark?.lab === lab.name && (!only || name === only.name),
+    );
+    const remaining = new Set([...states.keys()].filter((name) => !removed.some(([other]) => other === name)));
+    // lab restores an adopted domain only if no other domain has its name now.
+    const restorable = backupPaths.filter(
+      (_, n) => backups[n] && !remaining.has(readDomainXml(textOf(backups[n])).name),
+    );
+    const why = (path: string) => `define the domain in ${path}, as it was before lab adopted it`;
+    return [
+      ...removed.flatMap(([name, { xml }]) => removal(libvirt, name, xml, states.get(name))),
+      ...restorable.map((path) => command(libvirt.virsh('define', path), { why: why(path) })),
+    ];
+  });
 }

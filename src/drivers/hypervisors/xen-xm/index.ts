@@ -81,7 +81,7 @@ export const xenXm: HypervisorDriver = {
   async startedWith(host, { name }) {
     const { stdout } = await host.read(['xm', 'list']);
     // The columns of `xm list` are name, ID, memory in MiB, and VCPUs.
-    const [, memory, vcpus] = new RegExp(`^${name} +\\d+ +(\\d+) +(\\d+) `, 'm').exec(stdout) ?? [];
+    const [, memory, vcpus = ''] = new RegExp(`^${name} +\\d+ +(\\d+) +(\\d+) `, 'm').exec(stdout) ?? [];
     // The format of `givenTo` (hardware.ts). `xm list` does not tell the cards and disks.
     return memory && `memory=${memory}M vcpus=${vcpus}`;
   },

@@ -10,7 +10,7 @@ const clusterWith = (resources: string, constraints = '') =>
 function up(cib: string, resources: string, constraints = ''): string {
   const file = `<configuration><resources>${resources}</resources><constraints>${constraints}</constraints></configuration>`;
   const [written] = apply('resources', file, cib);
-  return written?.is === 'file' ? (textOf(written.after) ?? '') : cib;
+  return written?.is === 'file' ? textOf(written.after) : cib;
 }
 
 /** The resources and constraints of a cluster on one line. */

@@ -25,11 +25,11 @@ function hostWithContainers() {
   return {
     ...host,
     /** Writes a file in each guest and in the shared directory. */
-    writeAll(name: string, text: string) {
+    writeAll: (name: string, text: string) => {
       for (const owner of owners) host.write(`${files}/${owner}/changes/${name}`, text);
     },
     readAll: (name: string) => owners.map((owner) => host.read(`${files}/${owner}/changes/${name}`)),
-    async perform(step: Step) {
+    perform: async (step: Step) => {
       const changes = await step.check(readers as unknown as Readers);
       for (const change of changes) if (change.is === 'command') expect(host.run(change.argv)).toEqual(succeeded);
     },

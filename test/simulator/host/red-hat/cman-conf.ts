@@ -31,7 +31,7 @@ export function readConf(tree: Tree, path = confPath): ClusterConf | string | un
   try {
     root = parse(source);
   } catch (error) {
-    return `parser error : ${error instanceof Error ? error.message.split('\n')[0] : error}`;
+    return `parser error : ${error instanceof Error ? error.message.split('\n')[0] : String(error)}`;
   }
   return root.name === 'cluster' ? confOf(root) : 'parser error : no <cluster>';
 }

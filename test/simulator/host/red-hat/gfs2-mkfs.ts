@@ -15,7 +15,7 @@ const journalBytes = 128 * 1024 ** 2;
 export const oldMkfsGfs2: Handler = ({ world, machine, args, midway }) => {
   const options = getopt(args, ['-O', '-q'], ['-p', '-t', '-j']);
   const [device = ''] = options.rest;
-  const [table = '', journals] = [options.value('-t') ?? '', Number(options.value('-j') ?? 1)];
+  const [table, journals] = [options.value('-t') ?? '', Number(options.value('-j') ?? 1)];
   const die = (text: string) => fail(majorOf(machine.tree) === 6 ? 255 : 1, `mkfs.gfs2: ${text}`);
   if (options.value('-p') !== 'lock_dlm') return die(`lockproto error: ${options.value('-p') ?? ''} unknown`);
   const image = imageOf(machine, device);
