@@ -225,11 +225,12 @@ function decideDisks(
   };
   const used = [...(sharedLetters ?? []), ...writtenLetters, ...entries.map(([name]) => usualOf(name))];
   const free = LETTERS.filter((letter) => !used.includes(letter));
+  const nextFree = () => certain(free.shift(), 'a free letter');
   const decided = entries.map(([name, { size, device, target }]) => ({
     name,
     path: device ?? pathOf(name),
     bytes: device === undefined ? certain(size ?? KNOWN_DISKS.get(name)?.bytes, `the size of ${name}`) : undefined,
-    device: `${prefix}${target === undefined ? (usualOf(name) ?? certain(free.shift(), 'a free letter')) : letterOf(target)}`,
+    device: `${prefix}${target === undefined ? (usualOf(name) ?? nextFree()) : letterOf(target)}`,
   }));
   const sorted = decided.sort((a, b) => (a.device < b.device ? -1 : 1));
   if (prefix === 'xvd') return sorted;

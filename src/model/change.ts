@@ -57,7 +57,10 @@ interface ActChange {
   act(host: Host, says: (text: string) => void): Promise<void>;
 }
 
-/** Something that happens by itself, such as the boot of a guest. lab only waits for it. LAB_INTERRUPT does not count it as a change. */
+/**
+ * Something that happens by itself, such as the boot of a guest. lab only waits for it. LAB_INTERRUPT does not count it
+ * as a change.
+ */
 export interface Wait extends Told {
   readonly is: 'wait';
   readonly says: string;

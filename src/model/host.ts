@@ -63,7 +63,9 @@ export interface CommandOptions {
   readonly input?: string | Uint8Array;
   /** lab kills the command after this time. The exit code is then 124, as with timeout(1). */
   readonly timeoutMs?: number;
-  /** lab calls this function once while the command runs. LAB_INTERRUPT uses it to kill lab in the middle of a change. */
+  /**
+   * lab calls this function once while the command runs. LAB_INTERRUPT uses it to kill lab in the middle of a change.
+   */
   readonly midway?: () => void;
 }
 

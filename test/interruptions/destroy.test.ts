@@ -2,7 +2,8 @@ import { hash } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import { destroyed, fromNothing } from './kill-points.ts';
 
-// `npm run test:interruptions`: `lab destroy --name` of a lab that is half built, or half destroyed, leaves the dom0 as it was.
+// `npm run test:interruptions`: `lab destroy --name` of a lab that is half built, or half destroyed, leaves the dom0 as
+// it was.
 
 /** Every so many changes of `lab up`, and of `lab destroy`. */
 const stride = process.env.LAB_INTERRUPTIONS === 'sample' ? 29 : Number(process.env.LAB_STRIDE ?? 4);

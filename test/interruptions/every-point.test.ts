@@ -3,7 +3,9 @@ import { disturbed, labs, points, undisturbed, type Which } from './kill-points.
 
 // `npm run test:interruptions`: every change of each lab, each gone wrong in every way. That takes hours.
 
-/** With LAB_INTERRUPTIONS=sample, as in .ci/run, each way takes every 60th change, and other ones than the other ways. */
+/**
+ * With LAB_INTERRUPTIONS=sample, as in .ci/run, each way takes every 60th change, and other ones than the other ways.
+ */
 const isChosen = (change: number, way: number) =>
   process.env.LAB_INTERRUPTIONS !== 'sample' || (change + way * 15) % 60 === 5;
 

@@ -22,8 +22,8 @@ export interface DomainTool extends Pick<HypervisorDriver, 'argv' | 'stateOf' | 
 type Domains = DomainTool & Pick<HypervisorDriver, 'isRunning'>;
 
 /**
- * How lab waits for a guest to boot. After a timeout, lab reports what `lab doctor` finds out, and whether the host lacks memory, because
- * libvirt does not mention that.
+ * How lab waits for a guest to boot. After a timeout, lab reports what `lab doctor` finds out, and whether the host
+ * lacks memory, because libvirt does not mention that.
  */
 const bootSettles = (tool: Domains, lab: LabOnHost, guest: Guest, system: SystemDriver): Settle => ({
   // Measured on the reference machine: 50 to 95 s without KVM.

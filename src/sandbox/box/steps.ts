@@ -101,12 +101,13 @@ function imageSteps({ lab, hostPackages, guestImages, dom0 }: Wanted) {
   const xenIn = (cache: string) => dom0Files(cache, dom0Image(dom0?.packages ?? [], lab.archive));
   const xen = dom0 && xenIn(machine.cache);
 
-  // lab installs packages only on the machine that it runs on. On others, assertMachine (machine.ts) names the missing ones.
+  // lab installs packages only on the machine that it runs on. On others, assertMachine (machine.ts) names the missing
+  // ones.
   const tools = boxTools(machine, labImages);
   const installed = machine.login ? [] : [packages(place('packages', 'Install the tools for the box', []), tools)];
   const builder = machine.buildsImages ? machine : thisMachine();
-  // The steps that build an image, and copy it if the boxes are on another machine than the builder. If the path `used` exists, the boxes
-  // already have such an image, and lab builds none.
+  // The steps that build an image, and copy it if the boxes are on another machine than the builder. If the path `used`
+  // exists, the boxes already have such an image, and lab builds none.
   const built = (name: string, title: string, imageIn: (cache: string) => Build, used = first.images) => {
     const image = imageIn(builder.cache);
     const wanted = { unfinished: first.unfinished, machine, results: [imageIn(machine.cache).directory, used] };

@@ -93,7 +93,8 @@ export const fencingRuns = (lab: LabOnHost, agents: readonly FenceAgent[]): Chec
     if (outside) return broken(saw, { name: 'device-outside', says: outside.why, cure: removal(lab, outside.id) });
     const [stopped] = stoppedFencing(lab, agents, state);
     if (stopped !== undefined) {
-      const cleanup = `lab ssh ${certain(lab.guests[0], 'the first guest').name} -- crm_resource --cleanup --resource ${stopped}`;
+      const guest = certain(lab.guests[0], 'the first guest').name;
+      const cleanup = `lab ssh ${guest} -- crm_resource --cleanup --resource ${stopped}`;
       return broken(saw, {
         name: 'fencing-resource-stopped',
         says: [`${stopped} does not run`, ...state.failed].join('; '),

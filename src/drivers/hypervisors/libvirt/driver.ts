@@ -129,8 +129,9 @@ const toolOf = (libvirt: Libvirt, { freeMemory, refuseUnknown, cluster, own = {}
 });
 
 /**
- * The changes that define a guest in libvirt. A new domain gets the content of the domain file. In an existing domain, lab changes only
- * single values, because people may have edited the others. lab replaces an adopted domain, and keeps its XML.
+ * The changes that define a guest in libvirt. A new domain gets the content of the domain file. In an existing domain,
+ * lab changes only single values, because people may have edited the others. lab replaces an adopted domain, and keeps
+ * its XML.
  */
 async function missingDefinition(
   libvirt: Libvirt,
@@ -177,7 +178,8 @@ async function missingDefinition(
 /** The changes that power a domain off, and remove it with its console log. */
 function removal(libvirt: Libvirt, name: string, xml: string, state: string | undefined): readonly Change[] {
   const log = /<log file='([^']+)'/.exec(xml)?.[1];
-  // Without these options, libvirt refuses if the domain has saved memory, snapshots or UEFI variables. On Xen, it knows only the first one.
+  // Without these options, libvirt refuses if the domain has saved memory, snapshots or UEFI variables. On Xen, it
+  // knows only the first one.
   const options = ['--managed-save', ...(libvirt.uri.startsWith('qemu') ? ['--snapshots-metadata', '--nvram'] : [])];
   return [
     ...(isStopped(state) ? [] : [command(libvirt.virsh('destroy', name), { destroys: `what runs in ${name}` })]),
