@@ -101,12 +101,6 @@ export default ts.config(
   { files: ['test/**/*.test.ts'], rules: { '@typescript-eslint/no-unsafe-assignment': 'off' } },
   // The state of the simulator is saved as JSON, so it has records where other code has maps.
   { files: ['test/simulator/host/**'], rules: { '@typescript-eslint/no-dynamic-delete': 'off' } },
-  {
-    // Temporary: these files do not pass the strict rules yet.
-    files: ['{src,test}/{cli,api,experiment}/**', 'src/index.ts'],
-    extends: [ts.configs.disableTypeChecked],
-    rules: { 'max-lines-per-function': 'off', '@typescript-eslint/no-non-null-assertion': 'off' },
-  },
   // JavaScript has no types to check.
   { files: ['**/*.{js,cjs,mjs}'], extends: [ts.configs.disableTypeChecked] },
   {

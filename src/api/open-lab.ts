@@ -127,7 +127,7 @@ export function handleOf(session: Session, onCall?: OnCall): LabHandle {
     endFaults: () => called(['fault end'], () => endAllFaults(session)),
     waitFor: (wanted = {}) =>
       called(['wait', ...wantedAsWords(wanted)], () => waitFor(session, checked('waitFor', wanted))),
-    move: (guest, host) => called(['move', guest, host], async () => void (await moveGuest(session, guest, host))),
+    move: (guest, host) => called(['move', guest, host], () => moveGuest(session, guest, host)).then(() => undefined),
     snapshots: {
       list: () => listSnapshots(session),
       save: (name) => called(['snapshot save', name], () => saveSnapshot(session, name)),

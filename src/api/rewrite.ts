@@ -28,13 +28,14 @@ function diskForXml(spec: string) {
 /** Edits a Xen domain file or libvirt XML. Keeps the encoding, because comments in old files are often not UTF-8. @throws BadInput */
 export function rewritten(bytes: Buffer, options: RewriteOptions, file: string): Buffer {
   const { name, uuid, disk, vif, annotate = false } = options;
-  const isUtf8 = bytes.equals(Buffer.from(bytes.toString())) && !/^<\?xml [^>]*encoding=.(?!utf-8)/i.test(`${bytes}`);
+  const isUtf8 =
+    bytes.equals(Buffer.from(bytes.toString())) && !/^<\?xml [^>]*encoding=.(?!utf-8)/i.test(bytes.toString());
   const encoding = isUtf8 ? 'utf8' : 'latin1';
   const text = bytes.toString(encoding);
   if (/^\s*</.test(text)) {
     const edited = editDomainXml(text, { name, uuid, disks: disk?.map(diskForXml), vifs: vif?.map(vifOf) }, file);
     // XML can name a character that the encoding lacks: &#8364; is €.
-    const written = isUtf8 ? edited : edited.replace(/[^\0-\xff]/gu, (char) => `&#${char.codePointAt(0)};`);
+    const written = isUtf8 ? edited : edited.replace(/[^\0-\xff]/gu, (char) => `&#${String(char.codePointAt(0))};`);
     return Buffer.from(written, encoding);
   }
   // If the file is not in UTF-8, this keeps the UTF-8 bytes of the new values.

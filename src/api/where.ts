@@ -43,12 +43,11 @@ export function loginOf(where: Where): Login | undefined {
 export function showWhere(where: Where): string {
   if (where.is === 'simulated') return `simulated:${where.directory}`;
   const login = loginOf(where);
+  if (!login) return where.is === 'libvirt' ? 'qemu:///system' : where.is;
   // An IPv6 address gets brackets: `root@[::1]`.
-  const name = login?.destination.replace(/[^@]*:[^@]*$/, '[$&]');
-  const host = login?.port === undefined ? name : `${name}:${login.port}`;
-  if (where.is === 'ssh') return `ssh://${host}`;
-  const onThisMachine = { local: 'local', sandbox: 'sandbox', libvirt: 'qemu:///system' };
-  return host === undefined ? onThisMachine[where.is] : `qemu+ssh://${host}/system`;
+  const name = login.destination.replace(/[^@]*:[^@]*$/, '[$&]');
+  const host = login.port === undefined ? name : `${name}:${login.port}`;
+  return where.is === 'ssh' ? `ssh://${host}` : `qemu+ssh://${host}/system`;
 }
 
 /** The places of all hosts, for messages: `ssh://root@ayanami, ssh://root@rei`. */

@@ -48,7 +48,7 @@ function asRoot(): string {
   const variables = Object.entries(process.env).filter(([name, value]) => carried.test(name) && value);
   // sudo takes a proxy's password from the environment, because other users can read the arguments of a process.
   const secretNames = variables.flatMap(([name, value = '']) => (hasPassword.test(value) ? name : []));
-  const assignments = variables.flatMap(([name, value]) => (secretNames.includes(name) ? [] : `${name}=${value}`));
+  const assignments = variables.flatMap(([name, value = '']) => (secretNames.includes(name) ? [] : `${name}=${value}`));
   return quote([
     'sudo',
     ...(secretNames.length > 0 ? [`--preserve-env=${secretNames.join()}`] : []),

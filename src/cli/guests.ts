@@ -21,7 +21,7 @@ export function commandOf(words: readonly string[]): Argv {
 
 /** Opens a login shell on a host, or runs a command there: `lab ssh molly -- 'ls | wc'`. @returns the exit code */
 export async function shellOn(hosts: Hosts, host: HostName, words: readonly string[]): Promise<number> {
-  const tty = words.length === 0 && process.stdin.isTTY === true;
+  const tty = words.length === 0 && process.stdin.isTTY;
   const argv = await hosts.argv(host, commandOf(words), tty);
   // The line `reading host …` would mix with the output of the program.
   readingLine.hide(true);
@@ -77,6 +77,6 @@ export function handOver([program, ...args]: Argv): Promise<number> {
 
 /** Waits until a program has ended and its output is complete. @returns the exit code */
 export async function ended(child: ChildProcess): Promise<number> {
-  const [code, signal] = await once(child, 'close');
+  const [code, signal] = (await once(child, 'close')) as [number | null, NodeJS.Signals | null];
   return code ?? (signal === 'SIGINT' ? 130 : 1);
 }

@@ -21,9 +21,9 @@ const cursorSwitches = ['\x1b[?25l', '\x1b[?25h'];
  * overwrite what lab says. Bytes pass unchanged: the output of `lab ssh --all`, and all output of `withColours` and `withCursor`.
  */
 export function cleanAll(stream: NodeJS.WriteStream): void {
-  const write = stream.write as (chunk: string | Uint8Array, ...more: unknown[]) => boolean;
+  const write = stream.write.bind(stream) as (chunk: string | Uint8Array, ...more: unknown[]) => boolean;
   stream.write = (chunk: string | Uint8Array, ...more: unknown[]) =>
-    write.call(stream, typeof chunk === 'string' && !cursorSwitches.includes(chunk) ? clean(chunk) : chunk, ...more);
+    write(typeof chunk === 'string' && !cursorSwitches.includes(chunk) ? clean(chunk) : chunk, ...more);
 }
 
 /** The escape sequences of `painter`. They are in a group, so that split() keeps them, at the odd indexes. */
@@ -47,7 +47,7 @@ export const withCursor = (stream: NodeJS.WriteStream) => through(stream, (text)
 const through = (stream: NodeJS.WriteStream, change: (text: string) => string): NodeJS.WriteStream =>
   new Proxy(stream, {
     get(target, key) {
-      if (key !== 'write') return Reflect.get(target, key);
+      if (key !== 'write') return Reflect.get(target, key) as unknown;
       return (chunk: string | Uint8Array, ...more: []) =>
         target.write(typeof chunk === 'string' ? Buffer.from(change(chunk)) : chunk, ...more);
     },

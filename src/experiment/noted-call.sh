@@ -1,11 +1,11 @@
 #!/bin/sh
-# Runs lab, ssh or scp for a test, and notes the call in the file $LAB_CALLS.
-#   $1: the name of the program
-#   $2: the PATH of the user. With that of the test, `ssh` would find and call itself
-#   $3: the program with its first arguments, quoted for sh
-#   further arguments: those of the test
-name=$1 path=$2 program=$3
-shift 3
+# Is lab, ssh or scp in the PATH of a test. It notes the call in the file $LAB_CALLS, and runs the real program.
+# The file with its own name and the ending .values sets two variables:
+#   path: the PATH of the user. With that of the test, `ssh` would find and call itself
+#   program: the program with its first arguments, quoted for sh
+name=${0##*/} path='' program=''
+# shellcheck source=/dev/null
+. "$0.values"
 [ -z "$LAB_CALLS" ] || printf '%s %s %s\n' "$(date +%s.%N)" "$name" "$*" >> "$LAB_CALLS"
 eval "set -- $program \"\$@\""
 # The clients share no connection, because lab ends all processes of a request. The shared connection would be one.

@@ -6,7 +6,7 @@ import { hostname } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { driversFor } from '../drivers/index.ts';
-import { quote } from '../hosts/quote.ts';
+import { quote, shellVariables } from '../hosts/quote.ts';
 import { socketOf } from '../hosts/ssh.ts';
 import { addressOfMadeHost, type Lab, onHost } from '../lab/lab.ts';
 import type { Argv } from '../model/host.ts';
@@ -16,21 +16,16 @@ import { labFile } from '../api/lab-file.ts';
 import { userName } from '../api/maker.ts';
 import { writeSshConfig } from '../api/ssh-config.ts';
 import type { Session } from '../api/session.ts';
-import { sh } from '../model/sh.ts';
 import notedCall from './noted-call.sh';
 
 export interface Surroundings {
   /** The environment variables of a test. */
   readonly env: NodeJS.ProcessEnv;
   /** Wraps the command of a test, so that it reaches the guests. If the guests are in a box here, the test runs in the box's network. */
-  wrap(argv: Argv): Argv;
+  readonly wrap: (argv: Argv) => Argv;
   /** A file for the calls of `lab`, `ssh` and `scp`. They are written if the variable LAB_CALLS names the file. */
   readonly calls: string;
 }
-
-/** A program in the PATH of a test. It is one line, which gives its values to noted-call.sh. */
-const callOf = (name: string, path: string, argv: readonly string[]) =>
-  `#!/bin/sh\nexec ${quote(sh(notedCall, name, path, quote(argv)))} "$@"\n`;
 
 /** Runs "$@" with the file $0 as /etc/hosts. Only this program and its children see that file. */
 const withNames = 'mount --bind "$0" /etc/hosts && exec "$@"';
@@ -76,8 +71,10 @@ export async function surroundingsOf(context: Context, sshOptions: readonly stri
   const directory = join(dirname(config), 'test');
   await mkdir(directory, { recursive: true });
   const programs = { ...(session.program && { lab: session.program }), ssh: ['ssh', ...ssh], scp: ['scp', ...ssh] };
-  for (const [name, argv] of Object.entries(programs))
-    await writeFile(join(directory, name), callOf(name, path, argv), { mode: 0o755 });
+  for (const [name, argv] of Object.entries(programs)) {
+    await writeFile(join(directory, `${name}.values`), shellVariables({ path, program: quote(argv) }));
+    await writeFile(join(directory, name), notedCall, { mode: 0o755 });
+  }
   const hostsPath = join(directory, 'hosts');
   await writeFile(hostsPath, hostsFile(lab, existsSync('/etc/hosts') ? await readFile('/etc/hosts', 'utf8') : ''));
   const env = {

@@ -65,7 +65,7 @@ test(
     // As sudo(8) does by default, with a PATH of its own and without other variables.
     const sudo = `#!/bin/sh
 case $1 in --preserve-env=http_proxy) keep="http_proxy=$http_proxy"; shift ;; esac
-exec env -i PATH=/usr/bin:/bin SUDO_COMMAND="$*" ${'${keep:+"$keep"}'} /usr/bin/"$@"
+exec env -i PATH=/usr/bin:/bin SUDO_COMMAND="$*" \${keep:+"$keep"} /usr/bin/"$@"
 `;
     writeFileSync(join(cwd, 'sudo'), sudo, { mode: 0o755 });
     const env = {

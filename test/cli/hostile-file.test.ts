@@ -17,7 +17,10 @@ const files: readonly (readonly [string, (path: string) => unknown, string])[] =
   ['a device without end', (path) => symlinkSync('/dev/zero', path), 'is not a regular file'],
   [
     '100 MB',
-    (path) => (writeFileSync(path, ''), truncateSync(path, 1e8)),
+    (path) => {
+      writeFileSync(path, '');
+      truncateSync(path, 1e8);
+    },
     ':1:1: found 100000000 characters, expected at most 32768',
   ],
   ['a link to nothing', (path) => symlinkSync('/nowhere/at/all', path), 'does not exist'],

@@ -23,7 +23,7 @@ function answering(answers: readonly (readonly [question: string, ...typed: stri
   // As process.stdout, it stays open when a question is over.
   stdout.end = () => stdout;
   stdout.on('data', (data: Buffer) => {
-    seen += data;
+    seen += String(data);
     const next = todo[0];
     if (!next || !seen.includes(next.question)) return;
     const text = next.typed.shift();

@@ -24,7 +24,7 @@ test('lab takes the address that the bridge has', async () => {
   const run = await lab(['up', '--json', ...on], { cwd });
   expect(run.code, run.stderr).toBe(0);
   const status = JSON.parse((await lab(['status', '--json', ...on], { cwd })).stdout);
-  expect(status.guests.map(({ address }: { address: string }) => address)).toEqual(['192.168.1.12', '192.168.1.13']);
+  expect(status).toMatchObject({ guests: [{ address: '192.168.1.12' }, { address: '192.168.1.13' }] });
   expect(readFileSync(join(cwd, 'world/dom0/etc/fence_virt.conf'), 'utf8')).toContain('ip = "192.168.1.11"');
   expect((await lab(['doctor', ...on], { cwd })).code).toBe(0);
 });

@@ -45,10 +45,10 @@ export function start(args: readonly string[], { cwd, ...more }: NodeJS.ProcessE
   let stdout = '';
   let stderr = '';
   child.stdout.on('data', (chunk) => {
-    stdout += chunk;
+    stdout += String(chunk);
   });
   child.stderr.on('data', (chunk) => {
-    stderr += chunk;
+    stderr += String(chunk);
   });
   const ended = new Promise<Ended>((done) => {
     child.on('close', (code, signal) => done({ code, signal, stdout, stderr }));
@@ -81,7 +81,7 @@ export function lines(text: string): readonly Line[] {
   return text
     .trim()
     .split('\n')
-    .map((line) => JSON.parse(line));
+    .map((line) => JSON.parse(line) as Line);
 }
 
 /** Every file of a tree: kind, mode, content. */

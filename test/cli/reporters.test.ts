@@ -197,7 +197,7 @@ describe('json', () => {
       .text()
       .trimEnd()
       .split('\n')
-      .map((line) => JSON.parse(line));
+      .map((line) => JSON.parse(line) as Record<string, unknown>);
   }
 
   it('has a line a step and a summary, and nothing else', async () => {

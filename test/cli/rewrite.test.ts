@@ -13,7 +13,7 @@ const edited = (text: string | Buffer, options: RewriteOptions) =>
 
 it('edits what is asked for and nothing else', () => {
   const disk = ['tap:aio:/guests/molly.img,xvda,w', 'tap:aio:/guests/quorum.dsk,xvdb,w!'];
-  const text = `${edited(base, { name: 'molly', disk, vif: ['mac=00:16:3e:00:cf:fe,bridge=xenbr0'] })}`;
+  const text = edited(base, { name: 'molly', disk, vif: ['mac=00:16:3e:00:cf:fe,bridge=xenbr0'] }).toString();
   expect(text).toContain('name = "molly"\n');
   expect(text).toContain(`uuid = "${uuid}"\n`);
   expect(text).toContain('quorum.dsk,xvdb,w!');
@@ -21,7 +21,7 @@ it('edits what is asked for and nothing else', () => {
 });
 
 it('keeps the old lines with --annotate', () => {
-  expect(`${edited(base, { name: 'molly', annotate: true })}`).toMatch(/^# name = "Default"\nname = "molly"\n/);
+  expect(edited(base, { name: 'molly', annotate: true }).toString()).toMatch(/^# name = "Default"\nname = "molly"\n/);
 });
 
 it('gives back what nothing is asked of, byte by byte', () => {
@@ -99,7 +99,7 @@ it('edits the libvirt XML of a domain', () => {
 </domain>
 `;
   const options = { name: 'molly', disk: ['/guests/molly.img,vda,w'], vif: ['mac=52:54:00:00:cf:fe,bridge=br1'] };
-  expect(`${edited(xml, options)}`).toBe(
+  expect(edited(xml, options).toString()).toBe(
     xml.replace('Default', 'molly').replace('default.img', 'molly.img').replace('cf:fd', 'cf:fe').replace('br0', 'br1'),
   );
 });
@@ -110,7 +110,7 @@ it('refuses other XML', () => {
 });
 
 it.each([',empty,hdc:cdrom,r', '/dev/vg/guest,raw,xvda,rw'])('writes the disk %s as it is', (disk) => {
-  expect(`${edited(base, { disk: [disk] })}`).toContain(`disk = [ "${disk}" ]`);
+  expect(edited(base, { disk: [disk] }).toString()).toContain(`disk = [ "${disk}" ]`);
 });
 
 it.each([
@@ -133,7 +133,7 @@ it('refuses a part of a disk that it cannot write into libvirt XML', () => {
 it('gives the firmware the new uuid too, because libvirt refuses two different ones', () => {
   const xml = (id: string) =>
     `<domain><uuid>${id}</uuid><sysinfo type='smbios'><system><entry name='uuid'>${id}</entry></system></sysinfo></domain>`;
-  expect(`${edited(xml('0c5e42e2-7a4c-4f69-9a20-3f4e3b1f2a11'), { uuid })}`).toBe(xml(uuid));
+  expect(edited(xml('0c5e42e2-7a4c-4f69-9a20-3f4e3b1f2a11'), { uuid }).toString()).toBe(xml(uuid));
 });
 
 it.each([
@@ -150,5 +150,5 @@ it.each([
   const xml = (name: string, genid: string, devices: string) =>
     `<domain><name>${name}</name><genid>${genid}</genid><devices>${devices}</devices></domain>`;
   // `molly ` is another name than `molly`.
-  expect(`${edited(xml('molly ', uuid, device), { name: 'molly' })}`).toBe(xml('molly', '', wanted));
+  expect(edited(xml('molly ', uuid, device), { name: 'molly' }).toString()).toBe(xml('molly', '', wanted));
 });

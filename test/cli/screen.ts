@@ -21,21 +21,21 @@ export function terminal(columns: number, rows: number) {
   const write = (text: string, ...more: unknown[]) => {
     const done = more.at(-1);
     written = written.then(() => new Promise<void>((resolve) => screen.write(text, resolve)));
-    if (typeof done === 'function') void written.then(() => done());
+    if (typeof done === 'function') void written.then(done as () => void);
     return true;
   };
   const stream = Object.assign(new EventEmitter(), { write, columns, rows, isTTY: true });
   return {
     stream: stream as unknown as NodeJS.WriteStream,
     /** All lines, those that scrolled away too, without empty ones at the end. */
-    async text(): Promise<string> {
+    text: async (): Promise<string> => {
       await written;
       const { active } = screen.buffer;
       const lines = Array.from({ length: active.length }, (_, at) => active.getLine(at)?.translateToString(true) ?? '');
       return lines.join('\n').trimEnd();
     },
     /** How many lines scrolled out of view. */
-    async scrolled(): Promise<number> {
+    scrolled: async (): Promise<number> => {
       await written;
       return screen.buffer.active.baseY;
     },

@@ -77,7 +77,7 @@ To resume: lab up`);
     reporter.emit(outline(false, [{ id: '0', title: 'Chapter', nodes }]));
     for (const of of nodes) {
       reporter.emit({ event: 'started', ...of });
-      reporter.emit({ event: 'doing', id: of.id, says: `${'a very long text '.repeat(20)}` });
+      reporter.emit({ event: 'doing', id: of.id, says: 'a very long text '.repeat(20) });
     }
     await pause(600);
     expect(await scrolled()).toBe(0);

@@ -3,6 +3,7 @@ import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { blocksOf } from '../journeys/shown.ts';
 import { directory as parent, environment } from './lab.ts';
 
 const directory = join(parent, 'test-run');
@@ -86,17 +87,17 @@ describe('lab test', () => {
     });
   });
 
-  it('the example of docs/library.md runs from the packed package', async () => {
+  it('the examples of docs/library.md run from the packed package', async () => {
     const project = join(parent, 'project');
     mkdirSync(project);
     const npm = execa({ cwd: project, env: { npm_config_ignore_scripts: 'true', npm_config_offline: 'true' } });
     const { stdout: packed } = await npm`npm pack --silent ${resolve('.')}`;
     writeFileSync(join(project, 'package.json'), '{}');
     await npm`npm install ./${packed.split('\n').at(-1) ?? ''}`;
-    const docs = readFileSync('docs/library.md', 'utf8');
-    const blocks = { 'example.mjs': 'js', 'lab.yaml': 'yaml', 'resources.xml': 'xml' };
-    for (const [name, language] of Object.entries(blocks))
-      writeFileSync(join(project, name), docs.split(`\`\`\`${language}\n`)[1]?.split('```')[0] ?? '');
+    const [example = '', yaml = '', xml = '', inGuests = ''] = blocksOf('docs/library.md').map(({ text }) => text);
+    const program = example.replace('await lab.destroy', (end) => `await lab.up();\n${inGuests}${end}`);
+    const files = { 'example.mjs': program, 'lab.yaml': yaml, 'resources.xml': xml };
+    for (const [name, text] of Object.entries(files)) writeFileSync(join(project, name), text);
 
     const { stdout, stderr } = await execa(process.execPath, ['example.mjs'], { cwd: project, env: environment });
 

@@ -29,8 +29,8 @@ export async function init({ yes = false, file }: InitOptions, io: InitIo = proc
   // Check before asking questions, so that nobody answers them for nothing. The `wx` flag below is the check that counts.
   if (existsSync(file)) throw badInput(file, 'exists already', 'Rename it, or choose another file with --file.');
   const text = labYaml(yes ? DEFAULT_ANSWERS : await ask(io));
-  await writeFile(file, text, { flag: 'wx' }).catch((error: Error) => {
-    throw badInput(file, `cannot be written: ${error.message}`);
+  await writeFile(file, text, { flag: 'wx' }).catch((error: unknown) => {
+    throw badInput(file, `cannot be written: ${(error as Error).message}`);
   });
   const option = file === 'lab.yaml' ? '' : ` --file ${quoteWord(file)}`;
   io.stdout.write(`Wrote ${file}. To see what lab would do: ${typed(`lab up${option}`)} --dry-run\n`);

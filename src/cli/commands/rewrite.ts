@@ -25,8 +25,8 @@ Examples:
   )
   .action(async (file: string, options: RewriteOptions) => {
     const shown = file === '-' ? 'stdin' : file;
-    const bytes = await (file === '-' ? stdin() : readFile(file)).catch((error: Error) => {
-      throw badInput(shown, `cannot be read: ${error.message}`);
+    const bytes = await (file === '-' ? stdin() : readFile(file)).catch((error: unknown) => {
+      throw badInput(shown, `cannot be read: ${(error as Error).message}`);
     });
     process.stdout.write(rewritten(bytes, options, shown));
   });

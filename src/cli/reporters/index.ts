@@ -1,9 +1,9 @@
 import type { Event } from '../../model/event.ts';
 import type { Output } from '../terminal.ts';
 import { shownStep } from '../../report/changes.ts';
-import { plainView } from './plain.ts';
+import { PlainView } from './plain.ts';
 import { History, summaryOf } from './summary.ts';
-import { terminalView } from './terminal-view.ts';
+import { TerminalView } from './terminal-view.ts';
 import { painter } from './words.ts';
 
 interface ReporterOptions {
@@ -30,7 +30,7 @@ export function reporterFor({ json, tty, colours, brief = false, stdout, stderr,
   const paint = painter(colours);
   const history = new History();
   const textView = () =>
-    tty ? terminalView(history, paint, stdout as NodeJS.WriteStream) : plainView(history, paint, stdout, brief);
+    tty ? new TerminalView(history, paint, stdout) : new PlainView(history, paint, stdout, brief);
   const view: View = json ? jsonView(stdout) : textView();
   return {
     emit(event: Event): void {

@@ -16,99 +16,129 @@ const withoutNumbers = (says: string) => says.replace(/\d+/g, '');
 /**
  * The output for pipes, logs and dry runs: a heading for each chapter, and a line for each step. Steps run side by side, but their lines
  * come in the order of the outline: the line of a step waits until all steps before it have ended.
- * @param isBrief whether to leave out the first line and the steps that are up to date
  */
-export function plainView(history: History, paint: Paint, stdout: Output, isBrief: boolean) {
+export class PlainView {
+  readonly #history: History;
+  readonly #paint: Paint;
+  readonly #stdout: Output;
+  readonly #isBrief: boolean;
   /** The chapters that lab has not printed to their end. The first one is the current chapter. */
-  let chapters: OutlinedChapter[] = [];
+  #chapters: OutlinedChapter[] = [];
   /** How many steps of the current chapter lab has printed, and whether it has printed the heading. */
-  let done = { steps: 0, heading: false };
-  const ended = new Map<string, StepEvent>();
+  #done = { steps: 0, heading: false };
+  readonly #ended = new Map<string, StepEvent>();
   /** What lab last printed about each running step, and when. */
-  const printed = new Map<string, { readonly says: string; readonly at: number }>();
-  const widths = { title: 0, host: 0 };
-  const timer = setInterval(printProgress, 1000).unref();
+  readonly #printed = new Map<string, { readonly says: string; readonly at: number }>();
+  readonly #widths = { title: 0, host: 0 };
+  readonly #timer = setInterval(() => this.#printProgress(), 1000).unref();
 
-  const write = (text: string) => void stdout.write(`${text}\n`);
-  const isMet = ({ id }: NodeInfo) => ended.get(id)?.verdict === 'met';
+  /** @param isBrief whether to leave out the first line and the steps that are up to date */
+  constructor(history: History, paint: Paint, stdout: Output, isBrief: boolean) {
+    this.#history = history;
+    this.#paint = paint;
+    this.#stdout = stdout;
+    this.#isBrief = isBrief;
+  }
 
-  function begin(outline: Outline): void {
-    chapters = [...outline.chapters];
-    const nodes = chapters.flatMap((chapter) => chapter.nodes);
+  tell(event: Event): void {
+    if (event.event === 'outline') this.#begin(event);
+    if (event.event !== 'step') return;
+    this.#ended.set(event.id, event);
+    this.#printEnded(false);
+  }
+
+  close(): void {
+    clearInterval(this.#timer);
+    this.#printEnded(true);
+  }
+
+  #write(text: string): void {
+    this.#stdout.write(`${text}\n`);
+  }
+
+  #isMet({ id }: NodeInfo): boolean {
+    return this.#ended.get(id)?.verdict === 'met';
+  }
+
+  #begin(outline: Outline): void {
+    this.#chapters = [...outline.chapters];
+    const nodes = this.#chapters.flatMap((chapter) => chapter.nodes);
     const width = (texts: string[]) => Math.max(0, ...texts.map((text) => text.length));
-    widths.title = Math.min(TITLE_WIDTH, width(nodes.map(({ title }) => title)));
-    widths.host = width(nodes.map(({ host }) => host));
-    if (!isBrief) write(`Lab ${outline.lab} on ${outline.where}${outline.dryRun ? ': what lab would do' : ''}`);
+    this.#widths.title = Math.min(TITLE_WIDTH, width(nodes.map(({ title }) => title)));
+    this.#widths.host = width(nodes.map(({ host }) => host));
+    if (!this.#isBrief)
+      this.#write(`Lab ${outline.lab} on ${outline.where}${outline.dryRun ? ': what lab would do' : ''}`);
   }
 
   /** Prints all lines that need not wait any longer. @param isOver whether the run has ended, so that nothing waits */
-  function printEnded(isOver: boolean): void {
-    for (const chapter of [...chapters]) {
+  #printEnded(isOver: boolean): void {
+    for (const chapter of [...this.#chapters]) {
       const { nodes } = chapter;
-      const isComplete = isOver || nodes.every(({ id }) => ended.has(id));
+      const isComplete = isOver || nodes.every(({ id }) => this.#ended.has(id));
       // One line may still be enough for the whole chapter.
-      const mayShareLine = !done.heading && nodes.every((node) => isMet(node) || !ended.has(node.id));
+      const mayShareLine = !this.#done.heading && nodes.every((node) => this.#isMet(node) || !this.#ended.has(node.id));
       if (mayShareLine && !isComplete) return;
-      if (mayShareLine && nodes.every(isMet) && nodes.length > FEW && !isBrief)
-        print(chapter, `  ${paint('dim', `ok       all ${nodes.length} steps`)}`);
-      else printSteps(chapter, isOver);
+      if (mayShareLine && nodes.every((node) => this.#isMet(node)) && nodes.length > FEW && !this.#isBrief)
+        this.#print(chapter, `  ${this.#paint('dim', `ok       all ${nodes.length} steps`)}`);
+      else this.#printSteps(chapter, isOver);
       if (!isComplete) return;
-      chapters.shift();
-      done = { steps: 0, heading: false };
+      this.#chapters.shift();
+      this.#done = { steps: 0, heading: false };
     }
   }
 
   /** Prints the next steps of the current chapter, up to the first step that has not ended. */
-  function printSteps(chapter: OutlinedChapter, isOver: boolean): void {
-    for (const { id } of chapter.nodes.slice(done.steps)) {
-      const step = ended.get(id);
+  #printSteps(chapter: OutlinedChapter, isOver: boolean): void {
+    for (const { id } of chapter.nodes.slice(this.#done.steps)) {
+      const step = this.#ended.get(id);
       if (!step && !isOver) return;
-      if (step) printStep(chapter, step);
-      done.steps++;
+      if (step) this.#printStep(chapter, step);
+      this.#done.steps++;
     }
   }
 
-  function printStep(chapter: OutlinedChapter, step: StepEvent): void {
+  #printStep(chapter: OutlinedChapter, step: StepEvent): void {
     const { verdict, changes } = step;
-    const dryRun = history.outline?.dryRun ?? false;
+    const dryRun = this.#history.outline?.dryRun ?? false;
     // lab has not decided this step yet. Only a dry run prints it. After a real run, the summary lists what remains.
     if (verdict === 'later' && !dryRun) return;
-    if (verdict === 'met' && isBrief) return;
-    print(chapter, lineOf(step, dryRun));
+    if (verdict === 'met' && this.#isBrief) return;
+    this.#print(chapter, this.#lineOf(step, dryRun));
     if (!dryRun) return;
-    if (verdict === 'later' && changes.length > 0) write(paint('dim', '           foreseen, and decided then:'));
-    for (const change of changes) write(coloured(indented(changeAsText(change), 11)));
+    if (verdict === 'later' && changes.length > 0)
+      this.#write(this.#paint('dim', '           foreseen, and decided then:'));
+    for (const change of changes) this.#write(this.#coloured(indented(changeAsText(change), 11)));
   }
 
   /**
    * Prints what slow steps are doing: soon if it is new, else every 30 seconds, so that nobody thinks that lab hangs. Steps of later
    * chapters appear only while no step of the current chapter runs.
    */
-  function printProgress(): void {
-    const [chapter] = chapters;
+  #printProgress(): void {
+    const [chapter] = this.#chapters;
     if (!chapter) return;
     const now = performance.now();
-    const running = [...history.running.values()];
+    const running = [...this.#history.running.values()];
     const own = running.filter(({ node }) => node.chapter === chapter.id);
     for (const { node, began, says } of own.length > 0 ? own : running) {
-      const before = printed.get(node.id) ?? { says: '', at: began };
+      const before = this.#printed.get(node.id) ?? { says: '', at: began };
       const pause = withoutNumbers(says) === withoutNumbers(before.says) ? 30_000 : 2000;
       if (now - before.at < pause) continue;
-      printed.set(node.id, { says, at: now });
-      printSteps(chapter, false);
+      this.#printed.set(node.id, { says, at: now });
+      this.#printSteps(chapter, false);
       const title = own.length > 0 ? node.title : `meanwhile, in a later chapter: ${node.title}`;
-      print(chapter, `  ${paint('dim', `…        ${title}: ${tidy(says) || 'still running'}`)}`);
+      this.#print(chapter, `  ${this.#paint('dim', `…        ${title}: ${tidy(says) || 'still running'}`)}`);
     }
   }
 
   /** Prints a line of the current chapter. The heading comes before the first line. */
-  function print(chapter: OutlinedChapter, text: string): void {
-    if (!done.heading) write(`\n${paint('bold', heading(chapter))}`);
-    done.heading = true;
-    write(text);
+  #print(chapter: OutlinedChapter, text: string): void {
+    if (!this.#done.heading) this.#write(`\n${this.#paint('bold', heading(chapter))}`);
+    this.#done.heading = true;
+    this.#write(text);
   }
 
-  function lineOf({ verdict, title, host, ms, waitsFor, failure, evidence }: StepEvent, dryRun: boolean): string {
+  #lineOf({ verdict, title, host, ms, waitsFor, failure, evidence }: StepEvent, dryRun: boolean): string {
     const [word, colour] = {
       met: ['ok', 'dim'] as const,
       change: [dryRun ? 'change' : 'changed', 'green'] as const,
@@ -122,26 +152,15 @@ export function plainView(history: History, paint: Paint, stdout: Output, isBrie
       ms >= 100 && elapsed(ms),
     ];
     const text = details.filter(Boolean).join(' · ');
-    const columns = [paint(colour, word.padEnd(7)), title.padEnd(widths.title)];
-    return `  ${[...columns, ...(text ? [host.padEnd(widths.host), text] : [host])].join('  ')}`;
+    const columns = [this.#paint(colour, word.padEnd(7)), title.padEnd(this.#widths.title)];
+    return `  ${[...columns, ...(text ? [host.padEnd(this.#widths.host), text] : [host])].join('  ')}`;
   }
 
-  function coloured(text: string): string {
+  #coloured(text: string): string {
     const colours = { '+': 'green', '-': 'red', '@': 'cyan', '!': 'redBright' } as const;
     // Changes are indented by 11 columns, and diffs in them by 13.
-    return text.replace(/^ {11,13}([-+@!]).*$/gm, (line, sign: keyof typeof colours) => paint(colours[sign], line));
+    return text.replace(/^ {11,13}([-+@!]).*$/gm, (line, sign: keyof typeof colours) =>
+      this.#paint(colours[sign], line),
+    );
   }
-
-  return {
-    tell(event: Event): void {
-      if (event.event === 'outline') begin(event);
-      if (event.event !== 'step') return;
-      ended.set(event.id, event);
-      printEnded(false);
-    },
-    close(): void {
-      clearInterval(timer);
-      printEnded(true);
-    },
-  };
 }

@@ -23,7 +23,10 @@ export function testsView(paths: readonly string[], guest: string) {
   const onResult = ({ run, ms, failure, report, isKept, isOnSpare }: RunResult) => {
     // Whole seconds: `12 s`, not `12.0 s`.
     const line = `${run.path.padEnd(width)}    ${elapsed(1000 * Math.round(ms / 1000)).replace('.0', '')}`;
-    if (failure === undefined) return print('ok', line);
+    if (failure === undefined) {
+      print('ok', line);
+      return;
+    }
     print('FAILED', `${line}: ${failure}`);
     const keptNote = isKept ? `the cluster is kept: ${typed(`lab ssh ${guest}`)}; ` : '';
     const spareNote = isOnSpare ? 'it ran on a spare cluster, which has only what lab.yaml says; ' : '';

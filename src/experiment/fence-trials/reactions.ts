@@ -50,7 +50,7 @@ export async function knowsOfFencing(witness: Witness, loser: Guest): Promise<vo
     const view = await witness.viewOf(survivor);
     return view && !view.online.includes(loser.name) && !view.unclean?.includes(loser.name);
   });
-  witness.measured.detectedMs ??= witness.time;
+  if (!('detectedMs' in witness.measured)) witness.measured.detectedMs = witness.time;
   const domain = (await witness.domainOf(loser)) || 'off';
   witness.mark('fencedMs', `${survivor.name} knows that ${loser.name} was fenced; its domain is ${domain}`);
 }

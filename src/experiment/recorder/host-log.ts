@@ -29,7 +29,10 @@ export class HostLog {
   /** Reads a line of `journalctl --output=short-unix`: `1766398280.123456 molly corosync[250]: …`. @param now when it arrived */
   add(line: string, now: number): void {
     const [, seconds, text = ''] = /^(\d+\.\d+) \S+ (.*)$/.exec(line) ?? [];
-    if (seconds === undefined) return this.#continue(line);
+    if (seconds === undefined) {
+      this.#continue(line);
+      return;
+    }
     this.#isOpen = !this.#seen.has(line) && !noise.test(text);
     if (!this.#isOpen) return;
     this.#seen.add(line);
