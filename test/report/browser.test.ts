@@ -51,6 +51,8 @@ const chartTexts = (page: Page) => page.locator('#chart text').allTextContents()
 const barTitles = (page: Page) => page.locator('#chart rect title').allTextContents();
 const logTexts = (page: Page) => page.locator('#log span').allTextContents();
 const shownRange = (page: Page) => page.locator('#range').textContent();
+/** Asks the page itself, because `page.url()` learns of a change only a little later. */
+const hashOf = (page: Page) => page.evaluate<string>('location.hash');
 
 async function boxOf(page: Page, selector: string, hasText?: string | RegExp) {
   const box = await page.locator(selector, { hasText }).boundingBox();
@@ -150,7 +152,7 @@ describe('report.html in Chromium', { tags: 'system' }, () => {
 
     await drag(page, from, to);
 
-    const [begin = NaN, end = NaN] = new URL(page.url()).hash.slice(1).split('-').map(Number);
+    const [begin = NaN, end = NaN] = (await hashOf(page)).slice(1).split('-').map(Number);
     expect([Math.round(begin / 1000), Math.round(end / 1000)]).toEqual([10, 20]);
     expect(await logTexts(page)).toEqual(['corosync: A processor failed', 'pacemaker-fenced: molly was fenced']);
     expect((await barTitles(page)).join()).not.toContain('booting');
@@ -158,7 +160,7 @@ describe('report.html in Chromium', { tags: 'system' }, () => {
     await page.locator('#chart').dblclick();
 
     expect(await shownRange(page)).toBe('0.00 s – 40.0 s');
-    expect(new URL(page.url()).hash).toBe('');
+    expect(await hashOf(page)).toBe('');
   });
 
   test('a click chooses no time', async () => {
