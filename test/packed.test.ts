@@ -4,6 +4,7 @@ import { execa } from 'execa';
 import { expect, test } from 'vitest';
 import { engines, scripts } from '../package.json';
 import { environmentIn, scratch } from './cli/process.ts';
+import { registryWithZx } from './registry.ts';
 
 /* The program as `npm pack` packs it. `npm test` builds it first. */
 
@@ -27,11 +28,7 @@ test(
   { tags: 'slow' },
   async () => {
     const directory = scratch();
-    const env = {
-      npm_config_cache: join(directory, 'cache'),
-      npm_config_offline: 'true',
-      npm_config_ignore_scripts: 'true',
-    };
+    const env = await registryWithZx();
     const npm = (...args: readonly string[]) => execa('npm', args, { env });
     const { stdout } = await npm('pack', '--pack-destination', directory);
     const packed = join(directory, stdout.trim().split('\n').at(-1) ?? '');

@@ -15,7 +15,7 @@ export interface FaultOptions {
   /** How long the fault lasts, in milliseconds. Default: 10 minutes. The host ends it then, also if this process has ended. */
   readonly forMs?: number;
   /** The other options of `lab fault NAME`: `oneWay: true` for `--one-way`, `network: 'ring'` for `--network ring`. */
-  readonly [option: string]: string | number | true | undefined;
+  readonly [option: string]: string | number | boolean | undefined;
 }
 
 /** A fault that has begun. */
@@ -32,9 +32,10 @@ const defaultDurationMs = 600_000;
 export async function beginFault(session: Session, name: string, words: readonly string[], given: FaultOptions = {}) {
   const { forMs, ...others } = given;
   const fault = faultFor(name, words, others);
-  const options = Object.fromEntries(
-    Object.entries(others).map(([key, value]) => [key, typeof value === 'number' ? String(value) : value]),
-  );
+  // The same values as on the command line: a word, or true for an option without one.
+  const asTyped = (value: FaultOptions[string]) =>
+    typeof value === 'number' ? String(value) : value === false ? undefined : value;
+  const options = Object.fromEntries(Object.entries(others).map(([key, value]) => [key, asTyped(value)]));
   return withContext(session, async (context): Promise<BegunFault> => {
     const { lab } = context;
     await assertOurs(context);

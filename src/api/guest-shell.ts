@@ -1,24 +1,25 @@
 import { type ChildProcess, spawn, type SpawnOptions } from 'node:child_process';
-import { once } from 'node:events';
+import { once, setMaxListeners } from 'node:events';
 import { createRequire } from 'node:module';
 import type { Writable } from 'node:stream';
 import type * as Zx from 'zx/core';
 import { quote } from '../hosts/quote.ts';
 import { guestNamed } from '../lab/named.ts';
-import { badInput } from '../model/errors.ts';
+import { badInput, LabError } from '../model/errors.ts';
 import type { Argv } from '../model/host.ts';
 import { withContext } from './context.ts';
 import type { Session } from './session.ts';
+import { isAlive } from '../drivers/hypervisors/hypervisor-driver.ts';
+import { driversFor } from '../drivers/index.ts';
 
 /**
  * The `$` of zx (https://google.github.io/zx/process-promise). It runs its commands with bash in a guest, as root.
- * As in zx, a command with an exit code other than 0 rejects with a `ProcessOutput`. The exit code is 255 if lab cannot reach the guest.
+ * As in zx, a command with an exit code other than 0 rejects with a `ProcessOutput`. The exit code is 255 if the guest is off, or lab cannot reach it.
  *
  * It differs from a local `$` in these ways:
  * - It is quiet, and its stdio is always pipes.
  * - It refuses `env` and `sync`. Write `NAME=value` into the command.
- * - zx wants `cwd` to exist on this machine too. `cd` in the command always works.
- * - `timeout` and `kill` end the connection. The command in the guest may go on.
+ * - `timeout`, `kill` and the signal of the lab end the connection. The command in the guest may go on.
  * - A command after `.pipe` runs on this machine, unless it comes from a guest's `$` too.
  */
 export interface GuestShell {
@@ -43,20 +44,25 @@ export function guestShell(session: Session, guest: string, onCall?: OnCall): Gu
   const zx = loadZx();
   const refuse = (option: string, hint: string) => badInput(`the $ of ${guest}`, `found the option ${option}`, hint);
 
-  function spawnInGuest(line: string, _args: unknown, { cwd, env = {}, stdio, signal }: SpawnOptions): ChildProcess {
+  function spawnInGuest(line: string, _args: unknown, { cwd, env = {}, stdio }: SpawnOptions): ChildProcess {
     if (Object.keys(env).length > 0) throw refuse('env', 'write NAME=value into the command');
     // With a file of the user, root in a box could open that file again in another mode (/proc/self/fd).
     const streams = Array.isArray(stdio) ? stdio : [stdio, stdio, stdio];
     if (streams.some((one) => one !== 'pipe' && one !== 'ignore')) throw refuse('stdio', 'use .pipe() instead');
     const pipes = [...streams, 'pipe'] as ('pipe' | 'ignore')[];
-    const child = spawn('sh', ['-c', waitForCommand], { stdio: pipes, signal, detached: true });
+    const child = spawn('sh', ['-c', waitForCommand], { stdio: pipes, detached: true });
     const onEnd = onCall?.(`ssh ${guest} ${line}`);
     if (onEnd) child.once('exit', onEnd);
     void connect(session, guest, [...bash, cwd === '.' ? line : `cd ${zx.quote(String(cwd))}; ${line}`], child);
     return child;
   }
 
+  // Each running command listens to this signal. Node would warn of more than ten listeners.
+  const signal = session.signal && AbortSignal.any([session.signal]);
+  if (signal) setMaxListeners(0, signal);
+
   return zx.$({
+    signal,
     shell: 'bash',
     prefix: '',
     postfix: '',
@@ -80,8 +86,13 @@ async function connect(session: Session, guest: string, argv: Argv, child: Child
   commands.on('error', () => {}); // Somebody has killed the shell, and zx reports that.
   const ended = once(child, 'close').catch(() => undefined); // zx reports an error of the process.
   try {
-    await withContext(session, async ({ lab, hosts }) => {
-      commands.end(quote(await hosts.argv(guestNamed(lab, guest).name, argv, false)));
+    await withContext(session, async ({ lab, hosts, silent }) => {
+      const known = guestNamed(lab, guest);
+      // ssh would try for a minute.
+      const isOff =
+        !silent.has(known.host) && !isAlive(await driversFor(lab).hypervisor.stateOf(hosts.host(known.host), known));
+      if (isOff) throw new LabError(`${guest} is off`);
+      commands.end(quote(await hosts.argv(guest, argv, false)));
       await ended;
     });
   } catch (error) {

@@ -24,7 +24,7 @@ export interface LabOptions extends WhichLab {
    * Without this function, `destroy` and `snapshots.restore` go on, because the call itself asks for the loss. `up` throws `BadInput`.
    */
   readonly ask?: (question: Question) => boolean | Promise<boolean>;
-  /** After this signal, running steps finish, and waits end. All calls then throw `Interrupted`. A new `up` resumes the work. */
+  /** After this signal, running steps finish, and waits end. All calls then throw `Interrupted`, and a guest's `$` fails. A new `up` resumes the work. */
   readonly signal?: AbortSignal;
 }
 
@@ -37,7 +37,7 @@ export interface GuestHandle {
 /**
  * A lab. Each call reads lab.yaml and the hosts again, and closes its connections at its end. So there is nothing to close.
  *
- * Each expected error is a `LabError`, with a `hint` and the `exitCode` of the command line:
+ * Each expected error is a `LabError`, with the `exitCode` of the command line, and often a `hint`:
  * - `BadInput`: lab.yaml or an argument is wrong. Nothing was changed.
  * - `RunFailed`: a step failed.
  * - `Held`: another run has the lock of the lab. `up`, `down`, `destroy`, `move`, `fenceTest` and snapshots take this lock.

@@ -29,9 +29,9 @@ function snapshotsOf(context: Context): Snapshots {
 }
 
 /** Checks the name of a snapshot. QEMU would read a number as an id, and split a name at spaces. @throws BadInput */
-function assertName(name: string): void {
-  if (/^[A-Za-z][\w.-]{0,39}$/.test(name)) return;
-  const found = JSON.stringify(name.slice(0, 60));
+function assertName(name: unknown): void {
+  if (typeof name === 'string' && /^[A-Za-z][\w.-]{0,39}$/.test(name)) return;
+  const found = JSON.stringify(String(name).slice(0, 60));
   throw bad(`found ${found}, expected a letter, then letters, digits, _ . - (40 at most)`, 'e.g. clean');
 }
 

@@ -43,7 +43,7 @@ export function loginOf(where: Where): Login | undefined {
 export function showWhere(where: Where): string {
   if (where.is === 'simulated') return `simulated:${where.directory}`;
   const login = loginOf(where);
-  if (!login) return where.is === 'libvirt' ? 'qemu:///system' : where.is;
+  if (!login) return where.is === 'local' || where.is === 'sandbox' ? where.is : 'qemu:///system';
   // An IPv6 address gets brackets: `root@[::1]`.
   const name = login.destination.replace(/[^@]*:[^@]*$/, '[$&]');
   const host = login.port === undefined ? name : `${name}:${login.port}`;

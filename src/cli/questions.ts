@@ -1,5 +1,5 @@
 import type { Question } from '../api/session.ts';
-import { badInput } from '../model/errors.ts';
+import { badInput, Interrupted } from '../model/errors.ts';
 import { clean } from '../model/text.ts';
 import { withCursor } from './terminal.ts';
 import { wrapped } from './wrapped.ts';
@@ -17,8 +17,15 @@ export async function answer(question: Question): Promise<boolean> {
   const { default: inquirer } = await import('inquirer');
   // inquirer writes a sign and a blank before the question, and would break it in the middle of a word.
   const message = wrapped('  ', clean(text), ' (y/N) yes'.length).trimStart();
-  const { agrees } = await inquirer.createPromptModule({ output: withCursor(process.stdout) })<{ agrees: boolean }>([
-    { type: 'confirm', name: 'agrees', message, default: false },
-  ]);
+  const { agrees } = await inquirer
+    .createPromptModule({ output: withCursor(process.stdout) })<{ agrees: boolean }>([
+      { type: 'confirm', name: 'agrees', message, default: false },
+    ])
+    .catch(asInterrupted('interrupted'));
   return agrees;
 }
+
+/** Handles an error of inquirer, which reads Ctrl-C itself. @throws Interrupted for Ctrl-C; else the same error */
+export const asInterrupted = (message: string) => (error: unknown) => {
+  throw error instanceof Error && error.name === 'ExitPromptError' ? new Interrupted(message) : error;
+};

@@ -14,6 +14,8 @@ export interface Experiment {
   readonly clients?: ClientChoices;
   /** Does something to the cluster. @throws LabError if the cluster does not react as it must. The experiment has failed then */
   readonly scenario: (stage: Stage) => Promise<void>;
+  /** Tells what the scenario may leave behind if it is interrupted, and how to repair that. */
+  readonly leftover?: string;
   /** Undefined if lab only records, so that the experiment neither passes nor fails. */
   readonly checkers?: readonly Checker[];
 }

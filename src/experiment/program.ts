@@ -15,6 +15,9 @@ interface ProgramResult {
   readonly output: readonly Line[];
 }
 
+/** In milliseconds. After the end of a program, lab waits at most this long for its last output. */
+const lastOutputMs = 1000;
+
 /**
  * Runs a program of the user. Then ends all processes that it left behind.
  * @param onLine gets each line of stdout and stderr
@@ -40,11 +43,17 @@ export async function runProgram(
   const timeout = AbortSignal.timeout(Math.min(timeoutMs, 2 ** 31 - 1));
   const reasons = signal ? [timeout, signal] : [timeout];
   for (const reason of reasons) reason.addEventListener('abort', kill);
-  child.once('exit', kill);
+  let late: NodeJS.Timeout | undefined;
+  child.once('exit', () => {
+    kill();
+    // A process outside the group may keep the output open. The shared connection of ssh does so until its remote command ends.
+    late = setTimeout(() => child.stdio.forEach((stream) => stream?.destroy()), lastOutputMs);
+  });
   const [code] = (await once(child, 'close').catch((error: unknown) => {
     add(`did not start (${(error as Error).message}); does the program in its first line exist?`);
     return [127];
   })) as [number | null];
+  clearTimeout(late);
   for (const reason of reasons) reason.removeEventListener('abort', kill);
   assertGoesOn({ signal });
   if (code === 0) return { output };

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { assertGoesOn } from '../api/session.ts';
-import { LabError } from '../model/errors.ts';
+import { Interrupted, LabError } from '../model/errors.ts';
 import type { Line } from '../report/data.ts';
 import type { Operation } from './clients/start-clients.ts';
 import { type UsersClients, usersClients } from './clients/users-clients.ts';
@@ -25,6 +25,7 @@ export async function runExperiment(subject: Subject, experiment: Experiment): P
   const { name, command, seed, checkers } = experiment;
   const recording = await subject.record(name);
   const { began, directory } = recording;
+  const report = join(directory, 'report.html');
   const output: Line[] = [];
   const findings = new Findings(checkers ?? []);
   let clients: UsersClients | undefined;
@@ -52,12 +53,15 @@ export async function runExperiment(subject: Subject, experiment: Experiment): P
     assertGoesOn(subject);
     if (isReady) await findings.attempt(() => findings.atEnd(operations));
     passed = checkers && findings.wrong.length === 0;
+  } catch (error) {
+    if (!(error instanceof Interrupted)) throw error;
+    throw new Interrupted(error.message, [experiment.leftover, `see ${report}`].filter(Boolean).join('\n  '));
   } finally {
     await clients?.halt();
     ms = Date.now() - began;
     await recording.end({ ...known(), passed });
   }
-  return { wrong: findings.wrong, ofClients: clients?.summary(), ms, report: join(directory, 'report.html') };
+  return { wrong: findings.wrong, ofClients: clients?.summary(), ms, report };
 }
 
 /** What went wrong in an experiment. A later judgment never takes a mistake back. */

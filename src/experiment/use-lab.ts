@@ -25,7 +25,7 @@ let endLast: (() => Promise<void>) | undefined;
  * process ends by itself. vitest kills its processes, so call `endRecording` there for the last test.
  * @throws NotStarted if the cluster does not start; BadInput; Held if another process tests this lab
  * @example
- * test('both guests see the shared disk', async () => {
+ * test('both guests see the shared disk', { timeout: 600_000 }, async () => {
  *   const lab = await useLab();
  *   await lab.guest('molly').$`echo hello > /shared/greeting`;
  *   expect(await lab.guest('frederick').$`cat /shared/greeting`.text()).toBe('hello\n');

@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { execa } from 'execa';
 import { describe, expect, test } from 'vitest';
-import { ProcessOutput } from 'zx/core';
+import { $ as local, ProcessOutput } from 'zx/core';
 import { guestShell } from '../../src/api/guest-shell.ts';
 import {
   BadInput,
@@ -108,6 +108,7 @@ describe('wrong arguments are refused', () => {
     [(lab) => lab.fault('power'), /found "", expected <guest>/],
     [(lab) => lab.fault('power', 'molly', 'frederick'), /found "molly frederick", expected <guest>/],
     [(lab) => lab.fault('cut', 'molly', { oneway: true }), /found the option oneway, expected forMs, oneWay, network/],
+    [(lab) => lab.snapshots.save(undefined as never), /found "undefined", expected a letter/],
     [(lab) => lab.guest('fred'), /found "fred", expected a guest/],
     [() => openLab({ fille: 'x' } as object), /fille/],
     [() => openLab({ file: 'no-such.yaml' }), /no-such\.yaml/],
@@ -119,6 +120,12 @@ describe('wrong arguments are refused', () => {
 });
 
 describe('the $ of a guest', () => {
+  test('pipes from and to the zx of the user', async () => {
+    const { $ } = (await open(await labThatIsUp())).guest('molly');
+    expect(await $`uname -n`.pipe(local`tr a-z A-Z`).text()).toBe('MOLLY\n');
+    expect(await local`true`.pipe($`uname -n`).text()).toBe('molly\n');
+  });
+
   test('runs nothing on this machine with sync', () => {
     const cwd = scratch();
     const output: unknown = guestShell({}, 'molly')({ sync: true, nothrow: true })`touch ${join(cwd, 'here')}`;

@@ -90,3 +90,15 @@ test('while a slow host is read, a line says so, and vanishes', { tags: 'slow' }
   expect(run.screen).toMatch(/^lolcats on simulated/);
   expect(run.screen).not.toContain('reading');
 });
+
+test('Ctrl-C at a question ends lab with 130, and without a stack trace', async () => {
+  const args = ['fence-test', '--real', 'molly', '--host', 'simulated:world'];
+  let typed = false;
+  const { code, screen } = await onTerminal(args, scratch(), (shown, write) => {
+    if (typed || !shown.includes('(y/N)')) return;
+    typed = true;
+    write('\x03');
+  });
+  expect(code).toBe(130);
+  expect(screen.trimEnd()).toMatch(/\nlab: interrupted$/);
+});

@@ -51,7 +51,9 @@ describe('the runner', () => {
     'writes a report without a verdict after %s',
     async (error) => {
       const { subject, reports } = recorded();
-      await expect(runExperiment(subject, { ...calm, scenario: () => Promise.reject(error) })).rejects.toBe(error);
+      await expect(runExperiment(subject, { ...calm, scenario: () => Promise.reject(error) })).rejects.toThrow(
+        error.message,
+      );
       expect(reports).toMatchObject([{ passed: undefined }]);
     },
   );

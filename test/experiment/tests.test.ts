@@ -84,6 +84,14 @@ test('a test that takes too long ends, with all that it started', async () => {
   expect(() => readFileSync(file)).toThrow('ENOENT');
 });
 
+test('a test ends although a process outside its group keeps its output open', async () => {
+  const pid = join(scratch(), 'pid');
+  const script = `setsid sh -c 'echo $$ > ${pid}; exec sleep 600' & until [ -s ${pid} ]; do sleep 0.05; done`;
+  const { code } = await run({ 'a.sh': script });
+  process.kill(Number(readFileSync(pid, 'utf8')));
+  expect(code).toBe(0);
+});
+
 test('two clusters run two tests at the same time, and each result is in one piece', async () => {
   const here = scratch();
   // Each test ends only after the other one has begun.

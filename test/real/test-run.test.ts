@@ -5,6 +5,7 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { blocksOf } from '../journeys/shown.ts';
 import { directory as parent, environment } from './lab.ts';
+import { registryWithZx } from '../registry.ts';
 
 const directory = join(parent, 'test-run');
 
@@ -76,6 +77,7 @@ describe('lab test', () => {
         piped: await molly\`hostname\`.pipe(frederick\`cat; hostname\`).lines(),
         input: await molly({ input: 'hello', cwd: '/etc' })\`cat; pwd\`.text(),
         failed: [failed.exitCode, failed.stderr],
+        many: await Promise.all(Array.from({ length: 30 }, (_, n) => molly\`echo \${n}\`.json())),
         nothrow: (await molly\`exit 7\`.nothrow()).exitCode,
       }));`);
     expect(results).toEqual({
@@ -83,17 +85,27 @@ describe('lab test', () => {
       piped: ['molly', 'frederick'],
       input: 'hello/etc\n',
       failed: [1, 'why\n'],
+      many: [...Array(30).keys()],
       nothrow: 7,
     });
+  });
+
+  it('the $ of a guest that is off says so', async () => {
+    const result = await printed(`
+      const lab = await openLab();
+      await lab.down();
+      const { exitCode, stderr } = await lab.guest('molly').$\`true\`.nothrow();
+      console.log(JSON.stringify({ exitCode, stderr }));`);
+    expect(result).toEqual({ exitCode: 255, stderr: 'lab: molly is off\n' });
   });
 
   it('the examples of docs/library.md run from the packed package', async () => {
     const project = join(parent, 'project');
     mkdirSync(project);
-    const npm = execa({ cwd: project, env: { npm_config_ignore_scripts: 'true', npm_config_offline: 'true' } });
+    const npm = execa({ cwd: project, env: await registryWithZx() });
     const { stdout: packed } = await npm`npm pack --silent ${resolve('.')}`;
     writeFileSync(join(project, 'package.json'), '{}');
-    await npm`npm install ./${packed.split('\n').at(-1) ?? ''}`;
+    await npm`npm install ./${packed.split('\n').at(-1) ?? ''} zx`;
     const [example = '', yaml = '', xml = '', inGuests = ''] = blocksOf('docs/library.md').map(({ text }) => text);
     const program = example.replace('await lab.destroy', (end) => `await lab.up();\n${inGuests}${end}`);
     const files = { 'example.mjs': program, 'lab.yaml': yaml, 'resources.xml': xml };

@@ -1,11 +1,12 @@
 import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { Command } from 'commander';
-import { BadInput, badInput, Interrupted } from '../../model/errors.ts';
+import { BadInput, badInput } from '../../model/errors.ts';
 import { readLab } from '../../drivers/read-lab.ts';
 import { quoteWord } from '../../hosts/quote.ts';
 import { type InitAnswers, DEFAULT_ANSWERS, labYaml } from '../../lab/template.ts';
 import { typed } from '../called.ts';
+import { asInterrupted } from '../questions.ts';
 import { withCursor } from '../terminal.ts';
 import { readWhere, showWhere } from '../../api/where.ts';
 
@@ -83,8 +84,6 @@ async function ask({ stdin, stdout }: InitIo): Promise<InitAnswers> {
     ]);
     return answersOf(answers);
   } catch (error) {
-    if (error instanceof Error && error.name === 'ExitPromptError')
-      throw new Interrupted('interrupted; nothing was written');
-    throw error;
+    return asInterrupted('interrupted; nothing was written')(error);
   }
 }

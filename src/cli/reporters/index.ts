@@ -13,6 +13,7 @@ interface ReporterOptions {
   readonly colours: boolean;
   /** Whether the output for pipes leaves out its first line and the steps that are up to date. */
   readonly brief?: boolean;
+  /** With `tty`, it must be a terminal. */
   readonly stdout: Output;
   readonly stderr: Output;
   /** The command that resumes the run after a failure: `lab up --file x.yaml`. */
@@ -30,7 +31,7 @@ export function reporterFor({ json, tty, colours, brief = false, stdout, stderr,
   const paint = painter(colours);
   const history = new History();
   const textView = () =>
-    tty ? new TerminalView(history, paint, stdout) : new PlainView(history, paint, stdout, brief);
+    tty && isTerminal(stdout) ? new TerminalView(history, paint, stdout) : new PlainView(history, paint, stdout, brief);
   const view: View = json ? jsonView(stdout) : textView();
   return {
     emit(event: Event): void {
@@ -51,6 +52,8 @@ export function reporterFor({ json, tty, colours, brief = false, stdout, stderr,
     },
   };
 }
+
+const isTerminal = (output: Output): output is NodeJS.WriteStream => 'isTTY' in output;
 
 /** Resolves when all output is written, or when the reader has closed the pipe (`| head`). */
 const flushed = (output: Output) => new Promise((resolve) => output.write('', resolve));

@@ -1,6 +1,6 @@
 import { color, DefaultRenderer, figures, Listr, ListrLogger, type ListrTaskWrapper, ProcessOutput } from 'listr2';
 import type { Event } from '../../model/event.ts';
-import { type Output, withCursor } from '../terminal.ts';
+import { withCursor } from '../terminal.ts';
 import type { History } from './summary.ts';
 import { elapsed, tidy } from '../../model/text.ts';
 import { type OutlinedChapter, heading, type Paint, titleAndHost } from './words.ts';
@@ -35,10 +35,10 @@ export class TerminalView {
   // Draw by the clock and not after each event, because a run has hundreds of events, and the elapsed times change without any.
   readonly #timer = setInterval(() => this.#draw(), 100).unref();
 
-  constructor(history: History, paint: Paint, stdout: Output) {
+  constructor(history: History, paint: Paint, stdout: NodeJS.WriteStream) {
     this.#history = history;
     this.#paint = paint;
-    this.#screen = withCursor(stdout as NodeJS.WriteStream);
+    this.#screen = withCursor(stdout);
   }
 
   tell(event: Event): void {

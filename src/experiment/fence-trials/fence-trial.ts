@@ -87,6 +87,7 @@ export async function playTrial(context: Context, witness: Witness, disturbance:
   const { wrong, report } = await runExperiment(subjectOf(context), {
     name,
     command: repeat,
+    leftover: 'a guest may be outside the cluster; to bring it back: lab up',
     checkers: checkersFor(witness),
     scenario: (stage) => bothHalves(context, witness, disturbance, stage, proven),
   });

@@ -72,7 +72,8 @@ export function randomFaults(target: Target, clients: ClientChoices, choices: Ra
       await stage.check();
     }
   }
-  return { name: `random-${seed}`, command, seed, clients, checkers: checkersOf(clients), scenario };
+  const leftover = 'the last fault may still go on; to end it: lab up';
+  return { name: `random-${seed}`, leftover, command, seed, clients, checkers: checkersOf(clients), scenario };
 }
 
 /**

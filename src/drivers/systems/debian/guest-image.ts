@@ -126,6 +126,8 @@ export function guestImage({ archive }: Lab, { install, packages }: Image, needs
       // without a full coldplug.
       { path: '/etc/acpi/events/power', mode: 0o644, text: 'event=button/power.*\naction=/sbin/poweroff\n' },
       sshdReadsOnce,
+      // Tests run many commands at once. By default, sshd drops connections while ten others log in (sshd_config(5)).
+      { path: '/etc/ssh/sshd_config.d/cluster-lab.conf', mode: 0o644, text: 'MaxStartups 200\n' },
       ...needs.files,
     ],
     // Packages bring the daemons logd (of cluster-glue) and rsync, but no guest needs them.
