@@ -9,7 +9,7 @@ import { plan } from '../../engine/plan.ts';
 import { endOfFaults } from '../../faults/begun.ts';
 import { nodesOnly } from '../../lab/nodes.ts';
 import { command } from '../../model/change.ts';
-import { LabError, RunFailed } from '../../model/errors.ts';
+import { Interrupted, LabError } from '../../model/errors.ts';
 import type { Chapter, Evidence, Trial } from '../../model/step.ts';
 import { prepareReports } from '../../report/reports.ts';
 import { rightVictim } from '../checkers/right-victim.ts';
@@ -42,6 +42,9 @@ export interface TrialSummary {
   /** The path of report.html, from the current directory. */
   readonly report: string;
 }
+
+/** What a step of a trial does. @returns a sentence about its success */
+type Work = () => Promise<string>;
 
 interface TrialChoices extends TrialChoice, RunChoices {
   /** The command that repeats the trial, for its report. */
@@ -137,57 +140,59 @@ async function bothHalves(
   proven: string[],
 ) {
   witness.onEvent = stage.tell;
-  const failures: unknown[] = [];
-  /** The engine turns an error of a step into RunFailed. The experiment needs the error itself. */
-  const noting = (work: () => Promise<string>) => () =>
-    work().catch((error: unknown) => {
-      failures.push(error);
-      throw error;
-    });
-  const noteRun = (error: unknown) => {
-    if (!(error instanceof RunFailed)) throw error;
-    failures.push(new LabError(`not all guests are back in the cluster: ${error.message}`));
-  };
-  const disturb = noting(async () => {
+  const disturb = async () => {
     await witness.begin();
     witness.tell(disturbance.says);
     await disturbance.play(witness, stage);
-    proven.push(sayCoped(witness));
     return sayCoped(witness);
-  });
-  await runChapters(context, [firstHalf(witness, disturbance, disturb)], { yes: true, command: 'lab up' }).catch(
-    noteRun,
+  };
+  const first = await failureOf(disturb, (work) =>
+    runChapters(context, [firstHalf(witness, disturbance, work)], { yes: true, command: 'lab up' }),
   );
-  if (witness.bootsBefore.size > 0) {
-    // If the cluster should have fenced a guest and did not, lab need not wait for a guest to come back.
-    const lacksFencing = disturbance.loses !== undefined && witness.measured.fenced === undefined;
-    await secondHalf(
-      context.session,
-      witness,
-      disturbance,
-      lacksFencing ? undefined : noting(() => rejoined(witness)),
-    ).catch(noteRun);
-  }
-  if (failures.length > 0) throw failures[0];
+  if (!first) proven.push(sayCoped(witness));
+  // The fault has not begun, so there is nothing to repair.
+  if (first && witness.bootsBefore.size === 0) throw first;
+
+  // If the cluster should have fenced a guest and did not, lab need not wait for a guest to come back.
+  const lacksFencing = disturbance.loses !== undefined && witness.measured.fenced === undefined;
+  const second = await failureOf(
+    () => rejoined(witness),
+    (work) => secondHalf(context.session, witness, disturbance, lacksFencing ? undefined : work),
+  );
+  if (first) throw first;
+  if (second instanceof Misbehaved) throw second;
+  if (second) throw new LabError(`not all guests are back in the cluster: ${second.message}`);
 }
 
-function firstHalf(
-  witness: Witness,
-  { name, title, says, loses, begin }: Disturbance,
-  work: () => Promise<string>,
-): Chapter {
+/**
+ * Starts a run in which a step calls `work`. The engine turns an error of `work` into RunFailed, but the experiment needs the error itself.
+ * @returns the error of `work`, else that of the run. Undefined if the run has succeeded
+ * @throws Interrupted; errors that are bugs
+ */
+async function failureOf(work: Work, run: (work: Work) => Promise<unknown>): Promise<Error | undefined> {
+  let ofWork: Error | undefined;
+  const noted = () =>
+    work().catch((error: unknown) => {
+      ofWork = error as Error;
+      throw error;
+    });
+  try {
+    await run(noted);
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof LabError) || error instanceof Interrupted) throw error;
+    return ofWork ?? error;
+  }
+}
+
+function firstHalf(witness: Witness, { name, title, says, loses, begin }: Disturbance, work: Work): Chapter {
   const why = { why: says, destroys: loses && `what runs in ${loses}` };
   const changes = begin.map(([, argv]) => command(argv, why));
   return { id: 'real', title: 'A real fencing', nodes: [{ ...asTrial(witness, name, title, work), changes }] };
 }
 
 /** `lab up`, as one chapter. @param check runs after all its steps */
-async function secondHalf(
-  session: Session,
-  witness: Witness,
-  { name }: Disturbance,
-  check?: () => Promise<string>,
-): Promise<void> {
+async function secondHalf(session: Session, witness: Witness, { name }: Disturbance, check?: Work): Promise<void> {
   await onStartedHosts(session, { brief: true }, (context, choices) => {
     const steps = context.chapters().flatMap((chapter) => chapter.nodes);
     const last = check && {
@@ -204,8 +209,8 @@ async function secondHalf(
   });
 }
 
-/** A step of the engine that calls `work`. @param work returns a sentence about its success */
-function asTrial(witness: Witness, id: string, title: string, work: () => Promise<string>): Trial {
+/** A step of the engine that calls `work`. */
+function asTrial(witness: Witness, id: string, title: string, work: Work): Trial {
   const { measured, transcript } = witness;
   return {
     id: `real.${id}`,
