@@ -17,7 +17,7 @@ export async function before({ directory, runs, clone, hypervisor }) {
 
   for (const [what, args] of Object.entries(withoutGuests(directory, programs))) {
     const task = (which) => () => run(['node', programs[which], ...args(which)]);
-    seconds[what] = await inTurn({ before: task('before'), now: task('now') }, Math.max(runs, 15));
+    seconds[what] = await inTurn({ before: task('before'), now: task('now') }, Math.max(runs, 9));
   }
   // Round 0 builds the images that are missing, and does not count.
   for (const program of Object.values(programs)) await lifeOfLab(directory, program, hypervisor);
@@ -36,17 +36,18 @@ export async function before({ directory, runs, clone, hypervisor }) {
   }));
 }
 
-/** The commands that need only a simulated host. Each is a function from the name of a program to its arguments. */
+/** The commands that start no guests. Each is a function from the name of a program to its arguments. */
 function withoutGuests(directory, programs) {
   const on = (name) => ['--host', `simulated:${join(directory, `world-${name}`)}`];
   for (const [which, program] of Object.entries(programs)) sh('node', program, 'up', '--yes', ...on(which));
   const many = join(directory, 'many.yaml');
-  writeFileSync(many, `guests:\n${Array.from({ length: 16 }, (_, n) => `  g${n}: {}\n`).join('')}`);
+  const guests = Array.from({ length: 256 }, (_, n) => `g${n}: {}`);
+  writeFileSync(many, `name: many\nhost: sandbox\nhypervisor: kvm\nguests: {${guests.join(', ')}}\n`);
   return {
     'lab --help': () => ['--help'],
     'lab status, simulated': (which) => ['status', ...on(which)],
     'lab up without changes, simulated': (which) => ['up', ...on(which)],
-    'the dry run of 16 guests': (which) => ['up', '--dry-run', '--file', many, ...on(`new-${which}`)],
+    'the dry run of 16 hosts and 256 guests': () => ['up', '--dry-run', '--hosts', '16', '--file', many],
   };
 }
 
