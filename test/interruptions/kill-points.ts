@@ -36,9 +36,9 @@ export type Which = FromNothing | 'quorum disk' | 'document’s quorum disk' | '
 
 /** How many changes each lab has: a point beyond them would prove nothing, and one short of them would miss some. */
 export const points: Readonly<Record<Which, number>> = {
-  default: 138,
+  default: 139,
   document: 88,
-  'quorum disk': 143,
+  'quorum disk': 144,
   'document’s quorum disk': 91,
   adding: 43,
   removing: 22,
