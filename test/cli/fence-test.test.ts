@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { copyLabThatIsUp, lab, lines, scratch } from './process.ts';
+import { copyLabThatIsUp, lab, labThatIsUp, lines, scratch } from './process.ts';
 import type { TrialSummary } from '../../src/experiment/fence-trials/fence-trial.ts';
 
 const on = ['--host', 'simulated:world'];
@@ -54,6 +54,20 @@ describe('a guest that was really fenced is brought back in', { timeout: 60_000 
     expect(run.code).toBe(1);
     expect(run.stderr).toMatch(/layer "keys": .*frederick.* \(keys-differ\); the test said: /);
   });
+});
+
+test('a trial whose guest does not come back fails, and its report tells why', async () => {
+  const cwd = await labThatIsUp();
+  // The first change of the repair fails.
+  const run = await lab(['fence-test', '--real', 'frederick', '--off', '--yes', ...on], {
+    cwd,
+    LAB_INTERRUPT: 'fail:1',
+  });
+  expect(run.code).toBe(1);
+  expect(run.stdout).toMatch(/off-frederick: FAILED .*\n.*; not all guests are back in the cluster: /);
+  expect(readFileSync(join(cwd, 'lab-report/off-frederick/report.html'), 'utf8')).toContain(
+    '<title>off-frederick failed',
+  );
 });
 
 test('asks first, and knows what it can do', async () => {

@@ -47,6 +47,21 @@ describe('lab test', () => {
     expect(timeline).toMatch(/ test {7}lost\n/);
   });
 
+  it('lab fault random fails if the software forgets what it acknowledged', async () => {
+    const { exitCode, stdout } = await lab(
+      'fault',
+      'random',
+      '--for',
+      '1s',
+      '--write',
+      '/bin/true',
+      '--read',
+      '/bin/true',
+    );
+    expect(stdout).toMatch(/lab fault end\n[^]*\nFAILED {2}\d+ acknowledged writes lost/);
+    expect(exitCode).toBe(1);
+  });
+
   /** Runs a program that imports the library. @returns what it printed */
   async function printed(script: string): Promise<unknown> {
     const imports = `import { openLab, useLab } from '${pathToFileURL(resolve('dist/index.js')).href}';`;
