@@ -6,6 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
 import { thisMachine } from '../../src/sandbox/machines.ts';
 import { installed } from '../real/machine.ts';
+import { registryWithZx } from '../registry.ts';
 import { npmDirectory } from './traveller.ts';
 
 interface Job {
@@ -29,7 +30,9 @@ test('examples/github-actions.yml runs its tests in a container that has only De
   cpSync('examples/promotable', project, { recursive: true });
   await execa('npm', ['pack', '--ignore-scripts', '--pack-destination', project]);
   const commands = job.steps.flatMap(({ run }) => run ?? []).join('\n');
-  const variables = Object.entries(job.env).map(([name, value]) => `${name}=${value}`);
+  // The container shares the network of this machine, and has a cache of its own.
+  const { npm_config_cache: _, ...registry } = await registryWithZx();
+  const variables = Object.entries({ ...job.env, ...registry }).map(([name, value]) => `${name}=${value}`);
   const given = [
     join(await installed('bookworm'), 'root'),
     process.execPath,
