@@ -21,7 +21,7 @@ const help = `npm run build && npm run bench [NAME…] [-- OPTIONS]
   containers the life of a lab whose guests are containers; also with 16 and 32 guests;
              takes a quarter of an hour
   before     this build against that of another clone (--clone): start-up, plan, the life of a lab,
-             and the time between two faults of lab fault random; takes ten minutes
+             and the time between two faults of lab fault random; takes 20 minutes
 
   --clone=DIR     before: the other clone, with its dist/
   --hypervisor=kvm  before: what runs the guests; default: container
