@@ -3,7 +3,7 @@ import { disturbed, points, undisturbed, type Which } from './interruptions/kill
 
 // @module-tag slow
 
-/** Every so manieth change; `npm run test:interruptions` takes all of them, in every way. */
+/** These tests interrupt only every N-th change. `npm run test:interruptions` interrupts each one, in every way. */
 const strides: readonly (readonly [Which, number])[] = [
   ['default', 36],
   ['document', 28],

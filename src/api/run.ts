@@ -109,7 +109,7 @@ async function engineOptions(context: Context, chapters: readonly Chapter[], run
   } satisfies RunOptions;
 }
 
-/** The signal after which no new step starts: that of the user, or the loss of the lock. */
+/** After this signal, no new step starts. It fires if the user interrupts the run, or if lab loses the lock. */
 function stopSignal({ session }: Context, lock: Lock | undefined): AbortSignal {
   const lost = new AbortController();
   lock?.onLost(() => {

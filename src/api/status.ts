@@ -41,7 +41,7 @@ export interface Status {
   readonly whyEmulated?: string;
   /** Empty if the hosts are down. */
   readonly guests: readonly GuestStatus[];
-  /** Undefined if there is no cluster, or if lab cannot tell. */
+  /** Whether the cluster has quorum. Undefined if there is no cluster, or if lab cannot tell. */
   readonly quorate?: boolean;
   /** The node on which each fencing resource runs. */
   readonly fencing?: Readonly<Record<string, string>>;
