@@ -64,3 +64,15 @@ test.each([
   expect(run).toContain(String.raw`\u001b[2J`);
   expect(run).not.toContain('\x1b');
 });
+
+test('the stream for the cursor writes bytes, and has the size of its terminal', () => {
+  const { stream } = terminal(80, 24);
+  const chunks: unknown[] = [];
+  stream.write = (chunk: unknown) => chunks.push(chunk) > 0;
+
+  const screen = withCursor(stream);
+  screen.write('\x1b[K');
+
+  expect(chunks).toEqual([Buffer.from('\x1b[K')]);
+  expect([screen.columns, screen.rows]).toEqual([80, 24]);
+});

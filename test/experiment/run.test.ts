@@ -178,3 +178,14 @@ describe('tests begin in their order', () => {
     expect(errors).toEqual([new Error('no memory')]);
   });
 });
+
+test('an interrupted experiment names what it may have left behind, and its report', async () => {
+  const scenario = () => Promise.reject(new Interrupted('interrupted'));
+
+  const running = runExperiment(recorded().subject, { ...calm, scenario, leftover: 'a fault may go on' });
+
+  await expect(running).rejects.toMatchObject({
+    exitCode: 130,
+    hint: expect.stringMatching(/^a fault may go on\n {2}see .*\/calm\/report\.html$/),
+  });
+});
