@@ -2,7 +2,6 @@ import { driversFor } from '../../src/drivers/index.ts';
 import { endFaults } from '../../src/faults/begun.ts';
 import { filterAsync, flatMapAsync } from '../../src/model/at-once.ts';
 import { type Change, command, textOf } from '../../src/model/change.ts';
-import { ifReachable } from '../../src/model/errors.ts';
 import type { HostName, Reader } from '../../src/model/host.ts';
 import type { Chapter, Readers, Node, Step } from '../../src/model/step.ts';
 import { isDevice, type Lab, type LabOnHost } from '../../src/lab/lab.ts';
@@ -34,7 +33,7 @@ export function destroy(lab: Lab, silent: ReadonlyMap<HostName, unknown> = new M
     return nodes;
   };
   const ended = onEach((view) => [endFaults({ id: endOfFaults, on: view.host.name, after: [] }, view)]);
-  const cluster = clusterStopped(lab, [...lab.guests, ...lab.leaving], ended).map(asFarAsItAnswers);
+  const cluster = clusterStopped(lab, [...lab.guests, ...lab.leaving], ended);
   // One host after the other, because in a cluster of hosts, each host would remove the same guests.
   //   $ xm destroy      src/drivers/hypervisors/xen-xm/index.ts
   //   $ virsh undefine  src/drivers/hypervisors/libvirt/driver.ts
@@ -86,10 +85,6 @@ const removerOn =
   (on: HostName) =>
   (name: string, title: string, after: readonly Node[], check: Step['check']): Step =>
     step(placesOn('destroy', on)(name, title, after), check);
-
-/** Makes a step skip a guest that does not answer. lab cuts the guest's power later anyway. */
-const asFarAsItAnswers = (stop: Step): Step =>
-  step(stop, async (readers) => (await ifReachable(() => stop.check(readers))) ?? []);
 
 /** Removes the lab's files in these directories, its systems on block devices, and its domain files. */
 async function markedFiles({ host }: Readers, lab: Lab, directories: readonly string[]): Promise<readonly Change[]> {

@@ -1,20 +1,46 @@
-import type { Chapter, Node } from '../../src/model/step.ts';
+import { filterAsync } from '../../src/model/at-once.ts';
+import type { Chapter, Node, Readers } from '../../src/model/step.ts';
 import type { Lab, LabHost } from '../../src/lab/lab.ts';
 import { driversFor } from '../../src/drivers/index.ts';
 import { service } from '../../src/steps/service.ts';
 import { placesOn } from '../../src/steps/step.ts';
-import { clusterStopped } from './stop-cluster.ts';
+import { clusterStopped, whileItAnswers } from './stop-cluster.ts';
 
-/** Stops the cluster software on all guests, and then the guests. In this order, the cluster fences no guest for leaving. */
-export function down(lab: Lab): Chapter {
-  const { hypervisor } = driversFor(lab);
+/**
+ * Stops the cluster software on all guests, and then the guests. In this order, the cluster fences no guest for leaving.
+ * @param withoutLogin the running guests to which lab cannot log in
+ */
+export function down(lab: Lab, withoutLogin: readonly string[] = []): Chapter {
+  const { hypervisor, cluster } = driversFor(lab);
   const all = [...lab.guests, ...lab.leaving];
-  const cluster = clusterStopped(lab, all, []);
+  const silent = all.filter(({ name }) => withoutLogin.includes(name));
+  const others = all.filter((guest) => !silent.includes(guest));
+
   // Run `xm shutdown` or `virsh shutdown` (src/drivers/hypervisors/domains.ts).
-  const guests = all.map((guest) =>
-    hypervisor.stop({ id: `down.stop-${guest.name}`, on: guest.host, after: cluster }, lab, guest),
-  );
-  return { id: 'down', title: 'Stop the guests', nodes: [...cluster, ...guests] };
+  const stop = (name: string, guest: (typeof all)[number], after: readonly Node[]) => {
+    const slot = { id: `down.${name}-${guest.name}`, on: guest.host, after };
+    return hypervisor.stop(slot, lab, guest, { mayPowerOff: silent.includes(guest) });
+  };
+
+  // A guest without login shuts down while the others stop their resources. Its own shutdown takes it out of the
+  // cluster. If it went before or after the others, the nodes that stay might lack the quorum to unmount the shared disk.
+  const early = silent.map((guest) => ({
+    ...stop('without-login', guest, []),
+    title: `Stop ${guest.name}, to which lab cannot log in`,
+  }));
+
+  const guestsThatAreOff = async (readers: Readers) =>
+    (await filterAsync(all, async (guest) => !(await hypervisor.isRunning(readers, guest)))).map(({ name }) => name);
+  const confirmed = others.flatMap((guest) => {
+    const slot = { id: `down.off-confirmed-${guest.name}`, on: guest.name, after: early };
+    const step = guest.cluster && cluster.stop.offConfirmed?.(slot, guestsThatAreOff);
+    return step ? [whileItAnswers(lab, guest, step)] : [];
+  });
+
+  const stopped = [...early, ...confirmed, ...clusterStopped(lab, others, [], confirmed)];
+  // These steps include the guests without login, because a fencing may have started them again.
+  const guests = all.map((guest) => stop('stop', guest, stopped));
+  return { id: 'down', title: 'Stop the guests', nodes: [...stopped, ...guests] };
 }
 
 /**

@@ -5,8 +5,8 @@ import { boxesStopped, powerCut } from '../../src/sandbox/box/stop.ts';
 import { step } from '../../src/steps/step.ts';
 import { down, hostDown } from '../more/down.ts';
 
-/** `lab down`: stops the cluster, then the guests. */
-export const downRun = (lab: Lab): readonly Chapter[] => [down(lab)];
+/** `lab down`: stops the cluster, then the guests. @param withoutLogin the guests that do not let lab in */
+export const downRun = (lab: Lab, withoutLogin: readonly string[]): readonly Chapter[] => [down(lab, withoutLogin)];
 
 /** `lab down` if no host of the sandbox runs. */
 export function sandboxIsOff({ machine }: BoxPaths): readonly Chapter[] {
@@ -24,9 +24,8 @@ export function hostDownRun(lab: Lab, host: LabHost, isOff: boolean): readonly C
   return [...(isOff ? [] : [free]), { id: 'sandbox', title: 'The sandbox', nodes: [switched] }];
 }
 
-/** `lab sandbox down`: stops the guests, then the hosts. */
-export function sandboxDownRun(lab: Lab, isRunning: boolean): readonly Chapter[] {
-  const guests = isRunning ? downRun(lab) : [];
+/** `lab sandbox down`: stops the guests, then the hosts. @param guests the chapters that stop the guests */
+export function sandboxDownRun(lab: Lab, guests: readonly Chapter[]): readonly Chapter[] {
   const off = { ...boxesStopped(lab), after: guests.flatMap(({ nodes }) => nodes) };
   return [...guests, { id: 'sandbox', title: 'Stop the sandbox', nodes: [off] }];
 }

@@ -10,6 +10,7 @@ import { type Context, withContext } from './context.ts';
 import { type RunChoices, runChapters } from './run.ts';
 import { tellIfElsewhere } from './sandbox.ts';
 import type { Session } from './session.ts';
+import { guestsWithoutLogin } from './without-login.ts';
 
 /**
  * Stops the cluster, then the guests.
@@ -36,10 +37,10 @@ async function boxesThatAreOff({ lab, hosts, sandbox }: Context): Promise<readon
 /** Stops the guests that may run. @param off the hosts that do not run @throws LabError if only some hosts are off */
 async function allGuests(context: Context, off: readonly HostName[]): Promise<readonly Chapter[]> {
   const { lab, sandbox } = context;
-  if (!sandbox || off.length === 0) return downRun(lab);
+  if (!sandbox || off.length === 0) return downRun(lab, await guestsWithoutLogin(context));
   if (off.length < lab.hosts.length) {
     // A cluster of hosts starts the guests of a host that is off on another one.
-    if (lab.hostCluster !== 'none') return downRun(lab);
+    if (lab.hostCluster !== 'none') return downRun(lab, await guestsWithoutLogin(context));
     // Pacemaker does not stop before it has fenced the lost guests, and only their host can confirm that.
     throw new LabError(`lab cannot stop the cluster while a host is off: ${off.join(', ')}`, 'first start it: lab up');
   }

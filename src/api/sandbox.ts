@@ -1,13 +1,14 @@
 import { rm, rmdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { destroySandboxRun } from '../../recipes/runs/destroy.ts';
-import { sandboxDownRun } from '../../recipes/runs/down.ts';
+import { downRun, sandboxDownRun } from '../../recipes/runs/down.ts';
 import { hostsRun } from '../../recipes/runs/up.ts';
 import { badInput, ifReachable } from '../model/errors.ts';
 import { mustRun } from '../model/must-run.ts';
 import { sh } from '../model/sh.ts';
 import type { BoxPaths } from '../sandbox/box/paths.ts';
 import { boxElsewhere } from '../sandbox/elsewhere.ts';
+import { guestsWithoutLogin } from './without-login.ts';
 import { runningPid } from '../sandbox/running-pid.ts';
 import { type Context, type Opening, withContext } from './context.ts';
 import { answersPath, askForOutsideFiles } from './outside-files.ts';
@@ -43,7 +44,8 @@ export function sandboxUp(session: Session, choices: RunChoices): Promise<void> 
 export const sandboxDown = (session: Session): Promise<void> =>
   withSandbox(session, async (context, sandbox) => {
     const pid = await runningPid(context.hosts.host(sandbox.machine.name), sandbox);
-    await runChapters(context, sandboxDownRun(context.lab, pid !== undefined), { command: 'lab sandbox down' });
+    const guests = pid === undefined ? [] : downRun(context.lab, await guestsWithoutLogin(context));
+    await runChapters(context, sandboxDownRun(context.lab, guests), { command: 'lab sandbox down' });
   });
 
 /** Deletes the sandbox with all its guests, without a question. */

@@ -1,5 +1,5 @@
 import { type Change, editedFiles, type EditedFile, lossesOf, sayChange } from '../model/change.ts';
-import { CommandFailed, LabError, NotYet, Unreachable } from '../model/errors.ts';
+import { CommandFailed, DidNotSettle, LabError, NotYet, Unreachable } from '../model/errors.ts';
 import type { StepEvent } from '../model/event.ts';
 import type { Evidence, Node, Step, Trial } from '../model/step.ts';
 import { makeChange } from './apply.ts';
@@ -40,15 +40,30 @@ async function workOnce(run: CurrentRun, node: Node, planned: readonly Change[],
   if (judged.is === 'failed') throw judged.error;
   if (judged.is === 'later')
     throw new NotYet(judged.waitsFor, `an earlier step is missing: ${judged.says}`, judged.hint);
-  const { changes } = judged;
+  let { changes } = judged;
   await run.journal.add({ is: 'started', id: node.id });
   const evidence = 'run' in node ? await runTrial(run, node, says) : undefined;
   if ('check' in node) {
     await assertAgreed(run, node, changes, planned);
-    await makeChanges(run, node, changes, says);
+    changes = await makeChangesOrLastResort(run, node, changes, says);
   }
   await run.journal.add({ is: 'done', id: node.id });
   return { verdict: 'change', changes, evidence };
+}
+
+/** @returns the changes that lab made */
+async function makeChangesOrLastResort(run: CurrentRun, step: Step, changes: readonly Change[], says: Says) {
+  try {
+    await makeChanges(run, step, changes, says);
+    return changes;
+  } catch (error) {
+    const lastResort = step.settle?.lastResort;
+    const wasInVain = error instanceof DidNotSettle || error instanceof CommandFailed;
+    if (!lastResort || !wasInVain || run.signal?.aborted) throw error;
+    says(error.message);
+    await makeChanges(run, step, [lastResort], says);
+    return [...changes, lastResort];
+  }
 }
 
 async function makeChanges(run: CurrentRun, step: Step, changes: readonly Change[], says: Says) {

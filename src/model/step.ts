@@ -19,6 +19,8 @@ export interface Settle {
   readonly repeats?: number;
   /** Set if the changes start something that must keep running. If it ends and no repeats are left, lab stops waiting. */
   readonly lasts?: boolean;
+  /** The change that lab makes if the others fail, or have no effect within the timeout. lab then waits once more. */
+  readonly lastResort?: Change;
   /** Tells the user what to do if a command fails, or after a timeout. */
   readonly hint: string;
   /** Describes the present state in a few words. lab shows it during the wait. */

@@ -210,3 +210,15 @@ describe('a trial', () => {
     expect(steps[0]?.failure?.message).toBe('layer "multicast": molly got no answer');
   });
 });
+
+test('if the changes of a step have no effect, lab makes its last resort, and reports both', async () => {
+  let isOff = false;
+  const shutDown: Change = { is: 'act', says: 'shut down', act: async () => {} };
+  const lastResort: Change = { is: 'act', says: 'power off', act: async () => void (isOff = true) };
+  const settle = { timeoutMs: 0, hint: 'look at it', lastResort };
+  const { options, steps } = rig([step('stop', [], async () => (isOff ? [] : [shutDown]), { settle })]);
+
+  await up(options);
+
+  expect(steps[0]).toMatchObject({ verdict: 'change', changes: [shutDown, lastResort] });
+});

@@ -4,6 +4,7 @@ import { json, labCommand, type LabFlags, splitHost } from '../options.ts';
 import { sessionFor } from '../session.ts';
 
 export const command = labCommand(`
+A guest to which lab cannot log in gets its shutdown from the hypervisor. If it does not react, lab powers it off.
 If --host names a host of the lab, only this host stops, after its guests have moved to the other hosts.
 
 Examples:

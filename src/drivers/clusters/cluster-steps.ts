@@ -1,5 +1,5 @@
-import type { Trial } from '../../model/step.ts';
-import type { How, NamedHow } from '../../steps/step.ts';
+import type { Readers, Step, Trial } from '../../model/step.ts';
+import type { How, NamedHow, Slot } from '../../steps/step.ts';
 
 /*
  * How a cluster driver does each step. The recipes decide the ids, the guests and the order. A driver leaves out the
@@ -92,6 +92,8 @@ export interface ResourceSteps {
 /** The steps that stop the cluster software on one running node. */
 export interface StopSteps {
   readonly manager?: NamedHow;
+  /** Tells the cluster which nodes are off, so that it need not fence them. Runs beside `manager`. */
+  readonly offConfirmed?: (slot: Slot, guestsThatAreOff: (readers: Readers) => Promise<readonly string[]>) => Step;
   /** Unmounts the shared disk, if `manager` does not. */
   readonly sharedDisk?: NamedHow;
   readonly quorumDaemon?: NamedHow;

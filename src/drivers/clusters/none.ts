@@ -1,4 +1,5 @@
 import type { ClusterDriver } from './cluster-driver.ts';
+import { stopSteps } from './pacemaker/stop.ts';
 
 /** No cluster software: lab makes the guests, and proves that they can fence each other. */
 export const none: ClusterDriver = {
@@ -11,5 +12,6 @@ export const none: ClusterDriver = {
   ],
   packages: () => [],
   checks: () => [],
-  stop: {},
+  // People may have made a cluster by hand.
+  stop: stopSteps,
 };

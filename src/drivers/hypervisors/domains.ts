@@ -78,6 +78,30 @@ function bootStep(tool: Domains, slot: Slot, lab: Lab, guest: Guest, system: Sys
   });
 }
 
+/** The step that shuts a guest down, from whatever state its domain has. */
+function stopStep(tool: DomainTool, ...[slot, lab, guest, options]: Parameters<HypervisorDriver['stop']>): Step {
+  const { argv, stateOf } = tool;
+  const { name, host: on } = guest;
+  const powerOff = argv('destroy', guest);
+  const hint = `look at its console (lab console ${name}); or power it off, on ${on}: ${powerOff.join(' ')}`;
+  const lastResort = command(powerOff, { tells: `${name} did not shut down, so lab powered it off` });
+  const settle = options?.mayPowerOff
+    ? { timeoutMs: lab.firstHost.sharesKernel ? 8000 : 40_000, hint, lastResort }
+    : { timeoutMs: 180_000, hint };
+  return step({ ...slot, title: `Stop ${name}`, settle }, async ({ host }) => {
+    const [state, owner] = await Promise.all([stateOf(host, guest), tool.ownerOf(host, guest)]);
+    if (isStopped(state)) return [];
+    if (owner !== lab.name) throw foreign(`a domain ${name}`, owner, name);
+    // A paused or crashed domain does not react to a shutdown.
+    if (state === 'paused' || state === 'crashed') return [command(powerOff)];
+    return [
+      ...(state === 'pmsuspended' ? [command(argv('dompmwakeup', guest))] : []),
+      // virsh waits for ever if QEMU itself is frozen.
+      command(argv('shutdown', guest), { timeoutMs: 10_000 }),
+    ];
+  });
+}
+
 /** The parts of a driver that xm and libvirt have in common. */
 export function domainsBy(tool: DomainTool) {
   const { argv, stateOf } = tool;
@@ -104,25 +128,7 @@ export function domainsBy(tool: DomainTool) {
 
     boot: (slot, lab, guest, system) => bootStep({ ...tool, isRunning }, slot, lab, guest, system),
 
-    stop(slot, lab, guest) {
-      const { name, host: on } = guest;
-      const powerOff = argv('destroy', guest).join(' ');
-      const settle = {
-        timeoutMs: 180_000,
-        hint: `look at its console (lab console ${name}); or power it off, on ${on}: ${powerOff}`,
-      };
-      return step({ ...slot, title: `Stop ${name}`, settle }, async ({ host }) => {
-        const [state, owner] = await Promise.all([stateOf(host, guest), tool.ownerOf(host, guest)]);
-        if (isStopped(state)) return [];
-        if (owner !== lab.name) throw foreign(`a domain ${name}`, owner, name);
-        // A paused or crashed domain does not react to a shutdown.
-        const ignoresShutdown = state === 'paused' || state === 'crashed';
-        return [
-          ...(state === 'pmsuspended' ? [command(argv('dompmwakeup', guest))] : []),
-          command(argv(ignoresShutdown ? 'destroy' : 'shutdown', guest)),
-        ];
-      });
-    },
+    stop: (...args) => stopStep(tool, ...args),
   } satisfies Partial<HypervisorDriver>;
 }
 

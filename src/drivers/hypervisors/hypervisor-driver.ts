@@ -14,6 +14,11 @@ export type Accelerator = 'kvm' | 'emulation';
 
 export type Verb = 'start' | 'pause' | 'resume' | 'dompmwakeup' | 'shutdown' | 'destroy' | 'domid' | 'console';
 
+export interface StopOptions {
+  /** Whether lab cuts the power of a guest that does not shut down soon. Otherwise the step fails, after a long wait. */
+  readonly mayPowerOff?: boolean;
+}
+
 /** How the distribution's installer fills an image. */
 export interface InstallerSteps {
   /** Starts the installer. */
@@ -129,8 +134,8 @@ export interface HypervisorDriver {
   readonly define?: (slot: Slot, lab: Lab, guest: Guest) => Step;
   /** Boots the guest and waits until it answers. */
   boot(slot: Slot, lab: Lab, guest: Guest, system: SystemDriver): Step;
-  /** Shuts the guest down. */
-  stop(slot: Slot, lab: Lab, guest: Pick<Guest, 'name' | 'host' | 'domainFile'>): Step;
+  /** Shuts the guest down. This needs no login. */
+  stop(slot: Slot, lab: Lab, guest: Pick<Guest, 'name' | 'host' | 'domainFile'>, options?: StopOptions): Step;
   /**
    * Powers off and removes all domains with this lab's mark, also those of guests that lab.yaml no longer has. An adopted domain becomes
    * what it was before lab.

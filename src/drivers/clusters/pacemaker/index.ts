@@ -17,9 +17,9 @@ import { delaysAndTimeOuts, fencingRuns } from './fencing-checks.ts';
 import { joinAtBoot } from './join-at-boot.ts';
 import { resourceSteps } from './users-resources.ts';
 import { sbdFiles } from './quorum-disk.ts';
-import { unitStopped } from './services.ts';
 import { startSteps } from './start.ts';
 import { startWithoutSteps } from './start-without.ts';
+import { stopSteps } from './stop.ts';
 import { pacemakerStorage } from './storage.ts';
 import waitUntilIdle from './wait-until-idle.sh';
 
@@ -108,5 +108,5 @@ export const pacemaker: ClusterDriver = {
   startWithout: startWithoutSteps,
   storage: pacemakerStorage,
   resources: resourceSteps,
-  stop: { manager: unitStopped('pacemaker'), membership: unitStopped('corosync') },
+  stop: stopSteps,
 };

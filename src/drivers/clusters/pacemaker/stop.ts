@@ -1,0 +1,25 @@
+import { command } from '../../../model/change.ts';
+import { step } from '../../../steps/step.ts';
+import type { StopSteps } from '../cluster-steps.ts';
+import { crmMon } from './crm-mon.ts';
+import { unitStopped } from './services.ts';
+
+/** How Pacemaker and corosync stop. These steps find nothing to do in a guest without them. */
+export const stopSteps: StopSteps = {
+  manager: unitStopped('pacemaker'),
+
+  // Pacemaker does not stop before each lost node is fenced, and some fence devices would start the node again.
+  offConfirmed(slot, guestsThatAreOff) {
+    const title = `Tell Pacemaker on ${slot.on} which nodes are off`;
+    const settle = { timeoutMs: 0, hint: `look at: lab ssh ${slot.on} -- crm_mon -1` };
+    return step({ ...slot, title, settle, once: true }, async (readers) => {
+      const off = await guestsThatAreOff(readers);
+      const view = off.length === 0 ? undefined : await crmMon(readers.host);
+      // A node that has just lost its power is still online, until the token is over.
+      const missed = off.filter((name) => view && [...view.online, ...view.unclean].includes(name));
+      return missed.map((name) => command(['stonith_admin', '--confirm', name]));
+    });
+  },
+
+  membership: unitStopped('corosync'),
+};

@@ -1,0 +1,69 @@
+import { writeFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { down } from '../../recipes/more/down.ts';
+import type { Context } from '../../src/api/context.ts';
+import { guestsWithoutLogin } from '../../src/api/without-login.ts';
+import { readLab } from '../../src/drivers/read-lab.ts';
+import type { Lab } from '../../src/lab/lab.ts';
+import type { Host, Hosts } from '../../src/model/host.ts';
+import * as redHat from './red-hat/world.ts';
+import { course } from './trees.ts';
+import { lab as today, labThatIsUp, type TestWorld } from './world.ts';
+
+/* `lab down` needs no login. */
+
+const withoutLogin = (hosts: Pick<Hosts, 'host' | 'forget'>, lab: Lab, slowness = 1) =>
+  guestsWithoutLogin({ lab, hosts, slowness: async () => slowness } as Context);
+
+/** Runs `lab down`. @returns the ids of the steps that changed something */
+async function labDown({ hosts }: Pick<TestWorld, 'hosts'>, lab: Lab) {
+  const { steps, failed } = await course(hosts, [down(lab, await withoutLogin(hosts, lab))]);
+  expect(failed).toEqual([]);
+  return steps.filter(({ verdict }) => verdict === 'change').map(({ id }) => id);
+}
+
+type World = Pick<TestWorld, 'at' | 'sh'>;
+const overwritten = (path: string) => async (world: World) => writeFileSync(world.at('molly', path), 'other\n');
+
+test.each([
+  ['has another host key', overwritten('/etc/ssh/ssh_host_rsa_key')],
+  ['has lost lab’s key', overwritten('/root/.ssh/authorized_keys')],
+  ['has no address', overwritten('/etc/sysconfig/network-scripts/ifcfg-eth0')],
+])('xm and cman: a guest that %s shuts down, and the other one leaves its cluster first', async (_, harm) => {
+  const world = await redHat.labThatIsUp();
+  await harm(world);
+
+  const changed = await labDown(world, redHat.documentLab());
+
+  expect(changed).toEqual(expect.arrayContaining(['down.without-login-molly', 'down.cman-frederick']));
+  expect((await world.sh('dom0', 'xm list')).stdout).not.toMatch(/molly|frederick/);
+});
+
+test.each([
+  ['has lost lab’s key', overwritten('/root/.ssh/authorized_keys')],
+  ['is paused', (world: World) => world.sh('dom0', 'virsh suspend molly')],
+])('libvirt and Pacemaker: a guest that %s is off afterwards', async (_, harm) => {
+  const world = await labThatIsUp();
+  await harm(world);
+
+  await labDown(world, today);
+
+  expect((await world.sh('dom0', 'virsh list')).stdout).not.toMatch(/molly|frederick/);
+});
+
+test('a cluster that people made by hand stops before its guests', async () => {
+  const world = await labThatIsUp();
+
+  const changed = await labDown(world, readLab(`${today.source}\ncluster: {stack: none}\nstorage: none`, 'lab.yaml'));
+
+  expect(changed.indexOf('down.pacemaker-molly')).toBeGreaterThanOrEqual(0);
+  expect(changed.indexOf('down.corosync-frederick')).toBeLessThan(changed.indexOf('down.stop-molly'));
+});
+
+test('a guest that never answers counts as one without login', async () => {
+  const { hosts } = await labThatIsUp();
+  const frozen = { stat: () => new Promise<never>(() => {}) } as unknown as Host;
+  const host: Hosts['host'] = (name) => (name === 'molly' ? frozen : hosts.host(name));
+
+  expect(await withoutLogin({ host, forget: async () => {} }, today, 0.1)).toContain('molly');
+});
