@@ -7,7 +7,7 @@ import { hostPaths } from '../src/lab/paths.ts';
 import { driversFor } from '../src/drivers/index.ts';
 import { described, textOf } from '../src/model/change.ts';
 import { missingOwnFile } from '../src/steps/own-file.ts';
-import { filesInDirectory, filesOnGuestDisk } from '../src/steps/guest-disk.ts';
+import { filesOnGuestDisk, type GuestDisk, imageDisk } from '../src/steps/guest-disk.ts';
 import type { GuestFile } from '../src/steps/guest-files.ts';
 import { copiedKeys, sshKeyPair } from '../src/steps/keys.ts';
 import { type Slot, step } from '../src/steps/step.ts';
@@ -52,15 +52,15 @@ export function insideEachGuest(lab: Lab, after: readonly Node[]): Chapter {
   return recipe.chapter;
 }
 
-/** Writes files into the disk of a guest, or into the directory from which a container gets them. */
+/** The files of a guest that is off: in the image of a machine, or in the directory of a container. */
+export const guestDiskOf = (lab: Lab, guest: Guest): GuestDisk =>
+  driversFor(lab).hypervisor.diskOf?.(guest) ?? imageDisk(guest.name, guest.disk, guest.image.path);
+
 function filesWritten(slot: Slot, lab: Lab, guest: Guest, files: readonly GuestFile[]): Step {
-  const { hypervisor } = driversFor(lab);
-  const directory = hypervisor.filesFrom?.(guest);
-  const placed = { ...slot, title: `Write the files of ${guest.name} into ${directory ?? guest.disk}` };
-  const wanted = { guest: guest.name, files, isOff: (readers: Readers) => hypervisor.isOff(readers, lab, guest) };
-  if (directory !== undefined) return filesInDirectory(placed, { ...wanted, directory });
-  const disk = { image: guest.disk, original: guest.image.path, staging: hostPaths(lab).staging(guest) };
-  return filesOnGuestDisk(placed, { ...wanted, ...disk });
+  const disk = guestDiskOf(lab, guest);
+  const placed = { ...slot, title: `Write the files of ${guest.name} into ${disk.path}` };
+  const isOff = (readers: Readers) => driversFor(lab).hypervisor.isOff(readers, lab, guest);
+  return filesOnGuestDisk(placed, { guest: guest.name, disk, files, isOff, staging: hostPaths(lab).staging(guest) });
 }
 
 /** Copies keys to another host: the one that logs in to the guests, and those that lab writes into the guests' disks on that host. */
@@ -91,7 +91,7 @@ function knownHostsOn(lab: Lab, on: string, after: readonly Node[]): Step {
 
 /** The files that lab writes into a guest: its own settings, and the cluster's files, which are the same in all nodes. */
 export function guestFiles(lab: Lab): (guest: Guest) => readonly GuestFile[] {
-  const { system, cluster, fencing } = driversFor(lab);
-  const shared = cluster.guestFiles?.(nodesOnly(lab), fencing.agents(lab)) ?? [];
+  const { system, cluster } = driversFor(lab);
+  const shared = cluster.guestFiles?.(nodesOnly(lab)) ?? [];
   return (guest) => [...system.identity(lab, guest), ...(guest.cluster ? shared : [])];
 }

@@ -4,13 +4,12 @@ import { type Guest, hostOfDisks, type Lab, onHost } from '../src/lab/lab.ts';
 import { cardsOf } from '../src/lab/networks.ts';
 import { disksOf, nodesOnly } from '../src/lab/nodes.ts';
 import { type GuestFile, missingInGuest } from '../src/steps/guest-files.ts';
-import { filesIn } from '../src/facts/image-root.ts';
 import { guestSetup } from '../src/steps/guest-setup.ts';
 import { changedSince } from '../src/drivers/hypervisors/hardware.ts';
 import { driversFor } from '../src/drivers/index.ts';
 import { type How, type Slot, step } from '../src/steps/step.ts';
 import { lastOf, Recipe } from '../src/steps/recipe.ts';
-import { guestFiles } from './5-inside-each-guest.ts';
+import { guestDiskOf, guestFiles } from './5-inside-each-guest.ts';
 import { chapterIds } from './ids.ts';
 
 /** Boots each guest, checks that its MAC, host name, address and files are right, and adds what lab.yaml has under `setup`. */
@@ -71,7 +70,7 @@ function verified(slot: Slot, lab: Lab, guest: Guest, files: readonly GuestFile[
     if (wrong.length === 0) return changes;
     throw new Refused(
       `${guest.name} runs, and is not as lab.yaml says: ${wrong.join('; ')}`,
-      'lab writes these only while the guest is off, and only to a disk without snapshots: lab down, then lab up, which asks before it overwrites an edit',
+      'lab writes these only to a guest that is off and has no snapshot of libvirt, and asks before it overwrites an edit: lab down && lab up',
     );
   });
 }
@@ -117,7 +116,7 @@ async function wrongIdentity(readers: Readers, lab: Lab, guest: Guest, wanted: r
   const { host } = readers;
   // This step runs in the guest. So `host` is the guest, and `machine` is the host that has its disk.
   const machine = readers.on(hostOfDisks(lab, guest));
-  const original = filesIn(machine, guest.image.path);
+  const original = guestDiskOf(lab, guest).original(machine);
   const place = { guest: guest.name, files: host, root: '', host: machine, original };
   const wantedDisks = disksOf(lab, guest);
   const [valuesAtStart = '', disks, cards, uname, files] = await Promise.all([

@@ -7,12 +7,6 @@ export const labsDirectory = '/var/lib/cluster-lab';
 export const claimsFile = 'claims.json';
 
 /**
- * A shell script in a container that makes the container join its cluster in this boot. The cluster driver writes it. The container runs it before
- * its systemd starts, if lab has started the container. $1 is "first" in the first boot.
- */
-export const joinScript = '/etc/cluster-lab-join';
-
-/**
  * The paths of a lab's files on each of its hosts. Private keys exist only on the hosts and in the guests, except that `lab ssh-config`
  * copies the login key to the user.
  */

@@ -1,8 +1,8 @@
 import { filesIn, rootOffset } from '../facts/image-root.ts';
 import { flatMapAsync } from '../model/at-once.ts';
-import { command } from '../model/change.ts';
+import { type Change, command } from '../model/change.ts';
 import { CommandFailed, Refused } from '../model/errors.ts';
-import type { FileReader, Reader } from '../model/host.ts';
+import type { FileReader, Host, Reader } from '../model/host.ts';
 import { sh } from '../model/sh.ts';
 import type { Readers, Step } from '../model/step.ts';
 import { foreseenIn, type GuestFile, type GuestPlace, missingIn, unwantedIn } from './guest-files.ts';
@@ -10,88 +10,97 @@ import { directoriesTo, directoryOf } from './marks.ts';
 import { type Placed, step } from './step.ts';
 import copyIntoImage from './copy-into-image.sh';
 
+/** The files of a guest that is off, on its host. No link of the guest may lead a member to a file of the host. */
+export interface GuestDisk {
+  /** The image of a machine, or the directory of a container. */
+  readonly path: string;
+  /** Reads files by their path in the guest. `stat` describes a link itself. */
+  files(host: Reader): FileReader;
+  /** Reads the files that a new guest has. */
+  original(host: Reader): FileReader;
+  /** The shell command with which people remove a file of the guest. */
+  removal(host: Reader, path: string): Promise<string>;
+  /**
+   * The changes that copy the files in the directory `staging` to the guest, and then remove this directory.
+   * @param requests the result of `unwantedIn`
+   */
+  copy(host: Reader, staging: string, requests: readonly string[]): Promise<readonly Change[]>;
+}
+
+/** The disk of a machine, which lab never mounts. @param original the image from which `image` was cloned */
+export function imageDisk(guest: string, image: string, original: string): GuestDisk {
+  const targetOn = async (host: Reader) => `${image}?offset=${await rootOffset(host, image)}`;
+  async function copyOn(host: Host, staging: string, requests: readonly string[]) {
+    const target = await targetOn(host);
+    const input = requests.map((request) => `${request}\n`).join('');
+    const { code, stderr } = await host.run(sh(copyIntoImage, target, staging), { input, timeoutMs: 600_000 });
+    const what = [`write the files of ${guest} into ${image}`];
+    const hint = code === 4 ? `repair its file system; run on the host: e2fsck -f '${target}'` : undefined;
+    if (code !== 0) throw new CommandFailed({ host: host.name, argv: what, code, stderr, hint });
+  }
+  return {
+    path: image,
+    files: (host) => filesIn(host, image),
+    original: (host) => filesIn(host, original),
+    async removal(host, path) {
+      const target = await targetOn(host);
+      // Without e2fsck, the journal of a guest whose power was cut would bring the file back.
+      return `e2fsck -fp '${target}'; debugfs -w -R 'rm ${path}' '${target}'`;
+    },
+    copy(_, staging, requests) {
+      const says = [`copy these files into ${image} with debugfs`, ...requests].join('; ');
+      return Promise.resolve([{ is: 'act', says, act: (host) => copyOn(host, staging, requests) }]);
+    },
+  };
+}
+
 interface FilesForGuest {
   readonly guest: string;
+  readonly disk: GuestDisk;
   readonly files: readonly GuestFile[];
+  /** A private directory on the host. lab collects the changed files there, and then copies them to the disk. */
+  readonly staging: string;
   /** Whether lab may write to the disk (HypervisorDriver.isOff). */
   readonly isOff: (readers: Readers) => Promise<boolean>;
 }
 
-interface GuestDisk extends FilesForGuest {
-  readonly image: string;
-  /** The path of the default image, from which `image` was cloned. */
-  readonly original: string;
-  /** A private directory on the host. lab collects the files there, and then copies them into the image. */
-  readonly staging: string;
-}
-
-interface GuestDirectory extends FilesForGuest {
-  readonly directory: string;
-}
-
-/** Writes files into the directory on the host from which a guest gets them when it boots (HypervisorDriver.filesFrom). */
-export const filesInDirectory = (placed: Placed, { guest, directory, files, isOff }: GuestDirectory): Step =>
-  step(placed, async (readers) => {
-    if (!(await isOff(readers))) return [];
-    const { host } = readers;
-    const inDirectory: FileReader = {
-      readFile: (path) => host.readFile(directory + path),
-      stat: (path) => host.stat(directory + path),
-      digest: (path) => host.digest(directory + path),
-      list: (path) => host.list(directory + path),
-    };
-    const place = { guest, root: directory, host, files: inDirectory };
-    return flatMapAsync(files, (file) => missingIn(place, file));
-  });
-
 /** @throws Refused if a directory of these files is a link, because it may lead to a place that exists only while the guest runs */
-async function refuseLinks(host: Reader, { guest, files }: GuestPlace, image: string, wanted: readonly GuestFile[]) {
+async function refuseLinks({ guest, host, files }: GuestPlace, disk: GuestDisk, wanted: readonly GuestFile[]) {
   const paths = [...new Set(wanted.flatMap(({ path }) => directoriesTo(directoryOf(path))))];
   const stats = await Promise.all(paths.map((path) => files.stat(path)));
   const link = paths.find((_, n) => stats[n] && stats[n].kind !== 'directory');
   if (link === undefined) return;
-  const target = `'${image}?offset=${await rootOffset(host, image)}'`;
-  // Without e2fsck, the journal of a guest whose power was cut would bring the link back.
-  const remove = `e2fsck -fp ${target}; debugfs -w -R 'rm ${link}' ${target}`;
-  throw new Refused(`on the disk of ${guest}, ${link} is not a directory`, `if it may go, run on the host: ${remove}`);
+  const hint = `if it may go, run on the host: ${await disk.removal(host, link)}`;
+  throw new Refused(`on the disk of ${guest}, ${link} is not a directory`, hint);
 }
 
 /**
  * Writes files to the disk of a guest that is off. `missingInGuest` checks the files of running guests.
  * @throws Refused (from the check) if a guest has replaced a directory by a link
  */
-export function filesOnGuestDisk(placed: Placed, { guest, image, original, staging, files, isOff }: GuestDisk): Step {
+export function filesOnGuestDisk(placed: Placed, { guest, disk, staging, files, isOff }: FilesForGuest): Step {
   return step(placed, async (readers) => {
     const { host } = readers;
     const [off, unfinished] = await Promise.all([isOff(readers), host.stat(staging)]);
     if (!off) return [];
-    const place = { guest, root: staging, host, original: filesIn(host, original), files: filesIn(host, image) };
+    const place = { guest, root: staging, host, original: disk.original(host), files: disk.files(host) };
     const [changes, requests] = await Promise.all([
       flatMapAsync(files, (file) => missingIn(place, file)),
       flatMapAsync(files, (file) => unwantedIn(place, file)),
     ]);
     if (changes.length + requests.length === 0 && !unfinished) return [];
-    const [etc] = await Promise.all([place.files.list('/etc'), refuseLinks(host, place, image, files)]);
+    const [etc, copy] = await Promise.all([
+      place.files.list('/etc'),
+      disk.copy(host, staging, requests),
+      refuseLinks(place, disk, files),
+    ]);
     // Without /etc, an earlier step has still to put the system on the disk.
     const foreseen = etc === undefined ? files.flatMap(foreseenIn) : [];
-    const sayRequests = requests.map((request) => `; ${request}`).join('');
     return [
       ...(unfinished ? [command(['rm', '-rf', staging])] : []),
       command(['install', '-d', '-m', '0700', staging]),
       ...changes,
-      {
-        is: 'act',
-        says: `copy these files into ${image} with debugfs${sayRequests}`,
-        async act(host) {
-          const target = `${image}?offset=${await rootOffset(host, image)}`;
-          const argv = sh(copyIntoImage, target, staging);
-          const input = requests.map((request) => `${request}\n`).join('');
-          const { code, stderr } = await host.run(argv, { input, timeoutMs: 600_000 });
-          const what = [`write the files of ${guest} into ${image}`];
-          const hint = code === 4 ? `repair its file system; run on the host: e2fsck -f '${target}'` : undefined;
-          if (code !== 0) throw new CommandFailed({ host: host.name, argv: what, code, stderr, hint });
-        },
-      },
+      ...copy,
       ...foreseen,
     ];
   });

@@ -1,5 +1,6 @@
 import { addedBelow, readMark, withSeal, withoutSeal } from '../formats/seal.ts';
 import { type Change, command, described, file } from '../model/change.ts';
+import { LabError } from '../model/errors.ts';
 import type { FileReader, Reader } from '../model/host.ts';
 import { overwriteEdited } from './own-file.ts';
 
@@ -14,7 +15,7 @@ interface TextFile {
   readonly keep?: (found: string) => string;
 }
 
-/** A copy of a file on the host. The host itself copies the file, so that secrets do not leave it. */
+/** A copy of a file on the host. lab shows neither its content nor a difference, unless it is public. */
 interface CopiedFile {
   readonly path: string;
   readonly mode: number;
@@ -48,23 +49,39 @@ export interface GuestPlace {
 }
 
 /**
- * Compares the files in a running guest with the wanted ones.
+ * Compares the files in a running guest with the wanted ones. lab writes a missing file at once, because this can
+ * neither lose an edit nor contradict what a program has read.
  * @returns the paths of wrong files that lab can write only while the guest is off, and the changes for the others
  */
 export async function missingInGuest(place: GuestPlace, files: readonly GuestFile[]) {
-  const missing = await Promise.all(files.map((wanted) => missingIn(place, wanted)));
+  const [missing, stats] = await Promise.all([
+    Promise.all(files.map((wanted) => missingIn(place, wanted))),
+    Promise.all(files.map(({ path }) => place.files.stat(path))),
+  ]);
   const [wrong, live]: [string[], Change[]] = [[], []];
   for (const [n, wanted] of files.entries()) {
     const changes = missing[n] ?? [];
     const before = changes.find((change) => change.is === 'file')?.before;
-    if (before && 'live' in wanted && wanted.live?.(withoutAdded(before))) live.push(...changes);
+    if (!stats[n] || (before && 'live' in wanted && wanted.live?.(withoutAdded(before)))) live.push(...changes);
     else if (changes.length > 0) wrong.push(wanted.path);
   }
   return { wrong, changes: live };
 }
 
-const copyCommand = ({ from, mode }: CopiedFile, to: string) =>
-  command(['install', '-D', '-o', 'root', '-g', 'root', '-m', `0${mode.toString(8)}`, from, to]);
+/** Copies a file of the host. On its way to a running guest, the file passes through lab's memory. */
+function copyOf({ host, root }: GuestPlace, { from, path, mode }: CopiedFile): Change {
+  if (root !== '')
+    return command(['install', '-D', '-o', 'root', '-g', 'root', '-m', `0${mode.toString(8)}`, from, root + path]);
+  return {
+    is: 'act',
+    says: `copy ${from} of ${host.name} to ${path}`,
+    async act(guest) {
+      const bytes = await host.readFile(from);
+      if (bytes === undefined) throw new LabError(`${host.name} has no ${from}`, 'make it again: lab up');
+      await guest.writeFile(path, bytes, mode);
+    },
+  };
+}
 
 /** The changes that write a file in a guest. [] if the file is right already. Lines that people added below lab's own lines stay. */
 export async function missingIn(place: GuestPlace, wanted: GuestFile): Promise<readonly Change[]> {
@@ -75,7 +92,7 @@ export async function missingIn(place: GuestPlace, wanted: GuestFile): Promise<r
     // Compare digests, because a secret must not leave its host.
     const reads = [files.stat(wanted.path), files.digest(wanted.path), host.digest(wanted.from)] as const;
     const [stat, found, source] = await Promise.all(reads);
-    return stat?.mode === wanted.mode && found === source ? [] : [copyCommand(wanted, path)];
+    return stat?.mode === wanted.mode && found === source ? [] : [copyOf(place, wanted)];
   }
   const [stat, before, ownBytes] = await Promise.all([
     files.stat(wanted.path),
@@ -84,7 +101,7 @@ export async function missingIn(place: GuestPlace, wanted: GuestFile): Promise<r
   ]);
   // If the file is missing in the guest, or on the host (where an earlier step makes it), there is nothing to compare.
   if (ownBytes === undefined || (before === undefined && 'from' in wanted))
-    return 'from' in wanted ? [copyCommand(wanted, path)] : [];
+    return 'from' in wanted ? [copyOf(place, wanted)] : [];
   if ('text' in wanted && wanted.keep && before) {
     const found = withoutAdded(before);
     const text = wanted.keep(found);

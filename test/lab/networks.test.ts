@@ -12,7 +12,7 @@ const fileOf = (of: Lab, path: string) => {
   const { cluster, system } = driversFor(of);
   const files = [
     ...system.identity(of, of.guests[0] as Lab['guests'][number]),
-    ...certain(cluster.guestFiles?.(nodesOnly(of), []), 'the files'),
+    ...certain(cluster.guestFiles?.(nodesOnly(of)), 'the files'),
   ];
   const found = files.find((file) => file.path === path);
   return found && 'text' in found ? found.text : undefined;

@@ -84,7 +84,7 @@ beforeAll(async () => {
   ]);
   for (const { name, address } of lab.guests) {
     await sh(`ip link set lo up; ip address add ${address}/24 dev eth0; ip link set eth0 up`, name);
-    for (const file of certain(cluster.guestFiles?.(lab, []), 'the files'))
+    for (const file of certain(cluster.guestFiles?.(lab), 'the files'))
       if ('text' in file) await host(name).writeFile(file.path, Buffer.from(file.text), 0o644);
     await host(name).writeFile('/etc/corosync/authkey', Buffer.alloc(256, 'k'), 0o400);
     await host(name).writeFile('/usr/sbin/fence_xvm', Buffer.from(agent), 0o755);
@@ -328,7 +328,7 @@ test('a quorum device that people added to corosync.conf stays when a guest join
   const device = 'device {\\n model: net\\n net {\\n host: 10.0.0.9\\n }\\n }';
   await sh(`sed -i 's/two_node: 1/${device}/' ${path}; corosync -t`);
   const three = nodesOnly(readLab('guests: { a: {}, b: {}, c: {} }\nstorage: none', 'lab.yaml'));
-  const files = certain(cluster.guestFiles?.(three, []), 'the files').filter((file) => file.path === path);
+  const files = certain(cluster.guestFiles?.(three), 'the files').filter((file) => file.path === path);
   const { changes, wrong } = await missingInGuest({ guest: 'a', files: a, root: '', host: a }, files);
   expect(wrong).toEqual([]);
   for (const change of changes) await makeChange(change, a, () => {});

@@ -121,17 +121,6 @@ test('the first program that lab starts in a box gets no variable of the user', 
   });
 });
 
-test('a program that runs before the systemd of a box finds no variable of the user', async () => {
-  const { state, changes } = smallBox('echo end');
-  program(join(changes, '.cluster-lab/apply'), 'cat /proc/1/environ && echo " was read"');
-  vi.stubEnv('MARKER_TOKEN', 's3cret');
-
-  const log = await running(state);
-
-  expect(log).toContain(' was read');
-  expect(log.includes('s3cret')).toBe(false);
-});
-
 test('other users cannot enter the files of a box of root', async () => {
   const { state } = smallBox('echo end');
   chmodSync(dirname(state), 0o755);

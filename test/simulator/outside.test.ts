@@ -47,7 +47,7 @@ test(
     expect((await lab.up(...nodes, client)).failed).toEqual([]);
     const running = await lab.up(...nodes, 'client');
     expect(running.failed).toEqual([
-      expect.stringMatching(/client runs, and is not as lab.yaml says.*lab down, then lab up/),
+      expect.stringMatching(/client runs, and is not as lab.yaml says.*lab down && lab up/),
     ]);
     expect(running.changes).toEqual([]);
     expect((await lab.down(...nodes, 'client')).failed).toEqual([]);

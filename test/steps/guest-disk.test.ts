@@ -6,7 +6,7 @@ import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { makeChange } from '../../src/engine/apply.ts';
 import { localChannel } from '../../src/hosts/channel.ts';
 import { ShellHost } from '../../src/hosts/shell-host.ts';
-import { filesOnGuestDisk } from '../../src/steps/guest-disk.ts';
+import { filesOnGuestDisk, imageDisk } from '../../src/steps/guest-disk.ts';
 import type { GuestFile } from '../../src/steps/guest-files.ts';
 
 // @module-tag system
@@ -50,8 +50,7 @@ const stepFor = (image: string, files = wanted) =>
     { id: 'disk', title: 'Write files', on: 'host', after: [] },
     {
       guest: 'molly',
-      image,
-      original: join(directory, 'default.img'),
+      disk: imageDisk('molly', image, join(directory, 'default.img')),
       staging: join(directory, 'staging'),
       files: files.map((file) => ('from' in file ? { ...file, from: join(directory, 'key') } : file)),
       isOff: async () => true,

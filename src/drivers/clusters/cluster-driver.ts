@@ -116,7 +116,7 @@ export interface ClusterDriver {
   /** Makes the cluster's own key on the host, before lab copies it into the guests. */
   readonly authkey?: (slot: Slot, lab: Lab) => Step;
   /** The files with the cluster's configuration. They are the same in each guest. */
-  guestFiles?(lab: LabOfNodes, agents: readonly FenceAgent[]): readonly GuestFile[];
+  guestFiles?(lab: LabOfNodes): readonly GuestFile[];
   /** Why the running cluster cannot change to what lab.yaml says. Undefined if it can. lab calls this before it changes anything. */
   changeable?(readers: Readers, lab: LabOfNodes, guests: Running): Promise<Broken | undefined>;
   /** What `lab doctor` checks of the cluster, in causal order. */

@@ -6,6 +6,7 @@ import type { Readers, Node, Step } from '../../model/step.ts';
 import type { Guest, Image, Install, Lab, LabHost, LabOnHost, Network } from '../../lab/lab.ts';
 import type { WrittenLab } from '../../lab/schema.ts';
 import type { SystemDriver } from '../systems/system-driver.ts';
+import type { GuestDisk } from '../../steps/guest-disk.ts';
 import type { How, NamedHow, Placed, Slot } from '../../steps/step.ts';
 import type { Package } from '../../steps/package-names.ts';
 
@@ -89,10 +90,8 @@ export interface HypervisorDriver {
   readonly systemOf?: (image: Image) => string;
   /** Set if the guests share the kernel of their host, and have no disks. */
   readonly isContainer?: true;
-  /**
-   * The directory on the host from which a guest gets lab's files when it boots. Missing if lab writes them to the guest's disk.
-   */
-  filesFrom?(guest: Guest): string;
+  /** The files of a guest that is off. Missing if they are in the guest's image. */
+  diskOf?(guest: Guest): GuestDisk;
   /** Options of the host's cp(1) for a cheap and sparse copy. */
   readonly copy: readonly string[];
   /** Files in an image that the host needs to boot guests, and the paths of their copies on the host. */

@@ -5,7 +5,7 @@ import { command, described, file, textOf, wait } from '../../model/change.ts';
 import { NotYet } from '../../model/errors.ts';
 import type { Reader } from '../../model/host.ts';
 import type { Node, Step } from '../../model/step.ts';
-import { filesOnGuestDisk } from '../../steps/guest-disk.ts';
+import { filesOnGuestDisk, imageDisk } from '../../steps/guest-disk.ts';
 import type { GuestFile } from '../../steps/guest-files.ts';
 import { sshKeyPair } from '../../steps/keys.ts';
 import { type Placed, placesOn, step } from '../../steps/step.ts';
@@ -55,9 +55,8 @@ export function dom0Steps(lab: Lab, outer: Lab, after: readonly Node[]): readonl
   const paths = filesOf(lab).map(({ path }) => path);
   const files = filesOnGuestDisk(foreseeing(write, `write into ${guest.disk}: ${paths.join(', ')}`), {
     guest: 'dom0',
-    image: guest.disk,
     // The disk counts as its own original. So lab does not take files without a mark for edited ones, and replaces them.
-    original: guest.disk,
+    disk: imageDisk('dom0', guest.disk, guest.disk),
     staging: '/root/dom0.files',
     files: filesOf(lab),
     isOff: ({ host }) => isOff(host, outer),

@@ -7,7 +7,4 @@ syscall($pivotRoot, $here, $here) == 0 && syscall($umount, $here, $detach) == 0 
 # An empty box ends here. It shows that the machine can start boxes (sandbox/box/trial.ts).
 -e "lib" or print("ready\n"), exit;
 %ENV = (container => "lab", PATH => "/usr/sbin:/usr/bin:/sbin:/bin");
-# A container copies its new files to their places (container/apply.sh). It does so only now, because its links could
-# lead to files of the machine.
-system "/.cluster-lab/apply" if -e ".cluster-lab";
 exec "/lib/systemd/systemd", "--log-target=journal" or die "systemd: $!\n";

@@ -14,7 +14,6 @@ import { corosyncConf, isReloadable, nodesOf, withOwnSettings } from './corosync
 import { crmMon } from './crm-mon.ts';
 import { eventIn } from './events.ts';
 import { delaysAndTimeOuts, fencingRuns } from './fencing-checks.ts';
-import { joinAtBoot } from './join-at-boot.ts';
 import { resourceSteps } from './users-resources.ts';
 import { sbdFiles } from './quorum-disk.ts';
 import { startSteps } from './start.ts';
@@ -82,14 +81,13 @@ export const pacemaker: ClusterDriver = {
       { path: hostPaths(lab).authkey, bytes: 256, mode: 0o400, owner: lab },
     ),
 
-  guestFiles(lab, agents) {
+  guestFiles(lab) {
     const text = `${markLine(lab.name)}\n${corosyncConf({ ...lab, guests: nodesOf(lab) })}`;
     const keep = (found: string) => withOwnSettings(found, text);
     // Whether corosync can load the change while it runs.
     const live = (found: string) => isReloadable(found, keep(found));
     const key = { path: keyPath, mode: 0o400, from: hostPaths(lab).authkey };
-    const join = lab.firstHost.sharesKernel ? joinAtBoot(lab, agents) : [];
-    return [...sbdFiles(lab), ...join, { path: confPath, mode: 0o644, text, keep, live }, key];
+    return [...sbdFiles(lab), { path: confPath, mode: 0o644, text, keep, live }, key];
   },
 
   changeable: quorumKept,

@@ -39,9 +39,7 @@ function deadtimeInCluster(slot: Slot, lab: Lab): Step {
 /** A new node uses its own file until it has joined. Pacemaker writes the file anew when it starts. */
 function deadtimeInFile(slot: Slot, lab: Lab): Step {
   const update = command(['sed', '-i', `s/"${deadtime.small}"/"${deadtime.large(lab)}"/`, cibFile.path]);
-  // A container changes the file itself when it boots (join-at-boot.ts).
-  const foreseen = lab.firstHost.sharesKernel ? [] : [update];
-  return step({ ...slot, title: `Set dc-deadtime on ${slot.on}`, foreseen }, async ({ host }) =>
+  return step({ ...slot, title: `Set dc-deadtime on ${slot.on}`, foreseen: [update] }, async ({ host }) =>
     textOf(await host.readFile(cibFile.path))?.trim() === cibFile.text ? [update] : [],
   );
 }

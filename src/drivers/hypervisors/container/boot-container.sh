@@ -9,7 +9,6 @@ disk=$(sed -n "s/.*<source file='\([^']*\)'.*/\1/p" "/run/cluster-lab/$name.xml"
 home=${disk%.img}
 mkdir -p "$home/changes"
 cd "$home"
-rm -rf changes/.cluster-lab
 if [ ! -e host ]; then
   # This file has a line "debian RELEASE DIGEST". debugfs prints its version on stderr, and ends with 0 after an error.
   output=$(debugfs -R "cat $IMAGE_MARK" "$disk" 2>&1)
@@ -17,15 +16,6 @@ if [ ! -e host ]; then
   [ -n "$release" ] || { echo "$output" >&2; exit 1; }
   ln -s "$SYSTEMS/$release" host
 fi
-
-# lab writes the files of a guest into the directory `files`. Hand over those that are newer than the container's last
-# ones. apply.sh copies them later, inside of the container, because links there could lead to files of the host.
-[ ! -e changes/var/lib/cluster-lab ] || newer='-newer ../changes/var/lib/cluster-lab'
-mkdir -p changes/.cluster-lab/files
-# shellcheck disable=SC2086 # $newer is two arguments, or none.
-(cd files && find . -type f $newer -exec cp -a --parents -t ../changes/.cluster-lab/files {} +)
-cp "$here/apply" changes/.cluster-lab
-[ ! -e "/run/cluster-lab/$name.joins" ] || mv "/run/cluster-lab/$name.joins" changes/.cluster-lab/joins
 
 # From here on, the arguments are the pairs FROM and TO of gather.sh.
 set --

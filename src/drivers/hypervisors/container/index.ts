@@ -5,12 +5,14 @@ import { sh } from '../../../model/sh.ts';
 import { packages } from '../../../steps/packages.ts';
 import { step } from '../../../steps/step.ts';
 import { beside } from '../../../lab/decide.ts';
+import type { Image } from '../../../lab/lab.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
 import { kvmWith } from '../kvm/index.ts';
 import { libvirtOfKvm as libvirt } from '../libvirt/connection.ts';
 import openConsole from './console.sh';
+import { containerDisk } from './files.ts';
 import { containerSnapshots } from './snapshots.ts';
-import { filesOf, firmware, namespaces, programsFor, start, systemsDirectory, unitOf } from './programs.ts';
+import { firmware, namespaces, programsFor, systemsDirectory, unitOf } from './programs.ts';
 
 const script = (...commands: readonly Argv[]): Argv => ['sh', '-c', commands.map(quote).join(' && ')];
 
@@ -19,7 +21,6 @@ const shutDown = 'leader=$(pgrep -P "$(systemctl show --property MainPID --value
 
 const kvm = kvmWith({
   own: {
-    start,
     pause: (name) => script(libvirt.virsh('suspend', name), ['systemctl', 'freeze', unitOf(name)]),
     resume: (name) => script(['systemctl', 'thaw', unitOf(name)], libvirt.virsh('resume', name)),
     shutdown: (name) => sh(shutDown, unitOf(name)),
@@ -57,6 +58,8 @@ const domain = (uuid: string) => `<domain type='qemu'>
 
 /** Makes libvirt examine QEMU in the background. Otherwise the first `virsh define` waits a second for that. */
 const examineQemu = command(['systemd-run', '--quiet', '--collect', ...libvirt.virsh('domcapabilities')]);
+
+const systemOf = ({ install }: Image) => `${systemsDirectory}/${'suite' in install ? install.suite : ''}`;
 
 /** Guests that share the kernel of their host. They boot within a second, also without KVM. */
 export const container: HypervisorDriver = {
@@ -97,8 +100,8 @@ export const container: HypervisorDriver = {
   modules: [],
   bootFiles: undefined,
   isContainer: true,
-  systemOf: ({ install }) => `${systemsDirectory}/${'suite' in install ? install.suite : ''}`,
-  filesFrom: (guest) => filesOf(guest),
+  systemOf,
+  diskOf: ({ disk, image }) => containerDisk(disk.replace(/\.img$/, ''), systemOf(image)),
   defaultDomainFile: async (_, { image }) => domain(image.uuid),
   // Containers have none of these features of KVM guests.
   emulated: undefined,

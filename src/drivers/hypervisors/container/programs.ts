@@ -1,14 +1,10 @@
 import { shellVariables } from '../../../hosts/quote.ts';
-import type { Guest, Lab } from '../../../lab/lab.ts';
-import type { Argv } from '../../../model/host.ts';
-import { sh } from '../../../model/sh.ts';
+import type { Lab } from '../../../lab/lab.ts';
 import { bootInNamespaces, gather, leaveMachine } from '../../../steps/boot-in-namespaces/index.ts';
 import { imageMark } from '../../../steps/installed-image.ts';
-import apply from './apply.sh';
 import bootContainer from './boot-container.sh';
 import connect from './connect.sh';
 import hook from './hook.sh';
-import startScript from './start.sh';
 
 /*
  * libvirt has a domain for each container, so that fence_virtd, virsh and lab can treat it like a virtual machine. The QEMU of the domain runs no
@@ -29,12 +25,6 @@ export const namespaces = ['--mount', '--uts', '--ipc', '--net', '--pid', '--cgr
 export const sharedFiles = '@shared';
 
 const directory = '/usr/lib/cluster-lab';
-
-/** The directory in which lab writes the files of a guest. It is beside those that the guest writes itself. */
-export const filesOf = ({ disk }: Pick<Guest, 'disk'>): string => disk.replace(/\.img$/, '/files');
-
-/** The command that starts a container, which then joins its cluster while it boots. */
-export const start = (name: string): Argv => sh(startScript, name);
 
 /** A program for the virtual processor: each byte is the instruction HLT. */
 export const firmware = { path: `${directory}/halt.rom`, mode: 0o644, bytes: Buffer.alloc(65_536, 0xf4) };
@@ -79,5 +69,4 @@ export const programsFor = (lab: Lab) =>
     { path: `${directory}/boot`, mode: 0o644, text: bootInNamespaces },
     { path: `${directory}/leave-machine`, mode: 0o644, text: leaveMachine },
     { path: `${directory}/connect`, mode: 0o644, text: connect },
-    { path: `${directory}/apply`, mode: 0o755, text: apply },
   ].map(({ path, mode, text }) => ({ path, mode, bytes: Buffer.from(text) }));

@@ -1,10 +1,10 @@
 #!/bin/sh
-# Usage: restore.sh START SNAPSHOT NOTE FILES NAME…
-# Takes all guests back to the snapshot in the directory SNAPSHOT. START is the text of start.sh. The file NOTE names
-# the snapshot until the restore is complete. Each NAME is a directory in FILES: that of a guest, or the shared one.
+# Usage: restore.sh SNAPSHOT NOTE FILES NAME…
+# Takes all guests back to the snapshot in the directory SNAPSHOT. The file NOTE names the snapshot until the restore is
+# complete. Each NAME is a directory in FILES: that of a guest, or the shared one.
 trap '' HUP INT TERM
-start=$1 from=$2 note=$3 files=$4
-shift 4
+from=$1 note=$2 files=$3
+shift 3
 
 # Prints the names without that of the shared directory, which has no image.
 guests() { for name; do [ ! -e "$files/$name.img" ] || echo "$name"; done; }
@@ -24,4 +24,4 @@ for name; do
   mv "$files/.new/$name/changes" "$files/$name/changes" || exit
 done
 rm -rf "$files/.new" "$note"
-guests "$@" | xargs -P 0 -I {} sh -c "$start" sh {}
+guests "$@" | xargs -P 0 -I {} virsh -k 0 -c qemu:///system start {}

@@ -2,7 +2,7 @@ import { restoreNote } from '../../../facts/unfinished-restore.ts';
 import type { Lab } from '../../../lab/lab.ts';
 import { hostPaths } from '../../../lab/paths.ts';
 import { command } from '../../../model/change.ts';
-import { asArgument, sh } from '../../../model/sh.ts';
+import { sh } from '../../../model/sh.ts';
 import type { Snapshots } from '../../../model/snapshots.ts';
 import { directoryOf } from '../../../steps/marks.ts';
 import { step } from '../../../steps/step.ts';
@@ -10,7 +10,6 @@ import { kvmSnapshots } from '../kvm/snapshots.ts';
 import { sharedFiles } from './programs.ts';
 import restoreScript from './restore.sh';
 import saveScript from './save.sh';
-import start from './start.sh';
 
 /*
  * A snapshot is a directory on the host. It has an archive for each guest, and one for the shared directory. Memory is not saved, so the guests
@@ -39,7 +38,7 @@ export function containerSnapshots(lab: Lab): Snapshots {
       }),
     restore: (name) =>
       step({ ...placed('restore', `Go back to ${name}`), once: true }, async () => {
-        const argv = sh(restoreScript, asArgument(start), `${snapshots}/${name}`, restoreNote(lab), files, ...names);
+        const argv = sh(restoreScript, `${snapshots}/${name}`, restoreNote(lab), files, ...names);
         const destroys = `all that happened in the guests since ${name}`;
         return [
           command(argv, { why: `power the guests off, copy their files from ${name}, and start them`, destroys }),

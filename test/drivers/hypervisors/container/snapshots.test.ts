@@ -17,9 +17,6 @@ function hostWithContainers() {
   const host = fakeHost({
     systemctl: 'true',
     virsh: 'echo "$*" >> "$ROOT/virsh.log"',
-    // start.sh writes to /run, so this program stands for it. `sh -c START sh GUEST` has the guest as its last
-    // argument.
-    sh: 'case $2 in "# start.sh"*) echo "start $4" >> "$ROOT/virsh.log" ;; *) exec /bin/sh "$@" ;; esac',
   });
   for (const { disk } of lab.guests) host.write(disk, '');
   const readers = { host: { stat: async (path: string) => existsSync(host.root + path) || undefined } };

@@ -1,0 +1,93 @@
+import { setImmediate } from 'node:timers/promises';
+import { quote } from '../../../hosts/quote.ts';
+import { MiB } from '../../../lab/sizes.ts';
+import { command } from '../../../model/change.ts';
+import { CannotRead } from '../../../model/errors.ts';
+import type { Argv, FileReader, Reader, Stat } from '../../../model/host.ts';
+import { asArgument } from '../../../model/sh.ts';
+import type { GuestDisk } from '../../../steps/guest-disk.ts';
+import readFiles from './read-files.pl';
+import writeFiles from './write-files.pl';
+
+/*
+ * The files of a container are an overlay: its own directory `changes`, above the system that all containers share.
+ * lab mounts this overlay where nobody else sees it, and reads and writes what the container itself would see.
+ */
+
+const withOwnMounts = (program: string, ...args: readonly string[]): Argv => [
+  'unshare',
+  '--mount',
+  'perl',
+  '-e',
+  asArgument(program),
+  ...args,
+];
+
+/**
+ * The files of a container that is off.
+ * @param home the directory of the container on the host
+ * @param newSystem the directory of the system that a new container gets
+ */
+export function containerDisk(home: string, newSystem: string): GuestDisk {
+  const [changes, work] = [`${home}/changes`, `${home}/work-of-lab`];
+  // A container keeps the system of its first boot (boot-container.sh).
+  const systemOn = async (host: Reader) => `${(await host.stat(`${home}/host`)) ? `${home}/host` : newSystem}/root`;
+  return {
+    path: changes,
+    files: (host) => overlayFiles(host, systemOn, changes),
+    original: (host) => overlayFiles(host, systemOn, ''),
+    removal: (_, path) => Promise.resolve(quote(['rm', changes + path])),
+    async copy(host, staging, requests) {
+      // Only systems with init scripts have other requests, and containers have systemd.
+      const unwanted = requests.map((request) => request.replace(/^rm /, ''));
+      const argv = withOwnMounts(writeFiles, await systemOn(host), changes, work, staging, ...unwanted);
+      return [command(argv, { why: `copy these files into ${changes}` }), command(['rm', '-rf', work, staging])];
+    },
+  };
+}
+
+/** Reads files with read-files.pl. Reads that start together share one run, because each run mounts the overlay. */
+function overlayFiles(host: Reader, systemOn: (host: Reader) => Promise<string>, changes: string): FileReader {
+  let system: Promise<string> | undefined;
+  let batch: { readonly requests: (readonly string[])[]; readonly answers: Promise<Map<number, string>> } | undefined;
+
+  async function answersTo(requests: readonly (readonly string[])[]) {
+    const [directory] = await Promise.all([(system ??= systemOn(host)), setImmediate()]);
+    batch = undefined;
+    const { code, stdout, stderr } = await host.read(withOwnMounts(readFiles, directory, changes, ...requests.flat()));
+    if (code !== 0) throw new CannotRead(host.name, changes || directory, stderr.trim() || `exit code ${code}`);
+    return new Map([...stdout.matchAll(/^(\d+) (.*)$/gm)].map(([, number, answer = '']) => [Number(number), answer]));
+  }
+
+  /** @returns undefined if the file does not exist */
+  async function ask<T>(what: string, path: string, parse: (answer: string) => T): Promise<T | undefined> {
+    const requests = batch?.requests ?? [];
+    const number = requests.push([what, path]) - 1;
+    batch ??= { requests, answers: answersTo(requests) };
+    const answer = (await batch.answers).get(number);
+    return answer === undefined ? undefined : parse(answer);
+  }
+
+  function bytesOf(path: string, hex: string): Uint8Array {
+    if (hex.length / 2 <= 8 * MiB) return Buffer.from(hex, 'hex');
+    const hint = `lab needs no file of this length; if it may go, run on ${host.name}: ${quote(['rm', changes + path])}`;
+    throw new CannotRead(host.name, changes + path, 'it has more than 8 MiB', hint);
+  }
+
+  return {
+    readFile: (path) => ask('bytes', path, (hex) => bytesOf(path, hex)),
+    stat: (path) => ask('stat', path, statOf),
+    digest: (path) => ask('digest', path, (line) => line.slice(0, 64)),
+    list: (path) => ask('names', path, (hex) => Buffer.from(hex, 'hex').toString().split('/').filter(Boolean).sort()),
+  };
+}
+
+/** The kinds of files by the bits S_IFMT of their mode (inode(7)). */
+const kindsByBits: Readonly<Record<number, Stat['kind']>> = { 0o100000: 'file', 0o40000: 'directory' };
+
+/** @param answer st_mode, st_size, st_mtime and st_blocks of lstat(2), as decimal numbers */
+function statOf(answer: string): Stat {
+  const [mode = 0, size = 0, modified = 0, blocks = 0] = answer.split(' ').map(Number);
+  const kind = kindsByBits[mode & 0o170000] ?? 'other';
+  return { kind, size, allocated: blocks * 512, mode: mode & 0o7777, modified };
+}

@@ -1,0 +1,56 @@
+#!/usr/bin/perl
+# Usage: read-files.pl SYSTEM CHANGES [WHAT PATH]…
+# Reads files as a container sees them: the directory CHANGES above the directory SYSTEM. CHANGES may be empty. The
+# program must run in a mount namespace of its own. It prints "NUMBER ANSWER" for each PATH that exists, from number 0.
+# WHAT is stat, bytes, digest or names. files.ts reads the answers.
+my ($system, $changes, @requests) = @ARGV;
+my ($mount, $readOnly, $openat2, $onlyPath, $noFollow, $inRoot) = (165, 1, 437, 010000000, 0400000, 0x10);
+# One byte more than the 8 MiB that lab accepts of a file.
+my $mostBytes = 8 * 1024**2 + 1;
+$| = 1;
+
+# In a dry run, the system may not exist yet.
+-d $system or exit;
+my $view = $system;
+# The kernel merges the two directories, because only it knows all rules for deleted files and directories.
+if (-d $changes) {
+  chdir $changes or die "$changes: $!\n";
+  my ($overlay, $options) = ("overlay", "lowerdir=.:$system,userxattr");
+  syscall($mount, $overlay, $changes, $overlay, $readOnly, $options) == 0 or die "mount $changes: $!\n";
+  $view = $changes;
+}
+open my $root, "<", $view or die "$view: $!\n";
+
+# Returns a name for a file of the container, or nothing if the file does not exist. With RESOLVE_IN_ROOT, no link
+# leads out of the container (openat2(2)).
+sub resolved {
+  my ($path, $flags) = @_;
+  my $how = pack "Q3", $onlyPath | $flags, 0, $inRoot;
+  while (1) {
+    my $descriptor = syscall $openat2, fileno $root, $path, $how, length $how;
+    return "/proc/self/fd/$descriptor" if $descriptor >= 0;
+    return if $!{ENOENT} || $!{ENOTDIR} || $!{ELOOP};
+    $!{EAGAIN} or die "$path: $!\n";
+  }
+}
+
+for (my $number = 0; my ($what, $path) = splice @requests, 0, 2; $number++) {
+  my $file = resolved($path, $what eq "stat" ? $noFollow : 0) or next;
+  if ($what eq "stat") {
+    my ($mode, $size, $modified, $blocks) = (stat $file)[2, 7, 9, 12];
+    print "$number $mode $size $modified $blocks\n";
+  } elsif ($what eq "names") {
+    -d $file or next;
+    opendir my $directory, $file or die "$path: $!\n";
+    print "$number ", unpack("H*", join "/", grep { !/^\.\.?$/ } readdir $directory), "\n";
+  } else {
+    # Only a regular file has content. To open a named pipe would block.
+    -f $file or next;
+    my ($opened, $bytes);
+    open($opened, "<", $file) && defined read($opened, $bytes, $mostBytes) or die "$path: $!\n";
+    print "$number ";
+    if ($what eq "bytes") { print unpack("H*", $bytes), "\n"; next }
+    my $digest;
+    open($digest, "|-", "sha256sum") && print($digest $bytes) && close($digest) or die "sha256sum failed: $!\n";
+  }
+}
