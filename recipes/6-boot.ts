@@ -88,7 +88,7 @@ function refuseOwnFiles(setup: NonNullable<Guest['setup']>, ownFiles: readonly G
  */
 function refusingSavedMemory(lab: Lab, guest: Guest, step: Step): Step {
   const { hypervisor, cluster } = driversFor(lab);
-  if (!guest.cluster || cluster.view === undefined) return step;
+  if (!guest.cluster || cluster.start === undefined) return step;
   return {
     ...step,
     async check(readers) {

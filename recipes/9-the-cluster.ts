@@ -20,6 +20,10 @@ export function theCluster(lab: LabOfNodes, after: readonly Node[]): Chapter {
   if (!how) {
     const title = 'Install no cluster software, because stack is none';
     recipe.add(step({ id: '9.none', title, on: lab.firstHost.name, after }, () => Promise.resolve([])));
+    // People may have made a cluster by hand, which has fenced a guest.
+    //   $ systemctl start corosync pacemaker  src/drivers/clusters/pacemaker/rejoin.ts
+    const { rejoin } = cluster;
+    recipe.addOn(lab.firstHost.name, '9.rejoin', after, rejoin && ((slot) => rejoin(slot, lab)));
     return recipe.chapter;
   }
 

@@ -10,6 +10,7 @@ const bare: ClusterView = {
   quorate: true,
   online: guests,
   fencing: { 'fence-n1': 'n2' },
+  fenceDevices: ['fence-n1'],
   runs: new Map([
     ['fence-n1', ['n2']],
     ['dlm', guests],

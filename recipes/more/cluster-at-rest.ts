@@ -15,7 +15,7 @@ import { type How, step } from '../../src/steps/step.ts';
 export function clusterAtRest(lab: LabOnHost): How | undefined {
   const { view, settled } = driversFor(lab).cluster;
   const existing = nodesOnly(lab).guests.filter(({ name }) => lab.existing.includes(name));
-  if (!view || !settled || existing.length < 2) return undefined;
+  if (!settled || existing.length < 2) return undefined;
   const check: Step['check'] = async ({ on }) => {
     const views = existing.map(async (guest) => ({ guest, view: await ifReachable(() => view(on(guest.name))) }));
     // A guest that is still in the cluster, and knows that the cluster must fence another one.

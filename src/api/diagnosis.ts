@@ -1,15 +1,18 @@
 import { answeringGuests } from '../checks/addresses.ts';
 import { type Finding, hintOf } from '../checks/check.ts';
-import { diagnose, examine } from '../doctor/examine.ts';
+import { checksOf, diagnose, examine } from '../doctor/examine.ts';
 import { readersFor, withRetries } from '../engine/readers.ts';
-import { NotYet, Unreachable } from '../model/errors.ts';
+import { type LabError, NotYet, Refused, Unreachable } from '../model/errors.ts';
 import type { Evidence, Readers, Node } from '../model/step.ts';
 import { onHost } from '../lab/lab.ts';
-import { driversFor } from '../drivers/index.ts';
+import { driversFor, hasContainers } from '../drivers/index.ts';
 import type { Context } from './context.ts';
+import { lastingCauseIn } from '../doctor/lasting.ts';
+import type { StallOptions } from '../engine/stalls.ts';
+import type { HostName } from '../model/host.ts';
 
-/** Runs all checks. lab does not contact silent guests, because each ssh would wait for a minute. */
-export function findingsOf({ lab, hosts }: Pick<Context, 'lab' | 'hosts'>): Promise<readonly Finding[]> {
+/** Readers for the checks. They do not contact silent guests, because each ssh would wait for a minute. */
+export function readersOfDoctor({ lab, hosts }: Pick<Context, 'lab' | 'hosts'>): Readers {
   // This step is incomplete, because the readers need only its host.
   const node = { id: 'doctor', on: lab.firstHost.name } as Node;
   const readers: Readers = readersFor(node, {
@@ -24,7 +27,38 @@ export function findingsOf({ lab, hosts }: Pick<Context, 'lab' | 'hosts'>): Prom
         throw new Unreachable(name, `${guest.address} does not answer`);
     },
   });
-  return examine(onHost(lab), readers, (name) => withRetries(hosts.host(name)));
+  return readers;
+}
+
+/** Runs all checks, and tries the path of a fencing request. */
+export const findingsOf = (context: Pick<Context, 'lab' | 'hosts'>): Promise<readonly Finding[]> =>
+  examine(onHost(context.lab), readersOfDoctor(context), (name) => withRetries(context.hosts.host(name)));
+
+/** How a run asks the doctor about a wait that sees no progress. */
+export function stallsOf(context: Context, mends: boolean): StallOptions {
+  const { lab } = context;
+  const isGuest = (host: HostName) => lab.guests.some(({ name }) => name === host);
+  async function search(): Promise<LabError | undefined> {
+    const readers = readersOfDoctor(context);
+    const checks = await checksOf(onHost(lab), readers);
+    const cause = lastingCauseIn(await Promise.all(checks.map((check) => check.run(readers))));
+    return cause && new Refused(`${cause.says} (${cause.name})`, hintOf(cause.cure));
+  }
+  // Steps that wait at the same time share one search.
+  let current: Promise<LabError | undefined> | undefined;
+  return {
+    mends,
+    // A container boots within seconds. A sandbox always counts as three times slower, so only a load above that gives more time.
+    async patienceMs() {
+      const patienceMs = hasContainers(lab) ? 10_000 : 30_000;
+      return Math.min(60_000, patienceMs * Math.max(1, (await context.slowness()) / 3));
+    },
+    async lastingCause({ on, provides = [] }) {
+      // The doctor knows nothing about other waits, such as that for an installer.
+      if (![on, provides].flat().some(isGuest)) return undefined;
+      return (current ??= search().finally(() => (current = undefined)));
+    },
+  };
 }
 
 /**

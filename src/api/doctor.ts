@@ -4,7 +4,7 @@ import { checksOf, diagnose } from '../doctor/examine.ts';
 import { doctorChapter } from '../doctor/fix.ts';
 import { onHost } from '../lab/lab.ts';
 import { type Context, withContext } from './context.ts';
-import { findingsOf } from './diagnosis.ts';
+import { findingsOf, readersOfDoctor } from './diagnosis.ts';
 import type { Examination } from './examination.ts';
 import { askForOutsideFiles } from './outside-files.ts';
 import { resumeCommand } from './resume.ts';
@@ -15,16 +15,20 @@ import { showHosts } from './where.ts';
 
 /**
  * Checks fencing layer by layer. Without `fix`, it only reads, needs no lock, and fences nobody. Each examination is an event too.
- * @param fix whether to repair the cause, if lab can, and to check again
+ * @param fix whether to repair one cause after the other, as far as lab can. A cause may leave another one behind: while fence_virtd is
+ * stopped, the fencing resources fail
  * @returns the last examination
  * @throws what `runChapters` throws, if the repair fails
  */
 export async function doctor(session: Session, fix = false): Promise<Examination> {
-  const first = await withContext(session, examine);
-  const { cause, layer } = first.diagnosis;
-  if (!fix || !cause || layer === undefined) return first;
-  const isCured = await withContext(session, (context) => cure(context, cause, layer));
-  return isCured ? withContext(session, examine) : first;
+  const tried = new Set<string>();
+  for (;;) {
+    const examination = await withContext(session, examine);
+    const { cause, layer } = examination.diagnosis;
+    if (!fix || !cause || layer === undefined || tried.has(cause.name)) return examination;
+    tried.add(cause.name);
+    if (!(await withContext(session, (context) => cure(context, cause, layer)))) return examination;
+  }
 }
 
 async function examine(context: Context): Promise<Examination> {
@@ -48,7 +52,7 @@ function withOptions(cause: Cause, { file, host }: Session): Cause {
 /** Removes the cause with a normal run, which takes the lock. @returns false if lab cannot do this repair */
 async function cure(context: Context, cause: Cause, layer: string): Promise<boolean> {
   const { chapters } = cause.cure;
-  const repair = doctorChapter(checksOf(onHost(context.lab)), layer, cause);
+  const repair = doctorChapter(await checksOf(onHost(context.lab), readersOfDoctor(context)), layer, cause);
   if (!repair && !chapters) {
     notify(context.session, `nothing was changed, because lab cannot do this repair; run: ${typedCommand(cause.cure)}`);
     return false;
@@ -56,6 +60,6 @@ async function cure(context: Context, cause: Cause, layer: string): Promise<bool
   if (!repair) await askForOutsideFiles(context, {});
   const chaptersToRun = repair ? [repair] : chosenChapters(context.chapters(), chapters);
   // `yes`, because --fix agrees to the cure. This is safe: no cure runs a chapter that removes guests or makes their disks.
-  await runChapters(context, chaptersToRun, { yes: true, brief: true, command: 'lab doctor --fix' });
+  await runChapters(context, chaptersToRun, { yes: true, brief: true, mends: true, command: 'lab doctor --fix' });
   return true;
 }

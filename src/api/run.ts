@@ -9,7 +9,7 @@ import type { Chapter } from '../model/step.ts';
 import { boxesGetKvm } from '../sandbox/box/kvm.ts';
 import { runningPid } from '../sandbox/running-pid.ts';
 import type { Context } from './context.ts';
-import { withCause } from './diagnosis.ts';
+import { stallsOf, withCause } from './diagnosis.ts';
 import { labFile } from './lab-file.ts';
 import { newBox } from './places/sandbox.ts';
 import { askToLose, mayOverwrite } from './questions.ts';
@@ -36,6 +36,8 @@ interface Run extends RunChoices {
   readonly last?: boolean;
   /** Whether to run trials again that have already succeeded. */
   readonly again?: boolean;
+  /** Whether a wait without progress repeats earlier steps. Set this only if no step of the run undoes another one. */
+  readonly mends?: boolean;
 }
 
 function failureOf(failed: readonly StepEvent[]): RunFailed {
@@ -102,6 +104,7 @@ async function engineOptions(context: Context, chapters: readonly Chapter[], run
     // For tests of lab: LAB_INTERRUPT=HOW:N makes the N-th change of a run fail.
     interruption: readInterruption(process.env.LAB_INTERRUPT),
     broken: session.broken,
+    stalls: stallsOf(context, run.mends ?? false),
     yes,
     agree: heading === undefined || yes ? undefined : (losses) => askToLose(session, run.command, heading, losses),
     explain: async (trial, evidence) => (testsFencing(trial) ? withCause(context, evidence) : evidence),

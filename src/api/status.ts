@@ -13,6 +13,8 @@ import { type RunAtWork, runAtWork } from './run-at-work.ts';
 import type { Session } from './session.ts';
 import { interruptedRestore } from './snapshots.ts';
 import { showHosts } from './where.ts';
+import { labMakesCluster, withNodesOf } from '../drivers/by-hand.ts';
+import { leadingView, warningsOn } from './cluster-status.ts';
 
 export interface GuestStatus {
   readonly name: string;
@@ -43,8 +45,10 @@ export interface Status {
   readonly guests: readonly GuestStatus[];
   /** Whether the cluster has quorum. Undefined if there is no cluster, or if lab cannot tell. */
   readonly quorate?: boolean;
-  /** The node on which each fencing resource runs. */
+  /** The node on which each fence device runs, whoever made it. */
   readonly fencing?: Readonly<Record<string, string>>;
+  /** What else is wrong with the cluster, such as `stonith-enabled is false, so the cluster fences nobody`. */
+  readonly warnings?: readonly string[];
   readonly atWork?: RunAtWork;
   /** The last run, if it was killed. */
   readonly unfinished?: Unfinished;
@@ -66,21 +70,22 @@ async function statusOf(context: Context): Promise<Status> {
     throw error;
   });
   const guests = found ?? [];
-  const cluster = guests.find((guest) => guest.cluster !== undefined)?.cluster;
-  const hasCluster = drivers.cluster.view !== undefined;
-  const nodes = nodesOnly(lab).guests.map(({ name }) => name);
+  const seen = guests.flatMap(({ guest, cluster: view }) => (view ? { guest: guest.name, view } : []));
+  const cluster = leadingView(seen)?.view;
+  const nodes = nodesOnly(labMakesCluster(lab) ? lab : withNodesOf(lab, [cluster])).guests.map(({ name }) => name);
   const nodeOf = (guest: string, answers: boolean) => {
-    if (!hasCluster || !nodes.includes(guest)) return 'none';
+    if (!nodes.includes(guest)) return 'none';
     if (cluster?.online.includes(guest)) return 'online';
     // A guest that does not answer may still be in the cluster. A guest that is off is offline, so `readGuest` sets its `answers` to true.
     return cluster || answers ? 'offline' : 'unknown';
   };
   const allAnswer = found !== undefined && guests.every(({ answers, guest }) => answers || !nodes.includes(guest.name));
-  const isKnown = hasCluster && (cluster !== undefined || allAnswer);
+  const isKnown = nodes.length > 0 && (cluster !== undefined || allAnswer);
   const hostWithGuest = found && lab.guests.find(({ host }) => !silent.has(host))?.host;
   // Read the lock before the journal. Otherwise a run that ends in between looks interrupted.
   const atWork = await runAtWork(context);
-  const [unfinished, restoring, accelerator] = await Promise.all([
+  const [warnings, unfinished, restoring, accelerator] = await Promise.all([
+    warningsOn(context, seen),
     journal.unfinished(),
     interruptedRestore(context),
     hostWithGuest ? drivers.hypervisor.accelerator?.(hosts.host(hostWithGuest), lab) : undefined,
@@ -96,6 +101,7 @@ async function statusOf(context: Context): Promise<Status> {
     guests: guests.map(({ answers, guest }) => ({ ...guest, node: nodeOf(guest.name, answers) })),
     quorate: isKnown ? (cluster?.quorate ?? false) : undefined,
     fencing: isKnown ? (cluster?.fencing ?? {}) : undefined,
+    warnings: warnings.length > 0 ? warnings : undefined,
     atWork,
     unfinished: atWork ? undefined : unfinished,
     restoring: atWork ? undefined : restoring,
@@ -115,7 +121,7 @@ async function readGuest({ hosts, lab, silent }: Context, guest: Guest) {
     const system = hosts.host(name);
     const [{ says }, cluster] = await Promise.all([
       drivers.system.bootState(system),
-      guest.cluster ? drivers.cluster.view?.(system) : undefined,
+      guest.cluster ? drivers.cluster.view(system) : undefined,
     ]);
     return { guest: { ...found, system: says }, answers: true, cluster };
   } catch (error) {

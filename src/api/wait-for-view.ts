@@ -4,11 +4,12 @@ import { idsIn } from '../drivers/clusters/places.ts';
 import { driversFor } from '../drivers/index.ts';
 import type { Guest } from '../lab/lab.ts';
 import { nodesOnly } from '../lab/nodes.ts';
-import { badInput, LabError } from '../model/errors.ts';
+import { badInput, LabError, messageOf } from '../model/errors.ts';
 import { until } from '../model/until.ts';
 import { runningPid } from '../sandbox/running-pid.ts';
 import type { Context } from './context.ts';
 import { assertGoesOn, emit, notify } from './session.ts';
+import { labMakesCluster } from '../drivers/by-hand.ts';
 
 /** Says what lab still waits for, as the end of an error message. Undefined if the wait is over. */
 type Problem = (view: ClusterView) => string | undefined;
@@ -20,13 +21,14 @@ type Problem = (view: ClusterView) => string | undefined;
  * @throws Interrupted; LabError after the timeout
  */
 export async function waitForView(
-  { session, lab, hosts, sandbox }: Context,
+  context: Context,
   problem: Problem,
   timeoutMs: number,
   { except = '', spentMs = 0 } = {},
 ) {
+  const { session, lab, hosts, sandbox } = context;
   const { view: read } = driversFor(lab).cluster;
-  if (!read) throw new LabError(`${lab.name} has no cluster`, 'cluster.stack in lab.yaml chooses one');
+  if (!labMakesCluster(lab)) await assertSetUp(context);
   // lab waits all the same, because another run may be about to start the sandbox.
   if (sandbox && lab.hosts.length === 1 && (await runningPid(hosts.host(sandbox.machine.name), sandbox)) === undefined)
     notify(session, 'the sandbox does not run; to start it: lab up');
@@ -44,6 +46,8 @@ export async function waitForView(
   const watch = (guest: Guest) => {
     const readOnce = async () => {
       const view = await read(hosts.host(guest.name));
+      // Debian's package starts a cluster whose only node is `node1`. It is not the cluster of the guests.
+      if (view?.nodes?.includes(guest.name) === false) return undefined;
       if (view) tellNewFailures(view);
       const currentProblem = view && problem(view);
       lastProblem = currentProblem ?? lastProblem;
@@ -56,6 +60,22 @@ export async function waitForView(
   if (seen) return seen;
   assertGoesOn(session);
   throw new LabError(`after ${timeoutMs / 1000} s, ${lastProblem}`);
+}
+
+/** @throws LabError if no guest is a node of a cluster that people made, because a wait for that cluster would never end */
+async function assertSetUp({ lab, hosts }: Context): Promise<void> {
+  const { isNode } = driversFor(lab).cluster;
+  const asked = nodesOnly(lab).guests.map(async ({ name }) => {
+    if (!(await isNode?.(hosts.host(name)))) throw new LabError(`${name} is no node`);
+  });
+  // The first node is enough, because another one may hang.
+  const failure = await Promise.any(asked).catch((error: unknown) => error as AggregateError);
+  if (!failure) return;
+  const reasons = failure.errors.slice(0, 3).map(messageOf).join('; ');
+  throw new LabError(
+    `${lab.name} has no cluster: ${reasons}`,
+    'make one in the guests, for example with pcs cluster setup; or let lab make it: cluster.stack in lab.yaml',
+  );
 }
 
 /** The cluster as a guest with quorum sees it. @throws LabError if no such guest answers within a minute */

@@ -8,6 +8,7 @@ import { type Context, withContext } from './context.ts';
 import { asOptions } from './resume.ts';
 import type { Session } from './session.ts';
 import { assertResource, waitForView } from './wait-for-view.ts';
+import { labMakesCluster } from '../drivers/by-hand.ts';
 
 /** What to wait for. */
 export interface Wanted {
@@ -68,8 +69,11 @@ function notOff({ online, off }: ClusterView, guest: string): string | undefined
   return online.includes(guest) ? `${guest} is still in the cluster` : `the cluster has not fenced ${guest}`;
 }
 
-function notWhole({ online, quorate, broken = [] }: ClusterView, { guests }: LabOfNodes): string | undefined {
-  const absent = guests.map(({ name }) => name).filter((name) => !online.includes(name));
+function notWhole(view: ClusterView, lab: LabOfNodes): string | undefined {
+  const { online, quorate, broken = [], nodes = [] } = view;
+  // If people make the cluster, it decides which guests are nodes.
+  const wanted = labMakesCluster(lab) ? lab.guests.map(({ name }) => name) : nodes;
+  const absent = wanted.filter((name) => !online.includes(name));
   if (absent.length > 0) return `the cluster lacks ${absent.join(' and ')}`;
   if (!quorate) return 'the cluster has no quorum';
   return broken.length > 0 ? `these resources failed: ${broken.join(', ')}` : undefined;

@@ -19,8 +19,16 @@ import {
   unknown,
 } from './check.ts';
 import { lostOnHost } from './routes.ts';
+import { loadOf, timeOn } from '../facts/machine.ts';
 
 type IsRunning = (readers: Readers, guest: Guest) => Promise<boolean>;
+
+/** What the hypervisor knows of a guest without a login. */
+interface Guests {
+  readonly isRunning: IsRunning;
+  /** Whether the system of a running guest has finished its boot. Default: lab reads the log of its console. */
+  readonly hasBooted?: (host: Reader, guest: Guest) => Promise<boolean>;
+}
 
 /** Checks that lab reaches the host. @param judge checks what kind of host it is */
 export const hostAnswers = (lab: LabOnHost, judge: (host: Reader) => Promise<Result>) =>
@@ -39,9 +47,9 @@ function howToReach(host: string, error: LabError): Cure {
 }
 
 /** Checks that host and guests reach each other, because the fencing daemon calls the guest back. */
-export const guestsAnswer = (lab: LabOnHost, isRunning: IsRunning) =>
+export const guestsAnswer = (lab: LabOnHost, guests: Guests) =>
   check('addresses', lab, async (readers) => {
-    const seen = await Promise.all(lab.guests.map((guest) => checkAddress(readers, lab, guest, isRunning)));
+    const seen = await Promise.all(lab.guests.map((guest) => checkAddress(readers, lab, guest, guests)));
     const saw = seen.map((one) => one.saw).join(', ');
     const cause = seen.find((one) => one.cause)?.cause;
     if (cause) return broken(saw, cause);
@@ -98,7 +106,7 @@ async function checkAddress(
   readers: Readers,
   lab: LabOnHost,
   guest: Guest,
-  isRunning: IsRunning,
+  { isRunning, hasBooted }: Guests,
 ): Promise<{ saw: string; cause?: Cause; off?: true }> {
   const { name, address } = guest;
   const { host } = readers;
@@ -108,10 +116,11 @@ async function checkAddress(
   const answer = isAnswering ? await orFailure(() => hasAddress(readers.on(name), address)) : undefined;
   if (answer === true) return { saw: `${name} has ${address}` };
   if (answer === false) return { saw: `${name} answers without ${address}`, cause: withoutAddress(guest) };
-  const [wrongRoute, ping, console] = await Promise.all([
+  const log = `${lab.host.consoles}/guest-${name}.log`;
+  const [wrongRoute, ping, booted] = await Promise.all([
     lostOnHost(host, lab, guest),
     host.read(['ping', '-c', '1', '-W', '2', address]),
-    host.read(['grep', '-aoE', milestones, `${lab.host.consoles}/guest-${name}.log`]),
+    hasBooted ? hasBooted(readers.on(guest.host), guest) : showsLogin(readers.on(guest.host), log),
   ]);
   if (wrongRoute) return wrongRoute;
   const { mac } = ping.code === 0 ? await neighbour(host, address) : {};
@@ -119,10 +128,14 @@ async function checkAddress(
     return { saw: `${address} has the MAC ${mac}, not that of ${name}`, cause: taken(guest, mac) };
   if (ping.code === 0 && answer instanceof LabError)
     return { saw: firstLine(answer.message), cause: noLogin(guest, answer) };
-  if (ping.code === 0) return { saw: `${name} answers ping, but not on TCP 22`, cause: booting(guest) };
-  const booted = console.stdout.trimEnd().endsWith(' login:');
+  if (ping.code === 0) {
+    // A slow machine shows its login before sshd answers.
+    const isLate = booted && (hasBooted !== undefined || (await isOld(readers.on(guest.host), log)));
+    return { saw: `${name} answers ping, but not on TCP 22`, cause: isLate ? noSshd(guest) : booting(guest) };
+  }
+  const although = hasBooted ? '; it has booted' : '; its console shows the login';
   return {
-    saw: `${name} runs, but ${address} does not answer${booted ? '; its console shows the login' : ''}`,
+    saw: `${name} runs, but ${address} does not answer${booted ? although : ''}`,
     cause: booted ? withoutAddress(guest) : booting(guest),
   };
 }
@@ -130,6 +143,25 @@ async function checkAddress(
 /** Matches console lines that show how far a boot is. Only the last match counts, because the log also has earlier boots. */
 const milestones =
   'Loading Linux |Loading initial ramdisk|Linux version [0-9]|INIT: version |[^[:space:]]+ login:|reboot: [A-Z]';
+
+async function showsLogin(host: Reader, log: string): Promise<boolean> {
+  return (await host.read(['grep', '-aoE', milestones, log])).stdout.trimEnd().endsWith(' login:');
+}
+
+/** Whether a file has not changed for a minute. On a busy host, the minute is longer. */
+async function isOld(host: Reader, path: string): Promise<boolean> {
+  const [found, now, load] = await Promise.all([host.stat(path), timeOn(host), loadOf(host)]);
+  return found !== undefined && now - found.modified > 60 * load;
+}
+
+const noSshd = ({ name }: Guest): Cause => ({
+  name: 'guest-without-sshd',
+  says: `${name} has booted, but its sshd does not answer`,
+  cure: {
+    says: `restart it; if somebody has disabled sshd, enable it first in lab console ${name}`,
+    command: 'lab down && lab up',
+  },
+});
 
 export const withoutAddress = ({ name, address }: Guest): Cause => ({
   name: 'guest-without-address',

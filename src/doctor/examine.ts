@@ -8,6 +8,7 @@ import type { LabOnHost } from '../lab/lab.ts';
 import { nodesOnly } from '../lab/nodes.ts';
 import type { Host, HostName } from '../model/host.ts';
 import type { Readers } from '../model/step.ts';
+import { labMakesCluster, withRunningNodes } from '../drivers/by-hand.ts';
 
 /** The checks for everything that a fencing request needs on its way, in causal order. */
 function checksOfPath(lab: LabOnHost): readonly Check[] {
@@ -16,7 +17,7 @@ function checksOfPath(lab: LabOnHost): readonly Check[] {
   return [
     ...onEachHost(lab, (view) => hypervisor.checks({ ...view, guests: guestsOnHost(view) })),
     ...(lab.hosts.length > 1 ? [definedOnce(lab, hypervisor)] : []),
-    guestsAnswer(lab, hypervisor.isRunning),
+    guestsAnswer(lab, hypervisor),
     ...onEachHost(nodesOnly(lab), fencing.checks),
   ];
 }
@@ -32,14 +33,17 @@ function onEachHost<L extends LabOnHost>(lab: L, checksOf: (view: L) => readonly
   return [...checksOf(lab), ...further];
 }
 
-/** The checks of the cluster software and of the clocks. */
-function checksOfCluster(lab: LabOnHost): readonly Check[] {
+/** The checks of the cluster software and of the clocks. If people make the cluster, it decides which guests are nodes. */
+async function checksOfCluster(lab: LabOnHost, readers: Readers): Promise<readonly Check[]> {
   const { cluster, fencing } = driversFor(lab);
-  return [...cluster.checks(nodesOnly(lab), fencing.agents(lab)), clocksAgree(lab)];
+  const found = labMakesCluster(lab) ? lab : await withRunningNodes(lab, readers);
+  return [...cluster.checks(nodesOnly(found), fencing.agents(lab)), clocksAgree(lab)];
 }
 
 /** All checks that only read, in causal order. */
-export const checksOf = (lab: LabOnHost): readonly Check[] => [...checksOfPath(lab), ...checksOfCluster(lab)];
+export async function checksOf(lab: LabOnHost, readers: Readers): Promise<readonly Check[]> {
+  return [...checksOfPath(lab), ...(await checksOfCluster(lab, readers))];
+}
 
 /**
  * Runs all checks at the same time. Then tests fencing, unless a check of the fencing path failed. Failed checks of the
@@ -52,7 +56,7 @@ export async function examine(
   host: (name: HostName) => Host,
 ): Promise<readonly Finding[]> {
   const run = (checks: readonly Check[]) => Promise.all(checks.map((one) => one.run(readers)));
-  const [path, cluster] = await Promise.all([run(checksOfPath(lab)), run(checksOfCluster(lab))]);
+  const [path, cluster] = await Promise.all([run(checksOfPath(lab)), checksOfCluster(lab, readers).then(run)]);
   return [...path, await fencingPath(lab, host, path).run(readers), ...cluster];
 }
 

@@ -6,6 +6,7 @@ import type { Interruption } from './apply.ts';
 import type { Journal } from './journal.ts';
 import type { Foresight } from './plan.ts';
 import type { Proofs } from './readers.ts';
+import type { StallOptions } from './stalls.ts';
 
 export interface RunOptions {
   readonly lab: string;
@@ -27,6 +28,8 @@ export interface RunOptions {
   /** When this signal is aborted, a running trial ends early. The trial still undoes its changes. */
   readonly broken?: AbortSignal;
   readonly foresee?: Foresight;
+  /** Missing: a wait without progress lasts until its timeout. */
+  readonly stalls?: StallOptions;
   /** Adds the cause to the evidence of a failed trial, if lab finds the cause. */
   readonly explain?: (trial: Trial, evidence: Evidence) => Promise<Evidence>;
   /** Asks whether to overwrite files that somebody edited, before lab reports the first event. Default: no. */

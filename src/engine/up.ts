@@ -6,6 +6,7 @@ import { type Plan, plan } from './plan.ts';
 import { gateOf, providersOf } from './readers.ts';
 import type { RunOptions } from './run-options.ts';
 import { type CurrentRun, editedByHand, type StepResult, work } from './work.ts';
+import { repeaterOf } from './repeat.ts';
 
 /**
  * The most steps that run at the same time. With LAB_INTERRUPT=HOW:N (apply.ts), steps run one after the other, so that
@@ -93,7 +94,8 @@ function runnerOf(planned: Plan, options: RunOptions, report: ReturnType<typeof 
   const ended = new Map<Node, StepResult['verdict']>();
   const providers = providersOf(nodesOf(options));
   const gate = gateOf(providers, (step) => ended.has(step) || planned.get(step)?.is === 'met');
-  const run: CurrentRun = { ...options, viewpoint: { hosts, proofs, gate }, providers, changes: 0 };
+  const plainRun: CurrentRun = { ...options, viewpoint: { hosts, proofs, gate }, providers, changes: 0 };
+  const run = { ...plainRun, repeatEarlier: options.stalls?.mends ? repeaterOf(plainRun, planned) : undefined };
   /** Whether a step with `unsettles` has made changes. Then lab checks all later steps again. */
   let isUnsettled = false;
 

@@ -6,6 +6,7 @@ import type { Node, Readers, Settle, Step } from '../model/step.ts';
 import { type Judged, judge } from './plan.ts';
 import { readersFor, type Viewpoint } from './readers.ts';
 import type { RunOptions } from './run-options.ts';
+import { stallWatch } from './stalls.ts';
 
 /**
  * The longest time that a guest's domain is off during fencing, in milliseconds. fence_virtd destroys the domain and creates it again.
@@ -17,13 +18,15 @@ const restartMs = 30_000;
 export type Says = (text: string) => void;
 
 /** What lab needs to know of a run while it waits. */
-export interface Waiting extends Pick<RunOptions, 'slowness' | 'pause' | 'signal'> {
+export interface Waiting extends Pick<RunOptions, 'slowness' | 'pause' | 'signal' | 'stalls'> {
   readonly viewpoint: Viewpoint;
   /** The step that starts each host. */
   readonly providers: ReadonlyMap<HostName, Step>;
+  /** Repeats the steps before a step whose effect is gone. @returns whether it changed something */
+  readonly repeatEarlier?: (step: Step, says: Says) => Promise<boolean>;
 }
 
-/** Waits until the check of a step finds no missing change. @param again repeats the changes @param judgeNow checks the step @throws DidNotSettle */
+/** Waits until the check of a step finds no missing change. @param again repeats the changes @param judgeNow checks the step @throws DidNotSettle, also early (stalls.ts) */
 export async function untilMet(
   run: Waiting,
   step: Step,
@@ -31,7 +34,7 @@ export async function untilMet(
   again: (changes: readonly Change[]) => Promise<void>,
   judgeNow = () => judge(step, run.viewpoint),
 ): Promise<void> {
-  const { signal, pause: shortestPause = 50 } = run;
+  const { signal, stalls, repeatEarlier, pause: shortestPause = 50 } = run;
   const { settle } = step;
   const readers = readersFor(step, run.viewpoint);
   const slowness = await run.slowness();
@@ -39,6 +42,7 @@ export async function untilMet(
   const timeoutMs = (settle?.timeoutMs ?? 0) * slowness;
   let began = performance.now();
   let repeats = settle?.repeats ?? 0;
+  const watch = stalls && stallWatch(step, stalls, repeatEarlier && (() => repeatEarlier(step, says)));
   for (;;) {
     const checkBegan = performance.now();
     const judged = await judgeNow();
@@ -69,8 +73,10 @@ export async function untilMet(
     const readState = elapsed > 40 * shortestPause ? settle?.state : undefined;
     const state = readState ? await readState(readers).catch(() => undefined) : problemsOf(judged);
     says(`waiting, ${seconds} s of ${Math.round(timeoutMs / 1000)} s${state ? `: ${state}` : ''}`);
+    const checkMs = performance.now() - checkBegan;
+    if (await watch?.(state ?? '')) began = performance.now();
     // The pause grows with the time of the last check and with the time waited, because checks slow down the work that lab waits for.
-    const wanted = Math.max(shortestPause, performance.now() - checkBegan, elapsed / 10);
+    const wanted = Math.max(shortestPause, checkMs, elapsed / 10);
     const pause = Math.min(wanted, 20 * shortestPause * slowness);
     await setTimeout(pause, undefined, { signal }).catch(() => signal?.throwIfAborted());
   }

@@ -22,8 +22,12 @@ export interface CurrentRun extends RunOptions, Waiting {
  * @param planned the changes that the plan showed to the user. Other losses and edited files need a new agreement
  * @throws LabError
  */
-export async function work(run: CurrentRun, node: Node, planned: readonly Change[]): Promise<StepResult> {
-  const says = (text: string) => run.emit({ event: 'doing', id: node.id, says: text });
+export async function work(
+  run: CurrentRun,
+  node: Node,
+  planned: readonly Change[],
+  says: Says = (text) => run.emit({ event: 'doing', id: node.id, says: text }),
+): Promise<StepResult> {
   try {
     return await workOnce(run, node, planned, says);
   } catch (error) {
@@ -93,7 +97,7 @@ async function applyChange(
   says: Says,
 ): Promise<void> {
   const { hosts, interruption, signal } = run;
-  const on = (change.is === 'file' && change.on) || step.on;
+  const on = ('on' in change && change.on) || step.on;
   for (let attempt = 1; ; attempt++) {
     if (change.is !== 'wait') run.changes++;
     const interruptionHere = interruption?.at === run.changes ? interruption : undefined;

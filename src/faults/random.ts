@@ -23,7 +23,7 @@ export function randomFault(lab: Lab, view: ClusterView, seed: number, n: number
   const random = (what: string) => createHash('sha256').update(`${seed} ${what}`).digest().readUInt32BE();
   const pick = <T>(all: readonly T[], what: string) => all[random(`${n} ${what}`) % all.length];
   const { cluster } = driversFor(lab);
-  const ofLab = [...Object.keys(view.fencing), ...(cluster.administration?.storage ?? [])];
+  const ofLab = [...(view.fenceDevices ?? []), ...(cluster.administration?.storage ?? [])];
   const resources = [...(view.runs?.keys() ?? [])].filter((id) => !ofLab.includes(id));
   const instances = resources.flatMap((id) => activeInstances(view, id));
   const instance = pick(instances, 'instance');

@@ -58,6 +58,7 @@ const readOnly: Readonly<Record<string, RegExp>> = {
   journalctl: /^(?!.*--(vacuum|rotate|flush|sync|relinquish|setup|update))/,
   mkqdisk: /^-L$/,
   nft: /^list ruleset$/,
+  nsenter: /^--target \d+ --mount --pid systemctl is-system-running$/,
   // `-T` only tells which packages are missing.
   pacman: /^-T /,
   'qemu-system-x86_64': bareMachine,
@@ -66,7 +67,7 @@ const readOnly: Readonly<Record<string, RegExp>> = {
   sbd: /^-d [^ ]+ (dump|list)$/,
   service: /^[^ ]+ status$/,
   sfdisk: /^-d /,
-  stonith_admin: /^-L$/,
+  stonith_admin: /^-l [^ ]+$/,
   systemctl: /^(is-active|show|is-system-running)( |$)/,
   // This program mounts the files of a container read-only, where no other process sees them.
   unshare: /^--mount perl -e # read-files\.pl\n/,

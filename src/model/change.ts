@@ -33,6 +33,8 @@ export interface EditedFile {
 /** Runs a command. The step fails if the exit code is not 0. */
 export interface CommandChange extends Told {
   readonly is: 'command';
+  /** The host that runs the command. Default: the host of the step. */
+  readonly on?: HostName;
   readonly argv: Argv;
   /** The input for stdin. It must not be a secret, because the plan shows it. */
   readonly input?: string;

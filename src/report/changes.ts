@@ -36,7 +36,7 @@ export function diffOf({ path, before, after, secret }: FileChange): string | un
 export interface ShownChange {
   /** `file`: lab writes `path`. `command`: lab runs `argv`. `act` and `wait`: `says` tells what happens. */
   readonly is: Change['is'];
-  /** The host of the file, if it is not that of the step. */
+  /** The host of the file or command, if it is not that of the step. */
   readonly on?: string;
   readonly path?: string;
   /** In octal: `0644`. */
@@ -74,8 +74,8 @@ export function changeAsJson(change: Change): ShownChange {
   }
   if (change.is === 'wait') return { is: change.is, says: change.says };
   if (change.is === 'act') return { is: change.is, says: change.says, destroys: change.destroys };
-  const { is, argv, input, why, destroys } = change;
-  return { is, argv, input: input && withoutPasswords(input), why, destroys };
+  const { is, on, argv, input, why, destroys } = change;
+  return { is, on, argv, input: input && withoutPasswords(input), why, destroys };
 }
 
 export function changeAsText(change: Change): string {
@@ -89,7 +89,7 @@ function changeInWords(change: Change): string {
   const why = change.why === undefined ? '' : `# ${change.why}\n`;
   const stdin =
     change.input === undefined ? '' : ` <<'EOF'\n${indented(withoutPasswords(change.input).trimEnd(), 4)}\nEOF`;
-  return `${why}$ ${quote(change.argv)}${stdin}`;
+  return `${why}${change.on ?? ''}$ ${quote(change.argv)}${stdin}`;
 }
 
 function fileInWords(change: FileChange): string {

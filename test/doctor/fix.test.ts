@@ -62,15 +62,15 @@ test.each([
   ['guest-off: frederick is off', ['virsh destroy frederick']],
   // One whose cluster runs is fenced by the others, and never found paused.
   ['guest-paused: frederick is paused', ['virsh suspend frederick']],
-])('--fix cures %s, waits for it; then the cluster on it is the next cause', async (cause, provoke) => {
+])('--fix cures %s, waits for it; then it cures the next cause too', async (cause, provoke) => {
   const world = await labThatIsUp();
   for (const unit of ['pacemaker', 'corosync']) await world.sh('frederick', `systemctl stop ${unit}`);
   for (const line of provoke) await world.sh('dom0', line);
   const { code, stdout } = await run(world, { fix: true });
   expect(stdout).toContain(`cause: ${cause}`);
   expect(stdout).toContain('cause: cluster-stopped: the cluster does not run on frederick');
-  expect(code).toBe(1);
-  expect((await run(world, { fix: true })).code).toBe(0);
+  expect(stdout.trimEnd().split('\n').at(-1)).toBe('all layers work');
+  expect(code).toBe(0);
 });
 
 test('a cure that lab must not make is left to whoever types it', async () => {

@@ -41,7 +41,7 @@ test('a command that does not end is named, and is no refused login', async () =
     }),
   };
   const on = (name: string) => (name === 'molly' ? { read: () => reads } : host) as unknown as Reader;
-  const { cause } = await guestsAnswer(onHost(lab), async () => true).run({ host: on('host'), on });
+  const { cause } = await guestsAnswer(onHost(lab), { isRunning: async () => true }).run({ host: on('host'), on });
   expect(cause).toMatchObject({ name: 'command-hangs', says: expect.stringContaining('`sleep 9`') });
 });
 

@@ -93,7 +93,8 @@ test.each([
       await world.sh('dom0', command === 'virsh list' ? command : `${command} ${name}`);
 
     const readers = lookAt(world.hosts, 'host');
-    const findings = await Promise.all(checksOf(onHost(lab)).map((check) => check.run(readers)));
+    const checks = await checksOf(onHost(lab), readers);
+    const findings = await Promise.all(checks.map((check) => check.run(readers)));
     expect(diagnose(findings).cause).toMatchObject({ name: 'kvm-does-not-work', cure: { command: 'lab up' } });
 
     expect(await up(world)).toEqual([`QEMU emulates molly, frederick, ${cause}`]);

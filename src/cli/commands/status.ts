@@ -30,7 +30,7 @@ function fencingByHand(lab: Lab, which: LabFlags): readonly string[] {
 
 function show(status: Status, lab: Lab, which: LabFlags): string {
   const { where, dom0, unreachable = [], accelerator, whyEmulated: why, guests } = status;
-  const { atWork, unfinished, restoring, elsewhere } = status;
+  const { warnings = [], atWork, unfinished, restoring, elsewhere } = status;
   const answering = lab.hosts.map(({ name }) => name).filter((name) => !unreachable.includes(name));
   const states = [
     `${answering.join(', ')} ${answering.length === 1 ? 'is' : 'are'} ${dom0}`,
@@ -42,6 +42,7 @@ function show(status: Status, lab: Lab, which: LabFlags): string {
     `${lab.name} on ${where}: ${states.join(', ')}${processors}`,
     ...(guests.length > 0 ? guestTable(guests, lab) : []),
     ...(dom0 === 'up' && guests.some(({ node }) => node !== 'none') ? [showCluster(status)] : []),
+    ...warnings.map((warning) => `warning: ${warning}`),
     ...(isOff ? [] : fencingByHand(lab, which)),
     ...(isOff && !atWork ? [typed(elsewhere ?? `to start it: ${resumeCommand('lab up', which)}`)] : []),
     ...(atWork ? [showRunAtWork(atWork)] : []),

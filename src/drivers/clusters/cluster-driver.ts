@@ -18,6 +18,8 @@ export type Running = Pick<HypervisorDriver, 'isRunning'>;
 /** The cluster as one guest sees it. */
 export interface ClusterView {
   readonly quorate: boolean;
+  /** All nodes that the cluster knows. Missing if the cluster software does not tell. */
+  readonly nodes?: readonly string[];
   readonly online: readonly string[];
   /** Nodes that the cluster has lost, or is about to fence. */
   readonly unclean?: readonly string[];
@@ -25,6 +27,10 @@ export interface ClusterView {
   readonly off?: readonly string[];
   /** The node on which each fencing device runs, by the name of the device. */
   readonly fencing: Readonly<Record<string, string>>;
+  /** The names of all fence devices, also of those that do not run. Missing if they are no resources. */
+  readonly fenceDevices?: readonly string[];
+  /** Settings with which people have switched off the fencing or the failover. `undo` is a command for a node. */
+  readonly switchedOff?: readonly { readonly name: string; readonly says: string; readonly undo: string }[];
   /** The nodes on which each resource runs. Missing if lab does not read the resources of this cluster software. */
   readonly runs?: ReadonlyMap<string, readonly string[]>;
   /** The nodes on which each resource is promoted. They are also in `runs`. */
@@ -80,8 +86,39 @@ type GuestState = 'running' | 'in the cluster' | 'lost' | 'fenced' | 'booting';
 
 type ResourceState = 'starting' | 'started' | 'promoting' | 'promoted' | 'demoting' | 'stopping' | 'stopped' | 'failed';
 
+/** How lab looks at a cluster, and disturbs it. Nothing here depends on who made the cluster. */
+export interface Observation {
+  /** The cluster as one guest sees it. Undefined if the cluster software does not run there. */
+  readonly view: (guest: Reader) => Promise<ClusterView | undefined>;
+  /** What a line in the journal of a guest tells about the cluster. Undefined if it tells nothing. */
+  readonly eventIn?: (line: string, guest: string) => ClusterEvent | undefined;
+  /** For faults such as `lab fault move`. */
+  readonly administration?: Administration;
+  /** A script for sh. It ends when the cluster has nothing left to start, stop or fence. */
+  readonly settled?: string;
+  /** Whether a link of the cluster to another node is lost, as one guest sees it. Missing if the cluster has only one link. */
+  readonly lostLinks?: (guest: Reader) => Promise<boolean>;
+  /** The command that makes the cluster fence a node. It runs on another node, and returns when the node is fenced. */
+  fence?(node: string, operation: 'reboot' | 'off'): Argv;
+  /**
+   * Why the cluster cannot fence a node, as `readers.host` sees it. Undefined if it can fence all.
+   * @param agents those of lab's own fence devices
+   * @param answering the guests that lab can read
+   */
+  whyCannotFence?(
+    readers: Readers,
+    lab: LabOfNodes,
+    agents: readonly FenceAgent[],
+    answering: readonly string[],
+  ): Promise<string | undefined>;
+  /** Whether the configuration of a guest names it as a node. The cluster need not run. */
+  readonly isNode?: (guest: Reader) => Promise<boolean>;
+  /** Starts the cluster software on the nodes that a running cluster misses, and changes no configuration. */
+  readonly rejoin?: (slot: Slot, lab: LabOfNodes) => Step;
+}
+
 /** Everything in lab that depends on the cluster software. */
-export interface ClusterDriver {
+export interface ClusterDriver extends Observation {
   /** The most guests that can be in one cluster (docs/scale.md). */
   readonly mostNodes: number;
   /** Keys of lab.yaml that only this driver knows, such as `cluster.resources`. */
@@ -96,18 +133,8 @@ export interface ClusterDriver {
   readonly image?: Required<Pick<DebianImage, 'files' | 'hooks'>>;
   /** The cluster of which the host itself is a node, from its configuration file. lab refuses a host whose cluster has the lab's name. */
   clusterOf?(host: Reader): Promise<string | undefined>;
-  /** The cluster as one guest sees it. Undefined if the cluster software does not run there. Without this method, there is no cluster. */
-  readonly view?: (guest: Reader) => Promise<ClusterView | undefined>;
-  /** What a line in the journal of a guest tells about the cluster. Undefined if it tells nothing. */
-  readonly eventIn?: (line: string, guest: string) => ClusterEvent | undefined;
-  /** For faults such as `lab fault move`. */
-  readonly administration?: Administration;
-  /** A script for sh. It ends when the cluster has nothing left to start, stop or fence. */
-  readonly settled?: string;
-  /** Whether a link of the cluster to another node is lost, as one guest sees it. Missing if the cluster has only one link. */
-  readonly lostLinks?: (guest: Reader) => Promise<boolean>;
-  /** The command that makes the cluster fence a node. It runs on another node, and returns when the node is fenced. */
-  fence?(node: string, operation: 'reboot' | 'off'): Argv;
+  /** Whether people have put a cluster of their own in the place of lab's. */
+  readonly isReplaced?: (readers: Readers, lab: LabOfNodes) => Promise<boolean>;
   /**
    * Fence trials that do not work with this cluster software, each with the reason. `split` cuts the network between guests. `off` powers a
    * guest off through the cluster.
@@ -121,7 +148,7 @@ export interface ClusterDriver {
   changeable?(readers: Readers, lab: LabOfNodes, guests: Running): Promise<Broken | undefined>;
   /** What `lab doctor` checks of the cluster, in causal order. */
   checks(lab: LabOnHost & LabOfNodes, agents: readonly FenceAgent[]): readonly Check[];
-  /** How the cluster starts. Missing if there is no cluster software. */
+  /** How the cluster starts. Missing if people make the cluster, or there is none. */
   start?(lab: LabOfNodes, agents: readonly FenceAgent[]): StartSteps;
   /** How an existing cluster starts on these guests only. All others are off. */
   startWithout?(lab: LabOfNodes, present: readonly Guest[]): StartWithoutSteps;

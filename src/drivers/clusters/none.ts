@@ -1,8 +1,15 @@
 import type { ClusterDriver } from './cluster-driver.ts';
 import { stopSteps } from './pacemaker/stop.ts';
+import { firstGuest } from '../../lab/lab.ts';
+import { sameConfiguration } from './checks.ts';
+import { corosyncFiles } from './pacemaker/corosync-conf.ts';
+import { delaysAndTimeOuts, usersFencingRuns } from './pacemaker/fencing-checks.ts';
+import { pacemakerRuns } from './pacemaker/nodes-apart.ts';
+import { observation } from './pacemaker/observation.ts';
 
-/** No cluster software: lab makes the guests, and proves that they can fence each other. */
+/** lab makes the guests, and proves that they can fence each other. People may make a Pacemaker cluster on them, which lab then sees. */
 export const none: ClusterDriver = {
+  ...observation,
   mostNodes: Infinity,
   rules: ({ cluster, storage = 'none' }) => [
     ...(storage === 'none' ? [] : [{ path: ['storage'], expected: 'none, because GFS2 needs cluster software' }]),
@@ -11,7 +18,19 @@ export const none: ClusterDriver = {
       : [{ path: ['cluster', 'tieBreaker'], expected: 'none, because there is no cluster to decide about' }]),
   ],
   packages: () => [],
-  checks: () => [],
-  // People may have made a cluster by hand.
+  checks(lab, agents) {
+    if (lab.guests.length === 0) return [];
+    const sync = {
+      says: 'copy the right one to all nodes; with pcs',
+      command: 'pcs cluster sync',
+      where: firstGuest(lab).name,
+    };
+    return [
+      sameConfiguration(lab, [corosyncFiles.conf], sync),
+      pacemakerRuns(lab),
+      usersFencingRuns(lab, agents),
+      delaysAndTimeOuts(lab, []),
+    ];
+  },
   stop: stopSteps,
 };

@@ -38,13 +38,15 @@ export const xvmAgent: FenceAgent = {
 };
 
 /**
- * Runs fence_xvm in a guest. While another fence_xvm there uses its TCP port, lab tries again, for half a minute. The cluster's own monitor
- * uses the port for some seconds in each minute.
+ * Runs fence_xvm in a guest. While another fence_xvm there uses its TCP port, lab tries again, for a minute. The cluster's own monitor
+ * uses the port for some seconds in each minute, and all the time while no daemon answers.
  */
 export async function runFenceXvm(guest: Host, argv: Argv): Promise<Ran> {
+  const end = performance.now() + 60_000;
   for (let attempt = 1; ; attempt++) {
     const ran = await guest.run(argv, { timeoutMs: 240_000 });
-    if (attempt === 30 || !`${ran.stdout}${ran.stderr}`.includes('Address already in use')) return ran;
+    const isLast = attempt === 30 || performance.now() > end;
+    if (isLast || !`${ran.stdout}${ran.stderr}`.includes('Address already in use')) return ran;
     await new Promise((wake) => setTimeout(wake, 1000));
   }
 }

@@ -38,7 +38,7 @@ const bootSettles = (tool: Domains, lab: LabOnHost, guest: Guest, system: System
   },
   async diagnose(readers) {
     const [{ saw, cause }, console, free] = await Promise.all([
-      guestsAnswer({ ...lab, guests: [guest] }, tool.isRunning).run(readers),
+      guestsAnswer({ ...lab, guests: [guest] }, tool).run(readers),
       readers.host.read(['tail', '-n', '15', `${lab.host.consoles}/guest-${guest.name}.log`]),
       // The other two answers help also if lab cannot read the memory.
       tool.freeMemory(readers.host).catch(() => Number.NaN),

@@ -67,6 +67,8 @@ export interface HypervisorDriver {
   tools(placed: Placed, names: readonly Package[], lab: Lab): Step;
   /** MiB that the host has left for guests. NaN if lab cannot tell yet. */
   freeMemory(host: Reader): Promise<number>;
+  /** Whether the system of a running guest has finished its boot, without a login. Missing if only its console tells. */
+  readonly hasBooted?: (host: Reader, guest: Guest) => Promise<boolean>;
   /** What `lab doctor` checks of the host and its guests, in causal order. */
   checks(lab: LabOnHost): readonly Check[];
   /** Makes a bridge on a host that lab made. Missing if the host must have a bridge. */

@@ -8,7 +8,7 @@ import { type BadInput, badInput } from '../../model/errors.ts';
 import type { Stage } from '../experiment.ts';
 import type { Witness } from './witness.ts';
 
-/** The first half of a fence trial: a fault, and what the cluster must do then. The second half is always `lab up`. */
+/** The first half of a fence trial: a fault, and what the cluster must do then. The second half is `lab up`. */
 export interface Disturbance {
   /** The name of the report: `pause-frederick`. */
   readonly name: string;
@@ -21,6 +21,8 @@ export interface Disturbance {
   readonly victim?: Guest;
   /** The guest on which lab watches the cluster. It must live on. */
   readonly survivor: Guest;
+  /** Set if people made the cluster. The second half then only starts the guests and their cluster software. */
+  readonly isByHand?: boolean;
   /** The commands that begin the fault, for the dry run. */
   readonly begin: readonly Command[];
   /** Makes the fault happen, and returns when the cluster has coped with it. @throws Misbehaved */

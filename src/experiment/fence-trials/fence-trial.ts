@@ -7,10 +7,10 @@ import type { Session } from '../../api/session.ts';
 import { onStartedHosts } from '../../api/started-hosts.ts';
 import { plan } from '../../engine/plan.ts';
 import { endOfFaults } from '../../faults/begun.ts';
-import { nodesOnly } from '../../lab/nodes.ts';
+import { type LabOfNodes, nodesOnly } from '../../lab/nodes.ts';
 import { command } from '../../model/change.ts';
 import { Interrupted, LabError } from '../../model/errors.ts';
-import type { Chapter, Evidence, Trial } from '../../model/step.ts';
+import type { Chapter, Evidence, Readers, Trial } from '../../model/step.ts';
 import { prepareReports } from '../../report/reports.ts';
 import { rightVictim } from '../checkers/right-victim.ts';
 import { sharedDisk } from '../checkers/shared-disk.ts';
@@ -20,6 +20,12 @@ import { subjectOf } from '../subject.ts';
 import { disturbanceOf, type TrialChoice } from './choice.ts';
 import type { Disturbance } from './disturbance.ts';
 import { clusterTimeoutMs, Witness } from './witness.ts';
+import { testsFencing } from '../../../recipes/runs/fence-test.ts';
+import { rejoinRun } from '../../../recipes/runs/rejoin.ts';
+import { readersOfDoctor } from '../../api/diagnosis.ts';
+import { isMadeByHand, withRunningNodes } from '../../drivers/by-hand.ts';
+import type { Lab } from '../../lab/lab.ts';
+import { until } from '../../model/until.ts';
 
 /** How a fence trial has ended. `lab fence-test --json` prints it, so its keys must not be renamed. */
 export interface TrialSummary {
@@ -60,7 +66,9 @@ interface TrialChoices extends TrialChoice, RunChoices {
  */
 export function runFenceTrial(session: Session, choices: TrialChoices): Promise<TrialSummary | undefined> {
   return withContext(session, async (context) => {
-    const lab = nodesOnly(context.lab);
+    const readers = readersOfDoctor(context);
+    const isByHand = await isMadeByHand(context.lab, readers);
+    const lab = isByHand ? await clusterOfPeople(context.lab, readers) : nodesOnly(context.lab);
     const disturbance = disturbanceOf(lab, choices);
     const { title, loses, survivor } = disturbance;
     const witness = new Witness(lab, survivor, (name) => context.hosts.host(name));
@@ -76,10 +84,22 @@ export function runFenceTrial(session: Session, choices: TrialChoices): Promise<
     if (!choices.yes) await confirm(session, 'lab fence-test', question);
     choices.onAgreed?.();
     await context.takeLock();
-    await assertComplete(context);
+    if (!isByHand) await assertComplete(context);
     prepareReports();
-    return playTrial(context, witness, disturbance, choices.command);
+    return playTrial(context, witness, { ...disturbance, isByHand }, choices.command);
   });
+}
+
+/** The lab with the nodes of a cluster that people made. @throws LabError if no such cluster runs */
+async function clusterOfPeople(lab: Lab, readers: Readers): Promise<LabOfNodes> {
+  const found = nodesOnly(await withRunningNodes(lab, readers));
+  if (found.guests.length === 0)
+    throw new LabError(
+      `no cluster runs on the guests of ${lab.name}, and a trial shows what a cluster does`,
+      'start yours, for example with pcs cluster start --all; without a cluster, this tests the fence device: lab fence-test',
+    );
+  // Only lab's own cluster mounts the shared disk.
+  return lab.storage ? { ...found, sharedDirectory: undefined } : found;
 }
 
 /** The trial as an experiment. */
@@ -156,7 +176,7 @@ async function bothHalves(
   // If the cluster should have fenced a guest and did not, lab need not wait for a guest to come back.
   const lacksFencing = disturbance.loses !== undefined && witness.measured.fenced === undefined;
   const second = await failureOf(
-    () => rejoined(witness),
+    () => rejoined(witness, disturbance),
     (work) => secondHalf(context.session, witness, disturbance, lacksFencing ? undefined : work),
   );
   if (first) throw first;
@@ -192,9 +212,15 @@ function firstHalf(witness: Witness, { name, title, says, loses, begin }: Distur
 }
 
 /** `lab up`, as one chapter. @param check runs after all its steps */
-async function secondHalf(session: Session, witness: Witness, { name }: Disturbance, check?: Work): Promise<void> {
+async function secondHalf(
+  session: Session,
+  witness: Witness,
+  { name, isByHand }: Disturbance,
+  check?: Work,
+): Promise<void> {
   await onStartedHosts(session, { brief: true }, (context, choices) => {
-    const steps = context.chapters().flatMap((chapter) => chapter.nodes);
+    const chapters = context.chapters();
+    const steps = isByHand ? rejoinRun(witness.lab, chapters) : chapters.flatMap((chapter) => chapter.nodes);
     const last = check && {
       ...asTrial(witness, `rejoined-${name}`, 'Check that all guests are back', check),
       after: steps,
@@ -205,6 +231,7 @@ async function secondHalf(session: Session, witness: Witness, { name }: Disturba
       ...choices,
       losses: `lab up removes from ${context.lab.name}`,
       command: 'lab up',
+      mends: true,
     });
   });
 }
@@ -233,8 +260,13 @@ function asTrial(witness: Witness, id: string, title: string, work: Work): Trial
   };
 }
 
+/** In milliseconds. So long may a node take from the start of its Pacemaker until it is online. */
+const rejoinMs = 180_000;
+
 /** Checks that all guests are in the cluster, and reads their boot ids for the checker `rightVictim`. @throws Misbehaved */
-async function rejoined(witness: Witness): Promise<string> {
+async function rejoined(witness: Witness, { isByHand }: Disturbance): Promise<string> {
+  // Nothing has waited for the nodes of a cluster that people made.
+  await until(async () => (await witness.absent()).length === 0, isByHand ? rejoinMs : 0);
   await witness.assertAllOnline('not online');
   const says = `all of ${witness.lab.guests.map(({ name }) => name).join(', ')} are in the cluster`;
   witness.mark('rejoinedMs', says);
@@ -263,7 +295,8 @@ function sayBack({ losers, measured }: Witness): string {
  * @throws LabError
  */
 async function assertComplete({ lab, hosts, journal, chapters }: Context): Promise<void> {
-  const nodes = chapters().flatMap((chapter) => chapter.nodes);
+  // The trial itself shows whether fencing works.
+  const nodes = chapters().flatMap((chapter) => chapter.nodes.filter((node) => !('run' in node && testsFencing(node))));
   const planned = await plan(nodes, { hosts, proofs: journal });
   // Faults of `lab fault` may continue, so that users can test whether fencing works in spite of them.
   const missing = [...planned].flatMap(([{ id, title }, { is }]) =>

@@ -113,7 +113,7 @@ export class Witness implements Boots {
 
   /** The state of the cluster, as a guest sees it. */
   async viewOf({ name }: Guest) {
-    return driversFor(this.lab).cluster.view?.(this.host(name));
+    return driversFor(this.lab).cluster.view(this.host(name));
   }
 
   /**
@@ -130,10 +130,15 @@ export class Witness implements Boots {
     return undefined;
   }
 
-  /** Checks that all guests are in the cluster, as the survivor sees it. @throws Misbehaved */
-  async assertAllOnline(problem: string): Promise<void> {
+  /** The guests that are not in the cluster, as the survivor sees it. */
+  async absent(): Promise<readonly string[]> {
     const view = await this.viewOf(this.survivor);
-    const absent = this.lab.guests.map(({ name }) => name).filter((name) => !view?.online.includes(name));
+    return this.lab.guests.map(({ name }) => name).filter((name) => !view?.online.includes(name));
+  }
+
+  /** @throws Misbehaved if a guest is not in the cluster */
+  async assertAllOnline(problem: string): Promise<void> {
+    const absent = await this.absent();
     if (absent.length > 0) throw new Misbehaved('cluster', `${problem}: ${absent.join(', ')}`);
   }
 }

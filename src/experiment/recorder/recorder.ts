@@ -55,7 +55,7 @@ export async function record(context: Context, name: string, calls?: string): Pr
   const guests = lab.guests.map((guest) => guest.name);
   const followed = followLogs(context);
   const [atBegin, versions] = await Promise.all([
-    ofAnyNode(context, async (node) => view?.(hosts.host(node))),
+    ofAnyNode(context, (node) => view(hosts.host(node))),
     versionsIn(context),
     calls !== undefined && rm(calls, { force: true }),
   ]);

@@ -84,13 +84,10 @@ const crmMon: Handler = ({ world, machine, args }) => {
   );
 };
 
-/** stonith_admin(8). -L lists the devices that this node may use. -H lists earlier fencings. */
+/** stonith_admin(8). -l lists the devices with which this node can fence another. -H lists earlier fencings. */
 const stonithAdmin: Handler = ({ world, machine, args }) => {
-  const options = getopt(
-    args,
-    ['-L', '--list-registered'],
-    ['-H', '--history', '-t', '--timeout', '-B', '--reboot', '-F', '--fence'],
-  );
+  const withValue = ['-l', '-H', '--history', '-t', '--timeout', '-B', '--reboot', '-F', '--fence'];
+  const options = getopt(args, ['-L', '--list-registered'], withValue);
   const cluster = clusterOf(world, machine);
   if (!cluster) return fail(102, 'Could not connect to fencer: Transport endpoint is not connected');
   if (options.has('-H', '--history')) {
@@ -110,14 +107,15 @@ const stonithAdmin: Handler = ({ world, machine, args }) => {
     tellFenced(world, machine.name, operation, target, device);
     return ok();
   }
-  if (!options.has('-L', '--list-registered'))
-    return fail(64, 'stonith_admin: only -L, -H, --reboot and --fence are simulated');
+  if (!options.has('-l', '-L', '--list-registered'))
+    return fail(64, 'stonith_admin: only -l, -L, -H, --reboot and --fence are simulated');
   const here = cluster.nameOf(machine);
+  const listed = options.value('-l');
   const devices = cluster.cib
     .all('primitive')
     .filter((at) => at.attributes.class === 'stonith')
     .flatMap((at) => at.attributes.id ?? [])
-    .filter((id) => !cluster.bans(id, here));
+    .filter((id) => !cluster.bans(id, here) && (listed === undefined || id.split('_')[0] === `fence-${listed}`));
   const count = `${devices.length} fence device${devices.length === 1 ? '' : 's'} found\n`;
   return ok(devices.map((id) => `${id}\n`).join('') + count);
 };

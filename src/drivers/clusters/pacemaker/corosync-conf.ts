@@ -4,6 +4,9 @@ import { cardsOf } from '../../../lab/networks.ts';
 import { perFurtherNode } from '../../../lab/token.ts';
 import { certain } from '../../../model/certain.ts';
 
+/** The files of corosync in a guest. */
+export const corosyncFiles = { conf: '/etc/corosync/corosync.conf', key: '/etc/corosync/authkey' };
+
 interface CorosyncNode {
   readonly name: string;
   /** The first node has 1. */

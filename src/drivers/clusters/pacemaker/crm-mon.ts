@@ -6,9 +6,10 @@ import { type Slot, step } from '../../../steps/step.ts';
 import { children, descend, type Element, parseXml, XmlElement } from '../../../formats/xml.ts';
 import type { ClusterView } from '../cluster-driver.ts';
 import { within } from './cib.ts';
+import { type Settings, settingsOfCluster } from './settings.ts';
 
 /** The state of the cluster, from `crm_mon -1 --output-as=xml` (pacemaker 2.1, crm_mon-2.*.rng). */
-export interface ClusterState extends Required<ClusterView> {
+export interface ClusterState extends Required<ClusterView>, Settings {
   /** Nodes on which nothing may run, because somebody said so with crm_standby(8). */
   readonly standby: readonly string[];
   /** Resources that run nowhere, although none of their operations failed. */
@@ -61,6 +62,7 @@ export function readCrmMon(xml: string): ClusterState {
     .map(({ attributes: { target } }) => target);
   const elements = within(root);
   const { failCounts, failures } = failuresIn(elements);
+  const settings = settingsOfCluster(root);
   const runs = new Map<string, readonly string[]>();
   const promoted = new Map<string, readonly string[]>();
   const broken = new Set<string>();
@@ -85,6 +87,8 @@ export function readCrmMon(xml: string): ClusterState {
       return [withoutInstance(group.attributes.id), [...new Set(ids)]] as const;
     });
   return {
+    ...settings,
+    nodes: named(nodes.filter(({ attributes: { type = 'member' } }) => type === 'member')),
     quorate: isTrue(descend(root, 'summary', 'current_dc'), 'with_quorum'),
     online: named(nodes.filter((node) => isTrue(node, 'online') && !isJoiningOrLost(node))),
     // Pacemaker also calls a node standby while it joins the cluster.
@@ -96,7 +100,7 @@ export function readCrmMon(xml: string): ClusterState {
     groups: new Map(groups),
     failCounts,
     fencing: Object.fromEntries(
-      [...runs].flatMap(([id, [node]]) => (id.startsWith('fence-') && node ? [[id, node]] : [])),
+      [...runs].flatMap(([id, [node]]) => (settings.fenceDevices.includes(id) && node ? [[id, node]] : [])),
     ),
     broken: [...broken],
     resting: [...runs].flatMap(([id, where]) => (where.length > 0 || broken.has(id) ? [] : id)),

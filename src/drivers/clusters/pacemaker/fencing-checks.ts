@@ -1,5 +1,6 @@
 import {
   broken,
+  type Cause,
   chaptersAgain,
   type Check,
   check,
@@ -17,11 +18,15 @@ import { certain } from '../../../model/certain.ts';
 import type { Readers } from '../../../model/step.ts';
 import type { FenceAgent } from '../../fencing/fencing-driver.ts';
 import { chapterIds } from '../../../../recipes/ids.ts';
-import { configurationOf, isFalse, missingFromCib, property, valuesIn } from './cib.ts';
+import { configurationOf, missingFromCib, property, valuesIn } from './cib.ts';
 import { type ClusterState, crmMon } from './crm-mon.ts';
 import { fencerIsLost, restart } from './fencer.ts';
 import { devicesOutside } from './users-devices.ts';
 import { fencingResources, wantedFencing } from './wanted-resources.ts';
+import { guestNamed } from '../../../lab/named.ts';
+import { fencingGap, type RunningCluster, sayGap } from './can-fence.ts';
+import { sealProperty } from './fencing-seal.ts';
+import { fencedByLab, runningCluster } from './fencing-steps.ts';
 
 const configureIt = chaptersAgain('configure fencing as lab does', chapterIds.cluster);
 
@@ -36,80 +41,128 @@ function removal(lab: Lab, id: string): Cure {
   return { says: 'remove the device with its constraints and levels', command, where: firstGuest(lab).name };
 }
 
-/** Checks the cluster's configuration and state. Both come from the first guest on which pacemaker runs. */
+/**
+ * Checks the cluster's configuration and state. Both come from the first guest on which pacemaker runs.
+ * @param agents those of lab's own fence devices
+ */
 const pacemakerCheck = (
   layer: string,
   lab: LabOnHost,
-  judge: (cib: string, state: ClusterState, readers: Readers) => Result | Promise<Result>,
+  agents: readonly FenceAgent[],
+  judge: (cib: string, cluster: RunningCluster, readers: Readers) => Result | Promise<Result>,
 ): Check =>
   check(layer, lab, async (readers) => {
     const { answers } = await readGuests(lab, readers, (guest) =>
       Promise.all([guest.read(['cibadmin', '-Q']), crmMon(guest)]),
     );
+    const answering = answers.map(({ guest }) => guest.name);
     for (const { answer } of answers) {
       const [cib, state] = answer;
-      if (cib.code === 0 && state) return judge(cib.stdout, state, readers);
+      if (cib.code === 0 && state)
+        return judge(cib.stdout, runningCluster(readers, lab, agents, state, answering), readers);
     }
     return unknown(firstLine(answers[0]?.answer[0].stderr ?? '') || 'pacemaker runs on no guest');
   });
 
-/**
- * The ids of the fencing resources that should run, but do not. The resource that fences a guest cannot run on that guest or on a guest in
- * standby. If no other guest is left, it need not run.
- */
-export function stoppedFencing(lab: Lab, agents: readonly FenceAgent[], state?: ClusterState): readonly string[] {
-  const { runs, standby = [] } = state ?? {};
-  return fencingResources(lab, agents).flatMap(({ id, guest }) => {
-    const canRun = lab.guests.some(({ name }) => name !== guest.name && !standby.includes(name));
-    return canRun && !runs?.get(id)?.length ? id : [];
-  });
+/** What differs between the fencing of lab's clusters and that of people's. */
+interface Owner {
+  /** The agents of lab's own fence devices. */
+  readonly agents: readonly FenceAgent[];
+  /** A cause in the configuration that only this owner has. */
+  readonly misconfigured?: (cib: string, cluster: RunningCluster) => Promise<Cause | undefined>;
+  readonly addDevice: (node: string) => Cure;
+  readonly tryAgain: (id: string) => Cure;
 }
 
-/** The cluster has the fencing configuration of the lab, and all fencing resources run. */
+/** The cluster can fence each node, with devices of lab or of people. Those of lab are as lab.yaml says. */
 export const fencingRuns = (lab: LabOnHost, agents: readonly FenceAgent[]): Check =>
-  pacemakerCheck('fencing resources', lab, async (cib, state, readers) => {
-    const whereOf = (id: string) => state.runs.get(id)?.[0];
-    const saw = fencingResources(lab, agents)
-      .map(({ id }) => {
-        const where = whereOf(id);
-        return where ? `${id} on ${where}` : `${id} stopped`;
-      })
-      .join(', ');
-    if (isFalse(property(valuesIn(cib), 'stonith-enabled'))) {
-      const says = 'fencing is switched off in the cluster (stonith-enabled)';
-      return broken(saw, { name: 'stonith-disabled', says, cure: set(lab, 'stonith-enabled', 'true') });
-    }
-    // `missingFromCib` returns lines of XML. Ignore delays and timeouts here, because delaysAndTimeOuts (below) reports them.
-    const missing = missingFromCib(cib, wantedFencing(lab, agents, cib)).find(
-      (line) => !/^<op |delay|timeout/.test(line),
-    );
-    if (missing) {
-      const says = `the cluster’s fencing is not configured as lab does it: it lacks ${missing}`;
-      const because = (name: string) => broken(saw, { name, says, cure: configureIt });
-      if (missing.startsWith('<primitive')) return because('fencing-resource-missing');
-      return missing.startsWith('<rsc_location') ? because('fencing-on-itself') : because('fencing-parameters-differ');
-    }
-    const [outside] = devicesOutside(lab, configurationOf(cib));
-    if (outside) return broken(saw, { name: 'device-outside', says: outside.why, cure: removal(lab, outside.id) });
-    const [stopped] = stoppedFencing(lab, agents, state);
-    if (stopped !== undefined) {
-      const guest = certain(lab.guests[0], 'the first guest').name;
-      const cleanup = `lab ssh ${guest} -- crm_resource --cleanup --resource ${stopped}`;
-      return broken(saw, {
-        name: 'fencing-resource-stopped',
-        says: [`${stopped} does not run`, ...state.failed].join('; '),
-        cure: { says: 'let the cluster try again', command: cleanup },
-      });
-    }
-    const { answers } = await readGuests(lab, readers, fencerIsLost);
-    const lost = answers.find(({ answer }) => answer)?.guest.name;
-    if (lost === undefined) return holds(saw, 'each guest is fenced by another');
-    return broken(saw, {
-      name: 'fencer-without-configuration',
-      says: `the fencer of ${lost} started without the cluster’s configuration, so the shared disk would hang after a fencing`,
-      cure: { says: 'restart pacemaker', command: restart.argv.join(' '), where: lost, change: restart },
-    });
+  canFence(lab, {
+    agents,
+    misconfigured: (cib, cluster) => differenceFromLab(lab, agents, cib, cluster),
+    addDevice: () => configureIt,
+    tryAgain: () => chaptersAgain('let the cluster try again', chapterIds.cluster),
   });
+
+/** A cluster that people made can fence each node. @param agents those that work in this lab */
+export function usersFencingRuns(lab: LabOnHost, [agent]: readonly FenceAgent[]): Check {
+  const where = firstGuest(lab).name;
+  function addDevice(node: string): Cure {
+    const { name, options } = certain(agent, 'a fence agent');
+    const values = { pcmk_host_map: `${node}:${node}`, ...options(lab, guestNamed(lab, node)) };
+    const words = Object.entries(values).map(([key, value]) => `${key}=${String(value)}`);
+    const command = quote(['pcs', 'stonith', 'create', `fence-${node}`, name, ...words]);
+    return { says: 'add one; with pcs', command, where };
+  }
+  const tryAgain = (id: string) =>
+    commandCure('let the cluster try again', where, ['crm_resource', '--cleanup', '--resource', id]);
+  return canFence(lab, { agents: [], addDevice, tryAgain });
+}
+
+async function differenceFromLab(lab: Lab, agents: readonly FenceAgent[], cib: string, cluster: RunningCluster) {
+  const fenced = await fencedByLab(lab, cluster);
+  if (fenced.length === 0) return undefined;
+  // `missingFromCib` returns lines of XML. Ignore delays and timeouts here, because delaysAndTimeOuts (below) reports them.
+  const lines = missingFromCib(cib, wantedFencing(lab, agents, cib, fenced)).filter(
+    (line) => !/^<op |delay|timeout/.test(line) && !line.includes(sealProperty),
+  );
+  const missing = lines.find((line) => line.startsWith('<primitive')) ?? lines[0];
+  if (missing === undefined) return undefined;
+  const says = `the cluster’s fencing is not configured as lab does it: it lacks ${missing}`;
+  const because = (name: string): Cause => ({ name, says, cure: configureIt });
+  if (missing.startsWith('<primitive')) return because('fencing-resource-missing');
+  return missing.startsWith('<rsc_location') ? because('fencing-on-itself') : because('fencing-parameters-differ');
+}
+
+const canFence = (lab: LabOnHost, owner: Owner): Check =>
+  pacemakerCheck('fencing resources', lab, owner.agents, async (cib, cluster, readers) => {
+    const { fenceDevices, fencing } = cluster.state;
+    const places = fenceDevices.map((id) => (fencing[id] ? `${id} on ${fencing[id]}` : `${id} stopped`));
+    const saw = places.join(', ') || 'the cluster has no fence device';
+    const cause =
+      switchedOffCause(lab, cluster.state) ??
+      (await owner.misconfigured?.(cib, cluster)) ??
+      outsideCause(lab, cib) ??
+      (await gapCause(owner, cluster)) ??
+      (await lostFencerCause(lab, readers));
+    return cause ? broken(saw, cause) : holds(saw, 'each guest is fenced by another');
+  });
+
+function switchedOffCause(lab: Lab, { switchedOff }: ClusterState): Cause | undefined {
+  const isOff = (property: string) => switchedOff.some(({ name }) => name === property);
+  if (isOff('stonith-enabled')) {
+    const says = 'fencing is switched off in the cluster (stonith-enabled)';
+    return { name: 'stonith-disabled', says, cure: set(lab, 'stonith-enabled', 'true') };
+  }
+  if (!isOff('maintenance-mode')) return undefined;
+  const says = 'the cluster fences no lost node, because it is in maintenance mode';
+  return { name: 'maintenance-mode', says, cure: set(lab, 'maintenance-mode', 'false') };
+}
+
+function outsideCause(lab: Lab, cib: string): Cause | undefined {
+  const [outside] = devicesOutside(lab, configurationOf(cib));
+  return outside && { name: 'device-outside', says: outside.why, cure: removal(lab, outside.id) };
+}
+
+async function gapCause(owner: Owner, cluster: RunningCluster): Promise<Cause | undefined> {
+  const gap = await fencingGap(cluster);
+  if (!gap) return undefined;
+  if (gap.is === 'forbidden') return gap.cause;
+  if (gap.is === 'missing')
+    return { name: 'fencing-resource-missing', says: sayGap(gap), cure: owner.addDevice(gap.node) };
+  const says = [sayGap(gap), ...cluster.state.failed].join('; ');
+  return { name: 'fencing-resource-stopped', says, cure: owner.tryAgain(certain(gap.ids[0], 'a stopped device')) };
+}
+
+async function lostFencerCause(lab: Lab, readers: Readers): Promise<Cause | undefined> {
+  const { answers } = await readGuests(lab, readers, fencerIsLost);
+  const lost = answers.find(({ answer }) => answer)?.guest.name;
+  if (lost === undefined) return undefined;
+  return {
+    name: 'fencer-without-configuration',
+    says: `the fencer of ${lost} started without the cluster’s configuration, so the shared disk would hang after a fencing`,
+    cure: { says: 'restart pacemaker', command: restart.argv.join(' '), where: lost, change: restart },
+  };
+}
 
 const units: Readonly<Record<string, number>> = { ms: 0.001, s: 1, m: 60, h: 3600 };
 
@@ -119,14 +172,23 @@ export function seconds(text = ''): number {
   return Number(number) * (units[unit] ?? 1);
 }
 
+/** lab does not know how long the devices of people take, or which of them the cluster tries first. So it only looks for any delay. */
+function usersDelays({ guests }: Lab, cib: string): Result {
+  const hasDelay = /name="(pcmk_delay_(base|max)|delay|priority-fencing-delay)" value="(?!0s?")/.test(cib);
+  const risk = '; none has a delay (pcmk_delay_base), so both nodes may fence each other in a split';
+  return unknown(`lab does not judge the times of your fence devices${guests.length === 2 && !hasDelay ? risk : ''}`);
+}
+
 /**
  * Checks that one of two nodes waits before it fences the other. Otherwise both would fence each other when they lose contact. Also checks
  * that the cluster waits longer for a fencing than the fence agents can take.
  */
 export const delaysAndTimeOuts = (lab: LabOnHost, agents: readonly FenceAgent[]): Check =>
-  pacemakerCheck('delays and time-outs', lab, (cib) => {
+  pacemakerCheck('delays and time-outs', lab, agents, (cib, { state }) => {
+    const ofLab = fencingResources(lab, agents).filter(({ id }) => state.fenceDevices.includes(id));
+    if (ofLab.length === 0) return usersDelays(lab, cib);
     const values = valuesIn(cib);
-    const delays = fencingResources(lab, agents).map(({ id, level }) => {
+    const delays = ofLab.map(({ id, level }) => {
       const delay = seconds(values.get(`${id}-instance_attributes-pcmk_delay_base`));
       return { id, level, delay };
     });

@@ -3,16 +3,12 @@ import { MiB } from '../../../lab/sizes.ts';
 import { textOf } from '../../../model/change.ts';
 import { markLine } from '../../../formats/seal.ts';
 import { randomKey } from '../../../steps/keys.ts';
-import { clusterRuns, sameConfiguration } from '../checks.ts';
+import { sameConfiguration } from '../checks.ts';
 import type { ClusterDriver } from '../cluster-driver.ts';
 import { quorumKept } from '../quorum.ts';
 import { gfs2Rules } from '../gfs2.ts';
-import { asArgument } from '../../../model/sh.ts';
-import { administration } from './administration.ts';
 import { cibFile } from './cib.ts';
-import { corosyncConf, isReloadable, nodesOf, withOwnSettings } from './corosync-conf.ts';
-import { crmMon } from './crm-mon.ts';
-import { eventIn } from './events.ts';
+import { corosyncConf, corosyncFiles, isReloadable, nodesOf, withOwnSettings } from './corosync-conf.ts';
 import { delaysAndTimeOuts, fencingRuns } from './fencing-checks.ts';
 import { resourceSteps } from './users-resources.ts';
 import { sbdFiles } from './quorum-disk.ts';
@@ -20,7 +16,9 @@ import { startSteps } from './start.ts';
 import { startWithoutSteps } from './start-without.ts';
 import { stopSteps } from './stop.ts';
 import { pacemakerStorage } from './storage.ts';
-import waitUntilIdle from './wait-until-idle.sh';
+import { ifReachable } from '../../../model/errors.ts';
+import { pacemakerRuns } from './nodes-apart.ts';
+import { observation } from './observation.ts';
 
 /**
  * After a fencing, dlm_controld asks Pacemaker whether the lost node is off. In Debian 13, dlm_controld (4.3.0-3) looks for the library of
@@ -29,8 +27,7 @@ import waitUntilIdle from './wait-until-idle.sh';
  */
 const fencerForDlm = 'ln -s libstonithd.so.56 "$1"/usr/lib/x86_64-linux-gnu/libstonithd.so.26 || true';
 
-const confPath = '/etc/corosync/corosync.conf';
-const keyPath = '/etc/corosync/authkey';
+const { conf: confPath, key: keyPath } = corosyncFiles;
 
 /** Today's stack: corosync 3, and pacemaker 2.1 or 3. */
 export const pacemaker: ClusterDriver = {
@@ -66,14 +63,14 @@ export const pacemaker: ClusterDriver = {
     return /^\s*cluster_name:\s*(\S+)/m.exec(text ?? '')?.[1];
   },
 
-  view: crmMon,
-  eventIn,
-  administration,
-  settled: asArgument(waitUntilIdle),
-  lostLinks: async (guest) => /\sdisconnected$/m.test((await guest.read(['corosync-cfgtool', '-s'])).stdout),
+  ...observation,
 
-  // `stonith_admin --fence` powers a node off. The default timeout of two minutes is too short for a slow host, so `-t` sets 600 s.
-  fence: (node, operation) => ['stonith_admin', operation === 'off' ? '--fence' : '--reboot', node, '-t', '600'],
+  // `pcs cluster setup` and `crm cluster init` make a new key.
+  async isReplaced({ on }, lab) {
+    const keys = lab.guests.map(({ name }) => ifReachable(() => on(name).digest(keyPath)));
+    const [own, ...found] = await Promise.all([on(lab.firstHost.name).digest(hostPaths(lab).authkey), ...keys]);
+    return found.some((key) => key !== undefined) && !found.includes(own);
+  },
 
   authkey: (slot, lab) =>
     randomKey(
@@ -97,7 +94,7 @@ export const pacemaker: ClusterDriver = {
       says: 'write them into the disks while the guests are off',
       command: 'lab down && lab up',
     }),
-    clusterRuns(lab, crmMon),
+    pacemakerRuns(lab),
     fencingRuns(lab, agents),
     delaysAndTimeOuts(lab, agents),
   ],

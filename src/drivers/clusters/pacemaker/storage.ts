@@ -5,8 +5,9 @@ import { fileSystemMade, journalsFor, storageProof } from '../gfs2.ts';
 import type { StorageSteps } from '../cluster-steps.ts';
 import { described } from '../../../model/change.ts';
 import { apply, readCib } from './cib.ts';
-import { crmMon, startedAgain } from './crm-mon.ts';
+import { type ClusterState, crmMon, startedAgain } from './crm-mon.ts';
 import { storageIds, wantedStorage } from './wanted-resources.ts';
+import { Refused } from '../../../model/errors.ts';
 
 const mountAgain = described('if a new guest tried to mount the disk before it had a journal: crm_resource --cleanup');
 
@@ -34,7 +35,7 @@ function mountConfigured(slot: Slot, wanted: string): Step {
 
 /** Waits until these guests have mounted the shared disk. */
 export function allMounted(slot: Slot, guests: readonly Guest[]): Step {
-  const settle = { timeoutMs: 180_000, hint: `look at: lab ssh ${slot.on} -- crm_mon -1` };
+  const settle = { timeoutMs: 180_000, repeats: 2, lasts: true, hint: `look at: lab ssh ${slot.on} -- crm_mon -1` };
   const title = 'Wait until all guests have mounted the shared disk';
   return step({ ...slot, title, settle }, async ({ host }) => {
     const state = await crmMon(host);
@@ -42,6 +43,23 @@ export function allMounted(slot: Slot, guests: readonly Guest[]): Step {
     const mounted = [...(state?.runs.get(storageIds.fileSystem) ?? []), ...(state?.standby ?? [])];
     const missing = guests.map(({ name }) => name).filter((name) => !mounted.includes(name));
     if (missing.length === 0) return [];
+    if (state) refuseIfRuledOut(state, missing, slot.on);
     return startedAgain(state, Object.values(storageIds), `not mounted on ${missing.join(', ')}`);
   });
+}
+
+/** @throws Refused if people have configured the cluster so that it will never mount the disk on one of these guests */
+function refuseIfRuledOut(state: ClusterState, guests: readonly string[], node: string): void {
+  const so = `the shared disk is not mounted on ${guests.join(', ')}`;
+  const refuse = (why: string, cure: string) =>
+    new Refused(`${so}: ${why}`, `to undo that: lab ssh ${node} -- ${cure}`);
+  const setting = state.switchedOff.find(({ name }) => name !== 'stonith-enabled');
+  if (setting) throw refuse(setting.says, setting.undo);
+  for (const id of Object.values(storageIds)) {
+    const clone = `${id}-clone`;
+    const enable = (one: string) => `crm_resource --resource ${one} --meta --delete-parameter target-role`;
+    if (state.disabled.includes(id)) throw refuse(`somebody disabled ${id}`, `'${enable(clone)}; ${enable(id)}'`);
+    const banned = guests.find((guest) => state.bans.get(clone)?.includes(guest));
+    if (banned) throw refuse(`a constraint keeps ${clone} off ${banned}`, `crm_resource --clear --resource ${clone}`);
+  }
 }

@@ -3,6 +3,7 @@ import type { Lab, Storage } from '../../../lab/lab.ts';
 import type { FenceAgent } from '../../fencing/fencing-driver.ts';
 import { configuration, pairs, primitive, property, valuesIn } from './cib.ts';
 import { isLarge } from './large-cluster.ts';
+import { sealOf, sealProperty } from './fencing-seal.ts';
 
 /**
  * How many seconds the second guest waits before it fences the first. If both fence each other, the first guest survives. 10 s are
@@ -29,9 +30,9 @@ export function timeoutsOf({ timeout, slowStart }: FenceAgent): Readonly<Record<
  * A constraint that keeps Pacemaker from asking each node whether each fencing resource runs there. With 32 nodes, the 1024 answers would keep two
  * processors busy for minutes. A fencing resource does no harm if it runs twice (Pacemaker Explained, resource-discovery).
  */
-function neverProbed(lab: Lab, agents: readonly FenceAgent[]): string {
+function neverProbed(ids: readonly string[]): string {
   const id = 'fencing-never-probed';
-  const resources = fencingResources(lab, agents).map((one) => element('resource_ref', { id: one.id }));
+  const resources = ids.map((one) => element('resource_ref', { id: one }));
   const allNodes = element('expression', { id: `${id}-nodes`, attribute: '#uname', operation: 'defined' });
   return element('rsc_location', { id, 'resource-discovery': 'never' }, [
     element('resource_set', { id: `${id}-set` }, resources),
@@ -44,8 +45,9 @@ function neverProbed(lab: Lab, agents: readonly FenceAgent[]): string {
  * partition without quorum freezes (no-quorum-policy), because GFS2 needs that.
  * @param agents Pacemaker tries them in this order
  * @param cib output of `cibadmin -Q`. The cluster properties in it keep their values, because people may have set them.
+ * @param fenced the guests that get fence devices
  */
-export function wantedFencing(lab: Lab, agents: readonly FenceAgent[], cib = '<cib/>'): string {
+export function wantedFencing(lab: Lab, agents: readonly FenceAgent[], cib = '<cib/>', fenced = lab.guests): string {
   const { guests } = lab;
   const existing = valuesIn(cib);
   const delay = lab.firstHost.fenceDelay ?? usualDelay;
@@ -57,7 +59,8 @@ export function wantedFencing(lab: Lab, agents: readonly FenceAgent[], cib = '<c
     // The timeout must be longer than the delay and the time of all agents together.
     'stonith-timeout': `${4 * longest + (isPair ? delay : 0)}s`,
   };
-  const devices = fencingResources(lab, agents).map(({ id, guest, agent, level }) => {
+  const resources = fencingResources({ ...lab, guests: fenced }, agents);
+  const devices = resources.map(({ id, guest, agent, level }) => {
     const options = {
       pcmk_host_map: `${guest.name}:${guest.name}`,
       // Set 0s for the other guests too. If an old delay stayed there, both nodes would wait equally long.
@@ -72,10 +75,13 @@ export function wantedFencing(lab: Lab, agents: readonly FenceAgent[], cib = '<c
     };
   });
   const values = Object.entries(properties).map(([name, value]) => [name, property(existing, name) ?? value] as const);
+  const primitives = devices.map(({ resource }) => resource);
+  const seal = sealOf(valuesIn(element('cib', {}, primitives)));
+  const unprobed = isLarge(lab) && resources.length > 0 ? [neverProbed(resources.map(({ id }) => id))] : [];
   return configuration(
-    Object.fromEntries(values),
-    devices.map(({ resource }) => resource),
-    [...devices.map(({ location }) => location), ...(isLarge(lab) ? [neverProbed(lab, agents)] : [])],
+    { ...Object.fromEntries(values), [sealProperty]: seal },
+    primitives,
+    [...devices.map(({ location }) => location), ...unprobed],
     agents.length > 1 ? devices.map(({ level }) => level) : [],
   );
 }

@@ -1,6 +1,7 @@
+import { randomUUID } from 'node:crypto';
 import { chapterIds } from '../../../../recipes/ids.ts';
 import { type Slot, step } from '../../../steps/step.ts';
-import type { Step } from '../../../model/step.ts';
+import type { Readers, Step, Trial } from '../../../model/step.ts';
 import { fenceVirtdChecks } from './checks.ts';
 import { fenceVirtConf } from './fence-virt-conf.ts';
 import { chaptersAgain } from '../../../checks/check.ts';
@@ -12,7 +13,7 @@ import { wasLine } from '../../../steps/own-services.ts';
 import { unitState } from '../../../facts/unit-state.ts';
 import { service } from '../../../steps/service.ts';
 import { type Daemon, deniedCause, isDenied } from '../causes.ts';
-import { request, runFenceXvm, says, xvmAgent } from '../fence-xvm.ts';
+import { fenceXvm, request, runFenceXvm, says, xvmAgent } from '../fence-xvm.ts';
 import { agentFor, type FencingDriver } from '../fencing-driver.ts';
 import { nullRequest, nullTest, pathTrial, transcriptOf } from '../null-test.ts';
 import { restartVirtd, followLog, virtdOf } from './unit.ts';
@@ -82,10 +83,21 @@ export const fenceVirtd: FencingDriver = {
     trial(slot, lab, pair) {
       // The result does not depend on the unit file, so a change of that file does not repeat the trials.
       const files = () => [virtdOf(lab).conf];
-      return pathTrial(slot, lab, pair, { ...fenceVirtd, files, request: nullRequest(lab, pair) });
+      const trial = pathTrial(slot, lab, pair, { ...fenceVirtd, files, request: nullRequest(lab, pair) });
+      return { ...trial, basis: (readers) => whileAnswered(trial, readers, lab) };
     },
   },
 };
+
+/**
+ * The basis of a trial, as long as fence_virtd answers the guest. Otherwise a random text, so that the trial runs again and finds the cause.
+ * No file shows a new rule of a firewall, or a daemon that hangs. An answer takes 10 ms in a container.
+ */
+async function whileAnswered(trial: Trial, readers: Readers, lab: LabOnHost): Promise<string> {
+  const asked = readers.host.read(['timeout', '10', ...fenceXvm(lab, '-o', 'list')]);
+  const [basis, { code }] = await Promise.all([trial.basis(readers), asked]);
+  return code === 0 ? basis : randomUUID();
+}
 
 const notListed = (guest: string) => ({
   name: 'not-listed',

@@ -13,6 +13,7 @@ import openConsole from './console.sh';
 import { containerDisk } from './files.ts';
 import { containerSnapshots } from './snapshots.ts';
 import { firmware, namespaces, programsFor, systemsDirectory, unitOf } from './programs.ts';
+import { containerHasBooted } from './booted.ts';
 
 const script = (...commands: readonly Argv[]): Argv => ['sh', '-c', commands.map(quote).join(' && ')];
 
@@ -102,6 +103,7 @@ export const container: HypervisorDriver = {
   isContainer: true,
   systemOf,
   diskOf: ({ disk, image }) => containerDisk(disk.replace(/\.img$/, ''), systemOf(image)),
+  hasBooted: containerHasBooted,
   defaultDomainFile: async (_, { image }) => domain(image.uuid),
   // Containers have none of these features of KVM guests.
   emulated: undefined,

@@ -20,14 +20,19 @@ const wanted = `<cib>${wantedFencing(lab, agents)}</cib>`;
 const ids = ['fence-molly', 'fence-frederick', 'fence-molly_2', 'fence-frederick_2'];
 
 /** A guest of a cluster with this configuration, in which these fencing resources run. */
-function guestWith({ cib = wanted, running = ids, nodes = '' }): Host {
+function guestWith({ cib = wanted, running = ids, standby = false }): Host {
   const resources = ids.map((id) => {
     const on = running.includes(id) ? { role: 'Started' } : { role: 'Stopped' };
-    return element('resource', { id, ...on, managed: 'true' }, [element('node', { name: 'molly' })]);
+    return element('resource', { id, resource_agent: 'stonith:fence_pdu', ...on, managed: 'true' }, [
+      element('node', { name: 'molly' }),
+    ]);
   });
+  const nodes = `<node name="molly" online="true" standby="${standby}"/><node name="frederick" online="true"/>`;
   const monitor = `<pacemaker-result><nodes>${nodes}</nodes><resources>${resources.join('')}</resources></pacemaker-result>`;
-  const answers: Readonly<Record<string, string>> = { cibadmin: cib, crm_mon: monitor, stonith_admin: ids.join('\n') };
-  const read = async (argv: Argv) => ({ argv, code: 0, stdout: answers[argv[0]] ?? '', stderr: '' });
+  const answers: Readonly<Record<string, string>> = { cibadmin: cib, crm_mon: monitor };
+  const listed = (node = '') => ids.filter((id) => id.startsWith(`fence-${node}`)).join('\n');
+  const answerTo = (argv: Argv) => (argv.includes('stonith_admin') ? listed(argv.at(-1)) : answers[argv[0]]);
+  const read = async (argv: Argv) => ({ argv, code: 0, stdout: answerTo(argv) ?? '', stderr: '' });
   return { read } as Partial<Host> as Host;
 }
 
@@ -57,8 +62,7 @@ test('lab up and lab doctor report each fence device that does not run, also the
 });
 
 test('a fencing resource that no node may run is no mistake', async () => {
-  const nodes = '<node name="molly" online="true" standby="true"/>';
-  const guest = guestWith({ nodes, running: ['fence-molly', 'fence-molly_2'] });
+  const guest = guestWith({ standby: true, running: ['fence-molly', 'fence-molly_2'] });
   expect(await waits(guest)).toEqual([]);
   expect(await finding('fencing resources', guest)).toMatchObject({ state: 'holds' });
 });

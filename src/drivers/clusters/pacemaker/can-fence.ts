@@ -1,0 +1,124 @@
+import { type Cause, commandCure, type Cure } from '../../../checks/check.ts';
+import { element } from '../../../formats/xml.ts';
+import { quote } from '../../../hosts/quote.ts';
+import type { Reader } from '../../../model/host.ts';
+import type { Readers } from '../../../model/step.ts';
+import type { ClusterState } from './crm-mon.ts';
+
+/*
+ * Whether a cluster can fence its nodes. lab asks the fencers of Pacemaker, so it does not matter who made a device, or how it is called.
+ */
+
+/** A running cluster, and how lab reads it. */
+export interface RunningCluster {
+  readonly on: Readers['on'];
+  readonly state: ClusterState;
+  /** The guests that are nodes of the cluster. */
+  readonly nodes: readonly string[];
+  /** The nodes that are online, and that answer lab. */
+  readonly answering: readonly string[];
+  /** The ids of the fence devices that lab makes for a node. Empty if people make the cluster. */
+  readonly devicesOfLab: (node: string) => readonly string[];
+}
+
+/** Why the cluster cannot fence a node. */
+export type FencingGap = { readonly node: string } & (
+  | { readonly is: 'missing' } // No fencer has a device for the node.
+  | { readonly is: 'stopped'; readonly ids: readonly string[] } // These devices have failed, or have not started yet.
+  | { readonly is: 'forbidden'; readonly cause: Cause } // The configuration rules out the device, so it is no use to wait.
+);
+
+/**
+ * The devices with which the fencer of one guest can fence a node (stonith_admin(8) --list). The fencer asks the agent of a device that has
+ * no list of hosts. So the command has a timeout.
+ */
+async function listedBy(guest: Reader, node: string): Promise<readonly string[]> {
+  const { code, stdout } = await guest.read(['timeout', '20', 'stonith_admin', '-l', node]);
+  // The last line is `2 fence devices found`. No id contains a blank.
+  return code === 0 ? stdout.split('\n').flatMap((line) => /^\s*(\S+)$/.exec(line)?.[1] ?? []) : [];
+}
+
+/** If the next node has no device, lab asks at most this many further nodes. All pairs would take too long in a large cluster. */
+const mostAsked = 8;
+
+const othersOf = ({ answering }: RunningCluster, node: string) => answering.filter((name) => name !== node);
+
+/** The devices with which another node can fence a node. Empty if no other node answers. */
+export async function devicesFor(cluster: RunningCluster, node: string): Promise<readonly string[]> {
+  const { on, state, answering } = cluster;
+  const others = othersOf(cluster, node);
+  const next = others[Math.max(0, answering.indexOf(node)) % others.length];
+  if (next === undefined) return [];
+  const listed = await listedBy(on(next), node);
+  if (listed.length > 0) return listed;
+  const withDevice = others.filter((name) => name !== next && Object.values(state.fencing).includes(name));
+  const lists = await Promise.all(withDevice.slice(0, mostAsked).map((name) => listedBy(on(name), node)));
+  return [...new Set(lists.flat())];
+}
+
+/** The first node that the cluster cannot fence. A node that is alone does not count, because nobody could fence it. */
+export async function fencingGap(cluster: RunningCluster): Promise<FencingGap | undefined> {
+  const targets = cluster.nodes.filter((node) => othersOf(cluster, node).length > 0);
+  const found = await Promise.all(targets.map(async (node) => ({ node, listed: await devicesFor(cluster, node) })));
+  const without = found.find(({ listed }) => listed.length === 0);
+  if (without) return whyNoDevice(cluster, without.node);
+  const stopped = found.map(({ node, listed }) => ({ node, ids: stoppedAmong(cluster, node, listed) }));
+  const first = stopped.find(({ ids }) => ids.length > 0);
+  return first && { is: 'stopped', node: first.node, ids: [...new Set(stopped.flatMap(({ ids }) => ids))] };
+}
+
+/**
+ * The devices of a node that should run, but do not. A fencer also lists a device that cannot reach its hardware, so only the start of a device
+ * proves that it works. All devices of lab must run. Of the devices of people, one is enough.
+ */
+function stoppedAmong(cluster: RunningCluster, node: string, listed: readonly string[]): readonly string[] {
+  const { state, devicesOfLab } = cluster;
+  // A fencer uses a device that may run nowhere all the same.
+  if (state.startsNothing || othersOf(cluster, node).every((name) => state.standby.includes(name))) return [];
+  // The device `watchdog` of sbd is no resource.
+  const stopped = listed.filter((id) => state.fenceDevices.includes(id) && !(id in state.fencing));
+  return stopped.length === listed.length ? stopped : stopped.filter((id) => devicesOfLab(node).includes(id));
+}
+
+function whyNoDevice(cluster: RunningCluster, node: string): FencingGap {
+  const { state, devicesOfLab, nodes } = cluster;
+  const ofLab = devicesOfLab(node).filter((id) => state.fenceDevices.includes(id));
+  const ofPeople = state.fenceDevices.filter((id) => !nodes.some((name) => devicesOfLab(name).includes(id)));
+  const candidates = ofLab.length > 0 ? ofLab : ofPeople;
+  const failed = candidates.filter((id) => state.broken.includes(id));
+  if (failed.length > 0) return { is: 'stopped', node, ids: failed };
+  const [cause] = candidates.flatMap((id) => forbidding(cluster, node, id) ?? []);
+  return cause ? { is: 'forbidden', node, cause } : { is: 'missing', node };
+}
+
+/** What in the configuration keeps all other nodes from using a device. */
+function forbidding(cluster: RunningCluster, node: string, id: string): Cause | undefined {
+  const { state } = cluster;
+  const others = othersOf(cluster, node);
+  const [where = node] = others;
+  const so = `so the cluster cannot fence ${node}`;
+  if (state.disabled.includes(id)) {
+    const enable = ['crm_resource', '--resource', id, '--meta', '--delete-parameter', 'target-role'] as const;
+    const says = `somebody disabled ${id}, ${so}`;
+    return { name: 'fencing-resource-disabled', says, cure: commandCure('enable it', where, enable) };
+  }
+  const banned = (says: string, cure: Cure) => ({ name: 'fencing-resource-banned', says, cure });
+  if (others.every((name) => state.bans.get(id)?.includes(name))) {
+    const xpath = `//rsc_location[@rsc="${id}" and not(@node="${node}")]`;
+    // `lab doctor --fix` does not run this, because it removes what people wrote.
+    const command = quote(['cibadmin', '--delete-all', '--force', '--xpath', xpath]);
+    return banned(`constraints keep ${id} off all other nodes, ${so}`, { says: 'remove them', command, where });
+  }
+  if (!state.isOptIn) return undefined;
+  const allowed = element('rsc_location', { id: `${id}-on-${where}`, rsc: id, node: where, score: 0 });
+  const allow = ['cibadmin', '--create', '--scope', 'constraints', '--xml-text', allowed] as const;
+  const says = `symmetric-cluster is false, and no constraint lets another node run ${id}, ${so}`;
+  return banned(says, commandCure(`allow it on ${where}`, where, allow));
+}
+
+/** Says in one sentence why the cluster cannot fence a node. */
+export function sayGap(gap: FencingGap): string {
+  if (gap.is === 'forbidden') return gap.cause.says;
+  if (gap.is === 'missing') return `no fence device of the cluster can fence ${gap.node}`;
+  return `${gap.ids.join(', ')} ${gap.ids.length > 1 ? 'do' : 'does'} not run`;
+}

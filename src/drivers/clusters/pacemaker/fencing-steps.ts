@@ -1,0 +1,85 @@
+import { hintOf } from '../../../checks/check.ts';
+import type { Guest, Lab } from '../../../lab/lab.ts';
+import { type Change, note, wait } from '../../../model/change.ts';
+import { Refused } from '../../../model/errors.ts';
+import type { Readers, Step } from '../../../model/step.ts';
+import { type Slot, step } from '../../../steps/step.ts';
+import type { FenceAgent } from '../../fencing/fencing-driver.ts';
+import { devicesFor, fencingGap, type RunningCluster, sayGap } from './can-fence.ts';
+import { apply, readCib } from './cib.ts';
+import { type ClusterState, crmMon, startedAgain } from './crm-mon.ts';
+import { overwrittenByLab } from './fencing-seal.ts';
+import { fencingResources, wantedFencing } from './wanted-resources.ts';
+
+/** The cluster of a lab. @param agents empty if people make the fence devices @param answering default: all nodes that are online */
+export function runningCluster(
+  { on }: Pick<Readers, 'on'>,
+  lab: Lab,
+  agents: readonly FenceAgent[],
+  state: ClusterState,
+  answering = state.online,
+): RunningCluster {
+  const nodes = lab.guests.map(({ name }) => name);
+  const devices = fencingResources(lab, agents);
+  return {
+    on,
+    state,
+    nodes,
+    answering: nodes.filter((name) => answering.includes(name) && state.online.includes(name)),
+    devicesOfLab: (node) => devices.filter(({ guest }) => guest.name === node).map(({ id }) => id),
+  };
+}
+
+/** The guests that get fence devices of lab. The others have none of them now, and a device of people can fence them. */
+export async function fencedByLab(lab: Lab, cluster: RunningCluster): Promise<readonly Guest[]> {
+  const { state, devicesOfLab, nodes } = cluster;
+  const ofLab = new Set(nodes.flatMap(devicesOfLab));
+  if (state.fenceDevices.every((id) => ofLab.has(id))) return lab.guests;
+  const isLeftToPeople = async ({ name }: Guest) =>
+    !devicesOfLab(name).some((id) => state.fenceDevices.includes(id)) && (await devicesFor(cluster, name)).length > 0;
+  const left = await Promise.all(lab.guests.map(isLeftToPeople));
+  return lab.guests.filter((_, n) => !left[n]);
+}
+
+/** Adds the fence devices of lab to the cluster. Asks before it overwrites a value that people changed. */
+export function fencingConfigured(slot: Slot, lab: Lab, agents: readonly FenceAgent[]): Step {
+  const foreseen = apply('fencing', wantedFencing(lab, agents));
+  return step({ ...slot, title: 'Configure a fencing resource per guest', foreseen }, async (readers) => {
+    const [cib, state] = await Promise.all([readCib(readers.host), crmMon(readers.host)]);
+    const fenced = state ? await fencedByLab(lab, runningCluster(readers, lab, agents, state)) : lab.guests;
+    const wanted = wantedFencing(lab, agents, cib, fenced);
+    const edits = overwrittenByLab(cib, wanted);
+    const destroys = edits.length > 0 ? `what somebody set in the cluster: ${edits.join(', ')}` : undefined;
+    const others = lab.guests.filter((guest) => !fenced.includes(guest)).map(({ name }) => name);
+    return [
+      ...apply('fencing', wanted, cib).map((change) => (change.is === 'command' ? { ...change, destroys } : change)),
+      ...(others.length > 0 ? [note(`your own fence devices fence ${others.join(', ')}, so lab adds none`)] : []),
+    ];
+  });
+}
+
+/** Waits until the cluster can fence each node. Ends at once if the configuration rules that out. */
+export function fencingStarted(slot: Slot, lab: Lab, agents: readonly FenceAgent[]): Step {
+  // On a busy machine, fence agents written in Python may start too slowly for Pacemaker, which then gives up. So lab
+  // starts their resources again. If they still fail then, the wait ends.
+  const settle = { timeoutMs: 180_000, repeats: 3, lasts: true, hint: `look at: lab ssh ${slot.on} -- crm_mon -1rf` };
+  return step({ ...slot, title: 'Wait for the fencing resources to start', settle }, async (readers) => {
+    if (lab.guests.length === 1) return [];
+    const state = await crmMon(readers.host);
+    const absent = lab.guests.map(({ name }) => name).filter((name) => !state?.online.includes(name));
+    if (!state || absent.length > 0) return [wait(`not online: ${absent.join(', ')}`)];
+    const gap = await fencingGap(runningCluster(readers, lab, agents, state));
+    if (!gap) return notesOn(state, slot.on);
+    if (gap.is === 'stopped') return startedAgain(state, gap.ids, `not started: ${gap.ids.join(', ')}`);
+    if (gap.is === 'missing') return [wait(sayGap(gap))];
+    throw new Refused(gap.cause.says, hintOf(gap.cause.cure));
+  });
+}
+
+/** What people have switched off. lab leaves it so, because a lab is also there to try such things. */
+function notesOn({ switchedOff, fenceDevices, disabled }: ClusterState, node: string): readonly Change[] {
+  return [
+    ...switchedOff.map(({ says, undo }) => note(`${says}; to undo it: lab ssh ${node} -- ${undo}`)),
+    ...fenceDevices.filter((id) => disabled.includes(id)).map((id) => note(`somebody disabled the fence device ${id}`)),
+  ];
+}

@@ -1,0 +1,52 @@
+import { children, descend, type Element } from '../../../formats/xml.ts';
+import type { ClusterView } from '../cluster-driver.ts';
+import { within } from './cib.ts';
+
+/** What the configuration of a cluster allows, as Pacemaker itself has understood it. */
+export interface Settings extends Required<Pick<ClusterView, 'fenceDevices' | 'switchedOff'>> {
+  /** Resources whose target-role is Stopped. */
+  readonly disabled: readonly string[];
+  /** The nodes from which constraints keep each resource away. */
+  readonly bans: ReadonlyMap<string, readonly string[]>;
+  /** Whether a cluster property keeps Pacemaker from starting any resource. */
+  readonly startsNothing: boolean;
+  /** Whether a resource runs only where a constraint allows it (symmetric-cluster=false). */
+  readonly isOptIn: boolean;
+}
+
+/** Cluster properties, each with the value that switches something off (pacemaker-schedulerd(7)). */
+const switches = [
+  { name: 'stonith-enabled', off: 'false', usual: 'true', so: 'fences nobody' },
+  { name: 'maintenance-mode', off: 'true', usual: 'false', so: 'starts, stops and fences nothing' },
+  { name: 'stop-all-resources', off: 'true', usual: 'false', so: 'runs no resources' },
+];
+
+/** @param root the output of `crm_mon -1 --output-as=xml` */
+export function settingsOfCluster(root: Element): Settings {
+  const options = descend(root, 'summary', 'cluster_options')?.attributes ?? {};
+  const resources = within(root).filter(({ name }) => name === 'resource');
+  const idsOf = (some: readonly Element[]) => [
+    // The instances of a clone are dlm:0, dlm:1 …
+    ...new Set(some.map(({ attributes: { id = '' } }) => id.replace(/:\d+$/, ''))),
+  ];
+  const bans = new Map<string, readonly string[]>();
+  for (const { attributes } of children(descend(root, 'bans'), 'ban')) {
+    const { resource = '', node = '', weight } = attributes;
+    if (Number(weight) < 0) bans.set(resource, [...(bans.get(resource) ?? []), node]);
+  }
+  const switchedOff = switches
+    .filter(({ name, off }) => options[name] === off)
+    .map(({ name, off, usual, so }) => ({
+      name,
+      says: `${name} is ${off}, so the cluster ${so}`,
+      undo: `crm_attribute --name ${name} --update ${usual}`,
+    }));
+  return {
+    fenceDevices: idsOf(resources.filter(({ attributes }) => attributes.resource_agent?.startsWith('stonith:'))),
+    disabled: idsOf(resources.filter(({ attributes }) => attributes.target_role?.toLowerCase() === 'stopped')),
+    bans,
+    switchedOff,
+    startsNothing: switchedOff.some(({ name }) => name !== 'stonith-enabled'),
+    isOptIn: options['symmetric-cluster'] === 'false',
+  };
+}

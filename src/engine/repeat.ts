@@ -1,0 +1,41 @@
+import type { Node, Step } from '../model/step.ts';
+import type { Plan } from './plan.ts';
+import type { Says } from './waits.ts';
+import { type CurrentRun, work } from './work.ts';
+
+/**
+ * Makes a function that checks all steps before a waiting step again, and repeats those whose effect is gone. For example, the cluster may
+ * fence a guest just after lab has started corosync there. The function returns whether it changed something, and throws what a step throws.
+ * @param run has no `repeatEarlier`, so that the waits of repeated steps repeat nothing themselves
+ */
+export function repeaterOf(run: CurrentRun, planned: Plan): (step: Step, says: Says) => Promise<boolean> {
+  async function repeatBefore(waiting: Step, says: Says): Promise<boolean> {
+    const repeated = new Map<Node, Promise<void>>();
+    let hasChanged = false;
+    const repeatOnce = (node: Node): Promise<void> => {
+      const done = repeated.get(node) ?? repeat(node);
+      repeated.set(node, done);
+      return done;
+    };
+    async function repeat(node: Node): Promise<void> {
+      await Promise.all(node.after.map(repeatOnce));
+      // With `--only`, a step may not be in the plan. No check tells whether the effect of a step with `once` is gone.
+      if (!planned.has(node) || ('check' in node && node.once)) return;
+      run.signal?.throwIfAborted();
+      // The events name the waiting step, because the earlier one has ended already.
+      const { verdict } = await work(run, node, [], (text) => says(`once more: ${node.title}: ${text}`));
+      if (verdict !== 'change') return;
+      hasChanged = true;
+      says(`done once more, because its effect was gone: ${node.title}`);
+    }
+    // All steps must end before lab reports a failure, because the run ends then.
+    const all = waiting.after.map(repeatOnce);
+    await Promise.allSettled(repeated.values());
+    await Promise.all(all);
+    return hasChanged;
+  }
+
+  // Steps that wait at the same time share one repair, because two would start the same service twice.
+  let current: Promise<boolean> | undefined;
+  return (step, says) => (current ??= repeatBefore(step, says).finally(() => (current = undefined)));
+}

@@ -1,0 +1,108 @@
+import { describe, expect, test } from 'vitest';
+import type { StallOptions } from '../../src/engine/stalls.ts';
+import { up } from '../../src/engine/up.ts';
+import { type Change, wait } from '../../src/model/change.ts';
+import { LabError, Refused } from '../../src/model/errors.ts';
+import type { StepEvent } from '../../src/model/event.ts';
+import type { Step } from '../../src/model/step.ts';
+import { rig, step } from './rig.ts';
+import { virtualClock } from './virtual-clock.ts';
+
+const settle = { timeoutMs: 600_000, hint: '' };
+const noAddress = new Refused('molly has no address', 'lab down && lab up');
+
+/** Runs steps on a virtual clock, with a patience of 30 s. @param steps gets the seconds since the run began */
+async function run(steps: (seconds: () => number) => readonly Step[], stalls: Partial<StallOptions>) {
+  const clock = virtualClock();
+  const began = clock.now;
+  const seconds = () => (clock.now - began) / 1000;
+  const askedAt: number[] = [];
+  const ended: StepEvent[] = [];
+  const lastingCause: StallOptions['lastingCause'] = async (waiting) => {
+    askedAt.push(Math.round(seconds() / 10) * 10);
+    return stalls.lastingCause?.(waiting);
+  };
+  await up({
+    ...rig(steps(seconds)).options,
+    pause: 50,
+    emit: (event) => void (event.event === 'step' && ended.push(event)),
+    stalls: { patienceMs: async () => 30_000, mends: true, ...stalls, lastingCause },
+  });
+  return { failure: ended.at(-1)?.failure, askedAt, seconds: seconds() };
+}
+
+const waitingFor = (problem: () => string | undefined, after: readonly Step[] = []) =>
+  step('waits', after, async () => [problem() ?? []].flat().map((text) => wait(text)), { settle });
+
+describe('a wait without progress', () => {
+  test('ends with the cause that two searches in a row find', async () => {
+    const result = await run(() => [waitingFor(() => 'no answer')], { lastingCause: async () => noAddress });
+
+    expect(result.failure).toMatchObject({ message: noAddress.message, hint: noAddress.hint });
+    expect(result.askedAt).toEqual([30, 60]);
+  });
+
+  test('goes on if the cause is another one each time', async () => {
+    let searches = 0;
+    const lastingCause = async () => new LabError(`cause ${searches++}`);
+
+    const result = await run((seconds) => [waitingFor(() => (seconds() < 200 ? 'slow' : undefined))], { lastingCause });
+
+    expect(result.failure).toBeUndefined();
+  });
+
+  test('lasts until its timeout if there is no cause, and searches more and more rarely', async () => {
+    const { failure, askedAt } = await run(() => [waitingFor(() => 'slow')], {});
+
+    expect(failure?.name).toBe('DidNotSettle');
+    expect(askedAt).toEqual([30, 90, 180, 300, 450]);
+  });
+});
+
+test('a slow wait that makes progress asks nobody', async () => {
+  const votes = (seconds: number) => (seconds < 400 ? `${Math.floor(seconds / 20)} votes` : undefined);
+
+  const result = await run((seconds) => [waitingFor(() => votes(seconds()))], { lastingCause: async () => noAddress });
+
+  expect(result).toMatchObject({ failure: undefined, askedAt: [] });
+});
+
+describe('an earlier step whose effect is gone', () => {
+  /** corosync ends 5 s after each of its first starts. The wait ends when corosync has run for 10 s. */
+  function story(deaths: number, more: Partial<Step> = {}) {
+    const starts: number[] = [];
+    const steps = (seconds: () => number) => {
+      const age = () => seconds() - (starts.at(-1) ?? Infinity);
+      const runs = () => starts.length > 0 && (starts.length > deaths || age() < 5);
+      const start: Change = { is: 'act', says: 'start', act: async () => void starts.push(seconds()) };
+      const started = step('corosync', [], async () => (runs() ? [] : [start]), more);
+      const between = step('between', [started], async () => []);
+      return [started, between, waitingFor(() => (runs() && age() > 10 ? undefined : 'not quorate'), [between])];
+    };
+    return { starts, steps };
+  }
+
+  test('is repeated, and the wait then succeeds', async () => {
+    const { starts, steps } = story(1);
+
+    expect(await run(steps, {})).toMatchObject({ failure: undefined, askedAt: [] });
+    expect(starts).toHaveLength(2);
+  });
+
+  test('is repeated only twice', async () => {
+    const { starts, steps } = story(Infinity);
+
+    expect((await run(steps, {})).failure?.name).toBe('DidNotSettle');
+    expect(starts).toHaveLength(3);
+  });
+
+  test.each([
+    ['in a run whose steps may undo each other', {}, { mends: false }],
+    ['if no check can tell its effect', { once: true }, {}],
+  ] as const)('is not repeated %s', async (_, more, stalls) => {
+    const { starts, steps } = story(1, more);
+
+    expect((await run(steps, stalls)).failure?.name).toBe('DidNotSettle');
+    expect(starts).toHaveLength(1);
+  });
+});

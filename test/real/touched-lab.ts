@@ -1,0 +1,58 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { execa } from 'execa';
+import { expect } from 'vitest';
+import { directory as parent, environment } from './lab.ts';
+
+/** A lab that people change by hand. It has a directory and a name of its own. */
+export class TouchedLab {
+  readonly directory: string;
+
+  /** @param yaml lab.yaml without its name */
+  constructor(name: string, yaml: string) {
+    this.directory = join(parent, name);
+    mkdirSync(this.directory, { recursive: true });
+    writeFileSync(join(this.directory, 'lab.yaml'), `name: ${name}\n${yaml}`);
+  }
+
+  /** Runs `lab`. `all` has stdout and stderr. */
+  async run(...args: readonly string[]) {
+    const options = { cwd: this.directory, env: environment, reject: false, stdin: 'ignore', all: true } as const;
+    const { exitCode, stdout, all } = await execa(resolve('lab'), args, options);
+    return { exitCode, stdout, all };
+  }
+
+  /** Runs `lab`, which must succeed. @returns its stdout */
+  async must(...args: readonly string[]): Promise<string> {
+    const { exitCode, stdout, all } = await this.run(...args);
+    expect(exitCode, `lab ${args.join(' ')}\n${all.slice(-4000)}`).toBe(0);
+    return stdout;
+  }
+
+  /** Runs a script in a guest, or on the `host`. It must succeed. */
+  sh(where: string, script: string): Promise<string> {
+    return where === 'host' ? this.must('sandbox', 'ssh', '--', script) : this.must('ssh', where, '--', script);
+  }
+
+  /**
+   * Runs `lab up`, and does what its hints say, until it succeeds.
+   * @returns all that lab printed, and whether it wanted an agreement
+   */
+  async upWithHints(): Promise<{ readonly printed: string; readonly hasAsked: boolean }> {
+    let printed = '';
+    let hasAsked = false;
+    let options: readonly string[] = [];
+    for (let runs = 0; runs < 4; runs++) {
+      const { exitCode, all } = await this.run('up', ...options);
+      printed += `$ lab up ${options.join(' ')}\n${all}\n`;
+      if (exitCode === 0) return { printed, hasAsked };
+      const [, where, command] = /^ *Hint: [^#\n]*: ([\w-]+)# (.*)$/m.exec(all) ?? [];
+      options = all.includes('--yes') ? ['--yes'] : [];
+      hasAsked ||= options.length > 0;
+      if (where && command) await this.sh(where, command);
+      else if (/Hint: .*lab down/.test(all)) await this.must('down');
+      else expect(all, 'a hint that can be followed').toMatch(/--yes|To resume: lab up/);
+    }
+    throw new Error(`the hints lead in a circle:\n${printed.slice(-8000)}`);
+  }
+}
