@@ -1,5 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { capabilitiesFile, dom0StateIn, featuresFile } from '../facts/dom0.ts';
 import type { Login } from '../hosts/ssh.ts';
 import type { Lab } from '../lab/lab.ts';
 import { libvirtUrl, sshUrl, WHERE_EXPECTED } from '../lab/values.ts';
@@ -56,6 +57,6 @@ export function showHosts({ hosts }: Pick<Lab, 'hosts'>): string {
 }
 
 function isDom0(): boolean {
-  const path = '/proc/xen/capabilities';
-  return existsSync(path) && readFileSync(path, 'utf8').includes('control_d');
+  const textIn = (path: string) => (existsSync(path) ? readFileSync(path, 'utf8') : undefined);
+  return dom0StateIn(textIn(capabilitiesFile), textIn(featuresFile)) !== 'no dom0';
 }

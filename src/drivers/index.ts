@@ -55,11 +55,10 @@ export const fenceDevices: Named<Named<FencingDriver>> = {
 
 /**
  * The hypervisor that lab uses if lab.yaml does not name one.
- * @param capabilities the content of /proc/xen/capabilities, if it exists. On a Xen dom0, it contains `control_d`
  * @param hasContainers whether the host is an existing sandbox whose guests are containers
  */
-export function hypervisorOf(capabilities: string | undefined, hasContainers = false): string {
-  if (capabilities?.includes('control_d')) return 'xen';
+export function hypervisorOf(isDom0: boolean, hasContainers = false): string {
+  if (isDom0) return 'xen';
   return hasContainers ? 'container' : 'kvm';
 }
 

@@ -43,8 +43,7 @@ export const sandbox: Place = {
       const reads = [host.list(box.images), host.list(box.layers), boxCount(host, box)] as const;
       const [images, layers = [], count] = await Promise.all(reads);
       // An existing sandbox keeps its hypervisor. Only a sandbox with Xen has xen.img, and only one with containers has layers.
-      // `control_d` is what a dom0 has in /proc/xen/capabilities.
-      const hypervisor = hypervisorOf(images?.includes('xen.img') ? 'control_d' : undefined, layers.length > 0);
+      const hypervisor = hypervisorOf(images?.includes('xen.img') === true, layers.length > 0);
       // If a run ended before it copied the images, the boxes can still get KVM or Xen. They can no longer get layers.
       const isHypervisorFixed =
         images !== undefined || layers.length > 0 || (count !== undefined && hasContainers(lab));

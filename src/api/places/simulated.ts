@@ -1,5 +1,6 @@
 import { recipes } from '../../../recipes/index.ts';
 import { hypervisorOf } from '../../drivers/index.ts';
+import { dom0StateIn } from '../../facts/dom0.ts';
 import type { Lab } from '../../lab/lab.ts';
 import { LabError } from '../../model/errors.ts';
 import { readWhere } from '../where.ts';
@@ -18,7 +19,7 @@ function directoryOf({ firstHost: host }: Lab): string {
 export const simulated: Place = {
   async find(lab) {
     const { capabilitiesOf } = await simulator();
-    return { hypervisor: hypervisorOf(capabilitiesOf(directoryOf(lab))), silent: new Map() };
+    return { hypervisor: hypervisorOf(dom0StateIn(capabilitiesOf(directoryOf(lab))) !== 'no dom0'), silent: new Map() };
   },
   open: async (lab, { observe }) => (await simulator()).openSimulated(directoryOf(lab), lab, observe),
   proxy() {

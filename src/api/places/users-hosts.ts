@@ -7,7 +7,7 @@ import type { Lab, LabHost } from '../../lab/lab.ts';
 import { LabError } from '../../model/errors.ts';
 import type { HostName } from '../../model/host.ts';
 import { sudoLab } from '../../sandbox/namespaces.ts';
-import { textOf } from '../../model/change.ts';
+import { dom0StateOf } from '../../facts/dom0.ts';
 import { userUnlessRoot } from '../../facts/machine.ts';
 import { loginOf, readWhere, showWhere } from '../where.ts';
 import { connectionsOver, type Place } from './place.ts';
@@ -22,15 +22,15 @@ export const usersHosts: Place = {
     const silent = new Map<HostName, LabError>();
     const read = async (labHost: LabHost) => {
       const host = hosts.host(labHost.name);
-      const reads = [host.readFile('/proc/xen/capabilities'), userUnlessRoot(host)] as const;
+      const reads = [dom0StateOf(host), userUnlessRoot(host)] as const;
       const found = await Promise.all(reads).catch((error: unknown) => {
         if (!(error instanceof LabError)) throw error;
         silent.set(host.name, error);
       });
       if (!found) return [];
-      const [capabilities, user] = found;
+      const [state, user] = found;
       if (user !== undefined) throw notRoot(user, labHost);
-      return [hypervisorOf(textOf(capabilities))];
+      return [hypervisorOf(state !== 'no dom0')];
     };
     const found = (await Promise.all(lab.hosts.map(read)).finally(() => hosts.close())).flat();
     // If no host answered, throw now, because all later reads would fail too.
@@ -52,9 +52,9 @@ export const usersHosts: Place = {
 /** Whether the hosts of a lab are Xen hosts. Uses the first answer. @throws LabError if none answers */
 export async function isDom0(lab: Lab, session: Session): Promise<boolean> {
   const { hosts } = await usersHosts.open(lab, session);
-  const read = async ({ name }: LabHost) => textOf(await hosts.host(name).readFile('/proc/xen/capabilities')) ?? '';
+  const read = ({ name }: LabHost) => dom0StateOf(hosts.host(name));
   try {
-    return (await Promise.any(lab.hosts.map(read))).includes('control_d');
+    return (await Promise.any(lab.hosts.map(read))) !== 'no dom0';
   } catch (error) {
     throw (error as AggregateError).errors[0];
   } finally {

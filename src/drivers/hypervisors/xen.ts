@@ -1,11 +1,14 @@
-import { asBroken, broken, type Cause, type Check, holds } from '../../checks/check.ts';
+import { broken, type Cause, chaptersAgain, type Check, hintOf, holds } from '../../checks/check.ts';
 import { hostAnswers } from '../../checks/addresses.ts';
+import { capabilitiesFile, dom0StateOf } from '../../facts/dom0.ts';
 import type { LabOnHost } from '../../lab/lab.ts';
 import type { WrittenLab } from '../../lab/schema.ts';
-import { LabError } from '../../model/errors.ts';
+import { LabError, Refused } from '../../model/errors.ts';
 import type { Argv, Reader } from '../../model/host.ts';
-import { textOf } from '../../model/change.ts';
-import { requirement } from '../../steps/step.ts';
+import { command } from '../../model/change.ts';
+import type { Step } from '../../model/step.ts';
+import { type Slot, step } from '../../steps/step.ts';
+import { chapterIds } from '../../../recipes/ids.ts';
 import type { HypervisorDriver } from './hypervisor-driver.ts';
 
 export const xenHost = {
@@ -18,14 +21,39 @@ export const xenHost = {
   token: 21_000,
 } as const;
 
+/** Debian starts the services of Xen with this init script. Other distributions have other names. */
+const initScript = '/etc/init.d/xen';
+
+/** systemd makes the unit from the init script while it boots. On a very slow machine, it may give that up. */
+const startServices = [command(['systemctl', 'daemon-reload']), command(['systemctl', 'start', 'xen'])];
+
 async function missingDom0(host: Reader): Promise<Cause | undefined> {
-  if (textOf(await host.readFile('/proc/xen/capabilities'))?.includes('control_d')) return undefined;
+  const state = await dom0StateOf(host);
+  if (state === 'ready') return undefined;
+  if (state === 'without services') {
+    const says = `${host.name} is a Xen dom0, but the services of Xen do not run: there is no ${capabilitiesFile}`;
+    const cure = (await host.stat(initScript))
+      ? chaptersAgain('start them', chapterIds.beforeYouBegin)
+      : { says: 'start them', command: 'service xencommons start', where: host.name };
+    return { name: 'xen-not-started', says, cure };
+  }
   const cure = {
     says: 'boot it under Xen, use KVM (--hypervisor kvm), or a sandbox',
     command: 'lab up --host sandbox',
   };
-  const says = `${host.name} is not a Xen dom0: /proc/xen/capabilities does not say control_d`;
+  const says = `${host.name} is not a Xen dom0: ${capabilitiesFile} does not say control_d`;
   return { name: 'no-dom0', says, cure };
+}
+
+/** Checks that the host is a dom0, and starts the services of Xen if its boot has left them out. */
+function dom0Ready(slot: Slot): Step {
+  const settle = { timeoutMs: 60_000, hint: `on ${slot.on}: journalctl -u xen` };
+  return step({ ...slot, title: 'Check that this is a Xen dom0', settle, unsettles: true }, async ({ host }) => {
+    const cause = await missingDom0(host);
+    if (!cause) return [];
+    if (cause.cure.chapters) return startServices;
+    throw new Refused(cause.says, hintOf(cause.cure));
+  });
 }
 
 /** What every Xen driver has in common. @param tool the program that manages the domains */
@@ -56,13 +84,7 @@ export const xenDriver = (tool: 'xl' | 'xm') =>
       return undefined;
     },
 
-    ready: {
-      name: 'dom0',
-      how: (slot) =>
-        requirement({ ...slot, title: 'Check that this is a Xen dom0' }, async ({ host }) =>
-          asBroken(await missingDom0(host)),
-        ),
-    },
+    ready: { name: 'dom0', how: dom0Ready },
 
     /** The first network card of each running domain. Xen calls it `vifID.0`: vif5.0 for the domain with the ID 5. */
     async cards(dom0) {

@@ -1,0 +1,47 @@
+import { expect, test } from 'vitest';
+import { xenDriver } from '../../../src/drivers/hypervisors/xen.ts';
+import { dom0StateIn } from '../../../src/facts/dom0.ts';
+import { sayChange } from '../../../src/model/change.ts';
+import type { Reader } from '../../../src/model/host.ts';
+import { slotOn } from '../../recipes/slot.ts';
+
+/* The hosts here are fakes. The values of the features follow xen/interface/features.h. */
+
+const [ofDom0, ofGuest] = ['000028f0\n', '000020f0\n'];
+
+test.each([
+  ['control_d\n', ofDom0, 'ready'],
+  ['control_d\n', undefined, 'ready'],
+  [undefined, ofDom0, 'without services'],
+  ['', ofGuest, 'no dom0'],
+  [undefined, undefined, 'no dom0'],
+])('a machine with the capabilities %j and the features %j: %s', (capabilities, features, state) => {
+  expect(dom0StateIn(capabilities, features)).toBe(state);
+});
+
+/** What the step `0.dom0` does on a host with these files. */
+async function changesOn(files: Readonly<Record<string, string>>) {
+  const read = async (path: string) => (path in files ? Buffer.from(files[path] ?? '') : undefined);
+  const host = { name: 'dom0', readFile: read, stat: read } as unknown as Reader;
+  const step = xenDriver('xl').ready.how(slotOn('dom0'));
+  return (await step.check({ host, on: () => host })).map(sayChange);
+}
+
+const features = '/sys/hypervisor/properties/features';
+
+test('lab starts the services of Xen if the boot of dom0 has left them out', async () => {
+  expect(await changesOn({ [features]: ofDom0, '/etc/init.d/xen': '' })).toEqual([
+    'systemctl daemon-reload',
+    'systemctl start xen',
+  ]);
+});
+
+test('on a dom0 without the init script of Debian, the hint names the service, and no sandbox', async () => {
+  await expect(changesOn({ [features]: ofDom0 })).rejects.toMatchObject({
+    hint: expect.stringMatching(/service xencommons start$/),
+  });
+});
+
+test('lab starts nothing in a guest of Xen', async () => {
+  await expect(changesOn({ [features]: ofGuest, '/etc/init.d/xen': '' })).rejects.toThrow('is not a Xen dom0');
+});
