@@ -10,9 +10,10 @@ import { missingOwnFile } from '../src/steps/own-file.ts';
 import { filesOnGuestDisk, type GuestDisk, imageDisk } from '../src/steps/guest-disk.ts';
 import type { GuestFile } from '../src/steps/guest-files.ts';
 import { copiedKeys, sshKeyPair } from '../src/steps/keys.ts';
+import { isForeignFile } from '../src/steps/marks.ts';
 import { type Slot, step } from '../src/steps/step.ts';
 import { Recipe } from '../src/steps/recipe.ts';
-import { chapterIds } from './ids.ts';
+import { chapterIds, stepIds } from './ids.ts';
 
 /** Writes files into the guests' disks while the guests are off: the settings of each guest, and the secrets that all guests share. */
 export function insideEachGuest(lab: Lab, after: readonly Node[]): Chapter {
@@ -59,7 +60,15 @@ export const guestDiskOf = (lab: Lab, guest: Guest): GuestDisk =>
 function filesWritten(slot: Slot, lab: Lab, guest: Guest, files: readonly GuestFile[]): Step {
   const disk = guestDiskOf(lab, guest);
   const placed = { ...slot, title: `Write the files of ${guest.name} into ${disk.path}` };
-  const isOff = (readers: Readers) => driversFor(lab).hypervisor.isOff(readers, lab, guest);
+  async function isOff(readers: Readers) {
+    const [off, isForeign] = await Promise.all([
+      driversFor(lab).hypervisor.isOff(readers, lab, guest),
+      isForeignFile(readers.host, guest.disk, lab.name),
+    ]);
+    // The files on a disk of people are no edits of lab's files. The chapter `adopt` asks about them.
+    if (isForeign) throw new NotYet(stepIds.clone(guest.name), `${guest.disk} is not this lab's`);
+    return off;
+  }
   return filesOnGuestDisk(placed, { guest: guest.name, disk, files, isOff, staging: hostPaths(lab).staging(guest) });
 }
 

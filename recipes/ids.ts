@@ -22,6 +22,7 @@ export const chapterIds = {
 export const stepIds = {
   fencingKey: '1.key',
   install: '3.install',
+  clone: (guest: string) => `4.clone-${guest}`,
   domainFile: (guest: string) => `4.domain-file-${guest}`,
   nodesOnline: '9.online',
   hostsOnline: 'hosts.online',

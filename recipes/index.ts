@@ -12,6 +12,7 @@ import { theFencingHost } from './7-the-fencing-host.ts';
 import { theFencingTest } from './8-the-fencing-test.ts';
 import { theCluster } from './9-the-cluster.ts';
 import { theSharedDisk } from './10-the-shared-disk.ts';
+import { adoption } from './more/adoption.ts';
 import { anotherHost } from './more/another-host.ts';
 import { backHome } from './more/back-home.ts';
 import { theHostCluster } from './more/host-cluster.ts';
@@ -32,7 +33,8 @@ export function recipes(lab: Lab, sandbox: readonly Node[] = []): readonly Chapt
     return chapter.nodes;
   };
 
-  const checked = add(beforeYouBegin(onHost(lab), sandbox));
+  const ready = add(beforeYouBegin(onHost(lab), sandbox));
+  const checked = [...ready, ...add(adoption(lab, ready))];
   const removed = add(leaving(lab, checked));
   const key = add(theFencingKey(lab, [...checked, ...removed]));
   const emptyImages = add(images(onHost(lab), [...checked, ...removed]));

@@ -30,8 +30,10 @@ export function chosenChapters(chapters: readonly Chapter[], only?: readonly str
   const ids = chapters.map(({ id }) => id);
   const unknown = only.find((id) => !ids.includes(id));
   // Chapter 5 copies the fencing key into the guests. So lab also runs the chapters that check that this lab owns the key.
-  const needed = ({ id, nodes }: Chapter) =>
-    only.includes(id) || (only.includes('5') && nodes.some((node) => node.id.startsWith('1.key')));
+  const ownsKey = ({ nodes }: Chapter) => only.includes('5') && nodes.some((node) => node.id.startsWith('1.key'));
+  // Chapters 4 and 6 give a guest the marks of the lab. After that, lab would neither stop it nor keep copies.
+  const adopts = ({ id }: Chapter) => id === 'adopt' && (only.includes('4') || only.includes('6'));
+  const needed = (chapter: Chapter) => only.includes(chapter.id) || ownsKey(chapter) || adopts(chapter);
   if (unknown === undefined) return chapters.filter(needed);
   throw badInput('--only', `found "${unknown}", expected a chapter: ${ids.join(', ')}`);
 }

@@ -1,6 +1,6 @@
 import { badInput } from '../model/errors.ts';
 import { type Attributes, XmlEditor } from './xml-editor.ts';
-import { children, type Element, parseXml, XmlElement } from './xml.ts';
+import { children, descend, type Element, parseXml, XmlElement } from './xml.ts';
 
 export interface ClusterConfInput {
   readonly name: string;
@@ -60,15 +60,16 @@ export function clusterConf(input: ClusterConfInput, existing?: string): string 
   else for (const former of children(root, 'quorumd')) xml.remove(former);
 
   const nodeList = xml.put(root, 'clusternodes');
+  useNamesOfGuests(xml, nodes);
   for (const node of children(nodeList, 'clusternode'))
     if (!nodes.some((one) => one.name === node.attributes.name)) xml.remove(node);
   for (const node of nodes.toSorted((a, b) => a.id - b.id)) {
     const element = putNamed(nodeList, 'clusternode', { name: node.name, nodeid: node.id, votes: 1 });
-    if (!fencing) continue;
+    if (!fencing || hasOwnDevice(root, element, agentOptions)) continue;
     const method = putNamed(xml.put(element, 'fence'), 'method', { name: 1 });
     putNamed(method, 'device', { domain: node.name, name: 'xvm' });
+    putNamed(xml.put(root, 'fencedevices'), 'fencedevice', { agent: fencing, name: 'xvm', ...agentOptions });
   }
-  if (fencing) putNamed(xml.put(root, 'fencedevices'), 'fencedevice', { agent: fencing, name: 'xvm', ...agentOptions });
   if (input.fenceXvmd) xml.put(root, 'fence_xvmd');
   // <rm> configures the resource manager, rgmanager.
   if (services && children(root, 'rm').length === 0)
@@ -77,6 +78,60 @@ export function clusterConf(input: ClusterConfInput, existing?: string): string 
     putNamed(xml.put(root, 'rm'), 'service', { name, autostart: autostart ? 1 : 0 });
   return xml.toString();
 }
+
+const withoutDomain = (name = '') => name.replace(/\..*/, '');
+
+/**
+ * Renames a node such as molly.example.com to molly, also in the failover domains. So the node keeps its fence methods
+ * and its services. The full name cannot stay, because cman needs its address, and /etc/hosts has only those of lab.yaml.
+ */
+function useNamesOfGuests(xml: XmlEditor, guests: ClusterConfInput['nodes']): void {
+  const nodes = children(descend(xml.root, 'clusternodes'), 'clusternode');
+  const members = children(descend(xml.root, 'rm', 'failoverdomains'), 'failoverdomain').flatMap((domain) =>
+    children(domain, 'failoverdomainnode'),
+  );
+  const isGuest = (node: Element) => guests.some(({ name }) => name === node.attributes.name);
+  for (const { name } of guests) {
+    if (nodes.some((node) => node.attributes.name === name)) continue;
+    const same = nodes.find((node) => !isGuest(node) && withoutDomain(node.attributes.name) === withoutDomain(name));
+    if (!same) continue;
+    const formerName = same.attributes.name;
+    for (const element of [same, ...members]) if (element.attributes.name === formerName) xml.set(element, { name });
+  }
+}
+
+/**
+ * Whether people gave a node a device that does what lab's would do. A second one would fence the node twice.
+ * @param options those of lab's device
+ */
+function hasOwnDevice(root: Element, node: Element, options: Attributes = {}): boolean {
+  const isLikeLabs = ({ attributes }: Element) =>
+    attributes.agent === 'fence_xvm' &&
+    attributes.name !== 'xvm' &&
+    Object.entries(options).every(([name, value]) => attributes[name] === value);
+  const agents = children(descend(root, 'fencedevices'), 'fencedevice').filter(isLikeLabs);
+  return children(descend(node, 'fence'), 'method')
+    .flatMap((method) => children(method, 'device'))
+    .filter(({ attributes }) => attributes.domain === node.attributes.name)
+    .some((device) => agents.some(({ attributes }) => attributes.name === device.attributes.name));
+}
+
+/**
+ * Whether a cluster.conf has a node or a quorum disk that lab did not write, and that `clusterConf` does not keep as it is.
+ * @param guests the names of the present and the former guests
+ * @throws BadInput if the text is no cluster.conf
+ */
+export function hasForeignMembers(text: string, guests: readonly string[]): boolean {
+  const root = parseXml(text, 'cluster', FILE);
+  const nodes = children(descend(root, 'clusternodes'), 'clusternode');
+  return (
+    nodes.some(({ attributes: { name = '' } }) => !guests.includes(name)) ||
+    children(root, 'quorumd').some(({ attributes: { label } }) => label !== root.attributes.name)
+  );
+}
+
+/** After a power loss, a file can be empty or full of zeros. */
+export const isBlankConf = (text: string): boolean => /^[\s\0]*$/.test(text);
 
 /** @throws BadInput if the text is no cluster.conf, or if its name or config_version is missing */
 export function readClusterConf(text: string, file: string): { readonly name: string; readonly version: number } {
@@ -97,8 +152,7 @@ export function nextClusterConf(
   existingFiles: readonly (string | undefined)[],
   firstVersion: number,
 ): string {
-  // After a power loss, a file can be empty or full of zeros.
-  const texts = existingFiles.filter((text) => text !== undefined && !/^[\s\0]*$/.test(text)) as readonly string[];
+  const texts = existingFiles.filter((text) => text !== undefined).filter((text) => !isBlankConf(text));
   const versions = texts.map((text) => readClusterConf(text, FILE).version);
   const version = Math.max(...versions);
   const [newest, ...others] = texts.filter((_, n) => versions[n] === version);

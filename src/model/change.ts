@@ -20,6 +20,8 @@ export interface FileChange extends Told {
   readonly before?: Uint8Array;
   readonly after: Uint8Array;
   readonly secret?: true;
+  /** What the change destroys. lab asks before it makes such a change. */
+  readonly destroys?: string;
   /** Set if somebody edited the file after lab wrote it. lab then asks before it overwrites the file. */
   readonly byHand?: EditedFile;
 }

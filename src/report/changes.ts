@@ -69,8 +69,9 @@ export const shownStep = ({ failure, changes, ...step }: StepEvent): ShownStep =
 
 export function changeAsJson(change: Change): ShownChange {
   if (change.is === 'file') {
-    const { is, on, path, mode, after, secret } = change;
-    return { is, on, path, mode: showMode(mode), sha256: hash('sha256', after), secret, diff: diffOf(change) };
+    const { is, on, path, mode, after, secret, destroys } = change;
+    const sha256 = hash('sha256', after);
+    return { is, on, path, mode: showMode(mode), sha256, secret, diff: diffOf(change), destroys };
   }
   if (change.is === 'wait') return { is: change.is, says: change.says };
   if (change.is === 'act') return { is: change.is, says: change.says, destroys: change.destroys };

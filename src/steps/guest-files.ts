@@ -2,6 +2,7 @@ import { addedBelow, readMark, withSeal, withoutSeal } from '../formats/seal.ts'
 import { type Change, command, described, file } from '../model/change.ts';
 import { LabError } from '../model/errors.ts';
 import type { FileReader, Reader } from '../model/host.ts';
+import { hasAdoptedCopy } from './adopted-copies.ts';
 import { overwriteEdited } from './own-file.ts';
 
 /** A text file in a guest. If the format has comments, the text begins with the mark of formats/seal.ts. */
@@ -28,6 +29,7 @@ interface Unwanted {
   readonly path: string;
   /**
    * `true`: lab removes the file if it is still the one from the image, because each guest must have its own (an ssh host key, for example).
+   * lab also removes the one that an adopted guest came with.
    *
    * A list: names of services that must not start at boot. `path` is then the directory of a runlevel: /etc/rc.d/rc3.d.
    */
@@ -129,7 +131,7 @@ export async function unwantedIn({ files, original }: GuestPlace, file: GuestFil
   const { path, absent } = file;
   if (absent === true) {
     const [found, inImage] = await Promise.all([files.digest(path), original?.digest(path)]);
-    return found !== undefined && found === inImage ? [`rm ${path}`] : [];
+    return found !== undefined && (found === inImage || (await hasAdoptedCopy(files, path))) ? [`rm ${path}`] : [];
   }
   // Rename S21cman to K21cman. If chkconfig(8) found neither, it would turn the service on again. debugfs cannot rename, so `ln` adds the
   // new name and `unlink` removes the old one. Neither changes the link count of the file.
@@ -164,7 +166,8 @@ function addedBytes(ownBytes: Uint8Array, found: Uint8Array): Uint8Array | undef
 }
 
 /** Whether somebody edited the lines that lab wrote. If the file has no mark, lab compares it with the file in the image. */
-async function isEdited({ original }: GuestPlace, wanted: TextFile | CopiedFile, found: Uint8Array): Promise<boolean> {
+async function isEdited({ files, original }: GuestPlace, wanted: TextFile | CopiedFile, found: Uint8Array) {
+  if (await hasAdoptedCopy(files, wanted.path)) return false;
   const text = new TextDecoder().decode(found);
   if (readMark(text)) return !('text' in wanted && withoutSeal(text) === withoutSeal(wanted.text));
   const inImage = await original?.readFile(wanted.path);

@@ -1,3 +1,4 @@
+import { holdsData } from '../facts/holds-data.ts';
 import { type Change, command } from '../model/change.ts';
 import { Foreign, Refused } from '../model/errors.ts';
 import type { Stat } from '../model/host.ts';
@@ -48,8 +49,8 @@ export function installedImage(placed: Placed, wanted: Wanted): Step {
 
 /** @throws Foreign if an image contains data, unless this lab made it. lab does not overwrite the data of an adopted image */
 async function assertOwnImage({ host }: Readers, name: string, path: string): Promise<void> {
-  const [stat, owner, before] = await Promise.all([host.stat(path), markOn(host, path), markOn(host, path, 'before')]);
-  if ((stat?.allocated ?? 0) === 0 || (owner === name && before === undefined)) return;
+  const [owner, before] = await Promise.all([markOn(host, path), markOn(host, path, 'before')]);
+  if ((owner === name && before === undefined) || !(await holdsData(host, path))) return;
   throw new Foreign(
     `${path} holds something that lab did not install`,
     'if it is an image to be used as it is: image: {install: none} in lab.yaml; otherwise move it away',

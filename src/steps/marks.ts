@@ -44,6 +44,12 @@ export async function markOn(host: Reader, path: string, what: Attribute = 'owne
   return ran.stdout.startsWith(`${path}:`) ? ran.stdout.slice(path.length + 1) : undefined;
 }
 
+/** Whether a regular file exists, and lacks the mark of this lab. */
+export async function isForeignFile(host: Reader, path: string, lab: string): Promise<boolean> {
+  const [stat, owner] = await Promise.all([host.stat(path), markOn(host, path)]);
+  return stat?.kind === 'file' && owner !== lab;
+}
+
 /**
  * Checks that lab may use an existing file: the file belongs to this lab, or `--adopt` names it.
  * @returns the changes that adopt the file. [] if it already belongs to this lab

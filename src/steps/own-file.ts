@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { readMark, withSeal, withoutSeal } from '../formats/seal.ts';
 import { type Change, command, file, type FileChange, textOf } from '../model/change.ts';
 import type { FileReader, Reader } from '../model/host.ts';
+import { lostLines } from '../model/lost-lines.ts';
 import type { Readers, Step } from '../model/step.ts';
 import { alsoAdopted, directoryOf, foreign, missingDirectories, type Owner } from './marks.ts';
 import { fromPackage } from './packages.ts';
@@ -11,10 +12,13 @@ import { type Placed, step } from './step.ts';
 export const keptBefore = (path: string) => `${path}.before-lab`;
 
 /** The backup of a version that somebody edited. Its name contains a digest, so that lab saves the same edit only once. */
-export const keptByHand = (path: string, edited: Uint8Array | string) =>
-  `${path}.by-hand-${createHash('sha256').update(edited).digest('hex').slice(0, 8)}`;
+export function keptByHand(path: string, edited: Uint8Array | string): string {
+  const backup = `${path}.by-hand-${createHash('sha256').update(edited).digest('hex').slice(0, 8)}`;
+  // Red Hat's network script starts each file ifcfg-*, unless its name has an ending such as .bak.
+  return path.includes('/network-scripts/ifcfg-') ? `${backup}.bak` : backup;
+}
 
-/** Whether a path is one of these backups. */
+/** Whether a path on a host is one of these backups. */
 export const isCopy = (path: string): boolean => /\.(before-lab|by-hand-\w+)$/.test(path);
 
 export interface OwnFile {
@@ -57,10 +61,12 @@ export async function missingOwnFile(
   const isStock = mark === undefined && (await fromItsPackage()) === true;
   if (!isStock && !owner.adopt?.includes(path)) throw foreign(path, mark?.lab, alsoAdopted(owner.adopt, path), instead);
   const before = textOf(await host.readFile(keptBefore(path)));
-  // An earlier run made the backup, but was killed before it wrote the file.
-  if (before === now) return [write];
   // Keep the first backup, because `lab destroy` restores it.
-  return [before === undefined ? backUp(path) : link(path, keptByHand(path, bytes)), write];
+  const backup = before === undefined || before === now ? keptBefore(path) : keptByHand(path, bytes);
+  const destroys = isStock ? undefined : lostLines(`${host.name}:${path} (copy: ${backup})`, now, wanted);
+  const tells = destroys && `lab replaces ${host.name}:${path}, and keeps your version as ${backup}`;
+  // An earlier run may have made the backup, and was killed before it wrote the file.
+  return [...(before === now ? [] : [link(path, backup)]), { ...write, destroys, tells }];
 }
 
 const link = (path: string, to: string) => command(['ln', path, to], { why: `keep ${path} as it is, as ${to}` });

@@ -84,7 +84,7 @@ describe('a KVM host with domains and networks of others', () => {
   });
 
   it('lab up changes nothing of others but the domain that --adopt names', async () => {
-    const first = await up('--json', '--adopt', 'frederick');
+    const first = await up('--json', '--yes', '--adopt', 'frederick');
     expectDone(first);
     const after = new Set(await things());
     // Without a querier, the bridge would soon keep fencing requests from the host. lab destroy turns it off again.

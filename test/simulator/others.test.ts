@@ -336,6 +336,25 @@ describe('destroy --name', () => {
   });
 });
 
+test('libvirt: lab asks before it stops and replaces a running domain that has the name and uuid of a guest', async () => {
+  const world = await labThatIsUp();
+  const xml = (await world.sh('dom0', 'virsh dumpxml molly')).stdout.replace(/<metadata>[^]*<\/metadata>/, '');
+  await course(world.hosts, [down(lab)]);
+  await world.sh('dom0', 'virsh define /dev/stdin', xml);
+  await world.sh('dom0', 'virsh start molly');
+  const domainId = await world.sh('dom0', 'virsh domid molly');
+  const losses: string[] = [];
+  const agree = async (listed: readonly string[]) => void losses.push(...listed);
+
+  const refused = await course(world.hosts, recipes(lab));
+  const adopted = await course(world.hosts, recipes({ ...lab, adopt: ['molly'] }), { agree });
+
+  expect(refused.failed[0]).toMatch(/the domain molly, which is not this lab's/);
+  expect(adopted.failed).toEqual([]);
+  expect(losses.join('\n')).toMatch(/^what runs in molly.*\nthe definition of the domain molly/);
+  expect(await world.sh('dom0', 'virsh domid molly')).not.toEqual(domainId);
+});
+
 test('down does not stop a domain of somebody else, whatever its name', async () => {
   const world = await freshWorld();
   await name(world, domain('molly'));

@@ -1,6 +1,6 @@
 import type { Journal } from '../../src/engine/journal.ts';
+import type { RunOptions } from '../../src/engine/run-options.ts';
 import { dryRun, up } from '../../src/engine/up.ts';
-import type { FileChange } from '../../src/model/change.ts';
 import type { Event, StepEvent } from '../../src/model/event.ts';
 import type { Hosts } from '../../src/model/host.ts';
 import type { Chapter } from '../../src/model/step.ts';
@@ -15,18 +15,18 @@ export interface Course {
   readonly failed: readonly string[];
 }
 
-/** Plans chapters (`dry`), or makes them true. @param consent the answer about files that were edited by hand */
+/** Plans chapters (`dry`), or makes them true. `consent` answers about files that were edited by hand, and `agree` about losses. */
 export async function course(
   hosts: Hosts,
   chapters: readonly Chapter[],
-  { dry = false, consent }: { dry?: boolean; consent?: (edited: readonly FileChange[]) => Promise<boolean> } = {},
+  { dry = false, ...answers }: { dry?: boolean } & Pick<RunOptions, 'consent' | 'agree'> = {},
 ): Promise<Course> {
   const steps: StepEvent[] = [];
   const emit = (event: Event) => {
     if (event.event === 'step') steps.push(event);
   };
   const options = { lab: 'lolcats', where: 'simulated', chapters, hosts, journal, proofs: journal, emit };
-  await (dry ? dryRun : up)({ ...options, slowness: async () => 1, pause: 5, ...(consent ? { consent } : {}) });
+  await (dry ? dryRun : up)({ ...options, slowness: async () => 1, pause: 5, ...answers });
   const bad = steps.filter(({ verdict }) => verdict === 'failed');
   return { steps, failed: bad.map(({ id, failure }) => `${id}: ${failure?.message}`) };
 }

@@ -2,6 +2,7 @@ import { appendFileSync, readdirSync, readFileSync, writeFileSync } from 'node:f
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { down } from '../../recipes/more/down.ts';
+import { keptByHand } from '../../src/steps/own-file.ts';
 import { recipes } from '../../recipes/index.ts';
 import type { FileChange } from '../../src/model/change.ts';
 import { course } from '../simulator/trees.ts';
@@ -70,4 +71,8 @@ test('lab changes its own lines without a question, and keeps those that people 
   const text = readFileSync(file, 'utf8');
   expect(text).toContain('token: 30000');
   expect(text.endsWith(`}\n${added}`)).toBe(true);
+});
+
+test('Red Hat’s network script does not start the backup of an edited ifcfg file', () => {
+  expect(keptByHand('/etc/sysconfig/network-scripts/ifcfg-eth0', 'mine')).toMatch(/ifcfg-eth0\.by-hand-\w{8}\.bak$/);
 });

@@ -6,6 +6,7 @@ import type { Mistake } from '../../lab/mistakes.ts';
 import type { Spec } from '../../lab/schema.ts';
 import type { Guest, Lab, LabOnHost, Storage } from '../../lab/lab.ts';
 import type { LabOfNodes } from '../../lab/nodes.ts';
+import type { LaterEdit } from '../../steps/adopted-files.ts';
 import type { GuestFile } from '../../steps/guest-files.ts';
 import type { DebianImage } from '../../steps/debian-image.ts';
 import type { Broken, Slot } from '../../steps/step.ts';
@@ -144,6 +145,8 @@ export interface ClusterDriver extends Observation {
   readonly authkey?: (slot: Slot, lab: Lab) => Step;
   /** The files with the cluster's configuration. They are the same in each guest. */
   guestFiles?(lab: LabOfNodes): readonly GuestFile[];
+  /** The files that the steps of this driver edit in a running node. lab lists their losses before it adopts a guest. */
+  laterEdits?(lab: LabOfNodes): readonly LaterEdit[];
   /** Why the running cluster cannot change to what lab.yaml says. Undefined if it can. lab calls this before it changes anything. */
   changeable?(readers: Readers, lab: LabOfNodes, guests: Running): Promise<Broken | undefined>;
   /** What `lab doctor` checks of the cluster, in causal order. */

@@ -10,12 +10,13 @@ import { Refused } from '../../model/errors.ts';
 import type { Reader } from '../../model/host.ts';
 import { mustRun } from '../../model/must-run.ts';
 import type { Step, Trial } from '../../model/step.ts';
+import { markOn } from '../../steps/marks.ts';
 import { type Slot, step } from '../../steps/step.ts';
 import { assertBlank } from './assert-blank.ts';
 import { bytesOfOd, readDirectory, readSuperblock, superblockAt, superblockLength } from './gfs2-superblock.ts';
 
 /**
- * Makes a GFS2 if the disk is blank. Uses an existing GFS2 only if it has the lock table of this lab.
+ * Makes a GFS2 if the disk is blank. Uses an existing GFS2 only if its lock table names this cluster.
  * @param relabel the command that gives an existing GFS2 this lock table, for the hint
  */
 export function fileSystemMade(slot: Slot, lab: Lab, { table, disk }: Storage, relabel: string): Step {
@@ -25,23 +26,29 @@ export function fileSystemMade(slot: Slot, lab: Lab, { table, disk }: Storage, r
   return step({ ...slot, title: `Make a GFS2 on ${device}`, foreseen: [make] }, async ({ host, on }) => {
     const found = await gfs2On(host, device);
     if (!found) await assertBlank(host, device, ['GFS2', 'storage: none']);
-    else if (found.table !== table)
+    else if (!isOfCluster(found.table, lab))
       throw new Refused(
         `the GFS2 on ${device} has the lock table ${found.table}, not ${table}: the cluster could not mount it`,
         `its first half must be the cluster's name. To take it over: ${relabel} on one guest`,
       );
     // If mkfs.gfs2 was interrupted, there is a superblock but no number of journals. lab then makes the GFS2 again.
     if (found?.journals !== undefined) return [];
+    // lab cannot know that of a GFS2 that somebody else may have made.
+    const isAdopted = found && (found.table !== table || (await markOn(on(lab.firstHost.name), disk.path, 'before')));
+    const destroys = isAdopted ? `the GFS2 on ${device}, in which lab finds no journals` : undefined;
     // Check the mounts of all guests, because mkfs.gfs2 sees only those of its own guest.
     const mounts = await Promise.all(lab.guests.map(({ name }) => on(name).readFile('/proc/mounts')));
     const guestWithMount = lab.guests.find((_, n) => textOf(mounts[n])?.includes(`${device} `))?.name;
-    if (guestWithMount === undefined) return [make];
+    if (guestWithMount === undefined) return [{ ...make, destroys }];
     throw new Refused(
       `${device} is mounted on ${guestWithMount}`,
       `unmount it: lab ssh ${guestWithMount} -- umount ${device}`,
     );
   });
 }
+
+/** A lock table is CLUSTER:NAME. People may give their file system any name. */
+const isOfCluster = (table: string, lab: Lab) => table.startsWith(`${lab.name}:`);
 
 /** The size of an added journal in MiB. gfs2_jadd(8) refuses smaller ones, although mkfs.gfs2 makes some of 8 MiB (gfs2-utils 3.5.0). */
 const journalSize = 32;
@@ -52,12 +59,7 @@ const journalSize = 32;
  * @param unmounted what the step does while the guest has not mounted the disk. After `skip`, a later step adds the
  * journals
  */
-export function journalsFor(
-  slot: Slot,
-  lab: Lab,
-  { directory, table, disk }: Storage,
-  unmounted: 'skip' | 'wait',
-): Step {
+export function journalsFor(slot: Slot, lab: Lab, { directory, disk }: Storage, unmounted: 'skip' | 'wait'): Step {
   const { on } = slot;
   const device = `/dev/${disk.device}`;
   const hint = `add them where it is mounted: lab ssh ${on} -- gfs2_jadd -j 1 -J ${journalSize} ${directory}`;
@@ -71,7 +73,7 @@ export function journalsFor(
       diskSpace(host, directory),
     ]);
     // `fileSystemMade` makes the file system, and refuses a foreign one.
-    if (found?.table !== table || found.journals === undefined) return [];
+    if (found?.journals === undefined || !isOfCluster(found.table, lab)) return [];
     const missing = lab.guests.length - found.journals;
     if (missing <= 0) return [];
     if (!textOf(mounts)?.includes(` ${directory} gfs2 `))

@@ -90,14 +90,16 @@ function stopStep(tool: DomainTool, ...[slot, lab, guest, options]: Parameters<H
     : { timeoutMs: 180_000, hint };
   return step({ ...slot, title: `Stop ${name}`, settle }, async ({ host }) => {
     const [state, owner] = await Promise.all([stateOf(host, guest), tool.ownerOf(host, guest)]);
-    if (isStopped(state)) return [];
-    if (owner !== lab.name) throw foreign(`a domain ${name}`, owner, name);
+    const isOwn = owner === lab.name;
+    if (isStopped(state) || (isOwn && options?.toAdopt)) return [];
+    if (!isOwn && !options?.toAdopt) throw foreign(`a domain ${name}`, owner, name);
+    const loss = (how: string) => (isOwn ? undefined : `what runs in ${name}: lab ${how}, and boots it again`);
     // A paused or crashed domain does not react to a shutdown.
-    if (state === 'paused' || state === 'crashed') return [command(powerOff)];
+    if (state === 'paused' || state === 'crashed') return [command(powerOff, { destroys: loss('cuts its power') })];
     return [
       ...(state === 'pmsuspended' ? [command(argv('dompmwakeup', guest))] : []),
       // virsh waits for ever if QEMU itself is frozen.
-      command(argv('shutdown', guest), { timeoutMs: 10_000 }),
+      command(argv('shutdown', guest), { timeoutMs: 10_000, destroys: loss('shuts it down') }),
     ];
   });
 }

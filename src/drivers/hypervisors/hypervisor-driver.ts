@@ -18,6 +18,8 @@ export type Verb = 'start' | 'pause' | 'resume' | 'dompmwakeup' | 'shutdown' | '
 export interface StopOptions {
   /** Whether lab cuts the power of a guest that does not shut down soon. Otherwise the step fails, after a long wait. */
   readonly mayPowerOff?: boolean;
+  /** Stops the domain only if it is not yet the lab's own, after a question. Otherwise the step refuses such a domain. */
+  readonly toAdopt?: boolean;
 }
 
 /** How the distribution's installer fills an image. */

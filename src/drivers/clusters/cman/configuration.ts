@@ -1,8 +1,17 @@
-import { clusterConf, nextClusterConf, readClusterConf } from '../../../formats/cluster-conf.ts';
+import {
+  clusterConf,
+  hasForeignMembers,
+  isBlankConf,
+  nextClusterConf,
+  readClusterConf,
+} from '../../../formats/cluster-conf.ts';
 import type { Lab } from '../../../lab/lab.ts';
 import { command, file, textOf } from '../../../model/change.ts';
 import { ifReachable } from '../../../model/errors.ts';
 import type { Readers, Step } from '../../../model/step.ts';
+import { hasAdoptedCopy } from '../../../steps/adopted-copies.ts';
+import type { LaterEdit } from '../../../steps/adopted-files.ts';
+import { overwriteEdited } from '../../../steps/own-file.ts';
 import { type Broken, type Slot, step } from '../../../steps/step.ts';
 import { usual } from '../../fencing/fence-xvm.ts';
 import type { Running } from '../cluster-driver.ts';
@@ -46,9 +55,24 @@ export function clusterConfOn(slot: Slot, lab: Lab): Step {
       ...lab.guests.map(({ name }) => ifReachable(() => confOf(name))),
     ]);
     const text = nextClusterConf(wantedConf(lab), texts, configVersion);
-    return textOf(ownBytes) === text ? [] : [file(confPath, 0o640, text, ownBytes)];
+    const before = textOf(ownBytes) ?? '';
+    if (before === text) return [];
+    const write = file(confPath, 0o640, text, ownBytes);
+    const guests = [...lab.guests, ...lab.leaving].map(({ name }) => name);
+    const isEdited = !isBlankConf(before) && hasForeignMembers(before, guests);
+    if (!isEdited || (await hasAdoptedCopy(readers.host, confPath))) return [write];
+    return overwriteEdited(write, readers.host, `${slot.on}:${confPath}`);
   });
 }
+
+/** What `clusterConfOn` will make of the cluster.conf of an adopted guest, except for its config_version. */
+export const confEdit = (lab: Lab): LaterEdit => ({
+  path: confPath,
+  edit: (found) =>
+    isBlankConf(found)
+      ? found
+      : clusterConf({ ...wantedConf(lab), version: readClusterConf(found, confPath).version }, found),
+});
 
 /**
  * Makes the running cluster read the new cluster.conf. Measured with cman of September 2007 (cman 2) and with cman 3.1.7.

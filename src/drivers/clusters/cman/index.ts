@@ -7,11 +7,11 @@ import { rpms } from '../../rpms.ts';
 import { clusterRuns, sameConfiguration, startAgain } from '../checks.ts';
 import type { ClusterDriver } from '../cluster-driver.ts';
 import { cmanView } from './cman-tool.ts';
-import { clusterConfOn, cmanChangeable, confPath, isTwoNode, versionTold } from './configuration.ts';
+import { clusterConfOn, cmanChangeable, confEdit, confPath, isTwoNode, versionTold } from './configuration.ts';
 import { initService } from './init-service.ts';
 import { makeQdisk, quorumVotes } from './quorum-disk.ts';
 import { cmanRules } from './rules.ts';
-import { cmanStorage, gfs2Unmounted } from './storage.ts';
+import { cmanStorage, fstabEdit, gfs2Unmounted } from './storage.ts';
 
 /** The services that must not start at boot. cman 3 does not start beside NetworkManager. */
 const services = ['cman', 'clvmd', 'gfs2', 'rgmanager', 'qdiskd', 'NetworkManager'];
@@ -25,6 +25,7 @@ export const cman: ClusterDriver = {
 
   packages: () => ['cman', 'rgmanager', 'gfs2-utils', 'lvm2-cluster'],
   guestFiles: () => [2, 3, 4, 5].map((level) => ({ path: `/etc/rc.d/rc${level}.d`, absent: services })),
+  laterEdits: (lab) => [confEdit(lab), ...(lab.storage ? [fstabEdit(lab.storage)] : [])],
 
   // cluster.conf tells fence_node(8) to reboot the node.
   fence: (node) => ['fence_node', node],

@@ -3,6 +3,8 @@ import { command, described, file, textOf } from '../../../model/change.ts';
 import { Refused } from '../../../model/errors.ts';
 import type { Reader } from '../../../model/host.ts';
 import type { Step } from '../../../model/step.ts';
+import { hasAdoptedCopy } from '../../../steps/adopted-copies.ts';
+import type { LaterEdit } from '../../../steps/adopted-files.ts';
 import { type Slot, step } from '../../../steps/step.ts';
 import { fileSystemMade, journalsFor, storageProof } from '../gfs2.ts';
 import type { StorageSteps } from '../cluster-steps.ts';
@@ -26,28 +28,45 @@ export function cmanStorage(lab: Lab, storage: Storage): StorageSteps {
  * Makes the mount point and its line in /etc/fstab. The line has no `_netdev`, because netfs would then try to mount the disk at every
  * boot, while cman is off.
  */
-function fstabLine(slot: Slot, { directory }: Storage, device: string): Step {
+function fstabLine(slot: Slot, storage: Storage, device: string): Step {
   const { on } = slot;
+  const { directory } = storage;
   const title = `Write ${device} and ${directory} into ${fstab} on ${on}`;
   const make = command(['mkdir', '-p', directory]);
   const line = `${device} ${directory} gfs2 defaults,noatime,nodiratime 0 0`;
   const foreseen = [make, described(`add this line to ${fstab}: ${line}`)];
   return step({ ...slot, title, foreseen }, async ({ host }) => {
-    const [bytes, stat] = await Promise.all([host.readFile(fstab), host.stat(directory)]);
-    const text = textOf(bytes) ?? '';
+    const [bytes, stat, isAgreed] = await Promise.all([
+      host.readFile(fstab),
+      host.stat(directory),
+      hasAdoptedCopy(host, fstab),
+    ]);
+    const found = textOf(bytes) ?? '';
+    const kept = isAgreed ? fstabEdit(storage).edit(found) : found;
+    const existing = fieldsOf(kept).find(([, mountPoint]) => mountPoint === directory);
+    if (existing && !mountsDisk(existing, storage))
+      throw new Refused(
+        `${fstab} on ${on} has another line for ${directory}: ${existing.join(' ')}`,
+        `take it out, or name another directory in lab.yaml; lab's would be: ${device} ${directory} gfs2`,
+      );
+    // The regular expression adds a line end if the last line has none.
+    const text = existing ? kept : `${kept.replace(/(?<=[^\n])$/, '\n')}${line}\n`;
     const made = stat?.kind === 'directory' ? [] : [make];
-    const existing = fieldsOf(text).find(([, mountPoint]) => mountPoint === directory);
-    if (!existing) {
-      // The regular expression adds a line end if the last line has none.
-      return [...made, file(fstab, 0o644, `${text.replace(/(?<=[^\n])$/, '\n')}${line}\n`, bytes)];
-    }
-    const [source, , type, options = ''] = existing;
-    if (source === device && type === 'gfs2' && !options.includes('noauto')) return made;
-    throw new Refused(
-      `${fstab} on ${on} has another line for ${directory}: ${existing.join(' ')}`,
-      `take it out, or name another directory in lab.yaml; lab's would be: ${device} ${directory} gfs2`,
-    );
+    return text === found ? made : [...made, file(fstab, 0o644, text, bytes)];
   });
+}
+
+/** Whether the init script gfs2 mounts the shared disk at its directory, because of this line in /etc/fstab. */
+const mountsDisk = ([source, mountPoint, type, options = '']: readonly string[], { disk, directory }: Storage) =>
+  source === `/dev/${disk.device}` && mountPoint === directory && type === 'gfs2' && !options.includes('noauto');
+
+/** Turns the lines in /etc/fstab of an adopted guest into comments that use the shared disk or its directory otherwise. */
+export function fstabEdit(storage: Storage): LaterEdit {
+  const isInTheWay = (fields: readonly string[]) =>
+    (fields[0] === `/dev/${storage.disk.device}` || fields[1] === storage.directory) && !mountsDisk(fields, storage);
+  const edit = (found: string) =>
+    found.replace(/^.+/gm, (line) => (fieldsOf(line).some(isInTheWay) ? `# ${line}` : line));
+  return { path: fstab, edit };
 }
 
 /** Mounts the disk. lab reads /proc/mounts, because the init script exits with 0 even if the mount failed. */

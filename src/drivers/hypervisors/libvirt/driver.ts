@@ -160,17 +160,20 @@ async function missingDefinition(
   }
   if (!lab.adopt?.includes(name)) throw foreign(`a domain ${name}`, current.mark?.lab, alsoAdopted(lab.adopt, name));
   const state = (await libvirt.states(host)).get(name);
-  if (!isShutOff(state)) {
-    const stop = `shutdown ${name}`;
+  // The chapter `adopt` shuts a running domain down. The memory of a saved one is a part of its file system.
+  if (isStopped(state) && !isShutOff(state))
     throw new Foreign(
-      `the domain ${name}, which is to be adopted, is ${state ?? 'in an unknown state'}`,
-      `stop it first: virsh -c ${libvirt.uri} ${state === 'saved' ? `'start ${name}; ${stop}'` : stop}`,
+      `the domain ${name}, which is to be adopted, is ${state ?? 'saved'}`,
+      `continue it first: virsh -c ${libvirt.uri} ${state === 'saved' ? `start ${name}` : 'restore FILE'}`,
     );
-  }
+  const copy = hostPaths(lab).adoptedDomain(guest);
+  const otherDisks = current.disks.filter(({ path }) => !wanted.includes(`'${path}'`)).map(({ path }) => path);
+  const without = otherDisks.length > 0 ? `; the new one lacks ${otherDisks.join(', ')}` : '';
+  const destroys = `the definition of the domain ${name} (copy: ${copy})${without}`;
   return [
-    file(hostPaths(lab).adoptedDomain(guest), 0o600, current.xml),
+    file(copy, 0o600, current.xml),
     // Remove the adopted domain first, because libvirt refuses a second domain with the same name and another uuid.
-    command(libvirt.virsh('undefine', name)),
+    command(libvirt.virsh('undefine', name), { destroys }),
     define(wanted),
   ];
 }

@@ -1,12 +1,10 @@
 import { bridgeThere } from '../../../checks/bridge.ts';
 import type { DiskSpec } from '../../../formats/disk-spec.ts';
 import { editDomainFile } from '../../../formats/domain-file.ts';
-import { readMark } from '../../../formats/seal.ts';
 import { writeVif } from '../../../formats/vif-spec.ts';
 import type { Guest } from '../../../lab/lab.ts';
 import { filterAsync } from '../../../model/at-once.ts';
-import { command, textOf } from '../../../model/change.ts';
-import type { Reader } from '../../../model/host.ts';
+import { command } from '../../../model/change.ts';
 import { step } from '../../../steps/step.ts';
 import { rpms } from '../../rpms.ts';
 import { type DomainTool, domainsBy } from '../domains.ts';
@@ -15,13 +13,10 @@ import { hardwareOf } from '../hardware.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
 import { dom0Answers, freeMemoryOf, xenDriver, xenHost } from '../xen.ts';
 import { installerOn, xmInstall } from './install.ts';
-import { refuseOthers } from './others.ts';
+import { ownerOfDomain, refuseOthers } from './others.ts';
 import { xmStates } from './xm-list.ts';
 
 const domainFiles = '/etc/xen';
-
-/** The lab whose mark a domain file has. */
-const ownerOf = async (host: Reader, path: string) => readMark(textOf(await host.readFile(path)) ?? '', path)?.lab;
 
 const xm: DomainTool = {
   freeMemory: (host) => freeMemoryOf(host, ['xm', 'info']),
@@ -34,7 +29,7 @@ const xm: DomainTool = {
     const [states, file] = await Promise.all([xmStates(host), host.stat(`${domainFiles}/${name}`)]);
     return states.get(name) ?? (file && 'shut off');
   },
-  ownerOf: (host, { domainFile }) => ownerOf(host, domainFile),
+  ownerOf: ownerOfDomain,
   refuseOthers,
 };
 
@@ -119,7 +114,7 @@ vif = [ "${writeVif(network)}" ]
       const names = running.filter((name) => (only ? name === only.name : name !== 'Domain-0'));
       const ownDomains = await filterAsync(
         names,
-        async (name) => (await ownerOf(host, `${domainFiles}/${name}`)) === lab.name,
+        async (name) => (await ownerOfDomain(host, { name, domainFile: `${domainFiles}/${name}` })) === lab.name,
       );
       const installer = only ? undefined : await installerOn(host);
       return [

@@ -1,6 +1,7 @@
 import { command } from '../../../model/change.ts';
 import { Foreign } from '../../../model/errors.ts';
 import type { Reader } from '../../../model/host.ts';
+import { holdsData } from '../../../facts/holds-data.ts';
 import { rootOffset } from '../../../facts/image-root.ts';
 import { markOn, newFile } from '../../../steps/marks.ts';
 import { awaited, type Slot, step } from '../../../steps/step.ts';
@@ -29,12 +30,12 @@ export const xmInstall: NonNullable<HypervisorDriver['install']> = (lab, from) =
 const finishedFile = (image: Image) => `${image.path}.installed`;
 
 async function readProgress(host: Reader, image: Image) {
-  const [done, disk, installer] = await Promise.all([
+  const [done, isWritten, installer] = await Promise.all([
     host.stat(finishedFile(image)),
-    host.stat(image.path),
+    holdsData(host, image.path),
     installerOn(host),
   ]);
-  return { done, isWritten: (disk?.allocated ?? 0) > 0, installer };
+  return { done, isWritten, installer };
 }
 
 function installerStarted(slot: Slot, { image, network }: Lab, from: Extract<Install, { by: 'virtInstall' }>): Step {

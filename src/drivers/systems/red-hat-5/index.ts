@@ -49,6 +49,8 @@ ${gateway ? `GATEWAY=${gateway.address}\n` : ''}`;
     return [
       { path: '/etc/sysconfig/network', mode: 0o644, text: `${mark}\nNETWORKING=yes\nHOSTNAME=${guest.name}\n` },
       { path: '/etc/sysconfig/network-scripts/ifcfg-eth0', mode: 0o644, text: card },
+      // Somebody may have set up the card of an adopted guest under the name that these rules gave it.
+      { path: '/etc/sysconfig/network-scripts/ifcfg-eth1', absent: true },
       { path: '/etc/udev/rules.d/70-persistent-net.rules', absent: true },
       ...(servers ? [{ path: '/etc/resolv.conf', mode: 0o644, text: `${mark}\n${servers}` }] : []),
       // The files that lab writes have no SELinux labels. If SELinux were enforcing, sshd could not read them.
