@@ -7,7 +7,7 @@ import { placesOn } from '../../src/steps/step.ts';
 import { clusterStopped, whileItAnswers } from './stop-cluster.ts';
 
 /**
- * Stops the cluster software on all guests, and then the guests. In this order, the cluster fences no guest for leaving.
+ * Stops the cluster software on all guests, and then the guests. So the cluster fences no guest for leaving.
  * @param withoutLogin the running guests to which lab cannot log in
  */
 export function down(lab: Lab, withoutLogin: readonly string[] = []): Chapter {
@@ -23,7 +23,7 @@ export function down(lab: Lab, withoutLogin: readonly string[] = []): Chapter {
   };
 
   // A guest without login shuts down while the others stop their resources. Its own shutdown takes it out of the
-  // cluster. If it went before or after the others, the nodes that stay might lack the quorum to unmount the shared disk.
+  // cluster. If it went earlier or later, the nodes that stay might lack the quorum to unmount the shared disk.
   const early = silent.map((guest) => ({
     ...stop('without-login', guest, []),
     title: `Stop ${guest.name}, to which lab cannot log in`,

@@ -16,7 +16,7 @@ export function whileItAnswers(lab: Lab, guest: AnyGuest, step: Step): Step {
 }
 
 /**
- * Stops the cluster software on those of these guests that answer. Otherwise the others would fence a guest that leaves.
+ * Stops the cluster software on those of these guests that answer. So nobody fences a guest that leaves.
  * @param beside steps that run while the resources stop, and that still need the members of the cluster
  */
 export function clusterStopped(

@@ -83,7 +83,7 @@ const withoutDomain = (name = '') => name.replace(/\..*/, '');
 
 /**
  * Renames a node such as molly.example.com to molly, also in the failover domains. So the node keeps its fence methods
- * and its services. The full name cannot stay, because cman needs its address, and /etc/hosts has only those of lab.yaml.
+ * and its services. The full name cannot stay, because lab's /etc/hosts has no address for it.
  */
 function useNamesOfGuests(xml: XmlEditor, guests: ClusterConfInput['nodes']): void {
   const nodes = children(descend(xml.root, 'clusternodes'), 'clusternode');
@@ -117,7 +117,7 @@ function hasOwnDevice(root: Element, node: Element, options: Attributes = {}): b
 }
 
 /**
- * Whether a cluster.conf has a node or a quorum disk that lab did not write, and that `clusterConf` does not keep as it is.
+ * Whether a cluster.conf has a node or a quorum disk that lab did not write. `clusterConf` does not keep these.
  * @param guests the names of the present and the former guests
  * @throws BadInput if the text is no cluster.conf
  */

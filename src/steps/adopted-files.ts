@@ -42,13 +42,13 @@ type Place = Required<GuestPlace>;
 const loss = (says: string, destroys: string | undefined) => ({ ...described(says), destroys });
 
 /**
- * Reads the disk of a guest that somebody made by hand, lists each file that lab will change as a loss, and keeps a copy
- * of it in the guest. The disk of a running guest may be incomplete. So the step reads it again when the guest is off.
+ * Reads the disk of a guest that somebody made by hand. Lists each file that lab will change as a loss, and keeps a
+ * copy of it in the guest. The disk of a running guest may be incomplete, so lab reads it again when the guest is off.
  */
 export function adoptedFiles(placed: Placed, adopted: GuestToAdopt): Step {
   const { guest, disk, staging } = adopted;
   // The copy replays the journal of a guest that lost its power. Files may differ afterwards.
-  const settle = { timeoutMs: 0, hint: `the disk of ${guest} has changed meanwhile; run the command again` };
+  const settle = { timeoutMs: 0, hint: `see that no domain uses ${disk.path}, and run the command again` };
   return step({ ...placed, settle }, async (readers) => {
     if (!(await adopted.isForeign(readers))) return [];
     const { host } = readers;
@@ -66,7 +66,7 @@ export function adoptedFiles(placed: Placed, adopted: GuestToAdopt): Step {
     const atBoot = services.length > 0 ? [loss('a later step turns these services off', notAtBoot)] : [];
     if (!isOff) {
       const losses = copies.map(({ path, write }) => loss(`keep a copy of ${path}`, write.destroys));
-      return [...losses, ...atBoot, wait(`${guest} is not off`)];
+      return [...losses, ...atBoot, wait(`${disk.path} is in use`, `wait until no domain uses ${disk.path}`)];
     }
     const paths = copies.map(({ path }) => `\n  ${path}`).join('');
     return [
@@ -105,7 +105,7 @@ async function differenceAfter(files: FileReader, { path, edit }: LaterEdit): Pr
   return after === found ? [] : [{ path, after }];
 }
 
-/** The change that writes the copy of a file into the directory `root`, with the loss. [] if the guest has this copy. */
+/** The change that writes the copy of a file below `root`, with its loss. [] if the guest has this copy. */
 async function copyIfMissing({ guest, files, root }: Place, { path, after }: Difference) {
   const [hasCopy, bytes, digest] = await Promise.all([
     hasAdoptedCopy(files, path),

@@ -34,6 +34,8 @@ interface Unwanted {
    * A list: names of services that must not start at boot. `path` is then the directory of a runlevel: /etc/rc.d/rc3.d.
    */
   readonly absent: true | readonly string[];
+  /** For a file that the guest makes itself: whether this version is out of date. lab then removes it too. */
+  readonly isStale?: (found: string) => boolean;
 }
 
 /** A file in a guest. It belongs to root. */
@@ -131,7 +133,9 @@ export async function unwantedIn({ files, original }: GuestPlace, file: GuestFil
   const { path, absent } = file;
   if (absent === true) {
     const [found, inImage] = await Promise.all([files.digest(path), original?.digest(path)]);
-    return found !== undefined && (found === inImage || (await hasAdoptedCopy(files, path))) ? [`rm ${path}`] : [];
+    if (found === undefined) return [];
+    const isStale = file.isStale?.(new TextDecoder().decode(await files.readFile(path)));
+    return found === inImage || isStale || (await hasAdoptedCopy(files, path)) ? [`rm ${path}`] : [];
   }
   // Rename S21cman to K21cman. If chkconfig(8) found neither, it would turn the service on again. debugfs cannot rename, so `ln` adds the
   // new name and `unlink` removes the old one. Neither changes the link count of the file.

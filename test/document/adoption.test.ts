@@ -173,6 +173,19 @@ test('the list names a paused guest, which loses its power, and services that st
   );
 });
 
+test('lab writes nothing to a disk on which a domain with another name runs', async () => {
+  const world = await typedUpTo('machines 6, one at a time');
+  const renamed = textIn(world, 'dom0', '/etc/xen/molly').replace('"molly"', '"rex"').replace('cf:fe', 'aa:aa');
+  save(world, 'dom0', '/root/rex', renamed.replace('8d1a', '0000'));
+  type(world, 'dom0', 'xm create /root/rex');
+  const before = tree(world.at('molly', ''));
+
+  const { failed } = await course(world.hosts, recipes(adopting));
+
+  expect(failed[0]).toContain('/guests/molly.img is in use');
+  expect(tree(world.at('molly', ''))).toEqual(before);
+});
+
 test('`--only 4` also stops the guests and keeps the copies first', async () => {
   const world = await typedUpTo('machines 6, both run');
 

@@ -1,6 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { recipes } from '../../recipes/index.ts';
 import { down } from '../../recipes/more/down.ts';
+import { chosenChapters } from '../../recipes/runs/up.ts';
 import type { Context } from '../../src/api/context.ts';
 import { guestsWithoutLogin } from '../../src/api/without-login.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
@@ -23,20 +25,29 @@ async function labDown({ hosts }: Pick<TestWorld, 'hosts'>, lab: Lab) {
 }
 
 type World = Pick<TestWorld, 'at' | 'sh'>;
-const overwritten = (path: string) => async (world: World) => writeFileSync(world.at('molly', path), 'other\n');
+const overwritten =
+  (path: string, text = 'other\n') =>
+  async (world: World) =>
+    writeFileSync(world.at('molly', path), text);
+
+const oldRule = 'SUBSYSTEM=="net", ATTR{address}=="00:16:3e:00:00:01", NAME="eth0"\n';
 
 test.each([
-  ['has another host key', overwritten('/etc/ssh/ssh_host_rsa_key')],
-  ['has lost lab’s key', overwritten('/root/.ssh/authorized_keys')],
-  ['has no address', overwritten('/etc/sysconfig/network-scripts/ifcfg-eth0')],
-])('xm and cman: a guest that %s shuts down, and the other one leaves its cluster first', async (_, harm) => {
-  const world = await redHat.labThatIsUp();
+  ['another host key', overwritten('/etc/ssh/ssh_host_rsa_key')],
+  ['lost lab’s key', overwritten('/root/.ssh/authorized_keys')],
+  ['no address', overwritten('/etc/sysconfig/network-scripts/ifcfg-eth0')],
+  ['a rule for another card', overwritten('/etc/udev/rules.d/70-persistent-net.rules', oldRule)],
+])('xm and cman: `lab down && lab up` mends a guest that has %s', async (_, harm) => {
+  const [world, lab] = [await redHat.labThatIsUp(), redHat.documentLab()];
   await harm(world);
 
-  const changed = await labDown(world, redHat.documentLab());
+  const changed = await labDown(world, lab);
+  const { stdout: domains } = await world.sh('dom0', 'xm list');
+  const booted = await course(world.hosts, chosenChapters(recipes(lab), ['5', '6']), { consent: async () => true });
 
   expect(changed).toEqual(expect.arrayContaining(['down.without-login-molly', 'down.cman-frederick']));
-  expect((await world.sh('dom0', 'xm list')).stdout).not.toMatch(/molly|frederick/);
+  expect(domains).not.toMatch(/molly|frederick/);
+  expect(booted.failed).toEqual([]);
 });
 
 test.each([

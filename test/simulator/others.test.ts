@@ -336,7 +336,7 @@ describe('destroy --name', () => {
   });
 });
 
-test('libvirt: lab asks before it stops and replaces a running domain that has the name and uuid of a guest', async () => {
+test('libvirt: lab asks before it adopts a running domain with the name and uuid of a guest', async () => {
   const world = await labThatIsUp();
   const xml = (await world.sh('dom0', 'virsh dumpxml molly')).stdout.replace(/<metadata>[^]*<\/metadata>/, '');
   await course(world.hosts, [down(lab)]);

@@ -15,7 +15,7 @@ export interface Course {
   readonly failed: readonly string[];
 }
 
-/** Plans chapters (`dry`), or makes them true. `consent` answers about files that were edited by hand, and `agree` about losses. */
+/** Plans chapters (`dry`), or makes them true. `consent` answers about edited files, and `agree` about losses. */
 export async function course(
   hosts: Hosts,
   chapters: readonly Chapter[],

@@ -145,7 +145,7 @@ export interface ClusterDriver extends Observation {
   readonly authkey?: (slot: Slot, lab: Lab) => Step;
   /** The files with the cluster's configuration. They are the same in each guest. */
   guestFiles?(lab: LabOfNodes): readonly GuestFile[];
-  /** The files that the steps of this driver edit in a running node. lab lists their losses before it adopts a guest. */
+  /** The files that this driver edits in a running node. lab lists their losses before it adopts a guest. */
   laterEdits?(lab: LabOfNodes): readonly LaterEdit[];
   /** Why the running cluster cannot change to what lab.yaml says. Undefined if it can. lab calls this before it changes anything. */
   changeable?(readers: Readers, lab: LabOfNodes, guests: Running): Promise<Broken | undefined>;

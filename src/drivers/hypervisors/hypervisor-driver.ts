@@ -16,9 +16,9 @@ export type Accelerator = 'kvm' | 'emulation';
 export type Verb = 'start' | 'pause' | 'resume' | 'dompmwakeup' | 'shutdown' | 'destroy' | 'domid' | 'console';
 
 export interface StopOptions {
-  /** Whether lab cuts the power of a guest that does not shut down soon. Otherwise the step fails, after a long wait. */
+  /** Whether lab cuts the power of a guest that does not shut down soon. By default, the step fails after a long wait. */
   readonly mayPowerOff?: boolean;
-  /** Stops the domain only if it is not yet the lab's own, after a question. Otherwise the step refuses such a domain. */
+  /** Stops only a domain that is not yet the lab's own, after a question. By default, the step refuses that one. */
   readonly toAdopt?: boolean;
 }
 

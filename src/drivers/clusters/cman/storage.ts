@@ -60,7 +60,7 @@ function fstabLine(slot: Slot, storage: Storage, device: string): Step {
 const mountsDisk = ([source, mountPoint, type, options = '']: readonly string[], { disk, directory }: Storage) =>
   source === `/dev/${disk.device}` && mountPoint === directory && type === 'gfs2' && !options.includes('noauto');
 
-/** Turns the lines in /etc/fstab of an adopted guest into comments that use the shared disk or its directory otherwise. */
+/** In /etc/fstab of an adopted guest, each other line for the shared disk or its directory becomes a comment. */
 export function fstabEdit(storage: Storage): LaterEdit {
   const isInTheWay = (fields: readonly string[]) =>
     (fields[0] === `/dev/${storage.disk.device}` || fields[1] === storage.directory) && !mountsDisk(fields, storage);

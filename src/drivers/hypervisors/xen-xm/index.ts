@@ -10,7 +10,7 @@ import { rpms } from '../../rpms.ts';
 import { type DomainTool, domainsBy } from '../domains.ts';
 import { guestsRun } from '../guests-run.ts';
 import { hardwareOf } from '../hardware.ts';
-import type { HypervisorDriver } from '../hypervisor-driver.ts';
+import { type HypervisorDriver, isShutOff } from '../hypervisor-driver.ts';
 import { dom0Answers, freeMemoryOf, xenDriver, xenHost } from '../xen.ts';
 import { installerOn, xmInstall } from './install.ts';
 import { ownerOfDomain, refuseOthers } from './others.ts';
@@ -72,6 +72,12 @@ export const xenXm: HypervisorDriver = {
     ...(install.by === 'virtInstall' ? ['python-virtinst'] : []),
   ],
   tools: rpms,
+  // A domain with another name may run on the guest's disk. xm lists each disk as `(uname tap:aio:PATH)`.
+  async isOff({ on }, _lab, guest) {
+    const host = on(guest.host);
+    const [state, { stdout }] = await Promise.all([xm.stateOf(host, guest), host.read(['xm', 'list', '--long'])]);
+    return isShutOff(state) && !stdout.includes(`:${guest.disk})`);
+  },
   checks: (lab) => [dom0Answers(lab), bridgeThere(lab), guestsRun(lab, xm)],
   async startedWith(host, { name }) {
     const { stdout } = await host.read(['xm', 'list']);

@@ -13,6 +13,13 @@ function packageRules({ packages }: Spec['setup'], path: readonly string[]) {
   return packages.length > 0 ? [{ path: [...path, 'setup', 'packages'], expected: 'none with red-hat-5', hint }] : [];
 }
 
+/** Whether the rules of udev keep the name eth0 for another card than the one with this MAC. */
+const givesEth0Away = (rules: string, mac: string) =>
+  rules
+    .toLowerCase()
+    .split('\n')
+    .some((rule) => !rule.startsWith('#') && rule.includes('name="eth0"') && !rule.includes(mac.toLowerCase()));
+
 /** Red Hat Enterprise Linux 5 and 6 as their installer leaves them: partitions, perhaps LVM, init scripts, ifcfg files. */
 export const redHat5: SystemDriver = {
   stacks: ['cman'],
@@ -51,7 +58,11 @@ ${gateway ? `GATEWAY=${gateway.address}\n` : ''}`;
       { path: '/etc/sysconfig/network-scripts/ifcfg-eth0', mode: 0o644, text: card },
       // Somebody may have set up the card of an adopted guest under the name that these rules gave it.
       { path: '/etc/sysconfig/network-scripts/ifcfg-eth1', absent: true },
-      { path: '/etc/udev/rules.d/70-persistent-net.rules', absent: true },
+      {
+        path: '/etc/udev/rules.d/70-persistent-net.rules',
+        absent: true,
+        isStale: (rules) => givesEth0Away(rules, guest.mac),
+      },
       ...(servers ? [{ path: '/etc/resolv.conf', mode: 0o644, text: `${mark}\n${servers}` }] : []),
       // The files that lab writes have no SELinux labels. If SELinux were enforcing, sshd could not read them.
       { path: '/etc/selinux/config', mode: 0o644, text: `${mark}\nSELINUX=permissive\nSELINUXTYPE=targeted\n` },

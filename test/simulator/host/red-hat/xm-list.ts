@@ -42,7 +42,10 @@ function longOf(name: string, uuid: string, { id, xm }: Running): string {
     ({ mac, bridge }) =>
       `    (device\n        (vif\n            (bridge ${bridge})\n            (mac ${mac})\n        )\n    )\n`,
   );
-  return `(domain\n    (domid ${id})\n    (uuid ${uuid})\n    (name ${name})\n${cards.join('')})\n`;
+  const disks = (xm?.disks ?? []).map(
+    ({ uname }) => `    (device\n        (tap\n            (uname ${uname})\n        )\n    )\n`,
+  );
+  return `(domain\n    (domid ${id})\n    (uuid ${uuid})\n    (name ${name})\n${[...cards, ...disks].join('')})\n`;
 }
 
 export function listLong(world: World): string {
