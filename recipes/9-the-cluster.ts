@@ -68,7 +68,7 @@ function addConfiguration(recipe: Recipe, lab: LabOfNodes, how: StartSteps, afte
 
 /** @returns the steps that start the resource manager */
 function addStart(recipe: Recipe, lab: LabOfNodes, how: StartSteps, after: readonly Node[]): readonly Node[] {
-  const { membership, quorum, watchdog, quorumDaemon, manager, inGroups } = how;
+  const { membership, quorum, watchdog, quorumDaemon, manager, inGroups, quickStart } = how;
   const first = firstGuest(lab).name;
 
   // "Start the cluster software in the Xen guests."
@@ -91,7 +91,11 @@ function addStart(recipe: Recipe, lab: LabOfNodes, how: StartSteps, after: reado
   const ready = [...quorate, ...watched, ...votes];
   if (!manager) return ready;
   if (inGroups) return addInGroups(recipe, lab, manager, inGroups, ready);
-  return recipe.addOnEach(lab.guests, `9.${manager.name}`, ready, manager.how);
+  if (!quickStart) return recipe.addOnEach(lab.guests, `9.${manager.name}`, ready, manager.how);
+
+  // Containers do not wait for quorum first, which saves a quarter of the time of `lab up`.
+  const prepared = recipe.addOnEach(lab.guests, '9.first-cib', after, quickStart);
+  return [...ready, ...recipe.addOnEach(lab.guests, `9.${manager.name}`, [...joined, ...prepared], manager.how)];
 }
 
 /**

@@ -32,6 +32,11 @@ export interface StartSteps {
   readonly quorumVotes?: How;
   /** Starts the service that runs the resources, on one node. */
   readonly manager?: NamedHow;
+  /**
+   * Set if `manager` starts while the members still find each other. The step prepares one node, while `membership`
+   * starts there.
+   */
+  readonly quickStart?: How;
   /** Set if the cluster is too large to start `manager` on all nodes at once. */
   readonly inGroups?: GroupSteps;
   /** Waits until `manager` is online on all nodes. */

@@ -24,4 +24,10 @@ own=$(sed -n 's/^0:://p' /proc/self/cgroup)
 for cgroup in /sys/fs/cgroup /sys/fs/cgroup/unified; do
   [ ! -f "$cgroup/cgroup.procs" ] || { mkdir "$cgroup$own/lab-$$" && echo $$ > "$cgroup$own/lab-$$/cgroup.procs"; }
 done
+# With cgroups v1, the box limits its containers with these controllers. Most users may make no cgroup there.
+for controller in memory pids; do
+  own=$(sed -n "s/^[0-9]*:$controller://p" /proc/self/cgroup)
+  cgroup=/sys/fs/cgroup/$controller$own
+  [ -z "$own" ] || [ ! -w "$cgroup" ] || { mkdir "$cgroup/lab-$$" && echo $$ > "$cgroup/lab-$$/cgroup.procs"; }
+done
 exec "$@"

@@ -2,6 +2,7 @@
 # Usage: boot.sh MARK HOSTNAME LEAVE_MACHINE [FROM TO]…
 # Runs in the directory of a box, after gather.sh, and with the same MARK, FROM, TO and INSIDE_BOX. Makes the root
 # directory of the box, and starts its systemd there. LEAVE_MACHINE is the text of the Perl program that does the last.
+# For a container, MEMORY_KIB is its memory.
 set -e
 . ./bind.sh
 . ./devices.sh
@@ -12,6 +13,18 @@ directory() {
   case $1 in */*) directory "${1%/*}" ;; esac
   [ ! -L "$1" ] || rm "$1"
   [ -d "$1" ] || mkdir "$1"
+}
+
+# Mounts a controller of cgroups v1, if the machine has it and the box may make cgroups there. The box can then limit
+# its containers (container/limit.sh). A box works without the controller, so an error is only printed.
+controller_v1() {
+  grep -q ":$1:" proc/self/cgroup || return 0
+  mkdir -p "run/cgroups-v1/$1"
+  if mount -t cgroup -o "$1" cgroup "run/cgroups-v1/$1"; then
+    [ ! -w "run/cgroups-v1/$1" ] || return 0
+    umount "run/cgroups-v1/$1"
+  fi
+  rmdir "run/cgroups-v1/$1"
 }
 
 hostname "$2"
@@ -38,7 +51,9 @@ mount -t proc proc proc
 # If /sys is read-only, systemd starts no udev, which has no work in a container.
 mount -t sysfs ${INSIDE_BOX:+-r} sysfs sys
 mount -t cgroup2 cgroup2 sys/fs/cgroup
-mount -t tmpfs -o mode=755 tmpfs run
+# A tmpfs takes up to half of the memory, as in a machine.
+size=${INSIDE_BOX:+,size=$((${MEMORY_KIB:-0} / 2))k}
+mount -t tmpfs -o "mode=755$size" tmpfs run
 # systemd makes keyrings for each service. Linux allows a user only 200 keys, for all boxes and containers together.
 mkdir -p run/systemd/system/service.d
 printf '[Service]\nKeyringMode=inherit\n' > run/systemd/system/service.d/keyring.conf
@@ -47,17 +62,20 @@ printf '[Service]\nKeyringMode=inherit\n' > run/systemd/system/service.d/keyring
 if [ -n "$INSIDE_BOX" ]; then
   cp proc/sys/kernel/random/uuid run/boot-id
   mount --bind run/boot-id proc/sys/kernel/random/boot_id
+else
+  # The /tmp of a container is on the disk, as that of a machine is.
+  mount -t tmpfs tmpfs tmp
+  for controller in memory pids; do controller_v1 "$controller"; done
 fi
-mount -t tmpfs tmpfs tmp
 
-mount -t tmpfs -o mode=755 tmpfs dev
+mount -t tmpfs -o "mode=755$size" tmpfs dev
 for device in $devices; do
   [ "$device" != kvm ] || [ -z "$INSIDE_BOX" ] || continue
   [ ! -e "../machine/dev/$device" ] || bind "../machine/dev/$device" "dev/$device"
 done
 mkdir dev/pts dev/shm
 mount -t devpts -o newinstance,ptmxmode=0666,mode=620,gid=5 devpts dev/pts
-mount -t tmpfs tmpfs dev/shm
+mount -t tmpfs -o "mode=1777$size" tmpfs dev/shm
 ln -s pts/ptmx dev/ptmx
 ln -s /proc/self/fd dev/fd
 

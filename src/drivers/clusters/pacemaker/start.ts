@@ -7,6 +7,7 @@ import { journalsFor } from '../gfs2.ts';
 import { allOnline } from './crm-mon.ts';
 import { fencerKnows } from './fencer.ts';
 import { fencingConfigured, fencingStarted } from './fencing-steps.ts';
+import { firstCib } from './first-cib.ts';
 import { groupSteps, isLarge } from './large-cluster.ts';
 import { formerForgotten, nodesTold } from './nodes.ts';
 import { makeSbdDisk, sbdWatches } from './quorum-disk.ts';
@@ -17,6 +18,8 @@ import { unitStarted } from './services.ts';
 export function startSteps(lab: Lab, agents: readonly FenceAgent[]): StartSteps {
   const { storage } = lab;
   const { tieBreaker } = lab.cluster;
+  // A few containers find each other within 3 s, and Pacemaker needs 4 s until it decides anything.
+  const isQuick = lab.firstHost.sharesKernel && !isLarge(lab);
   return {
     nodeList: (slot) => nodesTold(slot, lab),
     journals: storage && ((slot) => journalsFor(slot, lab, storage, 'skip')),
@@ -25,6 +28,7 @@ export function startSteps(lab: Lab, agents: readonly FenceAgent[]): StartSteps 
     quorum: { name: 'quorate', how: (slot) => quorate(slot, lab) },
     watchdog: tieBreaker && { name: 'sbd-watches', how: (slot) => sbdWatches(slot, tieBreaker) },
     manager: unitStarted('pacemaker'),
+    quickStart: isQuick ? (slot) => firstCib(slot, lab, agents) : undefined,
     inGroups: isLarge(lab) ? groupSteps(lab) : undefined,
     online: (slot) => allOnline(slot, lab.guests),
     fencer: fencerKnows,

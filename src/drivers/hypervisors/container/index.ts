@@ -11,6 +11,7 @@ import { kvmWith } from '../kvm/index.ts';
 import { libvirtOfKvm as libvirt } from '../libvirt/connection.ts';
 import openConsole from './console.sh';
 import { containerDisk } from './files.ts';
+import { missingLimits } from './limits.ts';
 import { containerSnapshots } from './snapshots.ts';
 import { firmware, namespaces, programsFor, systemsDirectory, unitOf } from './programs.ts';
 import { containerHasBooted } from './booted.ts';
@@ -90,13 +91,19 @@ export const container: HypervisorDriver = {
   tools: (placed, names, lab) =>
     step(placed, async (readers) => {
       const files = [...programsFor(lab), firmware];
-      const [missing, ...found] = await Promise.all([
+      const [missing, unlimited, ...found] = await Promise.all([
         packages(placed, names).check(readers),
+        missingLimits(readers.host),
         ...files.map(({ path }) => readers.host.readFile(path)),
       ]);
       const changed = files.filter(({ bytes }, n) => !found[n] || Buffer.compare(bytes, found[n]) !== 0);
       if (changed.length === 0) return missing;
-      return [examineQemu, ...missing, ...changed.map(({ path, mode, bytes }) => file(path, mode, bytes))];
+      // lab writes the firmware once in the life of a host, so it tells of missing limits only once.
+      const writes = changed.map(({ path, mode, bytes }) => ({
+        ...file(path, mode, bytes),
+        tells: path === firmware.path ? unlimited : undefined,
+      }));
+      return [examineQemu, ...missing, ...writes];
     }),
   modules: [],
   bootFiles: undefined,

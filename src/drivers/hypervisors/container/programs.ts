@@ -5,6 +5,8 @@ import { imageMark } from '../../../steps/installed-image.ts';
 import bootContainer from './boot-container.sh';
 import connect from './connect.sh';
 import hook from './hook.sh';
+import limit from './limit.sh';
+import { cgroupsV1 } from './limits.ts';
 
 /*
  * libvirt has a domain for each container, so that fence_virtd, virsh and lab can treat it like a virtual machine. The QEMU of the domain runs no
@@ -40,7 +42,7 @@ StartLimitIntervalSec=0
 [Service]
 Type=exec
 Delegate=yes
-ExecStart=unshare ${namespaces.join(' ')} --fork --kill-child sh ${directory}/boot-container %i
+ExecStart=sh ${directory}/limit %i unshare ${namespaces.join(' ')} --fork --kill-child sh ${directory}/boot-container %i
 ExecStartPost=sh ${directory}/connect %i
 ExecStopPost=sh -c '[ "$EXIT_STATUS" != INT ] || systemd-run --quiet --collect virsh -c qemu:///system destroy %i'
 StandardOutput=append:/var/log/libvirt/qemu/guest-%i.log
@@ -49,13 +51,18 @@ KillSignal=SIGKILL
 RestartForceExitStatus=SIGHUP
 `;
 
-/** The values of boot-container.sh. SHARED_IN_GUEST is empty if the guests share no directory. */
-const valuesOf = ({ sharedDirectory = '' }: Lab) =>
+/**
+ * The values of boot-container.sh and limit.sh. SHARED_IN_GUEST is empty if the guests share no directory. GUESTS has
+ * the processors of each guest: `molly=1 frederick=2`.
+ */
+const valuesOf = ({ guests, sharedDirectory = '' }: Lab) =>
   shellVariables({
     SYSTEMS: systemsDirectory,
     IMAGE_MARK: imageMark,
     SHARED_FILES: sharedFiles,
     SHARED_IN_GUEST: sharedDirectory,
+    CGROUPS_V1: cgroupsV1,
+    GUESTS: guests.map(({ name, vcpus }) => `${name}=${vcpus}`).join(' '),
   });
 
 /** The files that lab installs on a host for containers. */
@@ -64,6 +71,7 @@ export const programsFor = (lab: Lab) =>
     { path: '/etc/libvirt/hooks/qemu', mode: 0o755, text: hook },
     { path: '/etc/systemd/system/container@.service', mode: 0o644, text: unit },
     { path: `${directory}/values`, mode: 0o644, text: valuesOf(lab) },
+    { path: `${directory}/limit`, mode: 0o644, text: limit },
     { path: `${directory}/boot-container`, mode: 0o644, text: bootContainer },
     { path: `${directory}/gather`, mode: 0o644, text: gather },
     { path: `${directory}/boot`, mode: 0o644, text: bootInNamespaces },

@@ -1,0 +1,23 @@
+import { textOf } from '../../../model/change.ts';
+import type { Reader } from '../../../model/host.ts';
+
+/** The directory in which a box has the controllers of cgroups v1 that it may use (boot-in-namespaces/boot.sh). */
+export const cgroupsV1 = '/run/cgroups-v1';
+
+/** The controllers that limit.sh needs, and what each one limits. */
+const limits = [
+  { controller: 'memory', what: 'memory' },
+  { controller: 'pids', what: 'processes' },
+];
+
+/** Tells which limits do not hold for the containers of a host. Undefined if all hold, or if the host does not run yet. */
+export async function missingLimits(host: Pick<Reader, 'readFile' | 'list'>): Promise<string | undefined> {
+  const [v2, v1 = []] = await Promise.all([host.readFile('/sys/fs/cgroup/cgroup.controllers'), host.list(cgroupsV1)]);
+  if (v2 === undefined) return undefined;
+  const controllers = [...textOf(v2).split(/\s+/), ...v1];
+  const missing = limits.filter(({ controller }) => !controllers.includes(controller));
+  if (missing.length === 0) return undefined;
+  const what = missing.map((limit) => limit.what).join(' and ');
+  const names = missing.map(({ controller }) => controller).join(' or ');
+  return `lab cannot limit the ${what} of a container, because this machine gives lab no cgroup controller ${names}`;
+}
