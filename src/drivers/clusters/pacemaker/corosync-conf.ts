@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { markLine } from '../../../formats/seal.ts';
 import type { Lab } from '../../../lab/lab.ts';
 import { cardsOf } from '../../../lab/networks.ts';
 import { perFurtherNode } from '../../../lab/token.ts';
@@ -18,7 +19,7 @@ interface CorosyncNode {
 }
 
 /** The guests as nodes of corosync. Each network with `cluster: true` is a link. */
-export const nodesOf = (lab: Lab): readonly CorosyncNode[] =>
+const nodesOf = (lab: Lab): readonly CorosyncNode[] =>
   lab.guests.map((guest) => {
     const links = cardsOf(lab, guest).filter(({ network }) => network.cluster);
     const [address = guest.address, ...others] = links.map((card) => card.address);
@@ -78,6 +79,10 @@ export function corosyncConf({ name, guests, cluster }: CorosyncLab): string {
   });
   return `${lines.join('\n')}\n`;
 }
+
+/** The corosync.conf of a lab's nodes, with the mark of formats/seal.ts. */
+export const corosyncConfOf = (lab: Lab): string =>
+  `${markLine(lab.name)}\n${corosyncConf({ ...lab, guests: nodesOf(lab) })}`;
 
 /** Reads corosync.conf by its meaning: `two_node: 0` is the default, and `token: 05000` is 5000. */
 function settingsIn(text: string): Block {

@@ -1,14 +1,13 @@
 import { hostPaths } from '../../../lab/paths.ts';
 import { MiB } from '../../../lab/sizes.ts';
 import { textOf } from '../../../model/change.ts';
-import { markLine } from '../../../formats/seal.ts';
 import { randomKey } from '../../../steps/keys.ts';
 import { sameConfiguration } from '../checks.ts';
 import type { ClusterDriver } from '../cluster-driver.ts';
 import { quorumKept } from '../quorum.ts';
 import { gfs2Rules } from '../gfs2.ts';
 import { cibFile } from './cib.ts';
-import { corosyncConf, corosyncFiles, isReloadable, nodesOf, withOwnSettings } from './corosync-conf.ts';
+import { corosyncConfOf, corosyncFiles, isReloadable, withOwnSettings } from './corosync-conf.ts';
 import { delaysAndTimeOuts, fencingRuns } from './fencing-checks.ts';
 import { resourceSteps } from './users-resources.ts';
 import { sbdFiles } from './quorum-disk.ts';
@@ -79,7 +78,7 @@ export const pacemaker: ClusterDriver = {
     ),
 
   guestFiles(lab) {
-    const text = `${markLine(lab.name)}\n${corosyncConf({ ...lab, guests: nodesOf(lab) })}`;
+    const text = corosyncConfOf(lab);
     const keep = (found: string) => withOwnSettings(found, text);
     // Whether corosync can load the change while it runs.
     const live = (found: string) => isReloadable(found, keep(found));

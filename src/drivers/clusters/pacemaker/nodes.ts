@@ -1,25 +1,46 @@
 import { isDeepStrictEqual } from 'node:util';
+import { withSeal } from '../../../formats/seal.ts';
 import type { Lab } from '../../../lab/lab.ts';
-import { command } from '../../../model/change.ts';
-import type { Step } from '../../../model/step.ts';
+import { type Change, command, file, textOf } from '../../../model/change.ts';
+import type { Readers, Step } from '../../../model/step.ts';
 import { type Slot, step } from '../../../steps/step.ts';
 import { nodeNamesIn, readCib } from './cib.ts';
+import { corosyncConfOf, corosyncFiles, withOwnSettings } from './corosync-conf.ts';
 
 /**
  * Makes a running corosync read its new list of nodes. `corosync-cfgtool -R` reloads corosync.conf on all members
- * (corosync 3.1). So usually only the step on the first node has something to do.
+ * (corosync 3.1). So usually only the step on the first node has something to do. If corosync is off, the
+ * node gets the settings that people gave to the other nodes.
  */
 export function nodesTold(slot: Slot, lab: Lab): Step {
   const wanted = new Set(lab.guests.map(({ name }) => name));
   const title = `Update the list of nodes in ${slot.on}’s corosync`;
   const settle = { timeoutMs: 30_000, hint: `look at: lab ssh ${slot.on} -- journalctl -u corosync` };
-  return step({ ...slot, title, settle }, async ({ host }) => {
+  return step({ ...slot, title, settle }, async (readers) => {
+    const { host } = readers;
     // The command prints lines such as `nodelist.node.0.name (str) = molly`. It fails if corosync is off. corosync then
     // reads the list when it starts.
     const { code, stdout } = await host.read(['corosync-cmapctl', 'nodelist.node.']);
+    if (code !== 0) return missingSettings(readers, lab);
     const running = new Set([...stdout.matchAll(/\.name \(str\) = (.*)$/gm)].map(([, name]) => name));
-    return code !== 0 || isDeepStrictEqual(running, wanted) ? [] : [command(['corosync-cfgtool', '-R'])];
+    return isDeepStrictEqual(running, wanted) ? [] : [command(['corosync-cfgtool', '-R'])];
   });
+}
+
+/**
+ * Gives a node the corosync.conf of another node, if its own file has only the settings of lab. Otherwise a new node,
+ * or one that has lost its file, would join without the quorum device of the cluster.
+ */
+async function missingSettings({ host, on }: Readers, lab: Lab): Promise<readonly Change[]> {
+  const other = lab.guests.find(({ name }) => name !== host.name);
+  if (!other) return [];
+  const path = corosyncFiles.conf;
+  const [own, others] = await Promise.all([host.readFile(path), on(other.name).readFile(path)]);
+  const text = corosyncConfOf(lab);
+  if (!own || !others || textOf(own) !== withSeal(text) || textOf(others) === textOf(own)) return [];
+  // If the other file lacks a setting of lab, the check of that guest reports it.
+  const isCurrent = withOwnSettings(textOf(others), text) === textOf(others);
+  return isCurrent ? [file(path, 0o644, others, own)] : [];
 }
 
 /** Removes nodes that are no longer in lab.yaml. Pacemaker keeps a node in its configuration until crm_node(8) removes it. */

@@ -1,0 +1,3 @@
+import { oneLife } from '../real/one-life.ts';
+
+oneLife('kvm');

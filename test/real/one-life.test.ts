@@ -1,0 +1,3 @@
+import { oneLife } from './one-life.ts';
+
+oneLife('container');
