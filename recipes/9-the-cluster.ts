@@ -68,7 +68,7 @@ function addConfiguration(recipe: Recipe, lab: LabOfNodes, how: StartSteps, afte
 
 /** @returns the steps that start the resource manager */
 function addStart(recipe: Recipe, lab: LabOfNodes, how: StartSteps, after: readonly Node[]): readonly Node[] {
-  const { membership, quorum, watchdog, quorumDaemon, manager, inGroups, quickStart } = how;
+  const { membership, quorum, watchdog, quorumDaemon, manager, inGroups } = how;
   const first = firstGuest(lab).name;
 
   // "Start the cluster software in the Xen guests."
@@ -76,6 +76,9 @@ function addStart(recipe: Recipe, lab: LabOfNodes, how: StartSteps, after: reado
   //   $ service cman start    src/drivers/clusters/cman/init-service.ts
   //   $ systemctl start UNIT  src/steps/service.ts
   const joined = recipe.addOnEach(lab.guests, `9.${membership.name}`, after, membership.how);
+
+  // Meanwhile, give new containers the cluster properties (src/drivers/clusters/pacemaker/first-cib.ts).
+  const prepared = recipe.addOnEach(lab.guests, '9.first-cib', after, how.firstConfiguration);
 
   // Wait until all nodes are members, and have quorum: 9.members, 9.quorate.
   const quorate = recipe.addOn(first, `9.${quorum.name}`, joined, quorum.how);
@@ -88,14 +91,10 @@ function addStart(recipe: Recipe, lab: LabOfNodes, how: StartSteps, after: reado
   // Start the resource manager: 9.rgmanager, 9.pacemaker. cman needs none if lab.yaml has no services.
   //   $ service NAME start    src/drivers/clusters/cman/init-service.ts
   //   $ systemctl start UNIT  src/steps/service.ts
-  const ready = [...quorate, ...watched, ...votes];
+  const ready = [...prepared, ...quorate, ...watched, ...votes];
   if (!manager) return ready;
   if (inGroups) return addInGroups(recipe, lab, manager, inGroups, ready);
-  if (!quickStart) return recipe.addOnEach(lab.guests, `9.${manager.name}`, ready, manager.how);
-
-  // Containers do not wait for quorum first, which saves a quarter of the time of `lab up`.
-  const prepared = recipe.addOnEach(lab.guests, '9.first-cib', after, quickStart);
-  return [...ready, ...recipe.addOnEach(lab.guests, `9.${manager.name}`, [...joined, ...prepared], manager.how)];
+  return recipe.addOnEach(lab.guests, `9.${manager.name}`, ready, manager.how);
 }
 
 /**

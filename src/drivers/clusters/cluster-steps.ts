@@ -20,6 +20,8 @@ export interface StartSteps {
   readonly journals?: How;
   /** Makes the quorum disk. */
   readonly quorumDisk?: How;
+  /** Prepares the configuration with which `manager` starts for the first time, on one node. */
+  readonly firstConfiguration?: How;
   /** Starts the service that knows the members of the cluster, on one node. */
   readonly membership: NamedHow;
   /** Waits until all nodes are members, and have quorum. */
@@ -32,11 +34,6 @@ export interface StartSteps {
   readonly quorumVotes?: How;
   /** Starts the service that runs the resources, on one node. */
   readonly manager?: NamedHow;
-  /**
-   * Set if `manager` starts while the members still find each other. The step prepares one node, while `membership`
-   * starts there.
-   */
-  readonly quickStart?: How;
   /** Set if the cluster is too large to start `manager` on all nodes at once. */
   readonly inGroups?: GroupSteps;
   /** Waits until `manager` is online on all nodes. */

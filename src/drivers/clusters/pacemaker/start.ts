@@ -1,3 +1,4 @@
+import { unitState } from '../../../facts/unit-state.ts';
 import type { Lab } from '../../../lab/lab.ts';
 import type { Step } from '../../../model/step.ts';
 import { awaited, type Slot } from '../../../steps/step.ts';
@@ -18,17 +19,17 @@ import { unitStarted } from './services.ts';
 export function startSteps(lab: Lab, agents: readonly FenceAgent[]): StartSteps {
   const { storage } = lab;
   const { tieBreaker } = lab.cluster;
-  // A few containers find each other within 3 s, and Pacemaker needs 4 s until it decides anything.
+  // Containers start within seconds, so each second that lab saves counts.
   const isQuick = lab.firstHost.sharesKernel && !isLarge(lab);
   return {
     nodeList: (slot) => nodesTold(slot, lab),
     journals: storage && ((slot) => journalsFor(slot, lab, storage, 'skip')),
     quorumDisk: tieBreaker && ((slot) => makeSbdDisk(slot, lab, tieBreaker)),
+    firstConfiguration: isQuick ? (slot) => firstCib(slot, lab, agents) : undefined,
     membership: unitStarted('corosync'),
-    quorum: { name: 'quorate', how: (slot) => quorate(slot, lab) },
+    quorum: { name: 'quorate', how: (slot) => (isQuick ? quorateIfRunning : quorate)(slot, lab) },
     watchdog: tieBreaker && { name: 'sbd-watches', how: (slot) => sbdWatches(slot, tieBreaker) },
     manager: unitStarted('pacemaker'),
-    quickStart: isQuick ? (slot) => firstCib(slot, lab, agents) : undefined,
     inGroups: isLarge(lab) ? groupSteps(lab) : undefined,
     online: (slot) => allOnline(slot, lab.guests),
     fencer: fencerKnows,
@@ -38,7 +39,25 @@ export function startSteps(lab: Lab, agents: readonly FenceAgent[]): StartSteps 
   };
 }
 
-function quorate(slot: Slot, lab: Lab): Step {
-  const settle = { timeoutMs: 90_000, hint: `look at: lab ssh ${slot.on} -- corosync-quorumtool -s` };
-  return awaited({ ...slot, title: 'Wait for quorum' }, settle, (readers) => missingQuorum(readers, lab));
+const quorumSettles = ({ on }: Slot) => ({
+  timeoutMs: 90_000,
+  hint: `look at: lab ssh ${on} -- corosync-quorumtool -s`,
+});
+
+const quorate = (slot: Slot, lab: Lab): Step =>
+  awaited({ ...slot, title: 'Wait for quorum' }, quorumSettles(slot), (readers) => missingQuorum(readers, lab));
+
+/**
+ * Does not wait if all nodes start together: a few containers find each other within 3 s, and Pacemaker needs 4 s until
+ * it decides anything. A node that joins a running cluster must be a member first, or it would elect itself.
+ */
+function quorateIfRunning(slot: Slot, lab: Lab): Step {
+  const title = 'Wait for quorum, if Pacemaker runs already';
+  return awaited({ ...slot, title }, quorumSettles(slot), async (readers) => {
+    const [missing, ...units] = await Promise.all([
+      missingQuorum(readers, lab),
+      ...lab.guests.map(({ name }) => unitState(readers.on(name), 'pacemaker')),
+    ]);
+    return units.every(({ isOff }) => isOff) ? undefined : missing;
+  });
 }

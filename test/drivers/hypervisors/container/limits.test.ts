@@ -1,0 +1,35 @@
+import { expect, test } from 'vitest';
+import { container } from '../../../../src/drivers/hypervisors/container/index.ts';
+import { firmware, type programsFor } from '../../../../src/drivers/hypervisors/container/programs.ts';
+import { readLab } from '../../../../src/drivers/read-lab.ts';
+import type { Readers } from '../../../../src/model/step.ts';
+
+const lab = readLab('hypervisor: container\nguests: {molly: {}, frederick: {}}', 'lab.yaml');
+
+/** What `lab up` tells on a host with these controllers of cgroups v2 and v1. */
+async function told(v2: string, v1: readonly string[], installed: ReturnType<typeof programsFor> = []) {
+  const files = [{ path: '/sys/fs/cgroup/cgroup.controllers', bytes: Buffer.from(`${v2}\n`) }, ...installed];
+  const host = {
+    readFile: async (path: string) => files.find((file) => file.path === path)?.bytes,
+    stat: async () => undefined,
+    list: async () => v1,
+    read: async () => ({ code: 0, stdout: '', stderr: '' }),
+  };
+  const step = container.tools({ id: 'tools', title: 'Install', on: 'host', after: [] }, [], lab);
+  const changes = await step.check({ host } as unknown as Readers);
+  return changes.flatMap((change) => ('tells' in change ? (change.tells ?? []) : []));
+}
+
+test('lab says nothing if the host has the controllers, in either version of cgroups', async () => {
+  expect(await told('cpu memory pids', [])).toEqual([]);
+  expect(await told('hugetlb', ['memory', 'pids'])).toEqual([]);
+});
+
+test('lab names the limits that do not hold', async () => {
+  expect(await told('hugetlb', [])).toEqual([expect.stringContaining('cannot limit the memory and processes of')]);
+  expect(await told('pids', [])).toEqual([expect.stringContaining('cannot limit the memory of')]);
+});
+
+test('lab does not say it again when it updates its programs', async () => {
+  expect(await told('hugetlb', [], [firmware])).toEqual([]);
+});
