@@ -16,6 +16,8 @@ const masks: readonly (readonly [RegExp, string])[] = [
   [/ +100% .*/g, ' COPIED'],
   // In a fence trial, a guest notices the loss before or after lab does, or never.
   [/^ TIME {2}\w+ sees \w+ lost\n/gm, ''],
+  // It depends on the cgroups of the machine whether an ordinary user can limit containers.
+  [/^lab cannot limit the .*\n/gm, ''],
   // Another journey may run at the same time.
   [/^lab: a lab \w+ runs with other directories.*\n/gm, ''],
 ];

@@ -32,7 +32,7 @@ function containerAfter(script: string) {
   return {
     disk,
     read: async (path: string) => textOf(await disk.files(host).readFile(path)),
-    async write(path: string, text: string) {
+    write: async (path: string, text: string) => {
       put(`staging${path}`, text);
       for (const change of await disk.copy(host, join(directory, 'staging'), []))
         await makeChange(change, host, () => {});
