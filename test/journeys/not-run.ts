@@ -7,7 +7,7 @@ const hostCluster = 'needs a cluster of hosts, which has no journey yet; test/lo
  */
 export const notRun: Readonly<Record<string, string>> = {
   'lab up --host qemu:///system': ownHost,
-  'lab up --host ssh://ada@server': 'needs a second machine; test/real/server.test.ts makes one',
+  'lab up --host ssh://ada@server': 'needs a second machine; test/long/server.test.ts makes one',
   'lab up --host ssh://root@ayanami --file mylab.yaml': 'needs a Xen dom0; test/long/xen.test.ts makes one',
   'lab up --hypervisor xen': 'takes an hour without KVM; test/long/xen.test.ts runs it',
   'virsh dumpxml --inactive Default | lab rewrite - --name molly --uuid new --disk /guests/molly.img,vda,w': ownHost,

@@ -20,7 +20,7 @@ const rounds = Array.from({ length: Math.ceil(count / ways.length) }, (_, pass) 
   .slice(0, count)
   .map(([way, breakage], n) => ({ n: n + 1, way, breakage, victim: random(`${n}`) % 2 ? 'anna' : 'berta' }) as const);
 
-const lab = new TouchedLab('breakages', breakableLab);
+const lab = new TouchedLab('breakages', `${breakableLab}setup: { packages: [pcs] }\n`);
 let isWhole = false;
 
 // After a round that failed, the next one gets a new lab.

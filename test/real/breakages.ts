@@ -3,10 +3,7 @@ import type { TouchedLab } from './touched-lab.ts';
 
 /* Ways in which people break a lab of two containers, anna and berta, and a look at the lab that does not use lab's own verdicts. */
 
-export const breakableLab = `hypervisor: container
-guests: { anna: {}, berta: {} }
-setup: { packages: [pcs, crmsh] }
-`;
+export const breakableLab = 'hypervisor: container\nguests: { anna: {}, berta: {} }\n';
 
 export interface Breakage {
   /** Scripts by the place that runs them, in this order. `victim` and `other` are the two guests. VICTIM and OTHER stand for their names. */
@@ -28,6 +25,7 @@ const untilSilent = [
   'while ssh-keyscan -T 1 VICTIM-ADDRESS 2> /dev/null | grep -q .; do sleep 0.2; done',
 ] as const;
 const settle = ['other', 'crm_resource --wait'] as const;
+const device = 'crm_resource --resource fence-VICTIM';
 const virsh = 'virsh -c qemu:///system';
 
 const authorise = [
@@ -35,6 +33,7 @@ const authorise = [
   ['other', 'echo hacluster:secret | chpasswd && pcs host auth anna berta -u hacluster -p secret'],
 ] as const;
 
+/** The ways whose scripts call pcs need that package in the guests. */
 export const breakages: Readonly<Record<string, Breakage>> = {
   'the power of a guest is cut': { scripts: [['host', `${virsh} destroy VICTIM`]] },
   'the power of both guests is cut': { scripts: [['host', `${virsh} destroy anna && ${virsh} destroy berta`]] },
@@ -43,6 +42,7 @@ export const breakages: Readonly<Record<string, Breakage>> = {
   'corosync is killed': { scripts: [['victim', 'pkill -KILL -x corosync']] },
   'the cluster is stopped on a guest': { scripts: [leave] },
   'fence_virtd is stopped': { scripts: [['host', 'systemctl stop fence_virtd']] },
+  'fence_virtd hangs': { scripts: [['host', 'pkill -STOP -x fence_virtd']], says: /does not read the requests/ },
   'a guest loses its address': {
     scripts: [
       leave,
@@ -69,19 +69,19 @@ export const breakages: Readonly<Record<string, Breakage>> = {
   },
   'a fence device of lab is deleted': { scripts: [['other', 'pcs stonith delete fence-VICTIM']] },
   'a fence device of lab is disabled': {
-    scripts: [['other', 'pcs stonith disable fence-VICTIM'], settle],
+    scripts: [['other', `${device} --meta -p target-role -v Stopped`], settle],
     says: /somebody disabled fence-\w+, so the cluster cannot fence/,
   },
   'a fence device of lab is banned': {
-    scripts: [['other', 'crm_resource --ban --resource fence-VICTIM --node OTHER'], settle],
+    scripts: [['other', `${device} --ban --node OTHER`], settle],
     says: /constraints keep fence-\w+ off all other nodes/,
   },
   'the delay of a fence device is changed': {
-    scripts: [['other', 'pcs stonith update fence-VICTIM pcmk_delay_base=7s']],
+    scripts: [['other', `${device} -p pcmk_delay_base -v 7s`]],
     edit: 'cibadmin -Q | grep \'value="7s"\'',
   },
   'a fence device is pointed at the wrong guest': {
-    scripts: [['other', 'pcs stonith update fence-VICTIM pcmk_host_map=VICTIM:OTHER']],
+    scripts: [['other', `${device} -p pcmk_host_map -v VICTIM:OTHER`]],
     edit: 'cibadmin -Q | grep VICTIM:OTHER',
   },
   'pcs destroys the cluster on a guest': { scripts: [['victim', 'pcs cluster destroy']], removesLines: true },

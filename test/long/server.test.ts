@@ -2,8 +2,8 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { directory as parent, expectDone, lab as run, told } from './lab.ts';
-import { bootMachine } from './machine.ts';
+import { directory as parent, expectDone, lab as run, told } from '../real/lab.ts';
+import { bootMachine } from '../real/machine.ts';
 
 /*
  * Ada has an ordinary account on a server that belongs to others, with their guests, networks and firewall rules. lab runs on another machine,
