@@ -48,10 +48,11 @@ export function stallsOf(context: Context, mends: boolean): StallOptions {
   let current: Promise<LabError | undefined> | undefined;
   return {
     mends,
-    // A container boots within seconds. A sandbox always counts as three times slower, so only a load above that gives more time.
     async patienceMs() {
-      const patienceMs = hasContainers(lab) ? 10_000 : 30_000;
-      return Math.min(60_000, patienceMs * Math.max(1, (await context.slowness()) / 3));
+      // lab asks a container itself whether it has booted, so the load does not matter. A search takes longer with more guests.
+      if (hasContainers(lab)) return Math.min(60_000, Math.max(10_000, 2000 * lab.guests.length));
+      // A sandbox always counts as three times slower, so only a load above that gives a machine more time.
+      return Math.min(60_000, 30_000 * Math.max(1, (await context.slowness()) / 3));
     },
     async lastingCause({ on, provides = [] }) {
       // The doctor knows nothing about other waits, such as that for an installer.
