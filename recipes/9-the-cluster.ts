@@ -1,4 +1,4 @@
-import type { StartSteps } from '../src/drivers/clusters/cluster-steps.ts';
+import type { ResourceSteps, StartSteps } from '../src/drivers/clusters/cluster-steps.ts';
 import { driversFor } from '../src/drivers/index.ts';
 import { firstGuest } from '../src/lab/lab.ts';
 import type { LabOfNodes } from '../src/lab/nodes.ts';
@@ -11,8 +11,9 @@ import { addInGroups } from './more/large-cluster.ts';
 /**
  * Configures and starts the cluster. The cookbook's stack is cman with rgmanager, and today's is corosync with
  * Pacemaker. Each stack has only the steps that it needs.
+ * @param resources the steps for `cluster.resources`, if lab.yaml has it
  */
-export function theCluster(lab: LabOfNodes, after: readonly Node[]): Chapter {
+export function theCluster(lab: LabOfNodes, after: readonly Node[], resources?: ResourceSteps): Chapter {
   const { cluster, fencing } = driversFor(lab);
   const how = cluster.start?.(lab, fencing.agents(lab));
   const recipe = new Recipe(chapterIds.cluster, 'The cluster');
@@ -28,8 +29,14 @@ export function theCluster(lab: LabOfNodes, after: readonly Node[]): Chapter {
   }
 
   const configured = addConfiguration(recipe, lab, how, after);
-  const started = addStart(recipe, lab, how, [...after, ...configured]);
-  addFencing(recipe, lab, how, started);
+  const first = firstGuest(lab).name;
+
+  // Correct the user's resources first, because the cluster may never become whole with the old ones.
+  //   $ cibadmin --replace  src/drivers/clusters/pacemaker/cib.ts
+  const corrected = recipe.addOn(first, '9.resources-corrected', [...after, ...configured], resources?.corrected);
+  const started = addStart(recipe, lab, how, [...after, ...configured, ...corrected]);
+  const joined = recipe.addOn(first, '9.resources-joined', started, resources?.joined);
+  addFencing(recipe, lab, how, [...started, ...joined]);
   return recipe.chapter;
 }
 

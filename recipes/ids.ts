@@ -25,6 +25,7 @@ export const stepIds = {
   clone: (guest: string) => `4.clone-${guest}`,
   domainFile: (guest: string) => `4.domain-file-${guest}`,
   nodesOnline: '9.online',
+  resourcesApplied: 'resources.applied',
   hostsOnline: 'hosts.online',
 } as const;
 

@@ -17,7 +17,7 @@ import { anotherHost } from './more/another-host.ts';
 import { backHome } from './more/back-home.ts';
 import { theHostCluster } from './more/host-cluster.ts';
 import { leaving } from './more/leaving.ts';
-import { usersResources } from './more/users-resources.ts';
+import { resourceStepsOf, usersResources } from './more/users-resources.ts';
 
 /**
  * What `lab up` does: the chapters of the cookbook. Chapters that the cookbook lacks are in `more/`.
@@ -46,9 +46,10 @@ export function recipes(lab: Lab, sandbox: readonly Node[] = []): readonly Chapt
   const booted = add(boot(lab, [...guests, ...inside, ...hostCluster]));
   const daemon = add(theFencingHost(onHost(lab), key));
   const tested = add(theFencingTest(nodesOnly(lab), [...daemon, ...booted]));
-  const cluster = add(theCluster(nodesOnly(lab), [...booted, ...tested]));
+  const resourceSteps = resourceStepsOf(nodesOnly(lab));
+  const cluster = add(theCluster(nodesOnly(lab), [...booted, ...tested], resourceSteps));
   const sharedDisk = add(theSharedDisk(nodesOnly(lab), cluster));
-  const resources = add(usersResources(nodesOnly(lab), [...cluster, ...sharedDisk]));
+  const resources = add(usersResources(nodesOnly(lab), [...cluster, ...sharedDisk], resourceSteps));
   add(backHome(lab, [...cluster, ...sharedDisk, ...resources]));
 
   return chapters.filter(({ nodes }) => nodes.length > 0);

@@ -1,5 +1,6 @@
 import { labMakesCluster } from '../drivers/by-hand.ts';
 import type { ClusterView } from '../drivers/clusters/cluster-driver.ts';
+import { sayBarred } from '../drivers/clusters/places.ts';
 import { driversFor } from '../drivers/index.ts';
 import { nodesOnly } from '../lab/nodes.ts';
 import { ifReachable } from '../model/errors.ts';
@@ -29,7 +30,7 @@ export async function warningsOn({ lab, hosts }: Context, all: readonly Seen[]):
     .filter(({ view }) => !view.online.some((name) => leading?.view.online.includes(name)))
     .map(({ guest, view }) => `${guest} runs a cluster of its own, with ${view.online.join(' and ')}`);
   if (!leading) return apart;
-  const { switchedOff = [], fenceDevices = [] } = leading.view;
+  const { switchedOff = [], fenceDevices = [], barred = [] } = leading.view;
   const { cluster, fencing } = driversFor(lab);
   const readers = { host: hosts.host(leading.guest), on: (name: string) => hosts.host(name) };
   const agents = labMakesCluster(lab) ? fencing.agents(lab) : [];
@@ -39,5 +40,5 @@ export async function warningsOn({ lab, hosts }: Context, all: readonly Seen[]):
     fenceDevices.length > 0
       ? await ifReachable(async () => cluster.whyCannotFence?.(readers, nodesOnly(lab), agents, answering))
       : undefined;
-  return [...apart, ...switchedOff.map(({ says }) => says), ...(gap ? [gap] : [])];
+  return [...apart, ...switchedOff.map(({ says }) => says), ...(gap ? [gap] : []), ...barred.map(sayBarred)];
 }

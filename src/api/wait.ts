@@ -1,5 +1,5 @@
 import type { ClusterView } from '../drivers/clusters/cluster-driver.ts';
-import { idsIn, placesOf } from '../drivers/clusters/places.ts';
+import { idsIn, placesOf, sayBarred } from '../drivers/clusters/places.ts';
 import { driversFor } from '../drivers/index.ts';
 import { guestNamed } from '../lab/named.ts';
 import { type LabOfNodes, nodesOnly } from '../lab/nodes.ts';
@@ -70,13 +70,14 @@ function notOff({ online, off }: ClusterView, guest: string): string | undefined
 }
 
 function notWhole(view: ClusterView, lab: LabOfNodes): string | undefined {
-  const { online, quorate, broken = [], nodes = [] } = view;
+  const { online, quorate, broken = [], barred = [], nodes = [] } = view;
   // If people make the cluster, it decides which guests are nodes.
   const wanted = labMakesCluster(lab) ? lab.guests.map(({ name }) => name) : nodes;
   const absent = wanted.filter((name) => !online.includes(name));
   if (absent.length > 0) return `the cluster lacks ${absent.join(' and ')}`;
   if (!quorate) return 'the cluster has no quorum';
-  return broken.length > 0 ? `these resources failed: ${broken.join(', ')}` : undefined;
+  if (broken.length > 0) return `these resources failed: ${broken.join(', ')}`;
+  return barred.length > 0 ? barred.map(sayBarred).join('; ') : undefined;
 }
 
 /** Waits until all nodes have joined. Then waits until the cluster is idle and still whole, because it starts resources on a guest only after the guest has joined. */

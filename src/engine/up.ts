@@ -3,6 +3,7 @@ import { Foreign, Interrupted, LabError, NotYet, OfAnotherLab, Refused } from '.
 import type { Failure, NodeInfo, SummaryEvent } from '../model/event.ts';
 import type { Node } from '../model/step.ts';
 import { type Plan, plan } from './plan.ts';
+import { withPreview } from './preview.ts';
 import { gateOf, providersOf } from './readers.ts';
 import type { RunOptions } from './run-options.ts';
 import { type CurrentRun, editedByHand, type StepResult, work } from './work.ts';
@@ -20,7 +21,8 @@ const nodesOf = ({ chapters }: RunOptions) => chapters.flatMap(({ nodes }) => no
 export async function dryRun(options: RunOptions): Promise<SummaryEvent> {
   const planned = await plan(nodesOf(options), options);
   const report = beginReport(options, true);
-  for (const [node, judged] of planned) {
+  for (const [node, verdict] of planned) {
+    const judged = await withPreview(node, verdict, options.hosts);
     const waitsFor = judged.is === 'later' ? judged.waitsFor : undefined;
     const failure = judged.is === 'failed' ? failureOf(judged.error) : undefined;
     report.finished(node, { verdict: judged.is, changes: judged.changes, waitsFor, failure });

@@ -161,8 +161,15 @@ export interface Setup {
   readonly packages: readonly string[];
   readonly packageFiles: readonly LocalFile[];
   readonly files: readonly SetupFile[];
-  /** Commands for sh(1), or scripts that begin with `#!`. */
-  readonly run: readonly string[];
+  readonly run: readonly SetupCommand[];
+}
+
+/** A command to run in a guest. */
+export interface SetupCommand {
+  /** A command for sh(1), or a script that begins with `#!`. */
+  readonly text: string;
+  /** The command runs again when one of these changes. Each is a `from` of `files`, or one of `packageFiles`. */
+  readonly files: readonly LocalFile[];
 }
 
 /** A file to copy into a guest. */

@@ -62,6 +62,19 @@ const disk = section({
 
 const ownDisk = section({ size: is.diskSize.optional().describe('The size of the file that lab makes.'), device });
 
+const setupCommand = z.union(
+  [
+    is.shellCommand,
+    mapping({
+      command: is.shellCommand.describe('A command for sh, or a script that begins with #!.'),
+      files: list(is.localFile, 'a list of files').describe(
+        'Files of setup, each by its `from` or its `to`, or local packages. The command runs again when one changes.',
+      ),
+    }),
+  ],
+  { error: 'a command for sh, such as "systemctl enable --now nginx", or a mapping with command and files' },
+);
+
 const setup = section({
   packages: list(is.packageOrFile, 'a list of packages').describe('Names, or local files such as foo_2.0_all.deb.'),
   files: list(
@@ -74,7 +87,7 @@ const setup = section({
     }),
     'a list of files, such as [{from: motd, to: /etc/motd}]',
   ).describe('Files to copy into the guests. They belong to root.'),
-  run: list(is.shellCommand, 'a list of commands').describe(
+  run: list(setupCommand, 'a list of commands').describe(
     'Commands for sh, or scripts that begin with #!. Each runs once in each guest, in order.',
   ),
 });
@@ -211,7 +224,9 @@ const cluster = (stacks: readonly string[]) =>
     wait_for_all: flag.optional().describe('corosync.conf(5). Default: true with two guests.'),
     last_man_standing: flag.optional().describe('corosync.conf(5): expect fewer votes after nodes were lost.'),
     auto_tie_breaker: flag.optional().describe('corosync.conf(5): the half with the lowest node id stays quorate.'),
-    resources: is.localFile.optional().describe('A file with resources for Pacemaker: XML, or crm or pcs commands.'),
+    resources: is.localFile
+      .optional()
+      .describe('A file with resources for Pacemaker: XML, `crm configure show`, or commands.'),
     configVersion: is.configVersion.optional().describe('cman: the first config_version. Default: 1.'),
     services: named(
       is.serviceName,

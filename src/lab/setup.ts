@@ -2,9 +2,12 @@ import { readFileSync, statSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { certain } from '../model/certain.ts';
 import { asBadInput } from './mistakes.ts';
-import type { Guest, LocalFile, Setup, SetupFile } from './lab.ts';
+import type { Guest, LocalFile, Setup, SetupCommand, SetupFile } from './lab.ts';
 import type { Spec } from './schema.ts';
 import type { Path, Source } from './source.ts';
+
+/** A setup without its commands, which may name its files. */
+type Files = Omit<Setup, 'run'>;
 
 export const isPackageFile = (written: string) => written.endsWith('.deb');
 
@@ -18,7 +21,7 @@ export function withSetup(
   source: Source,
 ): (guest: Guest) => Guest {
   const localFile = localFiles(labFile, source);
-  const setupOf = ({ packages, files, run }: Spec['setup'], at: Path): Setup => ({
+  const setupOf = ({ packages, files }: Spec['setup'], at: Path): Files => ({
     packages: packages.filter((written) => !isPackageFile(written)),
     packageFiles: packages.flatMap((written, n) =>
       isPackageFile(written) ? [localFile([...at, 'packages', n], written)] : [],
@@ -27,21 +30,37 @@ export function withSetup(
       const path = [...at, 'files', n];
       return { from: localFile([...path, 'from'], from), to, mode, place: source.place([...path, 'to'], 'value') };
     }),
-    run,
   });
   const shared = setupOf(setup, ['setup']);
+  /** The file that a command names. If a guest has its own file for the same path, the name means that one. */
+  const fileNamed = ({ files, packageFiles }: Files, name: string, path: Path): LocalFile => {
+    const local = resolve(dirname(labFile), name);
+    const target = [...files, ...shared.files].find(({ from, to }) => to === name || from.path === local)?.to;
+    const found = files.find(({ to }) => to === target)?.from ?? packageFiles.find((one) => one.path === local);
+    if (found) return found;
+    const known = [...files.map(({ to }) => to), ...packageFiles.map((one) => one.name)];
+    const hint = known.length > 0 ? `it has ${known.join(', ')}` : 'add the file to setup.files';
+    throw asBadInput(source, [{ path, expected: 'a file that setup copies into the guest', hint }]);
+  };
   const place = source.place(['fencing', 'agent'], 'value');
   const agents: readonly SetupFile[] = agent
     ? [{ from: localFile(['fencing', 'agent'], agent), to: `/usr/sbin/${basename(agent)}`, isProgram: true, place }]
     : [];
   return (guest) => {
-    const own = setupOf(certain(guests[guest.name], guest.name).setup, ['guests', guest.name, 'setup']);
-    const combined: Setup = {
+    const [ownSpec, ownPath] = [certain(guests[guest.name], guest.name).setup, ['guests', guest.name, 'setup']];
+    const own = setupOf(ownSpec, ownPath);
+    const all: Files = {
       packages: [...shared.packages, ...own.packages],
       packageFiles: [...shared.packageFiles, ...own.packageFiles],
       files: [...new Map([...agents, ...shared.files, ...own.files].map((file) => [file.to, file])).values()],
-      run: [...shared.run, ...own.run],
     };
+    const commandsOf = ({ run }: Spec['setup'], at: Path) =>
+      run.map((written, n): SetupCommand => {
+        if (typeof written === 'string') return { text: written, files: [] };
+        const named = (name: string, m: number) => fileNamed(all, name, [...at, 'run', n, 'files', m]);
+        return { text: written.command, files: written.files.map(named) };
+      });
+    const combined: Setup = { ...all, run: [...commandsOf(setup, ['setup']), ...commandsOf(ownSpec, ownPath)] };
     return Object.values(combined).some(({ length }) => length > 0) ? { ...guest, setup: combined } : guest;
   };
 }

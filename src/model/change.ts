@@ -4,16 +4,19 @@ import { sayCommand } from './sh.ts';
 /** A change that lab has to make, as data. `--dry-run` prints the same objects that `lab up` executes. */
 export type Change = FileChange | CommandChange | ActChange | Wait;
 
+interface Placeable {
+  /** The host that the change is for. Default: the host of the step. */
+  readonly on?: HostName;
+}
+
 interface Told {
   /** A sentence that lab prints at the end of the run too, because the user may not expect this change. */
   readonly tells?: string;
 }
 
 /** Writes a file atomically. The plan shows the change as a diff. Of a secret, it shows only the digest. */
-export interface FileChange extends Told {
+export interface FileChange extends Told, Placeable {
   readonly is: 'file';
-  /** The host of the file. Default: the host of the step. */
-  readonly on?: HostName;
   readonly path: string;
   readonly mode: number;
   /** The present content of the file. Undefined if the file does not exist, or if lab does not know the content yet. */
@@ -33,10 +36,8 @@ export interface EditedFile {
 }
 
 /** Runs a command. The step fails if the exit code is not 0. */
-export interface CommandChange extends Told {
+export interface CommandChange extends Told, Placeable {
   readonly is: 'command';
-  /** The host that runs the command. Default: the host of the step. */
-  readonly on?: HostName;
   readonly argv: Argv;
   /** The input for stdin. It must not be a secret, because the plan shows it. */
   readonly input?: string;
@@ -53,7 +54,7 @@ export interface CommandChange extends Told {
 }
 
 /** Runs code. Use this only if neither a file nor a command can make the change. */
-interface ActChange {
+interface ActChange extends Placeable {
   readonly is: 'act';
   readonly says: string;
   readonly destroys?: string;
@@ -87,6 +88,10 @@ export const note = (tells: string): Wait => ({ ...wait('', tells), tells });
  * It does nothing, because the check returns the real change when the step runs.
  */
 export const described = (says: string): Change => ({ is: 'act', says, act: () => Promise.resolve() });
+
+/** The same changes, for another host than that of their step. */
+export const madeOn = (on: HostName, changes: readonly Change[]): readonly Change[] =>
+  changes.map((change) => (change.is === 'wait' ? change : { ...change, on }));
 
 export function file(path: string, mode: number, content: string | Uint8Array, before?: Uint8Array): FileChange {
   const after = typeof content === 'string' ? encoder.encode(content) : content;

@@ -1,5 +1,5 @@
 import type { Change } from './change.ts';
-import type { Host, HostName, Reader } from './host.ts';
+import type { Argv, Host, HostName, Ran, Reader } from './host.ts';
 
 export type StepId = string;
 
@@ -10,6 +10,9 @@ export interface Readers {
   /** Any other host. Its methods throw NotYet if that host does not run. */
   readonly on: (name: HostName) => Reader;
 }
+
+/** Runs any command on the host of a step, so that it can change nothing there (engine/isolated.sh). */
+export type RunIsolated = (argv: Argv, input: string) => Promise<Ran>;
 
 /** How to wait until the changes of a step take effect. */
 export interface Settle {
@@ -48,6 +51,11 @@ export interface Step extends Work {
    * for each step that changes something in a guest. Use `described` for a change whose exact form is not known yet.
    */
   readonly foreseen?: readonly Change[];
+  /**
+   * Returns the changes that a dry run shows after those of `check`. Set this if only a program of the user can tell
+   * them. A run does not call it.
+   */
+  readonly preview?: (readers: Readers, run: RunIsolated) => Promise<readonly Change[]>;
   /** Steps with the same value run at the same time, because each of them ends only when the others have begun. */
   readonly together?: string;
   /** No read can tell whether the changes were made. So lab makes them once in each run, and does not check them again. */

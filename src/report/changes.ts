@@ -36,7 +36,7 @@ export function diffOf({ path, before, after, secret }: FileChange): string | un
 export interface ShownChange {
   /** `file`: lab writes `path`. `command`: lab runs `argv`. `act` and `wait`: `says` tells what happens. */
   readonly is: Change['is'];
-  /** The host of the file or command, if it is not that of the step. */
+  /** The host of the change, if it is not that of the step. */
   readonly on?: string;
   readonly path?: string;
   /** In octal: `0644`. */
@@ -74,7 +74,7 @@ export function changeAsJson(change: Change): ShownChange {
     return { is, on, path, mode: showMode(mode), sha256, secret, diff: diffOf(change), destroys };
   }
   if (change.is === 'wait') return { is: change.is, says: change.says };
-  if (change.is === 'act') return { is: change.is, says: change.says, destroys: change.destroys };
+  if (change.is === 'act') return { is: change.is, on: change.on, says: change.says, destroys: change.destroys };
   const { is, on, argv, input, why, destroys } = change;
   return { is, on, argv, input: input && withoutPasswords(input), why, destroys };
 }

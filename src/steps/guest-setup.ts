@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { isSecret, type Setup, type SetupFile } from '../lab/lab.ts';
-import { type Change, command, described, file, type FileChange, textOf } from '../model/change.ts';
+import { type Change, command, described, file, type FileChange, note, textOf } from '../model/change.ts';
 import type { Reader } from '../model/host.ts';
 import type { Step } from '../model/step.ts';
 import { overwriteEdited } from './own-file.ts';
@@ -24,10 +24,7 @@ export function guestSetup(placed: Placed, { packages, packageFiles, files, run 
     return { line: lineOf(upload.after, local.name), upload };
   });
   const copies = files.map(copyOf);
-  const commands = [...new Set(run)].map((text) => {
-    const why = text.trim();
-    return { line: lineOf(text, why.replaceAll(/\s+/g, ' ')), change: command(runScript(text), { why, timeoutMs }) };
-  });
+  const commands = commandsOf(run, files);
   const wanted = [...debs, ...copies.map(({ after, path }) => ({ line: lineOf(after, path) })), ...commands];
   const names = [...packages, ...packageFiles.map(({ name }) => name)];
   const foreseen = [
@@ -47,7 +44,13 @@ export function guestSetup(placed: Placed, { packages, packageFiles, files, run 
       missingPackages(host, packages, { files: paths }),
       Promise.all(copies.map((copy) => missingCopy(host, copy, recorded))),
     ]);
-    const newCommands = commands.filter(isNew);
+    const written = copies.filter((_, n) => writes[n]?.length).map(({ path }) => path);
+    // A command also runs again if lab puts its file back, after somebody edited or removed it in the guest.
+    const newCommands = commands.filter((one) => isNew(one) || one.paths.some((path) => written.includes(path)));
+    // A program is read anew at each start. Any other file may be that of a service.
+    const unheeded = copies
+      .filter(({ path, mode }) => written.includes(path) && recorded.includes(`  ${path}\n`) && (mode & 0o111) === 0)
+      .filter(({ path }) => !commands.some(({ paths }) => paths.includes(path)));
     /** Writes the record as it must be after the first `done` of the new commands. */
     const recordOf = (done: number, before: Uint8Array | undefined) => {
       const pending = newCommands.slice(done).map(({ line }) => line);
@@ -57,6 +60,7 @@ export function guestSetup(placed: Placed, { packages, packageFiles, files, run 
     return [
       ...uploads,
       ...installs,
+      ...unheeded.map(({ path }) => note(mayBeOld(path))),
       ...writes.flat(),
       ...(textOf(firstRecord.after) === recorded ? [] : [firstRecord]),
       // Record each command at once, so that it does not run again if lab is killed during the next one.
@@ -66,6 +70,24 @@ export function guestSetup(placed: Placed, { packages, packageFiles, files, run 
 }
 
 const timeoutMs = 1_800_000;
+
+/** For each command: its line in the record, its change, and the paths in the guest of the files that it names. */
+function commandsOf(run: Setup['run'], copied: Setup['files']) {
+  const commands = run.map(({ text, files }) => {
+    const why = text.trim();
+    const withFiles = [text, ...files.map((local) => lineOf(local.read(), local.name))].join('\0');
+    return {
+      line: lineOf(withFiles, why.replaceAll(/\s+/g, ' ')),
+      change: command(runScript(text), { why, timeoutMs }),
+      paths: copied.filter(({ from }) => files.includes(from)).map(({ to }) => to),
+    };
+  });
+  return [...new Map(commands.map((one) => [one.line, one])).values()];
+}
+
+const mayBeOld = (path: string) =>
+  `${path} has changed, but a running service may still use the old file. To restart a service after each change, ` +
+  `add to setup.run in lab.yaml: {command: systemctl try-restart SERVICE, files: [${path}]}`;
 
 /**
  * The change that copies a local file to the guest. If other users may not read the local file, they may not read the copy either, unless

@@ -117,10 +117,12 @@ async function up(text = ''): Promise<number> {
       for (const change of changes) if ('tells' in change && change.tells) told.add(change.tells);
       return changes.filter((change) => !('tells' in change));
     };
-    for (const change of await check()) {
-      if (change.is !== 'wait') changes++;
-      await makeChange(change, host(step.on), () => {});
-    }
+    // The first check of a file with commands only runs them. The second one applies their result.
+    for (let round = step.id === 'resources.applied' ? 2 : 1; round > 0; round--)
+      for (const change of await check()) {
+        if (change.is !== 'wait') changes++;
+        await makeChange(change, host(step.on), () => {});
+      }
     const { timeoutMs = 300_000, lasts } = step.settle ?? {};
     const settled = async () => {
       const left = await check();
@@ -220,10 +222,8 @@ test('properties that commands set stay', async () => {
   expect(await sh('crm_attribute --query --name no-quorum-policy')).toContain('value=ignore');
 });
 
-test('commands that remove the fencing are undone', async () => {
-  await expect(up('pcs stonith delete fence-b')).rejects.toThrow(
-    / remove what the fencing .* needs: <primitive id="fence-b"/,
-  );
+test('commands that remove the fencing are refused', async () => {
+  await expect(up('pcs stonith delete fence-b')).rejects.toThrow('the commands remove fence-b, which lab makes itself');
   expect(await up()).toBe(0);
 });
 

@@ -66,6 +66,7 @@ it('does everything once, and then only what is new', async () => {
 
   write('motd', 'good evening\n');
   expect(await up(all.replace('touch /root/two', 'touch /root/three'))).toEqual([
+    expect.stringContaining('may still use the old file'),
     'write /etc/motd.d/lab',
     'touch /root/three',
   ]);
@@ -150,4 +151,36 @@ it.each([
   expect((await execa(program, args)).stdout).toMatch(printed);
   const failing = runScript(text.replace(/\n.*|^[^#].*/, '\nexit 3').replace(/(node\n)exit 3/, '$1process.exit(3)'));
   expect(await execa(failing[0], failing.slice(1), { reject: false })).toMatchObject({ exitCode: 3 });
+});
+
+const naming = (name: string) =>
+  `setup:\n  files: [{from: motd, to: /etc/foo.conf}]\n  run: [{command: touch /root/told, files: [${name}]}, touch /root/other]`;
+
+it.each(['motd', '/etc/foo.conf'])('runs a command again when the file that it names as %s changes', async (name) => {
+  await given();
+  await up(naming(name));
+  expect(await up(naming(name))).toEqual([]);
+  write('motd', 'version 2\n');
+  expect(await up(naming(name))).toEqual(['write /etc/foo.conf', 'touch /root/told']);
+  await world.sh('molly', 'rm /etc/foo.conf');
+  expect(await up(naming(name))).toEqual(['write /etc/foo.conf', 'touch /root/told']);
+  expect(await up(naming(name))).toEqual([]);
+});
+
+it('says that a service may still use the old file, if no command names a changed file', async () => {
+  await given();
+  const yaml = 'setup: {files: [{from: motd, to: /etc/foo.conf}]}';
+  expect(await up(yaml)).toEqual(['write /etc/foo.conf']);
+  write('motd', 'version 2\n');
+  const [told = ''] = await up(yaml);
+  expect(told).toMatch(/^\/etc\/foo.conf has changed, but a running service may still use the old file/);
+  const hinted = told.slice(told.indexOf('{'));
+  expect(setupOfMolly(`${yaml.slice(0, -1)}, run: [${hinted}]}`)).toBeDefined();
+});
+
+it('refuses a command that names a file which the guest does not get', async () => {
+  await given();
+  expect(() => setupOfMolly(naming('mtod'))).toThrow(
+    /lab.yaml:4:\d+: .*expected a file that setup copies.*\n.*\/etc\/foo.conf/,
+  );
 });

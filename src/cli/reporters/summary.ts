@@ -62,7 +62,8 @@ export function summaryOf(history: History, resume: string, paint: Paint) {
   const remaining = history.outline.dryRun ? [] : history.remaining();
   const wentWell = failures.length === 0 && remaining.length === 0;
   const changes = [...history.of('met'), ...history.of('change')].flatMap((step) => step.changes);
-  const messages = changes.flatMap((change) => ('tells' in change && change.tells ? [tidy(change.tells)] : []));
+  // Several guests may tell the same.
+  const messages = new Set(changes.flatMap((change) => ('tells' in change && change.tells ? tidy(change.tells) : [])));
   if (wentWell || history.outline.dryRun)
     return { wentWell, text: [...failures, ...messages, history.counts()].join('\n') };
   const lines = [

@@ -40,8 +40,16 @@ export interface ClusterView {
   readonly groups?: ReadonlyMap<string, readonly string[]>;
   /** Resources that do not run because they failed. */
   readonly broken?: readonly string[];
+  /** Where resources can never run, until somebody clears their failures. They cannot fail over to these guests. */
+  readonly barred?: readonly Barred[];
   /** Why resources do not run: each failed operation with its reason, and the maintenance mode if it is on. */
   readonly failed?: readonly string[];
+}
+
+/** A resource that has failed on a guest, so that the cluster does not try this guest again. */
+export interface Barred {
+  readonly resource: string;
+  readonly guest: string;
 }
 
 /** A guest, or a resource on a guest, changed its state. */

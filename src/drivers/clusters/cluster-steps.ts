@@ -86,6 +86,10 @@ export interface StorageSteps {
 
 /** The steps for `cluster.resources` of lab.yaml. */
 export interface ResourceSteps {
+  /** Applies a changed file before the nodes start, if the cluster has an earlier one and is not whole. */
+  readonly corrected: How;
+  /** Ends the run if a resource has a node fenced while the nodes join. */
+  readonly joined: How;
   readonly apply: How;
   /** Waits until the resources run. */
   readonly started: How;

@@ -1,4 +1,4 @@
-import type { ClusterView, Instance } from './cluster-driver.ts';
+import type { Barred, ClusterView, Instance } from './cluster-driver.ts';
 
 /** The ids of all resources, groups and clones. */
 export const idsIn = ({ runs = new Map(), groups = new Map() }: ClusterView) =>
@@ -26,3 +26,7 @@ export function activeInstances(view: ClusterView, id: string): readonly Instanc
   const guests = isPromoted ? promoted : placesOf(view, resource);
   return guests.map((guest) => ({ resource, outermost, guest, isPromoted }));
 }
+
+/** Says that a resource cannot fail over to a guest. */
+export const sayBarred = ({ resource, guest }: Barred): string =>
+  `${resource} can never run on ${guest}, because it failed there`;

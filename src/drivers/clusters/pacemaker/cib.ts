@@ -3,6 +3,7 @@ import { type Change, command, file } from '../../../model/change.ts';
 import { NotYet } from '../../../model/errors.ts';
 import type { Reader } from '../../../model/host.ts';
 import { stepIds } from '../../../../recipes/ids.ts';
+import { namesakes } from './namesakes.ts';
 
 const propertySet = 'cib-bootstrap-options';
 
@@ -23,7 +24,7 @@ export function configuration(
 
 /** The value of a cluster property in the result of `valuesIn`. */
 export const property = (values: ReadonlyMap<string, string>, name: string): string | undefined =>
-  values.get(`${propertySet}-${name}`);
+  values.get(`property ${name}`);
 
 /** An element with name-value pairs, whose ids begin with its own, as Pacemaker's tools make them. Undefined if no value is defined. */
 export function pairs(name: string, id: string, values: Values): string | undefined {
@@ -67,10 +68,16 @@ export const configurationOf = (cibXml: string): Element =>
 /** An element and all elements in it. */
 export const within = (item: Element): readonly Element[] => [item, ...children(item).flatMap(within)];
 
-/** The values in a CIB, by the ids of their nvpairs. @throws BadInput if it is no CIB */
+/** The values in a CIB: by the ids of their nvpairs, and by name for `property`. @throws BadInput if it is no CIB */
 export function valuesIn(cibXml: string): ReadonlyMap<string, string> {
   const pairs = within(parseCib(cibXml)).filter(({ name }) => name === 'nvpair');
-  return new Map(pairs.map(({ attributes: { id = '', value = '' } }) => [id, value]));
+  const values = new Map(pairs.map(({ attributes: { id = '', value = '' } }) => [id, value]));
+  // Pacemaker takes the first pair with a name, and reads `propertySet` before the other sets.
+  const sets = children(children(configurationOf(cibXml), 'crm_config')[0]);
+  const inOrder = [...sets.filter(({ attributes }) => attributes.id === propertySet), ...sets];
+  for (const { attributes } of inOrder.flatMap((set) => children(set, 'nvpair')).toReversed())
+    values.set(`property ${attributes.name ?? ''}`, attributes.value ?? '');
+  return values;
 }
 
 /** Whether Pacemaker takes the value of a property for "no". */
@@ -92,31 +99,50 @@ function keyOf({ name, attributes: { id, uname, 'id-ref': reference = '' }, pare
   return `${place}/${name}:${uname ?? id ?? reference}`;
 }
 
+const byKey = (root: Element) => new Map(within(root).map((item) => [keyOf(item), item]));
+
 /**
- * Applies a file to the configuration of a cluster by the rule of `kubectl apply`. The elements of the file get exactly what the file says, also
- * their place and order. Elements that only the last file had go. Everything else stays as people made it.
+ * Applies a file to the configuration of a cluster by the rule of `kubectl apply`. The elements of the file get exactly
+ * what the file says, also their place and order. Elements that only the last file had go. Everything else stays as
+ * people made it. A name-value pair is known by its name, so it keeps the id and the place that it has in the cluster.
  * @param lastKeys the keys of the elements in the last file
+ * @param defaults a `<configuration>` with the pairs that come back if they leave the file
  */
-function applied(cluster: Element, wanted = '<configuration/>', lastKeys: ReadonlySet<unknown> = new Set()): string {
-  const byKey = (root: Element) => new Map(within(root).map((item) => [keyOf(item), item]));
-  const [now, next] = [byKey(cluster), byKey(parsed(wanted))];
+function applied(
+  cluster: Element,
+  wanted = '<configuration/>',
+  lastKeys: ReadonlySet<unknown> = new Set(),
+  defaults = '<configuration/>',
+): string {
+  const wantedRoot = parsed(wanted);
+  const [now, next, usual] = [byKey(cluster), byKey(wantedRoot), byKey(parsed(defaults))];
+  const sources = namesakes(within(cluster), within(wantedRoot));
+  const isElsewhere = (item: Element) => !now.has(keyOf(item)) && [...sources.values()].includes(item);
   const isRemoved = (key = '') => lastKeys.has(key) && !next.has(key);
   const write = (item: Element): string | undefined => {
+    const source = sources.get(item) ?? (isRemoved(keyOf(item)) ? usual.get(keyOf(item)) : undefined);
+    if (source) return element(item.name, { ...item.attributes, value: source.attributes.value });
     const [found, wantedElement] = [now.get(keyOf(item)), next.get(keyOf(item))];
-    const remaining = [...children(wantedElement)];
+    // The order of pairs means nothing. They keep their place, because lab and the user may set pairs of the same set.
+    const keepsPlace = (child: Element) =>
+      child.name === 'nvpair' &&
+      now.get(keyOf(child))?.parent === found &&
+      next.get(keyOf(child))?.parent === wantedElement;
+    const remaining = children(wantedElement).filter((child) => !isElsewhere(child) && !(found && keepsPlace(child)));
     const kept = (found?.children ?? []).flatMap((node) => {
       if (node instanceof XmlComment) return `<!--${node.content}-->`;
       if (!(node instanceof XmlElement)) return [];
       // A primitive that becomes a group loses its operations.
       if (wantedElement && wantedElement.name !== found?.name && !/^(primitive|group)$/.test(node.name)) return [];
       // Where the cluster has an element of the file, write the next element in the order of the file.
-      return (next.has(keyOf(node)) ? remaining.splice(0, 1) : [node]).map(write);
+      return (next.has(keyOf(node)) && !keepsPlace(node) ? remaining.splice(0, 1) : [node]).map(write);
     });
     const content = [...kept, ...remaining.map(write)];
     const { rsc, 'with-rsc': other, first, then } = item.attributes;
     // The schema allows no group without resources, and no constraint of a resource that does not exist.
     const isLost = /^(group|clone|master)$/.test(item.name) || [keyOf(item), rsc, other, first, then].some(isRemoved);
-    if (!wantedElement && isLost && !content.some((one) => /^<(primitive|group)/.test(one ?? ''))) return undefined;
+    const isNeeded = content.some((one) => /^<(primitive|group|nvpair)/.test(one ?? ''));
+    if (!wantedElement && isLost && !isNeeded) return undefined;
     return element(
       item.name,
       { ...(wantedElement ?? item).attributes, ...(item.name === 'node' && found?.attributes) },
@@ -125,6 +151,10 @@ function applied(cluster: Element, wanted = '<configuration/>', lastKeys: Readon
   };
   return write(cluster) ?? '';
 }
+
+/** Several `<configuration>`s as one. */
+export const combinedConfiguration = (first: string, ...others: readonly string[]): string =>
+  others.reduce((all, next) => applied(parsed(all), next), first);
 
 /** The lines of a wanted `<configuration>` that a CIB lacks. Additional elements do not count. @throws BadInput if it is no CIB */
 export function missingFromCib(currentXml: string, wanted: string): readonly string[] {
@@ -146,7 +176,19 @@ const neverRemoved =
 export const elementsIn = (wanted: string): readonly string[] =>
   within(parsed(wanted)).flatMap((item) => (neverRemoved.test(keyOf(item)) ? [] : keyOf(item)));
 
-const recordOf = (name: string, wanted: string) => configuration({ [`lab-${name}`]: elementsIn(wanted).join(' ') });
+const recordOf = (name: string, wanted: string, more: readonly string[] = []) =>
+  configuration({ [`lab-${name}`]: [...new Set([...elementsIn(wanted), ...more])].join(' ') });
+
+/** The keys of the pairs to which a file gives a value of its own, if they are lab's or have another id in the file. */
+function overridden(cluster: Element, wanted: string, defaults: string): readonly string[] {
+  const usual = byKey(parsed(defaults));
+  const inFile = within(parsed(wanted));
+  const ofLab = inFile.filter((item) => item.name === 'nvpair' && usual.has(keyOf(item)));
+  return [...namesakes(within(cluster), inFile), ...ofLab.map((pair) => [pair, pair] as const)]
+    .filter(([pair, source]) => usual.get(keyOf(pair))?.attributes.value !== source.attributes.value)
+    .map(([pair]) => keyOf(pair))
+    .toSorted();
+}
 
 /**
  * `cibFile` with the cluster properties that `apply(name, wanted)` would set. It has no resources, because Pacemaker would then fence a node that
@@ -158,23 +200,35 @@ export function withPropertiesOf(name: string, wanted: string): string {
   return element('cib', parseCib(cibFile.text).attributes, [applied(parsed(withRecord), properties), '<status/>']);
 }
 
+/** How `apply` treats the file of a user. */
+interface UsersFile {
+  /** A `<configuration>` with the pairs that lab sets. Such a pair gets this value back when it leaves the file. */
+  readonly defaults?: string;
+  readonly secret?: true;
+  /** Changes the CIB on the disk of a node on which Pacemaker does not run. */
+  readonly onDisk?: boolean;
+}
+
 /**
  * The changes that apply a `<configuration>` to the cluster of the guests. The cluster remembers its elements in the property `lab-NAME`.
  * @param cib output of `cibadmin -Q`
  * @throws BadInput if it is no CIB
  */
-export function apply(name: string, wanted: string, cib = '<cib/>', secret?: true): readonly Change[] {
+export function apply(name: string, wanted: string, cib = '<cib/>', users: UsersFile = {}): readonly Change[] {
+  const { defaults, secret, onDisk } = users;
   const { attributes } = parseCib(cib);
   const found = configurationOf(cib);
   const lastKeys = property(valuesIn(cib), `lab-${name}`) || undefined;
-  const withRecord = applied(found, recordOf(name, wanted));
+  const withRecord = applied(found, recordOf(name, wanted, defaults ? overridden(found, wanted, defaults) : []));
   const cibWith = (text: string) => element('cib', attributes, [text, '<status/>']);
   const before = cibWith(applied(found));
-  const after = cibWith(applied(parsed(withRecord), wanted, new Set(lastKeys?.split(' '))));
+  const after = cibWith(applied(parsed(withRecord), wanted, new Set(lastKeys?.split(' ')), defaults));
   const path = '/run/lab-cib.xml';
   // crm_verify(8) names what is wrong. cibadmin(8) does not.
   const replace = 'cibadmin --replace -o configuration --xml-file "$0" || { crm_verify --xml-file "$0"; exit 1; }';
-  const changes = [{ ...file(path, 0o600, after, Buffer.from(before)), secret }, command(['sh', '-c', replace, path])];
+  // With this path in CIB_file, cibadmin also writes the digest that Pacemaker checks at its start.
+  const script = onDisk ? `CIB_file=${cibFile.path} ${replace}` : replace;
+  const changes = [{ ...file(path, 0o600, after, Buffer.from(before)), secret }, command(['sh', '-c', script, path])];
   return before === after ? [] : changes;
 }
 

@@ -4,7 +4,7 @@ import type { Host, Reader } from '../../../model/host.ts';
 import type { Step } from '../../../model/step.ts';
 import { type Slot, step } from '../../../steps/step.ts';
 import { children, descend, type Element, parseXml, XmlElement } from '../../../formats/xml.ts';
-import type { ClusterView } from '../cluster-driver.ts';
+import type { Barred, ClusterView } from '../cluster-driver.ts';
 import { within } from './cib.ts';
 import { type Settings, settingsOfCluster } from './settings.ts';
 
@@ -48,6 +48,44 @@ function failuresIn(elements: readonly Element[]) {
     return resource === undefined ? [] : { id: resource, says: `${resource}: not installed` };
   });
   return { failCounts, failures };
+}
+
+/** The results of a probe after which Pacemaker never starts the resource on that node: OCF_ERR_ARGS to OCF_ERR_CONFIGURED. */
+const hardErrors = /^[2-6]$/;
+
+/**
+ * `ClusterView.barred`. It leaves out fence devices, and nodes on which a constraint forbids the resource anyway.
+ * @param groups the resources in each group, clone and bundle
+ */
+function barredIn(elements: readonly Element[], groups: ReadonlyMap<string, readonly string[]>): readonly Barred[] {
+  const all = (kind: string) => elements.filter(({ name }) => name === kind);
+  const isWanted = (id: string) =>
+    all('resource').some(
+      ({ attributes: { id: own, resource_agent: agent = '', target_role: role, managed, orphaned } }) =>
+        withoutInstance(own) === id &&
+        !agent.startsWith('stonith:') &&
+        role !== 'Stopped' &&
+        managed === 'true' &&
+        orphaned !== 'true',
+    );
+  const isBanned = (id: string, guest: string) =>
+    all('ban').some(
+      ({ attributes: { resource = '', node, master_only: old, 'promoted-only': promotedOnly = old } }) =>
+        node === guest && promotedOnly !== 'true' && (resource === id || groups.get(resource)?.includes(id)),
+    );
+  // In such a cluster, a resource runs only where a constraint allows it. So its program may be missing elsewhere.
+  const isOptIn = all('cluster_options')[0]?.attributes['symmetric-cluster'] === 'false';
+  return all('resource_history').flatMap((history) => {
+    const { id, 'fail-count': count = 0, 'migration-threshold': threshold } = history.attributes;
+    const resource = withoutInstance(id);
+    const guest = (history.parent instanceof XmlElement && history.parent.attributes.name) || '';
+    const failedProbe = children(history, 'operation_history').some(
+      ({ attributes: { task, rc = '' } }) => task === 'probe' && hardErrors.test(rc) && !isOptIn,
+    );
+    // The threshold 0 means that there is none.
+    const isGivenUp = Number(count) >= (Number(threshold) || Infinity);
+    return (failedProbe || isGivenUp) && isWanted(resource) && !isBanned(resource, guest) ? { resource, guest } : [];
+  });
 }
 
 /** @throws BadInput if the text is not crm_mon's XML */
@@ -103,6 +141,7 @@ export function readCrmMon(xml: string): ClusterState {
       [...runs].flatMap(([id, [node]]) => (settings.fenceDevices.includes(id) && node ? [[id, node]] : [])),
     ),
     broken: [...broken],
+    barred: barredIn(elements, new Map(groups)),
     resting: [...runs].flatMap(([id, where]) => (where.length > 0 || broken.has(id) ? [] : id)),
     failed: [
       ...failures.map(({ says }) => says),
@@ -140,21 +179,29 @@ export const settled: Change = {
 const longestWait = 600_000;
 
 /** How often a resource may fail on a node while lab waits. Pacemaker itself would try for ever. */
-const mostFailures = 3;
+export const mostFailures = 3;
 
-/** @param says gets what fails meanwhile @throws LabError if a resource fails again and again; CommandFailed after 10 minutes */
+/**
+ * Also ends if the cluster loses a node or has to fence one, because it may then never be idle. The check of the step
+ * tells what has happened.
+ * @param says gets what fails meanwhile
+ * @throws LabError if a resource fails again and again; CommandFailed after 10 minutes
+ */
 async function untilSettled(host: Host, says: (text: string) => void): Promise<void> {
   const before = await crmMon(host);
   const end = performance.now() + longestWait;
   for (;;) {
     const { argv, code, stderr } = await host.run(['crm_resource', '--wait', '--timeout=5s']);
     if (code === 0) return;
+    const now = await crmMon(host);
+    if (!now || now.unclean.length > 0 || before?.online.some((node) => !now.online.includes(node))) return;
+    // crm_resource also waits for actions that Pacemaker will never start, such as a stop that is blocked.
+    if (code === 124 && (await isIdle(host))) return;
     // The exit code is 124 after the timeout.
     if (code !== 124 || performance.now() > end) throw new CommandFailed({ host: host.name, argv, code, stderr });
-    const now = await crmMon(host);
-    const news = now?.failed.filter((text) => !before?.failed.includes(text)).join('; ') ?? '';
+    const news = now.failed.filter((text) => !before?.failed.includes(text)).join('; ');
     if (news) says(news);
-    for (const [where, count] of now?.failCounts ?? []) {
+    for (const [where, count] of now.failCounts) {
       if (count - (before?.failCounts.get(where) ?? 0) < mostFailures) continue;
       const [id = '', node = ''] = where.split(' on ');
       const hint = `to see what its agent printed: lab ssh ${node} -- 'journalctl -u pacemaker | grep ${id}_'`;
@@ -162,6 +209,9 @@ async function untilSettled(host: Host, says: (text: string) => void): Promise<v
     }
   }
 }
+
+/** Makes the cluster forget the failures of a resource, and look again where it runs. */
+export const cleanup = (id: string): Change => command(['crm_resource', '--cleanup', '--resource', id]);
 
 /**
  * Waits for resources. First clears the failures of the broken ones, because Pacemaker does not start these again by itself.
@@ -173,10 +223,9 @@ export function startedAgain(
   ids: readonly string[],
   problem?: string,
 ): readonly Change[] {
-  const { broken = [], failed = [] } = state ?? {};
-  const cleaned = broken.flatMap((id) =>
-    ids.includes(id) ? command(['crm_resource', '--cleanup', '--resource', id]) : [],
-  );
+  const { broken = [], barred = [], failed = [] } = state ?? {};
+  const givenUp = new Set([...broken, ...barred.map(({ resource }) => resource)]);
+  const cleaned = [...givenUp].filter((id) => ids.includes(id)).map(cleanup);
   return [...cleaned, ...(cleaned.length > 0 ? [settled] : []), wait([problem ?? [], failed].flat().join('; '))];
 }
 

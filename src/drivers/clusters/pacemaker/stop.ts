@@ -1,12 +1,27 @@
 import { command } from '../../../model/change.ts';
-import { step } from '../../../steps/step.ts';
+import type { Step } from '../../../model/step.ts';
+import { type Slot, step } from '../../../steps/step.ts';
 import type { StopSteps } from '../cluster-steps.ts';
 import { crmMon } from './crm-mon.ts';
 import { unitStopped } from './services.ts';
 
+/** After a failed stop of a resource, Pacemaker ends only when its node is fenced. So lab kills it there. */
+function managerStopped(slot: Slot): Step {
+  const usual = unitStopped('pacemaker').how(slot);
+  const kill = command(['sh', '-c', 'systemctl stop --no-block pacemaker; systemctl kill --signal KILL pacemaker'], {
+    why: 'kill Pacemaker, because the stop of a resource has failed here',
+  });
+  return step(usual, async (readers) => {
+    const changes = await usual.check(readers);
+    const state = changes.length > 0 ? await crmMon(readers.host) : undefined;
+    const isStuck = state?.failed.some((text) => text.includes(`_stop_0 on ${slot.on}:`));
+    return isStuck ? [kill, ...changes] : changes;
+  });
+}
+
 /** How Pacemaker and corosync stop. These steps find nothing to do in a guest without them. */
 export const stopSteps: StopSteps = {
-  manager: unitStopped('pacemaker'),
+  manager: { name: 'pacemaker', how: managerStopped },
 
   // Pacemaker does not stop before each lost node is fenced, and some fence devices would start the node again.
   offConfirmed(slot, guestsThatAreOff) {

@@ -1,138 +1,336 @@
-import { createHash } from 'node:crypto';
-import { children, type Element, element, parseXml } from '../../../formats/xml.ts';
+import { children, element, parseXml } from '../../../formats/xml.ts';
+import { quote } from '../../../hosts/quote.ts';
 import { isSecret, type Lab } from '../../../lab/lab.ts';
 import { certain } from '../../../model/certain.ts';
-import { type Change, note, textOf, wait } from '../../../model/change.ts';
-import { BadInput, badInput, CommandFailed, type Complaint, placeAt, Refused } from '../../../model/errors.ts';
-import type { Host } from '../../../model/host.ts';
-import { mustRun } from '../../../model/must-run.ts';
-import type { Step } from '../../../model/step.ts';
+import { type Change, command, described, madeOn, note, textOf, wait } from '../../../model/change.ts';
+import { NotYet, Refused } from '../../../model/errors.ts';
+import type { Readers, RunIsolated, Step } from '../../../model/step.ts';
 import { type Slot, step } from '../../../steps/step.ts';
+import { stepIds } from '../../../../recipes/ids.ts';
 import type { FenceAgent } from '../../fencing/fencing-driver.ts';
+import type { ResourceSteps } from '../cluster-steps.ts';
+import { sayBarred } from '../places.ts';
 import {
   apply,
+  cibFile,
   configuration,
   configurationOf,
   elementsIn,
-  configure,
-  isFalse,
-  missingFromCib,
+  combinedConfiguration,
   property,
   readCib,
   valuesIn,
   within,
 } from './cib.ts';
-import type { ResourceSteps } from '../cluster-steps.ts';
-import { crmMon, isIdle, settled, startedAgain } from './crm-mon.ts';
-import { deadtime, isLarge } from './large-cluster.ts';
+import { cleanup, type ClusterState, crmMon, isIdle, mostFailures, settled, startedAgain } from './crm-mon.ts';
 import {
-  fenceDeviceOf,
-  devicesInCommands,
-  devicesOutside,
-  replacement,
-  setsOfReplaced,
-  whyOutside,
-} from './users-devices.ts';
-import { storageIds, wantedFencing, wantedStorage } from './wanted-resources.ts';
+  type Answering,
+  type Fenced,
+  fencedGuests,
+  firstAnswering,
+  hasEverFenced,
+  sayFenced,
+} from './fenced-guests.ts';
+import { deadtime, isLarge } from './large-cluster.ts';
+import { type UsersCommands, usersCommands } from './users-commands.ts';
+import { fileNameOf, isXml, usersConfiguration, usersText } from './users-file.ts';
+import { configurationOfLab } from './wanted-resources.ts';
 
-const fileNameOf = ({ resources }: Lab) => certain(resources, 'cluster.resources').name;
+/** What the steps for the user's file share. */
+interface UsersFile {
+  readonly lab: Lab;
+  /** The wanted `<configuration>`, or the commands that lead to it. */
+  readonly source: string | UsersCommands;
+  /** The `<configuration>` with all that lab itself sets in the cluster. */
+  readonly defaults: string;
+  /**
+   * The ids in an earlier file that this run has replaced, and of the resources whose failed stop it has cleared. The
+   * cluster may still fence a guest because of them. lab starts the cluster on each such guest again, once.
+   */
+  readonly corrected: Set<string>;
+  /** Why lab did so, by the name of the guest. */
+  readonly restarts: Map<string, string>;
+}
 
-/** Applies the user's file, which contains a `<configuration>` or commands, and waits for its resources. @throws BadInput */
+/** The steps that apply the user's file, and wait for its resources. @throws BadInput */
 export function resourceSteps(lab: Lab, agents: readonly FenceAgent[]): ResourceSteps | undefined {
+  if (!lab.resources) return undefined;
   const text = usersText(lab);
-  if (text.trim() === '') return undefined;
-  const wanted = isXml(text) ? usersConfiguration(lab, agents) : undefined;
-  const changes = wanted === undefined ? usersCommands(lab, agents) : missingOf(lab, wanted);
-  const title = `Apply ${fileNameOf(lab)}`;
+  // An empty file removes what the last one had.
+  const xml = text.trim() === '' ? '<configuration/>' : isXml(text) && usersConfiguration(lab, agents);
+  const atFirstStart = cibFile.text.replace(/^[^]*(?=<configuration>)|<status\/>[^]*/g, '');
+  const ofLarge = configuration({ 'dc-deadtime': isLarge(lab) ? deadtime.large(lab) : undefined });
+  const defaults = combinedConfiguration(atFirstStart, ofLarge, configurationOfLab(lab, agents));
+  const file: UsersFile = {
+    lab,
+    source: xml || usersCommands(lab, agents),
+    defaults,
+    corrected: new Set(),
+    restarts: new Map(),
+  };
   return {
-    apply: (slot) => step({ ...slot, title, foreseen: changes() }, async ({ host }) => changes(await readCib(host))),
-    started: (slot) => started(slot, wanted),
+    corrected: (slot) => corrected(slot, file),
+    joined: (slot) => joined(slot, file),
+    apply: (slot) => applied(slot, file),
+    started: (slot) => started(slot, file),
   };
 }
 
-/** Returns the changes that a cluster still needs. @param cib output of `cibadmin -Q`. Default: the cluster is empty */
-type Missing = (cib?: string) => readonly Change[];
+/** The wanted `<configuration>`. Undefined if the commands of the file have not run yet. */
+const wantedOf = async ({ source }: UsersFile, { host }: Readers) =>
+  typeof source === 'string' ? source : source.wanted(host);
 
-/** The hints for a fence device outside the lab. lab replaces devices only in XML, because a script can keep a password anywhere. */
-const replaceIt = 'to get a device of lab instead, write in lab.yaml: fencing: {replace: true}';
-const replaceInXml =
-  'remove the device. Or use the XML of the cluster as this file (pcs cluster cib, or cibadmin -Q), and write in lab.yaml: fencing: {replace: true}';
+/** The configuration of the cluster, as one guest has it. */
+interface Copy {
+  readonly on?: string;
+  readonly cib?: string;
+  /** Set if Pacemaker does not run there. */
+  readonly onDisk?: boolean;
+}
 
-/**
- * lab runs the commands again when the file has changed. The cluster remembers a digest of the file.
- * @throws BadInput if the commands name a fence device outside the lab
- */
-function usersCommands(lab: Lab, agents: readonly FenceAgent[]): Missing {
-  const complaints = devicesInCommands(usersText(lab)).flatMap((device) => {
-    const message = whyOutside(lab, device);
-    const place = placeAt(usersText(lab), device.start, lab.resources?.name ?? '');
-    return message === undefined ? [] : [{ place, message, hint: replaceInXml }];
+/** The changes that give these copies the wanted `<configuration>`. */
+function changesFor(file: UsersFile, wanted: string, copies: readonly Copy[]): readonly Change[] {
+  const { lab, defaults } = file;
+  const secret = isSecret(certain(lab.resources, 'cluster.resources')) || undefined;
+  return copies.flatMap(({ on, cib, onDisk }) => {
+    const changes = apply('resources', wanted, cib, { defaults, secret, onDisk });
+    return on === undefined || on === lab.guests[0]?.name ? changes : madeOn(on, changes);
   });
-  if (complaints.length > 0) throw new BadInput(complaints);
-  const digest = createHash('sha256').update(usersText(lab)).digest('hex');
-  const says = `run the commands in ${fileNameOf(lab)}`;
-  const run = { is: 'act', says, act: (host: Host) => runAll(host, lab, agents) } as const;
-  const changes = [run, settled, configure(configuration({ 'lab-resources': digest }))];
-  return (cib = '<cib/>') => (property(valuesIn(cib), 'lab-resources') === digest ? [] : changes);
+}
+
+/** The ids in the file that the cluster got last. Undefined if that file was empty, or if there was none. */
+const earlierIds = ({ cib = '<cib/>' }: Copy) => property(valuesIn(cib), 'lab-resources')?.match(/\S+/g) ?? undefined;
+
+/** The changes that apply the file. The first change for commands runs them, and the next check finds the others. */
+async function missing(file: UsersFile, readers: Readers, copies: readonly Copy[]): Promise<readonly Change[]> {
+  const { source } = file;
+  const wanted = await wantedOf(file, readers);
+  if (wanted !== undefined) return changesFor(file, wanted, copies);
+  return typeof source === 'string' ? [] : [source.run];
+}
+
+const runsCommands = ({ source }: UsersFile, changes: readonly Change[]) =>
+  typeof source !== 'string' && changes.includes(source.run);
+
+/** The same as `missing`, for the dry run of commands that have not run yet. */
+async function previewed(file: UsersFile, readers: Readers, run: RunIsolated, copies: readonly Copy[]) {
+  const { source } = file;
+  if (typeof source === 'string' || copies.length === 0 || (await source.wanted(readers.host))) return [];
+  const wanted = await source.tryOut(run);
+  if (typeof wanted === 'string') return changesFor(file, wanted, copies);
+  return [
+    described(
+      `apply their result. The dry run cannot show it, because they fail if they may change no file: ${wanted.message}`,
+    ),
+  ];
+}
+
+/** A change that only updates `UsersFile`. */
+const remember = (says: string, update: () => void): Change => ({
+  is: 'act',
+  says,
+  act: () => Promise.resolve().then(update),
+});
+
+/** The change that adds ids to `UsersFile.corrected`. [] if there are none. */
+function noteCorrection(file: UsersFile, ids: readonly string[] = []): readonly Change[] {
+  const says = 'if a guest is fenced because of the earlier resources, start the cluster there again';
+  return ids.length === 0 ? [] : [remember(says, () => ids.forEach((id) => file.corrected.add(id)))];
+}
+
+/** Clears the failed stops that the cluster still knows, because it would fence their guests as soon as it can. */
+function cleanups(fenced: readonly Fenced[], { guest: on, state }: Answering): readonly Change[] {
+  const known = fenced.filter(({ resource, guest }) => state.failCounts.has(`${resource} on ${guest}`));
+  return madeOn(on.name, [...new Set(known.map(({ resource }) => resource))].map(cleanup));
 }
 
 /**
- * Runs the commands. The cluster gets back its configuration if they fail, damage the fencing or the shared disk, or make a fence device outside the
- * lab that their text did not show.
+ * The copies that must get a changed file before the nodes start. There are none if the cluster is whole, or if it
+ * lacks a resource of lab that the file names.
  */
-async function runAll(host: Host, lab: Lab, agents: readonly FenceAgent[]): Promise<void> {
-  const cibadmin = ['cibadmin', '-o', 'configuration'] as const;
-  const before = await mustRun(host, [...cibadmin, '-Q']);
-  const argv = [`the commands in ${fileNameOf(lab)}`];
-  // A file, because everybody can see the arguments of a process, and the text may contain a password. It is not in /run, because no program can
-  // start there (noexec).
-  const path = '/var/lib/cluster-lab/resources';
-  await host.writeFile(path, Buffer.from(usersText(lab)), 0o700);
-  const program = usersText(lab).startsWith('#!') ? ([path] as const) : (['sh', '-e', path] as const);
-  const { code, stdout, stderr } = await host.run(program, { timeoutMs: 1_800_000 });
-  const cib = await readCib(host);
-  const needed = [wantedFencing(lab, agents, cib), ...(lab.storage ? [wantedStorage(lab, lab.storage)] : [])];
-  const [damage] = needed.flatMap((wanted) => missingFromCib(cib, wanted));
-  const earlier = devicesOutside(lab, parseXml(before.stdout, 'configuration', 'cibadmin -Q'));
-  const outside = devicesOutside(lab, configurationOf(cib)).find(({ why }) => !earlier.some((one) => one.why === why));
-  if (code === 0 && damage === undefined && outside === undefined) return;
-  await mustRun(host, [...cibadmin, '--replace', '--xml-pipe'], { input: before.stdout });
-  if (outside !== undefined) {
-    const hint = `the commands have run, and the cluster has its earlier configuration again. Now ${replaceInXml}`;
-    throw badInput(fileNameOf(lab), outside.why, hint);
-  }
-  const hint =
-    'the cluster has its earlier configuration again. Correct the file, then run lab up: all commands run again, so each must also work if its resource exists (pcs resource config ID || pcs resource create ID …)';
-  if (code !== 0) throw new CommandFailed({ host: host.name, argv, code, stderr: stderr || stdout, hint });
-  throw new Refused(
-    `${argv.join(' ')} remove what the fencing or the shared disk needs: ${certain(damage, 'the damage')}`,
-    hint,
+async function copiesToCorrect(file: UsersFile, readers: Readers, live: Answering | undefined) {
+  const { guests } = file.lab;
+  const ofLab = elementsIn(file.defaults);
+  const isWhole = ({ online, unclean, runs }: ClusterState) =>
+    guests.every(({ name }) => online.includes(name)) &&
+    unclean.length === 0 &&
+    ofLab.every((id) => runs.get(id)?.length !== 0);
+  if (live && isWhole(live.state)) return [];
+  const onDisk = async ({ name }: { readonly name: string }): Promise<Copy> => {
+    return { on: name, cib: textOf(await readers.on(name).readFile(cibFile.path)), onDisk: true };
+  };
+  const copies = live
+    ? [{ on: live.guest.name, cib: await readCib(live.guest) }]
+    : await Promise.all(guests.map(onDisk));
+  const named = ofLab.filter((id) => !id.includes('/') && usersText(file.lab).includes(id));
+  const hasResourcesOfLab = ({ cib = '' }: Copy) => named.every((id) => cib.includes(` id="${id}"`));
+  return copies.filter((copy) => hasResourcesOfLab(copy) && earlierIds(copy));
+}
+
+const settleOf = (on: string) => ({ timeoutMs: 600_000, hint: `look at: lab ssh ${on} -- crm_mon -1rf` });
+
+/** Applies a changed file to a cluster that the earlier file may have broken. */
+function corrected(slot: Slot, file: UsersFile): Step {
+  const title = `Correct the resources of ${fileNameOf(file.lab)} before the nodes join`;
+  const preview: Step['preview'] = async (readers, run) =>
+    previewed(file, readers, run, await copiesToCorrect(file, readers, await firstAnswering(readers, file.lab)));
+  // The repeat applies the result of commands.
+  const settle = { ...settleOf(slot.on), repeats: 1, lasts: true };
+  return step({ ...slot, title, settle, preview }, async (readers) => {
+    const live = await firstAnswering(readers, file.lab);
+    const copies = await copiesToCorrect(file, readers, live);
+    const changes = copies.length === 0 ? [] : await missing(file, readers, copies);
+    if (runsCommands(file, changes)) return changes;
+    // lab clears the failures also if the file is the same, because `setup` may have corrected the agent. It does so
+    // once. If a stop fails again, a later step ends the run.
+    const { fenced } = live ? await readNodes(file, readers, live) : { fenced: [] };
+    const fresh = fenced.filter(({ resource }) => !file.corrected.has(resource));
+    const cleared = live ? cleanups(fresh, live) : [];
+    const replaced = changes.length > 0 ? copies.flatMap((copy) => earlierIds(copy) ?? []) : [];
+    const ids = cleared.length > 0 ? fresh.map(({ resource }) => resource) : [];
+    return [...changes, ...cleared, ...noteCorrection(file, [...replaced, ...ids])];
+  });
+}
+
+/** Ends the run, and names the resources that had guests fenced. */
+function verdictOn({ lab }: UsersFile, fenced: readonly Fenced[], { state }: Answering): readonly Change[] {
+  const verdict = fenced.map(sayFenced).join('; ');
+  const { guest, resource } = certain(fenced[0], 'a fenced guest');
+  const log = quote([`journalctl -u pacemaker | grep ${resource}`]);
+  const hint = `correct ${fileNameOf(lab)} or the agent, then run lab up. To see what the agent printed: lab ssh ${guest} -- ${log}`;
+  // A change, and no error of the check, because the earlier steps of a plan may still correct the resource.
+  const act = () => Promise.reject(new Refused([verdict, ...state.failed].join('; '), hint));
+  return [{ is: 'act', says: `stop, unless the steps before have mended this: ${verdict}`, act }, wait(verdict)];
+}
+
+/** The changes for guests that are out of the cluster because of a resource: start them again, or end the run. */
+function afterFencing(file: UsersFile, fenced: readonly Fenced[], live: Answering): readonly Change[] {
+  const again = fenced.filter(({ guest, resource }) => !file.corrected.has(resource) || file.restarts.has(guest));
+  if (again.length > 0) return verdictOn(file, again, live);
+  const back = fenced.filter(({ is }) => is === 'back');
+  if (back.length === 0) return [wait(fenced.map(sayFenced).join('; '))];
+  const starts = back.flatMap((one) => {
+    const told = `${sayFenced(one)}. lab started the cluster there again, because it has corrected the resources`;
+    return [
+      command(['systemctl', 'start', 'pacemaker'], { on: one.guest }),
+      remember(`do this only once for ${one.guest}`, () => file.restarts.set(one.guest, told)),
+    ];
+  });
+  return [...cleanups(fenced, live), ...starts];
+}
+
+/** Reads what the resources have done to the nodes. @returns the changes for fenced guests, and what else is wrong */
+async function readNodes(file: UsersFile, readers: Readers, live: Answering) {
+  const { state } = live;
+  const absent = file.lab.guests.map(({ name }) => name).filter((name) => !state.online.includes(name));
+  if (absent.length === 0 && state.unclean.length === 0) return { fenced: [] };
+  const out = [...new Set([...absent, ...state.unclean])];
+  return { fenced: await fencedGuests(readers, file.lab, state), problem: `not online: ${out.join(', ')}` };
+}
+
+const busy = 'the cluster is still starting or stopping resources';
+
+/** The resources that do not run, and have failed so often on a node that lab does not wait for them. */
+const failingAgain = ({ failCounts, runs }: ClusterState): readonly string[] =>
+  [...failCounts].flatMap(([where, count]) => {
+    const [id = ''] = where.split(' on ');
+    return count >= mostFailures && !runs.get(id)?.length ? id : [];
+  });
+
+/**
+ * A node that joins probes all resources, and a failed stop then has it fenced. The later steps would wait for this
+ * node in vain. So this step waits until the cluster is idle, but only if a resource has had a guest fenced before.
+ */
+function joined(slot: Slot, file: UsersFile): Step {
+  const title = `Check that no resource of ${fileNameOf(file.lab)} has a node fenced`;
+  return step(
+    { ...slot, title, settle: { ...settleOf(slot.on), repeats: file.lab.guests.length + 1 } },
+    async (readers) => {
+      const live = await firstAnswering(readers, file.lab);
+      if (!live) {
+        // This read tells a plan that the guest is off.
+        await crmMon(readers.host);
+        return [wait('Pacemaker does not answer')];
+      }
+      const { fenced, problem } = await readNodes(file, readers, live);
+      if (fenced.length > 0) return afterFencing(file, fenced, live);
+      if (!problem && (failingAgain(live.state).length > 0 || (await isIdle(live.guest)))) return [];
+      return (await hasEverFenced(readers, file.lab)) ? [wait(problem ?? busy)] : [];
+    },
   );
 }
 
+/** As `firstAnswering`. @throws NotYet if Pacemaker answers nowhere */
+async function answering(readers: Readers, lab: Lab): Promise<Answering> {
+  const live = await firstAnswering(readers, lab);
+  if (live) return live;
+  // This read throws the better error: the guest is off, or why Pacemaker does not answer.
+  await readCib(readers.host);
+  throw new NotYet(stepIds.nodesOnline, 'Pacemaker answers on no guest');
+}
+
+function applied(slot: Slot, file: UsersFile): Step {
+  const { lab, source } = file;
+  const foreseen =
+    typeof source === 'string'
+      ? [...changesFor(file, source, [{}]), settled]
+      : [source.run, described('apply their result')];
+  const copyOf = async ({ guest }: Answering): Promise<Copy> => ({ on: guest.name, cib: await readCib(guest) });
+  const preview: Step['preview'] = async (readers, run) =>
+    previewed(file, readers, run, [await copyOf(await answering(readers, lab))]);
+  // The repeats apply the result of commands, start each fenced guest again, and end the run if one is fenced again.
+  const settle = { ...settleOf(slot.on), repeats: lab.guests.length + 2, lasts: true };
+  return step({ ...slot, title: `Apply ${fileNameOf(lab)}`, foreseen, settle, preview }, async (readers) => {
+    const live = await answering(readers, lab);
+    const copy = await copyOf(live);
+    const changes = await missing(file, readers, [copy]);
+    if (runsCommands(file, changes)) return changes;
+    if (changes.length > 0) return [...changes, ...noteCorrection(file, earlierIds(copy)), settled];
+    const { fenced, problem } = await readNodes(file, readers, live);
+    if (fenced.length > 0) return afterFencing(file, fenced, live);
+    if (file.restarts.size === 0) return [];
+    // A guest that joins again may carry out a fencing that the cluster asked for earlier.
+    return problem ? [wait(problem)] : [];
+  });
+}
+
 /**
- * Waits until each resource of the user's file runs, or has failed. A resource that its configuration keeps off has not failed. If the file has
- * commands, lab does not know what they made, and waits for all resources of the cluster.
- * @param wanted the `<configuration>` of the file. Undefined if the file has commands
+ * Waits until each resource of the user's file runs, or has failed. A resource that its configuration keeps off has not
+ * failed. A resource that runs has failed if it can never run on another guest.
  */
-function started(slot: Slot, wanted: string | undefined): Step {
-  const { on } = slot;
+function started(slot: Slot, file: UsersFile): Step {
   // A resource may take as long as its own timeout. If it fails again, lab does not wait any more (`lasts`).
-  const settle = { timeoutMs: 600_000, lasts: true, hint: `look at: lab ssh ${on} -- crm_mon -1rf` } as const;
-  const inFile = wanted === undefined ? undefined : elementsIn(wanted);
-  const title = 'Wait for your own resources to start';
-  return step({ ...slot, title, settle }, async ({ host }) => {
-    const [cib, isSettled] = await Promise.all([readCib(host), isIdle(host)]);
+  const { timeoutMs, hint } = settleOf(slot.on);
+  const ban = 'If a resource is not meant for a guest, forbid that guest with a constraint of -INFINITY';
+  const settle = { timeoutMs, hint: `${hint}\n${ban}`, lasts: true };
+  return step({ ...slot, title: 'Wait for your own resources to start', settle }, async (readers) => {
+    const live = await answering(readers, file.lab);
+    const { fenced, problem } = await readNodes(file, readers, live);
+    if (fenced.length > 0) return verdictOn(file, fenced, live);
+    if (problem) return [wait(problem)];
+    const { guest } = live;
+    const [wanted, cib, isSettled] = await Promise.all([wantedOf(file, readers), readCib(guest), isIdle(guest)]);
+    if (wanted === undefined) throw new NotYet(stepIds.resourcesApplied, 'the commands of the file have not run');
+    const inFile = elementsIn(wanted);
     const configured = within(configurationOf(cib));
     // A part of a bundle, such as web-podman-0, has no element of its own. So lab cannot tell whether the file made it.
     const mayBeInFile = (id: string) =>
-      !inFile || inFile.includes(id) || !configured.some(({ attributes }) => attributes.id === id);
-    const state = await crmMon(host);
-    const { broken = [], resting = [], failed: reasons = [] } = state ?? {};
-    if (!isSettled) return [wait(['the cluster is still starting or stopping resources', ...reasons].join('; '))];
-    const failed = broken.filter(mayBeInFile);
-    if (failed.length > 0) return startedAgain(state, failed);
-    return resting.filter(mayBeInFile).map((id) => note(`${id} does not run, and did not fail. ${whatBinds(id, cib)}`));
+      inFile.includes(id) || !configured.some(({ attributes }) => attributes.id === id);
+    const state = await crmMon(guest);
+    if (!state || state.unclean.length > 0) return [wait(busy)];
+    const looping = failingAgain(state).filter(mayBeInFile);
+    if (!isSettled && looping.length === 0) return [wait([busy, ...state.failed].join('; '))];
+    const broken = [...state.broken.filter(mayBeInFile), ...(isSettled ? [] : looping)];
+    if (broken.length > 0) return startedAgain({ ...state, broken }, broken);
+    const barred = state.barred.filter(({ resource }) => mayBeInFile(resource));
+    const ids = barred.map(({ resource }) => resource);
+    if (barred.length > 0) return startedAgain(state, ids, barred.map(sayBarred).join('; '));
+    const resting = state.resting.filter(mayBeInFile);
+    return [
+      ...file.restarts.values(),
+      ...state.barred.map(sayBarred),
+      ...resting.map((id) => `${id} does not run, and did not fail. ${whatBinds(id, cib)}`),
+    ].map(note);
   });
 }
 
@@ -146,90 +344,4 @@ function whatBinds(id: string, cib: string): string {
   const constraints = all.filter(({ attributes: { rsc, then } }) => ids.includes(rsc ?? then ?? ''));
   const found = [...constraints, ...settings].map(({ name, attributes }) => element(name, attributes));
   return found.length === 0 ? '' : `The cluster has ${found.join(', ')}`;
-}
-
-/** The text of the file that `cluster.resources` names. @throws BadInput if lab cannot read it */
-const usersText = ({ resources }: Lab): string => textOf(resources?.read()) ?? '';
-
-/** Whether the file has XML, and no commands. */
-const isXml = (text: string) => text.trimStart().startsWith('<');
-
-/** The `<configuration>` of the user's file. The file may be a whole `<cib>`, as `pcs cluster cib` prints it. @throws BadInput */
-function configurationIn(text: string, file: string): Element {
-  const root = parseXml(text, ['configuration', 'cib'], file);
-  const [found] = root.name === 'cib' ? children(root, 'configuration') : [root];
-  if (found) return found;
-  throw new BadInput([{ place: placeAt(text, root.start, file), message: 'found a <cib> without a <configuration>' }]);
-}
-
-/** Properties that Pacemaker or lab sets. lab skips them in the user's file, because an exported configuration contains them. */
-const automatic = /^(dc-version|cluster-infrastructure|cluster-name|have-watchdog|last-lrm-refresh|lab-\w+|standby)$/;
-
-/** The ids of the resources for the shared disk, if the guests are containers. Empty for machines. */
-const storageOfMachines = ({ firstHost }: Lab): readonly string[] =>
-  firstHost.sharesKernel ? Object.values(storageIds).map((id) => `${id}-clone`) : [];
-
-const useMachines = 'remove this line, or use machines: lab up --hypervisor kvm';
-
-/**
- * Removes three things from the user's `<configuration>`: nodes that are not guests, properties that Pacemaker sets, and elements that lab made. An
- * exported file contains them, and would bring former guests back. Refuses or replaces the fence devices outside the lab.
- * @returns the XML of the `<configuration>` to apply
- * @throws BadInput
- */
-function usersConfiguration(lab: Lab, agents: readonly FenceAgent[]): string {
-  const text = usersText(lab);
-  const file = lab.resources?.name ?? '';
-  const root = configurationIn(text, file);
-  const all = within(root);
-  const isStranger = ({ name, attributes: { type, uname } }: Element) =>
-    name === 'node' && type !== 'remote' && !lab.guests.some((guest) => guest.name === uname);
-  const strangers = all.filter(isStranger).map(({ attributes }) => attributes.uname);
-  // In an exported file, the properties lab-fencing and lab-storage list the elements that lab made.
-  const madeByLab = all.flatMap(({ attributes: { name = '', value = '' } }) =>
-    /^lab-(fencing|storage)$/.test(name) ? value.split(' ') : [],
-  );
-  const idsOfLab = new Map(elementsIn(wantedFencing(lab, agents)).map((id) => [id, 'choose another id']));
-  for (const id of lab.storage ? elementsIn(wantedStorage(lab, lab.storage)) : [])
-    idsOfLab.set(id, 'your resources can use that of lab: remove this one; or write storage: none in lab.yaml');
-  const lacking = storageOfMachines(lab).filter((id) => !all.some(({ attributes }) => attributes.id === id));
-  const unused = lab.fencing.replace ? setsOfReplaced(lab, root) : [];
-  const complaints: Complaint[] = [];
-  const write = (at: Element): string | undefined => {
-    const { id = '', name = '', value } = at.attributes;
-    if (isStranger(at) || automatic.test(name) || madeByLab.includes(id) || unused.includes(at)) return undefined;
-    // With this property, Pacemaker ends on each node on which sbd does not run.
-    if (name === 'stonith-watchdog-timeout' && !lab.cluster.tieBreaker) return undefined;
-    // A file that was exported from a small cluster has a dc-deadtime that lab changes in a large one.
-    if (isLarge(lab) && name === 'dc-deadtime' && value === deadtime.small) return undefined;
-    const complain = (message: string, hint?: string) =>
-      complaints.push({ place: placeAt(text, at.start, file), message, hint });
-    const stranger = Object.values(at.attributes).find((one) => strangers.includes(one));
-    if (stranger) complain(`found the node ${stranger}, expected a guest of lab.yaml`);
-    if (idsOfLab.has(id)) complain(`found ${id}, which lab makes itself`, idsOfLab.get(id));
-    if (lab.storage && name === 'stonith-enabled' && isFalse(value))
-      complain('found fencing switched off, which the shared disk needs', 'remove this line, or write storage: none');
-    const absent = Object.values(at.attributes).find((one) => lacking.includes(one));
-    if (absent)
-      complain(`found ${absent}, which containers lack: they share a directory, and mount no disk`, useMachines);
-    const device = fenceDeviceOf(root, at);
-    const outside = device && whyOutside(lab, device);
-    if (!device || outside === undefined) return element(at.name, at.attributes, children(at).map(write));
-    const own = lab.fencing.replace ? replacement(lab, agents, device) : { message: outside, hint: replaceIt };
-    if (typeof own === 'string') return own;
-    complain(own.message, own.hint);
-    return undefined;
-  };
-  const wanted = write(root) ?? '';
-  if (complaints.length > 0) throw new BadInput(complaints);
-  return wanted;
-}
-
-/** The changes that apply the `<configuration>` of the user's file. */
-function missingOf(lab: Lab, wanted: string): Missing {
-  const secret = (lab.resources && isSecret(lab.resources)) || undefined;
-  return (cib) => {
-    const missing = apply('resources', wanted, cib, secret);
-    return missing.length === 0 ? [] : [...missing, settled];
-  };
 }

@@ -1,7 +1,7 @@
 import { element } from '../../../formats/xml.ts';
 import type { Lab, Storage } from '../../../lab/lab.ts';
 import type { FenceAgent } from '../../fencing/fencing-driver.ts';
-import { configuration, pairs, primitive, property, valuesIn } from './cib.ts';
+import { configuration, combinedConfiguration, pairs, primitive, property, valuesIn } from './cib.ts';
 import { isLarge } from './large-cluster.ts';
 import { sealOf, sealProperty } from './fencing-seal.ts';
 
@@ -125,3 +125,7 @@ export function wantedStorage({ networks }: Lab, { disk, directory }: Storage): 
     ],
   );
 }
+
+/** The `<configuration>` with all that lab makes in the cluster: the fencing, and the mount of the shared disk. */
+export const configurationOfLab = (lab: Lab, agents: readonly FenceAgent[]): string =>
+  combinedConfiguration(wantedFencing(lab, agents), ...(lab.storage ? [wantedStorage(lab, lab.storage)] : []));

@@ -9,7 +9,7 @@ const clusterWith = (resources: string, constraints = '') =>
 /** The cluster after `lab up` with such a file. */
 function up(cib: string, resources: string, constraints = ''): string {
   const file = `<configuration><resources>${resources}</resources><constraints>${constraints}</constraints></configuration>`;
-  const [written] = apply('resources', file, cib);
+  const [written] = apply('resources', file, cib, { defaults: '<configuration/>' });
   return written?.is === 'file' ? textOf(written.after) : cib;
 }
 
@@ -99,4 +99,26 @@ test('an empty file removes what the last one had, and nothing else', () => {
   const cluster = up(clusterWith(people), both);
   expect(configured(cluster)).toBe(people + both);
   expect(configured(up(cluster, ''))).toBe(people);
+});
+
+const withOption = (set: string, id: string, value: string, more = '') =>
+  `<primitive id="a"><meta_attributes id="${set}"${more}><nvpair id="${id}" name="priority" value="${value}"/></meta_attributes></primitive>`;
+
+test('an option of the file replaces the one of that name which people set with other ids, and goes with the file', () => {
+  const cluster = up(clusterWith(withOption('theirs', 'p', '1')), withOption('mine', 'q', '2'));
+  expect(cluster.match(/<nvpair [^>]*"priority"[^>]*>/g)).toEqual(['<nvpair id="p" name="priority" value="2"/>']);
+  expect(up(cluster, withOption('mine', 'q', '2'))).toBe(cluster);
+  expect(up(cluster, '<primitive id="a"/>')).not.toContain('priority');
+});
+
+test('a set with a score competes with the others, so they keep their values', () => {
+  const cluster = up(clusterWith(withOption('theirs', 'p', '1')), withOption('mine', 'q', '2', ' score="5"'));
+  expect(cluster).toMatch(/id="p" name="priority" value="1"[^]*id="q" name="priority" value="2"/);
+});
+
+test('an option survives new ids in the file', () => {
+  const first = up(clusterWith(''), withOption('one', 'p', '1'));
+  const cluster = up(first, withOption('two', 'q', '2'));
+  expect(cluster.match(/(?<="priority" value=")\d/g)).toEqual(['2']);
+  expect(up(cluster, withOption('two', 'q', '2'))).toBe(cluster);
 });

@@ -106,6 +106,7 @@ async function waitForBusy(counts: readonly number[]) {
   const host = {
     name: 'molly',
     read: async (argv: Argv) => {
+      if (argv[0] === 'crmadmin') return answer(argv, 0, 'S_TRANSITION_ENGINE');
       const count = left.shift() ?? 0;
       const failed = count > 0 ? failure('web_demote_0') + failedTimes('web', count) : '';
       return answer(argv, 0, `<pacemaker-result>${failed}</pacemaker-result>`);
@@ -127,3 +128,23 @@ test.each([
   ['a start that Pacemaker does not repeat', [0, 1_000_000, 1_000_000]],
   ['a failure that somebody cleared', [9, 0, 1, 2]],
 ])('lab goes on waiting after %s', async (_, counts) => expect((await waitForBusy(counts)).error).toBeUndefined());
+
+const onB = '<resource id="db" role="Started" managed="true"><node name="b"/></resource>';
+const historyOnA = (attributes: string, operations = '') =>
+  `<node_history><node name="a"><resource_history id="db" ${attributes}>${operations}</resource_history></node></node_history>`;
+const probe = (code: number) => historyOnA('', `<operation_history task="probe" rc="${code}"/>`);
+const ban = (resource: string) => `<bans><ban resource="${resource}" node="a" promoted-only="false"/></bans>`;
+
+test.each([
+  ['its probe lacked privileges', probe(4), true],
+  ['its program is not installed', probe(5), true],
+  ['its start failed', historyOnA('fail-count="1000000" migration-threshold="1000000"'), true],
+  ['it reached its threshold', historyOnA('fail-count="2" migration-threshold="2"'), true],
+  ['it failed once', historyOnA('fail-count="1" migration-threshold="1000000"'), false],
+  ['its probe found it stopped', probe(7), false],
+  ['a constraint forbids the node anyway', probe(5) + ban('db'), false],
+  ['a constraint forbids the node for its group', probe(5) + ban('all'), false],
+])('whether a resource can never run on its spare node: %s', (_, rest, isBarred) => {
+  const { barred } = monitor(`<group id="all">${onB}</group>`, rest);
+  expect(barred).toEqual(isBarred ? [{ resource: 'db', guest: 'a' }] : []);
+});

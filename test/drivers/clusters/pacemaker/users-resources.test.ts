@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { recipes } from '../../../../recipes/index.ts';
 import { changeAsJson, changeAsText } from '../../../../src/report/changes.ts';
+import { formOf } from '../../../../src/drivers/clusters/pacemaker/users-commands.ts';
 import { readLab } from '../../../../src/drivers/read-lab.ts';
 import { nodesOnly } from '../../../../src/lab/nodes.ts';
 import { sayChange } from '../../../../src/model/change.ts';
@@ -37,15 +38,6 @@ test('lab up adds your own resources, changes them when the file changes, and ke
   expect(stdout).toContain('id="others"');
 });
 
-test('lab up runs a file with commands once, and again when it has changed', async () => {
-  const { directory, sh } = await labThatIsUp();
-  expect(await up(directory, 'touch /root/one')).toBeGreaterThan(0);
-  await sh('molly', 'rm /root/one');
-  expect(await up(directory, 'touch /root/one')).toBe(0);
-  expect(await up(directory, 'touch /root/two')).toBeGreaterThan(0);
-  expect((await sh('molly', 'ls /root')).stdout).toBe('two\n');
-});
-
 test('a resource that rests because of its configuration is no failure, and lab up says why at each run', async () => {
   const { directory, hosts } = await labThatIsUp();
   const ban = (node: string) => `<rsc_location id="not-${node}" rsc="address" node="${node}" score="-INFINITY"/>`;
@@ -75,10 +67,11 @@ async function waits(resources: string, failures = '', state = 'S_IDLE') {
   const wanted = { ...nodesOnly(lab), resources: { path: '/own.xml', name: 'own.xml', read, mode: () => 0o644 } };
   const started = usersResources(wanted, []).nodes.find(({ id }) => id === 'resources.started');
   const others = '<resources><primitive id="others"/><primitive id="address"/></resources>';
+  const nodes = '<node name="molly" online="true"/><node name="frederick" online="true"/>';
   const answers: Readonly<Record<string, string>> = {
     crmadmin: `Controller on molly in state ${state}: ok`,
     cibadmin: `<cib><configuration>${others}</configuration></cib>`,
-    crm_mon: `<pacemaker-result><resources>${resources}</resources><failures>${failures}</failures></pacemaker-result>`,
+    crm_mon: `<pacemaker-result><nodes>${nodes}</nodes><resources>${resources}</resources><failures>${failures}</failures></pacemaker-result>`,
   };
   const host = { read: async (argv: Argv) => ({ argv, code: 0, stdout: answers[argv[0]] ?? '', stderr: '' }) } as Host;
   if (!started || !('check' in started)) throw new Error('no such step');
@@ -120,11 +113,11 @@ test.each([
 
 test('if lab sets the same property, the value in the file counts', async () => {
   const { directory, sh } = await labThatIsUp();
-  const property = '<nvpair id="cib-bootstrap-options-no-quorum-policy" name="no-quorum-policy" value="stop"/>';
-  const xml = `<configuration><crm_config><cluster_property_set id="cib-bootstrap-options">${property}</cluster_property_set></crm_config></configuration>`;
+  const pair = '<nvpair id="cib-bootstrap-options-no-quorum-policy" name="no-quorum-policy" value="stop"/>';
+  const xml = `<configuration><crm_config><cluster_property_set id="cib-bootstrap-options">${pair}</cluster_property_set></crm_config></configuration>`;
   expect(await up(directory, xml)).toBeGreaterThan(0);
   expect(await up(directory, xml)).toBe(0);
-  expect((await sh('molly', 'cibadmin -Q')).stdout).toContain(property);
+  expect((await sh('molly', 'cibadmin -Q')).stdout).toContain(pair);
 });
 
 test.each([
@@ -197,29 +190,33 @@ test.each([
   );
 });
 
-test('commands that switch fencing off are undone', async () => {
-  const { directory, hosts, sh } = await labThatIsUp();
-  const off = '<nvpair id="cib-bootstrap-options-stonith-enabled" value="false"/>';
-  const xml = `<crm_config><cluster_property_set id="cib-bootstrap-options">${off}</cluster_property_set></crm_config>`;
-  await hosts.host('molly').writeFile('/root/off.xml', Buffer.from(xml), 0o600);
-  const read = () => Buffer.from('cibadmin --modify -o crm_config --xml-file /root/off.xml');
-  const { failed } = await openWorld(directory, 40, {
-    ...lab,
-    resources: { path: '/own.sh', name: 'own.sh', read, mode: () => 0o644 },
-  }).up();
-  expect(failed[0]?.failure?.message).toMatch(
-    /^the commands in own\.sh remove what .* needs: .*name="stonith-enabled" value="true"/,
-  );
-  expect((await sh('molly', 'cibadmin -Q')).stdout).toContain('name="stonith-enabled" value="true"');
-});
+test.each([
+  ['# the front\n\nprimitive lb systemd:haproxy', 'crm-show'],
+  ['node 1: molly\nnode 2: frederick', 'crm-show'],
+  ['configure\nprimitive lb systemd:haproxy\ncommit', 'crm-shell'],
+  ['group=web\npcs resource group add $group lb', 'sh'],
+  ['crm configure load update - << END\nprimitive lb systemd:haproxy\nEND', 'sh'],
+  ['#!/bin/bash\nnode --version', 'program'],
+])('the form of %j is %s', (text, form) => expect(formOf(text)).toBe(form));
 
-test('commands that load a fence device outside the lab from another file are undone', async () => {
-  const { directory, hosts, sh } = await labThatIsUp();
-  const xml = '<resources><primitive id="cloud" class="stonith" type="fence_aws"/></resources>';
-  await hosts.host('molly').writeFile('/root/cloud.xml', Buffer.from(xml), 0o600);
-  const read = () => Buffer.from('cibadmin --modify --allow-create -o resources --xml-file /root/cloud.xml');
-  const resources = { path: '/own.sh', name: 'own.sh', read, mode: () => 0o644 };
-  const { failed } = await openWorld(directory, 40, { ...lab, resources }).up();
-  expect(failed[0]?.failure?.message).toMatch(/^own\.sh: found the fence device cloud \(fence_aws\)/);
-  expect((await sh('molly', 'cibadmin -Q')).stdout).not.toContain('fence_aws');
-});
+const property = (set: string, id: string, name: string, value: string) =>
+  `<configuration><crm_config><cluster_property_set id="${set}"><nvpair id="${id}" name="${name}" value="${value}"/></cluster_property_set></crm_config></configuration>`;
+
+test.each([
+  ['cib-bootstrap-options', 'no-quorum-policy', 'stop', 'freeze'],
+  ['set01', 'no-quorum-policy', 'stop', 'freeze'],
+  ['set01', 'stonith-timeout', '777s', expect.stringMatching(/^(?!777)/)],
+])(
+  'in the set %s, %s counts with any id, and is as before when it leaves the file',
+  async (set, name, value, usual) => {
+    const { directory, sh } = await labThatIsUp();
+    const values = async () =>
+      (await sh('molly', 'cibadmin -Q')).stdout.match(new RegExp(`(?<=name="${name}" value=")\\w+`, 'g'));
+    const xml = property(set, 'option-1', name, value);
+    await up(directory, xml);
+    expect(await up(directory, xml)).toBe(0);
+    expect(await values()).toEqual([value]);
+    await up(directory, '');
+    expect(await values()).toEqual([usual]);
+  },
+);

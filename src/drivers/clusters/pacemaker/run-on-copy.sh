@@ -1,0 +1,36 @@
+#!/bin/sh
+# Usage: unshare --mount run-on-copy.sh FORM PCS CRM_RESOURCE
+# Runs the user's commands on a CIB in a file, and prints this file afterwards. The commands print to stderr.
+# The first line of stdin is the CIB. The rest is the user's text, which may contain passwords.
+# FORM is `sh`, `program` (the text begins with #!), `crm-show` or `crm-shell`.
+# PCS and CRM_RESOURCE are scripts that take the place of these programs.
+set -e
+
+# The path is fixed, because pcs gives no variables to the programs that it calls. Its files end with this namespace.
+work=/run/lab-resources
+mkdir -p "$work"
+mount -t tmpfs -o mode=700 tmpfs "$work"
+export CIB_file="$work/cib.xml"
+IFS= read -r cib
+printf '%s\n' "$cib" > "$CIB_file"
+cat > "$work/commands"
+chmod 700 "$work/commands"
+
+# A mount also reaches commands that name the program by its path. Only this mount namespace has it.
+replace() {
+  path=$(command -v "$1") || return 0
+  cp "$path" "$work/$1"
+  printf '%s\n' "$2" > "$work/$1.sh"
+  chmod 755 "$work/$1.sh"
+  mount --bind "$work/$1.sh" "$path"
+}
+replace pcs "$2"
+replace crm_resource "$3"
+
+case $1 in
+  sh) sh -e "$work/commands" ;;
+  program) "$work/commands" ;;
+  crm-show) crm configure load update "$work/commands" ;;
+  crm-shell) crm --file "$work/commands" ;;
+esac < /dev/null >&2
+cat "$CIB_file"

@@ -1,0 +1,104 @@
+import { children, type Element, element, parseXml } from '../../../formats/xml.ts';
+import type { Lab } from '../../../lab/lab.ts';
+import { certain } from '../../../model/certain.ts';
+import { textOf } from '../../../model/change.ts';
+import { BadInput, type Complaint, placeAt } from '../../../model/errors.ts';
+import type { FenceAgent } from '../../fencing/fencing-driver.ts';
+import { elementsIn, isFalse, within } from './cib.ts';
+import { deadtime, isLarge } from './large-cluster.ts';
+import { fenceDeviceOf, replacement, setsOfReplaced, whyOutside } from './users-devices.ts';
+import { storageIds, wantedFencing, wantedStorage } from './wanted-resources.ts';
+
+/** The name of the file that `cluster.resources` names. */
+export const fileNameOf = ({ resources }: Lab): string => certain(resources, 'cluster.resources').name;
+
+const replaceIt = 'to get a device of lab instead, write in lab.yaml: fencing: {replace: true}';
+
+/** The hint for commands that name a fence device outside the lab. lab replaces devices only in XML, because a script can keep a password anywhere. */
+export const replaceInXml =
+  'remove the device. Or use the XML of the cluster as this file (pcs cluster cib, or cibadmin -Q), and write in lab.yaml: fencing: {replace: true}';
+
+/** The text of the file that `cluster.resources` names. @throws BadInput if lab cannot read it */
+export const usersText = ({ resources }: Lab): string => textOf(resources?.read()) ?? '';
+
+/** Whether the file has XML, and no commands. */
+export const isXml = (text: string): boolean => text.trimStart().startsWith('<');
+
+/** The `<configuration>` of the user's file. The file may be a whole `<cib>`, as `pcs cluster cib` prints it. @throws BadInput */
+function configurationIn(text: string, file: string): Element {
+  const root = parseXml(text, ['configuration', 'cib'], file);
+  const [found] = root.name === 'cib' ? children(root, 'configuration') : [root];
+  if (found) return found;
+  throw new BadInput([{ place: placeAt(text, root.start, file), message: 'found a <cib> without a <configuration>' }]);
+}
+
+/** Properties that Pacemaker or lab sets. lab skips them in the user's file, because an exported configuration contains them. */
+const automatic = /^(dc-version|cluster-infrastructure|cluster-name|have-watchdog|last-lrm-refresh|lab-\w+|standby)$/;
+
+/** The ids of the resources for the shared disk, if the guests are containers. Empty for machines. */
+const storageOfMachines = ({ firstHost }: Lab): readonly string[] =>
+  firstHost.sharesKernel ? Object.values(storageIds).map((id) => `${id}-clone`) : [];
+
+/** The elements that lab made in the cluster whose export this is. Its properties lab-fencing and lab-storage list them. */
+const exportedByLab = (root: Element): readonly string[] =>
+  within(root).flatMap(({ attributes: { name = '', value = '' } }) =>
+    /^lab-(fencing|storage)$/.test(name) ? value.split(' ') : [],
+  );
+
+const useMachines = 'remove this line, or use machines: lab up --hypervisor kvm';
+
+/**
+ * Removes three things from the user's `<configuration>`: nodes that are not guests, properties that Pacemaker sets, and elements that lab made. An
+ * exported file contains them, and would bring former guests back. Refuses or replaces the fence devices outside the lab.
+ * @param result the `<configuration>` that the commands of the file made. Default: the file itself is XML
+ * @returns the XML of the `<configuration>` to apply
+ * @throws BadInput
+ */
+export function usersConfiguration(lab: Lab, agents: readonly FenceAgent[], result?: string): string {
+  const text = result ?? usersText(lab);
+  const file = fileNameOf(lab);
+  const root = configurationIn(text, file);
+  const all = within(root);
+  const isStranger = ({ name, attributes: { type, uname } }: Element) =>
+    name === 'node' && type !== 'remote' && !lab.guests.some((guest) => guest.name === uname);
+  const strangers = all.filter(isStranger).map(({ attributes }) => attributes.uname);
+  const madeByLab = exportedByLab(root);
+  const idsOfLab = new Map(elementsIn(wantedFencing(lab, agents)).map((id) => [id, 'choose another id']));
+  for (const id of lab.storage ? elementsIn(wantedStorage(lab, lab.storage)) : [])
+    idsOfLab.set(id, 'your resources can use that of lab: remove this one; or write storage: none in lab.yaml');
+  const lacking = storageOfMachines(lab).filter((id) => !all.some(({ attributes }) => attributes.id === id));
+  const replaces = lab.fencing.replace && result === undefined;
+  const refusal = result === undefined ? replaceIt : replaceInXml;
+  const unused = replaces ? setsOfReplaced(lab, root) : [];
+  const complaints: Complaint[] = [];
+  const write = (at: Element): string | undefined => {
+    const { id = '', name = '', value } = at.attributes;
+    if (isStranger(at) || automatic.test(name) || madeByLab.includes(id) || unused.includes(at)) return undefined;
+    // With this property, Pacemaker ends on each node on which sbd does not run.
+    if (name === 'stonith-watchdog-timeout' && !lab.cluster.tieBreaker) return undefined;
+    // A file that was exported from a small cluster has a dc-deadtime that lab changes in a large one.
+    if (isLarge(lab) && name === 'dc-deadtime' && value === deadtime.small) return undefined;
+    const complain = (message: string, hint?: string) =>
+      complaints.push({ place: result === undefined ? placeAt(text, at.start, file) : { file }, message, hint });
+    const stranger = Object.values(at.attributes).find((one) => strangers.includes(one));
+    if (stranger) complain(`found the node ${stranger}, expected a guest of lab.yaml`);
+    if (idsOfLab.has(id)) complain(`found ${id}, which lab makes itself`, idsOfLab.get(id));
+    if (lab.storage && name === 'stonith-enabled' && isFalse(value))
+      complain('found fencing switched off, which the shared disk needs', 'remove this line, or write storage: none');
+    // The step for the shared disk writes `true`, so another word for it would be changed in each run.
+    else if (lab.storage && name === 'stonith-enabled') return undefined;
+    const absent = Object.values(at.attributes).find((one) => lacking.includes(one));
+    if (absent)
+      complain(`found ${absent}, which containers lack: they share a directory, and mount no disk`, useMachines);
+    const device = fenceDeviceOf(root, at);
+    const outside = device && whyOutside(lab, device);
+    if (!device || outside === undefined) return element(at.name, at.attributes, children(at).map(write));
+    const own = replaces ? replacement(lab, agents, device) : { message: outside, hint: refusal };
+    if (typeof own === 'string') return own;
+    complain(own.message, own.hint);
+    return undefined;
+  };
+  const wanted = write(root) ?? '';
+  if (complaints.length > 0) throw new BadInput(complaints);
+  return wanted;
+}

@@ -1,0 +1,67 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { ends, inAnna, labIn, moody, upWith, write, writeLab } from './resources-lab.ts';
+
+/* The user's resources in all their forms, on one lab. test/long/resources.test.ts has those that get a guest fenced. */
+
+beforeAll(async () => {
+  writeLab();
+  await upWith('');
+});
+afterAll(() => labIn('sandbox', 'destroy'));
+
+const cib = () => inAnna('cibadmin -Q -o configuration');
+
+test('an edit of pcs commands arrives, a deleted line goes, and the dry run shows both and changes nothing', async () => {
+  const commands = (value: number, last: string) => `touch /root/ran-${value}
+pcs resource config vip > /dev/null 2>&1 || pcs resource create vip ocf:pacemaker:Dummy fake=${value}
+pcs constraint location vip prefers anna
+${last}`;
+  await upWith(commands(100, 'pcs property set no-quorum-policy=ignore'));
+  expect(await cib()).toContain('name="no-quorum-policy" value="ignore"');
+
+  write('own', commands(110, ''));
+  expect(await ends(0, 'up', '--dry-run')).toMatch(/- +<nvpair .*value="ignore"[^]*\+ +<nvpair .*value="110"/);
+  expect(await inAnna('ls /root; crm_resource -r vip -g fake')).toBe('ran-100\n100');
+  await ends(0, 'up');
+
+  const now = await cib();
+  expect(now).toContain('name="fake" value="110"');
+  expect(now).toContain('name="no-quorum-policy" value="freeze"');
+  expect(now.match(/<rsc_location [^>]*rsc="vip"/g)).toHaveLength(1);
+  expect(await ends(0, 'up')).toContain('nothing to do');
+});
+
+test('the text of crm configure show is a file of resources, also that of the lab itself', async () => {
+  await upWith('# the front\nprimitive lb ocf:pacemaker:Dummy \\\n\top monitor interval=10s\ngroup front lb\n');
+  await upWith(await inAnna('crm configure show'));
+  expect(await inAnna('crm_resource --list-raw')).toBe('fence-anna\nfence-berta\nlb');
+});
+
+test('commands that fail, remove the fencing, or compute a device outside the lab leave the cluster as it is', async () => {
+  const before = await cib();
+  const device = '<primitive id="cloud" class="stonith" type="fence_aws"/>';
+  const hidden = `echo ${Buffer.from(device).toString('base64')} | base64 -d | cibadmin --create -o resources -p`;
+  expect(await upWith('cibadmin --delete-all --force --xpath //group; exit 3', 1)).toContain('exit code 3');
+  expect(await upWith('cibadmin --delete-all --force --xpath //rsc_location', 1)).toContain('which lab makes itself');
+  expect(await upWith(hidden, 1)).toContain('found the fence device cloud (fence_aws)');
+  expect(await cib()).toBe(before);
+});
+
+test('a property of the file counts, whatever its id is', async () => {
+  const pair = '<nvpair id="option-1" name="no-quorum-policy" value="stop"/>';
+  await upWith(
+    `<configuration><crm_config><cluster_property_set id="set01">${pair}</cluster_property_set></crm_config></configuration>`,
+  );
+  expect(await inAnna('crm_mon --output-as=xml')).toContain('no-quorum-policy="stop"');
+  expect(await ends(0, 'up')).toContain('nothing to do');
+});
+
+test('a resource that can never run on its spare guest is no whole cluster, until the file forbids that guest', async () => {
+  const options = { probe_fails_on: 'berta', probe_code: '4' };
+  expect(await upWith(moody(options), 1)).toContain('db can never run on berta');
+  expect(await ends(0, 'status')).toContain('db can never run on berta');
+  expect(await ends(1, 'wait', '--within', '5s')).toContain('db can never run on berta');
+
+  await upWith(moody(options, '<rsc_location id="not-berta" rsc="db" node="berta" score="-INFINITY"/>'));
+  await ends(0, 'wait');
+});
