@@ -64,7 +64,7 @@ interface FilesForGuest {
   readonly isOff: (readers: Readers) => Promise<boolean>;
 }
 
-/** @throws Refused if a directory of these files is a link, because it may lead to a place that exists only while the guest runs */
+/** @throws Refused if a directory of these files is a link, because its target may exist only while the guest runs */
 async function refuseLinks({ guest, host, files }: GuestPlace, disk: GuestDisk, wanted: readonly GuestFile[]) {
   const paths = [...new Set(wanted.flatMap(({ path }) => directoriesTo(directoryOf(path))))];
   const stats = await Promise.all(paths.map((path) => files.stat(path)));

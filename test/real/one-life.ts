@@ -5,14 +5,15 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { directory as parent, environment } from './lab.ts';
 
 /*
- * The tests that machines and containers must both pass. They share one lab: examples/quorum-device, with one more
- * command in its setup. Each test leaves the lab whole.
+ * The tests that machines and containers must both pass. They share one lab: examples/quorum-device, with two more
+ * commands in its setup. Each test leaves the lab whole.
  */
 
 const conf = '/etc/corosync/corosync.conf';
 const network = '/etc/systemd/network/10-cluster-lab.network';
 const ownHost = '192.168.77.50 intranet';
-const moreSetup = `setup: { run: ['echo ${ownHost} >> /etc/hosts', 'pidof corosync > /root/corosync-at-setup || true'] }\n`;
+const commands = [`echo ${ownHost} >> /etc/hosts`, 'pidof corosync > /root/corosync-at-setup || true'];
+const moreSetup = `setup: { run: ${JSON.stringify(commands)} }\n`;
 
 /** Defines the tests. */
 export function oneLife(hypervisor: 'container' | 'kvm'): void {

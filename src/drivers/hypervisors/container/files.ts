@@ -70,7 +70,8 @@ function overlayFiles(host: Reader, systemOn: (host: Reader) => Promise<string>,
 
   function bytesOf(path: string, hex: string): Uint8Array {
     if (hex.length / 2 <= 8 * MiB) return Buffer.from(hex, 'hex');
-    const hint = `lab needs no file of this length; if it may go, run on ${host.name}: ${quote(['rm', changes + path])}`;
+    const remove = quote(['rm', changes + path]);
+    const hint = `lab needs no file of this length; if it may go, run on ${host.name}: ${remove}`;
     throw new CannotRead(host.name, changes + path, 'it has more than 8 MiB', hint);
   }
 

@@ -10,7 +10,7 @@ const limits = [
   { controller: 'pids', what: 'processes' },
 ];
 
-/** Tells which limits do not hold for the containers of a host. Undefined if all hold, or if the host does not run yet. */
+/** Tells which limits do not hold for containers. Undefined if all hold, or if the host does not run yet. */
 export async function missingLimits(host: Pick<Reader, 'readFile' | 'list'>): Promise<string | undefined> {
   const [v2, v1 = []] = await Promise.all([host.readFile('/sys/fs/cgroup/cgroup.controllers'), host.list(cgroupsV1)]);
   if (v2 === undefined) return undefined;
