@@ -1,9 +1,10 @@
 import { filterAsync } from '../../src/model/at-once.ts';
-import type { Chapter, Node, Readers } from '../../src/model/step.ts';
+import { ifReachable } from '../../src/model/errors.ts';
+import type { Chapter, Node, Readers, Step } from '../../src/model/step.ts';
 import type { Lab, LabHost } from '../../src/lab/lab.ts';
 import { driversFor } from '../../src/drivers/index.ts';
 import { service } from '../../src/steps/service.ts';
-import { placesOn } from '../../src/steps/step.ts';
+import { placesOn, step } from '../../src/steps/step.ts';
 import { clusterStopped, whileItAnswers } from './stop-cluster.ts';
 
 /**
@@ -24,8 +25,9 @@ export function down(lab: Lab, withoutLogin: readonly string[] = []): Chapter {
 
   // A guest without login shuts down while the others stop their resources. Its own shutdown takes it out of the
   // cluster. If it went earlier or later, the nodes that stay might lack the quorum to unmount the shared disk.
+  const witness = others.find((other) => other.cluster)?.name;
   const early = silent.map((guest) => ({
-    ...stop('without-login', guest, []),
+    ...poweredOffIfLost(lab, guest.name, witness, stop('without-login', guest, [])),
     title: `Stop ${guest.name}, to which lab cannot log in`,
   }));
 
@@ -33,14 +35,30 @@ export function down(lab: Lab, withoutLogin: readonly string[] = []): Chapter {
     (await filterAsync(all, async (guest) => !(await hypervisor.isRunning(readers, guest)))).map(({ name }) => name);
   const confirmed = others.flatMap((guest) => {
     const slot = { id: `down.off-confirmed-${guest.name}`, on: guest.name, after: early };
-    const step = guest.cluster && cluster.stop.offConfirmed?.(slot, guestsThatAreOff);
-    return step ? [whileItAnswers(lab, guest, step)] : [];
+    const told = guest.cluster && cluster.stop.offConfirmed?.(slot, guestsThatAreOff);
+    return told ? [whileItAnswers(lab, guest, told)] : [];
   });
 
   const stopped = [...early, ...confirmed, ...clusterStopped(lab, others, [], confirmed)];
   // These steps include the guests without login, because a fencing may have started them again.
   const guests = all.map((guest) => stop('stop', guest, stopped));
   return { id: 'down', title: 'Stop the guests', nodes: [...stopped, ...guests] };
+}
+
+/**
+ * Makes the step that stops a guest cut its power at once if its cluster has lost it. The cluster would do the same.
+ * @param witness a node to which lab can log in
+ */
+function poweredOffIfLost(lab: Lab, name: string, witness: string | undefined, stop: Step): Step {
+  const { view } = driversFor(lab).cluster;
+  const powerOff = stop.settle?.lastResort;
+  if (!powerOff || witness === undefined) return stop;
+  return step(stop, async (readers) => {
+    const changes = await stop.check(readers);
+    const seen = changes.length === 0 ? undefined : await ifReachable(() => view(readers.on(witness)));
+    if (!seen?.unclean?.includes(name)) return changes;
+    return [{ ...powerOff, tells: `the cluster had lost ${name}, so lab powered it off` }];
+  });
 }
 
 /**

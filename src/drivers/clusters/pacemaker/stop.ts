@@ -1,7 +1,9 @@
 import { command } from '../../../model/change.ts';
+import { sh } from '../../../model/sh.ts';
 import type { Step } from '../../../model/step.ts';
 import { type Slot, step } from '../../../steps/step.ts';
 import type { StopSteps } from '../cluster-steps.ts';
+import confirmOff from './confirm-off.sh';
 import { crmMon } from './crm-mon.ts';
 import { unitStopped } from './services.ts';
 
@@ -32,7 +34,8 @@ export const stopSteps: StopSteps = {
       const view = off.length === 0 ? undefined : await crmMon(readers.host);
       // A node that has just lost its power is still online, until the token is over.
       const missed = off.filter((name) => view && [...view.online, ...view.unclean].includes(name));
-      return missed.map((name) => command(['stonith_admin', '--confirm', name]));
+      if (missed.length === 0) return [];
+      return [command(sh(confirmOff, ...missed), { why: `stonith_admin --confirm ${missed.join(', ')}` })];
     });
   },
 
