@@ -5,7 +5,10 @@ import type { LabOfNodes } from '../../src/lab/nodes.ts';
 import type { Chapter, Node } from '../../src/model/step.ts';
 import { Recipe } from '../../src/steps/recipe.ts';
 
-/** The steps for `cluster.resources` of lab.yaml. Chapter 9 has two of them. Undefined without such a file. @throws BadInput */
+/**
+ * The steps for `cluster.resources` of lab.yaml. Chapter 9 has two of them. Undefined without such a file.
+ * @throws BadInput
+ */
 export function resourceStepsOf(lab: LabOfNodes): ResourceSteps | undefined {
   const { cluster, fencing } = driversFor(lab);
   return cluster.resources?.(lab, fencing.agents(lab));

@@ -13,7 +13,7 @@ expected=$(find /var/cache /var/log -maxdepth 2 -type d)
 for directory in /run /var/cache /var/log /var/tmp; do mount -t tmpfs tmpfs "$directory"; done
 printf '%s\n' "$expected" | xargs -d '\n' mkdir -p
 
-# The command gets copies of these directories. An overlay does not work, because the root of a container is one already.
+# The command gets copies of these directories. An overlay cannot be mounted on the root of a container.
 for directory in /root /tmp; do
   cp -a "$directory" /run
   mount --bind "/run$directory" "$directory"

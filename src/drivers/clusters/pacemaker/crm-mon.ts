@@ -50,7 +50,10 @@ function failuresIn(elements: readonly Element[]) {
   return { failCounts, failures };
 }
 
-/** The results of a probe after which Pacemaker never starts the resource on that node: OCF_ERR_ARGS to OCF_ERR_CONFIGURED. */
+/**
+ * The results of a probe after which Pacemaker never starts the resource on that node: OCF_ERR_ARGS to
+ * OCF_ERR_CONFIGURED.
+ */
 const hardErrors = /^[2-6]$/;
 
 /**

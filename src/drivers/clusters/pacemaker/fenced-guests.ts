@@ -22,7 +22,9 @@ export interface FatalFailure {
 const failedStop = /Setting fail-count-(?<resource>[^\s#]+)#stop_0\[(?<guest>[^\]]+)\].* -> (INFINITY|1000000)/;
 /** Only the controller logs this. */
 const willBeFenced = /node (?<guest>\S+) will be fenced: (?<resource>\S+) failed there/;
-/** Only this ends a failure. A cleanup does not, because the cluster does not take back a fencing that it has asked for. */
+/**
+ * Only this ends a failure. A cleanup does not, because the cluster does not take back a fencing that it has asked for.
+ */
 const hasJoined = /Node (?<guest>\S+) state is now member/;
 
 /**
@@ -68,7 +70,9 @@ export interface Answering {
   readonly state: ClusterState;
 }
 
-/** The first guest on which Pacemaker answers. One with quorum comes first, because a node that joins knows nothing yet. */
+/**
+ * The first guest on which Pacemaker answers. One with quorum comes first, because a node that joins knows nothing yet.
+ */
 export async function firstAnswering({ on }: Readers, { guests }: Lab): Promise<Answering | undefined> {
   const ask = async ({ name }: { readonly name: string }) => {
     const state = await ifReachable(() => crmMon(on(name)));

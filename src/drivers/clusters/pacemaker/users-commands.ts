@@ -72,7 +72,8 @@ export function usersCommands(lab: Lab, agents: readonly FenceAgent[]): UsersCom
   const input = `${copy.replace(/\n */g, '')}\n${formOf(text) === 'crm-show' ? loadable(text) : text}`;
   // The commands may load a file that `setup` copies.
   const loaded = (setup?.files ?? []).filter(({ to }) => text.includes(basename(to)));
-  const firstLine = `<!-- ${hash('sha256', Buffer.concat([Buffer.from(input), ...loaded.map(({ from }) => from.read())]))} -->\n`;
+  const digest = hash('sha256', Buffer.concat([Buffer.from(input), ...loaded.map(({ from }) => from.read())]));
+  const firstLine = `<!-- ${digest} -->\n`;
   const wantedIn = (result: string) => usersConfiguration(lab, agents, addedTo(copy, result, fileNameOf(lab)));
   const failureOf = ({ code, stderr }: Ran) =>
     new CommandFailed({ host: guest, argv: [`the commands in ${fileNameOf(lab)}`], code, stderr });
@@ -109,7 +110,10 @@ function assertStaysInside(lab: Lab, text: string): void {
 function hintFor({ stderr }: Ran): string {
   const [, program] = /\b(pcs|crm): (?:command )?not found/.exec(stderr) ?? [];
   if (program) return `write in lab.yaml: setup: {packages: [${program === 'crm' ? 'crmsh' : 'pcs'}]}`;
-  return 'the cluster is as before. The commands run on a copy of the configuration, which has only the resources of lab, and in which nothing starts. Correct the file, then run lab up';
+  return (
+    'the cluster is as before. The commands run on a copy of the configuration, which has only the resources of lab, ' +
+    'and in which nothing starts. Correct the file, then run lab up'
+  );
 }
 
 /** The CIB that the commands get. It has no cluster properties, so each property in the result is the user's. */

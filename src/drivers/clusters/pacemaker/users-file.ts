@@ -14,7 +14,10 @@ export const fileNameOf = ({ resources }: Lab): string => certain(resources, 'cl
 
 const replaceIt = 'to get a device of lab instead, write in lab.yaml: fencing: {replace: true}';
 
-/** The hint for commands that name a fence device outside the lab. lab replaces devices only in XML, because a script can keep a password anywhere. */
+/**
+ * The hint for commands that name a fence device outside the lab. lab replaces devices only in XML, because a script
+ * can keep a password anywhere.
+ */
 export const replaceInXml =
   'remove the device. Or use the XML of the cluster as this file (pcs cluster cib, or cibadmin -Q), and write in lab.yaml: fencing: {replace: true}';
 
@@ -24,7 +27,10 @@ export const usersText = ({ resources }: Lab): string => textOf(resources?.read(
 /** Whether the file has XML, and no commands. */
 export const isXml = (text: string): boolean => text.trimStart().startsWith('<');
 
-/** The `<configuration>` of the user's file. The file may be a whole `<cib>`, as `pcs cluster cib` prints it. @throws BadInput */
+/**
+ * The `<configuration>` of the user's file. The file may be a whole `<cib>`, as `pcs cluster cib` prints it.
+ * @throws BadInput
+ */
 function configurationIn(text: string, file: string): Element {
   const root = parseXml(text, ['configuration', 'cib'], file);
   const [found] = root.name === 'cib' ? children(root, 'configuration') : [root];
@@ -32,14 +38,19 @@ function configurationIn(text: string, file: string): Element {
   throw new BadInput([{ place: placeAt(text, root.start, file), message: 'found a <cib> without a <configuration>' }]);
 }
 
-/** Properties that Pacemaker or lab sets. lab skips them in the user's file, because an exported configuration contains them. */
+/**
+ * Properties that Pacemaker or lab sets. lab skips them in the user's file, because an exported configuration contains
+ * them.
+ */
 const automatic = /^(dc-version|cluster-infrastructure|cluster-name|have-watchdog|last-lrm-refresh|lab-\w+|standby)$/;
 
 /** The ids of the resources for the shared disk, if the guests are containers. Empty for machines. */
 const storageOfMachines = ({ firstHost }: Lab): readonly string[] =>
   firstHost.sharesKernel ? Object.values(storageIds).map((id) => `${id}-clone`) : [];
 
-/** The elements that lab made in the cluster whose export this is. Its properties lab-fencing and lab-storage list them. */
+/**
+ * The elements that lab made in the cluster whose export this is. Its properties lab-fencing and lab-storage list them.
+ */
 const exportedByLab = (root: Element): readonly string[] =>
   within(root).flatMap(({ attributes: { name = '', value = '' } }) =>
     /^lab-(fencing|storage)$/.test(name) ? value.split(' ') : [],
@@ -48,8 +59,9 @@ const exportedByLab = (root: Element): readonly string[] =>
 const useMachines = 'remove this line, or use machines: lab up --hypervisor kvm';
 
 /**
- * Removes three things from the user's `<configuration>`: nodes that are not guests, properties that Pacemaker sets, and elements that lab made. An
- * exported file contains them, and would bring former guests back. Refuses or replaces the fence devices outside the lab.
+ * Removes three things from the user's `<configuration>`: nodes that are not guests, properties that Pacemaker sets,
+ * and elements that lab made. An exported file contains them, and would bring former guests back. Refuses or replaces
+ * the fence devices outside the lab.
  * @param result the `<configuration>` that the commands of the file made. Default: the file itself is XML
  * @returns the XML of the `<configuration>` to apply
  * @throws BadInput
@@ -70,10 +82,12 @@ export function usersConfiguration(lab: Lab, agents: readonly FenceAgent[], resu
   const replaces = lab.fencing.replace && result === undefined;
   const refusal = result === undefined ? replaceIt : replaceInXml;
   const unused = replaces ? setsOfReplaced(lab, root) : [];
+  // A command that puts a node in standby is meant so.
+  const isAutomatic = (name: string) => automatic.test(name) && (result === undefined || name !== 'standby');
   const complaints: Complaint[] = [];
   const write = (at: Element): string | undefined => {
     const { id = '', name = '', value } = at.attributes;
-    if (isStranger(at) || automatic.test(name) || madeByLab.includes(id) || unused.includes(at)) return undefined;
+    if (isStranger(at) || isAutomatic(name) || madeByLab.includes(id) || unused.includes(at)) return undefined;
     // With this property, Pacemaker ends on each node on which sbd does not run.
     if (name === 'stonith-watchdog-timeout' && !lab.cluster.tieBreaker) return undefined;
     // A file that was exported from a small cluster has a dc-deadtime that lab changes in a large one.
