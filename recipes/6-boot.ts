@@ -68,9 +68,13 @@ function verified(slot: Slot, lab: Lab, guest: Guest, files: readonly GuestFile[
   return step({ ...slot, title: `Check name, address and files of ${guest.name}` }, async (readers) => {
     const { wrong, changes } = await wrongIdentity(readers, lab, guest, files);
     if (wrong.length === 0) return changes;
+    const isReplaced = await driversFor(lab).cluster.isReplaced?.(readers, nodesOnly(lab));
+    const keep = isReplaced
+      ? '\nor keep the cluster that you made, with this line in lab.yaml: cluster: { stack: none }'
+      : '';
     throw new Refused(
       `${guest.name} runs, and is not as lab.yaml says: ${wrong.join('; ')}`,
-      'lab writes these only to a guest that is off and has no snapshot of libvirt, and asks before it overwrites an edit: lab down && lab up',
+      `lab writes these only to a guest that is off and has no snapshot of libvirt, and asks before it overwrites an edit: lab down && lab up${keep}`,
     );
   });
 }

@@ -65,8 +65,8 @@ export async function waitForView(
 /** @throws LabError if no guest is a node of a cluster that people made, because a wait for that cluster would never end */
 async function assertSetUp({ lab, hosts }: Context): Promise<void> {
   const { isNode } = driversFor(lab).cluster;
-  const asked = nodesOnly(lab).guests.map(async ({ name }) => {
-    if (!(await isNode?.(hosts.host(name)))) throw new LabError(`${name} is no node`);
+  const asked = nodesOnly(lab).guests.map(async (guest) => {
+    if (!(await isNode?.(hosts.host(guest.name), guest))) throw new LabError(`${guest.name} is no node`);
   });
   // The first node is enough, because another one may hang.
   const failure = await Promise.any(asked).catch((error: unknown) => error as AggregateError);

@@ -122,8 +122,25 @@ const crmshLessons: readonly Lesson[] = [
     ],
     ...fenced,
   },
-  { does: 'adds a node', scripts: [['clara', 'crm cluster join --yes --cluster-node anna']], ...fenced, online: three },
-  { does: 'removes a node', scripts: [['anna', 'crm cluster remove --yes --cluster-node clara']], ...fenced },
+  {
+    does: 'adds a node',
+    scripts: [
+      ['anna', `crm corosync add-node 192.168.77.13 clara && ${send('berta', 'clara')}`],
+      ['clara', 'crm cluster start'],
+    ],
+    ...fenced,
+    online: three,
+  },
+  {
+    does: 'removes a node',
+    scripts: [
+      ['clara', 'crm cluster stop'],
+      // del-node edits the file, and then fails at keys of corosync 3 that are read-only.
+      ['anna', `crm corosync del-node 192.168.77.13; crm corosync set quorum.two_node 1 && ${send('berta')}`],
+      ['anna', 'crm node delete clara'],
+    ],
+    ...fenced,
+  },
 ];
 
 // crmsh has no command for this.

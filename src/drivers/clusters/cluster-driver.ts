@@ -121,7 +121,7 @@ export interface Observation {
     answering: readonly string[],
   ): Promise<string | undefined>;
   /** Whether the configuration of a guest names it as a node. The cluster need not run. */
-  readonly isNode?: (guest: Reader) => Promise<boolean>;
+  readonly isNode?: (reader: Reader, guest: Guest) => Promise<boolean>;
   /** Starts the cluster software on the nodes that a running cluster misses, and changes no configuration. */
   readonly rejoin?: (slot: Slot, lab: LabOfNodes) => Step;
 }

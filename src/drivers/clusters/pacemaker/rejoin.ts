@@ -1,5 +1,5 @@
 import { unitState } from '../../../facts/unit-state.ts';
-import type { Lab } from '../../../lab/lab.ts';
+import type { Guest, Lab } from '../../../lab/lab.ts';
 import { command, textOf } from '../../../model/change.ts';
 import type { Reader } from '../../../model/host.ts';
 import type { Step } from '../../../model/step.ts';
@@ -14,22 +14,27 @@ import { crmMon } from './crm-mon.ts';
 export function rejoined(slot: Slot, lab: Lab): Step {
   const title = 'Bring nodes back into a cluster that you made';
   return step({ ...slot, title }, async ({ on }) => {
-    const names = lab.guests.map(({ name }) => name);
-    const states = await Promise.all(names.map((name) => crmMon(on(name))));
-    const missed = names.filter((name, n) => !states[n] && states.some((state) => state?.nodes.includes(name)));
-    const areStopped = await Promise.all(missed.map((name) => isStopped(on(name))));
+    const states = await Promise.all(lab.guests.map(({ name }) => crmMon(on(name))));
+    const missed = lab.guests.filter(
+      ({ name }, n) => !states[n] && states.some((state) => state?.nodes.includes(name)),
+    );
+    const areStopped = await Promise.all(missed.map((guest) => isStopped(on(guest.name), guest)));
     const start = command(['systemctl', 'start', 'corosync', 'pacemaker']);
-    return missed.filter((_, n) => areStopped[n]).map((name) => ({ ...start, on: name }));
+    return missed.filter((_, n) => areStopped[n]).map(({ name }) => ({ ...start, on: name }));
   });
 }
 
-/** Whether the corosync.conf of a guest names it as a node. `pcs cluster destroy` removes the file, and Debian's own names only `node1`. */
-export async function isConfiguredNode(guest: Reader): Promise<boolean> {
-  const text = textOf(await guest.readFile(corosyncFiles.conf)) ?? '';
-  return [...text.matchAll(/^[ \t]*(?:name|ring0_addr):[ \t]*(\S+)/gm)].some(([, name]) => name === guest.name);
+/**
+ * Whether the corosync.conf of a guest has its name or address. `pcs cluster destroy` removes the file, and Debian's own has only `node1`.
+ * crmsh writes no name for the first node.
+ */
+export async function isConfiguredNode(reader: Reader, { name, address }: Guest): Promise<boolean> {
+  const text = textOf(await reader.readFile(corosyncFiles.conf)) ?? '';
+  const nodes = [...text.matchAll(/^[ \t]*(?:name|ring0_addr):[ \t]*(\S+)/gm)].map(([, node]) => node);
+  return nodes.includes(name) || nodes.includes(address);
 }
 
-async function isStopped(guest: Reader): Promise<boolean> {
-  const [isNode, { isOff }] = await Promise.all([isConfiguredNode(guest), unitState(guest, 'pacemaker')]);
+async function isStopped(reader: Reader, guest: Guest): Promise<boolean> {
+  const [isNode, { isOff }] = await Promise.all([isConfiguredNode(reader, guest), unitState(reader, 'pacemaker')]);
   return isNode && isOff;
 }
