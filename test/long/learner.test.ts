@@ -98,14 +98,30 @@ const pcsEnd: Lesson = { does: 'destroys the cluster', scripts: [['anna', 'pcs c
 
 const crm = (line: string) => [['anna', `crm configure ${line}`]] as const;
 
+/** Sends the configuration of anna to other guests. Debian's `crm cluster join` fails, because it expects the files of csync2 elsewhere. */
+const send = (...guests: readonly string[]) =>
+  [
+    ...guests.map((to) => `scp /etc/corosync/corosync.conf /etc/corosync/authkey ${to}:/etc/corosync`),
+    'crm corosync reload',
+  ].join(' && ');
+
 const crmshLessons: readonly Lesson[] = [
   {
     does: 'stops the clusters of Debian',
-    scripts: [['all', 'crm cluster stop && rm /etc/corosync/corosync.conf']],
+    scripts: [
+      ['all', 'systemctl stop pacemaker corosync && rm -f /etc/corosync/corosync.conf /var/lib/pacemaker/cib/*'],
+    ],
     online: [],
   },
   { does: 'sets up the cluster', scripts: [['anna', 'crm cluster init --yes --name mine']], online: ['anna'] },
-  { does: 'lets a node join', scripts: [['berta', 'crm cluster join --yes --cluster-node anna']], online: two },
+  {
+    does: 'lets a node join',
+    scripts: [
+      ['anna', `crm corosync add-node 192.168.77.12 berta && ${send('berta')}`],
+      ['berta', 'crm cluster start'],
+    ],
+    online: two,
+  },
   {
     does: 'adds a fence device',
     scripts: [...crm(`primitive xvm stonith:fence_xvm params ${hosts}`), ...crm('property stonith-enabled=true')],
