@@ -8,7 +8,19 @@ import { Shell } from './shell.ts';
 import writeScript from './write-file.sh';
 
 /** These programs leave no process behind, so they can share the process group of a shell. */
-const programs = new Set(['chmod', 'cp', 'dd', 'install', 'mkdir', 'mv', 'setfattr', 'ssh-keygen', 'virsh']);
+const programs = new Set([
+  'chmod',
+  'cp',
+  'dd',
+  'fence_xvm',
+  'install',
+  'mkdir',
+  'mv',
+  'setfattr',
+  'ssh-keygen',
+  'systemctl',
+  'virsh',
+]);
 
 /** In bytes. A shell reads its input slowly, so a command with a longer input gets its own process. */
 const longestInput = 65_536;
@@ -21,7 +33,7 @@ export const fitsShell = (argv: Argv, { input = '' }: CommandOptions): boolean =
   (programs.has(argv[0]) || argv[2] === asArgument(writeScript)) && input.length <= longestInput;
 
 /**
- * Runs commands in open shells, one command at a time in each shell. Entering a box takes longer than most of the commands that lab runs there.
+ * Runs commands in open shells, one command at a time in each shell. Entering a box or its guests takes longer than most of the commands that lab runs there.
  * If lab is killed, a running command goes on to its end, as a command with its own process does.
  */
 export class CommandShells {

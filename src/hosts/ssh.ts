@@ -221,6 +221,7 @@ export function throughHost(host: Channel, login: Login): Channel {
   return {
     wrap: (argv, tty) => host.wrap(['ssh', tty ? '-tt' : '-T', ...toGuest(login), '--', remoteCommand(argv)], tty),
     isLost: () => host.isLost(),
+    sharesShells: host.sharesShells,
     close: async () => {},
   };
 }
