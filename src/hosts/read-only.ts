@@ -50,7 +50,7 @@ const readOnly: Readonly<Record<string, RegExp>> = {
   dd: /^(?!.*(^| )of=).*(^| )if=/,
   'dpkg-query': /^-W/,
   // With `-o null`, fence_xvm fences nobody (fence_xvm(8)).
-  fence_xvm: /(^| )-o (list|null)( |$)/,
+  fence_xvm: /(^| )-o (list|null|status)( |$)/,
   fence_xvmd: /^-h$/,
   gfs2_edit: /^-p jindex [^ ]+$/,
   ip: /(^| )show( |$)|^route get /,

@@ -14,7 +14,7 @@ import { unitState } from '../../../facts/unit-state.ts';
 import { service } from '../../../steps/service.ts';
 import { type Daemon, deniedCause, isDenied } from '../causes.ts';
 import { fenceXvm, request, runFenceXvm, says, xvmAgent } from '../fence-xvm.ts';
-import { agentFor, type FencingDriver } from '../fencing-driver.ts';
+import { agentFor, type FencingDriver, type Pair } from '../fencing-driver.ts';
 import { nullRequest, nullTest, pathTrial, transcriptOf } from '../null-test.ts';
 import { restartVirtd, followLog, virtdOf } from './unit.ts';
 
@@ -84,7 +84,7 @@ export const fenceVirtd: FencingDriver = {
       // The result does not depend on the unit file, so a change of that file does not repeat the trials.
       const files = () => [virtdOf(lab).conf];
       const trial = pathTrial(slot, lab, pair, { ...fenceVirtd, files, request: nullRequest(lab, pair) });
-      return { ...trial, basis: (readers) => whileAnswered(trial, readers, lab) };
+      return { ...trial, basis: (readers) => whileAnswered(trial, readers, lab, pair) };
     },
   },
 };
@@ -93,10 +93,12 @@ export const fenceVirtd: FencingDriver = {
  * The basis of a trial, as long as fence_virtd answers the guest. Otherwise a random text, so that the trial runs again and finds the cause.
  * No file shows a new rule of a firewall, or a daemon that hangs. An answer takes 10 ms in a container.
  */
-async function whileAnswered(trial: Trial, readers: Readers, lab: LabOnHost): Promise<string> {
-  const asked = readers.host.read(['timeout', '10', ...fenceXvm(lab, '-o', 'list')]);
+async function whileAnswered(trial: Trial, readers: Readers, lab: LabOnHost, { at }: Pair): Promise<string> {
+  // Each guest asks about another one, because fence_virtd drops the second of two equal requests from the same microsecond.
+  const asked = readers.host.read(['timeout', '10', ...fenceXvm(lab, '-o', 'status', '-H', at.name)]);
   const [basis, { code }] = await Promise.all([trial.basis(readers), asked]);
-  return code === 0 ? basis : randomUUID();
+  // The exit code is 2 if the other guest is off.
+  return code === 0 || code === 2 ? basis : randomUUID();
 }
 
 const notListed = (guest: string) => ({
