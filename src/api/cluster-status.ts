@@ -2,7 +2,9 @@ import { labMakesCluster } from '../drivers/by-hand.ts';
 import type { ClusterView } from '../drivers/clusters/cluster-driver.ts';
 import { sayBarred } from '../drivers/clusters/places.ts';
 import { driversFor } from '../drivers/index.ts';
+import type { Guest } from '../lab/lab.ts';
 import { nodesOnly } from '../lab/nodes.ts';
+import { filterAsync } from '../model/at-once.ts';
 import { ifReachable } from '../model/errors.ts';
 import type { Context } from './context.ts';
 
@@ -20,6 +22,15 @@ export function leadingView(all: readonly Seen[]): Seen | undefined {
   const members = all.filter(({ guest, view }) => view.nodes?.includes(guest) ?? true);
   const byQuorum = (a: Seen, b: Seen) => Number(b.view.quorate) - Number(a.view.quorate);
   return members.toSorted((a, b) => byQuorum(a, b) || b.view.online.length - a.view.online.length)[0];
+}
+
+/** Names the guests that people have set up as nodes, but on which lab sees no cluster. @param guests they answer, and have no view */
+export async function unseenNodes({ lab, hosts }: Context, guests: readonly Guest[]): Promise<readonly string[]> {
+  const { isNode } = driversFor(lab).cluster;
+  if (labMakesCluster(lab) || !isNode) return [];
+  const isSetUp = async (guest: Guest) => (await ifReachable(() => isNode(hosts.host(guest.name), guest))) ?? false;
+  const names = (await filterAsync(guests, isSetUp)).map(({ name }) => name).join(', ');
+  return names === '' ? [] : [`a cluster is set up on ${names}, but it is stopped there, or crm_mon is missing`];
 }
 
 /** What is wrong with the cluster, besides missing nodes and a missing quorum. Each is a sentence. */

@@ -14,7 +14,7 @@ import type { Session } from './session.ts';
 import { interruptedRestore } from './snapshots.ts';
 import { showHosts } from './where.ts';
 import { labMakesCluster, withNodesOf } from '../drivers/by-hand.ts';
-import { leadingView, warningsOn } from './cluster-status.ts';
+import { leadingView, unseenNodes, warningsOn } from './cluster-status.ts';
 
 export interface GuestStatus {
   readonly name: string;
@@ -82,14 +82,19 @@ async function statusOf(context: Context): Promise<Status> {
   const allAnswer = found !== undefined && guests.every(({ answers, guest }) => answers || !nodes.includes(guest.name));
   const isKnown = nodes.length > 0 && (cluster !== undefined || allAnswer);
   const hostWithGuest = found && lab.guests.find(({ host }) => !silent.has(host))?.host;
+  const withoutView = lab.guests.filter(
+    (_, n) => guests[n]?.answers && guests[n].guest.system !== 'off' && !guests[n].cluster,
+  );
   // Read the lock before the journal. Otherwise a run that ends in between looks interrupted.
   const atWork = await runAtWork(context);
-  const [warnings, unfinished, restoring, accelerator] = await Promise.all([
+  const [ofCluster, ofGuests, unfinished, restoring, accelerator] = await Promise.all([
     warningsOn(context, seen),
+    unseenNodes(context, withoutView),
     journal.unfinished(),
     interruptedRestore(context),
     hostWithGuest ? drivers.hypervisor.accelerator?.(hosts.host(hostWithGuest), lab) : undefined,
   ]);
+  const warnings = [...ofCluster, ...ofGuests];
   return {
     lab: lab.name,
     where: showHosts(lab),

@@ -166,7 +166,7 @@ const crmshEnd: Lesson = {
   online: [],
 };
 
-const web = 'pacemaker, resource-agents, apache2, wget';
+const web = 'pacemaker, pacemaker-cli-utils, resource-agents, apache2, wget';
 const containers = 'hypervisor: container\nguests: { anna: {}, berta: {}, clara: {} }';
 const machines =
   'hypervisor: kvm\ndisks: {}\nguests: { anna: { disks: { data: 100M } }, berta: { disks: { data: 100M } } }';

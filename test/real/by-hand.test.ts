@@ -78,7 +78,7 @@ describe('a cluster that people made', () => {
     await lab.must('fault', 'move', 'mine');
     expect((await lab.must('wait', 'mine', '--not-on', first)).trim()).not.toBe(first);
     await lab.sh('berta', 'systemctl stop pacemaker corosync');
-    expect(await lab.must('status')).toMatch(/berta .* offline/);
+    expect(await lab.must('status')).toMatch(/berta .* offline\n[^]*a cluster is set up on berta, but it is stopped/);
     expect((await lab.run('doctor')).stdout).toContain('cause: cluster-stopped: the cluster does not run on berta');
     await lab.must('up');
     await lab.must('wait');
