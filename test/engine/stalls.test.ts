@@ -25,7 +25,9 @@ async function run(steps: (seconds: () => number) => readonly Step[], stalls: Pa
   await up({
     ...rig(steps(seconds)).options,
     pause: 50,
-    emit: (event) => void (event.event === 'step' && ended.push(event)),
+    emit(event) {
+      if (event.event === 'step') ended.push(event);
+    },
     stalls: { patienceMs: async () => 30_000, mends: true, ...stalls, lastingCause },
   });
   return { failure: ended.at(-1)?.failure, askedAt, seconds: seconds() };

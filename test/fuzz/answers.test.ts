@@ -56,7 +56,7 @@ async function everyLook({ lab }: Recorded, hosts: Hosts) {
     lab.guests.flatMap((guest) => [
       driversFor(lab).hypervisor.stateOf(hosts.host(guest.host), guest),
       driversFor(lab).system.bootState(hosts.host(guest.name)),
-      driversFor(lab).cluster.view?.(hosts.host(guest.name)) ?? Promise.resolve(),
+      driversFor(lab).cluster.view(hosts.host(guest.name)),
       driversFor(lab).cluster.clusterOf?.(hosts.host(guest.name)) ?? Promise.resolve(),
     ]),
   );

@@ -151,8 +151,9 @@ const crmshLessons: readonly Lesson[] = [
     does: 'removes a node',
     scripts: [
       ['clara', 'crm cluster stop'],
-      // del-node edits the file, and then fails at keys of corosync 3 that are read-only.
-      ['anna', `crm corosync del-node 192.168.77.13; crm corosync set quorum.two_node 1 && ${send('berta')}`],
+      // `crm corosync del-node` refuses the transport knet.
+      ['anna', String.raw`perl -0 -i -pe 's/node \{[^}]*clara[^}]*\}//' /etc/corosync/corosync.conf`],
+      ['anna', `crm corosync set quorum.two_node 1 && ${send('berta')}`],
       ['anna', 'crm node delete clara'],
     ],
     ...fenced,

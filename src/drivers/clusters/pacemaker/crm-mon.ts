@@ -91,6 +91,19 @@ function barredIn(elements: readonly Element[], groups: ReadonlyMap<string, read
   });
 }
 
+const resourcesIn = (elements: readonly Element[]) => elements.filter(({ name }) => name === 'resource');
+
+/** `ClusterView.groups`. */
+function groupsIn(elements: readonly Element[]): ReadonlyMap<string, readonly string[]> {
+  const groups = elements
+    .filter(({ name }) => /^(group|clone|bundle)$/.test(name))
+    .map((group) => {
+      const ids = resourcesIn(within(group)).map(({ attributes: { id } }) => withoutInstance(id));
+      return [withoutInstance(group.attributes.id), [...new Set(ids)]] as const;
+    });
+  return new Map(groups);
+}
+
 /** @throws BadInput if the text is not crm_mon's XML */
 export function readCrmMon(xml: string): ClusterState {
   const root = parseXml(xml, 'pacemaker-result', 'crm_mon');
@@ -107,7 +120,6 @@ export function readCrmMon(xml: string): ClusterState {
   const runs = new Map<string, readonly string[]>();
   const promoted = new Map<string, readonly string[]>();
   const broken = new Set<string>();
-  const resourcesIn = (all: readonly Element[]) => all.filter(({ name }) => name === 'resource');
   for (const resource of resourcesIn(elements)) {
     const { id = '', role = 'Stopped', target_role: wanted } = resource.attributes;
     const plainId = withoutInstance(id);
@@ -121,12 +133,7 @@ export function readCrmMon(xml: string): ClusterState {
     const isOurs = wanted !== 'Stopped' && (isTrue(resource, 'managed') || isTrue(resource, 'blocked'));
     if (!isUp && isOurs && failures.some((one) => one.id === plainId)) broken.add(plainId);
   }
-  const groups = elements
-    .filter(({ name }) => /^(group|clone|bundle)$/.test(name))
-    .map((group) => {
-      const ids = resourcesIn(within(group)).map(({ attributes: { id } }) => withoutInstance(id));
-      return [withoutInstance(group.attributes.id), [...new Set(ids)]] as const;
-    });
+  const groups = groupsIn(elements);
   return {
     ...settings,
     nodes: named(nodes.filter(({ attributes: { type = 'member' } }) => type === 'member')),
@@ -138,13 +145,13 @@ export function readCrmMon(xml: string): ClusterState {
     off: named(nodes.filter((node) => !isTrue(node, 'online') && !isTrue(node, 'unclean'))),
     runs,
     promoted,
-    groups: new Map(groups),
+    groups,
     failCounts,
     fencing: Object.fromEntries(
       [...runs].flatMap(([id, [node]]) => (settings.fenceDevices.includes(id) && node ? [[id, node]] : [])),
     ),
     broken: [...broken],
-    barred: barredIn(elements, new Map(groups)),
+    barred: barredIn(elements, groups),
     resting: [...runs].flatMap(([id, where]) => (where.length > 0 || broken.has(id) ? [] : id)),
     failed: [
       ...failures.map(({ says }) => says),

@@ -89,7 +89,7 @@ export function usersFencingRuns(lab: LabOnHost, [agent]: readonly FenceAgent[])
   function addDevice(node: string): Cure {
     const { name, options } = certain(agent, 'a fence agent');
     const values = { pcmk_host_map: `${node}:${node}`, ...options(lab, guestNamed(lab, node)) };
-    const words = Object.entries(values).map(([key, value]) => `${key}=${String(value)}`);
+    const words = Object.entries(values).map(([key, value]) => `${key}=${value}`);
     const command = quote(['pcs', 'stonith', 'create', `fence-${node}`, name, ...words]);
     return { says: 'add one; with pcs', command, where };
   }
