@@ -10,6 +10,8 @@ import { type Settings, settingsOfCluster } from './settings.ts';
 
 /** The state of the cluster, from `crm_mon -1 --output-as=xml` (pacemaker 2.1, crm_mon-2.*.rng). */
 export interface ClusterState extends Required<ClusterView>, Settings {
+  /** The id that corosync gives each node, by the name of the node. */
+  readonly nodeIds: ReadonlyMap<string, string>;
   /** Nodes on which nothing may run, because somebody said so with crm_standby(8). */
   readonly standby: readonly string[];
   /** Resources that run nowhere, although none of their operations failed. */
@@ -137,6 +139,7 @@ export function readCrmMon(xml: string): ClusterState {
   return {
     ...settings,
     nodes: named(nodes.filter(({ attributes: { type = 'member' } }) => type === 'member')),
+    nodeIds: new Map(nodes.map(({ attributes: { name = '', id = '' } }) => [name, id])),
     quorate: isTrue(descend(root, 'summary', 'current_dc'), 'with_quorum'),
     online: named(nodes.filter((node) => isTrue(node, 'online') && !isJoiningOrLost(node))),
     // Pacemaker also calls a node standby while it joins the cluster.

@@ -1,16 +1,31 @@
+import type { Reader } from '../../../model/host.ts';
 import { asArgument } from '../../../model/sh.ts';
 import type { Observation } from '../cluster-driver.ts';
 import { administration } from './administration.ts';
 import { fencingGap, sayGap } from './can-fence.ts';
-import { crmMon } from './crm-mon.ts';
+import { type ClusterState, crmMon } from './crm-mon.ts';
 import { eventIn } from './events.ts';
 import { runningCluster } from './fencing-steps.ts';
 import { isConfiguredNode, rejoined } from './rejoin.ts';
 import waitUntilIdle from './wait-until-idle.sh';
 
+/**
+ * The cluster as a guest sees it. Pacemaker may keep a node that people have removed, and call it offline for ever. Such a node is not in
+ * the list of corosync.
+ */
+async function withoutRemovedNodes(guest: Reader): Promise<ClusterState | undefined> {
+  const state = await crmMon(guest);
+  if (!state || state.off.length === 0) return state;
+  const { stdout } = await guest.read(['corosync-cmapctl', 'nodelist.node.']);
+  const ids = [...stdout.matchAll(/\.nodeid \(u32\) = (\d+)$/gm)].map(([, id]) => id);
+  const isRemoved = (name: string) =>
+    ids.length > 0 && state.off.includes(name) && !ids.includes(state.nodeIds.get(name));
+  return { ...state, nodes: state.nodes.filter((name) => !isRemoved(name)) };
+}
+
 /** How lab looks at a Pacemaker, and disturbs it. It does not matter who made the cluster. */
 export const observation: Observation = {
-  view: crmMon,
+  view: withoutRemovedNodes,
   eventIn,
   administration,
   settled: asArgument(waitUntilIdle),
