@@ -70,7 +70,7 @@ function verified(slot: Slot, lab: Lab, guest: Guest, files: readonly GuestFile[
     if (wrong.length === 0) return changes;
     const isReplaced = await driversFor(lab).cluster.isReplaced?.(readers, nodesOnly(lab));
     const keep = isReplaced
-      ? '\nor keep the cluster that you made, with this line in lab.yaml: cluster: { stack: none }'
+      ? '\nor keep the cluster that you made, with only this under the key cluster in lab.yaml: cluster: { stack: none }'
       : '';
     throw new Refused(
       `${guest.name} runs, and is not as lab.yaml says: ${wrong.join('; ')}`,

@@ -41,7 +41,7 @@ export async function warningsOn({ lab, hosts }: Context, all: readonly Seen[]):
     .filter(({ view }) => !view.online.some((name) => leading?.view.online.includes(name)))
     .map(({ guest, view }) => `${guest} runs a cluster of its own, with ${view.online.join(' and ')}`);
   if (!leading) return apart;
-  const { switchedOff = [], fenceDevices = [], barred = [] } = leading.view;
+  const { switchedOff = [], fenceDevices = [], barred = [], standby = [] } = leading.view;
   const { cluster, fencing } = driversFor(lab);
   const readers = { host: hosts.host(leading.guest), on: (name: string) => hosts.host(name) };
   const agents = labMakesCluster(lab) ? fencing.agents(lab) : [];
@@ -51,5 +51,11 @@ export async function warningsOn({ lab, hosts }: Context, all: readonly Seen[]):
     fenceDevices.length > 0
       ? await ifReachable(async () => cluster.whyCannotFence?.(readers, nodesOnly(lab), agents, answering))
       : undefined;
-  return [...apart, ...switchedOff.map(({ says }) => says), ...(gap ? [gap] : []), ...barred.map(sayBarred)];
+  return [
+    ...apart,
+    ...switchedOff.map(({ says }) => says),
+    ...standby.map((node) => `${node} is in standby, so nothing runs there`),
+    ...(gap ? [gap] : []),
+    ...barred.map(sayBarred),
+  ];
 }

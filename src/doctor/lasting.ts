@@ -13,6 +13,7 @@ const lasting = new Set([
   'guest-without-sshd',
   'guest-without-login',
   'nodes-apart',
+  'pacemaker-fails',
 ]);
 
 /** The first cause for which it is no use to wait. */

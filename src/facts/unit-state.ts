@@ -11,6 +11,7 @@ export async function unitState(host: Reader, unit: string) {
     /** The unit's `ActiveState`: active, activating, inactive, failed … (org.freedesktop.systemd1(5)). */
     active,
     isOff: ['inactive', 'failed', ''].includes(active),
+    isMasked: value('UnitFileState').startsWith('masked'),
     /** Whether systemd has the unit in memory. If not, systemd reads the unit's files when it next starts the unit (systemd.unit(5), CollectMode). */
     // An enabled unit stays in memory, because the target that starts it refers to it.
     inMemory: active !== 'inactive' || value('UnitFileState') === 'enabled',

@@ -41,6 +41,10 @@ export const breakages: Readonly<Record<string, Breakage>> = {
   'a guest reboots': { scripts: [['victim', later('systemctl reboot --force')]] },
   'corosync is killed': { scripts: [['victim', 'pkill -KILL -x corosync']] },
   'the cluster is stopped on a guest': { scripts: [leave] },
+  'Pacemaker is masked': {
+    scripts: [leave, ['victim', 'systemctl mask pacemaker']],
+    says: /somebody masked pacemaker/,
+  },
   'fence_virtd is stopped': { scripts: [['host', 'systemctl stop fence_virtd']] },
   'fence_virtd hangs': { scripts: [['host', 'pkill -STOP -x fence_virtd']], says: /does not read the requests/ },
   'a guest loses its address': {

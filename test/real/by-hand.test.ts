@@ -23,6 +23,26 @@ test.for([
   await breakAndRepair(lab, certain(breakages[way], way), 'berta');
 });
 
+test('lab up does not wait for a Pacemaker that systemd has given up', async () => {
+  await lab.sh('berta', 'systemctl stop pacemaker && mv /usr/sbin/pacemakerd /root');
+
+  const { exitCode, all } = await lab.run('up');
+
+  expect(all).toContain('Pacemaker fails again and again on berta');
+  expect(exitCode).toBe(1);
+  await lab.sh('berta', 'mv /root/pacemakerd /usr/sbin');
+  await lab.must('up');
+});
+
+test('the cure for lines of the user that only one node has makes the files equal', async () => {
+  await lab.sh('berta', "sed -i '/^logging {/a debug: off' /etc/corosync/corosync.conf");
+
+  const [, cure = 'false'] = /^ +anna# (.*)$/m.exec((await lab.run('doctor')).stdout) ?? [];
+  await lab.sh('anna', cure);
+
+  expect(await lab.must('doctor')).toContain('all layers work');
+});
+
 describe('with a fence device of the user', () => {
   const map = '<nvpair id="own-map" name="pcmk_host_map" value="anna:anna;berta:berta"/>';
   const device = `<primitive id="own" class="stonith" type="fence_xvm"><instance_attributes id="own-options">${map}</instance_attributes></primitive>`;

@@ -22,6 +22,8 @@ export interface ClusterView {
   /** All nodes that the cluster knows. Missing if the cluster software does not tell. */
   readonly nodes?: readonly string[];
   readonly online: readonly string[];
+  /** Nodes on which nothing may run, because somebody said so with crm_standby(8). */
+  readonly standby?: readonly string[];
   /** Nodes that the cluster has lost, or is about to fence. */
   readonly unclean?: readonly string[];
   /** Nodes that are known to be off. Missing if the cluster software does not tell. */

@@ -4,7 +4,7 @@ import { firstGuest } from '../../lab/lab.ts';
 import { sameConfiguration } from './checks.ts';
 import { corosyncFiles } from './pacemaker/corosync-conf.ts';
 import { delaysAndTimeOuts, usersFencingRuns } from './pacemaker/fencing-checks.ts';
-import { pacemakerRuns } from './pacemaker/nodes-apart.ts';
+import { pacemakerRuns } from './pacemaker/cluster-checks.ts';
 import { observation } from './pacemaker/observation.ts';
 
 /** lab makes the guests, and proves that they can fence each other. People may make a Pacemaker cluster on them, which lab then sees. */

@@ -12,8 +12,6 @@ import { type Settings, settingsOfCluster } from './settings.ts';
 export interface ClusterState extends Required<ClusterView>, Settings {
   /** The id that corosync gives each node, by the name of the node. */
   readonly nodeIds: ReadonlyMap<string, string>;
-  /** Nodes on which nothing may run, because somebody said so with crm_standby(8). */
-  readonly standby: readonly string[];
   /** Resources that run nowhere, although none of their operations failed. */
   readonly resting: readonly string[];
   /** How often each resource failed on each node since somebody cleared its failures. The keys are like `web on molly`. */

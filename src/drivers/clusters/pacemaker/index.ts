@@ -2,7 +2,6 @@ import { hostPaths } from '../../../lab/paths.ts';
 import { MiB } from '../../../lab/sizes.ts';
 import { textOf } from '../../../model/change.ts';
 import { randomKey } from '../../../steps/keys.ts';
-import { sameConfiguration } from '../checks.ts';
 import type { ClusterDriver } from '../cluster-driver.ts';
 import { quorumKept } from '../quorum.ts';
 import { gfs2Rules } from '../gfs2.ts';
@@ -16,7 +15,7 @@ import { startWithoutSteps } from './start-without.ts';
 import { stopSteps } from './stop.ts';
 import { pacemakerStorage } from './storage.ts';
 import { ifReachable } from '../../../model/errors.ts';
-import { pacemakerRuns } from './nodes-apart.ts';
+import { pacemakerRuns, sameCorosyncFiles } from './cluster-checks.ts';
 import { observation } from './observation.ts';
 
 /**
@@ -89,10 +88,7 @@ export const pacemaker: ClusterDriver = {
   changeable: quorumKept,
 
   checks: (lab, agents) => [
-    sameConfiguration(lab, [confPath, keyPath], {
-      says: 'write them into the disks while the guests are off',
-      command: 'lab down && lab up',
-    }),
+    sameCorosyncFiles(lab),
     pacemakerRuns(lab),
     fencingRuns(lab, agents),
     delaysAndTimeOuts(lab, agents),

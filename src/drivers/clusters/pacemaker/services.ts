@@ -1,12 +1,22 @@
+import { unitState } from '../../../facts/unit-state.ts';
+import { Refused } from '../../../model/errors.ts';
 import { service } from '../../../steps/service.ts';
-import type { NamedHow } from '../../../steps/step.ts';
+import { type NamedHow, step } from '../../../steps/step.ts';
 
 /** Starts a systemd service of the cluster on a node. */
 export const unitStarted = (unit: string): NamedHow => ({
   name: unit,
   how(slot) {
     const settle = { timeoutMs: 120_000, hint: `look at: lab ssh ${slot.on} -- journalctl -u ${unit}` };
-    return service({ ...slot, title: `Start ${unit} on ${slot.on}`, settle }, { unit, running: true });
+    const started = service({ ...slot, title: `Start ${unit} on ${slot.on}`, settle }, { unit, running: true });
+    return step(started, async (readers) => {
+      const [changes, { isMasked }] = await Promise.all([started.check(readers), unitState(readers.host, unit)]);
+      if (changes.length === 0 || !isMasked) return changes;
+      throw new Refused(
+        `somebody masked ${unit} on ${slot.on}`,
+        `allow it again: ${slot.on}# systemctl unmask ${unit}`,
+      );
+    });
   },
 });
 

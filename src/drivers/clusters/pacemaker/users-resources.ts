@@ -120,7 +120,7 @@ async function previewed(file: UsersFile, readers: Readers, run: RunIsolated, co
   if (typeof wanted === 'string') return changesFor(file, wanted, copies);
   return [
     described(
-      `apply their result. The dry run cannot show it, because they fail if they may change no file: ${wanted.message}`,
+      `apply their result. The dry run cannot show it, because they fail there, where they reach no daemon and can change no file: ${wanted.message}`,
     ),
   ];
 }

@@ -28,7 +28,7 @@ const stateBefore = (dropIn: string | undefined, active: string) =>
 
 export const daemon: Daemon = {
   name: 'fence_virtd',
-  reinstall: 'apt-get install --reinstall fence-virt',
+  reinstall: 'apt-get update && apt-get install --reinstall fence-virt',
   again: restartVirtd,
   silent: {
     name: 'log-silent',

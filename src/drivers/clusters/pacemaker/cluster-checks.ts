@@ -1,0 +1,97 @@
+import { type Cause, type Check, namesOf, readGuests } from '../../../checks/check.ts';
+import type { Guest, LabOnHost } from '../../../lab/lab.ts';
+import type { Reader } from '../../../model/host.ts';
+import { clusterRuns, sameConfiguration } from '../checks.ts';
+import { crmMon } from './crm-mon.ts';
+import { textOf } from '../../../model/change.ts';
+import type { Readers } from '../../../model/step.ts';
+import { corosyncConfOf, corosyncFiles, withOwnSettings } from './corosync-conf.ts';
+
+/** How many other nodes the corosync of a guest reaches over any link. Undefined if corosync does not run, or does not use knet. */
+async function peersOf(guest: Reader): Promise<number | undefined> {
+  const { stdout } = await guest.read(['corosync-cfgtool', '-s']);
+  if (!stdout.includes('transport knet')) return undefined;
+  return new Set([...stdout.matchAll(/nodeid:\s+(\d+):\s+connected$/gm)].map(([, id]) => id)).size;
+}
+
+const apart = (running: readonly Guest[], lonely: Guest): Cause => ({
+  name: 'nodes-apart',
+  says: `corosync runs on ${namesOf(running)}, but that of ${lonely.name} does not reach all others`,
+  cure: {
+    says: 'let UDP 5405 pass between the guests, if a firewall or a route of yours stops it; then restart them',
+    command: 'lab down && lab up',
+  },
+});
+
+async function nodesApart(lab: LabOnHost, readers: Readers): Promise<Cause | undefined> {
+  const { answers } = await readGuests(lab, readers, peersOf);
+  const running = answers.flatMap(({ guest, answer }) => (answer === undefined ? [] : { guest, peers: answer }));
+  const [lonely] = running.filter(({ peers }) => peers < running.length - 1).sort((a, b) => a.peers - b.peers);
+  return (
+    lonely &&
+    apart(
+      running.map(({ guest }) => guest),
+      lonely.guest,
+    )
+  );
+}
+
+/** Whether systemd has started Pacemaker again after failures, and has given that up. */
+async function isGivenUp(guest: Reader): Promise<boolean> {
+  const { stdout } = await guest.read(['systemctl', 'show', '-p', 'ActiveState', '-p', 'NRestarts', 'pacemaker']);
+  return /^ActiveState=failed$/m.test(stdout) && /^NRestarts=[1-9]/m.test(stdout);
+}
+
+async function pacemakerFails(lab: LabOnHost, readers: Readers): Promise<Cause | undefined> {
+  const { answers } = await readGuests(lab, readers, isGivenUp);
+  const guest = answers.find(({ answer }) => answer)?.guest.name;
+  if (guest === undefined) return undefined;
+  return {
+    name: 'pacemaker-fails',
+    says: `Pacemaker fails again and again on ${guest}, and systemd has given it up`,
+    cure: {
+      says: 'read why, repair that, and then run lab up',
+      command: `lab ssh ${guest} -- journalctl -n 30 -u pacemaker`,
+    },
+  };
+}
+
+/** Gives a broken finding a more exact cause, if there is one. */
+const refined = ({ layer, run }: Check, exactCause: (readers: Readers) => Promise<Cause | undefined>): Check => ({
+  layer,
+  async run(readers) {
+    const finding = await run(readers);
+    return finding.state === 'broken' ? { ...finding, cause: (await exactCause(readers)) ?? finding.cause } : finding;
+  },
+});
+
+/** Checks that the cluster runs on all nodes. Also finds the causes for which it does not help to start the nodes. */
+export const pacemakerRuns = (lab: LabOnHost): Check =>
+  refined(
+    clusterRuns(lab, crmMon),
+    async (readers) => (await pacemakerFails(lab, readers)) ?? nodesApart(lab, readers),
+  );
+
+/** Checks that all nodes have the same corosync.conf and key. */
+export function sameCorosyncFiles(lab: LabOnHost): Check {
+  const { conf, key } = corosyncFiles;
+  const byLab = { says: 'write them into the disks while the guests are off', command: 'lab down && lab up' };
+  return refined(sameConfiguration(lab, [conf, key], byLab), async (readers) => {
+    const { answers } = await readGuests(lab, readers, async (guest) => textOf(await guest.readFile(conf)) ?? '');
+    const [first] = answers;
+    const other = answers.find(({ answer }) => answer !== first?.answer)?.guest.name;
+    // `lab up` keeps the lines of people, so it cannot make such files equal.
+    const hasSettingsOfLab = answers.every(({ answer }) => withOwnSettings(answer, corosyncConfOf(lab)) === answer);
+    if (!first || other === undefined || !hasSettingsOfLab) return undefined;
+    const where = first.guest.name;
+    return {
+      name: 'cluster-configuration-differs',
+      says: `${other} has other lines of yours in ${conf} than ${where}`,
+      cure: {
+        says: `copy the right file to the other guest; if ${where} has it`,
+        command: `scp ${conf} ${other}:${conf}`,
+        where,
+      },
+    };
+  });
+}
