@@ -48,12 +48,8 @@ export function stallsOf(context: Context, mends: boolean): StallOptions {
   let current: Promise<LabError | undefined> | undefined;
   return {
     mends,
-    async patienceMs() {
-      // lab asks a container itself whether it has booted, so the load does not matter. A search takes longer with more guests.
-      if (hasContainers(lab)) return Math.min(60_000, Math.max(10_000, 2000 * lab.guests.length));
-      // A sandbox always counts as three times slower, so only a load above that gives a machine more time.
-      return Math.min(60_000, 30_000 * Math.max(1, (await context.slowness()) / 3));
-    },
+    // Containers boot within seconds, and lab can ask them whether they have booted. A search takes longer with more guests.
+    patienceMs: hasContainers(lab) ? Math.min(60_000, Math.max(10_000, 2000 * lab.guests.length)) : 60_000,
     async lastingCause({ on, provides = [] }) {
       // The doctor knows nothing about other waits, such as that for an installer.
       if (![on, provides].flat().some(isGuest)) return undefined;

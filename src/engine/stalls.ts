@@ -4,7 +4,7 @@ import type { Step } from '../model/step.ts';
 /** What lab does about a wait that sees no progress. */
 export interface StallOptions {
   /** How long a wait may show the same state before lab searches for a cause, in milliseconds. */
-  readonly patienceMs: () => Promise<number>;
+  readonly patienceMs: number;
   /** Finds a cause that keeps a step waiting, and that does not go away by itself. */
   readonly lastingCause: (step: Step) => Promise<LabError | undefined>;
   /** Whether lab may repeat the earlier steps of the run. Set this only if no step of the run undoes another one. */
@@ -36,8 +36,8 @@ export function stallWatch(step: Step, options: StallOptions, repeatEarlier?: ()
 
   return async (state: string): Promise<boolean> => {
     if (state !== lastState) beginAnew(state);
-    // Searches that find nothing become rarer, because they take processor time from a slow machine.
-    const pauseMs = (await options.patienceMs()) * (suspect === undefined ? searches + 1 : 1);
+    // A second search for a cause comes soon. Searches that find nothing become rarer, because they slow down a busy machine.
+    const pauseMs = options.patienceMs * (suspect === undefined ? searches + 1 : 0.5);
     if (performance.now() - since < pauseMs) return false;
     if (repairs < mostRepairs && (await repeatEarlier?.())) {
       repairs++;

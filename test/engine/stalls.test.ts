@@ -11,7 +11,7 @@ import { virtualClock } from './virtual-clock.ts';
 const settle = { timeoutMs: 600_000, hint: '' };
 const noAddress = new Refused('molly has no address', 'lab down && lab up');
 
-/** Runs steps on a virtual clock, with a patience of 30 s. @param steps gets the seconds since the run began */
+/** Runs steps on a virtual clock, with a patience of 60 s. @param steps gets the seconds since the run began */
 async function run(steps: (seconds: () => number) => readonly Step[], stalls: Partial<StallOptions>) {
   const clock = virtualClock();
   const began = clock.now;
@@ -28,7 +28,7 @@ async function run(steps: (seconds: () => number) => readonly Step[], stalls: Pa
     emit(event) {
       if (event.event === 'step') ended.push(event);
     },
-    stalls: { patienceMs: async () => 30_000, mends: true, ...stalls, lastingCause },
+    stalls: { patienceMs: 60_000, mends: true, ...stalls, lastingCause },
   });
   return { failure: ended.at(-1)?.failure, askedAt, seconds: seconds() };
 }
@@ -41,7 +41,7 @@ describe('a wait without progress', () => {
     const result = await run(() => [waitingFor(() => 'no answer')], { lastingCause: async () => noAddress });
 
     expect(result.failure).toMatchObject({ message: noAddress.message, hint: noAddress.hint });
-    expect(result.askedAt).toEqual([30, 60]);
+    expect(result.askedAt).toEqual([60, 90]);
   });
 
   test('goes on if the cause is another one each time', async () => {
@@ -57,7 +57,7 @@ describe('a wait without progress', () => {
     const { failure, askedAt } = await run(() => [waitingFor(() => 'slow')], {});
 
     expect(failure?.name).toBe('DidNotSettle');
-    expect(askedAt).toEqual([30, 90, 180, 300, 450]);
+    expect(askedAt).toEqual([60, 180, 360]);
   });
 });
 
