@@ -127,7 +127,7 @@ describe('a lab on a machine in a LAN', () => {
     await lab('fence-test', '--yes', '--real', 'db2');
 
     expect(await lab('ssh', 'db1', '--', 'journalctl -b')).toMatch(/'reboot' .*targeting db2 using bmc-db2 returned 0/);
-    const search = String.raw`grep -rlE 'hunter2|10\.99\.0\.(11|12|20)' /etc /run /root /var/lib/pacemaker /var/lib/cluster-lab; echo $?`;
+    const search = String.raw`grep -rlE 'hunter2|10\.99\.0\.(11|12|20)' /etc /run /root /var/lib; echo $?`;
     expect(await lab('ssh', 'db1', '--', search)).toBe('1');
   });
 });
