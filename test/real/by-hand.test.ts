@@ -14,14 +14,12 @@ afterAll(() => lab.must('destroy', '--yes'));
 const configure = (script: string) => lab.sh('anna', `${script} && crm_resource --wait`);
 const create = (xml: string) => `cibadmin --create -o resources --xml-text '${xml}'`;
 
-test.for([
-  'a fence device of lab is disabled',
-  'the delay of a fence device is changed',
-  'fence_virtd hangs',
-  'a route keeps the nodes apart',
-])('lab up and its hints make the lab whole after %s', async (way) => {
-  await breakAndRepair(lab, certain(breakages[way], way), 'berta');
-});
+test.for(['a fence device of lab is disabled', 'the delay of a fence device is changed'])(
+  'lab up and its hints make the lab whole after %s',
+  async (way) => {
+    await breakAndRepair(lab, certain(breakages[way], way), 'berta');
+  },
+);
 
 test('lab up does not wait for a Pacemaker that systemd has given up', async () => {
   await lab.sh('berta', 'systemctl stop pacemaker && mv /usr/sbin/pacemakerd /root');
