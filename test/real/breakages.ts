@@ -10,7 +10,7 @@ export interface Breakage {
   readonly scripts: readonly (readonly ['victim' | 'other' | 'host', string])[];
   /** What `lab up` must say on its way. */
   readonly says?: RegExp;
-  /** A script for the victim that succeeds as long as the edit of the user is there. lab must ask before the edit goes. */
+  /** Set if the breakage is an edit of the user. This script succeeds in the victim while the edit is there. lab must ask before it goes. */
   readonly edit?: string;
   /** Set if the breakage itself removes the user's line in corosync.conf, or the user's resource. */
   readonly removesLines?: true;

@@ -36,7 +36,7 @@ async function nodesApart(lab: LabOnHost, readers: Readers): Promise<Cause | und
   );
 }
 
-/** Whether systemd has started Pacemaker again after failures, and has given that up. */
+/** Whether Pacemaker has failed so often that systemd no longer restarts it. */
 async function isGivenUp(guest: Reader): Promise<boolean> {
   const { stdout } = await guest.read(['systemctl', 'show', '-p', 'ActiveState', '-p', 'NRestarts', 'pacemaker']);
   return /^ActiveState=failed$/m.test(stdout) && /^NRestarts=[1-9]/m.test(stdout);

@@ -28,7 +28,7 @@ export function namesakes(cluster: readonly Element[], file: readonly Element[])
   const references = new Set(file.map(({ attributes }) => attributes['id-ref']));
   // A pair must stay in the file's own set if another element refers to it or to this set.
   const isShared = (pair: Element) => [pair, parentOf(pair)].some((at) => references.has(at?.attributes.id ?? ''));
-  // Of two pairs for the same setting, the first counts.
+  // The file may set the same thing twice. lab then takes the first pair, as Pacemaker does.
   const bySetting = new Map(
     file.toReversed().flatMap((pair) => (isShared(pair) ? [] : [[settingOf(pair), pair] as const])),
   );

@@ -39,7 +39,7 @@ import { configurationOfLab } from './wanted-resources.ts';
 /** What the steps for the user's file share. */
 interface UsersFile {
   readonly lab: Lab;
-  /** The wanted `<configuration>`, or the commands that lead to it. */
+  /** The `<configuration>` of a file with XML. Any other file has commands, which make such a configuration. */
   readonly source: string | UsersCommands;
   /** The `<configuration>` with all that lab itself sets in the cluster. */
   readonly defaults: string;

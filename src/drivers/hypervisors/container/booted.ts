@@ -5,7 +5,7 @@ import { unitOf } from './programs.ts';
 /** Whether the systemd of a container has finished its boot. lab asks it from the host, because the container may have no network. */
 export async function containerHasBooted(host: Reader, { name }: Guest): Promise<boolean> {
   const main = await host.read(['systemctl', 'show', '--value', '-p', 'MainPID', unitOf(name)]);
-  // The main process is unshare(1), and its child is the systemd of the container.
+  // The main process of the container's unit is unshare(1). Its child is the systemd of the container.
   const child = await host.read(['pgrep', '-P', main.stdout.trim()]);
   const leader = child.stdout.trim();
   if (!/^\d+$/.test(leader)) return false;
