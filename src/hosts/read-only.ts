@@ -14,6 +14,7 @@ const harmless = [
   'pidof',
   'ping',
   'printenv',
+  'readlink',
   'ss',
   'ssh-keyscan',
   'stat',

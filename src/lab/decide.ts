@@ -102,6 +102,7 @@ export function decideLab(spec: Spec, hosts: Lab['hosts'], unchecked: Found): Om
     firstHost: host,
     hosts,
     machine: found.machine,
+    directory: spec.directory,
     hostCluster,
     hypervisor,
     toolstack,

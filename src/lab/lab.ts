@@ -10,7 +10,7 @@ export type { Install };
 export const DEFAULT_LAB = ['guests: {molly: {}, frederick: {}}', 'the default lab'] as const;
 
 /** The keys whose values lab takes from lab.yaml unchanged. schema.ts describes them. */
-type Written = 'name' | 'hostCluster' | 'hypervisor' | 'toolstack' | 'system' | 'fencing' | 'annotate';
+type Written = 'name' | 'directory' | 'hostCluster' | 'hypervisor' | 'toolstack' | 'system' | 'fencing' | 'annotate';
 
 /** The values of lab.yaml, and those that lab decided, such as addresses, MACs and uuids. Made by drivers/read-lab.ts. */
 export interface Lab extends Pick<Spec, Written> {

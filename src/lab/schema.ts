@@ -276,6 +276,9 @@ const keysOfHosts = {
     .describe(
       'Your own hosts, instead of `host`: {ayanami: qemu:///system, rei: {at: qemu+ssh://root@rei/system, fence: {agent: fence_ipmilan, ip: 10.0.0.2}}}.',
     ),
+  directory: is.path
+    .optional()
+    .describe('Where a sandbox and its images are, on the server or on this machine. Default: in your home directory.'),
   hostCluster: z
     .enum(['none', 'pacemaker'])
     .default('none')

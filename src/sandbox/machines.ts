@@ -31,6 +31,18 @@ export const thisMachine = (environment: NodeJS.ProcessEnv = process.env): Machi
   buildsImages: true,
 });
 
+/**
+ * The machine with the directories that `directory` of lab.yaml chooses: state/lab and cache/lab in that directory.
+ * They replace those of the XDG variables.
+ */
+export function withDirectory(machine: Machine, directory: string | undefined): Machine {
+  if (directory === undefined) return machine;
+  const state = join(directory, 'state/lab');
+  // A further cluster of `lab test --jobs` keeps its XDG_STATE_HOME, which is inside the directory of the first one.
+  const isFurther = machine.state.startsWith(`${state}/`);
+  return { ...machine, state: isFurther ? machine.state : state, cache: join(directory, 'cache/lab') };
+}
+
 /** Reads which directories and tools the user has on another machine. @param local the machine that runs lab */
 export async function otherMachine(host: Reader, local: Reader, login: Machine['login']): Promise<Machine> {
   const variables = ['HOME', 'XDG_STATE_HOME', 'XDG_CACHE_HOME'].map((name) => ['printenv', name] as const);

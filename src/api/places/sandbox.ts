@@ -18,7 +18,7 @@ import { boxChannel, proxyIntoBox } from '../../sandbox/box/reach.ts';
 import { boxChapter } from '../../sandbox/box/steps.ts';
 import { machineMemory } from '../../sandbox/dom0/domain.ts';
 import { dom0Login } from '../../sandbox/dom0/steps.ts';
-import { otherMachine, thisMachine } from '../../sandbox/machines.ts';
+import { otherMachine, thisMachine, withDirectory } from '../../sandbox/machines.ts';
 import { imageMark } from '../../steps/installed-image.ts';
 import { debianName } from '../../steps/package-names.ts';
 import { labFile } from '../lab-file.ts';
@@ -38,7 +38,8 @@ export const sandbox: Place = {
     const hosts = new LabHosts({ hosts: machineOpeners(login, session) }, session.observe);
     try {
       const host = hosts.host(login?.destination ?? 'local');
-      const machine = login ? await otherMachine(host, hosts.host('local'), login) : thisMachine(session.env);
+      const usual = login ? await otherMachine(host, hosts.host('local'), login) : thisMachine(session.env);
+      const machine = withDirectory(usual, lab.directory);
       const box = boxPaths(lab.name, machine);
       const reads = [host.list(box.images), host.list(box.layers), boxCount(host, box)] as const;
       const [images, layers = [], count] = await Promise.all(reads);

@@ -19,6 +19,11 @@ function pathsIn(state: string, machine: Machine) {
     /** The directory that contains all following files, and the directories of further boxes. `lab sandbox destroy` removes it. */
     state,
     /**
+     * The lab's own copies of its images, with the names that they have in the cache. Their files are hard links if the
+     * cache is on the same file system. Only the first box has this directory.
+     */
+    systems: join(state, 'systems'),
+    /**
      * A link to the system in the cache that the box started with. The box must keep this system, because `changes` has only the differences to it.
      */
     host: join(state, 'host'),

@@ -1,0 +1,26 @@
+import { basename, dirname, join } from 'node:path/posix';
+import type { Machine } from '../lab/lab.ts';
+import type { Argv, Reader } from '../model/host.ts';
+import type { BoxPaths } from './box/paths.ts';
+import { removal } from './namespaces.ts';
+
+/**
+ * The names of the entries in the cache that a lab was made from. The cache may no longer have them.
+ * @param host the machine of the box
+ * @param first the first box of the lab
+ */
+export async function cacheEntriesOf(host: Reader, first: BoxPaths): Promise<readonly string[]> {
+  const [own = [], layers = []] = await Promise.all([host.list(first.systems), host.list(first.layers)]);
+  // A lab of an earlier version has no copies. Its links lead into the cache: to an entry, or to `root` in an entry.
+  const links = await host.read(['readlink', first.host, ...layers.map((name) => join(first.layers, name))]);
+  const targets = links.stdout.split('\n').filter(Boolean);
+  const linked = targets.map((path) => basename(basename(path) === 'root' ? dirname(path) : path));
+  return [...new Set([...own, ...linked])];
+}
+
+/**
+ * The command that removes an entry of the cache, in whatever state it is. It needs no free block and no lock: lab
+ * builds nothing in the cache, and a run that takes an image from there checks its copy (cached-image.ts).
+ */
+export const cacheEntryRemoval = (machine: Pick<Machine, 'isRoot' | 'cache'>, name: string): Argv =>
+  removal(machine, join(machine.cache, name));
