@@ -1,14 +1,15 @@
-import { randomBytes } from 'node:crypto';
+import { hash, randomBytes } from 'node:crypto';
 import { existsSync, lstatSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
-import { LabError } from '../model/errors.ts';
+import { LabError, Unreachable } from '../model/errors.ts';
 import type { Argv } from '../model/host.ts';
 import { makeDirectory } from '../model/make-directory.ts';
 import type { Channel } from './channel.ts';
 import { quote, quoteWord } from './quote.ts';
+import { killGroup } from './shell.ts';
 import { sshError } from './ssh-error.ts';
 
 /** The destination of an ssh connection. The user's own ssh configuration also applies, unless `options` override it. */
@@ -126,16 +127,23 @@ const loginTimeoutMs = 180_000;
  * keeps the shell from replacing itself with ssh.
  * @throws Unreachable, NotTrusted
  */
-async function logIn(login: Login, host: string, socket: string, mayAsk: boolean): Promise<void> {
+async function logIn(login: Login, host: string, socket: string, mayAsk: boolean, limit?: AbortSignal) {
   const log = `${socket}.${randomBytes(4).toString('hex')}.log`;
   const script = mayAsk ? 'set -m; "$@" >> "$0"; exit' : 'exec "$@" >> "$0" 2>&1';
   const asking = [`BatchMode=${mayAsk ? 'no' : 'yes'}`, 'LogLevel=INFO'];
   const to = toHost(withSettings(login, ...asking, 'ControlMaster=yes', `ControlPersist=${sharedFor}`));
-  const { exitCode, signal, timedOut } = await execa(
-    'sh',
-    ['-c', script, log, 'ssh', '-T', '-E', log, '-S', socket, ...to, '--', 'true'],
-    { stdio: ['ignore', 'ignore', 'inherit'], detached: !mayAsk, reject: false, timeout: mayAsk ? 0 : loginTimeoutMs },
-  );
+  const ssh = execa('sh', ['-c', script, log, 'ssh', '-T', '-E', log, '-S', socket, ...to, '--', 'true'], {
+    stdio: ['ignore', 'ignore', 'inherit'],
+    detached: !mayAsk,
+    reject: false,
+    timeout: mayAsk ? 0 : loginTimeoutMs,
+  });
+  // The process group also contains the ProxyCommand.
+  const end = () => killGroup(ssh.pid);
+  limit?.addEventListener('abort', end);
+  if (limit?.aborted) end();
+  const { exitCode, signal, timedOut } = await ssh;
+  limit?.removeEventListener('abort', end);
   const says = timedOut
     ? `the login did not end within ${loginTimeoutMs / 1000} s`
     : await readFile(log, 'utf8').catch(String);
@@ -146,13 +154,14 @@ async function logIn(login: Login, host: string, socket: string, mayAsk: boolean
 }
 
 /** Whether the host runs programs over an open connection. The socket may exist although the host no longer answers. */
-async function answers(login: Login, socket: string): Promise<boolean> {
+async function answers(login: Login, socket: string, cancelSignal?: AbortSignal): Promise<boolean> {
   if (!existsSync(socket)) return false;
   // ProxyCommand=false prevents ssh from opening its own connection if the shared one is gone.
   // The output does not matter. After a failure, lab logs in again, and reports the errors of that login.
   const [program, ...args] = overSocket(socket, withSettings(login, 'ProxyCommand=false'))(['true']);
   const timeout = 1000 * hostTimeoutSeconds;
-  return !(await execa(program, args, { stdio: 'ignore', reject: false, detached: true, timeout })).failed;
+  const options = { stdio: 'ignore', reject: false, detached: true, timeout, cancelSignal } as const;
+  return !(await execa(program, args, options)).failed;
 }
 
 /** The socket of the connection that the user's own ssh shares, if there is one (ControlPath in ssh_config(5)). Otherwise '' or `none`. */
@@ -160,6 +169,10 @@ async function socketOfUser(login: Login): Promise<string> {
   const { stdout } = await execa('ssh', ['-G', ...byHand(login)], { stdin: 'ignore', reject: false });
   return /^controlpath (.+)$/m.exec(stdout)?.[1] ?? '';
 }
+
+/** The name of the shared connection to a host. All labs on this host use the same connection. */
+export const sharedConnection = ({ destination, port }: Login) =>
+  hash('sha256', `${destination} ${port ?? ''}`).slice(0, 12);
 
 /**
  * The path of the socket of a shared connection. It must be short, because Linux allows 107 bytes (unix(7)), and ssh adds 17.
@@ -173,6 +186,15 @@ export function socketOf(name: string): string {
   if (stats.isDirectory() && stats.uid === uid && (stats.mode & 0o077) === 0) return join(directory, name);
   throw new LabError(`other users can change ${directory}`, 'remove it, or set TMPDIR to a directory of your own');
 }
+
+/** @param own the name of a connection that ends with the channel */
+const channelOver = (socket: string, login: Login, own?: string): Channel => ({
+  wrap: overSocket(socket, login),
+  isLost: () => !existsSync(socket),
+  close: async () => {
+    if (own !== undefined) await disconnect(own);
+  },
+});
 
 /**
  * Uses the open connection of an earlier command or of the user, or logs in.
@@ -188,13 +210,7 @@ export async function openSsh(
 ): Promise<Channel> {
   const name = shared ?? randomBytes(6).toString('hex');
   const ownSocket = socketOf(name);
-  const channel = (socket: string): Channel => ({
-    wrap: overSocket(socket, login),
-    isLost: () => !existsSync(socket),
-    close: async () => {
-      if (shared === undefined) await disconnect(name);
-    },
-  });
+  const channel = (socket: string) => channelOver(socket, login, shared === undefined ? name : undefined);
   if (await answers(login, ownSocket)) return channel(ownSocket);
   const userSocket = await socketOfUser(login);
   if (await answers(login, userSocket)) return channel(userSocket);
@@ -204,6 +220,27 @@ export async function openSsh(
     throw error;
   });
   return channel(ownSocket);
+}
+
+/**
+ * Like `openSsh`, for a short read of a host that may not answer. It uses the shared connection or that of the user, if
+ * one is open. Otherwise ssh logs in without a question, and this connection ends with the channel.
+ * @param limit ends the attempt and its processes: `AbortSignal.timeout(3000)`. It does not end later reads over the
+ * channel; `Hosts.close` does that
+ * @throws Unreachable, also after `limit`; NotTrusted
+ */
+export async function openSshBriefly(login: Login, host: string, limit: AbortSignal): Promise<Channel> {
+  for (const socket of [socketOf(sharedConnection(login)), await socketOfUser(login)])
+    if (await answers(login, socket, limit)) return channelOver(socket, login);
+  const name = randomBytes(6).toString('hex');
+  try {
+    limit.throwIfAborted();
+    await logIn(login, host, socketOf(name), false, limit);
+  } catch (error) {
+    await disconnect(name);
+    throw limit.aborted ? new Unreachable(host, 'it did not answer in time') : error;
+  }
+  return channelOver(socketOf(name), login, name);
 }
 
 /** Closes a connection. @returns whether there was one */

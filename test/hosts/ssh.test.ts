@@ -8,8 +8,9 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { LabHosts, type Routes } from '../../src/hosts/lab-hosts.ts';
 import { sshError } from '../../src/hosts/ssh-error.ts';
-import { disconnect, type Login, openSsh } from '../../src/hosts/ssh.ts';
+import { disconnect, type Login, openSsh, openSshBriefly, sharedConnection } from '../../src/hosts/ssh.ts';
 import { NotTrusted, Unreachable } from '../../src/model/errors.ts';
+import { isRunning } from '../processes.ts';
 import { loginOf, readWhere, showWhere } from '../../src/api/where.ts';
 
 /* A real sshd on loopback: which hosts lab trusts. LAB_SSHD: where it is, if not where Debian puts it. */
@@ -189,6 +190,22 @@ describe(`a real sshd (${sshd})`, { tags: 'system' }, () => {
       await hosts.close();
       await disconnect(shared);
     }
+  }, 120_000);
+
+  test('a short read uses the shared connection, and leaves no connection of its own', async () => {
+    const to = login(known('host'));
+    const briefly = { hosts: new Map([['dom0', () => openSshBriefly(to, 'dom0', AbortSignal.timeout(100_000))]]) };
+    expect([await loginsOf(briefly, 'dom0'), await loginsOf(briefly, 'dom0')]).toEqual([1, 1]);
+    await expect.poll(() => isRunning(at('lab-')), { timeout: 60_000 }).toBe(false);
+    await openSsh(to, 'dom0', sharedConnection(to));
+    expect(await loginsOf(briefly, 'dom0')).toBe(0);
+    expect(await disconnect(sharedConnection(to))).toBe(true);
+  }, 120_000);
+
+  test('a short read gives up on a host that does not answer, and leaves no process', async () => {
+    const to = login(known('host'), `ProxyCommand tail -n 0 -f ${at('host.pub')}`);
+    await expect(openSshBriefly(to, 'dom0', AbortSignal.timeout(1000))).rejects.toThrow('did not answer in time');
+    await expect.poll(() => isRunning(at('host.pub')), { timeout: 60_000 }).toBe(false);
   }, 120_000);
 
   test('a host with another key is not: nothing is sent, and nobody waits', async () => {

@@ -7,7 +7,7 @@ import type { Foresight } from '../../engine/plan.ts';
 import type { Channel } from '../../hosts/channel.ts';
 import { LabHosts, type Opener } from '../../hosts/lab-hosts.ts';
 import { withWorkLock } from '../../hosts/lock.ts';
-import { openSsh, proxyThrough } from '../../hosts/ssh.ts';
+import { openSsh, proxyThrough, sharedConnection } from '../../hosts/ssh.ts';
 import { imagesOf, type Lab, type Machine } from '../../lab/lab.ts';
 import { asBadInput } from '../../lab/mistakes.ts';
 import { readSource } from '../../lab/source.ts';
@@ -23,7 +23,6 @@ import { imageMark } from '../../steps/installed-image.ts';
 import { debianName } from '../../steps/package-names.ts';
 import { labFile } from '../lab-file.ts';
 import { loginOf, readWhere, showWhere } from '../where.ts';
-import { sharedConnection } from './users-hosts.ts';
 import { connectionsOver, type Place } from './place.ts';
 import { resumeCommand } from '../resume.ts';
 import type { Session } from '../session.ts';
@@ -90,7 +89,7 @@ function loginOfMachine(lab: Lab): Machine['login'] {
       'found several machines, and the boxes that lab makes there cannot reach each other',
       'use their own libvirt: at: qemu+ssh://root@HOST/system; or several boxes on one machine: lab up --hosts 2',
     );
-  return login && { ...login, at: showWhere(where), shared: sharedConnection(lab, lab.firstHost) };
+  return login && { ...login, at: showWhere(where), shared: sharedConnection(login) };
 }
 
 /** How to connect to the machine of the boxes. Empty for this machine, because LabHosts always knows it as `local`. */

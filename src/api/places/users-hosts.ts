@@ -1,8 +1,7 @@
-import { hash } from 'node:crypto';
 import { recipes } from '../../../recipes/index.ts';
 import { hypervisorOf } from '../../drivers/index.ts';
 import { type Channel, localChannel } from '../../hosts/channel.ts';
-import { disconnect, openSsh, proxyThrough } from '../../hosts/ssh.ts';
+import { disconnect, openSsh, proxyThrough, sharedConnection } from '../../hosts/ssh.ts';
 import type { Lab, LabHost } from '../../lab/lab.ts';
 import { LabError } from '../../model/errors.ts';
 import type { HostName } from '../../model/host.ts';
@@ -39,7 +38,7 @@ export const usersHosts: Place = {
     return { usersHosts: true, hypervisor: found[0], silent };
   },
   open(lab, session) {
-    const hosts = new Map(lab.hosts.map((host) => [host.name, () => open(lab, host, session)]));
+    const hosts = new Map(lab.hosts.map((host) => [host.name, () => open(host, session)]));
     return connectionsOver({ hosts }, lab, session);
   },
   proxy(_, host) {
@@ -62,9 +61,9 @@ export async function isDom0(lab: Lab, session: Session): Promise<boolean> {
   }
 }
 
-async function open(lab: Lab, host: LabHost, { terminal }: Session): Promise<Channel> {
+async function open(host: LabHost, { terminal }: Session): Promise<Channel> {
   const login = loginOf(whereIs(host));
-  return login ? openSsh(login, host.name, sharedConnection(lab, host), terminal) : localChannel;
+  return login ? openSsh(login, host.name, sharedConnection(login), terminal) : localChannel;
 }
 
 function notRoot(user: string, labHost: LabHost): LabError {
@@ -84,12 +83,9 @@ function notRoot(user: string, labHost: LabHost): LabError {
   );
 }
 
-/** The name of the shared ssh connection to a host. This connection stays open, so that the next lab command starts faster. */
-export const sharedConnection = ({ name }: Lab, host: LabHost) =>
-  hash('sha256', `${name} ${showWhere(whereIs(host))}`).slice(0, 12);
-
 /** Closes the shared connections to the hosts. @returns whether there was one */
 export async function endSharedConnections(lab: Lab): Promise<boolean> {
-  const ended = await Promise.all(lab.hosts.map((host) => disconnect(sharedConnection(lab, host))));
+  const logins = lab.hosts.flatMap((host) => loginOf(whereIs(host)) ?? []);
+  const ended = await Promise.all(logins.map((login) => disconnect(sharedConnection(login))));
   return ended.includes(true);
 }

@@ -1,8 +1,9 @@
+import { hash } from 'node:crypto';
 import { spawn } from 'node:child_process';
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { writtenLab } from '../../api/lab-file.ts';
-import { sharedConnection } from '../../api/places/users-hosts.ts';
+import { showHosts } from '../../api/where.ts';
 import type { Session } from '../../api/session.ts';
 import { sshDirectory } from '../../api/ssh-config.ts';
 import { inBackground } from '../../hosts/shell.ts';
@@ -26,7 +27,7 @@ export async function testAlone(session: Session, further: readonly BoxPaths[] =
   if (isInTest()) return () => {};
   const lab = writtenLab(session);
   const state = stateDirectory(lab.name, session.env);
-  const path = join(sshDirectory({ state }), `test-${sharedConnection(lab, lab.firstHost)}.lock`);
+  const path = join(sshDirectory({ state }), `test-${hash('sha256', showHosts(lab)).slice(0, 12)}.lock`);
   await mkdir(dirname(path), { recursive: true });
   const [program, ...args] = sh(alone, path, String(process.pid), ...further.map((box) => box.state));
   const holder = spawn(program, args, { detached: true, stdio: ['pipe', 'pipe', 'ignore'] });
