@@ -144,7 +144,7 @@ function contextOf(known: Reached & Pick<Context, 'session' | 'lab' | 'place' | 
   return {
     ...known,
     isSimulated,
-    journal: new Journal(join(state, journal)),
+    journal: new Journal(join(state, journal), (says) => notify(session, says)),
     state,
     maker,
     chapters: () => withNoteOfMaker(place.chapters(lab), maker),

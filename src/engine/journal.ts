@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { appendFile, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import * as z from 'zod';
-import { LabError, messageOf } from '../model/errors.ts';
+import { messageOf } from '../model/errors.ts';
 import { makeDirectory } from '../model/make-directory.ts';
 import type { Evidence } from '../model/step.ts';
 
@@ -29,51 +29,71 @@ export interface Unfinished {
   readonly ids: readonly string[];
 }
 
-/** Where the last run stopped, and which trials succeeded. If somebody deletes the journal, lab only repeats the trials. */
+/**
+ * Where the last run stopped, and which trials succeeded. If somebody deletes the journal, lab only repeats the trials.
+ * So if lab cannot use the file, as on a full disk, it warns and goes on without the file.
+ */
 export class Journal {
   readonly path: string;
+  readonly #warn: (says: string) => void;
   #entries: readonly Entry[] | undefined;
   #hasBegun = false;
+  #isGivenUp = false;
 
-  constructor(path: string) {
+  /** @param warn is called at most once */
+  constructor(path: string, warn: (says: string) => void = (says) => process.emitWarning(says)) {
     this.path = path;
+    this.#warn = warn;
   }
 
-  /** Reads all entries. Skips lines that a crash cut short. @throws LabError */
+  /** Reads all entries. Skips lines that a crash cut short. */
   #read(): readonly Entry[] {
     try {
       return (this.#entries ??= readFileSync(this.path, 'utf8').split('\n').flatMap(parse));
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
-      throw unusable(this.path, error);
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') this.#giveUp(error);
+      return [];
     }
   }
 
-  /** Begins a run. Removes all old entries except the last evidence of each trial. The caller must hold the lock. @throws LabError */
+  #giveUp(error: unknown): void {
+    if (!this.#isGivenUp) this.#warn(`lab goes on without its journal ${this.path}: ${messageOf(error)}`);
+    this.#isGivenUp = true;
+  }
+
+  /** After a failure, the file must go, because it may show the success of a trial that has failed since. */
+  async #write(write: () => Promise<void>): Promise<void> {
+    if (this.#isGivenUp) return;
+    try {
+      await write();
+    } catch (error) {
+      this.#giveUp(error);
+      // The warning has named the cause. If the file stays, the next `begin` fails too, and trusts none of its entries.
+      await Promise.allSettled([this.path, `${this.path}.new`].map((path) => rm(path, { force: true })));
+    }
+  }
+
+  /** Begins a run. Removes all old entries except the last evidence of each trial. The caller must hold the lock. */
   async begin(command: string): Promise<void> {
     this.#entries = undefined; // Other runs may have added entries.
     const evidences = new Map(this.#read().flatMap((one) => (one.is === 'evidence' ? [[one.id, one] as const] : [])));
     const newPath = `${this.path}.new`;
-    try {
+    await this.#write(async () => {
       makeDirectory(dirname(this.path), 0o700);
       await rm(newPath, { force: true });
       await writeFile(newPath, [...evidences.values()].map(asLine).join(''), { flag: 'wx', mode: 0o600, flush: true });
       await rename(newPath, this.path);
-    } catch (error) {
-      throw unusable(this.path, error);
-    }
-    this.#entries = [...evidences.values()];
+    });
+    this.#entries = this.#isGivenUp ? [] : [...evidences.values()];
     this.#hasBegun = true;
     await this.add({ is: 'run', command });
   }
 
-  /** Adds an entry. Returns only after the entry is on disk. @throws LabError */
+  /** Adds an entry. Returns only after the entry is on disk. */
   async add(newEntry: z.infer<typeof newEntrySchema>): Promise<void> {
     const added = { ...newEntry, at: new Date().toISOString() };
     this.#entries = [...this.#read(), added];
-    await appendFile(this.path, asLine(added), { mode: 0o600, flush: true }).catch((error: unknown) => {
-      throw unusable(this.path, error);
-    });
+    await this.#write(() => appendFile(this.path, asLine(added), { mode: 0o600, flush: true }));
   }
 
   /**
@@ -109,11 +129,4 @@ function parse(line: string): readonly Entry[] {
   } catch {
     return []; // A crash cut this line short.
   }
-}
-
-function unusable(path: string, error: unknown): LabError {
-  return new LabError(
-    `cannot use the journal ${path}: ${messageOf(error)}`,
-    'move it away: lab does not need it to go on',
-  );
 }

@@ -1,5 +1,5 @@
 import { type Change, editedFiles, type EditedFile, lossesOf, sayChange } from '../model/change.ts';
-import { CommandFailed, DidNotSettle, LabError, NotYet, Unreachable } from '../model/errors.ts';
+import { CommandFailed, DidNotSettle, Interrupted, LabError, messageOf, NotYet, Unreachable } from '../model/errors.ts';
 import type { StepEvent } from '../model/event.ts';
 import type { Evidence, Node, Step, Trial } from '../model/step.ts';
 import { makeChange } from './apply.ts';
@@ -49,10 +49,26 @@ async function workOnce(run: CurrentRun, node: Node, planned: readonly Change[],
   const evidence = 'run' in node ? await runTrial(run, node, says) : undefined;
   if ('check' in node) {
     await assertAgreed(run, node, changes, planned);
-    changes = await makeChangesOrLastResort(run, node, changes, says);
+    changes = await makeChangesOrLastResort(run, node, changes, says).catch(async (error: unknown) => {
+      await cleanUp(run, node, error, says);
+      throw error;
+    });
   }
   await run.journal.add({ is: 'done', id: node.id });
   return { verdict: 'change', changes, evidence };
+}
+
+/** Removes the unfinished work of a step. If that fails too, the step's `error` gets a line about it. */
+async function cleanUp({ hosts, signal }: CurrentRun, step: Step, error: unknown, says: Says): Promise<void> {
+  // If lab has lost the lock, the files may belong to another run by now.
+  const isLockLost = signal?.reason instanceof LabError && !(signal.reason instanceof Interrupted);
+  if (isLockLost || error instanceof Unreachable) return;
+  try {
+    for (const change of step.cleanUp ?? [])
+      await makeChange(change, hosts.host(('on' in change && change.on) || step.on), says);
+  } catch (another) {
+    if (error instanceof Error) error.message += `\nlab could not remove what is unfinished: ${messageOf(another)}`;
+  }
 }
 
 /** @returns the changes that lab made */

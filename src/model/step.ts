@@ -56,6 +56,8 @@ export interface Step extends Work {
    * them. A run does not call it.
    */
   readonly preview?: (readers: Readers, run: RunIsolated) => Promise<readonly Change[]>;
+  /** The changes that give back the room of unfinished work, if the step fails or the user interrupts it. */
+  readonly cleanUp?: readonly Change[];
   /** Steps with the same value run at the same time, because each of them ends only when the others have begun. */
   readonly together?: string;
   /** No read can tell whether the changes were made. So lab makes them once in each run, and does not check them again. */

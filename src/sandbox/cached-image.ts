@@ -1,89 +1,152 @@
-import { basename, join } from 'node:path/posix';
+import { hash } from 'node:crypto';
+import { join } from 'node:path/posix';
 import { quote } from '../hosts/quote.ts';
 import { overShared } from '../hosts/ssh.ts';
 import type { Machine } from '../lab/lab.ts';
-import { type Change, command, sayChange } from '../model/change.ts';
+import { type Change, command, madeOn, sayChange } from '../model/change.ts';
 import { NotYet } from '../model/errors.ts';
+import type { Ran } from '../model/host.ts';
 import { sh } from '../model/sh.ts';
 import type { Readers, Step } from '../model/step.ts';
 import { type Placed, step } from '../steps/step.ts';
-import { inUserNamespace, toBoxes, withOwnMounts } from './namespaces.ts';
+import beginImage from './begin-image.sh';
+import finishImage from './finish-image.sh';
+import { inUserNamespace, removal, toBoxes, withOwnMounts } from './namespaces.ts';
 import sendImage from './send-image.sh';
+import takeImage from './take-image.sh';
+
+/*
+ * People may delete the cache at any time. So lab builds each image in the directory of a lab, and the lab uses only
+ * this copy. The cache gets a second copy, which saves later labs the build. No lock is needed: two labs may build the
+ * same image at the same time, and each lab checks the copy that it takes from the cache.
+ */
 
 export interface Build {
-  /** The directory in the cache for the complete image. Its name contains a digest of how the image is built. */
-  readonly directory: string;
-  /** Returns the changes that build the image in `fresh`. `work` is a path for temporary files. */
-  readonly build: (fresh: string, work: string) => readonly Change[];
+  /** The name of the image's directory (`imageName`). */
+  readonly name: string;
+  /** Returns the changes that build the files of the image in `root`. `work` is a path for temporary files. */
+  readonly build: (root: string, work: string) => readonly Change[];
+}
+
+/**
+ * The name of an image: `box-6ecf8bd892f300b4`. The layout of its directory (whole-image.sh) is part of the name, so
+ * that lab does not take an image of an earlier version for a damaged one. A lab of that version may still run on it.
+ * @param key describes how the image is built
+ */
+export const imageName = (kind: string, key: string) =>
+  `${kind}-${hash('sha256', `${key} with a digest`).slice(0, 16)}`;
+
+/** The paths of an image on one machine. */
+export interface Copies {
+  readonly machine: Machine;
+  /** The copy of the lab. */
+  readonly own: string;
+  /** The copy in the cache, and its path until it is complete. */
+  readonly cached: string;
+  readonly unfinished: string;
 }
 
 /** An image that the boxes of a lab need. */
 interface Wanted {
-  /** The end of the name of the image until it is complete (BoxPaths). */
-  readonly unfinished: string;
-  /** The machine of the boxes. */
-  readonly machine: Machine;
-  /**
-   * Paths on the machine of the boxes: the image in its cache, and what the sandbox made of an earlier image. If one of them exists, lab builds none.
-   */
-  readonly results: readonly string[];
+  /** Its paths on the machine of the boxes. */
+  readonly forBoxes: Copies;
+  /** Its paths on the machine that builds it. The same object as `forBoxes`, unless that machine cannot build. */
+  readonly forBuild: Copies;
+  /** What the sandbox makes of the image. If this path exists, the sandbox keeps the image that it began with. */
+  readonly used: string;
 }
 
-const hasImage = async (readers: Readers, { machine, results }: Wanted) =>
-  (await Promise.all(results.map((path) => readers.on(machine.name).stat(path)))).some((stat) => stat !== undefined);
+const hasOwn = async (readers: Readers, { machine, own }: Copies) =>
+  (await readers.on(machine.name).stat(join(own, 'digest'))) !== undefined;
 
-/** Moves the new image $1 to its final path $2. Another lab may have just made the same image. Then lab keeps that one, and removes $1. */
-const keepFirst = (fresh: string, directory: string) =>
-  ['sh', '-c', 'mv -T "$1" "$2" || { [ -d "$2" ] && rm -rf "$1"; }', 'sh', fresh, directory] as const;
+async function hasImage(readers: Readers, { forBoxes, used }: Wanted): Promise<boolean> {
+  const [result, isThere] = await Promise.all([
+    readers.on(forBoxes.machine.name).stat(used),
+    hasOwn(readers, forBoxes),
+  ]);
+  return result !== undefined || isThere;
+}
 
-/** Builds an image once for all sandboxes of a user. @param builder the machine that builds it */
-export function cachedImage(placed: Placed, { directory, build }: Build, wanted: Wanted, builder: Machine): Step {
-  const fresh = directory + wanted.unfinished;
-  return step(placed, async (readers): Promise<readonly Change[]> => {
-    if ((await readers.host.stat(directory)) || (await hasImage(readers, wanted))) return [];
-    return [
-      command(['rm', '-rf', '--one-file-system', fresh]),
-      command(['install', '-d', '-m', '0700', fresh]),
-      ...build(fresh, join(fresh, 'work')),
-      ...toBoxes(builder, fresh).map((argv) => command(argv, { why: `give ${fresh} to root's boxes` })),
-      command(keepFirst(fresh, directory)),
-      // Run the commands in a namespace, but show them without the words for this.
-    ].map((change) =>
-      change.is === 'command'
-        ? { ...change, argv: withOwnMounts(builder, change.argv), why: sayChange(change) }
-        : change,
-    );
+/** Runs commands as root of the machine or of a user namespace, but shows them without the words for this. */
+function asRootOf(machine: Machine, changes: readonly Change[]): readonly Change[] {
+  const wrapped = changes.map((change) => {
+    if (change.is !== 'command') return change;
+    const explain = (ran: Ran) => whenDiskIsFull(ran) ?? change.explain?.(ran);
+    return { ...change, argv: withOwnMounts(machine, change.argv), why: sayChange(change), explain };
+  });
+  return madeOn(machine.name, wrapped);
+}
+
+const whenDiskIsFull = ({ stderr }: Ran) =>
+  /No space left on device|Disk quota exceeded/.test(stderr)
+    ? 'make room: lab prune; or name a directory on a larger disk in lab.yaml: directory: /scratch/NAME'
+    : undefined;
+
+const taken = ({ machine, cached, own }: Copies) =>
+  asRootOf(machine, [command(sh(takeImage, cached, own), { why: `take ${cached}, or remove it if it is damaged` })]);
+
+/** @param filled the changes that put the files of the image into OWN.new/root */
+function made({ machine, own, cached, unfinished }: Copies, filled: readonly Change[]): readonly Change[] {
+  const fresh = `${own}.new`;
+  return [
+    ...asRootOf(machine, [command(sh(beginImage, fresh), { why: `make the empty directory ${fresh}` })]),
+    ...filled,
+    ...asRootOf(machine, [
+      ...toBoxes(machine, fresh).map((argv) => command(argv, { why: `give ${fresh} to root's boxes` })),
+      command(sh(finishImage, own, cached, unfinished), { why: `finish ${own}, and keep a copy as ${cached}` }),
+    ]),
+  ];
+}
+
+const removed = (machine: Machine, path: string) =>
+  command(removal(machine, path), { on: machine.name, why: `rm -rf ${path}` });
+
+const unfinishedRemoved = ({ machine, own, unfinished }: Copies) =>
+  [`${own}.new`, unfinished].map((path) => removed(machine, path));
+
+/** Gives a lab an image: from a cache if it is whole there, else by a build. */
+export function cachedImage(placed: Placed, { build }: Build, wanted: Wanted): Step {
+  const { forBoxes, forBuild } = wanted;
+  const places = [...new Set([forBoxes, forBuild])];
+  // After lab has removed a damaged image, the check finds the next change. Other labs may fill the cache meanwhile.
+  const settle = { timeoutMs: 0, repeats: 5, hint: '' };
+  return step({ ...placed, settle, cleanUp: places.flatMap(unfinishedRemoved) }, async (readers) => {
+    if (await hasImage(readers, wanted)) return [];
+    for (const copies of places) {
+      if (await hasOwn(readers, copies)) return [];
+      if (await readers.on(copies.machine.name).stat(copies.cached)) return taken(copies);
+    }
+    const fresh = `${forBuild.own}.new`;
+    return made(forBuild, asRootOf(forBuild.machine, build(join(fresh, 'root'), join(fresh, 'work'))));
   });
 }
 
 /** An archive has no device nodes, because each box makes its own. */
 const noDevices = ['--exclude=./dev/*', '--exclude=./var/lib/*/root/dev/*'];
-const tar = ['tar', '-cS', '--use-compress-program=gzip -1', ...noDevices, '.'] as const;
+const tar = ['tar', '-cS', '--numeric-owner', '--use-compress-program=gzip -1', ...noDevices, '.'] as const;
 /** tar(1) runs in a user namespace, so that the files have the owners that they have in a box. */
 const pack = quote(inUserNamespace(tar));
 
-/** Unpacks the archive in stdin into the directory $1. Other users must not enter it, because the system has setuid programs. */
-const unpack = 'rm -rf --one-file-system "$1" && mkdir -p "$1/root" && chmod 700 "$1" && tar -C "$1/root" -xzSf -';
+/** Unpacks the archive in stdin into the new directory $1. */
+const unpack = 'mkdir "$1" && tar -C "$1" -xzSf -';
 
-/** Copies an image from the cache of the machine that runs lab to the machine of the boxes. @param build the step that makes the image */
-export function copiedImage(placed: Placed, build: Step, directory: string, wanted: Wanted): Step {
-  const { machine, unfinished, results } = wanted;
+/**
+ * Copies an image from the machine that runs lab to the machine of the boxes.
+ * @param build the step that makes the image
+ */
+export function copiedImage(placed: Placed, build: Step, wanted: Wanted): Step {
+  const { forBoxes, forBuild } = wanted;
+  const { machine, own } = forBoxes;
   const { login } = machine;
-  const [target = ''] = results;
-  const fresh = target + unfinished;
-  return step({ ...placed, after: [build] }, async (readers) => {
+  return step({ ...placed, after: [build], cleanUp: unfinishedRemoved(forBoxes) }, async (readers) => {
     if (!login || (await hasImage(readers, wanted))) return [];
-    if (!(await readers.host.stat(directory))) throw new NotYet(build.id);
-    const receive = overShared(login, withOwnMounts(machine, ['sh', '-c', unpack, 'sh', fresh]));
-    return [
-      command(sh(sendImage, directory, pack, ...receive), {
-        why: `copy ${directory} to ${machine.name}`,
-        timeoutMs: 3_600_000,
-      }),
-      ...toBoxes(machine, fresh).map((argv) =>
-        command(overShared(login, argv), { why: `give ${fresh} to root's boxes` }),
-      ),
-      command(overShared(login, keepFirst(fresh, target)), { why: `mv ${fresh} ${basename(target)}` }),
-    ];
+    if (!(await hasOwn(readers, forBuild))) throw new NotYet(build.id);
+    const receive = overShared(login, withOwnMounts(machine, sh(unpack, `${own}.new/root`)));
+    const sent = command(sh(sendImage, forBuild.own, pack, ...receive), {
+      why: `copy ${forBuild.own} to ${machine.name}`,
+      explain: whenDiskIsFull,
+      timeoutMs: 3_600_000,
+    });
+    return [...made(forBoxes, [sent]), removed(forBuild.machine, forBuild.own)];
   });
 }

@@ -11,8 +11,6 @@ shift 2
 chgrp "$first_id" . && chmod 710 . || exit
 mkdir -p root work
 to_box "$first_id" "$count" .
-# The empty system of box/trial.sh belongs to root.
-[ "$(stat -c %u host/root)" != 0 ] || to_box "$first_id" "$count" host/
 
 own=$(sed -n 's/^0:://p' /proc/self/cgroup)
 for cgroup in /sys/fs/cgroup /sys/fs/cgroup/unified; do

@@ -54,9 +54,11 @@ describe('a lab.yaml that is', () => {
 
 describe('a journal that is', () => {
   test('a directory', async () => {
-    const journal = new Journal(scratch());
-    await expect(journal.unfinished()).rejects.toThrow(LabError);
-    await expect(journal.add({ is: 'ended' })).rejects.toThrow(/cannot use the journal .*: EISDIR/);
+    const warnings: string[] = [];
+    const journal = new Journal(scratch(), (says) => warnings.push(says));
+    expect(await journal.unfinished()).toBeUndefined();
+    await journal.add({ is: 'ended' });
+    expect(warnings).toEqual([expect.stringMatching(/without its journal .*: EISDIR/)]);
   });
   test('cut short in its last line does not matter to the next run', async () => {
     const path = join(scratch(), 'journal.jsonl');

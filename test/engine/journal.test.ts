@@ -119,16 +119,31 @@ test('only its owner can read a journal, also if a crash left a file that everyb
 });
 
 test.each([
-  ['read', '', (journal: Journal) => reopened(journal).unfinished()],
+  ['read', '', (journal: Journal) => journal.unfinished()],
   ['extend', '', (journal: Journal) => journal.add({ is: 'ended' })],
   ['replace', '.new', (journal: Journal) => journal.begin('lab up')],
-])('if lab cannot %s the journal, it names the file and the way out', async (_, ending, use) => {
-  const journal = await begun();
-  rmSync(journal.path);
-  mkdirSync(journal.path + ending);
+])('if lab cannot %s the journal, it warns once and goes on', async (_, ending, use) => {
+  const { path } = await begun();
+  rmSync(path);
+  mkdirSync(path + ending);
+  const warnings: string[] = [];
+  const journal = new Journal(path, (says) => warnings.push(says));
 
-  const using = use(journal);
+  await use(journal);
+  await prove(journal, 'fence');
 
-  await expect(using).rejects.toThrow(`cannot use the journal ${journal.path}: `);
-  await expect(using).rejects.toHaveProperty('hint', expect.stringContaining('move it away'));
+  expect(warnings).toEqual([expect.stringContaining(`lab goes on without its journal ${path}: `)]);
+  expect(await journal.evidence('fence', 'key 1')).toEqual(passed);
+});
+
+test('a journal that lab cannot write proves nothing, because it may lack the failure of a trial', async () => {
+  const earlier = await begun();
+  await prove(earlier, 'fence');
+  mkdirSync(`${earlier.path}.new`);
+  const journal = new Journal(earlier.path, () => {});
+
+  await journal.begin('lab up');
+
+  expect(await journal.evidence('fence', 'key 1')).toBeUndefined();
+  expect(await reopened(journal).evidence('fence', 'key 1')).toBeUndefined();
 });

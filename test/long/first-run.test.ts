@@ -52,7 +52,7 @@ describe(`the first lab up of a machine (LAB_SEED=${seed})`, () => {
 
     expectDone(await lab(['up', '--file', file], more));
     expectDone(await lab(['destroy', '--yes', '--file', file], more));
-    expect(readdirSync(join(directory, 'cache/lab')).filter((name) => name.includes('.first'))).toEqual([]);
+    expect(readdirSync(join(directory, 'cache/lab')).filter((name) => name.includes('.'))).toEqual([]);
     rmSync(directory, { recursive: true });
   });
 });

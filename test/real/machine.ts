@@ -8,6 +8,8 @@ import { systemdIn } from '../../src/sandbox/box/start.ts';
 import { powerCut } from '../../src/sandbox/box/stop.ts';
 import { inUserNamespace } from '../../src/sandbox/namespaces.ts';
 import { thisMachine } from '../../src/sandbox/machines.ts';
+import { sh } from '../../src/model/sh.ts';
+import wholeImage from '../../src/sandbox/whole-image.sh';
 
 /** These units would change settings and devices of the machine that runs the test. */
 const masked = ['systemd-sysctl', 'systemd-modules-load', 'systemd-udevd', 'systemd-udev-trigger'];
@@ -89,19 +91,20 @@ export async function bootMachine(release: string) {
       const escaped = script.replaceAll('$', () => '$$');
       return run(['systemd-run', '--quiet', '--pipe', '--wait', '--collect', ...login, 'sh', '-lc', escaped]);
     },
-    /** Gives ada the newest images of these kinds from the cache of this machine. The images for Xen have no root directory. */
+    /** Gives ada the newest images of these kinds from the cache of this machine. */
     async giveImages(...kinds: ('box' | 'guests')[]) {
       // The images belong to the users of root's boxes. tar(1) must see them as a box does.
       const tar = ['tar', '-cS', '--exclude=./dev/*', '.'] as const;
       for (const kind of kinds) {
-        const newest = `ls -td ${thisMachine().cache}/${kind}-????????????????/root`;
+        const newest = `ls -t ${thisMachine().cache}/${kind}-????????????????/digest | sed 's/digest$/root/'`;
         // The images for containers have this directory. The guests of this machine are no containers.
         const ofMachines = 'while read -r root; do [ -e "$root/var/lib/cluster-lab-systems" ] || echo "$root"; done';
         const cwd = (await execa('sh', ['-c', `${newest} | ${ofMachines}`])).stdout.split('\n')[0] ?? '';
         const name = basename(dirname(cwd));
         await execa('sh', ['-c', `${quote(inUserNamespace(tar))} > "$0"`, join(machine.home, 'image.tar')], { cwd });
         const extract = quote(inUserNamespace(['tar', '-C', `.cache/lab/${name}/root`, '-xSf', '/home/image.tar']));
-        const { exitCode, all } = await machine.ada(`mkdir -p .cache/lab/${name}/root && ${extract}`);
+        const finish = quote(inUserNamespace(sh(`${wholeImage}digest_of "$1" > "$1/digest"`, `.cache/lab/${name}`)));
+        const { exitCode, all } = await machine.ada(`mkdir -p .cache/lab/${name}/root && ${extract} && ${finish}`);
         if (exitCode !== 0) throw new Error(all);
       }
     },

@@ -114,12 +114,12 @@ test('lab destroy names the same cures as lab up, except root, who has other lab
 
 test('two runs that start at the same time try their empty boxes in different directories', async () => {
   const directories: string[] = [];
-  const run = async (argv: Argv) => (directories.push(...argv.slice(4, 6)), { code: 0, stdout: 'ready', stderr: '' });
+  const run = async (argv: Argv) => (directories.push(...argv.slice(4, 5)), { code: 0, stdout: 'ready', stderr: '' });
   const host = { ...machineWhere(''), run } as Host;
 
   await Promise.all([check(host), check(host)]);
 
-  expect(new Set(directories).size).toBe(4);
+  expect(new Set(directories).size).toBe(2);
 });
 
 test('lab destroy leaves the unfinished image of a lab with the same name in another directory', async () => {

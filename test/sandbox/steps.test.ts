@@ -24,8 +24,8 @@ const systemdOf7 = { '/proc/7/task/7/children': '8', '/proc/8/comm': 'systemd\n'
 const inFull = (change: Change) =>
   change.is === 'command' ? `${change.argv.join(' ')}${change.input ? `\n${change.input}` : ''}` : change.is;
 
-/** The path at the end of the last change. It may contain blanks, as a home directory may. */
-const lastPath = (lines: readonly string[]) => `/${lines.at(-1)?.split(' /').at(-1)}`;
+/** The file that shows a finished image, for the changes of a build. Paths may contain blanks, as a home may. */
+const digestAfter = (lines: readonly string[]) => `/${lines.at(-1)?.split(' /').at(-3)}/digest`;
 
 /** @returns the changes of a step on a machine with these files, one line each */
 async function changes(
@@ -50,19 +50,19 @@ async function changes(
   return ((await step?.check({ host, on: () => host } as Readers)) ?? []).map(inFull);
 }
 
-test.each(['host-image', 'guests-image', 'dom0-image'])('%s is built in the cache of the user alone', async (id) => {
+test.each(['host-image', 'guests-image', 'dom0-image'])('%s is built in the directory of the lab', async (id) => {
   const lines = await changes(id, {});
-  const made = lines.find((line) => line.includes('install -d -m 0700 '));
-  expect(made).toContain(`${box.cache}/`);
+  expect(lines[0]).toContain(`${box.systems}/`);
+  expect(lines.slice(0, -1).join('\n')).not.toContain(box.cache);
   expect(lines.join('\n')).not.toMatch(/\/dev\/shm|\/tmp/);
 });
 
 test('an image is built until it is finished, although the directories of the box exist', async () => {
   const begun = { [box.changes]: '', [box.host]: '' };
 
-  const finish = lastPath(await changes('guests-image', begun));
+  const finish = digestAfter(await changes('guests-image', begun));
 
-  expect(finish).toContain(box.cache);
+  expect(finish).toContain(box.systems);
   for (const result of [finish, box.images])
     expect(await changes('guests-image', { ...begun, [result]: '' })).toEqual([]);
 });
@@ -146,8 +146,16 @@ test('if a server cannot build images, lab builds them here and copies them; it 
   );
   expect(there.map(({ id }) => id)).not.toContain('sandbox.packages');
 
-  const built = lastPath(await changes('host-image', {}, nodes));
-  expect(built).toContain(box.cache);
-  const [copy] = await changes('host-image-copy', { [built]: '' }, nodes);
-  expect(copy).toMatch(/ssh .*ada@server .*\/home\/somebody\/\.cache\/lab\/box-/);
+  const built = digestAfter(await changes('host-image', {}, nodes));
+  expect(built).toContain(thisMachine().state);
+  const [, copy] = await changes('host-image-copy', { [built]: '' }, nodes);
+  expect(copy).toMatch(/ssh .*ada@server .*\/home\/somebody\/\.local\/state\/lab\/box\/box\/systems\/box-/);
+});
+
+test('a lab of an earlier version keeps its system in the cache, and lab says that it needs the cache', async () => {
+  const earlier = { [box.changes]: '', [box.images]: '', [`${box.host}/root`]: '' };
+
+  expect(await changes('host-image', earlier)).toEqual([]);
+  expect(await changes('directories', earlier)).toEqual(['wait']);
+  expect(await changes('directories', { ...earlier, [box.systems]: '' })).toEqual([]);
 });

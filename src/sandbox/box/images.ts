@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import type { Archive, Image } from '../../lab/lab.ts';
 import { command } from '../../model/change.ts';
 import { type DebianImage, installDebian } from '../../steps/debian-image.ts';
 import { imageMark } from '../../steps/installed-image.ts';
 import { buildImage, ext4Of, imageKey, type SystemImage } from '../../steps/system-image.ts';
-import type { Build } from '../cached-image.ts';
+import { type Build, imageName } from '../cached-image.ts';
 import { fenceBox } from './power.ts';
 
 /** The settings of libvirt in the box. QEMU runs as root of the box, because other users of the box may not open /dev/kvm. */
@@ -47,13 +47,11 @@ export function boxImage(packages: readonly string[], archive: Archive): DebianI
   };
 }
 
-/** The root directory of the box in the cache, and how to build it. */
-export function hostRoot(cache: string, image: DebianImage): Build {
-  return {
-    directory: join(cache, `box-${imageKey(image)}`),
-    build: (fresh, work) => installDebian(image, { work, root: join(fresh, 'root') }),
-  };
-}
+/** How to build the root directory of the box. */
+export const hostRoot = (image: DebianImage): Build => ({
+  name: imageName('box', imageKey(image)),
+  build: (root, work) => installDebian(image, { work, root }),
+});
 
 export interface GuestImage {
   readonly image: Image;
@@ -66,17 +64,16 @@ export interface GuestImage {
 }
 
 /**
- * An image for guests in the cache, and how to build it. `root` in its directory has the same paths as the host.
+ * How to build an image for guests. `root` in its directory has the same paths as the host.
  *
  * Containers share one system, which is also in `root`. Their image contains only the file that describes this system. Each guest gets a copy of
  * the image, and lab writes the guest's files into this copy.
  */
-export function guestsRoot(cache: string, { image: { path, bytes }, system, bootFiles, directory }: GuestImage): Build {
+export function guestsRoot({ image: { path, bytes }, system, bootFiles, directory }: GuestImage): Build {
   const contents = JSON.stringify([system && imageKey(system), path, bytes, bootFiles]);
   return {
-    directory: join(cache, `guests-${createHash('sha256').update(contents).digest('hex').slice(0, 16)}`),
-    build(fresh, work) {
-      const root = join(fresh, 'root');
+    name: imageName('guests', createHash('sha256').update(contents).digest('hex').slice(0, 16)),
+    build(root, work) {
       // The guests are containers.
       if (directory !== undefined && system && 'suite' in system) {
         const installed = `${root}${directory}/root`;

@@ -15,8 +15,10 @@ const boxMemory = 256;
 /** The memory that a box needs with all its guests, in MiB. */
 export const memoryOf = (lab: Lab): number => boxMemory + guestsMemory(lab);
 
-/** The free disk space that a new lab needs, in bytes: for the images in the cache, and the first files of the guests. */
+/** The free disk space that a new lab needs, in bytes: for its images, and the first files of the guests. */
 const firstFiles = 4 * 1024 ** 3;
+/** The free disk space that a lab needs to start again, in bytes. */
+const laterFiles = 0.2 * 1024 ** 3;
 
 /** Tells the user how to run the lab as root. */
 const asRoot = ({ login }: Machine) =>
@@ -27,7 +29,8 @@ const outputOf = async (host: Reader, ...argv: Argv) => (await host.read(argv)).
 /** The name of the user on a machine, and the user id. */
 const userOf = (host: Reader) => Promise.all([outputOf(host, 'id', '-un'), outputOf(host, 'id', '-u')]);
 
-const otherDisk = 'set XDG_STATE_HOME and XDG_CACHE_HOME to directories on another disk; in a container, on a volume';
+const otherDisk = `name a directory of yours on another disk in lab.yaml; in a container, on a volume
+for example: directory: /scratch/NAME`;
 const privileged = 'start this container with --privileged, which gives it the rights of root on its host';
 const allowNesting =
   'in a container, switch on nesting (Proxmox: features: nesting=1; Incus: security.nesting=true), or use a virtual machine';
@@ -43,7 +46,7 @@ export async function assertMachine(host: Host, tools: readonly string[], lab: L
     processor(host),
     kernel(host),
     devices(host),
-    room(host, box.state, memoryOf(lab)),
+    room(host, box, memoryOf(lab)),
     emptyBox(host, box, isPrepared),
   ]);
   const missing = [...forBox, ...found].flatMap((one) => one ?? []);
@@ -93,7 +96,7 @@ async function emptyBox(host: Host, box: BoxPaths, isPrepared: boolean): Promise
   const says = `it cannot start a box: ${words}`;
   // In a container without nesting, Linux does not let the box mount proc(5).
   if (/^mount: .*proc: /.test(words)) return { says, hint: allowNesting };
-  // The disk with the box or the cache cannot hold an overlay, or is mounted `noexec`. Then the error names env, which trial.ts copies there and runs.
+  // The disk with the box cannot hold an overlay, or is mounted `noexec`. Then the error names env, which trial.ts copies there and runs.
   if (/overlay|\/env: |^mkdir: .*lab-trial-/.test(words)) return { says, hint: otherDisk };
   const hint = await howToAllowNamespaces(host, machine);
   if (hint !== undefined) return { says, hint: `${hint}\nor ${asRoot(machine)}` };
@@ -111,10 +114,11 @@ or ${privileged}`;
   return { says: `lab cannot open ${path}`, hint };
 }
 
-/** Checks the free disk space and memory. @param state the directory of the box, which may not exist yet @param memory in MiB */
-async function room(host: Reader, state: string, memory: number): Promise<readonly Broken[]> {
+/** Checks the free disk space and memory. @param memory in MiB */
+async function room(host: Reader, { state, images }: BoxPaths, memory: number): Promise<readonly Broken[]> {
   const path = await nearestExisting(host, state);
-  const [disk, meminfo] = await Promise.all([
+  const [exists, disk, meminfo] = await Promise.all([
+    host.stat(images),
     outputOf(host, 'stat', '-f', '-c', '%a %S', path),
     host.readFile('/proc/meminfo'),
   ]);
@@ -123,8 +127,10 @@ async function room(host: Reader, state: string, memory: number): Promise<readon
   const available = Number(/^MemAvailable:\s*(\d+) kB/m.exec(textOf(meminfo) ?? '')?.[1]) / 1024;
   const gib = (bytes: number) => `${(bytes / 1024 ** 3).toFixed(1)} GiB`;
   const less = 'close other programs, or give the guests less in lab.yaml: guests: { NAME: { memory: 384M } }';
+  // Another `directory` would give the user a new lab.
+  const [needed, more] = exists ? [laterFiles, 'make room, for example with: lab prune'] : [firstFiles, otherDisk];
   const problems = [
-    [free < firstFiles, `${path} has ${gib(free)} of free disk, and the lab needs ${gib(firstFiles)}`, otherDisk],
+    [free < needed, `${path} has ${gib(free)} of free disk, and the lab needs ${gib(needed)}`, more],
     [available < memory, `${Math.round(available)} MiB of memory are free, and the lab needs ${memory} MiB`, less],
   ] as const;
   return problems.flatMap(([isSo, says, hint]) => (isSo ? [{ says, hint }] : []));

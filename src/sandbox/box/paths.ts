@@ -14,8 +14,8 @@ function pathsIn(state: string, machine: Machine) {
     machine,
     /** The directory for images that all labs of the user share. */
     cache,
-    /** The end of the names of the images in the cache that this lab has not finished. Labs in other directories may have the same name. */
-    unfinished: `.${hash('sha256', state).slice(0, 8)}`,
+    /** The end of the names of images that this lab has not finished. Labs in other places may have the same name. */
+    unfinished: `.${hash('sha256', `${machine.name}:${state}`).slice(0, 8)}`,
     /** The directory that contains all following files, and the directories of further boxes. `lab sandbox destroy` removes it. */
     state,
     /**
@@ -24,10 +24,11 @@ function pathsIn(state: string, machine: Machine) {
      */
     systems: join(state, 'systems'),
     /**
-     * A link to the system in the cache that the box started with. The box must keep this system, because `changes` has only the differences to it.
+     * A link to the system in `systems` that the box started with. The box must keep this system, because `changes` has
+     * only the differences to it.
      */
     host: join(state, 'host'),
-    /** Links to the systems in the cache that guests share if they are containers. The links are named 0, 1 … */
+    /** Links into `systems`, to the systems that guests share if they are containers. They are named 0, 1 … */
     layers: join(state, 'layers'),
     /** The directory that contains a directory for each further cluster of `lab test --jobs`. */
     jobs: join(dirname(state), 'jobs'),
@@ -41,7 +42,7 @@ function pathsIn(state: string, machine: Machine) {
     powerPid: join(state, 'power.pid'),
     /** The names and addresses of all boxes (hosts(5)). */
     names: join(state, 'hosts'),
-    /** The files of the box that differ from the system in the cache (the upper directory of an overlay). */
+    /** The files of the box that differ from its system (the upper directory of an overlay). */
     changes: join(state, 'changes'),
     /** The pid of unshare(1) on the machine. Its child is the systemd of the box (leaderOf). */
     pid: join(state, 'pid'),

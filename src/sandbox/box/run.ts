@@ -1,50 +1,61 @@
 import { type Lab, type LabHost, linkPrefix } from '../../lab/lab.ts';
-import { type Change, command, described, file, wait } from '../../model/change.ts';
+import { type Change, command, described, file, note, wait } from '../../model/change.ts';
 import { NotYet } from '../../model/errors.ts';
 import { type Argv, sayHost } from '../../model/host.ts';
 import { sh } from '../../model/sh.ts';
 import type { Readers, Step } from '../../model/step.ts';
 import makeKey from './make-key.sh';
 import type { Box, BoxPaths } from './paths.ts';
-import { withTun } from '../namespaces.ts';
+import { removal, withTun } from '../namespaces.ts';
 import { closingRoutes, openingRoutes, routesChanged, routesIn } from './routes.ts';
 import slirp from './slirp.sh';
 import { intoBox, leaderOf } from './start.ts';
 import { type Placed, step } from '../../steps/step.ts';
 
-/** Copies the images from the cache to the directories of the boxes. @param more returns further changes to the copy in `fresh` */
-export function imagesCopied(
-  placed: Placed,
-  boxes: readonly BoxPaths[],
-  cachedDirectories: readonly string[],
-  more: (fresh: string) => readonly Change[] = () => [],
-): Step {
-  const directories = [...new Set(boxes.map(({ images }) => images))];
-  return step(placed, async ({ host: local }) => {
-    const found = await Promise.all(directories.map((images) => local.stat(images)));
-    return directories
-      .filter((_, n) => found[n] === undefined)
-      .flatMap((images) => {
-        const fresh = `${images}.new`;
-        return [
-          command(['rm', '-rf', '--one-file-system', fresh]),
-          ...cachedDirectories.map((path) => command(['cp', '-aT', '--reflink=auto', '--sparse=always', path, fresh])),
-          ...more(fresh),
-          command(['mv', '-T', fresh, images]),
-        ];
-      });
+interface Copying {
+  /** The directories with the images. */
+  readonly from: readonly string[];
+  /** Returns further changes to the unfinished copy in `fresh`. */
+  readonly more: (fresh: string) => readonly Change[];
+  /** The changes after the last copy. */
+  readonly afterwards: readonly Change[];
+}
+
+/** Copies the images of the guests to the directories of the boxes. */
+export function imagesCopied(placed: Placed, boxes: readonly BoxPaths[], { from, more, afterwards }: Copying): Step {
+  const unfinishedRemoved = ({ machine, images }: BoxPaths) =>
+    command(removal(machine, `${images}.new`), { why: `rm -rf ${images}.new` });
+  const owners = boxes.filter(({ images }, n) => boxes.findIndex((box) => box.images === images) === n);
+  // The first box comes last, because lab takes its images as the sign that it needs no more images (steps.ts).
+  const ordered = owners.toReversed();
+  return step({ ...placed, cleanUp: owners.map(unfinishedRemoved) }, async ({ host: local }) => {
+    const found = await Promise.all(ordered.map(({ images }) => local.stat(images)));
+    const copied = (box: BoxPaths) => {
+      const fresh = `${box.images}.new`;
+      return [
+        unfinishedRemoved(box),
+        ...from.map((path) => command(['cp', '-aT', '--reflink=auto', '--sparse=always', path, fresh])),
+        ...more(fresh),
+        command(['mv', '-T', fresh, box.images]),
+      ];
+    };
+    const missing = ordered.filter((_, n) => found[n] === undefined);
+    return missing.length === 0 ? [] : [...missing.flatMap(copied), ...afterwards];
   });
 }
+
+const needsCache = ({ cache }: BoxPaths) =>
+  note(`an earlier version of lab made this lab, which breaks if you delete ${cache} before you destroy the lab`);
 
 /**
  * Makes the directories of the boxes, and links to the system that they use from now on. Several boxes also get a file with their names and
  * addresses, and one ssh key for all. They log in to each other with this key, and their sshd uses it as the host key.
  *
- * The third parameter has paths in the cache: `host` is the system of the boxes, and `layers` are the systems of containers.
+ * The third parameter has paths in `systems`: `host` is the system of the boxes, and `layers` are the systems of containers.
  */
 export function boxesMade(
   placed: Placed,
-  boxes: readonly BoxPaths[],
+  boxes: readonly [BoxPaths, ...BoxPaths[]],
   { host, layers }: { readonly host: string; readonly layers: readonly string[] },
   hosts: readonly LabHost[],
 ): Step {
@@ -57,14 +68,26 @@ export function boxesMade(
     file(path, 0o644, names),
     command(sh(makeKey, ssh), { why: `make an ssh key in ${ssh}` }),
   ];
+  const [first] = boxes;
   return step(placed, async ({ host: local }) => {
-    const found = await Promise.all(boxes.flatMap((box) => [local.stat(box.changes), local.stat(box.host)]));
-    // If somebody emptied the cache, the link `host` leads nowhere, and stat finds nothing. The boxes then need the new system.
-    if (!found.includes(undefined)) return [];
+    // A link that leads somewhere stays, because a box must keep its systems.
+    const missingLinks = async (box: BoxPaths) => {
+      const [system, layer] = await Promise.all([local.stat(`${box.host}/root`), local.stat(`${box.layers}/0`)]);
+      return [
+        ...(system ? [] : [command(['ln', '-sfn', host, box.host])]),
+        ...(layer ? [] : layers.map((target, n) => command(['ln', '-sfn', target, `${box.layers}/${n}`]))),
+      ];
+    };
+    const [systems, directories, links] = await Promise.all([
+      local.stat(first.systems),
+      Promise.all(boxes.map(({ changes }) => local.stat(changes))),
+      Promise.all(boxes.map(missingLinks)),
+    ]);
+    if (!directories.includes(undefined) && links.flat().length === 0) return systems ? [] : [needsCache(first)];
     return [
-      ...boxes.map(({ state, layers }) => command(['install', '-d', '-m', '0700', state, layers])),
-      ...boxes.map((box) => command(['ln', '-sfn', host, box.host])),
-      ...boxes.flatMap((box) => layers.map((layer, n) => command(['ln', '-sfn', layer, `${box.layers}/${n}`]))),
+      // Five digits also clear the setgid bit of a shared directory, whose group no box has.
+      ...boxes.map(({ state, layers }) => command(['install', '-d', '-m', '00700', state, layers])),
+      ...links.flat(),
       // All boxes share these files, so lab makes them only for the first box, and only if there are others.
       ...boxes.slice(0, boxes.length > 1 ? 1 : 0).flatMap(sharedFiles),
       // Make these directories last, because boxCount takes them as the sign that the lab has boxes.

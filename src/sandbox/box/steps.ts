@@ -1,12 +1,14 @@
 import { basename, dirname, join } from 'node:path/posix';
 import type { Image, Lab, Machine } from '../../lab/lab.ts';
+import { command } from '../../model/change.ts';
 import type { Chapter, Step } from '../../model/step.ts';
 import { packages } from '../../steps/packages.ts';
 import { placesOn } from '../../steps/step.ts';
-import { type Build, cachedImage, copiedImage } from '../cached-image.ts';
+import { type Build, cachedImage, copiedImage, type Copies } from '../cached-image.ts';
 import { dom0Files, dom0Image, forDom0 } from '../dom0/image.ts';
 import { dom0Steps } from '../dom0/steps.ts';
-import { thisMachine } from '../machines.ts';
+import { stateDirectory, thisMachine } from '../machines.ts';
+import { removal } from '../namespaces.ts';
 import { boxImage, type GuestImage, guestsRoot, hostRoot } from './images.ts';
 import { boxesOf } from './paths.ts';
 import { powerSwitched } from './power.ts';
@@ -41,24 +43,13 @@ interface Wanted {
 
 /** The chapter `sandbox`. It makes and starts the hosts of a lab as boxes on their machine, before the chapters of the cookbook. */
 export function boxChapter(wanted: Wanted): Chapter {
-  const { lab, guestImages, dom0 } = wanted;
+  const { lab, dom0 } = wanted;
   const boxes = boxesOf(lab);
   const [first, ...others] = boxes;
   const { machine } = first;
   const place = placesOn('sandbox', machine.name);
   const hasOthers = others.length > 0;
-  const cachedRoot = (guest: GuestImage) => join(guestsRoot(machine.cache, guest).directory, 'root');
-  const layers = guestImages.filter(({ directory }) => directory !== undefined).map(cachedRoot);
-  const { root, xen, installed, hostBuilt, guestsBuilt, xenBuilt } = imageSteps(wanted);
-
-  const title = `Make the directories of the ${hasOthers ? 'hosts' : 'box'}`;
-  const made = boxesMade(place('directories', title, hostBuilt), boxes, { host: root.directory, layers }, lab.hosts);
-  const images = imagesCopied(
-    place('images', 'Copy the images', [...guestsBuilt, ...xenBuilt, made]),
-    boxes,
-    guestImages.map((guest) => join(cachedRoot(guest), dirname(guest.image.path))),
-    xen && ((fresh) => lab.disks.flatMap((disk) => forDom0(fresh, xen.directory, disk, machine))),
-  );
+  const { nodes: prepared, made, images } = fileSteps(wanted);
   const power = hasOthers ? [powerSwitched(place('power', 'Start the power switch of the hosts', [made]), boxes)] : [];
   const runs = startSteps(wanted, [made, images, ...power]);
   const links = others.map((other) =>
@@ -76,12 +67,7 @@ export function boxChapter(wanted: Wanted): Chapter {
     id: 'sandbox',
     title: `The sandbox: ${hasOthers ? 'hosts in containers' : single}`,
     nodes: [
-      ...installed,
-      ...hostBuilt,
-      ...guestsBuilt,
-      ...xenBuilt,
-      made,
-      images,
+      ...prepared,
       ...power,
       ...runs,
       ...links,
@@ -91,43 +77,78 @@ export function boxChapter(wanted: Wanted): Chapter {
   };
 }
 
+/** The steps that make the files of the boxes. `made` makes their directories, and `images` copies the images. */
+function fileSteps(wanted: Wanted) {
+  const { lab, guestImages } = wanted;
+  const boxes = boxesOf(lab);
+  const [first] = boxes;
+  const { machine } = first;
+  const place = placesOn('sandbox', machine.name);
+  const { root, xen, installed, hostBuilt, guestsBuilt, xenBuilt } = imageSteps(wanted);
+  const own = ({ name }: Build) => join(first.systems, name);
+  const ofGuests = guestImages.map((guest) => own(guestsRoot(guest)));
+  const hasLayers = guestImages.some(({ directory }) => directory !== undefined);
+  const layers = hasLayers ? ofGuests.map((directory) => join(directory, 'root')) : [];
+
+  const title = `Make the directories of the ${boxes.length > 1 ? 'hosts' : 'box'}`;
+  const linkedImages = [...hostBuilt, ...(hasLayers ? guestsBuilt : [])];
+  const made = boxesMade(place('directories', title, linkedImages), boxes, { host: own(root), layers }, lab.hosts);
+  const rootOf = (guest: GuestImage, n: number) =>
+    hasLayers ? join(first.layers, String(n)) : join(own(guestsRoot(guest)), 'root');
+  // Machines need only the copies. The empty directory still tells `lab prune` which image the lab was made from.
+  const emptied = (directory: string) => [
+    command(removal(machine, directory), { why: `rm -rf ${directory}` }),
+    command(['mkdir', directory]),
+  ];
+  const images = imagesCopied(place('images', 'Copy the images', [...guestsBuilt, ...xenBuilt, made]), boxes, {
+    from: guestImages.map((guest, n) => join(rootOf(guest, n), dirname(guest.image.path))),
+    more: (fresh) => (xen ? lab.disks.flatMap((disk) => forDom0(fresh, join(own(xen), 'root'), disk, machine)) : []),
+    afterwards: hasLayers ? [] : [...ofGuests, ...(xen ? [own(xen)] : [])].flatMap(emptied),
+  });
+  return { nodes: [...installed, ...hostBuilt, ...guestsBuilt, ...xenBuilt, made, images], made, images };
+}
+
 /** The steps that install the tools and build the systems. `root` and `xen` are those of the host and of dom0. */
 function imageSteps({ lab, hostPackages, guestImages, dom0 }: Wanted) {
   const [first] = boxesOf(lab);
   const { machine } = first;
   const place = placesOn('sandbox', machine.name);
   const labImages = guestImages.map(({ image }) => image);
-  const rootIn = (cache: string) => hostRoot(cache, boxImage(hostPackages, lab.archive));
-  const xenIn = (cache: string) => dom0Files(cache, dom0Image(dom0?.packages ?? [], lab.archive));
-  const xen = dom0 && xenIn(machine.cache);
+  const root = hostRoot(boxImage(hostPackages, lab.archive));
+  const xen = dom0 && dom0Files(dom0Image(dom0.packages, lab.archive));
 
   // lab installs packages only on the machine that it runs on. On others, assertMachine (machine.ts) names the missing
   // ones.
   const tools = boxTools(machine, labImages);
   const installed = machine.login ? [] : [packages(place('packages', 'Install the tools for the box', []), tools)];
-  const builder = machine.buildsImages ? machine : thisMachine();
-  // The steps that build an image, and copy it if the boxes are on another machine than the builder. If the path `used`
-  // exists, the boxes already have such an image, and lab builds none.
-  const built = (name: string, title: string, imageIn: (cache: string) => Build, used = first.images) => {
-    const image = imageIn(builder.cache);
-    const wanted = { unfinished: first.unfinished, machine, results: [imageIn(machine.cache).directory, used] };
-    const onBuilder = placesOn('sandbox', builder.name);
-    const build = cachedImage(onBuilder(name, `Build ${title}`, installed), image, wanted, builder);
-    if (builder === machine) return [build];
-    return [build, copiedImage(onBuilder(`${name}-copy`, `Copy ${title}`, []), build, image.directory, wanted)];
+  // The steps that build an image, and copy it if the machine of the boxes cannot build it.
+  const built = (name: string, title: string, image: Build, used = first.images) => {
+    const copiesOn = (one: Machine, own: string): Copies => {
+      const cached = join(one.cache, image.name);
+      return { machine: one, own, cached, unfinished: cached + first.unfinished };
+    };
+    const forBoxes = copiesOn(machine, join(first.systems, image.name));
+    const forBuild = machine.buildsImages
+      ? forBoxes
+      : copiesOn(thisMachine(), join(stateDirectory(lab.name), image.name + first.unfinished));
+    const wanted = { forBoxes, forBuild, used };
+    const onBuilder = placesOn('sandbox', forBuild.machine.name);
+    const build = cachedImage(onBuilder(name, `Build ${title}`, installed), image, wanted);
+    if (machine.buildsImages) return [build];
+    return [build, copiedImage(onBuilder(`${name}-copy`, `Copy ${title}`, []), build, wanted)];
   };
-  const hostBuilt = built('host-image', 'the system of the host', rootIn, join(first.host, 'root'));
+  const hostBuilt = built('host-image', 'the system of the host', root, join(first.host, 'root'));
   const guestsBuilt = guestImages.flatMap((guest) =>
     built(
       `guests-image${guest.image.suffix}`,
       basename(guest.image.path),
-      (cache) => guestsRoot(cache, guest),
+      guestsRoot(guest),
       guest.directory === undefined ? first.images : join(first.layers, '0'),
     ),
   );
-  const xenBuilt = xen ? built('dom0-image', 'the system of dom0', xenIn) : [];
+  const xenBuilt = xen ? built('dom0-image', 'the system of dom0', xen) : [];
 
-  return { root: rootIn(machine.cache), xen, installed, hostBuilt, guestsBuilt, xenBuilt };
+  return { root, xen, installed, hostBuilt, guestsBuilt, xenBuilt };
 }
 
 /** The step that starts each box. */

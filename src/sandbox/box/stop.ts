@@ -1,10 +1,12 @@
 import { join } from 'node:path';
-import type { Lab } from '../../lab/lab.ts';
+import type { Lab, Machine } from '../../lab/lab.ts';
+import { filterAsync } from '../../model/at-once.ts';
 import { command } from '../../model/change.ts';
 import type { Ran } from '../../model/host.ts';
 import { sh } from '../../model/sh.ts';
 import type { Chapter, Step } from '../../model/step.ts';
 import { placesOn, step } from '../../steps/step.ts';
+import { stateDirectory, thisMachine } from '../machines.ts';
 import { removal } from '../namespaces.ts';
 import { runningPid } from '../running-pid.ts';
 import cutPower from './cut-power.sh';
@@ -38,23 +40,28 @@ export function boxesStopped(lab: Lab): Step {
 
 /** Removes everything that belongs to the sandbox of a lab. Finished images stay in the cache for other sandboxes. */
 export function sandboxDestroyed(lab: Lab): Chapter {
-  const [{ state, jobs, cache, unfinished, machine }] = boxesOf(lab);
+  const [{ state, jobs, unfinished, machine }] = boxesOf(lab);
   const stop = boxesStopped(lab);
   const destroys = `the sandbox of ${lab.name}, with all its guests`;
   const place = placesOn('sandbox', machine.name);
-  const removed = step(place('destroy', `Remove ${state}`, [stop]), async ({ host }) => {
-    const [stateExists, jobsExist, images = [], cure] = await Promise.all([
-      host.stat(state),
-      host.stat(jobs),
-      host.list(cache),
+  // If a server cannot build images, this machine may have unfinished ones, too (steps.ts).
+  const here = machine.login && thisMachine();
+  const removed = step(place('destroy', `Remove ${state}`, [stop]), async ({ host, on }) => {
+    const unfinishedIn = async (one: Machine, directory: string) => {
+      const names = (await on(one.name).list(directory)) ?? [];
+      return names.filter((name) => name.includes(unfinished)).map((name) => [one, join(directory, name)] as const);
+    };
+    const [directories, cure, ...images] = await Promise.all([
+      filterAsync([state, jobs], (path) => host.stat(path)),
       howToAllowNamespaces(host, machine),
+      unfinishedIn(machine, machine.cache),
+      ...(here ? [unfinishedIn(here, here.cache), unfinishedIn(here, stateDirectory(lab.name))] : []),
     ]);
-    const ownImages = images.filter((name) => name.endsWith(unfinished)).map((name) => join(cache, name));
     // AppArmor lets unshare(1) make the namespace, but gives rm(1) no capabilities there.
     const explain = ({ stderr }: Ran) =>
       /^unshare: |Permission denied|not permitted/m.test(stderr) ? cure : undefined;
-    return [...(stateExists ? [state] : []), ...(jobsExist ? [jobs] : []), ...ownImages].map((path) =>
-      command(removal(machine, path), { why: `rm -rf ${path}`, destroys, explain }),
+    return [...directories.map((path) => [machine, path] as const), ...images.flat()].map(([one, path]) =>
+      command(removal(one, path), { on: one.name, why: `rm -rf ${path}`, destroys, explain }),
     );
   });
   return { id: 'sandbox', title: 'Destroy the sandbox', nodes: [stop, removed] };

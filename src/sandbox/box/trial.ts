@@ -21,21 +21,19 @@ export async function nearestExisting(host: Reader, path: string): Promise<strin
 }
 
 /**
- * Starts an empty box in the same way as the real one, on the same disks, and removes it. Each trial has directories of its own, and makes
- * no others, because it runs before lab has the lock.
+ * Starts an empty box in the same way as the real one, on the same disk, and removes it. Each trial has a directory
+ * of its own, and makes no others, because it runs before lab has the lock.
  * @param isPrepared false if the user still lacks packages, ids or a cgroup. The box of an ordinary user then starts without them
  * @returns the first line of the error if the machine cannot start boxes. Undefined if it can
  */
 export async function whyNoBox(host: Host, paths: BoxPaths, isPrepared: boolean): Promise<string | undefined> {
-  const { state, cache, machine } = paths;
-  const newDirectoryNear = async (path: string) =>
-    join(await nearestExisting(host, path), `lab-trial-${randomBytes(6).toString('hex')}`);
-  const [box, system] = await Promise.all([newDirectoryNear(dirname(state)), newDirectoryNear(cache)]);
+  const { state, machine } = paths;
+  const box = join(await nearestExisting(host, dirname(state)), `lab-trial-${randomBytes(6).toString('hex')}`);
   const start =
     isPrepared || machine.isRoot
       ? inOwnCgroup(box, boxCommand(box, 'trial', [], inUserNamespace, machine.isRoot))
       : boxCommand(box, 'trial', [], withOwnIdOnly);
-  const { code, stdout, stderr, timedOut } = await host.run(sh(trial, box, system, ...start), { timeoutMs });
+  const { code, stdout, stderr, timedOut } = await host.run(sh(trial, box, ...start), { timeoutMs });
   // An empty box writes `ready` before it ends (leave-machine.pl).
   if (/^ready$/m.test(stdout)) return undefined;
   if (timedOut) return `an empty box did not end within ${timeoutMs / 1000} s`;

@@ -3,7 +3,7 @@ import type { Archive, Disk, Machine } from '../../lab/lab.ts';
 import { command } from '../../model/change.ts';
 import { type DebianImage, sshdReadsOnce } from '../../steps/debian-image.ts';
 import { buildImage, ext4Of, imageKey } from '../../steps/system-image.ts';
-import type { Build } from '../cached-image.ts';
+import { type Build, imageName } from '../cached-image.ts';
 import { withOwnMounts } from '../namespaces.ts';
 
 /** The packages of dom0, except those for the hypervisor. */
@@ -75,20 +75,23 @@ export function dom0Image(packages: readonly string[], archive: Archive): Debian
   };
 }
 
-/** The directory in the cache with dom0's disk and the files that QEMU boots, and how to build it. */
-export function dom0Files(cache: string, image: DebianImage): Build {
+/** How to build dom0's disk and the files that QEMU boots. */
+export function dom0Files(image: DebianImage): Build {
   return {
-    directory: join(cache, `dom0-${imageKey(image)}`),
-    build(fresh, work) {
-      const keep = ['xen.elf', 'vmlinuz', 'initrd.img'].map((name) => [`/boot/${name}`, join(fresh, name)] as const);
-      return buildImage(image, { work, output: join(fresh, 'xen.img'), bytes: 20 * 1024 ** 3, keep });
+    name: imageName('dom0', imageKey(image)),
+    build(root, work) {
+      const keep = ['xen.elf', 'vmlinuz', 'initrd.img'].map((name) => [`/boot/${name}`, join(root, name)] as const);
+      return [
+        command(['install', '-d', '-m', '0700', root]),
+        ...buildImage(image, { work, output: join(root, 'xen.img'), bytes: 20 * 1024 ** 3, keep }),
+      ];
     },
   };
 }
 
 /**
  * Makes a disk for dom0 with the images of the guests, which are in `fresh`. Then `fresh` gets this disk and the files of dom0 instead.
- * @param dom0 the directory in the cache with the files of dom0
+ * @param dom0 the directory with the files of dom0
  */
 export function forDom0(fresh: string, dom0: string, { name, path, bytes = 0 }: Disk, machine: Machine) {
   const disk = `${fresh}.${name}`;

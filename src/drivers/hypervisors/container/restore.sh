@@ -10,6 +10,7 @@ shift 3
 guests() { for name; do [ ! -e "$files/$name.img" ] || echo "$name"; done; }
 
 # Unpack all archives before a guest stops, so that a damaged archive does no harm.
+trap 'rm -rf "$files/.new"' EXIT
 rm -rf "$files/.new" && mkdir "$files/.new" || exit
 for name; do tar --xattrs --xattrs-include='*' -C "$files/.new" -xf "$from/$name.tar" || exit; done
 printf %s "${from##*/}" > "$note" || exit

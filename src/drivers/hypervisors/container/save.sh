@@ -11,6 +11,10 @@ rm -rf "$new" && mkdir -p "$new" || exit
 code=0
 systemctl freeze 'container@*.service' || code=1
 for name; do
-  tar --xattrs --xattrs-include='*' -C "$files" -cf "$new/$name.tar" "$name/changes" || code=1
+  tar --xattrs --xattrs-include='*' -C "$files" -cf "$new/$name.tar" "$name/changes" || { code=1; break; }
 done
-systemctl thaw 'container@*.service' && [ $code = 0 ] && mv "$new" "$to"
+# The guests get the room back before they run again.
+[ $code = 0 ] || rm -rf "$new"
+systemctl thaw 'container@*.service' && [ $code = 0 ] && mv "$new" "$to" && exit
+rm -rf "$new"
+exit 1

@@ -2,6 +2,7 @@ import { restoreNote } from '../../../facts/unfinished-restore.ts';
 import type { Lab } from '../../../lab/lab.ts';
 import { hostPaths } from '../../../lab/paths.ts';
 import { command } from '../../../model/change.ts';
+import type { Ran } from '../../../model/host.ts';
 import { sh } from '../../../model/sh.ts';
 import type { Snapshots } from '../../../model/snapshots.ts';
 import { directoryOf } from '../../../steps/marks.ts';
@@ -15,6 +16,12 @@ import saveScript from './save.sh';
  * A snapshot is a directory on the host. It has an archive for each guest, and one for the shared directory. Memory is not saved, so the guests
  * boot after a restore.
  */
+
+/** tar(1) has its own words for a write that fits only in part. */
+const explain = ({ stderr }: Ran) =>
+  /No space left on device|Disk quota exceeded|Wrote only/.test(stderr)
+    ? 'make room, or delete snapshots: lab snapshot delete NAME'
+    : undefined;
 
 export function containerSnapshots(lab: Lab): Snapshots {
   const { snapshots } = hostPaths(lab);
@@ -34,14 +41,18 @@ export function containerSnapshots(lab: Lab): Snapshots {
       step(placed('save', `Save all guests as ${name}`), async ({ host }) => {
         if (await host.stat(`${snapshots}/${name}`)) return [];
         const argv = sh(saveScript, snapshots, name, files, ...names);
-        return [command(argv, { why: `copy the files of ${names.join(', ')}` })];
+        return [command(argv, { why: `copy the files of ${names.join(', ')}`, explain })];
       }),
     restore: (name) =>
       step({ ...placed('restore', `Go back to ${name}`), once: true }, async () => {
         const argv = sh(restoreScript, `${snapshots}/${name}`, restoreNote(lab), files, ...names);
         const destroys = `all that happened in the guests since ${name}`;
         return [
-          command(argv, { why: `power the guests off, copy their files from ${name}, and start them`, destroys }),
+          command(argv, {
+            why: `power the guests off, copy their files from ${name}, and start them`,
+            destroys,
+            explain,
+          }),
         ];
       }),
   };

@@ -15,6 +15,10 @@ printf '%s\n' $guests | each suspend {} &&
   ) &&
   mv "$new" "$to"
 code=$?
-[ $code = 0 ] || to=$new
+if [ $code != 0 ]; then
+  # The disk may be full, and the guests need room to resume. So only their memory stays until then.
+  find "$new" -type f ! -name '*.save' -delete
+  to=$new
+fi
 resume "$to" "$guests" && rm -rf "$new" && exit $code
 exit 1
