@@ -3,6 +3,7 @@ import { before } from './before.mjs';
 import { box } from './box.mjs';
 import { containers } from './containers.mjs';
 import { hosts } from './hosts.mjs';
+import { list } from './list.mjs';
 import { inScratch } from './measure.mjs';
 import { noop } from './noop.mjs';
 import { plan } from './plan.mjs';
@@ -20,6 +21,7 @@ const help = `npm run build && npm run bench [NAME…] [-- OPTIONS]
              takes as long
   containers the life of a lab whose guests are containers; also with 16 and 32 guests;
              takes a quarter of an hour
+  list       lab list with ten labs of two containers each, against node -e 0; takes 4 minutes
   before     this build against that of another clone (--clone): start-up, plan, the life of a lab,
              and the time between two faults of lab fault random; takes 20 minutes
 
@@ -34,7 +36,7 @@ Commands that are compared run in turn, because the speed of a machine changes.
 Compare ratios, not seconds.
 `;
 
-const benches = { 'start-up': startUp, noop, plan, box, hosts, containers, before };
+const benches = { 'start-up': startUp, noop, plan, box, hosts, containers, list, before };
 
 const {
   _: positionals,

@@ -2,14 +2,14 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { recipes } from '../recipes/index.ts';
 import { driversFor } from '../src/drivers/index.ts';
-import { loadLab } from '../src/api/lab-file.ts';
+import { writtenLab } from '../src/api/lab-file.ts';
 
 const files = readdirSync('examples')
   .map((name) => (name.endsWith('.yaml') ? `examples/${name}` : `examples/${name}/lab.yaml`))
   .filter((file) => existsSync(file));
 
 test.each(files)('%s is valid, with all files that it names', (file) => {
-  const lab = loadLab(file)();
+  const lab = writtenLab({ file });
 
   expect(() => [recipes(lab), lab.resources?.read()]).not.toThrow();
   expect(Object.values(lab.clients ?? {}).filter((path) => !existsSync(path))).toEqual([]);
@@ -25,7 +25,7 @@ test.each(files)('%s names no server, or tells the reader to replace its name', 
 });
 
 test('the kickstart file for the guests of the cookbook installs all that lab needs there', () => {
-  const lab = loadLab('examples/document.yaml')();
+  const lab = writtenLab({ file: 'examples/document.yaml' });
   const [settings = '', packages = ''] = readFileSync('examples/guest.ks', 'utf8').split('%packages\n');
   expect(packages.split('\n')).toEqual(expect.arrayContaining([...driversFor(lab).cluster.packages(lab)]));
   // lab waits until the domain ends, and the cookbook warns of the other two.

@@ -15,8 +15,11 @@ import { type BoxPaths, boxesOf } from '../sandbox/box/paths.ts';
 import { boxTools } from '../sandbox/box/steps.ts';
 import { stateDirectory } from '../sandbox/machines.ts';
 import { runningPid } from '../sandbox/running-pid.ts';
-import { type DecideLab, readLabFile } from './lab-file.ts';
+import { findLab } from './find-lab.ts';
+import { readLabFile } from './lab-file.ts';
 import { Maker } from './maker.ts';
+import { explainedIfAbsent } from './no-lab.ts';
+import { journalPath } from './notes.ts';
 import { assertPlace, choosePlace } from './places/choose.ts';
 import type { Place, Silent } from './places/place.ts';
 import { labOfBoxes } from './places/sandbox.ts';
@@ -60,8 +63,6 @@ export interface Opening {
   readonly builds?: boolean;
   /** Whether the command destroys the lab. Only then may the user name another hypervisor than the lab has. */
   readonly destroys?: boolean;
-  /** Default: lab reads the file of the session. */
-  readonly decide?: DecideLab;
 }
 
 /** Opens a context, runs `work`, and closes the connections. This also releases the lock. @throws BadInput */
@@ -73,6 +74,8 @@ export async function withContext<T>(
   const context = await openContext(session, opening);
   try {
     return await work(context);
+  } catch (error) {
+    throw opening?.builds ? error : await explainedIfAbsent(context, error);
   } finally {
     await context.hosts.close();
   }
@@ -82,10 +85,11 @@ export async function withContext<T>(
  * Connects to the hosts, and decides what lab.yaml leaves open. Each stage needs the one before. The caller must close `hosts`.
  * @throws BadInput
  */
-export async function openContext(session: Session, opening: Opening = {}): Promise<Context> {
-  assertGoesOn(session);
-  // 1. lab.yaml and the options tell where the lab is.
-  const decide = opening.decide ?? readLabFile(session);
+export async function openContext(given: Session, opening: Opening = {}): Promise<Context> {
+  assertGoesOn(given);
+  // 1. lab.yaml, the options and the notes tell where the lab is.
+  const session = { ...given, chosen: findLab(given) };
+  const decide = readLabFile(session);
   const written = decide();
   const { where, place } = await choosePlace(written, session);
 
@@ -138,13 +142,13 @@ function contextOf(known: Reached & Pick<Context, 'session' | 'lab' | 'place' | 
   const { session, lab, place, hosts, sandbox } = known;
   const isSimulated = where.is === 'simulated';
   const load = loadEvery5s(() => hosts.host(sandbox ? sandbox.machine.name : lab.firstHost.name));
-  const maker = new Maker(lab, sandbox, session.file);
+  const maker = new Maker(lab, sandbox, findLab(session).file);
   const state = isSimulated ? where.directory : stateDirectory(lab.name, session.env);
-  const journal = isSimulated ? 'journal.jsonl' : `${encodeURIComponent(showWhere(where))}.jsonl`;
+  const journal = isSimulated ? join(state, 'journal.jsonl') : journalPath(state, showWhere(where));
   return {
     ...known,
     isSimulated,
-    journal: new Journal(join(state, journal), (says) => notify(session, says)),
+    journal: new Journal(journal, (says) => notify(session, says)),
     state,
     maker,
     chapters: () => withNoteOfMaker(place.chapters(lab), maker),

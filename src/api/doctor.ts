@@ -6,6 +6,7 @@ import { onHost } from '../lab/lab.ts';
 import { type Context, withContext } from './context.ts';
 import { findingsOf, readersOfDoctor } from './diagnosis.ts';
 import type { Examination } from './examination.ts';
+import { assertExists } from './no-lab.ts';
 import { askForOutsideFiles } from './outside-files.ts';
 import { resumeCommand } from './resume.ts';
 import { runAtWork, showRunAtWork } from './run-at-work.ts';
@@ -32,6 +33,7 @@ export async function doctor(session: Session, fix = false): Promise<Examination
 }
 
 async function examine(context: Context): Promise<Examination> {
+  await assertExists(context);
   const { session, lab } = context;
   const [found, atWork] = await Promise.all([findingsOf(context), runAtWork(context)]);
   if (atWork) notify(session, `${showRunAtWork(atWork)}; the cause may be only that it has not ended`);
@@ -41,11 +43,11 @@ async function examine(context: Context): Promise<Examination> {
   return examination;
 }
 
-/** Adds the --file and --host of this session to the command that cures a cause. */
-function withOptions(cause: Cause, { file, host }: Session): Cause {
+/** Adds the --file, --name and --host of this session to the command that cures a cause. */
+function withOptions(cause: Cause, { file, name, host }: Session): Cause {
   // A command that names another host keeps it: `lab up --host sandbox`.
   const commands = /\blab (up|down|ssh|fence-test)\b(?! --host)/g;
-  const command = cause.cure.command.replace(commands, (labCall) => resumeCommand(labCall, { file, host }));
+  const command = cause.cure.command.replace(commands, (labCall) => resumeCommand(labCall, { file, name, host }));
   return { ...cause, cure: { ...cause.cure, command } };
 }
 

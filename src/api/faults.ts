@@ -10,6 +10,7 @@ import { type Context, withContext } from './context.ts';
 import { assertOurs } from './run.ts';
 import type { Session } from './session.ts';
 import { assertResource, quorateView } from './wait-for-view.ts';
+import { assertExists } from './no-lab.ts';
 
 export interface FaultOptions {
   /** How long the fault lasts, in milliseconds. Default: 10 minutes. The host ends it then, also if this process has ended. */
@@ -103,6 +104,7 @@ export const listFaults = (session: Session): Promise<readonly string[]> =>
 /** Ends all faults. @returns their descriptions, once for each host @throws CommandFailed */
 export const endAllFaults = (session: Session): Promise<readonly string[]> =>
   withContext(session, async (context) => {
+    await assertExists(context);
     const present = await presentFaults(context);
     for (const { host, unit } of present) await mustRun(host, ['systemctl', 'stop', unit]);
     return present.map(({ says }) => says);

@@ -1,27 +1,24 @@
-import { isUtf8 } from 'node:buffer';
-import { existsSync, readdirSync } from 'node:fs';
 import { driversFor } from '../drivers/index.ts';
 import { labReader } from '../drivers/read-lab.ts';
 import type { Found } from '../lab/decide.ts';
 import { DEFAULT_LAB, imagesOf, type Lab } from '../lab/lab.ts';
-import { readRegular } from '../lab/setup.ts';
 import { badInput } from '../model/errors.ts';
-import type { WhichLab } from './session.ts';
+import { findLab } from './find-lab.ts';
+import type { Choice } from './session.ts';
 
 /** Makes the lab from lab.yaml and from what lab has found on the hosts until now. @throws BadInput */
 export type DecideLab = (found?: Found) => Lab;
 
-/** lab reads this file if there is no `--file`. If it does not exist, lab uses the cookbook's lab: molly and frederick. */
-export const labFile = 'lab.yaml';
-
 /** The lab as lab.yaml and the options describe it. lab connects to no host for this. @throws BadInput */
-export const writtenLab = (which: WhichLab): Lab => readLabFile(which)();
+export const writtenLab = (which: Choice): Lab => readLabFile(which)();
 
 /** Reads lab.yaml. The function that it returns also checks `--host` and `--adopt`. @throws BadInput */
-export function readLabFile({ file, hypervisor, host: at, adopt = [] }: WhichLab): DecideLab {
-  const decide = loadLab(file, hypervisor);
+export function readLabFile(which: Choice): DecideLab {
+  const { file = DEFAULT_LAB[1], source, host: at, madeWith } = findLab(which);
+  const { hypervisor, adopt = [] } = which;
+  const decide = labReader(source, file, hypervisor);
   return (found) => {
-    const lab = decide({ ...found, at });
+    const lab = decide({ ...found, at, hypervisor: found?.hypervisor ?? madeWith });
     // If lab.yaml has `hosts`, `decide` ignores `--host`.
     if (at !== undefined && lab.firstHost.at !== at) {
       const names = lab.hosts.map(({ name }) => name).join(', ');
@@ -42,22 +39,4 @@ function thingsOf(lab: Lab): readonly string[] {
   const perGuest = lab.guests.flatMap(({ name, domainFile, disk }) => [name, domainFile, disk]);
   const files = [...imagesOf(lab), ...lab.disks, ...lab.guests.flatMap(({ disks }) => disks)].map(({ path }) => path);
   return [...perGuest, ...files, lab.fencing.key, ...driversFor(lab).fencing.files(lab)];
-}
-
-/** Reads lab.yaml, or the cookbook's lab if there is neither `--file` nor a lab.yaml. @throws BadInput */
-export function loadLab(path: string | undefined, hypervisor?: string): DecideLab {
-  if (path === undefined && !existsSync(labFile)) {
-    const similar = readdirSync('.').find((name) => /^\.?lab\.ya?ml(\.txt)?$/i.test(name));
-    if (similar === undefined) return labReader(...DEFAULT_LAB, hypervisor);
-    // Refuse a name such as lab.yml. Otherwise lab would ignore the file, and build the cookbook's lab. If the name is right, lab.yaml is a
-    // broken symbolic link, and `readRegular` below refuses it.
-    if (similar !== labFile) throw badInput(similar, `expected the name ${labFile}`, `mv ${similar} ${labFile}`);
-  }
-  const file = path ?? labFile;
-  const bytes = readRegular(file, (why) => badInput(file, why));
-  const text = bytes.toString();
-  // toString() replaces invalid bytes with U+FFFD. The first one shows the line for the message.
-  const line = text.slice(0, text.indexOf('\uFFFD')).split('\n').length;
-  if (!isUtf8(bytes)) throw badInput(`${file}:${line}`, 'is not in UTF-8');
-  return labReader(text, file, hypervisor);
 }

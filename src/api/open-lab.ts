@@ -37,6 +37,7 @@ const names = z.array(z.string());
 const schemas = {
   openLab: z.strictObject({
     file: z.string(),
+    name: z.string(),
     host: z.string(),
     hypervisor: z.enum(Object.keys(hypervisors)),
     hosts: z.int().min(1).max(16),
@@ -73,9 +74,9 @@ export function sessionOf(options: LabOptions): Session {
     if (shown) onEvent?.(shown);
   };
   // The commands read the same variables. `lab test` sets them for its tests.
-  const { LAB_FILE, LAB_HOST, LAB_HYPERVISOR } = others.env ?? process.env;
-  const { file = LAB_FILE, host = LAB_HOST, hypervisor = LAB_HYPERVISOR } = others;
-  const session = { ...others, file, host, hypervisor, onEvent: onEvent && passOn };
+  const { LAB_FILE, LAB_NAME, LAB_HOST, LAB_HYPERVISOR } = others.env ?? process.env;
+  const { file = LAB_FILE, name = LAB_NAME, host = LAB_HOST, hypervisor = LAB_HYPERVISOR } = others;
+  const session = { ...others, file, name, host, hypervisor, onEvent: onEvent && passOn };
   writtenLab(session);
   return session;
 }

@@ -4,18 +4,22 @@ import { dirname, relative, sep } from 'node:path';
 import { imagesOf, isDevice, type Lab } from '../lab/lab.ts';
 import { makeDirectory } from '../model/make-directory.ts';
 import type { Context } from './context.ts';
-import { labFile } from './lab-file.ts';
+import { fileOf } from './find-lab.ts';
 import { loginOf, readWhere, showHosts } from './where.ts';
 import { mustAgree } from './questions.ts';
 import { resumeCommand } from './resume.ts';
-import { emit, type Question, type WhichLab } from './session.ts';
+import { emit, type Question, type Choice } from './session.ts';
 
 /*
  * lab.yaml may come from a stranger, and a command in a guest can send away everything that the guest has. So a file outside the project
  * goes into a guest only after a question. The project is the directory of lab.yaml.
  */
 
-const projectOf = ({ file = labFile }: WhichLab) => realpathSync(dirname(file));
+/** The directory of lab.yaml. With `--name`, it may be gone. */
+function projectOf(which: Choice): string {
+  const directory = dirname(fileOf(which));
+  return realPath(directory)[0] ?? directory;
+}
 
 /** The paths of the files on this machine whose content goes into the guests. */
 function localPaths({ guests, resources }: Lab): readonly string[] {
@@ -48,7 +52,7 @@ function realPath(path: string): readonly string[] {
 }
 
 /** The files outside the project that lab.yaml gives to the guests: real paths on this machine, or `PATH on HOST`. */
-export function outsideFiles(lab: Lab, which: WhichLab): readonly string[] {
+export function outsideFiles(lab: Lab, which: Choice): readonly string[] {
   const places = lab.hosts.map(({ at, name }) => readWhere(at, name));
   const onHost = places.some(({ is }) => is === 'simulated') ? [] : pathsOnHost(lab);
   const isRemote = places.some((where) => loginOf(where) !== undefined);
@@ -57,8 +61,8 @@ export function outsideFiles(lab: Lab, which: WhichLab): readonly string[] {
   return [...new Set([...outside, ...(isRemote ? onHost.map((path) => `${path} on ${showHosts(lab)}`) : [])])];
 }
 
-/** The file on this machine with the user's answers: a line `[project, file]` in JSON for each. `lab destroy` removes it. */
-export const answersPath = ({ journal }: Pick<Context, 'journal'>): string => `${journal.path}.agreed`;
+/** The file on this machine with the user's answers: a line `[project, file]` in JSON for each. `lab destroy` removes it. @param journal its path */
+export const answersPath = (journal: string): string => `${journal}.agreed`;
 
 /**
  * Asks whether files outside the project may go into the guests, and remembers the answer. A dry run only names the files.
@@ -70,12 +74,12 @@ export async function askForOutsideFiles(
   { yes = false, dryRun = false }: { readonly yes?: boolean; readonly dryRun?: boolean },
 ): Promise<void> {
   const { session, lab } = context;
-  const path = answersPath(context);
+  const path = answersPath(context.journal.path);
   const lineOf = (file: string) => JSON.stringify([projectOf(session), file]);
   const answers = existsSync(path) ? (await readFile(path, 'utf8')).split('\n') : [];
   const files = outsideFiles(lab, session).filter((file) => !answers.includes(lineOf(file)));
   if (files.length === 0) return;
-  const cause = session.file ?? labFile;
+  const cause = fileOf(session);
   const question: Question = {
     about: 'outside-files',
     details: [`${cause} gives the guests files from outside its directory:`, ...files.map((file) => `  ${file}`)],

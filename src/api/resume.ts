@@ -6,7 +6,7 @@ export const asOptions = (values: Readonly<Record<string, string | number | unde
   Object.entries(values).flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, String(value)]));
 
 /** Adds the options that choose the same lab again to a command. */
-export function resumeCommand(command: string, { file, host, hypervisor, hosts, cookbook }: Session): string {
-  const options = cookbook ? ['--cookbook'] : asOptions({ file, host, hypervisor, hosts });
+export function resumeCommand(command: string, { file, name, host, hypervisor, hosts, cookbook }: Session): string {
+  const options = cookbook ? ['--cookbook'] : asOptions({ file, name, host, hypervisor, hosts });
   return [command, ...options.map(quoteWord)].join(' ');
 }

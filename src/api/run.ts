@@ -10,7 +10,8 @@ import { boxesGetKvm } from '../sandbox/box/kvm.ts';
 import { runningPid } from '../sandbox/running-pid.ts';
 import type { Context } from './context.ts';
 import { stallsOf, withCause } from './diagnosis.ts';
-import { labFile } from './lab-file.ts';
+import { fileOf } from './find-lab.ts';
+import { assertExists } from './no-lab.ts';
 import { newBox } from './places/sandbox.ts';
 import { askToLose, mayOverwrite } from './questions.ts';
 import { resumeCommand } from './resume.ts';
@@ -34,6 +35,8 @@ interface Run extends RunChoices {
   readonly losses?: string;
   /** Set if the run deletes the lab. lab then also deletes the lock files. */
   readonly last?: boolean;
+  /** Set if the run makes or removes the lab, so that the lab need not exist. */
+  readonly mayBeAbsent?: boolean;
   /** Whether to run trials again that have already succeeded. */
   readonly again?: boolean;
   /** Whether a wait without progress repeats earlier steps. Set this only if no step of the run undoes another one. */
@@ -54,6 +57,7 @@ export async function runChapters(context: Context, chapters: readonly Chapter[]
   const { session, hosts, journal, silent } = context;
   const { dryRun: isDry = false, brief: isBrief = false } = run;
   assertGoesOn(session);
+  if (!run.mayBeAbsent) await assertExists(context);
   await assertOurs(context);
   // If a host does not answer, lab does not know all guests and addresses, so it can only plan or destroy. A host that is off (NotYet)
   // is no problem, because no guest runs there.
@@ -128,7 +132,7 @@ export async function assertOurs({ session, lab, hosts, maker }: Context): Promi
   if (other === undefined) return;
   const adopt = resumeCommand(`lab up --adopt ${lab.name}`, session);
   throw badInput(
-    session.file ?? labFile,
+    fileOf(session),
     `the lab ${lab.name} on ${showHosts(lab)} was made by ${other}`,
     `if yours is another lab, give it another name in lab.yaml; to take this one over: ${adopt}`,
   );

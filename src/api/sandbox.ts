@@ -1,5 +1,3 @@
-import { rm, rmdir } from 'node:fs/promises';
-import { dirname } from 'node:path';
 import { destroySandboxRun } from '../../recipes/runs/destroy.ts';
 import { downRun, sandboxDownRun } from '../../recipes/runs/down.ts';
 import { hostsRun } from '../../recipes/runs/up.ts';
@@ -7,14 +5,16 @@ import { badInput, ifReachable } from '../model/errors.ts';
 import { mustRun } from '../model/must-run.ts';
 import { sh } from '../model/sh.ts';
 import type { BoxPaths } from '../sandbox/box/paths.ts';
-import { boxElsewhere } from '../sandbox/elsewhere.ts';
+import { boxElsewhere } from '../sandbox/running-boxes.ts';
 import { guestsWithoutLogin } from './without-login.ts';
 import { runningPid } from '../sandbox/running-pid.ts';
 import { type Context, type Opening, withContext } from './context.ts';
-import { answersPath, askForOutsideFiles } from './outside-files.ts';
+import { tellIfAbsent } from './no-lab.ts';
+import { labNotes } from './notes.ts';
+import { askForOutsideFiles } from './outside-files.ts';
+import { forgetLab, rememberLab } from './remember.ts';
 import { type RunChoices, runChapters } from './run.ts';
 import { notify, type Session } from './session.ts';
-import { sshDirectory } from './ssh-config.ts';
 import { showHosts } from './where.ts';
 
 /** As `withContext`. @throws BadInput if lab makes no host for this lab */
@@ -35,7 +35,12 @@ export function withSandbox<T>(
 export function sandboxUp(session: Session, choices: RunChoices): Promise<void> {
   const work = async (context: Context) => {
     await askForOutsideFiles(context, choices);
-    await runChapters(context, hostsRun(context.chapters()), { ...choices, command: 'lab sandbox up' });
+    if (!choices.dryRun) await rememberLab(context);
+    await runChapters(context, hostsRun(context.chapters()), {
+      ...choices,
+      command: 'lab sandbox up',
+      mayBeAbsent: true,
+    });
   };
   return withSandbox(session, work, { builds: !choices.dryRun });
 }
@@ -43,6 +48,7 @@ export function sandboxUp(session: Session, choices: RunChoices): Promise<void> 
 /** Stops the guests, then the hosts. */
 export const sandboxDown = (session: Session): Promise<void> =>
   withSandbox(session, async (context, sandbox) => {
+    if (await tellIfAbsent(context)) return;
     const pid = await runningPid(context.hosts.host(sandbox.machine.name), sandbox);
     const guests = pid === undefined ? [] : downRun(context.lab, await guestsWithoutLogin(context));
     await runChapters(context, sandboxDownRun(context.lab, guests), { command: 'lab sandbox down' });
@@ -56,7 +62,9 @@ export function sandboxDestroy(session: Session): Promise<void> {
 
 /** Whether the first box runs, and where its files are. `lab sandbox status --json` prints it. */
 export const sandboxStatus = (session: Session) =>
-  withSandbox(session, async ({ lab, hosts }, sandbox) => {
+  withSandbox(session, async (context, sandbox) => {
+    await tellIfAbsent(context);
+    const { lab, hosts } = context;
     const { state, serial, cache } = sandbox;
     const pid = await runningPid(hosts.host(sandbox.machine.name), sandbox);
     const host = hosts.host(lab.firstHost.name);
@@ -65,7 +73,7 @@ export const sandboxStatus = (session: Session) =>
     return { lab: lab.name, running: pid !== undefined, ...whileRunning, state, serial, cache };
   });
 
-/** Tells the user if a sandbox with this lab's name runs with other directories. */
+/** Tells the user if a sandbox with this lab's name belongs to another user. */
 export async function tellIfElsewhere({ session, hosts }: Context, sandbox: BoxPaths): Promise<void> {
   const elsewhere = await boxElsewhere(hosts.host(sandbox.machine.name), sandbox);
   if (elsewhere !== undefined) notify(session, elsewhere);
@@ -73,18 +81,17 @@ export async function tellIfElsewhere({ session, hosts }: Context, sandbox: BoxP
 
 /** Deletes a sandbox, and what lab remembers of it on this machine. */
 export async function removeSandbox(context: Context, sandbox: BoxPaths, run: Parameters<typeof runChapters>[2]) {
-  const { journal, lock, lab, maker, hosts } = context;
-  await runChapters(context, destroySandboxRun(lab), run);
+  const { session, lock, lab, maker, hosts } = context;
+  const noted = { name: lab.name, where: showHosts(lab) };
+  // A `lab up` that was interrupted early leaves only its note and its lock.
+  const isBegun = labNotes(session.env).some(({ name, where }) => name === noted.name && where === noted.where);
+  if (!isBegun && (await tellIfAbsent(context))) return;
+  await tellIfElsewhere(context, sandbox);
+  await runChapters(context, destroySandboxRun(lab), { ...run, mayBeAbsent: true });
   if (run.dryRun) return;
-  // The results in the journal do not apply to the next sandbox.
-  for (const path of [journal.path, answersPath(context), sshDirectory(context)])
-    await rm(path, { force: true, recursive: true });
   // One command removes all these files, because each command makes the file of the work lock again (hosts/lock.ts).
   // A directory stays if it still contains journals for other hosts of this lab.
   const forget = 'rm -f "$@" && { [ ! -d "${1%/*}" ] || rmdir --ignore-fail-on-non-empty "${1%/*}"; }';
   await mustRun(hosts.host(sandbox.machine.name), sh(forget, maker.path, lock, `${lock}.work`));
-  await rmdir(dirname(journal.path)).catch((error: unknown) => {
-    const { code } = error as NodeJS.ErrnoException;
-    if (code !== 'ENOENT' && code !== 'ENOTEMPTY') throw error;
-  });
+  await forgetLab(noted, session.env);
 }

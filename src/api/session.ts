@@ -4,13 +4,15 @@ import { Interrupted } from '../model/errors.ts';
 import type { Event } from '../model/event.ts';
 import type { Examination } from './examination.ts';
 
-/** The options that choose a lab. LAB_FILE, LAB_HOST and LAB_HYPERVISOR are the defaults of the first three. */
+/** The options that choose a lab. LAB_FILE, LAB_NAME, LAB_HOST and LAB_HYPERVISOR are the defaults of the first four. */
 export interface WhichLab {
-  /** The path of lab.yaml. Default: lab.yaml in the current directory. Without one, the lab has two guests, molly and frederick. */
+  /** The path of lab.yaml. Default: lab.yaml in the current directory, or in the nearest one above it. Without one, the lab has two guests, molly and frederick. */
   readonly file?: string;
+  /** The name of a lab that exists, instead of `file`. */
+  readonly name?: string;
   /**
    * Where the guests run: `sandbox`, `local`, `ssh://[user@]host[:port]`, `qemu:///system`,
-   * `qemu+ssh://[user@]host[:port]/system` or `simulated:DIR`. It replaces `host` of lab.yaml.
+   * `qemu+ssh://[user@]host[:port]/system` or `simulated:DIR`. It replaces `host` of lab.yaml. lab remembers it until the lab is destroyed.
    */
   readonly host?: string;
   /** What runs the guests: `kvm`, `xen` or `container`. It replaces `hypervisor` of lab.yaml. */
@@ -21,6 +23,25 @@ export interface WhichLab {
   readonly adopt?: readonly string[];
   /** Default: `process.env`. XDG_STATE_HOME names the directory of the lab's files. */
   readonly env?: NodeJS.ProcessEnv;
+}
+
+/** The lab that the options mean (find-lab.ts). */
+export interface ChosenLab {
+  /** The path of lab.yaml. Undefined for the default lab. With `--name`, the file may be gone. */
+  readonly file?: string;
+  /** The text of lab.yaml. */
+  readonly source: string;
+  /** Whether `source` is the copy in the note, because the file no longer describes this lab. */
+  readonly isCopy?: boolean;
+  /** The value of `--host`, from this command or from the `lab up` that made the lab. */
+  readonly host?: string;
+  /** The hypervisor of the last `lab up`. */
+  readonly madeWith?: string;
+}
+
+/** The options as the user gave them, and the lab that they mean, if lab has found it already. */
+export interface Choice extends WhichLab {
+  readonly chosen?: ChosenLab;
 }
 
 /** A question whose answer is yes or no. lab has changed nothing that the question is about. */
@@ -75,7 +96,7 @@ export type SessionEvent =
   | ({ readonly event: 'examined' } & Examination);
 
 /** A lab, and the way to its user. Each function of the library gets one. Nothing below it prints, asks or handles signals. */
-export interface Session extends WhichLab {
+export interface Session extends Choice {
   /** Whether `file` and `host` come from `--cookbook`. Commands in hints then name that option. */
   readonly cookbook?: boolean;
   /** Gets each event. lab waits for the result only after `run-ended`. The changes of a step may contain secrets. */

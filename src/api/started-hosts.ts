@@ -1,6 +1,7 @@
 import { hostsRun } from '../../recipes/runs/up.ts';
 import { type Context, withContext } from './context.ts';
 import { askForOutsideFiles } from './outside-files.ts';
+import { rememberLab } from './remember.ts';
 import { type RunChoices, runChapters } from './run.ts';
 import type { Session } from './session.ts';
 import { interruptedRestore, restoreIn } from './snapshots.ts';
@@ -24,6 +25,7 @@ export function onStartedHosts<T>(
   };
   const start = async (context: Context) => {
     await askForOutsideFiles(context, choices);
+    if (!choices.dryRun) await rememberLab(context);
     if (choices.dryRun || !context.isOff) return restoreAndWork(context, choices);
     await runChapters(context, hostsRun(context.chapters()), { ...choices, command: 'lab up' });
     return withContext(session, (started) => restoreAndWork(started, { ...choices, brief: true }), opening);

@@ -7,8 +7,9 @@ import { nodesOnly } from '../lab/nodes.ts';
 import { LabError, NotYet, Unreachable } from '../model/errors.ts';
 import type { Reader } from '../model/host.ts';
 import { boxesLackKvm } from '../sandbox/box/kvm.ts';
-import { boxElsewhere } from '../sandbox/elsewhere.ts';
+import { boxElsewhere } from '../sandbox/running-boxes.ts';
 import { type Context, withContext } from './context.ts';
+import { isAbsent, noLabHere } from './no-lab.ts';
 import { type RunAtWork, runAtWork } from './run-at-work.ts';
 import type { Session } from './session.ts';
 import { interruptedRestore } from './snapshots.ts';
@@ -34,8 +35,8 @@ export interface Status {
   readonly lab: string;
   /** Where the hosts are, in words. */
   readonly where: string;
-  /** Whether the hosts run. The key is `dom0` for all kinds of hosts. Only the hosts of a sandbox can be `down`. */
-  readonly dom0: 'up' | 'down';
+  /** Whether the hosts run. The key is `dom0` for all kinds of hosts. Only the hosts of a sandbox can be `down`, or `absent` if the lab does not exist. */
+  readonly dom0: 'up' | 'down' | 'absent';
   /** The hosts that do not answer, if at least one other host answers. */
   readonly unreachable?: readonly string[];
   /** `kvm` or `emulation`. Undefined for Xen and for containers. */
@@ -54,7 +55,7 @@ export interface Status {
   readonly unfinished?: Unfinished;
   /** The snapshot whose restore was interrupted. */
   readonly restoring?: string;
-  /** How to use another running sandbox with this lab's name, for example one that `sudo lab up` made. */
+  /** How to use a lab with this name that `sudo lab up` made. If the lab is absent, which labs there are. */
   readonly elsewhere?: string;
 }
 
@@ -63,7 +64,7 @@ export const readStatus = (session: Session): Promise<{ readonly lab: Lab; reado
   withContext(session, async (context) => ({ lab: context.lab, status: await statusOf(context) }));
 
 async function statusOf(context: Context): Promise<Status> {
-  const { lab, hosts, journal, silent, sandbox } = context;
+  const { lab, hosts, journal, silent } = context;
   const drivers = driversFor(lab);
   const found = await Promise.all(lab.guests.map((guest) => readGuest(context, guest))).catch((error: unknown) => {
     if (error instanceof NotYet) return undefined; // The sandbox does not run.
@@ -98,7 +99,7 @@ async function statusOf(context: Context): Promise<Status> {
   return {
     lab: lab.name,
     where: showHosts(lab),
-    dom0: found ? 'up' : 'down',
+    ...(found ? { dom0: 'up' } : await whyNotUp(context)),
     unreachable: silent.size > 0 ? [...silent.keys()] : undefined,
     accelerator,
     whyEmulated:
@@ -110,8 +111,13 @@ async function statusOf(context: Context): Promise<Status> {
     atWork,
     unfinished: atWork ? undefined : unfinished,
     restoring: atWork ? undefined : restoring,
-    elsewhere: found || !sandbox ? undefined : await boxElsewhere(hosts.host(sandbox.machine.name), sandbox),
   };
+}
+
+async function whyNotUp(context: Context): Promise<Pick<Status, 'dom0' | 'elsewhere'>> {
+  const { hosts, sandbox } = context;
+  if (await isAbsent(context)) return { dom0: 'absent', elsewhere: (await noLabHere(context)).hint };
+  return { dom0: 'down', elsewhere: sandbox && (await boxElsewhere(hosts.host(sandbox.machine.name), sandbox)) };
 }
 
 /** @throws NotYet if the sandbox does not run */

@@ -32,6 +32,9 @@ export async function bringUp(
     const why = leaving === '' ? '' : `lab.yaml no longer has ${leaving}: `;
     // Without `losses`, lab does not ask. The user has named the guests that lose their power.
     const losses = without ? undefined : `${why}lab up removes from ${lab.name}`;
-    return { lab, steps: await runChapters(context, chapters, { ...choices, losses, command, mends: !without }) };
+    return {
+      lab,
+      steps: await runChapters(context, chapters, { ...choices, losses, command, mends: !without, mayBeAbsent: true }),
+    };
   });
 }

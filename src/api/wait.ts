@@ -9,6 +9,7 @@ import { asOptions } from './resume.ts';
 import type { Session } from './session.ts';
 import { assertResource, waitForView } from './wait-for-view.ts';
 import { labMakesCluster } from '../drivers/by-hand.ts';
+import { assertExists } from './no-lab.ts';
 
 /** What to wait for. */
 export interface Wanted {
@@ -43,6 +44,7 @@ export async function waitFor(session: Session, wanted: Wanted): Promise<readonl
     throw badInput('lab wait', 'expected RESOURCE [--promoted] [--not-on GUEST], --fenced GUEST, or nothing');
   return withContext(session, async (context) => {
     for (const name of [notOn, fenced]) if (name !== undefined) guestNamed(context.lab, name);
+    await assertExists(context);
     if (resource !== undefined) {
       const { view } = await waitForView(context, (seen) => notRunning(seen, resource, wanted), withinMs);
       assertResource(view, resource);

@@ -12,6 +12,7 @@ import { version } from '../report/version.ts';
 const commands: Readonly<Record<string, readonly [string, () => Promise<{ readonly command: Command }>]>> = {
   up: ['create the lab, or what is missing of it', () => import('./commands/up.ts')],
   status: ['show the state of host, guests, cluster and fencing', () => import('./commands/status.ts')],
+  list: ['show all your labs: their state, host, directory and size', () => import('./commands/list.ts')],
   'fence-test': ['test fencing; on request, really fence a guest', () => import('./commands/fence-test.ts')],
   fault: ['let something go wrong on purpose, and end it', () => import('./commands/fault.ts')],
   wait: ['wait until the cluster is whole, a resource runs, or a guest is fenced', () => import('./commands/wait.ts')],
@@ -26,6 +27,7 @@ const commands: Readonly<Record<string, readonly [string, () => Promise<{ readon
   move: ['move a running guest to another host of the lab', () => import('./commands/move.ts')],
   down: ['stop the cluster, then the guests', () => import('./commands/down.ts')],
   destroy: ['delete everything that lab made; lists it and asks first', () => import('./commands/destroy.ts')],
+  prune: ['remove the images that no lab uses; lists them and asks first', () => import('./commands/prune.ts')],
   disconnect: ['close the ssh connection that stays open after a command', () => import('./commands/disconnect.ts')],
   sandbox: ['manage the host that lab makes on this machine', () => import('./commands/sandbox.ts')],
   snapshot: ['save and restore all guests, with memory and disks', () => import('./commands/snapshot.ts')],

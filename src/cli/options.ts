@@ -5,9 +5,14 @@ import { WHERE_EXPECTED } from '../lab/values.ts';
 import { badInput } from '../model/errors.ts';
 import { stateDirectory } from '../sandbox/machines.ts';
 import type { Session } from '../api/session.ts';
+import type { MachineNote } from '../api/notes.ts';
+import { readWhere, showWhere } from '../api/where.ts';
 
 /** The options that commands for labs have in common. */
-export interface LabFlags extends Pick<Session, 'file' | 'host' | 'hypervisor' | 'hosts' | 'adopt' | 'cookbook'> {
+export interface LabFlags extends Pick<
+  Session,
+  'file' | 'name' | 'host' | 'hypervisor' | 'hosts' | 'adopt' | 'cookbook'
+> {
   readonly json?: boolean;
   readonly debug?: boolean;
 }
@@ -22,11 +27,15 @@ function chooseCookbook(command: Command): void {
 
 /** Makes a command with the options that all commands for labs have. @param help the text after the options in `--help` */
 export function labCommand(help = ''): Command {
-  const file = 'the lab; default: lab.yaml here, else a lab with two guests, molly and frederick';
+  const file =
+    'the lab; default: lab.yaml here or in a directory above, else a lab with two guests, molly and frederick';
   return new Command()
     .addHelpText('after', help)
     .addOption(new Option('-f, --file <lab.yaml>', file).env('LAB_FILE'))
-    .addOption(new Option('--host <WHERE>', `the host: ${WHERE_EXPECTED}`).env('LAB_HOST'))
+    .addOption(
+      new Option('--name <LAB>', 'a lab that exists, in any directory (lab list)').env('LAB_NAME').conflicts('file'),
+    )
+    .addOption(new Option('--host <WHERE>', `the host: ${WHERE_EXPECTED}; lab remembers it`).env('LAB_HOST'))
     .addOption(
       new Option('--hypervisor <NAME>', 'what runs the guests; default: xen if the host is a Xen dom0, else kvm')
         .choices(Object.keys(hypervisors))
@@ -35,6 +44,7 @@ export function labCommand(help = ''): Command {
     .addOption(
       new Option('--cookbook', "the cookbook's own lab (xm, cman, fence_xvmd), on a simulated host").conflicts([
         'file',
+        'name',
         'host',
         'hypervisor',
       ]),
@@ -54,6 +64,22 @@ export function splitHost<T extends LabFlags>(options: T): { readonly which: T; 
   const { host, ...rest } = options;
   if (host === undefined || ['local', 'sandbox'].includes(host) || host.includes(':')) return { which: options };
   return { which: rest as T, hostName: host };
+}
+
+/** The value of `serverOption`. */
+export interface Servers {
+  readonly host?: readonly MachineNote[];
+}
+
+/** The option of the commands that concern all labs. */
+export const serverOption = () =>
+  new Option('--host <ssh://SERVER>', 'also look on this server (repeatable)').argParser(addServer);
+
+/** @throws BadInput */
+function addServer(text: string, before: readonly MachineNote[] = []): readonly MachineNote[] {
+  const where = readWhere(text, '--host');
+  if (where.is === 'ssh' || where.is === 'sandbox') return [...before, { where: showWhere(where) }];
+  throw badInput('--host', `found "${text}", expected a server: ssh://[user@]host[:port]`);
 }
 
 export const json = () => new Option('--json', 'print JSON, one object per line');

@@ -23,7 +23,7 @@ interface Display {
 
 /** Connects the library with the terminal: prints its events, asks its questions, and passes Ctrl-C on. @throws BadInput */
 export function sessionFor(flags: LabFlags, { steps = process.stdout, onEvent }: Display = {}): TerminalSession {
-  const { file, host, hypervisor, hosts, adopt, cookbook, json = false, debug = false } = flags;
+  const { file, name, host, hypervisor, hosts, adopt, cookbook, json = false, debug = false } = flags;
   /** The run that lab shows now. */
   let run: { readonly reporter: ReturnType<typeof reporterFor>; readonly stopListening: () => void } | undefined;
   const note = (says: string) => (run ? run.reporter.note(says) : void process.stderr.write(`lab: ${says}\n`));
@@ -57,7 +57,7 @@ export function sessionFor(flags: LabFlags, { steps = process.stdout, onEvent }:
     return undefined;
   }
 
-  const which = { file, host, hypervisor, hosts, adopt, cookbook };
+  const which = { file, name, host, hypervisor, hosts, adopt, cookbook };
   return {
     ...which,
     onEvent: show,

@@ -12,7 +12,7 @@ import { addressOfMadeHost, type Lab, onHost } from '../lab/lab.ts';
 import type { Argv } from '../model/host.ts';
 import { intoBox, leaderOf } from '../sandbox/box/start.ts';
 import type { Context } from '../api/context.ts';
-import { labFile } from '../api/lab-file.ts';
+import { findLab } from '../api/find-lab.ts';
 import { userName } from '../api/maker.ts';
 import { writeSshConfig } from '../api/ssh-config.ts';
 import type { Session } from '../api/session.ts';
@@ -95,7 +95,9 @@ export async function surroundingsOf(context: Context, sshOptions: readonly stri
 }
 
 /** The variables with which a test's own calls of lab use the same lab, in any directory. */
-function variablesOf({ file = existsSync(labFile) ? labFile : undefined, host, hypervisor }: Session) {
-  const variables = { LAB_FILE: file && resolve(file), LAB_HOST: host, LAB_HYPERVISOR: hypervisor };
+function variablesOf(session: Session) {
+  const { file, host, isCopy } = findLab(session);
+  const lab = isCopy ? { LAB_NAME: session.name } : { LAB_FILE: file && resolve(file) };
+  const variables = { ...lab, LAB_HOST: host, LAB_HYPERVISOR: session.hypervisor };
   return Object.fromEntries(Object.entries(variables).filter(([, value]) => value !== undefined));
 }

@@ -9,6 +9,12 @@ export function elapsed(ms: number): string {
   return `${Math.floor(seconds / 3600)} h ${Math.floor((seconds % 3600) / 60)} min`;
 }
 
+/** Writes a number of bytes: `12 KiB`, `210 MiB`, `1.4 GiB`. */
+export function inUnits(bytes: number): string {
+  if (bytes >= 1024 ** 3) return `${(bytes / 1024 ** 3).toFixed(1)} GiB`;
+  return bytes >= 1024 ** 2 ? `${Math.round(bytes / 1024 ** 2)} MiB` : `${Math.round(bytes / 1024)} KiB`;
+}
+
 /** Escapes control characters and characters that change the writing direction, as JSON does. Keeps line ends and tabs. */
 export function clean(text: string): string {
   return text.replace(/[\p{Cc}\p{Bidi_Control}]/gu, (character) =>

@@ -19,6 +19,9 @@ const userCount = 65_536;
  */
 const firstId = 0x7000_0000 - userCount;
 
+/** Whether a process with this user id belongs to a box of root. */
+export const isRootOfBoxes = (uid: number): boolean => uid === firstId;
+
 /** Starts a program with the id `firstId`. In a box that root started, this user is root. On the machine, it is an ordinary user. */
 const asBoxRoot = ['setpriv', `--reuid=${firstId}`, `--regid=${firstId}`, '--clear-groups'];
 

@@ -51,11 +51,8 @@ test('a lab with Xen that was interrupted before it had its images can go on', a
   expect((await lab(['status', '--hypervisor', 'xen'], { cwd: withBox(['changes']) })).code).toBe(0);
 });
 
-test.each([
-  ['is off', boxOf.kvm],
-  ['was never made', []],
-])('lab down has nothing to do if the sandbox %s', async (_, directories) => {
-  const { code, stdout } = await lab(['down'], { cwd: withBox(directories) });
+test('lab down has nothing to do if the sandbox is off', async () => {
+  const { code, stdout } = await lab(['down'], { cwd: withBox(boxOf.kvm) });
   expect(code).toBe(0);
   expect(stdout).toContain('nothing to do');
 });

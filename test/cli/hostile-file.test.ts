@@ -2,7 +2,7 @@ import { chmodSync, mkdirSync, symlinkSync, truncateSync, writeFileSync } from '
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { describe, expect, test } from 'vitest';
-import { loadLab } from '../../src/api/lab-file.ts';
+import { writtenLab } from '../../src/api/lab-file.ts';
 import { Journal } from '../../src/engine/journal.ts';
 import { BadInput, LabError } from '../../src/model/errors.ts';
 import { scratch } from './process.ts';
@@ -33,14 +33,14 @@ describe('a lab.yaml that is', () => {
   test.each(files)('%s', async (_, make, says) => {
     const path = join(scratch(), 'lab.yaml');
     await make(path);
-    expect(() => loadLab(path)()).toThrow(BadInput);
-    expect(() => loadLab(path)()).toThrow(says);
+    expect(() => writtenLab({ file: path })).toThrow(BadInput);
+    expect(() => writtenLab({ file: path })).toThrow(says);
   });
   test.skipIf(isRoot)('unreadable (root reads everything: skipped for root)', () => {
     const path = join(scratch(), 'lab.yaml');
     writeFileSync(path, 'guests: {a: }');
     chmodSync(path, 0);
-    expect(() => loadLab(path)).toThrow('cannot be read: EACCES');
+    expect(() => writtenLab({ file: path })).toThrow('cannot be read: EACCES');
   });
   test.each([
     ['with a NUL', 'a\0b'],
@@ -48,7 +48,7 @@ describe('a lab.yaml that is', () => {
     ['below a file', 'lab.yaml/x'],
   ])('called by a name %s', (_, name) => {
     writeFileSync(join(scratch(), 'lab.yaml'), '');
-    expect(() => loadLab(name)).toThrow(BadInput);
+    expect(() => writtenLab({ file: name })).toThrow(BadInput);
   });
 });
 

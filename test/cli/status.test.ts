@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { lab, labThatIsUp, scratch } from './process.ts';
@@ -18,6 +18,7 @@ test('status of a sandbox that does not run says so, and names lab up', async ()
   const cwd = scratch();
   // Another lab with this name may run on this machine, and lab would tell.
   writeFileSync(join(cwd, 'lab.yaml'), 'name: nobody-has-this\nguests: {molly: {}}\n');
+  mkdirSync(join(cwd, 'state/lab/nobody-has-this/box/changes'), { recursive: true });
   const run = await lab(['status', '--host', 'sandbox'], { cwd });
   expect(run).toMatchObject({
     code: 0,

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, expect, test } from 'vitest';
-import { loadLab } from '../../src/api/lab-file.ts';
+import { writtenLab } from '../../src/api/lab-file.ts';
 import { seconds } from '../../src/drivers/clusters/pacemaker/fencing-checks.ts';
 import { cardsInGroup } from '../../src/checks/multicast.ts';
 import { Journal } from '../../src/engine/journal.ts';
@@ -280,7 +280,7 @@ fuzz(
     const path = join(scratch, 'lab.yaml');
     writeFileSync(path, bytes);
     try {
-      loadLab(path)();
+      writtenLab({ file: path });
     } catch (error) {
       if (!(error instanceof BadInput)) throw error;
     }

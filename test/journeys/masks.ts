@@ -12,6 +12,8 @@ const masks: readonly (readonly [RegExp, string])[] = [
   [/\b[0-9a-f]{12,}\b/g, 'DIGEST'],
   [/\b\d\d:\d\d:\d\d\b/g, 'CLOCK'],
   [/(?<=^pid +)\d+|(?<= )\d+(?= on host)|(?<=DATE {2})[\d.]+(?= GiB)/gm, 'N'],
+  // The column DISK of `lab list`.
+  [/(?<= {2})[\d.]+ [KMG]iB$/gm, 'SIZE'],
   // The progress of scp(1).
   [/ +100% .*/g, ' COPIED'],
   // In a fence trial, a guest notices the loss before or after lab does, or never.

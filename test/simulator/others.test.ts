@@ -4,7 +4,8 @@ import { describe, expect, test, vi } from 'vitest';
 import { destroy } from '../../recipes/more/destroy.ts';
 import { down } from '../../recipes/more/down.ts';
 import { recipes } from '../../recipes/index.ts';
-import { labOnHost } from '../../src/api/destroy.ts';
+import { labOfName } from '../../src/api/destroy.ts';
+import { writtenLab } from '../../src/api/lab-file.ts';
 import { readMark, withSeal } from '../../src/formats/seal.ts';
 import type { Guest, Lab } from '../../src/lab/lab.ts';
 import { readDomain } from './host/domain-xml.ts';
@@ -323,16 +324,16 @@ describe('destroy --name', () => {
     const world = await freshWorld();
     const text = 'name: dogs\nguests: {rex: {address: 192.168.77.40}}\nimage: {path: /srv/dogs/base.img}\n';
     await put(world, '/var/lib/cluster-lab/dogs/lab.yaml', text);
-    const found = (await labOnHost('dogs', where(world)))();
+    const found = writtenLab({ chosen: await labOfName('dogs', where(world)) });
     expect([found.guests[0]?.address, found.guests[0]?.disk]).toEqual(['192.168.77.40', '/srv/dogs/rex.img']);
   });
 
   test('and expects its disks at the usual place if the copy is damaged', async () => {
     const world = await freshWorld();
     await put(world, '/var/lib/cluster-lab/dogs/lab.yaml', 'name: [');
-    const found = (await labOnHost('dogs', where(world)))();
+    const found = writtenLab({ chosen: await labOfName('dogs', where(world)) });
     expect([found.name, found.image.path]).toEqual(['dogs', '/guests/default.img']);
-    await expect(labOnHost('../dogs', where(world))).rejects.toThrow(/found "..\/dogs", expected a text of 1 to 16/);
+    await expect(labOfName('../dogs', where(world))).rejects.toThrow(/found "..\/dogs", expected a text of 1 to 16/);
   });
 });
 

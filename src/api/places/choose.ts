@@ -1,7 +1,7 @@
 import { driversFor, hasContainers } from '../../drivers/index.ts';
 import type { Lab } from '../../lab/lab.ts';
 import { badInput } from '../../model/errors.ts';
-import { labFile } from '../lab-file.ts';
+import { fileOf } from '../find-lab.ts';
 import type { Session } from '../session.ts';
 import { readWhere, type Where } from '../where.ts';
 import type { FoundPlace, Place } from './place.ts';
@@ -11,7 +11,7 @@ import { isDom0, usersHosts } from './users-hosts.ts';
 
 /** Where the hosts of a lab are. With `ssh://`, lab uses a Xen dom0 as the host. On any other machine, it makes a sandbox. */
 export async function choosePlace(lab: Lab, session: Session): Promise<{ where: Where; place: Place }> {
-  const where = readWhere(lab.firstHost.at, session.host === undefined ? (session.file ?? labFile) : '--host');
+  const where = readWhere(lab.firstHost.at, session.host === undefined ? fileOf(session) : '--host');
   if (where.is === 'ssh') return { where, place: (await isDom0(lab, session)) ? usersHosts : sandbox };
   return { where, place: { local: usersHosts, libvirt: usersHosts, sandbox, simulated }[where.is] };
 }
@@ -29,7 +29,7 @@ export function assertPlace(lab: Lab, found: FoundPlace, session: Session, destr
   const kind = driversFor(lab).hypervisor.sandbox;
   if (isSandbox && !kind)
     throw badInput(
-      session.file ?? labFile,
+      fileOf(session),
       `found toolstack ${lab.toolstack} with host sandbox, expected libvirt: the sandbox is a Debian host`,
       `use a host that has ${lab.toolstack}: --host ssh://root@HOST; or a simulated one: --host simulated:DIR`,
     );

@@ -11,7 +11,7 @@ import { openSsh, proxyThrough, sharedConnection } from '../../hosts/ssh.ts';
 import { imagesOf, type Lab, type Machine } from '../../lab/lab.ts';
 import { asBadInput } from '../../lab/mistakes.ts';
 import { readSource } from '../../lab/source.ts';
-import { type BadInput, badInput } from '../../model/errors.ts';
+import { type BadInput, badInput, CannotRead, LabError } from '../../model/errors.ts';
 import { type FileReader, type Host, type HostName, type Reader, type Stat } from '../../model/host.ts';
 import { boxCount, boxesOf, type BoxPaths, boxPaths } from '../../sandbox/box/paths.ts';
 import { boxChannel, proxyIntoBox } from '../../sandbox/box/reach.ts';
@@ -21,11 +21,12 @@ import { dom0Login } from '../../sandbox/dom0/steps.ts';
 import { otherMachine, thisMachine, withDirectory } from '../../sandbox/machines.ts';
 import { imageMark } from '../../steps/installed-image.ts';
 import { debianName } from '../../steps/package-names.ts';
-import { labFile } from '../lab-file.ts';
+import { fileOf, findLab } from '../find-lab.ts';
 import { loginOf, readWhere, showWhere } from '../where.ts';
 import { connectionsOver, type Place } from './place.ts';
 import { resumeCommand } from '../resume.ts';
 import type { Session } from '../session.ts';
+import { boxElsewhere } from '../../sandbox/running-boxes.ts';
 
 /**
  * The hosts that lab makes on a machine. Usually each host is a box, in namespaces of its own. With Xen, the host is a dom0, in a virtual
@@ -40,13 +41,17 @@ export const sandbox: Place = {
       const usual = login ? await otherMachine(host, hosts.host('local'), login) : thisMachine(session.env);
       const machine = withDirectory(usual, lab.directory);
       const box = boxPaths(lab.name, machine);
-      const reads = [host.list(box.images), host.list(box.layers), boxCount(host, box)] as const;
-      const [images, layers = [], count] = await Promise.all(reads);
-      // An existing sandbox keeps its hypervisor. Only a sandbox with Xen has xen.img, and only one with containers has layers.
-      const hypervisor = hypervisorOf(images?.includes('xen.img') === true, layers.length > 0);
+      const [made, count] = await Promise.all([hypervisorOfBox(host, box), boxCount(host, box)]).catch(
+        async (error: unknown) => {
+          // After `sudo` with the same XDG_STATE_HOME, the files belong to root.
+          const ofOther = error instanceof CannotRead ? await boxElsewhere(host, box) : undefined;
+          throw ofOther === undefined ? error : new LabError(`no lab here: ${box.state} is not yours`, ofOther);
+        },
+      );
       // If a run ended before it copied the images, the boxes can still get KVM or Xen. They can no longer get layers.
-      const isHypervisorFixed =
-        images !== undefined || layers.length > 0 || (count !== undefined && hasContainers(lab));
+      const isHypervisorFixed = made !== undefined || (count !== undefined && hasContainers(lab));
+      const remembered = isHypervisorFixed ? undefined : findLab(session).madeWith;
+      const hypervisor = made ?? remembered ?? hypervisorOf(false);
       return { machine, hosts: countBoxes(lab, session, count), hypervisor, isHypervisorFixed, silent: new Map() };
     } finally {
       await hosts.close();
@@ -78,6 +83,14 @@ export const sandbox: Place = {
     return [chapter, ...recipes(lab, chapter.nodes)];
   },
 };
+
+/** The hypervisor that a sandbox was made with. Undefined if it has no images yet. @param box the first box */
+export async function hypervisorOfBox(host: Reader, box: BoxPaths): Promise<string | undefined> {
+  const [images, layers = []] = await Promise.all([host.list(box.images), host.list(box.layers)]);
+  // Only a sandbox with Xen has xen.img, and only one with containers has layers.
+  if (images === undefined && layers.length === 0) return undefined;
+  return hypervisorOf(images?.includes('xen.img') === true, layers.length > 0);
+}
 
 /** How lab reaches the machine of the boxes. Undefined for this machine. @throws BadInput if lab.yaml has several machines */
 function loginOfMachine(lab: Lab): Machine['login'] {
@@ -125,11 +138,11 @@ export function otherHypervisor(lab: Lab, existing: string, session: Session): B
   const expected = `${existing}: the lab ${lab.name} was made with it`;
   const hint = destroyFirst(session);
   if (session.hypervisor) return badInput('--hypervisor', `found ${lab.hypervisor}, expected ${expected}`, hint);
-  return asBadInput(readSource(lab.source, session.file ?? labFile), [{ path: ['hypervisor'], expected, hint }]);
+  return asBadInput(readSource(lab.source, fileOf(session)), [{ path: ['hypervisor'], expected, hint }]);
 }
 
-const destroyFirst = ({ file, host }: Session) =>
-  `to change this, destroy the lab first: ${resumeCommand('lab destroy', { file, host })}`;
+const destroyFirst = ({ file, name, host }: Session) =>
+  `to change this, destroy the lab first: ${resumeCommand('lab destroy', { file, name, host })}`;
 
 /** The lab whose hosts are the boxes of a sandbox. With Xen, this is a second lab, whose only guest is the dom0. Else it is `lab`. */
 export function labOfBoxes(lab: Lab): Lab {

@@ -1,10 +1,10 @@
 import { recipes } from '../../../recipes/index.ts';
 import { hypervisorOf } from '../../drivers/index.ts';
 import { type Channel, localChannel } from '../../hosts/channel.ts';
-import { disconnect, openSsh, proxyThrough, sharedConnection } from '../../hosts/ssh.ts';
+import { disconnect, openSsh, openSshBriefly, proxyThrough, sharedConnection } from '../../hosts/ssh.ts';
 import type { Lab, LabHost } from '../../lab/lab.ts';
 import { LabError } from '../../model/errors.ts';
-import type { HostName } from '../../model/host.ts';
+import type { HostName, Hosts } from '../../model/host.ts';
 import { sudoLab } from '../../sandbox/namespaces.ts';
 import { dom0StateOf } from '../../facts/dom0.ts';
 import { userUnlessRoot } from '../../facts/machine.ts';
@@ -64,6 +64,16 @@ export async function isDom0(lab: Lab, session: Session): Promise<boolean> {
 async function open(host: LabHost, { terminal }: Session): Promise<Channel> {
   const login = loginOf(whereIs(host));
   return login ? openSsh(login, host.name, sharedConnection(login), terminal) : localChannel;
+}
+
+/** Connections for a short read, which end after `limit`. ssh asks no question. */
+export function openBriefly(lab: Lab, session: Session, limit: AbortSignal): Hosts {
+  const opener = async (host: LabHost) => {
+    const login = loginOf(whereIs(host));
+    return login ? openSshBriefly(login, host.name, limit) : localChannel;
+  };
+  const hosts = new Map(lab.hosts.map((host) => [host.name, () => opener(host)]));
+  return connectionsOver({ hosts }, lab, session).hosts;
 }
 
 function notRoot(user: string, labHost: LabHost): LabError {

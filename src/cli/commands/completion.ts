@@ -1,5 +1,6 @@
 import { Argument, Command, Option } from 'commander';
 import { writtenLab } from '../../api/lab-file.ts';
+import { labNotes } from '../../api/notes.ts';
 import { asArgument } from '../../model/sh.ts';
 import bash from './completion.bash';
 import fish from './completion.fish';
@@ -52,6 +53,8 @@ function suggestions(lab: Command, words: readonly string[]): readonly string[] 
 function candidates(called: Command, expected: Option | Argument | undefined, typed: string): readonly string[] {
   if (typed.startsWith('-') && !(expected instanceof Option)) return called.options.flatMap(({ long }) => long ?? []);
   if (expected?.argChoices) return expected.argChoices;
+  if (expected instanceof Option && expected.flags === '--name <LAB>')
+    return labNotes(process.env).map(({ name }) => name);
   const takesGuest = expected instanceof Option ? expected.flags.endsWith('<guest>') : expected?.name() === 'guest';
   if (takesGuest) return writtenLab(called.opts()).guests.map(({ name }) => name);
   return expected ? [] : called.commands.map((one) => one.name());

@@ -9,12 +9,14 @@ import { nodesOnly } from '../../lab/nodes.ts';
 import { typed } from '../called.ts';
 import { json, labCommand, type LabFlags } from '../options.ts';
 import { sessionFor } from '../session.ts';
+import { table } from '../table.ts';
 
-export const command = labCommand()
+export const command = labCommand('\nThe exit code is 1 if the lab does not exist.')
   .addOption(json())
   .action(async (options: LabFlags) => {
     const { status, lab } = await readStatus(sessionFor(options));
     process.stdout.write(options.json ? `${JSON.stringify(status)}\n` : show(status, lab, options));
+    if (status.dom0 === 'absent' && !status.atWork) process.exitCode = 1;
   });
 
 /** Commands for the user to copy. They ask a fence device for the state of a guest, and switch nothing. */
@@ -31,6 +33,7 @@ function fencingByHand(lab: Lab, which: LabFlags): readonly string[] {
 function show(status: Status, lab: Lab, which: LabFlags): string {
   const { where, dom0, unreachable = [], accelerator, whyEmulated: why, guests } = status;
   const { warnings = [], atWork, unfinished, restoring, elsewhere } = status;
+  if (dom0 === 'absent') return showAbsent(status);
   const answering = lab.hosts.map(({ name }) => name).filter((name) => !unreachable.includes(name));
   const states = [
     `${answering.join(', ')} ${answering.length === 1 ? 'is' : 'are'} ${dom0}`,
@@ -54,6 +57,12 @@ function show(status: Status, lab: Lab, which: LabFlags): string {
   ].join('\n');
 }
 
+function showAbsent({ lab, where, atWork, unfinished, elsewhere = '' }: Status): string {
+  if (atWork) return `${lab} on ${where} does not exist yet\n${showRunAtWork(atWork)}\n`;
+  const next = unfinished ? showUnfinished(unfinished) : typed(elsewhere);
+  return `no lab here: ${where} has no lab ${lab}\n  ${next}\n`;
+}
+
 function guestTable(guests: Status['guests'], { hosts }: Lab): readonly string[] {
   const rows = [
     ['guest', 'host', 'address', 'domain', 'system', 'cluster node'],
@@ -63,8 +72,7 @@ function guestTable(guests: Status['guests'], { hosts }: Lab): readonly string[]
     }),
     // With only one host, the column `host` is left out.
   ].map((row) => (hosts.length > 1 ? row : row.toSpliced(1, 1)));
-  const width = (column: number) => Math.max(...rows.map((row) => row[column]?.length ?? 0));
-  return rows.map((row) => `  ${row.map((cell, column) => cell.padEnd(width(column))).join('  ')}`.trimEnd());
+  return table(rows).map((line) => `  ${line}`);
 }
 
 function showCluster({ quorate, fencing = {} }: Status): string {

@@ -1,5 +1,7 @@
+import { dirname, join, relative } from 'node:path';
 import { createInterface } from 'node:readline';
 import { Option } from 'commander';
+import { fileOf } from '../../api/find-lab.ts';
 import { writtenLab } from '../../api/lab-file.ts';
 import { resumeCommand } from '../../api/resume.ts';
 import { type ClientOptions, clientWords } from '../../experiment/clients/choices.ts';
@@ -67,13 +69,17 @@ Exit codes: 0 all tests passed; 1 a test failed; 2 bad input; 3 the cluster did 
       await agreeToTests(session, choices);
       return recordOutsideTest(session, options.record, tellInput);
     }
-    const paths = tests.length > 0 ? tests : testsIn('test');
+    const paths = tests.length > 0 ? tests : testsIn(testDirectory(options));
     const view = testsView(paths, firstGuest(writtenLab(session)).name);
     const commandOf = ({ path, seed }: TestRun) =>
       typed(resumeCommand(quote(['lab', 'test', path, '--seed', String(seed), ...clientWords(options)]), options));
     const running = session.interruptibly(() => runTests(session, paths, { ...choices, ...view, commandOf }));
     if (!(await running.finally(view.close))) process.exitCode = 1;
   });
+
+/** The directory test/ of the project. A project may have several files for labs, so `--file` does not choose another one. */
+const testDirectory = (options: LabFlags) =>
+  options.file === undefined ? relative('', join(dirname(fileOf(options)), 'test')) || '.' : 'test';
 
 /** Prints `ready`. Then each line of stdin tells what the test does, and the end of stdin is the end of the test. */
 async function tellInput({ tell }: Stage): Promise<void> {

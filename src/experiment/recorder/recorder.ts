@@ -3,7 +3,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import type { Context } from '../../api/context.ts';
-import { labFile } from '../../api/lab-file.ts';
+import { findLab } from '../../api/find-lab.ts';
 import { notify } from '../../api/session.ts';
 import { driversFor } from '../../drivers/index.ts';
 import { nodesOnly } from '../../lab/nodes.ts';
@@ -61,7 +61,7 @@ export async function record(context: Context, name: string, calls?: string): Pr
   ]);
   const began = Date.now();
   const journals = () => followed.flatMap(({ journal }) => journal).sort((a, b) => a.at - b.at);
-  const hasLabFile = session.file !== undefined || existsSync(labFile);
+  const hasLabFile = findLab(session).file !== undefined;
   const fixed = { name, guests, versions, atBegin, began, labFile: hasLabFile ? withoutSecrets(lab.source) : '' };
 
   function draw(played: Played, ms = Date.now() - began): void {

@@ -8,6 +8,7 @@ import { chosenClients, type ClientOptions } from '../clients/choices.ts';
 import type { Stage } from '../experiment.ts';
 import { runExperiment } from '../run.ts';
 import { subjectOf } from '../subject.ts';
+import { assertExists } from '../../api/no-lab.ts';
 
 export interface Watcher {
   /** Gets the directory of the report when its first picture is there. */
@@ -25,6 +26,7 @@ const lagMs = 500;
  */
 export function watch(session: Session, options: ClientOptions, watcher: Watcher): Promise<never> {
   return withContext(session, async (context) => {
+    await assertExists(context);
     const clients = chosenClients(context.lab, options);
     await quorateView(context);
     const scenario = (stage: Stage) => watching(stage, watcher);

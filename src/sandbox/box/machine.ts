@@ -49,7 +49,9 @@ export async function assertMachine(host: Host, tools: readonly string[], lab: L
     room(host, box, memoryOf(lab)),
     emptyBox(host, box, isPrepared),
   ]);
-  const missing = [...forBox, ...found].flatMap((one) => one ?? []);
+  // If only root can start a box, the user needs neither ids nor packages: lab as root installs those itself.
+  const needsRoot = forBox.filter((one) => !machine.login && one?.hint === asRoot(machine));
+  const missing = [...(needsRoot.length > 0 ? needsRoot : forBox), ...found].flatMap((one) => one ?? []);
   if (missing.length === 0) return;
   const lines = missing.map(({ says, hint }) => `- ${says}\n${hint.replace(/^/gm, '    ')}`);
   throw new LabError(

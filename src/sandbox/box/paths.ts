@@ -86,8 +86,14 @@ export function boxesOf(lab: Pick<Lab, 'name' | 'hosts' | 'image' | 'machine'>):
   return [first, ...others];
 }
 
+/** The boxes that have a directory on a machine. @param first the first box, which is always in the result */
+export async function existingBoxes(host: Reader, first: BoxPaths): Promise<readonly BoxPaths[]> {
+  const names = ((await host.list(first.state)) ?? []).filter((name) => /^host\d+$/.test(name));
+  return [first, ...names.map((name) => pathsIn(join(first.state, name), first.machine))];
+}
+
 /** The number of boxes that a lab has on a machine. Undefined if it has none. @param first the first box */
-export async function boxCount(host: Reader, { state, changes }: BoxPaths): Promise<number | undefined> {
-  const [names = [], found] = await Promise.all([host.list(state), host.stat(changes)]);
-  return found && 1 + names.filter((name) => /^host\d+$/.test(name)).length;
+export async function boxCount(host: Reader, first: BoxPaths): Promise<number | undefined> {
+  const [boxes, found] = await Promise.all([existingBoxes(host, first), host.stat(first.changes)]);
+  return found && boxes.length;
 }

@@ -6,7 +6,7 @@ import type { ShellHost } from '../../hosts/shell-host.ts';
 import { commandThrough } from '../../hosts/ssh.ts';
 import { NotYet } from '../../model/errors.ts';
 import type { Argv } from '../../model/host.ts';
-import { boxElsewhere } from '../elsewhere.ts';
+import { boxElsewhere } from '../running-boxes.ts';
 import type { BoxPaths } from './paths.ts';
 import { withoutLogin } from '../../steps/boot-in-namespaces/index.ts';
 import { boxNamespaces, intoBox, leaderOf } from './start.ts';

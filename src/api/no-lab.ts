@@ -1,0 +1,71 @@
+import { Interrupted, LabError, NotYet, RunFailed, Unreachable } from '../model/errors.ts';
+import type { Lab } from '../lab/lab.ts';
+import type { Hosts } from '../model/host.ts';
+import type { BoxPaths } from '../sandbox/box/paths.ts';
+import { sudoLab } from '../sandbox/namespaces.ts';
+import { howToUse, runningBoxes } from '../sandbox/running-boxes.ts';
+import { type ListedLab, listLabs } from './list.ts';
+import { labNotes } from './notes.ts';
+import { resumeCommand } from './resume.ts';
+import { notify, type Session } from './session.ts';
+import { showHosts } from './where.ts';
+
+/** The part of a context that tells where a lab would be. */
+interface Searched {
+  readonly session: Session;
+  readonly lab: Lab;
+  readonly hosts: Hosts;
+  readonly sandbox: BoxPaths | undefined;
+}
+
+/**
+ * Whether a sandbox has neither files nor a process. Always false on the user's own hosts, because guests that somebody
+ * made there by hand are a lab too.
+ */
+export async function isAbsent({ hosts, sandbox }: Searched): Promise<boolean> {
+  if (!sandbox) return false;
+  const host = hosts.host(sandbox.machine.name);
+  if (await host.stat(sandbox.state)) return false;
+  return !(await runningBoxes(host, sandbox.machine)).some(({ paths }) => paths.state === sandbox.state);
+}
+
+/** The lab does not exist. The hint names the labs that do. */
+class NoLab extends NotYet {}
+
+/** The error for a lab that does not exist. */
+export async function noLabHere({ session, lab }: Searched): Promise<LabError> {
+  const { labs, others } = await listLabs(session);
+  const own = labs.filter(({ owner }) => owner === undefined);
+  const hint = [
+    ...others.map((box) => howToUse(box, box.name === lab.name ? sudoLab() : undefined)),
+    ...(own.length > 0 ? ['these labs exist; to use one, add --name NAME:', ...own.map(showLab)] : []),
+    `${lab.name} would be a new lab; to start it: ${resumeCommand('lab up', session)}`,
+  ];
+  return new NoLab(lab.name, `no lab here: ${showHosts(lab)} has no lab ${lab.name}`, hint.join('\n  '));
+}
+
+function showLab({ name, state, host, directory }: ListedLab): string {
+  const place = host === 'here' ? '' : ` on ${host}`;
+  return `  ${name}: ${state}${place}${directory === undefined ? '' : `, made in ${directory}`}`;
+}
+
+/** The error that the user gets for `error`. A lab that does not exist is not off, and a guest may be one of another lab. */
+export async function explainedIfAbsent(context: Searched, error: unknown): Promise<unknown> {
+  const needsNoMore = [NoLab, Unreachable, Interrupted, RunFailed].some((kind) => error instanceof kind);
+  if (!(error instanceof LabError) || needsNoMore || !(await isAbsent(context))) return error;
+  if (error instanceof NotYet) return noLabHere(context);
+  if (labNotes(context.session.env).length > 0) await tellIfAbsent(context);
+  return error;
+}
+
+/** @throws LabError if the lab does not exist */
+export async function assertExists(context: Searched): Promise<void> {
+  if (await isAbsent(context)) throw await noLabHere(context);
+}
+
+/** Like `assertExists`, for commands that go on without a lab, such as those with which scripts clean up. @returns whether it is absent */
+export async function tellIfAbsent(context: Searched): Promise<boolean> {
+  if (!(await isAbsent(context))) return false;
+  if (context.session.onEvent) notify(context.session, (await noLabHere(context)).explain(String));
+  return true;
+}

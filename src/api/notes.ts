@@ -1,0 +1,100 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { rename, rm, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import * as z from 'zod';
+import { makeDirectory } from '../model/make-directory.ts';
+import { stateDirectory } from '../sandbox/machines.ts';
+
+/*
+ * Notes on this machine tell where to look for labs and images. They never tell whether a lab exists or runs.
+ */
+
+const labNote = z.object({
+  name: z.string(),
+  /** Where the hosts are (`showHosts`). A name has one lab in each place. */
+  where: z.string(),
+  /** The value of `--host`. */
+  host: z.string().optional(),
+  /** The host that lab.yaml named. If lab.yaml names another one later, lab no longer repeats `--host`. */
+  writtenHost: z.string().optional(),
+  hypervisor: z.string(),
+  /** Whether lab makes the hosts. */
+  isSandbox: z.boolean(),
+  /** The key `directory` of lab.yaml. */
+  directory: z.string().optional(),
+  /** How many guests the lab has. */
+  guests: z.number(),
+  /** The real path of lab.yaml. Undefined for the default lab. */
+  file: z.string().optional(),
+  /** The text of lab.yaml, because people delete projects and rename labs. */
+  source: z.string(),
+});
+
+/** What the last `lab up` knew of a lab. `lab destroy` removes the note. */
+export type LabNote = z.infer<typeof labNote>;
+
+const machineNote = labNote.pick({ where: true, directory: true });
+
+/** A server, or another directory of this machine, that has images of lab. The note outlives the labs there. `lab prune` removes it. */
+export type MachineNote = z.infer<typeof machineNote>;
+
+type Environment = NodeJS.ProcessEnv | undefined;
+
+/** The path of the note of a lab. It is beside the journal. */
+export const pathOfLabNote = ({ name, where }: Pick<LabNote, 'name' | 'where'>, env: Environment): string =>
+  join(stateDirectory(name, env), `${encodeURIComponent(where)}.json`);
+
+/** The path of the journal of a lab. @param where the places of its hosts. Only the first one counts */
+export const journalPath = (state: string, where: string): string =>
+  join(state, `${encodeURIComponent(firstPlace(where))}.jsonl`);
+
+/** The place of the first host in `LabNote.where`. */
+export const firstPlace = (where: string): string => where.replace(/, .*/, '');
+
+/** No lab can have this directory, because its name has a dot. */
+const machinesDirectory = (env: Environment) => stateDirectory('known.machines', env);
+
+/** The path of the note of a machine. */
+export const pathOfMachineNote = ({ where, directory = '' }: MachineNote, env: Environment): string =>
+  join(machinesDirectory(env), `${encodeURIComponent(where + directory)}.json`);
+
+/** The notes of all labs of the user. */
+export function labNotes(env: Environment): readonly LabNote[] {
+  const names = namesIn(stateDirectory('', env));
+  return names.flatMap((name) => notesIn(stateDirectory(name, env), labNote));
+}
+
+/** The notes of all machines on which the user has had labs. */
+export const machineNotes = (env: Environment): readonly MachineNote[] => notesIn(machinesDirectory(env), machineNote);
+
+/** Empty if the user cannot read the directory. It may belong to root, and `lab list` finds such labs without a note. */
+function namesIn(directory: string): readonly string[] {
+  try {
+    return readdirSync(directory);
+  } catch {
+    return [];
+  }
+}
+
+function notesIn<T>(directory: string, schema: z.ZodType<T>): readonly T[] {
+  const paths = namesIn(directory).flatMap((name) => (name.endsWith('.json') ? join(directory, name) : []));
+  return paths.flatMap((path) => {
+    try {
+      return [schema.parse(JSON.parse(readFileSync(path, 'utf8')))];
+    } catch {
+      return []; // The note is damaged, or has just been removed. The next `lab up` writes it again.
+    }
+  });
+}
+
+/** Replaces a note in one step. Only the user can read it, because lab.yaml may contain passwords. @throws the error of the file system */
+export async function writeNote(path: string, note: LabNote | MachineNote): Promise<void> {
+  const fresh = `${path}.${process.pid}`;
+  makeDirectory(dirname(path), 0o700);
+  try {
+    await writeFile(fresh, `${JSON.stringify(note)}\n`, { mode: 0o600 });
+    await rename(fresh, path);
+  } finally {
+    await rm(fresh, { force: true });
+  }
+}

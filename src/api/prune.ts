@@ -1,0 +1,145 @@
+import { rm } from 'node:fs/promises';
+import { dirname, join } from 'node:path/posix';
+import { disconnect } from '../hosts/ssh.ts';
+import { quoteWord } from '../hosts/quote.ts';
+import type { Machine } from '../lab/lab.ts';
+import { filterAsync } from '../model/at-once.ts';
+import { LabError } from '../model/errors.ts';
+import type { Hosts } from '../model/host.ts';
+import { mustRun } from '../model/must-run.ts';
+import { inUnits } from '../model/text.ts';
+import { boxPaths } from '../sandbox/box/paths.ts';
+import { cacheEntriesOf, cacheEntryRemoval } from '../sandbox/cache.ts';
+import { diskUsage, ifReadable, labsWithBox } from '../sandbox/labs.ts';
+import { runningBoxes } from '../sandbox/running-boxes.ts';
+import { distinctMachines, here, isSameMachine, withMachine } from './machines.ts';
+import { labNotes, type MachineNote, machineNotes, pathOfLabNote, pathOfMachineNote } from './notes.ts';
+import { mustAgree } from './questions.ts';
+import { forgetLab, removeIfEmpty } from './remember.ts';
+import { notify, type Session } from './session.ts';
+
+/** An entry of a cache that no lab uses. `lab prune --json` prints it, so its keys must not be renamed. */
+export interface Unused {
+  /** `here`, or the value of `--host`. */
+  readonly host: string;
+  readonly path: string;
+  /** The room that it takes, in bytes. */
+  readonly disk: number;
+}
+
+export interface PruneChoices {
+  readonly dryRun?: boolean;
+  readonly yes?: boolean;
+  /** Further servers to look at. */
+  readonly servers?: readonly MachineNote[];
+  /** Gets each entry when it is gone. In a dry run, it gets each entry that would go. */
+  readonly onEntry: (entry: Unused) => void;
+}
+
+/** One line for an entry: `380 MiB  /home/ada/.cache/lab/box-44fbd19d10c0ed20 on ssh://ada@server`. */
+export const showUnused = ({ host, path, disk }: Unused): string =>
+  `${inUnits(disk).padStart(8)}  ${path}${host === 'here' ? '' : ` on ${host}`}`;
+
+/**
+ * Removes the images that no lab uses, here and on each server that has had a lab. It never removes a lab.
+ * @throws Declined; BadInput if nobody can answer; LabError at the end if a server did not answer
+ */
+export async function prune(session: Session, { dryRun, yes, servers = [], onEntry }: PruneChoices): Promise<void> {
+  const noted = labNotes(session.env).filter(({ isSandbox }) => isSandbox);
+  const found: { readonly place: MachineNote; readonly entries: readonly Unused[] }[] = [];
+  const silent: MachineNote[] = [];
+  // One machine after the other, because ssh may ask for a password.
+  for (const place of distinctMachines([here, ...machineNotes(session.env), ...noted, ...servers])) {
+    try {
+      found.push({ place, entries: await withMachine(place, session, unusedOn) });
+    } catch (error) {
+      if (!(error instanceof LabError) || place.where === here.where) throw error;
+      notify(session, error.explain(String));
+      silent.push(place);
+    }
+  }
+  const all = found.flatMap(({ entries }) => entries);
+  if (dryRun) all.forEach(onEntry);
+  else {
+    if (all.length > 0 && !yes) await askToRemove(session, all);
+    for (const { place, entries } of found) {
+      const isEmpty = await withMachine(place, session, async (hosts, machine) => {
+        await removeEntries(hosts, machine, entries, onEntry);
+        return (await forgetGone(hosts, machine, place, session)) && machine;
+      });
+      if (isEmpty && isEmpty.login) await disconnect(isEmpty.login.shared);
+    }
+  }
+  if (silent.length > 0) throw notPruned(silent, session);
+}
+
+function askToRemove(session: Session, entries: readonly Unused[]): Promise<void> {
+  const total = inUnits(entries.reduce((sum, { disk }) => sum + disk, 0));
+  const details = ['no lab uses these:', ...entries.map((entry) => `  ${showUnused(entry)}`)];
+  const text = `Remove ${total}? lab builds an image again when it needs one.`;
+  return mustAgree(session, { about: 'losses', details, text, cause: 'lab prune', beforehand: '--yes' });
+}
+
+/** The names that lab gives to entries of the cache. Other files there are not lab's, so they stay. */
+const ofLab = /^(box|guests|dom0)-[0-9a-f]{16}\b|^kvm-starts-no-kernel$/;
+
+async function unusedOn(hosts: Hosts, machine: Machine): Promise<readonly Unused[]> {
+  const host = hosts.host(machine.name);
+  const [entries = [], names, running] = await Promise.all([
+    host.list(machine.cache),
+    labsWithBox(host, machine),
+    runningBoxes(host, machine),
+  ]);
+  // A lab with another XDG_STATE_HOME may use the same cache.
+  const boxes = [...names.map((name) => boxPaths(name, machine)), ...running.map(({ paths }) => paths)];
+  const used = (await Promise.all(boxes.map((box) => ifReadable(cacheEntriesOf(host, box))))).flat();
+  // What lab knows of KVM serves all labs.
+  if (names.length > 0) used.push('kvm-starts-no-kernel');
+  const unused = entries.filter((name) => ofLab.test(name) && !used.includes(name));
+  const paths = unused.map((name) => join(machine.cache, name));
+  const sizes = await diskUsage(host, machine, paths);
+  return paths.map((path) => ({ host: machine.login?.at ?? 'here', path, disk: sizes.get(path) ?? 0 }));
+}
+
+async function removeEntries(
+  hosts: Hosts,
+  machine: Machine,
+  entries: readonly Unused[],
+  onEntry: (entry: Unused) => void,
+) {
+  for (const entry of entries) {
+    await mustRun(hosts.host(machine.name), cacheEntryRemoval(machine, entry.path.slice(machine.cache.length + 1)));
+    onEntry(entry);
+  }
+}
+
+/**
+ * Removes the notes of labs that a machine no longer has. The note of the machine goes with its last lab.
+ * @returns whether the machine has no lab
+ */
+async function forgetGone(hosts: Hosts, machine: Machine, place: MachineNote, { env }: Session): Promise<boolean> {
+  const host = hosts.host(machine.name);
+  const [names, running] = await Promise.all([labsWithBox(host, machine), runningBoxes(host, machine)]);
+  const notes = labNotes(env).filter((note) => note.isSandbox && isSameMachine(note, place));
+  const gone = await filterAsync(notes, async ({ name }) => {
+    const { state } = boxPaths(name, machine);
+    if (names.includes(name) || running.some(({ paths }) => paths.state === state)) return false;
+    // A `lab up` may have begun to make this lab.
+    return (await hosts.lockHolder(machine.name, `${state}.lock`)) === undefined;
+  });
+  for (const note of gone) await forgetLab(note, env);
+  if (names.length > 0 || gone.length < notes.length) return false;
+  const note = pathOfMachineNote(place, env);
+  await rm(note, { force: true });
+  await removeIfEmpty(dirname(note));
+  return true;
+}
+
+function notPruned(silent: readonly MachineNote[], { env }: Session): LabError {
+  const labs = labNotes(env).filter((note) => silent.some((place) => isSameMachine(note, place)));
+  const known = machineNotes(env).filter((note) => silent.some((place) => isSameMachine(note, place)));
+  const notes = [...known.map((note) => pathOfMachineNote(note, env)), ...labs.map((note) => pathOfLabNote(note, env))];
+  const forget = `if it is gone for good, let lab forget it: rm ${notes.map(quoteWord).join(' ')}`;
+  const message = `lab has removed nothing on ${silent.map(({ where }) => where).join(', ')}`;
+  return new LabError(message, notes.length > 0 ? forget : undefined);
+}

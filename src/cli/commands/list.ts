@@ -1,0 +1,54 @@
+import { existsSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { Command } from 'commander';
+import { type ListedLab, listLabs } from '../../api/list.ts';
+import { counted, inUnits } from '../../model/text.ts';
+import { howToUse } from '../../sandbox/running-boxes.ts';
+import { typed } from '../called.ts';
+import { json, type LabFlags, serverOption, type Servers } from '../options.ts';
+import { sessionFor } from '../session.ts';
+import { table } from '../table.ts';
+
+export const command = new Command()
+  .addHelpText(
+    'after',
+    `
+A lab is running if one of its guests runs. It is unknown if its host does not answer within 3 s.
+DISK does not count the images that labs share.
+
+Examples:
+  lab list
+  lab list --json`,
+  )
+  .addOption(serverOption())
+  .addOption(json())
+  .action(async ({ host: servers, ...flags }: Omit<LabFlags, 'host'> & Servers) => {
+    const { labs, others } = await listLabs(sessionFor(flags), servers);
+    const lines = flags.json ? labs.map((lab) => JSON.stringify(lab)) : shown(labs);
+    for (const line of lines) process.stdout.write(`${line}\n`);
+    const notes = [...new Set(labs.flatMap(({ why }) => why ?? [])), ...others.map((box) => typed(howToUse(box)))];
+    for (const note of notes) process.stderr.write(`lab: ${note}\n`);
+  });
+
+function shown(labs: readonly ListedLab[]): readonly string[] {
+  if (labs.length === 0) return [typed('there is no lab; to make one: lab up')];
+  const rows = labs.map((lab) => {
+    const { name, state, guests, hypervisor, host, owner, disk } = lab;
+    const kind = hypervisor === 'container' ? 'container' : 'machine';
+    return [
+      name,
+      state,
+      guests === undefined ? '-' : counted(guests, kind),
+      owner === undefined ? host : `${host}, of ${owner}`,
+      showDirectory(lab),
+      disk === undefined ? '-' : inUnits(disk),
+    ];
+  });
+  return table([['NAME', 'STATE', 'GUESTS', 'HOST', 'DIRECTORY', 'DISK'], ...rows]);
+}
+
+function showDirectory({ directory }: ListedLab): string {
+  if (directory === undefined) return '-';
+  const short = `${directory}/`.startsWith(`${homedir()}/`) ? `~${directory.slice(homedir().length)}` : directory;
+  return existsSync(directory) ? short : `${short} (gone)`;
+}
