@@ -124,8 +124,10 @@ export function cachedImage(placed: Placed, { build }: Build, wanted: Wanted): S
 /** An archive has no device nodes, because each box makes its own. */
 const noDevices = ['--exclude=./dev/*', '--exclude=./var/lib/*/root/dev/*'];
 const tar = ['tar', '-cS', '--numeric-owner', '--use-compress-program=gzip -1', ...noDevices, '.'] as const;
+/** The exit code 1 of tar(1) means that a file has changed. A new or removed hard link of another lab causes it. */
+const unlessChanged = '"$@" --warning=no-file-changed || [ $? = 1 ]';
 /** tar(1) runs in a user namespace, so that the files have the owners that they have in a box. */
-const pack = quote(inUserNamespace(tar));
+const pack = quote(inUserNamespace(sh(unlessChanged, ...tar)));
 
 /** Unpacks the archive in stdin into the new directory $1. */
 const unpack = 'mkdir "$1" && tar -C "$1" -xzSf -';

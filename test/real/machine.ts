@@ -94,7 +94,8 @@ export async function bootMachine(release: string) {
     /** Gives ada the newest images of these kinds from the cache of this machine. */
     async giveImages(...kinds: ('box' | 'guests')[]) {
       // The images belong to the users of root's boxes. tar(1) must see them as a box does.
-      const tar = ['tar', '-cS', '--exclude=./dev/*', '.'] as const;
+      // It ends with 1 if another lab links a file meanwhile.
+      const tar = sh('tar -cS --exclude="./dev/*" . || [ $? = 1 ]');
       for (const kind of kinds) {
         const newest = `ls -t ${thisMachine().cache}/${kind}-????????????????/digest | sed 's/digest$/root/'`;
         // The images for containers have this directory. The guests of this machine are no containers.

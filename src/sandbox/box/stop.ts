@@ -12,6 +12,7 @@ import { runningPid } from '../running-pid.ts';
 import cutPower from './cut-power.sh';
 import { howToAllowNamespaces } from './forbidden.ts';
 import { boxesOf, type BoxPaths, furtherBox } from './paths.ts';
+import removeMost from './remove-most.sh';
 
 /** Ends a box at once. For its guests, this is like a power failure. */
 export const powerCut = ({ state }: Pick<BoxPaths, 'state'>) =>
@@ -40,7 +41,7 @@ export function boxesStopped(lab: Lab): Step {
 
 /** Removes everything that belongs to the sandbox of a lab. Finished images stay in the cache for other sandboxes. */
 export function sandboxDestroyed(lab: Lab): Chapter {
-  const [{ state, jobs, unfinished, machine }] = boxesOf(lab);
+  const [{ state, systems, jobs, unfinished, machine }] = boxesOf(lab);
   const stop = boxesStopped(lab);
   const destroys = `the sandbox of ${lab.name}, with all its guests`;
   const place = placesOn('sandbox', machine.name);
@@ -60,8 +61,10 @@ export function sandboxDestroyed(lab: Lab): Chapter {
     // AppArmor lets unshare(1) make the namespace, but gives rm(1) no capabilities there.
     const explain = ({ stderr }: Ran) =>
       /^unshare: |Permission denied|not permitted/m.test(stderr) ? cure : undefined;
+    const removalOf = (one: Machine, path: string) =>
+      path === state ? sh(removeMost, systems, ...removal(one, path)) : removal(one, path);
     return [...directories.map((path) => [machine, path] as const), ...images.flat()].map(([one, path]) =>
-      command(removal(one, path), { on: one.name, why: `rm -rf ${path}`, destroys, explain }),
+      command(removalOf(one, path), { on: one.name, why: `rm -rf ${path}`, destroys, explain }),
     );
   });
   return { id: 'sandbox', title: 'Destroy the sandbox', nodes: [stop, removed] };
