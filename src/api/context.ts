@@ -13,6 +13,7 @@ import { boxesLackKvm } from '../sandbox/box/kvm.ts';
 import { assertMachine } from '../sandbox/box/machine.ts';
 import { type BoxPaths, boxesOf } from '../sandbox/box/paths.ts';
 import { boxTools } from '../sandbox/box/steps.ts';
+import { assertUserLimits } from '../sandbox/box/user-limits.ts';
 import { stateDirectory } from '../sandbox/machines.ts';
 import { runningPid } from '../sandbox/running-pid.ts';
 import { findLab } from './find-lab.ts';
@@ -105,6 +106,7 @@ export async function openContext(given: Session, opening: Opening = {}): Promis
     const answering = placed.hosts.filter(({ name }) => !reached.silent.has(name));
     const lab = decide({ ...atPlace, ...(await readHosts(hosts, placed, answering)) });
     setGuests([...lab.guests, ...lab.leaving]);
+    if (opening.builds && reached.sandbox) await assertUserLimits(hosts, labOfBoxes(lab));
     return contextOf({ ...reached, session, lab, place, hosts }, where);
   } catch (error) {
     await hosts.close();

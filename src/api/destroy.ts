@@ -8,7 +8,7 @@ import { type Context, withContext } from './context.ts';
 import { copyInNote, noteOfName } from './find-lab.ts';
 import { writtenLab } from './lab-file.ts';
 import { answersPath } from './outside-files.ts';
-import { endSharedConnections } from './places/users-hosts.ts';
+import { endUnusedConnections } from './places/users-hosts.ts';
 import { resumeCommand } from './resume.ts';
 import { type RunChoices, runChapters } from './run.ts';
 import { forgetLab } from './remember.ts';
@@ -26,13 +26,18 @@ export async function destroyLab(given: Session, choices: RunChoices = {}): Prom
   const work = async (context: Context) => {
     const { lab, sandbox, silent, hosts } = context;
     const run = { ...choices, command: 'lab destroy', losses: `lab destroy removes from ${lab.name}` };
-    if (sandbox) return removeSandbox(context, sandbox, run);
+    if (sandbox) {
+      await removeSandbox(context, sandbox, run);
+      if (choices.dryRun) return;
+      await hosts.close();
+      return endUnusedConnections(lab);
+    }
     await runChapters(context, destroyRun(lab, silent), { ...run, last: true });
     for (const { message } of silent.values()) notify(given, message);
     if (silent.size > 0) throw whatIsLeft(context);
     if (choices.dryRun) return;
     await hosts.close();
-    await endSharedConnections(lab);
+    await endUnusedConnections(lab);
     for (const path of [answersPath(context.journal.path), sshDirectory(context)])
       await rm(path, { force: true, recursive: true });
     if (!context.isSimulated) await forgetLab({ name: lab.name, where: showHosts(lab) }, session.env);

@@ -2,7 +2,8 @@ import { testsFencing } from '../../recipes/runs/fence-test.ts';
 import { readInterruption } from '../engine/apply.ts';
 import type { RunOptions } from '../engine/run-options.ts';
 import { dryRun, up } from '../engine/up.ts';
-import { badInput, LabError, NotYet, RunFailed } from '../model/errors.ts';
+import { lockLost } from '../hosts/lock.ts';
+import { badInput, NotYet, RunFailed } from '../model/errors.ts';
 import type { StepEvent } from '../model/event.ts';
 import type { Lock } from '../model/host.ts';
 import type { Chapter } from '../model/step.ts';
@@ -120,8 +121,8 @@ async function engineOptions(context: Context, chapters: readonly Chapter[], run
 function stopSignal({ session }: Context, lock: Lock | undefined): AbortSignal {
   const lost = new AbortController();
   lock?.onLost(() => {
-    notify(session, 'the connection that held the lock of the lab is lost; waiting for running steps to end');
-    lost.abort(new LabError('the lock of the lab was lost: another run may hold it now', 'run it again'));
+    notify(session, 'the connection that held the lock of the lab is lost');
+    lost.abort(lockLost());
   });
   return session.signal ? AbortSignal.any([session.signal, lost.signal]) : lost.signal;
 }

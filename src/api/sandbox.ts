@@ -4,6 +4,7 @@ import { hostsRun } from '../../recipes/runs/up.ts';
 import { badInput, ifReachable } from '../model/errors.ts';
 import { mustRun } from '../model/must-run.ts';
 import { sh } from '../model/sh.ts';
+import { logoutWarning } from '../sandbox/box/logout.ts';
 import type { BoxPaths } from '../sandbox/box/paths.ts';
 import { boxElsewhere } from '../sandbox/running-boxes.ts';
 import { guestsWithoutLogin } from './without-login.ts';
@@ -34,6 +35,7 @@ export function withSandbox<T>(
 /** Builds and starts the hosts. */
 export function sandboxUp(session: Session, choices: RunChoices): Promise<void> {
   const work = async (context: Context) => {
+    await tellOfLogout(context);
     await askForOutsideFiles(context, choices);
     if (!choices.dryRun) await rememberLab(context);
     await runChapters(context, hostsRun(context.chapters()), {
@@ -72,6 +74,12 @@ export const sandboxStatus = (session: Session) =>
     const whileRunning = pid !== undefined && { pid, answers: uname?.code === 0 };
     return { lab: lab.name, running: pid !== undefined, ...whileRunning, state, serial, cache };
   });
+
+/** Tells the user if the boxes depend on a login. */
+export async function tellOfLogout({ session, hosts, sandbox }: Context): Promise<void> {
+  const warning = sandbox && (await logoutWarning(hosts.host(sandbox.machine.name), sandbox.machine));
+  if (warning !== undefined) notify(session, warning);
+}
 
 /** Tells the user if a sandbox with this lab's name belongs to another user. */
 export async function tellIfElsewhere({ session, hosts }: Context, sandbox: BoxPaths): Promise<void> {

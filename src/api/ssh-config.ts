@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import afterLogin from '../hosts/after-login.sh';
 import type { Lab } from '../lab/lab.ts';
 import { hostPaths } from '../lab/paths.ts';
 import { textOf } from '../model/change.ts';
@@ -35,7 +36,9 @@ export async function writeSshConfig(context: Context): Promise<SshConfig> {
   // runs in the user namespace of the box. There, root's directories such as /home seem to belong to a stranger.
   const written = process.env.LAB_USER === undefined ? undefined : textOf(await local.readFile(path));
   if (written !== undefined) return { path, text: written, guests };
-  const text = sshConfig(lab, files, await place.proxy(lab, host, local));
+  const filter = inDirectory('after-login');
+  const text = sshConfig(lab, files, await place.proxy(lab, host, local, filter));
+  if (lab.machine?.login) await local.writeFile(filter, Buffer.from(afterLogin), 0o600);
   await local.writeFile(files.key, keyBytes, 0o600);
   await local.writeFile(files.knownHosts, knownHostsBytes, 0o600);
   await local.writeFile(path, Buffer.from(text), 0o600);

@@ -3,6 +3,7 @@ import { type Context, withContext } from './context.ts';
 import { askForOutsideFiles } from './outside-files.ts';
 import { rememberLab } from './remember.ts';
 import { type RunChoices, runChapters } from './run.ts';
+import { tellOfLogout } from './sandbox.ts';
 import type { Session } from './session.ts';
 import { interruptedRestore, restoreIn } from './snapshots.ts';
 
@@ -24,6 +25,7 @@ export function onStartedHosts<T>(
     return work(context, later);
   };
   const start = async (context: Context) => {
+    await tellOfLogout(context);
     await askForOutsideFiles(context, choices);
     if (!choices.dryRun) await rememberLab(context);
     if (choices.dryRun || !context.isOff) return restoreAndWork(context, choices);

@@ -6,7 +6,9 @@ import type { Guest, Lab } from '../lab/lab.ts';
 import { nodesOnly } from '../lab/nodes.ts';
 import { LabError, NotYet, Unreachable } from '../model/errors.ts';
 import type { Reader } from '../model/host.ts';
+import { whyBoxEnded } from '../sandbox/box/fate.ts';
 import { boxesLackKvm } from '../sandbox/box/kvm.ts';
+import { type Box, boxesOf } from '../sandbox/box/paths.ts';
 import { boxElsewhere } from '../sandbox/running-boxes.ts';
 import { type Context, withContext } from './context.ts';
 import { isAbsent, noLabHere } from './no-lab.ts';
@@ -37,6 +39,8 @@ export interface Status {
   readonly where: string;
   /** Whether the hosts run. The key is `dom0` for all kinds of hosts. Only the hosts of a sandbox can be `down`, or `absent` if the lab does not exist. */
   readonly dom0: 'up' | 'down' | 'absent';
+  /** Why hosts that lab has made have ended, by the name of the host. Further lines of a text are a hint. */
+  readonly whyEnded?: Readonly<Record<string, string>>;
   /** The hosts that do not answer, if at least one other host answers. */
   readonly unreachable?: readonly string[];
   /** `kvm` or `emulation`. Undefined for Xen and for containers. */
@@ -100,6 +104,7 @@ async function statusOf(context: Context): Promise<Status> {
     lab: lab.name,
     where: showHosts(lab),
     ...(found ? { dom0: 'up' } : await whyNotUp(context)),
+    whyEnded: found && silent.size === 0 ? undefined : await whyHostsEnded(context),
     unreachable: silent.size > 0 ? [...silent.keys()] : undefined,
     accelerator,
     whyEmulated:
@@ -141,6 +146,17 @@ async function readGuest({ hosts, lab, silent }: Context, guest: Guest) {
     const says = isSilent ? 'does not answer' : (error.message.split('\n')[0] ?? '');
     return { guest: { ...found, system: says }, answers: false, cluster: undefined };
   }
+}
+
+/** @returns undefined if no box has ended */
+async function whyHostsEnded({ lab, hosts, sandbox }: Context): Promise<Status['whyEnded']> {
+  if (!sandbox) return undefined;
+  const read = async (box: Box) => {
+    const why = await whyBoxEnded(hosts.host(sandbox.machine.name), box);
+    return why === undefined ? [] : [[box.name, why] as const];
+  };
+  const reasons = (await Promise.all(boxesOf(lab).map(read))).flat();
+  return reasons.length > 0 ? Object.fromEntries(reasons) : undefined;
 }
 
 /** Why the guests run without KVM, and what to do about it. */

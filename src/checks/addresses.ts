@@ -19,15 +19,24 @@ import {
   unknown,
 } from './check.ts';
 import { lostOnHost } from './routes.ts';
-import { loadOf, timeOn } from '../facts/machine.ts';
+import { isOld } from '../facts/machine.ts';
 
 type IsRunning = (readers: Readers, guest: Guest) => Promise<boolean>;
+
+/** What the system of a guest tells about its boot. */
+export interface BootReport {
+  /** Whether it is no use to wait for a boot that has not finished. */
+  readonly hasFailed: boolean;
+  /** Such as the failed units. Undefined if the system tells nothing. */
+  readonly says: string | undefined;
+}
 
 /** What the hypervisor knows of a guest without a login. */
 interface Guests {
   readonly isRunning: IsRunning;
   /** Whether the system of a running guest has finished its boot. Default: lab reads the log of its console. */
   readonly hasBooted?: (host: Reader, guest: Guest) => Promise<boolean>;
+  readonly bootReport?: (host: Reader, guest: Guest) => Promise<BootReport>;
 }
 
 /** Checks that lab reaches the host. @param judge checks what kind of host it is */
@@ -106,7 +115,7 @@ async function checkAddress(
   readers: Readers,
   lab: LabOnHost,
   guest: Guest,
-  { isRunning, hasBooted }: Guests,
+  { isRunning, hasBooted, bootReport }: Guests,
 ): Promise<{ saw: string; cause?: Cause; off?: true }> {
   const { name, address } = guest;
   const { host } = readers;
@@ -128,10 +137,12 @@ async function checkAddress(
     return { saw: `${address} has the MAC ${mac}, not that of ${name}`, cause: taken(guest, mac) };
   if (ping.code === 0 && answer instanceof LabError)
     return { saw: firstLine(answer.message), cause: noLogin(guest, answer) };
+  const report = await bootReport?.(readers.on(guest.host), guest);
+  if (!booted && report?.hasFailed) return { saw: `${name} does not boot`, cause: failedBoot(guest, report) };
   if (ping.code === 0) {
     // A slow machine shows its login before sshd answers.
     const isLate = booted && (hasBooted !== undefined || (await isOld(readers.on(guest.host), log)));
-    return { saw: `${name} answers ping, but not on TCP 22`, cause: isLate ? noSshd(guest) : booting(guest) };
+    return { saw: `${name} answers ping, but not on TCP 22`, cause: isLate ? noSshd(guest, report) : booting(guest) };
   }
   const although = hasBooted ? '; it has booted' : '; its console shows the login';
   return {
@@ -148,15 +159,9 @@ async function showsLogin(host: Reader, log: string): Promise<boolean> {
   return (await host.read(['grep', '-aoE', milestones, log])).stdout.trimEnd().endsWith(' login:');
 }
 
-/** Whether a file has not changed for a minute. On a busy host, the minute is longer. */
-async function isOld(host: Reader, path: string): Promise<boolean> {
-  const [found, now, load] = await Promise.all([host.stat(path), timeOn(host), loadOf(host)]);
-  return found !== undefined && now - found.modified > 60 * load;
-}
-
-const noSshd = ({ name }: Guest): Cause => ({
+const noSshd = ({ name }: Guest, report?: BootReport): Cause => ({
   name: 'guest-without-sshd',
-  says: `${name} has booted, but its sshd does not answer`,
+  says: `${name} has booted, but its sshd does not answer${report?.says ? `; ${report.says}` : ''}`,
   cure: {
     says: `restart it; if somebody has disabled sshd, enable it first in lab console ${name}`,
     command: 'lab down && lab up',
@@ -182,6 +187,15 @@ const booting = ({ name }: Guest): Cause => ({
   name: 'guest-not-booted',
   says: `${name} has not finished booting`,
   cure: chaptersAgain(`wait for it; watch it with lab console ${name}`, chapterIds.boot),
+});
+
+const failedBoot = ({ name }: Guest, { says = 'its systemd names no failed unit' }: BootReport): Cause => ({
+  name: 'boot-failed',
+  says: `${name} does not boot: ${says}`,
+  cure: {
+    says: 'start it again; lab then checks the limits that all containers of a user share, such as inotify',
+    command: 'lab down && lab up',
+  },
 });
 
 const noLogin = ({ name }: Guest, refused: LabError): Cause =>

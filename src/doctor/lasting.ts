@@ -10,6 +10,7 @@ const lasting = new Set([
   'no-route',
   'guest-without-address',
   'address-taken',
+  'boot-failed',
   'guest-without-sshd',
   'guest-without-login',
   'nodes-apart',

@@ -11,6 +11,8 @@ export interface Channel {
   readonly wrap: (argv: Argv, tty?: boolean, lock?: string) => Argv;
   /** Whether commands may share open shells (command-shells.ts). Over ssh they must not, because sshd allows only ten sessions. */
   readonly sharesShells?: boolean;
+  /** Whether the channel leads over a network, which can go silent without closing the connection. */
+  readonly mayGoSilent?: boolean;
   /** Whether the connection is lost. lab then has to open a new channel. */
   isLost(): boolean;
   close(): Promise<void>;

@@ -1,7 +1,7 @@
 import { NotYet, Unreachable } from '../model/errors.ts';
 import type { Argv, HostName, Hosts, Lock } from '../model/host.ts';
 import { type Channel, localChannel } from './channel.ts';
-import { takeLock } from './lock.ts';
+import { lockLost, takeLock } from './lock.ts';
 import { type Observer, ShellHost } from './shell-host.ts';
 import { type Login, throughHost } from './ssh.ts';
 
@@ -30,6 +30,7 @@ export class LabHosts implements Hosts {
   readonly #locks: Promise<Lock>[] = [];
   #guests: ReadonlyMap<HostName, Login> = new Map();
   #closed = false;
+  #hasLostLock = false;
 
   constructor(routes: Routes, observe?: Observer) {
     this.#routes = routes;
@@ -49,6 +50,7 @@ export class LabHosts implements Hosts {
       const lockBelow = () =>
         machine !== undefined && machine !== name && hosts.has(name) ? this.host(machine).lockFile : undefined;
       host = new ShellHost(name, () => this.#open(name), this.#observe, lockBelow);
+      if (this.#hasLostLock) host.refuse(lockLost());
       this.#hosts.set(name, host);
     }
     return host;
@@ -87,6 +89,11 @@ export class LabHosts implements Hosts {
     const end = this.#observe?.(name, `flock ${path}`);
     await lock.finally(() => end?.({ stderr: '' }));
     host.lockFile = path;
+    // Without its lock, a run must change nothing, also over a new connection.
+    (await lock).onLost(() => {
+      this.#hasLostLock = true;
+      for (const one of this.#hosts.values()) one.refuse(lockLost());
+    });
     return lock;
   }
 

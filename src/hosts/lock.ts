@@ -1,11 +1,15 @@
-import { createInterface } from 'node:readline';
+import { spawn } from 'node:child_process';
+import { createInterface, type Interface } from 'node:readline';
+import type { Writable } from 'node:stream';
 import { execa } from 'execa';
-import { Held, LabError } from '../model/errors.ts';
+import { Held, LabError, Unreachable } from '../model/errors.ts';
 import type { Argv, Lock } from '../model/host.ts';
 import { sh } from '../model/sh.ts';
 import type { Channel } from './channel.ts';
 import { quoteWord } from './quote.ts';
 import type { Scriptlet } from './scriptlets.ts';
+import { inBackground, killGroup } from './shell.ts';
+import signsOfLife from './signs-of-life.sh';
 import { sshError } from './ssh-error.ts';
 import lockScript from './lock.sh';
 
@@ -15,11 +19,20 @@ const workSuffix = '.work';
 /** In seconds. If an earlier run was killed, and one of its commands still runs, lab waits this long for the command. */
 const leftoverTimeoutSeconds = 900;
 
+/** In seconds. A host ends the lock after this long without a sign of life. */
+const silenceSeconds = 25;
+
+/** In seconds. A run gives up after this long without an answer, so that it stops before another one can begin. */
+const noAnswerSeconds = 20;
+
+/** The error of a run whose lock has ended before its release. */
+export const lockLost = () => new LabError('the lock of the lab was lost: another run may hold it now', 'run it again');
+
 export interface LockRequest {
   readonly path: string;
   /** The text in the lock file, which tells other runs who holds the lock. */
   readonly owner: string;
-  /** Called once if lab has to wait for a command of a killed run. */
+  /** Called if lab has to wait for a command of a killed run, or for the lock of a silent one. */
   readonly onWait: (says: string) => void;
 }
 
@@ -42,27 +55,32 @@ export const lockHolderScript = (path: string): Scriptlet<string | undefined> =>
 
 /** Takes a lock and holds it until its release. @throws Held, Unreachable; LabError if there can be no lock file */
 export async function takeLock(channel: Channel, host: string, { path, owner, onWait }: LockRequest): Promise<Lock> {
-  const argv = sh(lockScript, path, `${path}${workSuffix}`, owner, String(leftoverTimeoutSeconds));
-  const [program, ...args] = channel.wrap(argv);
+  const seconds = [leftoverTimeoutSeconds, ...(channel.mayGoSilent ? [silenceSeconds] : [])].map(String);
+  const [program, ...args] = channel.wrap(sh(lockScript, path, `${path}${workSuffix}`, owner, ...seconds));
   const holder = execa(program, args, { stdin: 'pipe', reject: false, detached: true });
   holder.stdin.on('error', () => {}); // Ignore the error, because the exit code tells more.
+  const lines = createInterface({ input: holder.stdout });
+  if (channel.mayGoSilent) void holder.then(keepAlive(holder.stdin, lines, () => killGroup(holder.pid)));
   const leftover = `an earlier run was killed, and one of its commands still runs on ${host}`;
+  const waits = new Map([
+    ['waiting', `${leftover}; waiting up to ${leftoverTimeoutSeconds / 60} minutes for it`],
+    ['silent', `the run that holds the lab gives no sign of life; its lock ends within ${silenceSeconds} s`],
+  ]);
   const held = new Promise<'held'>((resolve) => {
-    const lines = createInterface({ input: holder.stdout });
-    lines.on('line', (line) => line === 'held' && resolve(line));
-    lines.once('line', (line) => {
-      if (line === 'waiting') onWait(`${leftover}; waiting up to ${leftoverTimeoutSeconds / 60} minutes for it`);
+    lines.on('line', (line) => {
+      if (line === 'held') resolve(line);
+      const says = waits.get(line);
+      waits.delete(line);
+      if (says !== undefined) onWait(says);
     });
   });
   const result = await Promise.race([held, holder]);
   if (result !== 'held') {
     const { exitCode, stdout, stderr } = result;
-    if (exitCode === 44)
-      throw new Held(
-        `another run holds the lab: ${stdout.trim() || 'it did not say who'}`,
-        'wait for it to end, or stop it',
-      );
+    const who = stdout.replace(/^(silent|alive)$/gm, '').trim() || 'it did not say who';
+    if (exitCode === 44) throw new Held(`another run holds the lab: ${who}`, 'wait for it to end, or stop it');
     if (exitCode === 45) throw new Held(leftover, `find the command with: ps axfww | grep -A 1 ${path}${workSuffix}`);
+    if (result.isTerminated) throw new Unreachable(host, `it did not answer for ${noAnswerSeconds} s`);
     // The script exits with 1 if it cannot open the lock file. All other codes come from ssh.
     if (exitCode !== 1) throw sshError(host, stderr, exitCode);
     throw new LabError(`on ${host}: cannot take the lock ${path}: ${stderr.trim()}`);
@@ -75,5 +93,26 @@ export async function takeLock(channel: Channel, host: string, { path, owner, on
       holder.stdin.end(gone ? 'gone\n' : '');
       await holder;
     },
+  };
+}
+
+/**
+ * Sends signs of life to lock.sh, and calls `onSilence` if its answers stop. Another process sends them, so that a lab
+ * that is busy or suspended (Ctrl-Z) keeps its lock.
+ * @returns a function that ends this
+ */
+function keepAlive(input: Writable, answers: Interface, onSilence: () => void): () => void {
+  const [program, ...args] = sh(signsOfLife);
+  // Its only error is a broken pipe, after lock.sh has ended.
+  const sender = spawn(program, args, { stdio: ['pipe', input, 'ignore'], detached: true });
+  sender.on('error', onSilence);
+  inBackground(sender);
+  // Count ticks and not time. After a suspension, the timer fires before lab has read the answers that wait.
+  let ticks = 0;
+  answers.on('line', () => (ticks = 0));
+  const timer = setInterval(() => ++ticks === noAnswerSeconds && onSilence(), 1000);
+  return () => {
+    clearInterval(timer);
+    sender.stdin.destroy();
   };
 }

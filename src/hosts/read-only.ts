@@ -57,9 +57,10 @@ const readOnly: Readonly<Record<string, RegExp>> = {
   ip: /(^| )show( |$)|^route get /,
   'iptables-save': /^(-c)?$/,
   journalctl: /^(?!.*--(vacuum|rotate|flush|sync|relinquish|setup|update))/,
+  loginctl: /^show-session$/,
   mkqdisk: /^-L$/,
   nft: /^list ruleset$/,
-  nsenter: /^--target \d+ --mount --pid systemctl is-system-running$/,
+  nsenter: /^--target \d+ --mount --pid systemctl (is-system-running$|list-units )/,
   // `-T` only tells which packages are missing.
   pacman: /^-T /,
   'qemu-system-x86_64': bareMachine,

@@ -52,6 +52,8 @@ export class ShellHost implements Host {
   #channel: Promise<Channel> | undefined;
   /** The channel over which a read failed. The next read or command opens a new one. Until then, `close` must still close this one. */
   #failed: Promise<Channel> | undefined;
+  /** After this error, lab must not use the host any more. */
+  #refusal: Error | undefined;
   #shell: Shell | undefined;
   readonly #pending: Pending[] = [];
   /** The answers to the pending reads, by the text of the scriptlet. So the same read runs only once in a batch. */
@@ -75,6 +77,7 @@ export class ShellHost implements Host {
 
   /** Returns the open channel. Opens a new one if the connection is lost, or if a read over it failed. */
   async channel(): Promise<Channel> {
+    this.#assertUsable();
     const channel = this.#channel;
     // If the channel could not be opened, the call that tried it got the error.
     const isLost = (await channel?.catch(() => undefined))?.isLost() || channel === this.#failed;
@@ -122,6 +125,7 @@ export class ShellHost implements Host {
     const { input, timeoutMs, midway } = options;
     this.roundTrips++;
     const channel = await this.channel();
+    this.#assertUsable();
     const locked = (inner: Argv) =>
       channel.wrap(this.lockFile === undefined ? inner : withWorkLock(this.lockFile, inner), false, this.#lockBelow());
     // LAB_INTERRUPT uses `midway` to kill lab during a command. After 30 ms, a short command may have ended already.
@@ -146,6 +150,7 @@ export class ShellHost implements Host {
     const { exitCode, stdout, stderr, shortMessage } = await child;
     clearTimeout(timer);
     if (pid !== undefined) this.#running.delete(pid);
+    this.#assertUsable();
     const timedOut = timeout.isOver;
     const code = timedOut ? 124 : exitCode;
     // There is no exit code if the local program did not start, or if a signal ended it.
@@ -161,6 +166,16 @@ export class ShellHost implements Host {
     this.#shell?.close();
     this.#commandShells.kill();
     for (const pid of this.#running) killGroup(pid);
+  }
+
+  /** Ends the running reads and commands. All later ones fail with this error. */
+  refuse(error: Error): void {
+    this.#refusal = error;
+    this.kill();
+  }
+
+  #assertUsable(): void {
+    if (this.#refusal) throw this.#refusal;
   }
 
   async close(): Promise<void> {
@@ -219,6 +234,7 @@ export class ShellHost implements Host {
       } catch (error) {
         this.#shell = undefined;
         this.#failed = this.#channel;
+        this.#assertUsable();
         if (attempt === 2 || !shell.mayRetry) throw error;
       }
     }

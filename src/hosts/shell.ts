@@ -48,6 +48,7 @@ const longestStderr = 10_000;
 /** One open shell on a host. A batch of scriptlets needs only one round trip. */
 export class Shell {
   readonly #host: string;
+  readonly #atClose: keyof typeof atExit;
   readonly #child;
   readonly #word = randomBytes(12).toString('hex');
   /** The output that `#take` has not returned yet, in pieces as they arrived. */
@@ -66,6 +67,7 @@ export class Shell {
 
   constructor([program, ...rest]: Argv, host: string, atClose: keyof typeof atExit = 'end') {
     this.#host = host;
+    this.#atClose = atClose;
     const child = spawn(program, rest, { stdio: 'pipe', detached: true });
     this.#child = child;
     // During a read, its timer keeps Node running.
@@ -114,7 +116,7 @@ export class Shell {
       timer = setTimeout(() => reject(new CommandHangs(this.#host, `\`${brief(this.#waiting)}\` ${late}`)), timeoutMs);
     });
     const takeAll = async () => {
-      // Skip what the login files of the host print.
+      // Skip what the login files of a guest print.
       if (!this.#answered) await this.#take(`\n${this.#word}.start\n`);
       for (const [n, text] of scriptlets.entries()) {
         this.#waiting = text;
@@ -161,7 +163,8 @@ export class Shell {
   close(): void {
     this.ended = true;
     this.#child.stdin.end();
-    this.#child.kill('SIGTERM');
+    // Over a connection, the child is after-login.sh, and ssh is another process of its group.
+    if (this.#child.kill('SIGTERM') && this.#atClose === 'end') this.kill();
     for (const stream of [this.#child.stdout, this.#child.stderr]) stream.destroy();
   }
 }

@@ -3,10 +3,13 @@ import { existsSync, lstatSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { execa } from 'execa';
 import { LabError, Unreachable } from '../model/errors.ts';
 import type { Argv } from '../model/host.ts';
 import { makeDirectory } from '../model/make-directory.ts';
+import { sh } from '../model/sh.ts';
+import afterLogin from './after-login.sh';
 import type { Channel } from './channel.ts';
 import { quote, quoteWord } from './quote.ts';
 import { killGroup } from './shell.ts';
@@ -24,7 +27,13 @@ export interface Login {
 const asOptions = (settings: readonly string[]) => settings.flatMap((setting) => ['-o', setting]);
 
 /** ssh must never trust an unknown host or wait for ever. It may ask questions only in `logIn`. */
-const always = ['BatchMode=yes', 'StrictHostKeyChecking=yes', 'ServerAliveInterval=15', 'ServerAliveCountMax=8'];
+const always = ['BatchMode=yes', 'StrictHostKeyChecking=yes'];
+
+/** A connection to a host ends after 25 s of silence, as the lock does (lock.ts). So the next run finds no dead one. */
+const hostAlive = ['ServerAliveInterval=5', 'ServerAliveCountMax=4'];
+
+/** For a machine that may be emulated and busy. The connection ends after two minutes of silence. */
+export const guestAlive = ['ServerAliveInterval=15', 'ServerAliveCountMax=8'];
 
 /**
  * Overrides settings that users may have in ~/.ssh/config for their own logins: a remote command such as tmux,
@@ -52,14 +61,15 @@ const withSettings = (login: Login, ...settings: readonly string[]): Login => ({
 
 const hostTimeoutSeconds = 15;
 
-const toHost = (login: Login) => sshArguments(login, [...overrides, `ConnectTimeout=${hostTimeoutSeconds}`]);
+const toHost = (login: Login) =>
+  sshArguments(login, [...overrides, ...hostAlive, `ConnectTimeout=${hostTimeoutSeconds}`]);
 
 /**
  * The arguments for ssh on a host that logs in to a guest. `-F` makes ssh ignore the host's own configuration. The sshd of a busy, emulated
  * guest may need more than 15 s to answer.
  */
 const toGuest = (login: Login) =>
-  ['-F', '/dev/null', '-o', 'LogLevel=ERROR'].concat(sshArguments(login, ['ConnectTimeout=60']));
+  ['-F', '/dev/null', '-o', 'LogLevel=ERROR'].concat(sshArguments(login, [...guestAlive, 'ConnectTimeout=60']));
 
 /**
  * A command line that every login shell passes on unchanged, also tcsh and fish. They treat a newline, a backslash or an exclamation mark between
@@ -67,9 +77,10 @@ const toGuest = (login: Login) =>
  *
  * The umask gives files the same mode for every user. Debian leaves mke2fs(8) and others out of the PATH of ordinary users. `exec` lets lab's shell
  * signal its whole process group. Other commands do not use `exec`, because they may be shell builtins (`lab ssh GUEST -- type ls`).
+ * @param first commands that run before, each with a semicolon
  */
-function remoteCommand(argv: Argv): string {
-  const command = `umask 022; PATH=$PATH:/usr/sbin:/sbin; ${argv[0] === 'sh' ? 'exec ' : ''}${quote(argv)}`;
+function remoteCommand(argv: Argv, first = ''): string {
+  const command = `${first}umask 022; PATH=$PATH:/usr/sbin:/sbin; ${argv[0] === 'sh' ? 'exec ' : ''}${quote(argv)}`;
   const octal = (byte: string) => `\\${byte.charCodeAt(0).toString(8).padStart(3, '0')}`;
   const plain = Buffer.from(command)
     .toString('latin1')
@@ -77,34 +88,52 @@ function remoteCommand(argv: Argv): string {
   return `exec sh -c 'eval "$(printf "${plain}")"'`;
 }
 
+/** What a host prints before this word comes from the user's login there, and after-login.sh drops it. */
+const mark = 'lab-begins-here';
+const printMark = `echo ${mark}; echo ${mark} >&2; `;
+
 /** Starts programs over the shared connection with this socket. */
 const overSocket =
   (socket: string, login: Login): Channel['wrap'] =>
-  (argv, tty) => [
-    'ssh',
-    '-S',
-    socket,
-    tty ? '-tt' : '-T',
-    '-o',
-    'LogLevel=ERROR',
-    ...toHost(login),
-    '--',
-    remoteCommand(argv),
-  ];
+  (argv, tty) => {
+    const options = [tty ? '-tt' : '-T', ...toHost(withSettings(login, 'LogLevel=ERROR', 'ControlMaster=no'))];
+    // A terminal has one stream for stdout and stderr.
+    const command = remoteCommand(argv, tty ? `echo ${mark}; ` : printMark);
+    return sh(afterLogin, mark, ...sshOver(socket), ...options, '--', command);
+  };
+
+/**
+ * The beginning of an ssh command that uses the connection with this socket. If there is none, the user's ControlPath
+ * applies. The socket must belong to the user, because a ProxyCommand outlives the directory that `socketOf` checked.
+ */
+const sshOver = (socket: string): Argv => [
+  'sh',
+  '-c',
+  'if [ -O "$0" ]; then set -- -S "$0" "$@"; fi; exec ssh "$@"',
+  socket,
+];
 
 /** The local command that starts a program on a host over the shared connection that `login.shared` names. */
 export const overShared = (login: Login & { readonly shared: string }, argv: Argv): Argv =>
   overSocket(socketOf(login.shared), login)(argv);
 
-/**
- * A ProxyCommand (ssh_config(5)) that runs a command on the host of `login`. The command connects ssh with a guest. ssh replaces tokens
- * such as %h in the whole ProxyCommand, so a % in the login must be written %%.
- */
-export const commandThrough = (login: Login, command: string) =>
-  `ssh ${quote(byHand(login)).replaceAll('%', '%%')} ${quoteWord(quote(['sh', '-c', command]))}`;
+/** Quotes words for a ProxyCommand (ssh_config(5)). ssh replaces tokens such as %h there, so % becomes %%. */
+const inProxy = (argv: readonly string[]) => quote(argv).replaceAll('%', '%%');
 
-/** A ProxyCommand (ssh_config(5)) that connects ssh with a guest through the host of `login`. For %%, see `commandThrough`. */
-export const proxyThrough = (login: Login) => `ssh -W %h:%p ${quote(byHand(login)).replaceAll('%', '%%')}`;
+/** The beginning of a ProxyCommand that uses the shared connection to the host of `login`, if that is open. */
+const proxyTo = (login: Login) =>
+  inProxy([...sshOver(socketOf(sharedConnection(login))), '-T', ...asOptions(overrides), ...byHand(login)]);
+
+/**
+ * A ProxyCommand that runs a command on the host of `login`. The command connects ssh with a guest.
+ * @param command may contain %h and %p
+ * @param filter the path of a file on this machine with the text of after-login.sh
+ */
+export const commandThrough = (login: Login, command: string, filter: string) =>
+  `${inProxy(['sh', filter, mark])} ${proxyTo(login)} ${quoteWord(quote(['sh', '-c', printMark + command]))}`;
+
+/** A ProxyCommand that connects ssh with a guest through the host of `login`. The host starts no program for it. */
+export const proxyThrough = (login: Login) => `${proxyTo(login)} -W %h:%p`;
 
 /**
  * Leaves the terminal to ssh during a login: calls `logIn`, and writes nothing to the terminal until the login ends.
@@ -118,6 +147,14 @@ const sharedFor = '15m';
 
 /** In milliseconds. Users may take this long to confirm the use of their ssh key in a window. */
 const loginTimeoutMs = 180_000;
+
+/** Waits for a process that has a group of its own. At the signal, ends this group, which includes a ProxyCommand. */
+async function untilAborted<T>(child: Promise<T> & { readonly pid?: number }, signal?: AbortSignal): Promise<T> {
+  const end = () => killGroup(child.pid);
+  signal?.addEventListener('abort', end);
+  if (signal?.aborted) end();
+  return child.finally(() => signal?.removeEventListener('abort', end));
+}
 
 /**
  * Logs in, and leaves the connection open in the background. What ssh and the host say goes to a file, so that the terminal gets only questions and
@@ -138,12 +175,7 @@ async function logIn(login: Login, host: string, socket: string, mayAsk: boolean
     reject: false,
     timeout: mayAsk ? 0 : loginTimeoutMs,
   });
-  // The process group also contains the ProxyCommand.
-  const end = () => killGroup(ssh.pid);
-  limit?.addEventListener('abort', end);
-  if (limit?.aborted) end();
-  const { exitCode, signal, timedOut } = await ssh;
-  limit?.removeEventListener('abort', end);
+  const { exitCode, signal, timedOut } = await untilAborted(ssh, limit);
   const says = timedOut
     ? `the login did not end within ${loginTimeoutMs / 1000} s`
     : await readFile(log, 'utf8').catch(String);
@@ -154,14 +186,15 @@ async function logIn(login: Login, host: string, socket: string, mayAsk: boolean
 }
 
 /** Whether the host runs programs over an open connection. The socket may exist although the host no longer answers. */
-async function answers(login: Login, socket: string, cancelSignal?: AbortSignal): Promise<boolean> {
+async function answers(login: Login, socket: string, limit?: AbortSignal): Promise<boolean> {
   if (!existsSync(socket)) return false;
   // ProxyCommand=false prevents ssh from opening its own connection if the shared one is gone.
-  // The output does not matter. After a failure, lab logs in again, and reports the errors of that login.
+  // After a failure, lab logs in again, and reports the errors of that login.
   const [program, ...args] = overSocket(socket, withSettings(login, 'ProxyCommand=false'))(['true']);
-  const timeout = 1000 * hostTimeoutSeconds;
-  const options = { stdio: 'ignore', reject: false, detached: true, timeout, cancelSignal } as const;
-  return !(await execa(program, args, options)).failed;
+  const ssh = execa(program, args, { stdin: 'ignore', reject: false, detached: true });
+  const { failed, stderr } = await untilAborted(ssh, limit ?? AbortSignal.timeout(1000 * hostTimeoutSeconds));
+  // A host that refuses a session answers. Another run uses all sessions that it allows (MaxSessions).
+  return !failed || stderr.includes('Session open refused by peer');
 }
 
 /** The socket of the connection that the user's own ssh shares, if there is one (ControlPath in ssh_config(5)). Otherwise '' or `none`. */
@@ -190,9 +223,10 @@ export function socketOf(name: string): string {
 /** @param own the name of a connection that ends with the channel */
 const channelOver = (socket: string, login: Login, own?: string): Channel => ({
   wrap: overSocket(socket, login),
+  mayGoSilent: true,
   isLost: () => !existsSync(socket),
   close: async () => {
-    if (own !== undefined) await disconnect(own);
+    if (own !== undefined) await disconnect(own, 'exit');
   },
 });
 
@@ -211,10 +245,12 @@ export async function openSsh(
   const name = shared ?? randomBytes(6).toString('hex');
   const ownSocket = socketOf(name);
   const channel = (socket: string) => channelOver(socket, login, shared === undefined ? name : undefined);
-  if (await answers(login, ownSocket)) return channel(ownSocket);
+  if (existsSync(ownSocket)) {
+    if (await answers(login, ownSocket)) return channel(ownSocket);
+    await disconnect(name);
+  }
   const userSocket = await socketOfUser(login);
   if (await answers(login, userSocket)) return channel(userSocket);
-  await disconnect(name);
   await terminal(login.destination, (mayAsk) => logIn(login, host, ownSocket, mayAsk)).catch(async (error: unknown) => {
     await disconnect(name); // A connection to a host that runs no programs is of no use.
     throw error;
@@ -243,14 +279,31 @@ export async function openSshBriefly(login: Login, host: string, limit: AbortSig
   return channelOver(socketOf(name), login, name);
 }
 
-/** Closes a connection. @returns whether there was one */
-export async function disconnect(name: string): Promise<boolean> {
+/**
+ * Closes a connection.
+ * @param how `stop` lets running commands finish, because they may belong to another lab. `exit` cuts them off
+ * @returns whether there was one
+ */
+export async function disconnect(name: string, how: 'stop' | 'exit' = 'stop'): Promise<boolean> {
   const socket = socketOf(name);
   if (!existsSync(socket)) return false;
   // ssh requires a host name here, but ignores it. It fails if the connection has ended already.
-  const { exitCode } = await execa('ssh', ['-S', socket, '-O', 'exit', 'unused'], { stdio: 'ignore', reject: false });
-  await rm(socket, { force: true });
+  const { exitCode } = await execa('ssh', ['-S', socket, '-O', how, 'unused'], { stdio: 'ignore', reject: false });
+  // After a success, ssh removes the socket itself, and another run may make a new one.
+  if (exitCode !== 0 || how === 'exit') await rm(socket, { force: true });
   return exitCode === 0;
+}
+
+/** Closes a connection, unless another program uses it, which would then have to ask for the password again. */
+export async function disconnectIfUnused(name: string): Promise<void> {
+  const socket = socketOf(name);
+  // The commands of this run may need a moment to end.
+  for (let attempt = 0; attempt < 10; attempt++) {
+    // Linux lists the socket once, and once more for each client. ssh has bound it to a name with a suffix (proc(5)).
+    const sockets = (await readFile('/proc/net/unix', 'utf8')).split(` ${socket}.`).length - 1;
+    if (sockets <= 1) return void (await disconnect(name));
+    await sleep(100);
+  }
 }
 
 /** A channel to a guest through ssh on the host, because the keys for the guests are there. */

@@ -76,7 +76,7 @@ export interface Host extends Reader {
   writeFile(path: string, bytes: Uint8Array, mode: number, midway?: () => void): Promise<void>;
 }
 
-/** A kernel lock. The kernel releases it when the process or connection that holds it ends. */
+/** A kernel lock. The kernel releases it when the process or connection that holds it ends, or goes silent. */
 export interface Lock {
   /** Calls `lost` once if the lock ends before its release. */
   onLost(lost: () => void): void;

@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -5,7 +6,9 @@ import { execa } from 'execa';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { localChannel } from '../../src/hosts/channel.ts';
 import { LabHosts } from '../../src/hosts/lab-hosts.ts';
+import lockScript from '../../src/hosts/lock.sh';
 import { Held, Unreachable } from '../../src/model/errors.ts';
+import { sh } from '../../src/model/sh.ts';
 import { childrenOf, isRunning, processes } from '../processes.ts';
 
 /* The lock of a lab, held by the shell through which dom0 is looked at: here this machine's. */
@@ -70,6 +73,9 @@ test('it goes with whoever held it, and with its connection', async () => {
   process.kill(Number(holder), 'SIGKILL');
   await lost;
   expect(await isFree()).toBe(true);
+  for (const name of ['dom0', 'local'])
+    await expect(hosts.host(name).run(['touch', at('changed')])).rejects.toThrow('the lock of the lab was lost');
+  expect(fs.existsSync(at('changed'))).toBe(false);
   // It was closed, not lost.
   const other = open();
   let told = false;
@@ -134,6 +140,31 @@ test('the next run waits for a command that was stopped and has not ended yet', 
   process.kill(Number(tail()), 'SIGKILL');
   await Promise.all([stopped, next]);
 }, 120_000);
+
+/** A run behind a network, whose lock ends after so many seconds without a line on stdin. */
+async function remoteHolder(silence: number) {
+  const [program, ...args] = sh(lockScript, at('run/lab.lock'), at('run/lab.lock.work'), 'far', '900', String(silence));
+  const holder = execa(program, args, { stdin: 'pipe' });
+  await once(holder.stdout, 'data');
+  return { holder };
+}
+
+test('the next run waits for the lock of a run that has gone silent', async () => {
+  const { holder } = await remoteHolder(3);
+  await lock(open());
+  expect(fs.readFileSync(at('run/lab.lock'), 'utf8')).toBe('me, since noon');
+  await holder;
+});
+
+test('a run behind a network gives signs of life, so that the next run is refused', async () => {
+  const far = new LabHosts({ hosts: new Map([['dom0', async () => ({ ...localChannel, mayGoSilent: true })]]) });
+  opened.push(far);
+  const taken = await lock(far);
+  await expect(lock(open())).rejects.toThrow(/^another run holds the lab: me, since noon$/);
+  expect(Number(fs.readFileSync(at('run/lab.lock.work'), 'utf8'))).toBeGreaterThan(0);
+  await taken.release(true);
+  expect(fs.existsSync(at('run'))).toBe(false);
+});
 
 test('a lock that cannot be made is told by its path', async () => {
   fs.writeFileSync(at('run'), 'a file');

@@ -196,9 +196,13 @@ describe('a real sshd', { tags: 'system' }, () => {
     120_000,
   );
 
-  test('words that the host prints at login do not get into what lab reads', async () => {
-    people('login', { command: 'echo Welcome; eval "$SSH_ORIGINAL_COMMAND"' });
-    await onHost(async (hosts) => expect((await hosts.host('dom0').read(['uname'])).stdout).toBe('Linux\n'));
+  test('words that the host prints at login do not get into the output of reads and commands', async () => {
+    people('login', { command: 'echo Welcome; echo Quota >&2; printf unfinished; eval "$SSH_ORIGINAL_COMMAND"' });
+    await onHost(async (hosts) => {
+      expect((await hosts.host('dom0').read(['uname'])).stdout).toBe('Linux\n');
+      const ran = await hosts.host('dom0').run(['sh', '-c', 'printf "a\\0b"; echo own >&2; exit 3']);
+      expect(ran).toMatchObject({ stdout: 'a\0b', stderr: 'own\n', code: 3 });
+    });
   }, 120_000);
 
   const oldServer = (kex: string) => `KexAlgorithms ${kex},diffie-hellman-group14-sha1\nHostKeyAlgorithms ssh-rsa`;

@@ -15,12 +15,14 @@ import wholeImage from '../../src/sandbox/whole-image.sh';
 const masked = ['systemd-sysctl', 'systemd-modules-load', 'systemd-udevd', 'systemd-udev-trigger'];
 
 /** Gives the new machine device nodes of its own, with the modes that udev sets. $0 is the directory of the machine. */
-const withOwnDevices = `mkdir "$0/dev" && mount -t tmpfs tmpfs "$0/dev" && mkdir "$0/dev/net" || exit
+const withOwnDevices = `mkdir -p "$0/dev" && mount -t tmpfs tmpfs "$0/dev" && mkdir "$0/dev/net" || exit
 for device in net/tun kvm; do
   [ ! -e "/dev/$device" ] || { cp -a "/dev/$device" "$0/dev/$device" && mount --bind "$0/dev/$device" "/dev/$device"; }
 done
 chmod 666 "$0/dev/net/tun"
 exec "$@"`;
+
+const untilBooted = `until systemctl is-system-running | grep -E 'running|degraded'; do sleep 0.1; done`;
 
 /** Installs a minimal Debian with systemd, which stays in the cache. @returns the directory that contains its root directory */
 export async function installed(release: string): Promise<string> {
@@ -63,12 +65,15 @@ export async function bootMachine(release: string) {
     ...['dist', 'package.json'].flatMap((name) => [resolve(name), `/opt/lab/${name}`]),
   ];
   const ownDevices = (argv: Argv): Argv => ['unshare', '--mount', 'sh', '-c', withOwnDevices, directory, ...argv];
-  const [program, ...args] = systemdIn(directory, 'server', binds, ownDevices);
-  await execa(program, args);
+  const [program, ...args] = systemdIn('lab-test-server', directory, 'server', binds, ownDevices);
   const findSystemd = 'until pgrep -x -P "$(cat "$0/pid")" systemd; do sleep 0.1; done';
-  const { stdout: systemd } = await execa('sh', ['-c', findSystemd, directory]);
-  const slirp = ['--configure', '--mtu=65520', '--disable-host-loopback', systemd, 'tap0'];
-  const network = execa('slirp4netns', slirp, { reject: false });
+  const powerOn = async () => {
+    await execa(program, args);
+    const { stdout } = await execa('sh', ['-c', findSystemd, directory]);
+    const slirp = ['--configure', '--mtu=65520', '--disable-host-loopback', stdout, 'tap0'];
+    return { systemd: stdout, network: execa('slirp4netns', slirp, { reject: false }) };
+  };
+  let { systemd, network } = await powerOn();
 
   const run = (argv: readonly string[], input = '') =>
     execa('nsenter', ['--target', systemd, '--all', 'env', '-i', 'PATH=/usr/sbin:/usr/bin:/sbin:/bin', ...argv], {
@@ -80,7 +85,9 @@ export async function bootMachine(release: string) {
   const login = ['--uid=ada', '--property=PAMName=login', `--working-directory=${home}`];
   const machine = {
     /** The process id that the systemd of the new machine has on this one. */
-    systemd,
+    get systemd() {
+      return systemd;
+    },
     /** The directory on this machine that is /home on the new one. */
     home: join(directory, 'home'),
     /** Runs a shell script as root. */
@@ -109,6 +116,17 @@ export async function bootMachine(release: string) {
         if (exitCode !== 0) throw new Error(all);
       }
     },
+    /** Shuts the machine down in an orderly way, and boots it again. @returns how many seconds the shutdown took */
+    async reboot() {
+      const began = performance.now();
+      await machine.root('systemctl poweroff --no-block');
+      await execa('tail', [`--pid=${systemd}`, '-s', '0.1', '-f', '/dev/null']);
+      const seconds = (performance.now() - began) / 1000;
+      network.kill();
+      ({ systemd, network } = await powerOn());
+      await machine.root(untilBooted);
+      return seconds;
+    },
     async end() {
       const { argv } = powerCut({ state: directory });
       await execa(argv[0], argv.slice(1));
@@ -119,6 +137,6 @@ export async function bootMachine(release: string) {
   await machine.root(`printf '#!/bin/sh\\nexec node /opt/lab/dist/lab.js "$@"\\n' > /usr/local/bin/lab
 chmod 755 /usr/local/bin/lab
 useradd --create-home --home-dir '${home}' --shell /bin/bash ada
-until systemctl is-system-running | grep -E 'running|degraded'; do sleep 0.1; done`);
+${untilBooted}`);
   return machine;
 }

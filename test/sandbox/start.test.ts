@@ -51,7 +51,14 @@ function smallBox(systemd: string) {
 
 /** Runs a box while `use` runs. The box prints `end` when it is ready. @returns its output */
 async function running(state: string, use: () => Promise<void> = async () => {}): Promise<string> {
-  const [start, ...args] = systemdIn(state, 'small', [join(state, 'images'), '/guests'], inUserNamespace, isRoot);
+  const [start, ...args] = systemdIn(
+    'lab-small',
+    state,
+    'small',
+    [join(state, 'images'), '/guests'],
+    inUserNamespace,
+    isRoot,
+  );
   await execa(start, args, { stdio: 'ignore' });
   const log = () => readFileSync(join(state, 'console.log'), 'utf8');
   try {

@@ -28,8 +28,12 @@ export interface Place {
   /** Reads what lab must know before `open`, such as the hypervisor and the number of hosts. @throws LabError if lab is not root there */
   find(lab: Lab, session: Session): Promise<FoundPlace>;
   open(lab: Lab, session: Session): Connections | Promise<Connections>;
-  /** The ProxyCommand (ssh_config(5)) with which ssh reaches the guests through a host. Undefined if this machine is the host. */
-  proxy(lab: Lab, host: LabHost, local: Reader): string | undefined | Promise<string | undefined>;
+  /**
+   * The ProxyCommand (ssh_config(5)) with which ssh reaches the guests through a host.
+   * @param filter as for `commandThrough`
+   * @returns undefined if this machine is the host
+   */
+  proxy(lab: Lab, host: LabHost, local: Reader, filter: string): string | undefined | Promise<string | undefined>;
   /** The chapters of the cookbook. For a sandbox, the chapter that builds it comes first. */
   chapters(lab: Lab): readonly Chapter[];
 }

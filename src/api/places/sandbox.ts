@@ -7,7 +7,7 @@ import type { Foresight } from '../../engine/plan.ts';
 import type { Channel } from '../../hosts/channel.ts';
 import { LabHosts, type Opener } from '../../hosts/lab-hosts.ts';
 import { withWorkLock } from '../../hosts/lock.ts';
-import { openSsh, proxyThrough, sharedConnection } from '../../hosts/ssh.ts';
+import { commandThrough, openSsh, proxyThrough, sharedConnection } from '../../hosts/ssh.ts';
 import { imagesOf, type Lab, type Machine } from '../../lab/lab.ts';
 import { asBadInput } from '../../lab/mistakes.ts';
 import { readSource } from '../../lab/source.ts';
@@ -70,10 +70,12 @@ export const sandbox: Place = {
     const through = lab.hosts.map((host) => host.name);
     return connectionsOver({ hosts, machine, through }, lab, session);
   },
-  async proxy(lab, host, local) {
+  async proxy(lab, host, local, filter) {
     const boxes = boxesOf(lab);
     const box = boxes[lab.hosts.indexOf(host)] ?? boxes[0];
-    return labOfBoxes(lab) === lab ? proxyIntoBox(box) : proxyThrough(await dom0Login(local, box));
+    if (labOfBoxes(lab) !== lab) return proxyThrough(await dom0Login(local, box));
+    const { login } = box.machine;
+    return login ? commandThrough(login, proxyIntoBox(box), filter) : proxyIntoBox(box);
   },
   chapters(lab) {
     const outer = labOfBoxes(lab);

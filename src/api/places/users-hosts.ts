@@ -1,7 +1,7 @@
 import { recipes } from '../../../recipes/index.ts';
 import { hypervisorOf } from '../../drivers/index.ts';
 import { type Channel, localChannel } from '../../hosts/channel.ts';
-import { disconnect, openSsh, openSshBriefly, proxyThrough, sharedConnection } from '../../hosts/ssh.ts';
+import { disconnect, disconnectIfUnused, openSsh, openSshBriefly, proxyThrough, sharedConnection } from '../../hosts/ssh.ts';
 import type { Lab, LabHost } from '../../lab/lab.ts';
 import { LabError } from '../../model/errors.ts';
 import type { HostName, Hosts } from '../../model/host.ts';
@@ -93,9 +93,15 @@ function notRoot(user: string, labHost: LabHost): LabError {
   );
 }
 
+const connectionsOf = ({ hosts }: Lab) => hosts.flatMap((host) => loginOf(whereIs(host)) ?? []).map(sharedConnection);
+
 /** Closes the shared connections to the hosts. @returns whether there was one */
 export async function endSharedConnections(lab: Lab): Promise<boolean> {
-  const logins = lab.hosts.flatMap((host) => loginOf(whereIs(host)) ?? []);
-  const ended = await Promise.all(logins.map((login) => disconnect(sharedConnection(login))));
+  const ended = await Promise.all(connectionsOf(lab).map((name) => disconnect(name)));
   return ended.includes(true);
+}
+
+/** Closes those shared connections to the hosts that no other program uses. */
+export async function endUnusedConnections(lab: Lab): Promise<void> {
+  await Promise.all(connectionsOf(lab).map(disconnectIfUnused));
 }

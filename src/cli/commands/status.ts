@@ -32,7 +32,7 @@ function fencingByHand(lab: Lab, which: LabFlags): readonly string[] {
 
 function show(status: Status, lab: Lab, which: LabFlags): string {
   const { where, dom0, unreachable = [], accelerator, whyEmulated: why, guests } = status;
-  const { warnings = [], atWork, unfinished, restoring, elsewhere } = status;
+  const { warnings = [], whyEnded = {}, atWork, unfinished, restoring, elsewhere } = status;
   if (dom0 === 'absent') return showAbsent(status);
   const answering = lab.hosts.map(({ name }) => name).filter((name) => !unreachable.includes(name));
   const states = [
@@ -43,6 +43,7 @@ function show(status: Status, lab: Lab, which: LabFlags): string {
   const processors = why ? `, guests are emulated, because ${why}` : accelerator ? ', guests run with KVM' : '';
   return [
     `${lab.name} on ${where}: ${states.join(', ')}${processors}`,
+    ...Object.entries(whyEnded).map(([host, says]) => `${host} has ended: ${says.replaceAll('\n', '\n  ')}`),
     ...(guests.length > 0 ? guestTable(guests, lab) : []),
     ...(dom0 === 'up' && guests.some(({ node }) => node !== 'none') ? [showCluster(status)] : []),
     ...warnings.map((warning) => `warning: ${warning}`),

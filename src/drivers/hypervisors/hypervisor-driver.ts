@@ -9,6 +9,7 @@ import type { SystemDriver } from '../systems/system-driver.ts';
 import type { GuestDisk } from '../../steps/guest-disk.ts';
 import type { How, NamedHow, Placed, Slot } from '../../steps/step.ts';
 import type { Package } from '../../steps/package-names.ts';
+import type { BootReport } from '../../checks/addresses.ts';
 
 /** How QEMU runs the processors of guests: with KVM, or with its much slower emulation. */
 export type Accelerator = 'kvm' | 'emulation';
@@ -71,6 +72,8 @@ export interface HypervisorDriver {
   freeMemory(host: Reader): Promise<number>;
   /** Whether the system of a running guest has finished its boot, without a login. Missing if only its console tells. */
   readonly hasBooted?: (host: Reader, guest: Guest) => Promise<boolean>;
+  /** What has gone wrong in the boot of a running guest, without a login. Missing if only its console tells. */
+  readonly bootReport?: (host: Reader, guest: Guest) => Promise<BootReport>;
   /** What `lab doctor` checks of the host and its guests, in causal order. */
   checks(lab: LabOnHost): readonly Check[];
   /** Makes a bridge on a host that lab made. Missing if the host must have a bridge. */

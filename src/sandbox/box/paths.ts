@@ -5,9 +5,10 @@ import type { HostName, Reader } from '../../model/host.ts';
 import { thisMachine } from '../machines.ts';
 
 /** The paths of the first box of a lab. */
-export const boxPaths = (lab: string, machine = thisMachine()) => pathsIn(join(machine.state, lab, 'box'), machine);
+export const boxPaths = (lab: string, machine = thisMachine()) =>
+  pathsIn(`lab-${lab}`, join(machine.state, lab, 'box'), machine);
 
-function pathsIn(state: string, machine: Machine) {
+function pathsIn(unit: string, state: string, machine: Machine) {
   const { cache } = machine;
   return {
     /** The machine that has these files. */
@@ -46,6 +47,10 @@ function pathsIn(state: string, machine: Machine) {
     changes: join(state, 'changes'),
     /** The pid of unshare(1) on the machine. Its child is the systemd of the box (leaderOf). */
     pid: join(state, 'pid'),
+    /** The beginning of the names that the units of the lab have in the systemd of the machine. */
+    unit,
+    /** Why the box has ended (fate.ts). */
+    fate: join(state, 'fate'),
     serial: join(state, 'console.log'),
     /** The log of slirp4netns(1). */
     network: join(state, 'network.log'),
@@ -75,7 +80,7 @@ export function boxesOf(lab: Pick<Lab, 'name' | 'hosts' | 'image' | 'machine'>):
   const first = { ...boxPaths(lab.name, lab.machine), name: hosts[0].name };
   const { machine, images, ssh, power, powerPid, names } = first;
   const others = hosts.slice(1).map((host, n) => ({
-    ...pathsIn(join(first.state, `host${n + 2}`), machine),
+    ...pathsIn(first.unit, join(first.state, `host${n + 2}`), machine),
     name: host.name,
     ssh,
     power,
@@ -89,7 +94,7 @@ export function boxesOf(lab: Pick<Lab, 'name' | 'hosts' | 'image' | 'machine'>):
 /** The boxes that have a directory on a machine. @param first the first box, which is always in the result */
 export async function existingBoxes(host: Reader, first: BoxPaths): Promise<readonly BoxPaths[]> {
   const names = ((await host.list(first.state)) ?? []).filter((name) => /^host\d+$/.test(name));
-  return [first, ...names.map((name) => pathsIn(join(first.state, name), first.machine))];
+  return [first, ...names.map((name) => pathsIn(first.unit, join(first.state, name), first.machine))];
 }
 
 /** The number of boxes that a lab has on a machine. Undefined if it has none. @param first the first box */

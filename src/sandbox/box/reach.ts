@@ -3,7 +3,6 @@ import type { Channel } from '../../hosts/channel.ts';
 import { withWorkLock } from '../../hosts/lock.ts';
 import { quote, quoteWord } from '../../hosts/quote.ts';
 import type { ShellHost } from '../../hosts/shell-host.ts';
-import { commandThrough } from '../../hosts/ssh.ts';
 import { NotYet } from '../../model/errors.ts';
 import type { Argv } from '../../model/host.ts';
 import { boxElsewhere } from '../running-boxes.ts';
@@ -52,8 +51,8 @@ export async function boxChannel(host: ShellHost, paths: BoxPaths): Promise<Chan
 }
 
 /**
- * A ProxyCommand (ssh_config(5)) that connects ssh on this machine with a guest in the box. It finds the box's systemd each time,
- * because systemd has another pid after each start of the box.
+ * A ProxyCommand (ssh_config(5)) that connects ssh with a guest in the box, and runs on the machine of the box.
+ * It finds the box's systemd each time, because systemd has another pid after each start of the box.
  *
  * The command keeps the user's variables and files. It joins only the network, so it runs no program of the box, and the box cannot see it.
  */
@@ -61,7 +60,9 @@ export function proxyIntoBox({ pid, machine }: BoxPaths): string {
   // In a ProxyCommand, ssh replaces %h and %p. So a % in the path must be written %%.
   const leader = `$(pgrep -x -P "$(cat ${quoteWord(pid.replaceAll('%', '%%'))})" systemd)`;
   // Without `<&0`, bash would give the cat in the background an empty stdin.
-  const connect = 'exec 3<>/dev/tcp/%h/%p; cat <&0 >&3 & exec cat <&3';
-  const command = `nsenter ${intoBox(machine, leader).join(' ')} --net bash -c ${quoteWord(connect)}`;
-  return machine.login ? commandThrough(machine.login, command) : command;
+  // When one direction ends, the other one must end too. kill(1) complains about the cat that has ended already.
+  const connect = 'exec 3<>/dev/tcp/%h/%p || exit; cat <&0 >&3 & cat <&3 & wait -n; kill $(jobs -p) 2>&-';
+  // bash would warn of a locale that the machine lacks, and would read ~/.bashrc after a login with ssh.
+  const bash = `env LC_ALL=C bash --norc -c ${quoteWord(connect)}`;
+  return `nsenter ${intoBox(machine, leader).join(' ')} --net ${bash}`;
 }

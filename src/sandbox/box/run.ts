@@ -4,6 +4,7 @@ import { NotYet } from '../../model/errors.ts';
 import { type Argv, sayHost } from '../../model/host.ts';
 import { sh } from '../../model/sh.ts';
 import type { Readers, Step } from '../../model/step.ts';
+import { startedApart } from './apart.ts';
 import makeKey from './make-key.sh';
 import type { Box, BoxPaths } from './paths.ts';
 import { removal, withTun } from '../namespaces.ts';
@@ -117,7 +118,7 @@ export function connected(placed: Placed, box: Box, lab: Lab): Step {
     const program: Argv = ['slirp4netns', '--configure', '--mtu=65520', '--disable-host-loopback', '--netns-type=path'];
     return [
       ...closed,
-      command(['setsid', '--fork', ...sh(slirp, box.network, leader, ...withTun(box.machine, program))], {
+      command(startedApart(box, 'network', box.network, sh(slirp, leader, ...withTun(box.machine, program))), {
         why: program.join(' '),
       }),
     ];

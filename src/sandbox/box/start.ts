@@ -3,7 +3,7 @@ import { bootState } from '../../facts/machine.ts';
 import { type Change, command, wait } from '../../model/change.ts';
 import { ifReachable } from '../../model/errors.ts';
 import type { Argv, Reader } from '../../model/host.ts';
-import { sh } from '../../model/sh.ts';
+import { asArgument, sh } from '../../model/sh.ts';
 import type { Readers, Step } from '../../model/step.ts';
 import { bootInNamespaces, gather, leaveMachine } from '../../steps/boot-in-namespaces/index.ts';
 import type { Placed } from '../../steps/step.ts';
@@ -13,8 +13,10 @@ import { readProc, runningPid } from '../running-pid.ts';
 import copyFile from './copy-file.sh';
 import inBackground from './in-background.sh';
 import ownCgroup from './in-own-cgroup.sh';
+import keepLogin from './keep-login.sh';
 import type { Box, BoxPaths } from './paths.ts';
 import { powerDirectory } from './power.ts';
+import watchBox from './watch-box.sh';
 
 /** The namespaces that unshare(1) makes for a box, and that nsenter(1) joins. */
 export const boxNamespaces = ['--mount', '--uts', '--ipc', '--net', '--pid'];
@@ -52,13 +54,27 @@ export function boxCommand(
     : inNamespace([...newNamespaces, ...gathering(booting)]);
 }
 
-/** Runs a command in the directory of a box, and in a cgroup of its own. Its output goes to console.log. */
-export const inOwnCgroup = (directory: string, argv: Argv): Argv => sh(ownCgroup, `${directory}/`, ...argv);
+/**
+ * Runs a command in the directory of a box, and in a cgroup of its own. Its output goes to console.log.
+ * @param unit the beginning of the name of its unit
+ */
+export const inOwnCgroup = (directory: string, unit: string, argv: Argv): Argv =>
+  sh(ownCgroup, `${directory}/`, unit, ...argv);
 
-/** The command that starts the systemd of a box in the background. It has the parameters of `boxCommand`. */
-export function systemdIn(...box: Parameters<typeof boxCommand>): Argv {
+/** Runs a command with a script as its child. The argument of the script is the process id of the command. */
+const withChild = (script: string, argv: Argv): Argv => [
+  'sh',
+  '-c',
+  'sh -c "$0" sh $$ & exec "$@"',
+  asArgument(script),
+  ...argv,
+];
+
+/** The command that starts the systemd of a box in the background. For the parameters, see the functions above. */
+export function systemdIn(unit: string, ...box: Parameters<typeof boxCommand>): Argv {
   const [directory] = box;
-  return sh(inBackground, `${directory}/`, ...inOwnCgroup(directory, boxCommand(...box)));
+  const inUnit = inOwnCgroup(directory, unit, withChild(watchBox, boxCommand(...box)));
+  return sh(inBackground, `${directory}/`, ...withChild(keepLogin, inUnit));
 }
 
 /** Options of nsenter(1) for the user namespace of a box. An ordinary user keeps his groups, because the group kvm may open /dev/kvm. */
@@ -99,7 +115,7 @@ export function boxStarted(placed: Placed, box: Box, { images, copied, others }:
         const why = `start systemd in namespaces of its own, with ${join(box.host, 'root')} and ${box.changes}`;
         return [
           ...copies.flatMap(({ changes }) => changes),
-          command(systemdIn(box.state, box.name, binds, inNamespace, box.machine.isRoot), { why }),
+          command(systemdIn(box.unit, box.state, box.name, binds, inNamespace, box.machine.isRoot), { why }),
         ];
       }
       if (await hasBooted(readers, box.name)) return [];

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { dirname, join } from 'node:path/posix';
+import { sshError } from '../../hosts/ssh-error.ts';
 import type { Argv, Host, Reader } from '../../model/host.ts';
 import { sh } from '../../model/sh.ts';
 import { inUserNamespace } from '../namespaces.ts';
@@ -31,11 +32,13 @@ export async function whyNoBox(host: Host, paths: BoxPaths, isPrepared: boolean)
   const box = join(await nearestExisting(host, dirname(state)), `lab-trial-${randomBytes(6).toString('hex')}`);
   const start =
     isPrepared || machine.isRoot
-      ? inOwnCgroup(box, boxCommand(box, 'trial', [], inUserNamespace, machine.isRoot))
+      ? inOwnCgroup(box, `${paths.unit}-trial`, boxCommand(box, 'trial', [], inUserNamespace, machine.isRoot))
       : boxCommand(box, 'trial', [], withOwnIdOnly);
   const { code, stdout, stderr, timedOut } = await host.run(sh(trial, box, ...start), { timeoutMs });
   // An empty box writes `ready` before it ends (leave-machine.pl).
   if (/^ready$/m.test(stdout)) return undefined;
+  // ssh ends with 255. A lost connection tells nothing about the machine.
+  if (machine.login && code === 255) throw sshError(host.name, stderr, code);
   if (timedOut) return `an empty box did not end within ${timeoutMs / 1000} s`;
   return `${stdout}${stderr}`.trim().split('\n')[0] || `an empty box ended with exit code ${code}, and printed nothing`;
 }

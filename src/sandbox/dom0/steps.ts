@@ -1,4 +1,5 @@
 import { dirname, join } from 'node:path';
+import { guestAlive } from '../../hosts/ssh.ts';
 import { addressOfMadeHost, type Lab, onHost } from '../../lab/lab.ts';
 import { certain } from '../../model/certain.ts';
 import { command, described, file, textOf, wait } from '../../model/change.ts';
@@ -128,6 +129,7 @@ export async function dom0Login(local: Reader, paths: BoxPaths) {
     'KexAlgorithms=curve25519-sha256',
     // The timeout is long, because an emulated dom0 answers late if its guests are busy.
     'ConnectTimeout=60',
+    ...guestAlive,
     `ProxyCommand=${proxyIntoBox(paths)}`,
   ];
   return {

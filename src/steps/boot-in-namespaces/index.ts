@@ -28,6 +28,9 @@ export const leaveMachine = afterForgettingLogin(leave);
  * @param variables the whole new environment: `HOME=/root`
  */
 export const withoutLogin = (variables: readonly string[], argv: Argv): Argv => [
+  // perl would warn of a locale that the machine lacks.
+  'env',
+  'LC_ALL=C',
   'perl',
   '-e',
   afterForgettingLogin(onlyVariables),

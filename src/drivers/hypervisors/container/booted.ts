@@ -1,15 +1,50 @@
+import type { BootReport } from '../../../checks/addresses.ts';
+import { isOld } from '../../../facts/machine.ts';
 import type { Guest } from '../../../lab/lab.ts';
 import type { Reader } from '../../../model/host.ts';
 import { unitOf } from './programs.ts';
 
-/** Whether the systemd of a container has finished its boot. lab asks it from the host, because the container may have no network. */
-export async function containerHasBooted(host: Reader, { name }: Guest): Promise<boolean> {
-  const main = await host.read(['systemctl', 'show', '--value', '-p', 'MainPID', unitOf(name)]);
+/** Reads a property of the unit that runs a container. */
+const propertyOf = async (host: Reader, { name }: Guest, property: string) =>
+  (await host.read(['systemctl', 'show', '--value', '-p', property, unitOf(name)])).stdout.trim();
+
+/**
+ * Asks the systemd of a container. lab asks it from the host, because the container may have no network.
+ * @returns the output of systemctl(1). Empty if there is no answer
+ */
+async function askSystemd(host: Reader, guest: Guest, ...args: readonly string[]): Promise<string> {
   // The main process of the container's unit is unshare(1). Its child is the systemd of the container.
-  const child = await host.read(['pgrep', '-P', main.stdout.trim()]);
+  const child = await host.read(['pgrep', '-P', await propertyOf(host, guest, 'MainPID')]);
   const leader = child.stdout.trim();
-  if (!/^\d+$/.test(leader)) return false;
+  if (!/^\d+$/.test(leader)) return '';
   const enter = ['timeout', '10', 'nsenter', '--target', leader, '--mount', '--pid'] as const;
-  const { stdout } = await host.read([...enter, 'systemctl', 'is-system-running']);
-  return ['running', 'degraded'].includes(stdout.trim());
+  return (await host.read([...enter, 'systemctl', ...args])).stdout.trim();
+}
+
+/** Whether the systemd of a container has finished its boot. */
+export const containerHasBooted = async (host: Reader, guest: Guest): Promise<boolean> =>
+  ['running', 'degraded'].includes(await askSystemd(host, guest, 'is-system-running'));
+
+/** What the systemd of a container tells about a boot that may have gone wrong. */
+export async function containerBoot(host: Reader, guest: Guest): Promise<BootReport> {
+  if ((await propertyOf(host, guest, 'ActiveState')) === 'failed')
+    return { hasFailed: true, says: `its systemd has ended with ${await propertyOf(host, guest, 'ExecMainStatus')}` };
+  // The first word of each line is the name of a unit.
+  const units = async (state: string) =>
+    (await askSystemd(host, guest, 'list-units', '--plain', '--no-legend', `--state=${state}`)).match(/^\S+/gm);
+  const [main, state, failed, starting] = await Promise.all([
+    propertyOf(host, guest, 'MainPID'),
+    askSystemd(host, guest, 'is-system-running'),
+    units('failed'),
+    units('activating'),
+  ]);
+  const facts = [
+    ...(failed ? [`these units have failed: ${failed.join(', ')}`] : []),
+    ...(starting ? [`these units are still starting: ${starting.join(', ')}`] : []),
+  ];
+  // The directory of a process is not older than the process. A container boots within seconds.
+  return {
+    hasFailed: state !== 'stopping' && (await isOld(host, `/proc/${main}`)),
+    says: facts.join('; ') || undefined,
+  };
 }

@@ -14,7 +14,7 @@ import { containerDisk } from './files.ts';
 import { missingLimits } from './limits.ts';
 import { containerSnapshots } from './snapshots.ts';
 import { firmware, namespaces, programsFor, systemsDirectory, unitOf } from './programs.ts';
-import { containerHasBooted } from './booted.ts';
+import { containerBoot, containerHasBooted } from './booted.ts';
 
 const script = (...commands: readonly Argv[]): Argv => ['sh', '-c', commands.map(quote).join(' && ')];
 
@@ -111,6 +111,7 @@ export const container: HypervisorDriver = {
   systemOf,
   diskOf: ({ disk, image }) => containerDisk(disk.replace(/\.img$/, ''), systemOf(image)),
   hasBooted: containerHasBooted,
+  bootReport: containerBoot,
   defaultDomainFile: async (_, { image }) => domain(image.uuid),
   // Containers have none of these features of KVM guests.
   emulated: undefined,
