@@ -6,12 +6,12 @@ import { Journal } from '../engine/journal.ts';
 import { loadOf } from '../facts/machine.ts';
 import { imagesOf, type Lab, type LabHost } from '../lab/lab.ts';
 import { hostPaths } from '../lab/paths.ts';
-import { ifReachable, type LabError, NotYet } from '../model/errors.ts';
+import { ifReachable, LabError, NotYet } from '../model/errors.ts';
 import type { HostName, Hosts, Lock, Reader } from '../model/host.ts';
 import type { Chapter } from '../model/step.ts';
 import { boxesLackKvm } from '../sandbox/box/kvm.ts';
 import { assertMachine } from '../sandbox/box/machine.ts';
-import { type BoxPaths, boxesOf } from '../sandbox/box/paths.ts';
+import { type BoxPaths, boxesOf, isHalfDeleted } from '../sandbox/box/paths.ts';
 import { boxTools } from '../sandbox/box/steps.ts';
 import { assertUserLimits } from '../sandbox/box/user-limits.ts';
 import { stateDirectory } from '../sandbox/machines.ts';
@@ -27,6 +27,7 @@ import { labOfBoxes } from './places/sandbox.ts';
 import { readHosts } from './read-hosts.ts';
 import { assertGoesOn, notify, type Session } from './session.ts';
 import { showWhere, type Where } from './where.ts';
+import { resumeCommand } from './resume.ts';
 
 /** A lab as it is now, with open connections to its hosts. */
 export interface Context {
@@ -121,6 +122,11 @@ async function reachHosts(session: Session, lab: Lab, hosts: Hosts, unreachable:
   const sandbox = lab.machine && boxesOf(lab)[0];
   const machine = hosts.host(sandbox?.machine.name ?? 'local');
   if (opening.builds && sandbox && (await runningPid(machine, sandbox)) === undefined) {
+    if (await isHalfDeleted(machine, sandbox))
+      throw new LabError(
+        `somebody has deleted files of the lab ${lab.name} in ${sandbox.state}`,
+        `remove the rest: ${resumeCommand('lab destroy', { file: session.file, host: session.host })}`,
+      );
     const noKvm = hasContainers(lab) ? undefined : await boxesLackKvm(machine);
     const instead = 'or use containers: lab up --hypervisor container';
     if (noKvm) notify(session, `${noKvm.says}, so the guests will be slow\n  ${noKvm.hint}\n  ${instead}`);

@@ -1,4 +1,4 @@
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { lab, scratch, tree } from './process.ts';
@@ -66,3 +66,14 @@ test.each(['fence-test', 'ssh molly'])(
     expect(stderr).not.toContain('To resume');
   },
 );
+
+test('if rm has left a rest of a lab, lab up names lab destroy, which removes it', async () => {
+  const cwd = withBox(['changes', 'images', 'systems'], 'hypervisor: container\n');
+
+  const { code, stderr } = await lab(['up'], { cwd });
+
+  expect(code).toBe(1);
+  expect(stderr).toMatch(/somebody has deleted files of the lab is-off .*\n +remove the rest: \S*lab destroy\n$/);
+  expect((await lab(['destroy', '--yes'], { cwd })).code).toBe(0);
+  expect(existsSync(join(cwd, 'state/lab/is-off/box'))).toBe(false);
+});

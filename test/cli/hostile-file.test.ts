@@ -4,7 +4,7 @@ import { execa } from 'execa';
 import { describe, expect, test } from 'vitest';
 import { writtenLab } from '../../src/api/lab-file.ts';
 import { Journal } from '../../src/engine/journal.ts';
-import { BadInput, LabError } from '../../src/model/errors.ts';
+import { BadInput } from '../../src/model/errors.ts';
 import { scratch } from './process.ts';
 
 /* Files that are none: each is refused soon, with exit code 2. */

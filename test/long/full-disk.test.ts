@@ -4,7 +4,10 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { directory, expectDone, lab as run } from '../real/lab.ts';
 
-/* The lab has an ext4 of its own, which gets full to the last block. The guests are containers, or LAB_REAL_HYPERVISOR. */
+/*
+ * The lab has an ext4 of its own, which gets full to the last block. The guests are containers, or what
+ * LAB_REAL_HYPERVISOR says.
+ */
 
 const hypervisor = process.env.LAB_REAL_HYPERVISOR ?? 'container';
 const disk = join(directory, 'disk');

@@ -53,7 +53,9 @@ async function smallDisk(size: string): Promise<string> {
   const directory = join(scratch(), 'disk');
   mkdirSync(directory);
   await execa('mount', ['-t', 'tmpfs', '-o', `size=${size}`, 'tmpfs', directory]);
-  onTestFinished(async () => void (await execa('umount', ['--lazy', directory])));
+  onTestFinished(async () => {
+    await execa('umount', ['--lazy', directory]);
+  });
   return directory;
 }
 

@@ -13,7 +13,7 @@ import { asBadInput } from '../../lab/mistakes.ts';
 import { readSource } from '../../lab/source.ts';
 import { type BadInput, badInput, CannotRead, LabError } from '../../model/errors.ts';
 import { type FileReader, type Host, type HostName, type Reader, type Stat } from '../../model/host.ts';
-import { boxCount, boxesOf, type BoxPaths, boxPaths } from '../../sandbox/box/paths.ts';
+import { boxCount, boxesOf, type BoxPaths, boxPaths, isHalfDeleted } from '../../sandbox/box/paths.ts';
 import { boxChannel, proxyIntoBox } from '../../sandbox/box/reach.ts';
 import { boxChapter } from '../../sandbox/box/steps.ts';
 import { machineMemory } from '../../sandbox/dom0/domain.ts';
@@ -41,13 +41,14 @@ export const sandbox: Place = {
       const usual = login ? await otherMachine(host, hosts.host('local'), login) : thisMachine(session.env);
       const machine = withDirectory(usual, lab.directory);
       const box = boxPaths(lab.name, machine);
-      const [made, count] = await Promise.all([hypervisorOfBox(host, box), boxCount(host, box)]).catch(
-        async (error: unknown) => {
-          // After `sudo` with the same XDG_STATE_HOME, the files belong to root.
-          const ofOther = error instanceof CannotRead ? await boxElsewhere(host, box) : undefined;
-          throw ofOther === undefined ? error : new LabError(`no lab here: ${box.state} is not yours`, ofOther);
-        },
-      );
+      const reads = [hypervisorOfBox(host, box), boxCount(host, box), isHalfDeleted(host, box)] as const;
+      const [made, count, isRest] = await Promise.all(reads).catch(async (error: unknown) => {
+        // After `sudo` with the same XDG_STATE_HOME, the files belong to root.
+        const ofOther = error instanceof CannotRead ? await boxElsewhere(host, box) : undefined;
+        throw ofOther === undefined ? error : new LabError(`no lab here: ${box.state} is not yours`, ofOther);
+      });
+      // The rest of a lab does not tell its hypervisor.
+      if (isRest) return { machine, hosts: count, silent: new Map() };
       // If a run ended before it copied the images, the boxes can still get KVM or Xen. They can no longer get layers.
       const isHypervisorFixed = made !== undefined || (count !== undefined && hasContainers(lab));
       const remembered = isHypervisorFixed ? undefined : findLab(session).madeWith;

@@ -98,7 +98,8 @@ async function emptyBox(host: Host, box: BoxPaths, isPrepared: boolean): Promise
   const says = `it cannot start a box: ${words}`;
   // In a container without nesting, Linux does not let the box mount proc(5).
   if (/^mount: .*proc: /.test(words)) return { says, hint: allowNesting };
-  // The disk with the box cannot hold an overlay, or is mounted `noexec`. Then the error names env, which trial.ts copies there and runs.
+  // The disk with the box cannot hold an overlay, or is mounted `noexec`. Then the error names env, which trial.sh
+  // copies there and runs.
   if (/overlay|\/env: |^mkdir: .*lab-trial-/.test(words)) return { says, hint: otherDisk };
   const hint = await howToAllowNamespaces(host, machine);
   if (hint !== undefined) return { says, hint: `${hint}\nor ${asRoot(machine)}` };

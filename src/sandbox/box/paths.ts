@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { dirname, join } from 'node:path/posix';
+import { basename, dirname, join } from 'node:path/posix';
 import type { Lab, Machine } from '../../lab/lab.ts';
 import type { HostName, Reader } from '../../model/host.ts';
 import { thisMachine } from '../machines.ts';
@@ -101,4 +101,15 @@ export async function existingBoxes(host: Reader, first: BoxPaths): Promise<read
 export async function boxCount(host: Reader, first: BoxPaths): Promise<number | undefined> {
   const [boxes, found] = await Promise.all([existingBoxes(host, first), host.stat(first.changes)]);
   return found && boxes.length;
+}
+
+/**
+ * Whether only a rest of a lab is there. This happens if an ordinary user deletes its directory, because rm(1) leaves
+ * the files of the other users of the box. lab makes the link `host` before `changes`.
+ * @param first the first box
+ */
+export async function isHalfDeleted(host: Reader, first: BoxPaths): Promise<boolean> {
+  const names = (await host.list(first.state)) ?? [];
+  const has = (path: string) => names.includes(basename(path));
+  return has(first.systems) && has(first.changes) && !has(first.host);
 }

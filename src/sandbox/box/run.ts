@@ -52,7 +52,8 @@ const needsCache = ({ cache }: BoxPaths) =>
  * Makes the directories of the boxes, and links to the system that they use from now on. Several boxes also get a file with their names and
  * addresses, and one ssh key for all. They log in to each other with this key, and their sshd uses it as the host key.
  *
- * The third parameter has paths in `systems`: `host` is the system of the boxes, and `layers` are the systems of containers.
+ * The third parameter has paths in `systems`: `host` is the system of the boxes, and `layers` are the systems of
+ * containers.
  */
 export function boxesMade(
   placed: Placed,
