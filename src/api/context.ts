@@ -107,7 +107,8 @@ export async function openContext(given: Session, opening: Opening = {}): Promis
     const answering = placed.hosts.filter(({ name }) => !reached.silent.has(name));
     const lab = decide({ ...atPlace, ...(await readHosts(hosts, placed, answering)) });
     setGuests([...lab.guests, ...lab.leaving]);
-    if (opening.builds && reached.sandbox) await assertUserLimits(hosts, labOfBoxes(lab));
+    const containers = hasContainers(lab) ? lab.guests : [];
+    if (opening.builds && reached.sandbox) await assertUserLimits(hosts, labOfBoxes(lab), containers);
     return contextOf({ ...reached, session, lab, place, hosts }, where);
   } catch (error) {
     await hosts.close();

@@ -301,7 +301,10 @@ export async function disconnectIfUnused(name: string): Promise<void> {
   for (let attempt = 0; attempt < 10; attempt++) {
     // Linux lists the socket once, and once more for each client. ssh has bound it to a name with a suffix (proc(5)).
     const sockets = (await readFile('/proc/net/unix', 'utf8')).split(` ${socket}.`).length - 1;
-    if (sockets <= 1) return void (await disconnect(name));
+    if (sockets <= 1) {
+      await disconnect(name);
+      return;
+    }
     await sleep(100);
   }
 }

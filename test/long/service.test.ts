@@ -91,7 +91,7 @@ describe('the box', () => {
     await logOut([]);
     expect(await units()).toContain('lab-visitor-network-');
     const { stdout, stderr } = await done('up');
-    expect(stdout).toMatch(/^0 changed/m);
+    expect(stdout).toMatch(/^nothing to do/m);
     expect(stderr).not.toContain('linger');
     await expectFileKept();
   });
@@ -162,6 +162,15 @@ describe('the limits of the user', () => {
     await limit(what, to);
     expect(await lab('up')).toMatchObject({ code: 1, stderr: expect.stringContaining(hint) });
     await limit(what, 100_000);
+  });
+
+  it('refuse containers if the user may have too few processes', async () => {
+    await inShell('lab sandbox down');
+    await asRoot('echo "ada - nproc 100" > /etc/security/limits.d/a.conf');
+    await done('disconnect');
+    expect(await lab('up')).toMatchObject({ code: 1, stderr: expect.stringContaining('needs 130 more processes') });
+    await asRoot('rm /etc/security/limits.d/a.conf');
+    await done('disconnect');
   });
 
   it('let lab name the units of a container that does not boot', async () => {

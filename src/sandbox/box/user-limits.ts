@@ -1,5 +1,4 @@
-import { hasContainers } from '../../drivers/index.ts';
-import type { Lab } from '../../lab/lab.ts';
+import type { Guest, Lab } from '../../lab/lab.ts';
 import { filterAsync } from '../../model/at-once.ts';
 import { ifReachable, LabError } from '../../model/errors.ts';
 import { type Argv, type Hosts, type Reader, sayHost } from '../../model/host.ts';
@@ -23,19 +22,20 @@ const limits = [
 /**
  * Checks that the limits of the user leave room for the boxes and containers that do not run yet. Without room, a
  * container hangs in its boot, and prints nothing.
+ * @param containers the guests, if they are containers
  * @throws LabError with each limit that is too low, and the command that raises it
  */
-export async function assertUserLimits(hosts: Hosts, lab: Lab): Promise<void> {
+export async function assertUserLimits(hosts: Hosts, lab: Lab, containers: readonly Guest[]): Promise<void> {
   const boxes = boxesOf(lab);
   const machine = hosts.host(boxes[0].machine.name);
   const has = async (host: string, path: string) =>
     (await ifReachable(() => hosts.host(host).stat(path))) !== undefined;
   const [running, started] = await Promise.all([
     filterAsync(boxes, ({ name }) => has(name, '/')),
-    filterAsync(hasContainers(lab) ? lab.guests : [], ({ name, host }) => has(host, `/run/libvirt/qemu/${name}.pid`)),
+    filterAsync(containers, ({ name, host }) => has(host, `/run/libvirt/qemu/${name}.pid`)),
   ]);
-  const containers = hasContainers(lab) ? lab.guests.length - started.length : 0;
-  const needs = limits.map(({ box, container }) => box * (boxes.length - running.length) + container * containers);
+  const toStart = containers.length - started.length;
+  const needs = limits.map(({ box, container }) => box * (boxes.length - running.length) + container * toStart);
   if (needs.every((need) => need === 0)) return;
   const trial: Argv = ['perl', '-e', asArgument(tryLimits), ...needs.map(String)];
   // The trial must have the ids of the box. A running box may also have lower limits of its own.

@@ -7,9 +7,9 @@ box=$1
 boot=$(cat /proc/sys/kernel/random/boot_id)
 echo "running $boot" > fate
 
-# Whether Linux has killed processes of this cgroup for lack of memory. Only one of the two files exists.
+# Whether Linux has killed processes of this cgroup for lack of memory. At most one of the two files exists.
 lacked_memory() {
-  grep -qs '^oom_kill [1-9]' "/sys/fs/cgroup$v2/memory.events" "/sys/fs/cgroup/memory$v1/memory.oom_control"
+  grep -qs '^oom_kill [1-9]' "/sys/fs/cgroup$v2/memory.events" "/sys/fs/cgroup/memory${v1:-/none}/memory.oom_control"
 }
 v2=$(sed -n 's/^0:://p' "/proc/$box/cgroup")
 v1=$(sed -n "s|^[0-9]*:memory:\(.*/lab-$box\)$|\1|p" "/proc/$box/cgroup")
