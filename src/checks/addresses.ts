@@ -19,7 +19,7 @@ import {
   unknown,
 } from './check.ts';
 import { lostOnHost } from './routes.ts';
-import { isOld } from '../facts/machine.ts';
+import { loadOf, timeOn } from '../facts/machine.ts';
 
 type IsRunning = (readers: Readers, guest: Guest) => Promise<boolean>;
 
@@ -157,6 +157,12 @@ const milestones =
 
 async function showsLogin(host: Reader, log: string): Promise<boolean> {
   return (await host.read(['grep', '-aoE', milestones, log])).stdout.trimEnd().endsWith(' login:');
+}
+
+/** Whether a file has not changed for a minute. On a busy host, the minute is longer. */
+async function isOld(host: Reader, path: string): Promise<boolean> {
+  const [found, now, load] = await Promise.all([host.stat(path), timeOn(host), loadOf(host)]);
+  return found !== undefined && now - found.modified > 60 * load;
 }
 
 const noSshd = ({ name }: Guest, report?: BootReport): Cause => ({

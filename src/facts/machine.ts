@@ -39,9 +39,3 @@ export async function bootState(host: Reader) {
   const says = (await host.read(['systemctl', 'is-system-running'])).stdout.trim();
   return { done: says === 'running' || says === 'degraded', says };
 }
-
-/** Whether a file has not changed for a minute. On a busy host, the minute is longer. */
-export async function isOld(host: Reader, path: string): Promise<boolean> {
-  const [found, now, load] = await Promise.all([host.stat(path), timeOn(host), loadOf(host)]);
-  return found !== undefined && now - found.modified > 60 * load;
-}

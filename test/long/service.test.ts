@@ -36,10 +36,11 @@ async function asRoot(script: string): Promise<string> {
   return stdout;
 }
 
+const forEachLogin = (verb: string) => `loginctl --no-legend | while read -r id _; do loginctl ${verb} $id; done`;
+
 /** The states of Ada's logins. */
 const logins = async () => {
-  const each = 'for id in $(loginctl --no-legend | cut -c -7); do loginctl show-session --value -p State $id; done';
-  return (await server.machine.root(each)).stdout.split('\n').filter(Boolean);
+  return (await server.machine.root(forEachLogin('show-session --value -p State'))).stdout.split('\n').filter(Boolean);
 };
 const units = () => asRoot('ls /sys/fs/cgroup/user.slice/*/user@*/app.slice | grep ^lab- || true');
 const adasSystemd = async () => (await server.machine.root('systemctl is-active user@1000')).stdout;
@@ -225,7 +226,7 @@ describe('a link that goes silent', () => {
 
 it('leaves no process and no connection after lab destroy', async () => {
   // Only the server can end silent connections that held no lock.
-  await asRoot('for id in $(loginctl --no-legend | cut -c -7); do loginctl terminate-session $id; done');
+  await asRoot(forEachLogin('terminate-session'));
   await done('destroy', '--yes');
   await expect.poll(() => asRoot('ps -u ada -o comm= | sort'), soon).toBe('(sd-pam)\nsystemd');
   await expect.poll(() => isRunning(`${directory}/lab-`), soon).toBe(false);

@@ -1,5 +1,5 @@
 import type { BootReport } from '../../../checks/addresses.ts';
-import { isOld } from '../../../facts/machine.ts';
+import { loadOf, timeOn } from '../../../facts/machine.ts';
 import type { Guest } from '../../../lab/lab.ts';
 import type { Reader } from '../../../model/host.ts';
 import { unitOf } from './programs.ts';
@@ -25,6 +25,13 @@ async function askSystemd(host: Reader, guest: Guest, ...args: readonly string[]
 export const containerHasBooted = async (host: Reader, guest: Guest): Promise<boolean> =>
   ['running', 'degraded'].includes(await askSystemd(host, guest, 'is-system-running'));
 
+/** Whether a process is older than a minute, or more on a very busy host. A container boots within seconds. */
+async function isOverdue(host: Reader, pid: string): Promise<boolean> {
+  // The directory of a process is not older than the process.
+  const [found, now, load] = await Promise.all([host.stat(`/proc/${pid}`), timeOn(host), loadOf(host)]);
+  return found !== undefined && now - found.modified > Math.max(60, 10 * load);
+}
+
 /** What the systemd of a container tells about a boot that may have gone wrong. */
 export async function containerBoot(host: Reader, guest: Guest): Promise<BootReport> {
   if ((await propertyOf(host, guest, 'ActiveState')) === 'failed')
@@ -42,9 +49,8 @@ export async function containerBoot(host: Reader, guest: Guest): Promise<BootRep
     ...(failed ? [`these units have failed: ${failed.join(', ')}`] : []),
     ...(starting ? [`these units are still starting: ${starting.join(', ')}`] : []),
   ];
-  // The directory of a process is not older than the process. A container boots within seconds.
   return {
-    hasFailed: state !== 'stopping' && (await isOld(host, `/proc/${main}`)),
+    hasFailed: state !== 'stopping' && (await isOverdue(host, main)),
     says: facts.join('; ') || undefined,
   };
 }
