@@ -68,7 +68,7 @@ test.each(['fence-test', 'ssh molly'])(
 );
 
 test('if rm has left a rest of a lab, lab up names lab destroy, which removes it', async () => {
-  const cwd = withBox(['changes', 'images', 'systems'], 'hypervisor: container\n');
+  const cwd = withBox(['images', 'systems'], 'hypervisor: container\n');
 
   const { code, stderr } = await lab(['up'], { cwd });
 

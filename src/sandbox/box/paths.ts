@@ -105,11 +105,11 @@ export async function boxCount(host: Reader, first: BoxPaths): Promise<number | 
 
 /**
  * Whether only a rest of a lab is there. This happens if an ordinary user deletes its directory, because rm(1) leaves
- * the files of the other users of the box. lab makes the link `host` before `changes`.
+ * the files of the other users of the box. lab makes the link `host` before `changes` and `images`.
  * @param first the first box
  */
 export async function isHalfDeleted(host: Reader, first: BoxPaths): Promise<boolean> {
   const names = (await host.list(first.state)) ?? [];
   const has = (path: string) => names.includes(basename(path));
-  return has(first.systems) && has(first.changes) && !has(first.host);
+  return has(first.systems) && (has(first.changes) || has(first.images)) && !has(first.host);
 }
