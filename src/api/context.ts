@@ -126,7 +126,7 @@ async function reachHosts(session: Session, lab: Lab, hosts: Hosts, unreachable:
     if (await isHalfDeleted(machine, sandbox))
       throw new LabError(
         `somebody has deleted files of the lab ${lab.name} in ${sandbox.state}`,
-        `remove the rest: ${resumeCommand('lab destroy', { file: session.file, host: session.host })}`,
+        `remove the rest: ${resumeCommand('lab destroy', { file: session.file, name: session.name, host: session.host })}`,
       );
     const noKvm = hasContainers(lab) ? undefined : await boxesLackKvm(machine);
     const instead = 'or use containers: lab up --hypervisor container';

@@ -7,6 +7,7 @@ import { directoryOf } from '../steps/marks.ts';
 import { type Context, withContext } from './context.ts';
 import { copyInNote, noteOfName } from './find-lab.ts';
 import { writtenLab } from './lab-file.ts';
+import { tellIfUnknown } from './no-lab.ts';
 import { answersPath } from './outside-files.ts';
 import { endUnusedConnections } from './places/users-hosts.ts';
 import { resumeCommand } from './resume.ts';
@@ -32,6 +33,7 @@ export async function destroyLab(given: Session, choices: RunChoices = {}): Prom
       await hosts.close();
       return endUnusedConnections(lab);
     }
+    await tellIfUnknown(context);
     await runChapters(context, destroyRun(lab, silent), { ...run, last: true });
     for (const { message } of silent.values()) notify(given, message);
     if (silent.size > 0) throw whatIsLeft(context);

@@ -7,7 +7,7 @@ import type { Chapter } from '../model/step.ts';
 import { boxesOf } from '../sandbox/box/paths.ts';
 import { runningPid } from '../sandbox/running-pid.ts';
 import { type Context, withContext } from './context.ts';
-import { tellIfAbsent } from './no-lab.ts';
+import { tellIfAbsent, tellIfUnknown } from './no-lab.ts';
 import { type RunChoices, runChapters } from './run.ts';
 import { tellIfElsewhere } from './sandbox.ts';
 import type { Session } from './session.ts';
@@ -21,6 +21,7 @@ import { guestsWithoutLogin } from './without-login.ts';
 export async function bringDown(session: Session, choices: RunChoices = {}, hostName?: string): Promise<void> {
   await withContext(session, async (context) => {
     if (await tellIfAbsent(context)) return;
+    await tellIfUnknown(context);
     const off = await boxesThatAreOff(context);
     const chapters = hostName === undefined ? await allGuests(context, off) : oneHost(context, hostName, off);
     const command = hostName === undefined ? 'lab down' : `lab down --host ${hostName}`;

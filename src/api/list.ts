@@ -1,12 +1,12 @@
 import { dirname } from 'node:path';
 import { isAlive } from '../drivers/hypervisors/hypervisor-driver.ts';
-import { driversFor } from '../drivers/index.ts';
+import { driversFor, hypervisors } from '../drivers/index.ts';
 import { textOf } from '../model/change.ts';
 import { LabError } from '../model/errors.ts';
 import type { Host, Hosts } from '../model/host.ts';
 import type { Machine } from '../lab/lab.ts';
 import { hostPaths } from '../lab/paths.ts';
-import { type BoxPaths, boxPaths } from '../sandbox/box/paths.ts';
+import { boxPaths } from '../sandbox/box/paths.ts';
 import { diskOfLabs, diskUsage, domainsOf, ifReadable, labsWithBox } from '../sandbox/labs.ts';
 import { howToUse, type RunningBox, runningBoxes } from '../sandbox/running-boxes.ts';
 import { copyInNote } from './find-lab.ts';
@@ -135,7 +135,7 @@ async function labsOn(hosts: Hosts, machine: Machine, notes: readonly LabNote[])
 }
 
 async function labInBox(host: Host, name: string, machine: Machine, note: LabNote | undefined): Promise<ListedLab> {
-  const box: BoxPaths = boxPaths(name, machine);
+  const box = boxPaths(name, machine);
   const [domains, hypervisor = note?.hypervisor, maker] = await Promise.all([
     ifReadable(domainsOf(host, box)),
     ifReadable(hypervisorOfBox(host, box)),
@@ -145,7 +145,7 @@ async function labInBox(host: Host, name: string, machine: Machine, note: LabNot
   const found = { name, hypervisor, host: hostOf(machine), directory };
   if (!domains) return { ...found, state: 'unknown', why: `${box.state} belongs to another user` };
   // With Xen, the only domain of the box is the dom0.
-  const guests = hypervisor === 'xen' ? note?.guests : domains.count;
+  const guests = hypervisors[hypervisor ?? '']?.libvirt?.sandbox === 'machine' ? note?.guests : domains.count;
   return { ...found, state: domains.runs ? 'running' : 'off', guests };
 }
 

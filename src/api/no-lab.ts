@@ -1,4 +1,5 @@
-import { Interrupted, LabError, NotYet, RunFailed, Unreachable } from '../model/errors.ts';
+import { hostPaths } from '../lab/paths.ts';
+import { ifReachable, Interrupted, LabError, NotYet, RunFailed, Unreachable } from '../model/errors.ts';
 import type { Lab } from '../lab/lab.ts';
 import type { Hosts } from '../model/host.ts';
 import type { BoxPaths } from '../sandbox/box/paths.ts';
@@ -56,6 +57,17 @@ export async function explainedIfAbsent(context: Searched, error: unknown): Prom
   if (error instanceof NotYet) return noLabHere(context);
   if (labNotes(context.session.env).length > 0) await tellIfAbsent(context);
   return error;
+}
+
+/**
+ * On the user's own hosts, says if lab has made nothing there for this lab. It does so only if the user has other labs,
+ * because one of those may be meant.
+ */
+export async function tellIfUnknown(context: Searched): Promise<void> {
+  const { session, lab, hosts, sandbox } = context;
+  if (sandbox || labNotes(session.env).length === 0) return;
+  const isNew = await ifReachable(async () => !(await hosts.host(lab.firstHost.name).stat(hostPaths(lab).state)));
+  if (isNew) notify(session, (await noLabHere(context)).explain(String));
 }
 
 /** @throws LabError if the lab does not exist */

@@ -1,6 +1,6 @@
 import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path/posix';
-import { disconnect } from '../hosts/ssh.ts';
+import { disconnectIfUnused } from '../hosts/ssh.ts';
 import { quoteWord } from '../hosts/quote.ts';
 import type { Machine } from '../lab/lab.ts';
 import { filterAsync } from '../model/at-once.ts';
@@ -67,7 +67,7 @@ export async function prune(session: Session, { dryRun, yes, servers = [], onEnt
         await removeEntries(hosts, machine, entries, onEntry);
         return (await forgetGone(hosts, machine, place, session)) && machine;
       });
-      if (isEmpty && isEmpty.login) await disconnect(isEmpty.login.shared);
+      if (isEmpty && isEmpty.login) await disconnectIfUnused(isEmpty.login.shared);
     }
   }
   if (silent.length > 0) throw notPruned(silent, session);

@@ -11,7 +11,7 @@ import { boxesLackKvm } from '../sandbox/box/kvm.ts';
 import { type Box, boxesOf } from '../sandbox/box/paths.ts';
 import { boxElsewhere } from '../sandbox/running-boxes.ts';
 import { type Context, withContext } from './context.ts';
-import { isAbsent, noLabHere } from './no-lab.ts';
+import { isAbsent, noLabHere, tellIfUnknown } from './no-lab.ts';
 import { type RunAtWork, runAtWork } from './run-at-work.ts';
 import type { Session } from './session.ts';
 import { interruptedRestore } from './snapshots.ts';
@@ -70,6 +70,7 @@ export const readStatus = (session: Session): Promise<{ readonly lab: Lab; reado
 async function statusOf(context: Context): Promise<Status> {
   const { lab, hosts, journal, silent } = context;
   const drivers = driversFor(lab);
+  await tellIfUnknown(context);
   const found = await Promise.all(lab.guests.map((guest) => readGuest(context, guest))).catch((error: unknown) => {
     if (error instanceof NotYet) return undefined; // The sandbox does not run.
     throw error;
@@ -119,7 +120,7 @@ async function statusOf(context: Context): Promise<Status> {
   };
 }
 
-async function whyNotUp(context: Context): Promise<Pick<Status, 'dom0' | 'elsewhere'>> {
+async function whyNotUp(context: Context): Promise<{ readonly dom0: 'absent' | 'down'; readonly elsewhere?: string }> {
   const { hosts, sandbox } = context;
   if (await isAbsent(context)) return { dom0: 'absent', elsewhere: (await noLabHere(context)).hint };
   return { dom0: 'down', elsewhere: sandbox && (await boxElsewhere(hosts.host(sandbox.machine.name), sandbox)) };

@@ -47,12 +47,12 @@ export const sandbox: Place = {
         const ofOther = error instanceof CannotRead ? await boxElsewhere(host, box) : undefined;
         throw ofOther === undefined ? error : new LabError(`no lab here: ${box.state} is not yours`, ofOther);
       });
+      const { madeWith = hypervisorOf(false) } = findLab(session);
       // The rest of a lab does not tell its hypervisor.
-      if (isRest) return { machine, hosts: count, silent: new Map() };
+      if (isRest) return { machine, hosts: count, hypervisor: madeWith, silent: new Map() };
       // If a run ended before it copied the images, the boxes can still get KVM or Xen. They can no longer get layers.
       const isHypervisorFixed = made !== undefined || (count !== undefined && hasContainers(lab));
-      const remembered = isHypervisorFixed ? undefined : findLab(session).madeWith;
-      const hypervisor = made ?? remembered ?? hypervisorOf(false);
+      const hypervisor = made ?? (isHypervisorFixed ? hypervisorOf(false) : madeWith);
       return { machine, hosts: countBoxes(lab, session, count), hypervisor, isHypervisorFixed, silent: new Map() };
     } finally {
       await hosts.close();
