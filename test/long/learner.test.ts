@@ -29,7 +29,7 @@ const pcsBasics: readonly Lesson[] = [
   {
     does: 'authorises the nodes',
     scripts: [
-      ['all', 'echo hacluster:secret | chpasswd'],
+      ['all', 'systemctl start pcsd && echo hacluster:secret | chpasswd'],
       ['anna', 'pcs host auth anna berta -u hacluster -p secret'],
     ],
     online: [],
