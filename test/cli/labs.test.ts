@@ -204,14 +204,18 @@ describe('a lab that never existed', () => {
     expect(code === 0).toBe(/down|destroy/.test(command));
   });
 
-  test.for(['status', 'down', 'destroy --yes'])('lab %s says so on a host of the user too', { tags: 'slow' }, async (command) => {
-    const { project, run } = newHome();
-    await project('a');
+  test.for(['status', 'down', 'destroy --yes'])(
+    'lab %s says so on a host of the user too',
+    { tags: 'slow' },
+    async (command) => {
+      const { project, run } = newHome();
+      await project('a');
 
-    const { stderr } = await run('', `${command} --host simulated:world`);
+      const { stderr } = await run('', `${command} --host simulated:world`);
 
-    expect(stderr).toMatch(/no lab here: simulated:\S+ has no lab lolcats\n[^]* {4}a: off/);
-  });
+      expect(stderr).toMatch(/no lab here: simulated:\S+ has no lab lolcats\n[^]* {4}a: off/);
+    },
+  );
 
   test.runIf(process.getuid?.() === 0)('may be one that somebody else has', async () => {
     const { project, home, run } = newHome();

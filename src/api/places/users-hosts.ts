@@ -1,7 +1,14 @@
 import { recipes } from '../../../recipes/index.ts';
 import { hypervisorOf } from '../../drivers/index.ts';
 import { type Channel, localChannel } from '../../hosts/channel.ts';
-import { disconnect, disconnectIfUnused, openSsh, openSshBriefly, proxyThrough, sharedConnection } from '../../hosts/ssh.ts';
+import {
+  disconnect,
+  disconnectIfUnused,
+  openSsh,
+  openSshBriefly,
+  proxyThrough,
+  sharedConnection,
+} from '../../hosts/ssh.ts';
 import type { Lab, LabHost } from '../../lab/lab.ts';
 import { LabError } from '../../model/errors.ts';
 import type { HostName, Hosts } from '../../model/host.ts';
