@@ -1,6 +1,6 @@
 import { answeringGuests } from '../checks/addresses.ts';
 import { type Finding, hintOf } from '../checks/check.ts';
-import { checksOf, diagnose, examine } from '../doctor/examine.ts';
+import { checksOf, checksOfPath, diagnose, examine } from '../doctor/examine.ts';
 import { readersFor, withRetries } from '../engine/readers.ts';
 import { type LabError, NotYet, Refused, Unreachable } from '../model/errors.ts';
 import type { Evidence, Readers, Node } from '../model/step.ts';
@@ -59,12 +59,14 @@ export function stallsOf(context: Context, mends: boolean): StallOptions {
 }
 
 /**
- * Adds the cause and its cure to the result of a failed fencing test, as lab doctor would find them. A cause from the layer `path` is left
- * out, because that check only repeats the test.
+ * Adds the cause and its cure to the result of a failed fencing test, as lab doctor would find them. Only the checks of the fencing path
+ * run. The doctor's own test would repeat the failure, which takes half a minute.
  */
 export async function withCause(context: Pick<Context, 'lab' | 'hosts'>, evidence: Evidence): Promise<Evidence> {
-  const { cause, layer } = diagnose(await findingsOf(context));
-  if (!cause || layer === undefined || layer === 'path') return evidence;
+  const readers = readersOfDoctor(context);
+  const checks = checksOfPath(onHost(context.lab));
+  const { cause, layer } = diagnose(await Promise.all(checks.map((check) => check.run(readers))));
+  if (!cause || layer === undefined) return evidence;
   return {
     ...evidence,
     layer,

@@ -23,8 +23,8 @@ export function findLab(which: Choice): ChosenLab {
   const note = noteOfName(which.name, which);
   const chosen = note ? ofNote(note, which) : withoutNote(which.name, which);
   if (chosen) return chosen;
-  const names = [...new Set(labNotes(which.env).map(({ name }) => name))];
-  const expected = names.length > 0 ? `one of your labs: ${names.join(', ')}` : 'the name of a lab, and you have none';
+  const names = [...new Set(notesAt(which).map(({ name }) => name))].join(', ') || 'none';
+  const expected = `one of your labs${which.host === undefined ? '' : ` on ${which.host}`}: ${names}`;
   throw badInput('--name', `found "${which.name}", expected ${expected}`, 'to see all labs: lab list');
 }
 
@@ -53,10 +53,13 @@ function inFile(file: string | undefined, which: Choice): ChosenLab {
 }
 
 /** The note of the lab with this name. `--host` chooses among several. @throws BadInput */
-export function noteOfName(name: string, { host, env }: Choice): LabNote | undefined {
+export const noteOfName = (name: string, which: Choice): LabNote | undefined =>
+  onlyOne(notesAt(which).filter((note) => note.name === name));
+
+/** The notes of the labs on the host of `--host`. All notes without this option. */
+function notesAt({ host, env }: Choice): readonly LabNote[] {
   const where = host && showWhere(readWhere(host, '--host'));
-  const isThere = (note: LabNote) => where === undefined || note.where.split(', ').includes(where);
-  return onlyOne(labNotes(env).filter((note) => note.name === name && isThere(note)));
+  return labNotes(env).filter((note) => where === undefined || note.where.split(', ').includes(where));
 }
 
 /** @throws BadInput if there are several notes, because a guess could destroy the wrong lab */
@@ -64,11 +67,7 @@ function onlyOne(notes: readonly LabNote[]): LabNote | undefined {
   const [first, second] = notes;
   if (!first || !second) return first;
   const options = notes.map(({ where }) => `--host ${firstPlace(where)}`);
-  throw badInput(
-    '--host',
-    `found ${notes.length} labs with the name ${first.name}`,
-    `choose one: ${options.join(' or ')}`,
-  );
+  throw badInput(first.name, `found ${notes.length} labs with this name`, `choose one: ${options.join(' or ')}`);
 }
 
 /** The lab as the last `lab up` read it. */

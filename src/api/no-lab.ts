@@ -33,14 +33,16 @@ export async function isAbsent({ hosts, sandbox }: Searched): Promise<boolean> {
 /** The lab does not exist. The hint names the labs that do. */
 class NoLab extends NotYet {}
 
-/** The error for a lab that does not exist. */
-export async function noLabHere({ session, lab }: Searched): Promise<LabError> {
+/** The error for a lab that does not exist. @param offersUp whether its hint names `lab up` */
+export async function noLabHere({ session, lab }: Searched, offersUp = session.name === undefined): Promise<LabError> {
   const { labs, others } = await listLabs(session);
   const own = labs.filter(({ owner }) => owner === undefined);
   const hint = [
-    ...others.map((box) => howToUse(box, box.name === lab.name ? sudoLab() : undefined)),
     ...(own.length > 0 ? ['these labs exist; to use one, add --name NAME:', ...own.map(showLab)] : []),
-    `${lab.name} would be a new lab; to start it: ${resumeCommand('lab up', session)}`,
+    ...others
+      .filter(({ name, owner }) => name === lab.name || owner === 'root')
+      .map((box) => howToUse(box, box.name === lab.name ? sudoLab() : undefined)),
+    ...(offersUp ? [`${lab.name} would be a new lab; to start it: ${resumeCommand('lab up', session)}`] : []),
   ];
   return new NoLab(lab.name, `no lab here: ${showHosts(lab)} has no lab ${lab.name}`, hint.join('\n  '));
 }
@@ -67,7 +69,7 @@ export async function tellIfUnknown(context: Searched): Promise<void> {
   const { session, lab, hosts, sandbox } = context;
   if (sandbox || labNotes(session.env).length === 0) return;
   const isNew = await ifReachable(async () => !(await hosts.host(lab.firstHost.name).stat(hostPaths(lab).state)));
-  if (isNew) notify(session, (await noLabHere(context)).explain(String));
+  if (isNew) notify(session, (await noLabHere(context, false)).explain(String));
 }
 
 /** @throws LabError if the lab does not exist */
@@ -78,6 +80,6 @@ export async function assertExists(context: Searched): Promise<void> {
 /** Like `assertExists`, for commands that go on without a lab, such as those with which scripts clean up. @returns whether it is absent */
 export async function tellIfAbsent(context: Searched): Promise<boolean> {
   if (!(await isAbsent(context))) return false;
-  if (context.session.onEvent) notify(context.session, (await noLabHere(context)).explain(String));
+  if (context.session.onEvent) notify(context.session, (await noLabHere(context, false)).explain(String));
   return true;
 }

@@ -51,6 +51,10 @@ export const journalPath = (state: string, where: string): string =>
 /** The place of the first host in `LabNote.where`. */
 export const firstPlace = (where: string): string => where.replace(/, .*/, '');
 
+/** The command that destroys the lab of a note, from any directory. */
+export const destroyCommand = ({ name, where }: LabNote): string =>
+  `lab destroy --name ${name} --host ${firstPlace(where)}`;
+
 /** No lab can have this directory, because its name has a dot. */
 const machinesDirectory = (env: Environment) => stateDirectory('known.machines', env);
 

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path/posix';
 import { disconnectIfUnused } from '../hosts/ssh.ts';
@@ -13,9 +14,9 @@ import { cacheEntriesOf, cacheEntryRemoval } from '../sandbox/cache.ts';
 import { diskUsage, ifReadable, labsWithBox } from '../sandbox/labs.ts';
 import { runningBoxes } from '../sandbox/running-boxes.ts';
 import { distinctMachines, here, isSameMachine, withMachine } from './machines.ts';
-import { labNotes, type MachineNote, machineNotes, pathOfLabNote, pathOfMachineNote } from './notes.ts';
+import { labNotes, type MachineNote, machineNotes, pathOfMachineNote } from './notes.ts';
 import { mustAgree } from './questions.ts';
-import { forgetLab, removeIfEmpty } from './remember.ts';
+import { filesAbout, forgetLab, removeIfEmpty } from './remember.ts';
 import { notify, type Session } from './session.ts';
 
 /** An entry of a cache that no lab uses. `lab prune --json` prints it, so its keys must not be renamed. */
@@ -90,8 +91,9 @@ async function unusedOn(hosts: Hosts, machine: Machine): Promise<readonly Unused
     labsWithBox(host, machine),
     runningBoxes(host, machine),
   ]);
-  // A lab with another XDG_STATE_HOME may use the same cache.
-  const boxes = [...names.map((name) => boxPaths(name, machine)), ...running.map(({ paths }) => paths)];
+  // A lab of an earlier version has no copies of its images. It needs this cache, also with another XDG_STATE_HOME.
+  const old = await filterAsync(running, async ({ paths }) => !(await ifReadable(host.stat(paths.systems))));
+  const boxes = [...names.map((name) => boxPaths(name, machine)), ...old.map(({ paths }) => paths)];
   const used = (await Promise.all(boxes.map((box) => ifReadable(cacheEntriesOf(host, box))))).flat();
   // What lab knows of KVM serves all labs.
   if (names.length > 0) used.push('kvm-starts-no-kernel');
@@ -138,8 +140,11 @@ async function forgetGone(hosts: Hosts, machine: Machine, place: MachineNote, { 
 function notPruned(silent: readonly MachineNote[], { env }: Session): LabError {
   const labs = labNotes(env).filter((note) => silent.some((place) => isSameMachine(note, place)));
   const known = machineNotes(env).filter((note) => silent.some((place) => isSameMachine(note, place)));
-  const notes = [...known.map((note) => pathOfMachineNote(note, env)), ...labs.map((note) => pathOfLabNote(note, env))];
-  const forget = `if it is gone for good, let lab forget it: rm ${notes.map(quoteWord).join(' ')}`;
-  const message = `lab has removed nothing on ${silent.map(({ where }) => where).join(', ')}`;
+  const notes = [
+    ...known.map((note) => pathOfMachineNote(note, env)),
+    ...labs.flatMap((note) => filesAbout(note, env)).filter(existsSync),
+  ];
+  const forget = `if it is gone for good, let lab forget it: rm -r ${notes.map(quoteWord).join(' ')}`;
+  const message = `the images stay on ${silent.map(({ where }) => where).join(', ')}`;
   return new LabError(message, notes.length > 0 ? forget : undefined);
 }

@@ -2,13 +2,13 @@ import { existsSync, realpathSync } from 'node:fs';
 import { rm, rmdir } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { badInput, messageOf } from '../model/errors.ts';
+import { messageOf } from '../model/errors.ts';
 import type { Context } from './context.ts';
-import { fileOf, findLab } from './find-lab.ts';
+import { findLab } from './find-lab.ts';
 import { writtenLab } from './lab-file.ts';
 import { here, isSameMachine } from './machines.ts';
 import {
-  firstPlace,
+  destroyCommand,
   journalPath,
   type LabNote,
   labNotes,
@@ -26,7 +26,7 @@ import { showHosts } from './where.ts';
 /**
  * Notes where a lab is, before lab makes anything there. A rehearsal on a simulated host gets no note, because the next
  * command must not take it for the real lab.
- * @throws BadInput if the lab is somebody else's, or in another directory of its machine
+ * @throws BadInput if the lab is somebody else's
  */
 export async function rememberLab(context: Context): Promise<void> {
   if (context.isSimulated) return;
@@ -35,11 +35,6 @@ export async function rememberLab(context: Context): Promise<void> {
   const note = noteOf(context);
   const notes = labNotes(session.env);
   const before = notes.find(({ name, where }) => name === note.name && where === note.where);
-  if (before && note.isSandbox && before.directory !== note.directory) {
-    const made = before.directory ?? 'the home directory';
-    const hint = `to change this, destroy the lab first: ${destroyCommand(before)}`;
-    throw badInput(fileOf(session), `found another directory, expected ${made}: the lab ${note.name} is there`, hint);
-  }
   if (!before)
     for (const other of notes.filter(({ file }) => file === note.file))
       notify(session, `the lab ${other.name} on ${other.where} stays; to remove it: ${destroyCommand(other)}`);
@@ -54,8 +49,6 @@ export async function rememberLab(context: Context): Promise<void> {
     notify(session, `cannot note where the lab is, so later commands may need --host: ${messageOf(error)}`);
   }
 }
-
-const destroyCommand = ({ name, where }: LabNote) => `lab destroy --name ${name} --host ${firstPlace(where)}`;
 
 function noteOf({ session, lab, sandbox }: Context): LabNote {
   const chosen = findLab(session);
@@ -76,12 +69,19 @@ function noteOf({ session, lab, sandbox }: Context): LabNote {
 
 /** Removes what this machine remembers of a lab that no longer exists. Its trials and answers do not apply to the next one. */
 export async function forgetLab(lab: Pick<LabNote, 'name' | 'where'>, env: NodeJS.ProcessEnv | undefined) {
+  for (const path of filesAbout(lab, env)) await rm(path, { force: true, recursive: true });
+  await removeIfEmpty(dirname(pathOfLabNote(lab, env)));
+}
+
+/** The paths of all that this machine remembers of a lab. The note comes last, because it leads to the others. */
+export function filesAbout(
+  lab: Pick<LabNote, 'name' | 'where'>,
+  env: NodeJS.ProcessEnv | undefined,
+): readonly string[] {
   const note = pathOfLabNote(lab, env);
   const state = dirname(note);
   const journal = journalPath(state, lab.where);
-  for (const path of [journal, answersPath(journal), sshDirectory({ state }), note])
-    await rm(path, { force: true, recursive: true });
-  await removeIfEmpty(state);
+  return [journal, answersPath(journal), sshDirectory({ state }), note];
 }
 
 /** A directory stays if it still has files, for example of a lab with the same name on another host. */

@@ -13,7 +13,7 @@ import { boxElsewhere } from '../sandbox/running-boxes.ts';
 import { type Context, withContext } from './context.ts';
 import { isAbsent, noLabHere, tellIfUnknown } from './no-lab.ts';
 import { type RunAtWork, runAtWork } from './run-at-work.ts';
-import type { Session } from './session.ts';
+import { notify, type Session } from './session.ts';
 import { interruptedRestore } from './snapshots.ts';
 import { showHosts } from './where.ts';
 import { labMakesCluster, withNodesOf } from '../drivers/by-hand.ts';
@@ -71,6 +71,7 @@ async function statusOf(context: Context): Promise<Status> {
   const { lab, hosts, journal, silent } = context;
   const drivers = driversFor(lab);
   await tellIfUnknown(context);
+  await tellIfOfOther(context);
   const found = await Promise.all(lab.guests.map((guest) => readGuest(context, guest))).catch((error: unknown) => {
     if (error instanceof NotYet) return undefined; // The sandbox does not run.
     throw error;
@@ -118,6 +119,12 @@ async function statusOf(context: Context): Promise<Status> {
     unfinished: atWork ? undefined : unfinished,
     restoring: atWork ? undefined : restoring,
   };
+}
+
+/** A copy of a project has a lab with the same name, and would take the state of the original for its own. */
+async function tellIfOfOther({ session, lab, hosts, maker }: Context): Promise<void> {
+  const other = await maker.other(hosts);
+  if (other !== undefined) notify(session, `this is the lab ${lab.name} that was made by ${other}`);
 }
 
 async function whyNotUp(context: Context): Promise<{ readonly dom0: 'absent' | 'down'; readonly elsewhere?: string }> {

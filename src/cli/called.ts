@@ -13,7 +13,19 @@ const commands = new RegExp(`(?<![\\w./-]|npx )(sudo )?lab (?=(?:${commandNames}
  * or for texts of other programs.
  */
 export const typed = (hint: string): string =>
-  hint.replace(commands, (_, sudo?: string) => `${sudo || isUnderSudo() ? asRoot() : asCalled()} `);
+  hint.replace(commands, (_, sudo: string | undefined, at: number) =>
+    sudo || isUnderSudo() ? `${asRoot()} ` : `${sameLab(hint.slice(at))}${asCalled()} `,
+  );
+
+/**
+ * The variable with which a hint means the lab of this command's `--name`. Without it, `lab up` would make the lab of the
+ * present directory. Empty if the hint chooses a lab itself, or concerns all labs.
+ */
+function sameLab(hint: string): string {
+  const [, command, name] = /^(\S+) (?:(?!-- ).)*?--name[ =]([\w-]+)/.exec(process.argv.slice(2).join(' ')) ?? [];
+  const needsNone = /^lab (list|prune|\[)|^[^;\n]*--(name|file) /.test(hint);
+  return name === undefined || command === 'rewrite' || needsNone ? '' : `LAB_NAME=${name} `;
+}
 
 /** The path of the program that the user started. It may be a symbolic link. */
 const script = process.argv[1] ?? '';

@@ -72,6 +72,8 @@ export async function main(argv: readonly string[]): Promise<void> {
   process.setMaxListeners(0);
   // After su(1), TMPDIR may still be the directory of another user (pam_tmpdir). lab and its programs then use /tmp.
   if (process.env.TMPDIR && !isWritable(process.env.TMPDIR)) delete process.env.TMPDIR;
+  // People delete a project, and then look for its lab. No program can start in a directory that is gone.
+  if (!hasWorkingDirectory()) process.chdir('/');
   for (const stream of [process.stdout, process.stderr]) {
     stream.on('error', outputFailed);
     cleanAll(stream);
@@ -95,6 +97,15 @@ export async function main(argv: readonly string[]): Promise<void> {
       if (!(error instanceof RunFailed)) process.stderr.write(`lab: ${error.explain(typed)}\n`);
       process.exitCode = error.exitCode;
     } else throw error;
+  }
+}
+
+function hasWorkingDirectory(): boolean {
+  try {
+    process.cwd();
+    return true;
+  } catch {
+    return false; // getcwd(3) answers with an error.
   }
 }
 

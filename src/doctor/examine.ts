@@ -11,7 +11,7 @@ import type { Readers } from '../model/step.ts';
 import { labMakesCluster, withRunningNodes } from '../drivers/by-hand.ts';
 
 /** The checks for everything that a fencing request needs on its way, in causal order. */
-function checksOfPath(lab: LabOnHost): readonly Check[] {
+export function checksOfPath(lab: LabOnHost): readonly Check[] {
   const { hypervisor, fencing } = driversFor(lab);
   const guestsOnHost = ({ guests, host }: LabOnHost) => guests.filter((guest) => guest.host === host.name);
   return [

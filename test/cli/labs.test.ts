@@ -2,7 +2,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chownSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
+import { execa } from 'execa';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { findLab } from '../../src/api/find-lab.ts';
 import type { ListedLab } from '../../src/api/list.ts';
@@ -54,6 +55,16 @@ describe('lab list', () => {
       { name: 'a', state: 'off', guests: 2, host: 'here', directory: join(home, 'a'), disk: expect.any(Number) },
       { name: 'b', state: 'off', guests: 2, host: 'here' },
     ]);
+  });
+
+  test('works in a directory that has just been deleted', async () => {
+    const { home, env, project } = newHome();
+    await project('a');
+    const inside = { cwd: join(home, 'a'), env };
+
+    const { stdout } = await execa('sh', ['-c', 'rm -r "$PWD" && exec "$0" list', resolve('lab')], inside);
+
+    expect(stdout).toMatch(/^a +off .* \(gone\)/m);
   });
 
   test('does not believe a note whose lab is gone', async () => {
@@ -138,6 +149,28 @@ describe('the lab of a command', () => {
     expect(await run('', 'destroy --name b --yes')).toMatchObject({ code: 0 });
     expect(await listed()).toEqual([]);
     expect(readdirSync(join(home, 'state/lab'))).toEqual([]);
+  });
+
+  test('stays that of --name in each hint', async () => {
+    const { project, run } = newHome();
+    await project('a');
+
+    const { stderr } = await run('', 'ssh --name a one');
+
+    expect(stderr).toMatch(/to start it: LAB_NAME=a \S*lab up\n/);
+  });
+
+  test('is not taken for gone after its directory has changed in lab.yaml', async () => {
+    const { home, project, run, listed } = newHome();
+    const { file, source } = await project('a');
+    writeFileSync(file, `${source}directory: ${home}/other\n`);
+
+    const refused = await run('a', 'destroy --yes');
+
+    expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining('destroy --name a --host sandbox') });
+    expect(await listed()).toMatchObject([{ name: 'a', directory: join(home, 'a') }]);
+    expect(await run('a', 'destroy --name a --host sandbox --yes')).toMatchObject({ code: 0 });
+    expect(await listed()).toEqual([]);
   });
 
   test('is not made up for an unknown --name', async () => {
@@ -278,7 +311,7 @@ describe('lab prune', () => {
     const { code, stderr } = await run('', 'prune --yes');
 
     expect(code).toBe(1);
-    expect(stderr).toContain(`let lab forget it: rm ${pathOfLabNote(note, env)}`);
+    expect(stderr).toContain(`let lab forget it: rm -r ${pathOfLabNote(note, env)}`);
     expect(readdirSync(cache)).not.toContain(unused);
   });
 });

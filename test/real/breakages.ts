@@ -57,7 +57,8 @@ export const breakages: Readonly<Record<string, Breakage>> = {
   },
   'the network file of a guest is removed, and the guest reboots': {
     scripts: [leave, ['victim', `rm /etc/systemd/network/10-cluster-lab.network; ${later('reboot')}`], untilSilent],
-    says: /guest-without-address/,
+    // The boot waits two minutes for the network. On a busy machine, it ends before lab calls it failed.
+    says: /networkd-wait-online.* \(boot-failed\)|guest-without-address/,
   },
   'sshd is stopped': { scripts: [['victim', 'systemctl stop ssh']], says: /guest-without-sshd/ },
   'the keys for the login are removed': { scripts: [['victim', 'rm /root/.ssh/authorized_keys']] },

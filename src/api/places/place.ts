@@ -1,4 +1,5 @@
 import { loginOptions } from '../../drivers/guest-login.ts';
+import { hasContainers } from '../../drivers/index.ts';
 import { LabHosts, type Routes } from '../../hosts/lab-hosts.ts';
 import type { Found } from '../../lab/decide.ts';
 import type { Guest, Lab, LabHost } from '../../lab/lab.ts';
@@ -41,7 +42,9 @@ export interface Place {
 /** Connections to real hosts, which log in to the guests with ssh. */
 export function connectionsOver(routes: Routes, lab: Lab, { observe }: Session): Connections {
   const hosts = new LabHosts(routes, observe);
-  const options = loginOptions(lab);
+  // A guest without its address answers nothing, and ssh would wait a minute. The sshd of a container is never that slow.
+  const seconds = Math.min(60, Math.max(20, 2 * lab.guests.length));
+  const options = loginOptions(lab, hasContainers(lab) ? { ConnectTimeout: String(seconds) } : {});
   return {
     hosts,
     setGuests(guests) {

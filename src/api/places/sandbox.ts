@@ -22,7 +22,8 @@ import { otherMachine, thisMachine, withDirectory } from '../../sandbox/machines
 import { imageMark } from '../../steps/installed-image.ts';
 import { debianName } from '../../steps/package-names.ts';
 import { fileOf, findLab } from '../find-lab.ts';
-import { loginOf, readWhere, showWhere } from '../where.ts';
+import { destroyCommand, labNotes } from '../notes.ts';
+import { loginOf, readWhere, showHosts, showWhere } from '../where.ts';
 import { connectionsOver, type Place } from './place.ts';
 import { resumeCommand } from '../resume.ts';
 import type { Session } from '../session.ts';
@@ -34,6 +35,7 @@ import { boxElsewhere } from '../../sandbox/running-boxes.ts';
  */
 export const sandbox: Place = {
   async find(lab, session) {
+    assertSameDirectory(lab, session);
     const login = loginOfMachine(lab);
     const hosts = new LabHosts({ hosts: machineOpeners(login, session) }, session.observe);
     try {
@@ -86,6 +88,18 @@ export const sandbox: Place = {
     return [chapter, ...recipes(lab, chapter.nodes)];
   },
 };
+
+/** @throws BadInput if `directory` has changed since `lab up`. lab would look in the wrong place, and find no lab */
+function assertSameDirectory(lab: Lab, session: Session): void {
+  const note = labNotes(session.env).find(({ name, where }) => name === lab.name && where === showHosts(lab));
+  if (!note?.isSandbox || note.directory === lab.directory) return;
+  const shown = (directory?: string) => (directory === undefined ? 'no directory' : `directory: ${directory}`);
+  throw badInput(
+    fileOf(session),
+    `found ${shown(lab.directory)}, expected ${shown(note.directory)}: the lab ${lab.name} was made so`,
+    `to change this, destroy the lab first: ${destroyCommand(note)}`,
+  );
+}
 
 /** The hypervisor that a sandbox was made with. Undefined if it has no images yet. @param box the first box */
 export async function hypervisorOfBox(host: Reader, box: BoxPaths): Promise<string | undefined> {

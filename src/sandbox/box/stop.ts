@@ -43,7 +43,7 @@ export function boxesStopped(lab: Lab): Step {
 export function sandboxDestroyed(lab: Lab): Chapter {
   const [{ state, systems, jobs, unfinished, machine }] = boxesOf(lab);
   const stop = boxesStopped(lab);
-  const destroys = `the sandbox of ${lab.name}, with all its guests`;
+  const destroys = `the sandbox of ${lab.name}${machine.login ? ` on ${machine.name}` : ''}, with all its guests`;
   const place = placesOn('sandbox', machine.name);
   // If a server cannot build images, this machine may have unfinished ones, too (steps.ts).
   const here = machine.login && thisMachine();
