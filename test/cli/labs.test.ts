@@ -163,7 +163,7 @@ describe('the lab of a command', () => {
   test('is not taken for gone after its directory has changed in lab.yaml', async () => {
     const { home, project, run, listed } = newHome();
     const { file, source } = await project('a');
-    writeFileSync(file, `${source}directory: ${home}/other\n`);
+    writeFileSync(file, `${source}directory: /scratch/nobody\n`);
 
     const refused = await run('a', 'destroy --yes');
 
