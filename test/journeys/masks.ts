@@ -21,7 +21,7 @@ const masks: readonly (readonly [RegExp, string])[] = [
   // It depends on the cgroups of the machine whether an ordinary user can limit containers.
   [/^lab cannot limit the .*\n/gm, ''],
   // Another journey may run at the same time.
-  [/^lab: a lab \w+ runs with other directories.*\n/gm, ''],
+  [/\nlab: a lab \w+ runs with other directories.*/g, ''],
 ];
 
 export const masked = (screen: string): string =>

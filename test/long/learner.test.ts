@@ -23,21 +23,22 @@ const fenced = { online: two, devices: ['xvm'] };
 const hosts = `pcmk_host_list=${three.join(',')} pcmk_delay_max=10`;
 const address = 'ocf:heartbeat:IPaddr2';
 const statusPage = 'statusurl=http://127.0.0.1/server-status';
-/** In an emulated guest, pcsd needs more than the usual 60 s for a request. */
-const patientPcs = 'pcs --request-timeout=900';
+/** In an emulated guest, pcsd may need more than 60 s for a request. `pcs cluster setup` has no option for this. */
+const patientPcs = `sed -i 's/^default_request_timeout = 60/&0/' /usr/lib/python3/dist-packages/pcs/settings.py`;
 
 const pcsBasics: readonly Lesson[] = [
   { does: 'destroys the clusters of Debian', scripts: [['all', 'pcs cluster destroy']], online: [] },
   {
     does: 'authorises the nodes',
     scripts: [
+      ['all', patientPcs],
       ['all', 'systemctl start pcsd && echo hacluster:secret | chpasswd'],
-      ['anna', `${patientPcs} host auth anna berta -u hacluster -p secret`],
+      ['anna', 'pcs host auth anna berta -u hacluster -p secret'],
     ],
     online: [],
   },
-  { does: 'sets up the cluster', scripts: [['anna', `${patientPcs} cluster setup mine anna berta`]], online: [] },
-  { does: 'starts it', scripts: [['anna', `${patientPcs} cluster start --all --wait=600`]], online: two },
+  { does: 'sets up the cluster', scripts: [['anna', 'pcs cluster setup mine anna berta']], online: [] },
+  { does: 'starts it', scripts: [['anna', 'pcs cluster start --all --wait=600']], online: two },
   { does: 'adds a fence device', scripts: [['anna', `pcs stonith create xvm fence_xvm ${hosts}`]], ...fenced },
   { does: 'adds an address', scripts: [['anna', `pcs resource create ip ${address} ip=192.168.77.100`]], ...fenced },
   {
@@ -98,7 +99,7 @@ const pcsStorage: readonly Lesson[] = [
 
 const pcsEnd: Lesson = {
   does: 'destroys the cluster',
-  scripts: [['anna', `${patientPcs} cluster destroy --all`]],
+  scripts: [['anna', 'pcs cluster destroy --all']],
   online: [],
 };
 
