@@ -13,7 +13,7 @@ import { firstPlace, type LabNote, labNotes } from './notes.ts';
 import type { ChosenLab, Choice } from './session.ts';
 import { readWhere, showHosts, showWhere } from './where.ts';
 
-/** lab reads this file if there is no `--file`. If it does not exist, lab uses the cookbook's lab: molly and frederick. */
+/** lab looks for this file if there is no `--file`. Without one, lab uses the cookbook's lab: molly and frederick. */
 export const labFile = 'lab.yaml';
 
 /** Finds the lab that the options and the present directory mean. lab connects to no host for this. @throws BadInput */
@@ -112,7 +112,11 @@ function nearestLabFile(): string | undefined {
   return undefined;
 }
 
-/** Anybody can write /tmp/lab.yaml, and a lab.yaml can name programs. git(1) has the same rule (safe.directory). @throws BadInput */
+/**
+ * Refuses the file of another user, as git(1) does (safe.directory). Anybody can write /tmp/lab.yaml, and a lab.yaml
+ * can name programs.
+ * @throws BadInput
+ */
 function trusted(path: string): string {
   const { uid } = lstatSync(path);
   if ([0, process.getuid?.(), statSync('.').uid].includes(uid)) return path;

@@ -52,7 +52,10 @@ function showLab({ name, state, host, directory }: ListedLab): string {
   return `  ${name}: ${state}${place}${directory === undefined ? '' : `, made in ${directory}`}`;
 }
 
-/** The error that the user gets for `error`. A lab that does not exist is not off, and a guest may be one of another lab. */
+/**
+ * The error that the user gets instead of `error`. "The sandbox does not run" becomes "no lab here". Before other
+ * errors, lab names the user's labs, because the command may have been meant for one of them.
+ */
 export async function explainedIfAbsent(context: Searched, error: unknown): Promise<unknown> {
   const needsNoMore = [NoLab, Unreachable, Interrupted, RunFailed].some((kind) => error instanceof kind);
   if (!(error instanceof LabError) || needsNoMore || !(await isAbsent(context))) return error;
@@ -77,7 +80,10 @@ export async function assertExists(context: Searched): Promise<void> {
   if (await isAbsent(context)) throw await noLabHere(context);
 }
 
-/** Like `assertExists`, for commands that go on without a lab, such as those with which scripts clean up. @returns whether it is absent */
+/**
+ * Like `assertExists`, for commands that go on without a lab. Scripts clean up with them.
+ * @returns whether the lab is absent
+ */
 export async function tellIfAbsent(context: Searched): Promise<boolean> {
   if (!(await isAbsent(context))) return false;
   if (context.session.onEvent) notify(context.session, (await noLabHere(context, false)).explain(String));

@@ -67,7 +67,7 @@ function noteOf({ session, lab, sandbox }: Context): LabNote {
   };
 }
 
-/** Removes what this machine remembers of a lab that no longer exists. Its trials and answers do not apply to the next one. */
+/** Removes what this machine remembers of a lab that is gone. Its trials and answers do not apply to the next one. */
 export async function forgetLab(lab: Pick<LabNote, 'name' | 'where'>, env: NodeJS.ProcessEnv | undefined) {
   for (const path of filesAbout(lab, env)) await rm(path, { force: true, recursive: true });
   await removeIfEmpty(dirname(pathOfLabNote(lab, env)));

@@ -18,8 +18,8 @@ export const typed = (hint: string): string =>
   );
 
 /**
- * The variable with which a hint means the lab of this command's `--name`. Without it, `lab up` would make the lab of the
- * present directory. Empty if the hint chooses a lab itself, or concerns all labs.
+ * The variable with which a hint means the lab of this command's `--name`. Without it, `lab up` would make the lab of
+ * the present directory. Empty if the hint chooses a lab itself, or concerns all labs.
  */
 function sameLab(hint: string): string {
   const [, command, name] = /^(\S+) (?:(?!-- ).)*?--name[ =]([\w-]+)/.exec(process.argv.slice(2).join(' ')) ?? [];

@@ -77,7 +77,7 @@ Exit codes: 0 all tests passed; 1 a test failed; 2 bad input; 3 the cluster did 
     if (!(await running.finally(view.close))) process.exitCode = 1;
   });
 
-/** The directory test/ of the project. A project may have several files for labs, so `--file` does not choose another one. */
+/** The directory test/ of the project. `--file` does not choose another one, because a project may have several. */
 const testDirectory = (options: LabFlags) =>
   options.file === undefined ? relative('', join(dirname(fileOf(options)), 'test')) || '.' : 'test';
 
