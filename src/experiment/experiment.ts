@@ -2,6 +2,7 @@ import { LabError } from '../model/errors.ts';
 import type { TimedEvent } from '../report/events.ts';
 import type { Operation } from './clients/start-clients.ts';
 import type { ClientChoices } from './clients/choices.ts';
+import type { AgentAction, Judged } from '../report/data.ts';
 
 /** Disturbs a cluster, and judges what happens. `runExperiment` runs all of them, and each gets the same report. */
 export interface Experiment {
@@ -30,6 +31,12 @@ export interface Stage {
   readonly signal?: AbortSignal;
   /** Writes into the report what the scenario does. @param at in milliseconds since 1970. Default: now */
   readonly tell: (text: string, at?: number) => void;
+  /** Writes into the report what lab does to repair the cluster after a fault. */
+  readonly tellRepair: (text: string) => void;
+  /** Writes into the report a call of an agent that did not come from the cluster. Times are in milliseconds since 1970. */
+  readonly tellAction: (action: AgentAction) => void;
+  /** Writes a verdict into the report. Times are in milliseconds since 1970. */
+  readonly tellJudged: (judged: Judged) => void;
   /** The changes of guests and resources until now. */
   readonly events: () => readonly TimedEvent[];
   /** Writes the report as it is now. @param isLive whether the page loads itself again */

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { assertGoesOn } from '../api/session.ts';
 import { Interrupted, LabError } from '../model/errors.ts';
-import type { Line } from '../report/data.ts';
+import type { AgentAction, Judged, Line } from '../report/data.ts';
 import type { Operation } from './clients/start-clients.ts';
 import { type UsersClients, usersClients } from './clients/users-clients.ts';
 import { type Checker, type Experiment, Misbehaved, type Stage, type Verdict } from './experiment.ts';
@@ -27,14 +27,19 @@ export async function runExperiment(subject: Subject, experiment: Experiment): P
   const { began, directory } = recording;
   const report = join(directory, 'report.html');
   const output: Line[] = [];
+  const actions: AgentAction[] = [];
+  const judged: Judged[] = [];
   const findings = new Findings(checkers ?? []);
   let clients: UsersClients | undefined;
-  const known = () => ({ command, seed, output, wrong: findings.wrong, clients: clients?.seen() });
+  const known = () => ({ command, seed, output, actions, judged, wrong: findings.wrong, clients: clients?.seen() });
   const stage: Stage = {
     began,
     directory,
     signal: subject.signal,
     tell: (text, at = Date.now()) => void output.push({ at, text }),
+    tellRepair: (text) => void output.push({ at: Date.now(), text, isRepair: true }),
+    tellAction: (action) => void actions.push(action),
+    tellJudged: (one) => void judged.push(one),
     events: recording.events,
     draw: (isLive) => recording.draw({ ...known(), isLive }),
     check: async () => findings.meanwhile((await clients?.readAll()) ?? []),

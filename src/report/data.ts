@@ -9,6 +9,8 @@ import type { Entry } from './entry.ts';
 export interface Line {
   readonly at: number;
   readonly text: string;
+  /** Whether the line tells of lab's own repair after a fault. */
+  readonly isRepair?: true;
 }
 
 /** A request of a client (experiment/clients/). */
@@ -34,6 +36,31 @@ export interface Trouble {
 export interface Clients {
   readonly requests: readonly Request[];
   readonly troubles: readonly Trouble[];
+}
+
+/** One call of a resource agent. */
+export interface AgentAction {
+  /** When it began. */
+  readonly at: number;
+  readonly ms: number;
+  readonly guest: string;
+  readonly resource: string;
+  /** `start`, `probe`, `monitor` … */
+  readonly action: string;
+  /** Undefined if the agent did not end within its timeout. */
+  readonly code?: number;
+  /** Whether the exit code is not the one that was expected. */
+  readonly isFailure: boolean;
+  /** What the agent printed. */
+  readonly output: string;
+}
+
+/** Something that lab has judged, and the time in which it happened: a situation of `lab check`, or a random fault. */
+export interface Judged {
+  readonly from: number;
+  readonly to: number;
+  readonly verdict: 'ok' | 'failed' | 'warning';
+  readonly says: string;
 }
 
 /** The file `data.json` of a test. The picture is drawn from it. All times are in milliseconds since the test began, unless they say more. */
@@ -69,6 +96,9 @@ export interface Played extends Pick<TestData, 'passed' | 'isLive' | 'wrong' | '
   readonly command?: string;
   /** What the scenario did or printed. */
   readonly output: readonly Line[];
+  /** The calls of agents that lab made itself. Times are in milliseconds since 1970, as in `judged`. */
+  readonly actions?: readonly AgentAction[];
+  readonly judged?: readonly Judged[];
 }
 
 /** What lab recorded while the experiment ran. */
