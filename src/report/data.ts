@@ -1,6 +1,6 @@
-import type { ClusterDriver, ClusterView } from '../drivers/clusters/cluster-driver.ts';
+import type { ClusterView } from '../drivers/clusters/cluster-driver.ts';
 import { clean } from '../model/text.ts';
-import { eventsAtBegin, eventsIn } from './events.ts';
+import { eventsAtBegin, eventsIn, type JournalReader } from './events.ts';
 import { type Lane, lanesOf } from './lanes.ts';
 import { withoutSecrets } from './without-secrets.ts';
 import type { Entry } from './entry.ts';
@@ -40,15 +40,18 @@ export interface Clients {
 
 /** One call of a resource agent. */
 export interface AgentAction {
-  /** When it began. */
+  /** When it began. Without `ms`, when it ended. */
   readonly at: number;
-  readonly ms: number;
+  /** Undefined if the cluster did not log the begin, as with a repeated monitor. */
+  readonly ms?: number;
   readonly guest: string;
   readonly resource: string;
   /** `start`, `probe`, `monitor` … */
   readonly action: string;
-  /** Undefined if the agent did not end within its timeout. */
+  /** Undefined if the agent did not end within its timeout, or if `result` names no exit code. */
   readonly code?: number;
+  /** The result in the words of the cluster: `error (no such file)`. Undefined if lab called the agent itself. */
+  readonly result?: string;
   /** Whether the exit code is not the one that was expected. */
   readonly isFailure: boolean;
   /** What the agent printed. */
@@ -112,11 +115,11 @@ interface Recorded extends Pick<TestData, 'name' | 'guests' | 'versions' | 'labF
   readonly journals: readonly Entry[];
 }
 
-/** @param eventIn reads the journals (ClusterDriver). Undefined if there is no cluster */
+/** Puts together what the runner and the recorder know. */
 export function dataOf(
   { output, command = '', ...played }: Played,
   { began, atBegin, calls, journals, ...recorded }: Recorded,
-  eventIn: ClusterDriver['eventIn'],
+  reader: JournalReader,
 ): TestData {
   const { guests } = recorded;
   const sorted = (entries: readonly Entry[]) =>
@@ -128,7 +131,7 @@ export function dataOf(
   // The guests may log their last lines after the test has ended.
   const ms = Math.max(recorded.ms, log.at(-1)?.at ?? 0);
   const first = eventsAtBegin(guests, atBegin);
-  const events = [...first.map((event) => ({ at: 0, ...event })), ...eventsIn(log, first, eventIn)];
+  const events = [...first.map((event) => ({ at: 0, ...event })), ...eventsIn(log, first, reader)];
   return {
     ...played,
     ...recorded,

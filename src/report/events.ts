@@ -1,5 +1,13 @@
 import type { ClusterDriver, ClusterEvent, ClusterView } from '../drivers/clusters/cluster-driver.ts';
+import { clean } from '../model/text.ts';
+import { actionsIn } from './actions.ts';
+import type { AgentAction } from './data.ts';
 import type { Entry } from './entry.ts';
+import { tellingLines } from './telling-lines.ts';
+import { withoutSecrets } from './without-secrets.ts';
+
+/** How lab reads the journals. Both functions are missing if there is no cluster. */
+export type JournalReader = Pick<ClusterDriver, 'eventIn' | 'actionIn'>;
 
 export interface TimedEvent extends ClusterEvent {
   /** In milliseconds, by the same clock as the lines of the log. */
@@ -22,12 +30,11 @@ export function eventsAtBegin(guests: readonly string[], view?: ClusterView): re
  * The changes of guests and resources that a log tells. Each change counts once, although many guests log it.
  * @param log sorted by time
  * @param atBegin the result of `eventsAtBegin`
- * @param eventIn undefined if there is no cluster
  */
 export function eventsIn(
   log: readonly Entry[],
   atBegin: readonly ClusterEvent[],
-  eventIn: ClusterDriver['eventIn'],
+  { eventIn, actionIn }: JournalReader,
 ): readonly TimedEvent[] {
   const keyOf = ({ guest, resource }: ClusterEvent) => (resource === undefined ? guest : `${resource} ${guest}`);
   const states = new Map(atBegin.map((event) => [keyOf(event), event.state]));
@@ -58,11 +65,36 @@ export function eventsIn(
       for (const [resource, guest] of [...states.keys()].map((key) => key.split(' ')))
         if (guest === event.guest) add(at, { guest, resource, state: 'stopped' });
   }
-  return events;
+  const failed = actionsIn(log, actionIn).filter(({ isFailure }) => isFailure);
+  return events.map((event) => withOutput(event, failed));
 }
 
-/** An event in words: `molly: lost`, `db on molly: promoted`, `db on molly: stop failed: error`. */
+/** Adds to a failure what its action printed. The text comes from a guest, so lab hides secrets and escapes it. */
+function withOutput(event: TimedEvent, failed: readonly AgentAction[]): TimedEvent {
+  const { at, guest, resource, failure } = event;
+  if (!failure) return event;
+  const endsThen = (action: AgentAction) => Math.abs(action.at + (action.ms ?? 0) - at) < 1;
+  const output = failed.find((one) => one.guest === guest && one.resource === resource && endsThen(one))?.output;
+  const result = withoutSecrets(clean(failure.result));
+  return { ...event, failure: { ...failure, result, ...(output && { output: withoutSecrets(clean(output)) }) } };
+}
+
+/** A verdict quotes at most this many characters of a line. */
+const longestQuote = 160;
+
+/**
+ * An event in words, on one line: `molly: lost`, `db on molly: promoted`,
+ * `db on molly: start failed: error; the agent printed "cannot create /run/db/pid"`.
+ */
 export function sayEvent({ guest, resource, state, failure }: ClusterEvent): string {
   const subject = resource === undefined ? guest : `${resource} on ${guest}`;
-  return `${subject}: ${failure ? `${failure.operation} failed: ${failure.result}` : state}`;
+  if (!failure) return `${subject}: ${state}`;
+  const { operation, result, output = '' } = failure;
+  const quotes = tellingLines(output, result).map((line) => `"${shortened(line)}"`);
+  const printed = quotes.length === 0 ? '' : `; the agent printed ${quotes.join(' and ')}`;
+  return `${subject}: ${operation} failed: ${result}${printed}`;
 }
+
+/** Leaves out the middle of a long line, because programs put the reason at the end. */
+const shortened = (line: string) =>
+  line.length > longestQuote ? `${line.slice(0, longestQuote / 2 - 1)}…${line.slice(-longestQuote / 2)}` : line;

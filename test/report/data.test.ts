@@ -43,7 +43,7 @@ test('the lanes show where a resource ran, and in which role, also before the fi
     [7, 'frederick', controld('Requesting local execution of promote operation for tally on frederick')],
     [8, 'frederick', controld('Result of promote operation for tally on frederick: ok')],
   );
-  expect(dataOf(ended, { ...recorded, atBegin, journals }, eventIn).lanes.map(shown)).toEqual([
+  expect(dataOf(ended, { ...recorded, atBegin, journals }, { eventIn }).lanes.map(shown)).toEqual([
     'molly: in the cluster 0-9',
     'frederick: in the cluster 0-9',
     'tally on molly: promoted 0-6, demoting 6-7, started 7-9',
@@ -64,7 +64,7 @@ test('a guest that is fenced runs no resources, and comes back', () => {
     [5, 'frederick', controld('Node molly state is now member')],
     [6, 'frederick', controld('Result of start operation for web on frederick: error (no such file)')],
   );
-  expect(dataOf(ended, { ...recorded, atBegin, journals }, eventIn).lanes.map(shown)).toEqual([
+  expect(dataOf(ended, { ...recorded, atBegin, journals }, { eventIn }).lanes.map(shown)).toEqual([
     'molly: in the cluster 0-2, lost 2-3, fenced 3-4, booting 4-5, in the cluster 5-9',
     'frederick: in the cluster 0-9',
     'web on molly: started 0-3',
@@ -100,7 +100,7 @@ test.each([
     ['molly: in the cluster 0-9', 'frederick: in the cluster 0-9', 'rei: in the cluster 0-2, running 2-9'],
   ],
 ])('the lanes are right if %s', (_, journals, lanes) => {
-  expect(dataOf(ended, { ...three, atBegin: allOnline, journals }, eventIn).lanes.map(shown)).toEqual(lanes);
+  expect(dataOf(ended, { ...three, atBegin: allOnline, journals }, { eventIn }).lanes.map(shown)).toEqual(lanes);
 });
 
 test.each([
@@ -119,13 +119,13 @@ test.each([
 test('a guest outside the cluster runs', () => {
   const atBegin = { quorate: true, online: ['molly'], fencing: {} };
   const journals = lines([2, 'frederick', 'systemd-journald[130]: Journal started']);
-  const { lanes } = dataOf(ended, { ...recorded, atBegin, journals }, eventIn);
+  const { lanes } = dataOf(ended, { ...recorded, atBegin, journals }, { eventIn });
   expect(lanes.map(shown)).toEqual(['molly: in the cluster 0-9', 'frederick: running 0-9']);
 });
 
 test('the timeline has a line for each entry, in milliseconds, and indents further lines', () => {
   const journals = lines([1.25, 'frederick', 'a[1]: one\ntwo'], [0.25, 'molly', 'b[1]: \x1b[1m']);
-  expect(timeline(dataOf(ended, { ...recorded, journals }, eventIn))).toBe(
+  expect(timeline(dataOf(ended, { ...recorded, journals }, { eventIn }))).toBe(
     `The test began at 1970-01-01T00:16:40.000Z.
     0.250 s  molly      b[1]: \\u001b[1m
     0.500 s  test       moving

@@ -60,9 +60,23 @@ export interface ClusterEvent {
   /** Undefined if the guest itself changed its state. */
   readonly resource?: string;
   readonly state: GuestState | ResourceState;
-  /** If the state is `failed`: which operation failed, and its result. */
-  readonly failure?: { readonly operation: string; readonly result: string };
+  /** If the state is `failed`: which operation failed, its result, and what the agent printed, if anything. */
+  readonly failure?: { readonly operation: string; readonly result: string; readonly output?: string };
 }
+
+/** A part of a call of an agent. The agent writes `log` while it runs. The cluster tells `output` after the end. */
+export type ActionStep = { readonly resource: string } & (
+  | { readonly is: 'begin'; readonly action: string }
+  | { readonly is: 'log' | 'output'; readonly text: string }
+  | {
+      readonly is: 'end';
+      readonly action: string;
+      /** Undefined if `result` names no exit code, as after a timeout. */
+      readonly code?: number;
+      readonly result: string;
+      readonly isFailure: boolean;
+    }
+);
 
 /** A resource on a guest. */
 export interface Instance {
@@ -103,6 +117,8 @@ export interface Observation {
   readonly view: (guest: Reader) => Promise<ClusterView | undefined>;
   /** What a line in the journal of a guest tells about the cluster. Undefined if it tells nothing. */
   readonly eventIn?: (line: string, guest: string) => ClusterEvent | undefined;
+  /** What a line in the journal of a guest tells about a call of an agent there. Undefined if it tells nothing. */
+  readonly actionIn?: (line: string) => ActionStep | undefined;
   /** For faults such as `lab fault move`. */
   readonly administration?: Administration;
   /** A script for sh. It ends when the cluster has nothing left to start, stop or fence. */

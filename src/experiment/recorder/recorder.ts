@@ -51,11 +51,11 @@ const timeoutMs = 5000;
 export async function record(context: Context, name: string, calls?: string): Promise<Recording> {
   const { session, lab, hosts } = context;
   const directory = newReport(name);
-  const { view, eventIn } = driversFor(lab).cluster;
+  const { cluster } = driversFor(lab);
   const guests = lab.guests.map((guest) => guest.name);
   const followed = followLogs(context);
   const [atBegin, versions] = await Promise.all([
-    ofAnyNode(context, (node) => view(hosts.host(node))),
+    ofAnyNode(context, (node) => cluster.view(hosts.host(node))),
     versionsIn(context),
     calls !== undefined && rm(calls, { force: true }),
   ]);
@@ -66,7 +66,7 @@ export async function record(context: Context, name: string, calls?: string): Pr
 
   function draw(played: Played, ms = Date.now() - began): void {
     const called = calls !== undefined && existsSync(calls) ? callsIn(readFileSync(calls, 'utf8')) : [];
-    writePicture(directory, dataOf(played, { ...fixed, ms, calls: called, journals: journals() }, eventIn));
+    writePicture(directory, dataOf(played, { ...fixed, ms, calls: called, journals: journals() }, cluster));
     for (const broken of writeIndex()) notify(session, broken);
   }
 
@@ -80,7 +80,7 @@ export async function record(context: Context, name: string, calls?: string): Pr
     draw(played, ms);
   }
 
-  return { directory, began, draw, end, events: () => eventsIn(journals(), eventsAtBegin(guests, atBegin), eventIn) };
+  return { directory, began, draw, end, events: () => eventsIn(journals(), eventsAtBegin(guests, atBegin), cluster) };
 }
 
 /** Follows the journal of each guest, and what each host logs about fencing and faults. Simulated hosts have no journal. */

@@ -25,7 +25,7 @@ const meanings: readonly (readonly [RegExp, State | Readonly<Record<string, Stat
   // A probe asks whether a resource runs that should not run. So `not running` is no failure there.
   [/controld.*: Result of probe operation for (?<resource>\S+) on (?<guest>[^\s:]+): not running/i, 'stopped'],
   [
-    /controld.*: Result of (?<word>\w+) operation for (?<resource>\S+) on (?<guest>[^\s:]+): (?!ok|promoted|cancelled)(?<result>.*)/i,
+    /controld.*: Result of (?<word>\w+) operation for (?<resource>\S+) on (?<guest>[^\s:]+): (?!ok|promoted(?! \(failed)|cancelled)(?<result>.*)/i,
     'failed',
   ],
 ];

@@ -4,6 +4,7 @@ import type { Observation } from '../cluster-driver.ts';
 import { administration } from './administration.ts';
 import { fencingGap, sayGap } from './can-fence.ts';
 import { type ClusterState, crmMon } from './crm-mon.ts';
+import { actionIn } from './actions.ts';
 import { eventIn } from './events.ts';
 import { runningCluster } from './fencing-steps.ts';
 import { isConfiguredNode, rejoined } from './rejoin.ts';
@@ -27,6 +28,7 @@ async function withoutRemovedNodes(guest: Reader): Promise<ClusterState | undefi
 export const observation: Observation = {
   view: withoutRemovedNodes,
   eventIn,
+  actionIn,
   administration,
   settled: asArgument(waitUntilIdle),
   lostLinks: async (guest) => /\sdisconnected$/m.test((await guest.read(['corosync-cfgtool', '-s'])).stdout),
