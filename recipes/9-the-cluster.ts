@@ -23,8 +23,10 @@ export function theCluster(lab: LabOfNodes, after: readonly Node[], resources?: 
     recipe.add(step({ id: '9.none', title, on: lab.firstHost.name, after }, () => Promise.resolve([])));
     // People may have made a cluster by hand, which has fenced a guest.
     //   $ systemctl start corosync pacemaker  src/drivers/clusters/pacemaker/rejoin.ts
-    const { rejoin } = cluster;
-    recipe.addOn(lab.firstHost.name, '9.rejoin', after, rejoin && ((slot) => rejoin(slot, lab)));
+    // Or lab.yaml names a service without Pacemaker. lab starts its units, and waits for its leader.
+    const { rejoin, healthy } = cluster;
+    const started = recipe.addOn(lab.firstHost.name, '9.rejoin', after, rejoin && ((slot) => rejoin(slot, lab)));
+    recipe.addOn(lab.firstHost.name, '9.healthy', started, healthy && ((slot) => healthy(slot, lab)));
     return recipe.chapter;
   }
 

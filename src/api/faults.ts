@@ -1,6 +1,6 @@
 import type { Instance } from '../drivers/clusters/cluster-driver.ts';
 import { activeInstances } from '../drivers/clusters/places.ts';
-import { hasContainers, machinesInstead } from '../drivers/index.ts';
+import { driversFor, hasContainers, machinesInstead } from '../drivers/index.ts';
 import { faults } from '../faults/all.ts';
 import { commandsOf, faultsOn } from '../faults/begun.ts';
 import { type Asked, type Fault, takesResource } from '../faults/fault.ts';
@@ -23,7 +23,7 @@ export interface FaultOptions {
 export interface BegunFault {
   /** `pause frederick, until 14:03:10` */
   readonly says: string;
-  /** What the cluster should do now. Undefined if the fault hits a guest outside the cluster. */
+  /** What the cluster should do now. Undefined if the fault hits a guest outside the cluster, or a service without Pacemaker. */
   readonly see?: string;
 }
 
@@ -47,7 +47,8 @@ export async function beginFault(session: Session, name: string, words: readonly
       throw badInput(`lab fault ${name}`, 'found containers, which have neither a kernel nor disks', machinesInstead);
     const says = await inflict(context, name, fault, { lab, id, words, options, instance }, forMs);
     const isOutside = lab.guests.some((guest) => !guest.cluster && words.includes(guest.name));
-    return { says, see: isOutside ? undefined : fault.see };
+    // `see` tells what Pacemaker does.
+    return { says, see: isOutside || driversFor(lab).cluster.service ? undefined : fault.see };
   });
 }
 

@@ -52,6 +52,8 @@ export interface Status {
   readonly quorate?: boolean;
   /** The node on which each fence device runs, whoever made it. */
   readonly fencing?: Readonly<Record<string, string>>;
+  /** Only for a service without Pacemaker: the guests that lead it, by its name. */
+  readonly leaders?: Readonly<Record<string, readonly string[]>>;
   /** What else is wrong with the cluster, such as `stonith-enabled is false, so the cluster fences nobody`. */
   readonly warnings?: readonly string[];
   readonly atWork?: RunAtWork;
@@ -78,7 +80,8 @@ async function statusOf(context: Context): Promise<Status> {
   });
   const guests = found ?? [];
   const seen = guests.flatMap(({ guest, cluster: view }) => (view ? { guest: guest.name, view } : []));
-  const cluster = leadingView(seen)?.view;
+  const ofService = found && (await drivers.cluster.service?.view((name) => hosts.host(name)));
+  const cluster = ofService ?? leadingView(seen)?.view;
   const nodes = nodesOnly(labMakesCluster(lab) ? lab : withNodesOf(lab, [cluster])).guests.map(({ name }) => name);
   const nodeOf = (guest: string, answers: boolean) => {
     if (!nodes.includes(guest)) return 'none';
@@ -101,7 +104,7 @@ async function statusOf(context: Context): Promise<Status> {
     interruptedRestore(context),
     hostWithGuest ? drivers.hypervisor.accelerator?.(hosts.host(hostWithGuest), lab) : undefined,
   ]);
-  const warnings = [...ofCluster, ...ofGuests];
+  const warnings = [...ofCluster, ...ofGuests, ...(ofService?.troubles ?? [])];
   return {
     lab: lab.name,
     where: showHosts(lab),
@@ -114,6 +117,7 @@ async function statusOf(context: Context): Promise<Status> {
     guests: guests.map(({ answers, guest }) => ({ ...guest, node: nodeOf(guest.name, answers) })),
     quorate: isKnown ? (cluster?.quorate ?? false) : undefined,
     fencing: isKnown ? (cluster?.fencing ?? {}) : undefined,
+    leaders: ofService?.promoted && Object.fromEntries(ofService.promoted),
     warnings: warnings.length > 0 ? warnings : undefined,
     atWork,
     unfinished: atWork ? undefined : unfinished,

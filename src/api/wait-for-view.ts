@@ -27,12 +27,15 @@ export async function waitForView(
   { except = '', spentMs = 0 } = {},
 ) {
   const { session, lab, hosts, sandbox } = context;
-  const { view: read } = driversFor(lab).cluster;
-  if (!labMakesCluster(lab)) await assertSetUp(context);
+  const { view: viewOf, service } = driversFor(lab).cluster;
+  if (!labMakesCluster(lab) && !service) await assertSetUp(context);
   // lab waits all the same, because another run may be about to start the sandbox.
   if (sandbox && lab.hosts.length === 1 && (await runningPid(hosts.host(sandbox.machine.name), sandbox)) === undefined)
     notify(session, 'the sandbox does not run; to start it: lab up');
-  const guests = nodesOnly(lab).guests.filter(({ name }) => name !== except);
+  const nodes = nodesOnly(lab).guests.filter(({ name }) => name !== except);
+  // One view of a service reads all nodes.
+  const guests = service ? nodes.slice(0, 1) : nodes;
+  const read = ({ name }: Guest) => service?.view((node) => hosts.host(node)) ?? viewOf(hosts.host(name));
   let lastProblem = 'no guest with a running cluster answers';
   let known: ReadonlySet<string> | undefined;
   const tellNewFailures = ({ failed = [] }: ClusterView) => {
@@ -45,7 +48,7 @@ export async function waitForView(
   const signal = session.signal ? AbortSignal.any([session.signal, stopper.signal]) : stopper.signal;
   const watch = (guest: Guest) => {
     const readOnce = async () => {
-      const view = await read(hosts.host(guest.name));
+      const view = await read(guest);
       // Debian's package starts a cluster whose only node is `node1`. It is not the cluster of the guests.
       if (view?.nodes?.includes(guest.name) === false) return undefined;
       if (view) tellNewFailures(view);
@@ -74,13 +77,15 @@ async function assertSetUp({ lab, hosts }: Context): Promise<void> {
   const reasons = failure.errors.slice(0, 3).map(messageOf).join('; ');
   throw new LabError(
     `${lab.name} has no cluster: ${reasons}`,
-    'make one in the guests, for example with pcs cluster setup; or let lab make it: cluster.stack in lab.yaml',
+    'make one in the guests, for example with pcs cluster setup; or let lab make it: cluster.stack in lab.yaml; ' +
+      'or name your service without Pacemaker: cluster.health and cluster.units in lab.yaml',
   );
 }
 
 /** The cluster as a guest with quorum sees it. @throws LabError if no such guest answers within a minute */
 export async function quorateView(context: Context): Promise<ClusterView> {
-  const problem: Problem = ({ quorate }) => (quorate ? undefined : 'the cluster has no quorum');
+  const problem: Problem = ({ quorate, troubles }) =>
+    quorate ? undefined : (troubles?.join('; ') ?? 'the cluster has no quorum');
   return (await waitForView(context, problem, 60_000)).view;
 }
 

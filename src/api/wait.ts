@@ -44,6 +44,11 @@ export async function waitFor(session: Session, wanted: Wanted): Promise<readonl
     throw badInput('lab wait', 'expected RESOURCE [--promoted] [--not-on GUEST], --fenced GUEST, or nothing');
   return withContext(session, async (context) => {
     for (const name of [notOn, fenced]) if (name !== undefined) guestNamed(context.lab, name);
+    const { service } = driversFor(context.lab).cluster;
+    if (service && fenced !== undefined) {
+      const hint = `to wait for another leader: lab wait ${service.name} --promoted --not-on ${fenced}`;
+      throw badInput('--fenced', `found ${service.name}, which fences nobody, expected Pacemaker`, hint);
+    }
     await assertExists(context);
     if (resource !== undefined) {
       const { view } = await waitForView(context, (seen) => notRunning(seen, resource, wanted), withinMs);
@@ -60,6 +65,8 @@ export async function waitFor(session: Session, wanted: Wanted): Promise<readonl
 function notRunning(view: ClusterView, id: string, { promoted, notOn }: Wanted): string | undefined {
   // Do not wait for a resource that does not exist. A guest without quorum may not know the newest configuration.
   if (view.quorate && !idsIn(view).includes(id)) return undefined;
+  // A service without quorum has no leader, or several.
+  if (promoted && !view.quorate && view.troubles) return view.troubles.join('; ');
   const places = placesOf(view, id, promoted);
   const state = promoted ? 'is promoted' : 'runs';
   if (places.length === 0) return `${id} ${state} on no guest`;
@@ -72,7 +79,8 @@ function notOff({ online, off }: ClusterView, guest: string): string | undefined
 }
 
 function notWhole(view: ClusterView, lab: LabOfNodes): string | undefined {
-  const { online, quorate, broken = [], barred = [], nodes = [] } = view;
+  const { online, quorate, broken = [], barred = [], nodes = [], troubles = [] } = view;
+  if (troubles.length > 0) return troubles.join('; ');
   // If people make the cluster, it decides which guests are nodes.
   const wanted = labMakesCluster(lab) ? lab.guests.map(({ name }) => name) : nodes;
   const absent = wanted.filter((name) => !online.includes(name));

@@ -97,11 +97,16 @@ export function hypervisorFor(
 export const fenceDevicesOf = (lab: Pick<Lab, 'fencing' | 'toolstack'>): readonly FencingDriver[] =>
   lab.fencing.device.map((device) => known(fenceDevices[device]?.[lab.toolstack]));
 
+function clusterFor(lab: Lab): ClusterDriver {
+  const driver = known(clusters[lab.cluster.stack]);
+  return driver.forService?.(lab, known(hypervisorFor(lab))) ?? driver;
+}
+
 /** The drivers that a lab.yaml chooses. */
 export const driversFor = (lab: Lab) => ({
   hypervisor: known(hypervisorFor(lab)),
   fencing: inTurn(fenceDevicesOf(lab)),
-  cluster: known(clusters[lab.cluster.stack]),
+  cluster: clusterFor(lab),
   system: known(systems[lab.system]),
 });
 

@@ -2,7 +2,7 @@ import type { Reader } from '../model/host.ts';
 
 /** Reads the state of a unit. Reads all properties with one call, because each start of systemctl(1) takes time. */
 export async function unitState(host: Reader, unit: string) {
-  const properties = ['ActiveState', 'UnitFileState', 'NeedDaemonReload', 'ExecMainStartTimestamp'];
+  const properties = ['LoadState', 'ActiveState', 'UnitFileState', 'NeedDaemonReload', 'ExecMainStartTimestamp'];
   const shown = properties.flatMap((name) => ['-p', name]);
   const { stdout } = await host.read(['systemctl', 'show', ...shown, '--timestamp=us+utc', unit]);
   const value = (name: string) => new RegExp(`^${name}=(.*)$`, 'm').exec(stdout)?.[1] ?? '';
@@ -10,6 +10,7 @@ export async function unitState(host: Reader, unit: string) {
   return {
     /** The unit's `ActiveState`: active, activating, inactive, failed … (org.freedesktop.systemd1(5)). */
     active,
+    exists: value('LoadState') !== 'not-found',
     isOff: ['inactive', 'failed', ''].includes(active),
     isMasked: value('UnitFileState').startsWith('masked'),
     /** Whether systemd has the unit in memory. If not, systemd reads the unit's files when it next starts the unit (systemd.unit(5), CollectMode). */

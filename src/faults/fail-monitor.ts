@@ -8,5 +8,5 @@ export const failMonitor: Fault = {
   isGentle: true,
   breaksResource: true,
   atRandom: [],
-  harm: (asked) => inGuest(asked, ...administrationOf(asked).fail(instanceAsked(asked))),
+  harm: (asked) => inGuest(asked, ...administrationOf(asked, 'fail')(instanceAsked(asked))),
 };

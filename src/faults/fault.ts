@@ -53,13 +53,18 @@ export const instanceAsked = ({ instance }: Asked): Instance => certain(instance
 /** The guest that the user named first, or on which the named resource runs. @throws BadInput */
 export const guestOf = ({ lab, words, instance }: Asked): Guest => guestNamed(lab, instance?.guest ?? words[0]);
 
-/** @throws BadInput if lab cannot administer the cluster of this lab, or the guest is outside the cluster */
-export function administrationOf(asked: Asked): Administration {
-  const { administration } = driversFor(asked.lab).cluster;
+/** How an administrator does one thing. @throws BadInput if this lab's cluster cannot, or the guest is outside it */
+export function administrationOf<Key extends keyof Administration>(asked: Asked, key: Key) {
+  const { administration, service } = driversFor(asked.lab).cluster;
   if (!administration) throw bad(`found the cluster software ${asked.lab.cluster.stack}, expected Pacemaker`);
+  const how = administration[key];
+  if (how === undefined) {
+    const found = `found ${service?.name ?? 'a service'}, of which lab knows only the units, expected Pacemaker`;
+    throw badInput('lab fault', found, 'to stop the units on one guest: lab fault stop-cluster GUEST');
+  }
   const { name, cluster } = guestOf(asked);
   if (!cluster) throw bad(`found ${name}, which is outside the cluster`);
-  return administration;
+  return how;
 }
 
 /** The commands that begin and end a fault. */

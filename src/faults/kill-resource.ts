@@ -4,9 +4,9 @@ export const killResource: Fault = {
   takes: '<resource>',
   does: 'the processes of a resource are killed',
   see: 'the next monitor fails; the cluster stops the resource, and starts it again',
-  needs: 'Pacemaker',
+  needs: 'Pacemaker, or `cluster.units`',
   isGentle: true,
   breaksResource: true,
   atRandom: [],
-  harm: (asked) => inGuest(asked, ...administrationOf(asked).kill(instanceAsked(asked))),
+  harm: (asked) => inGuest(asked, ...administrationOf(asked, 'kill')(instanceAsked(asked))),
 };

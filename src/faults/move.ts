@@ -7,5 +7,5 @@ export const moveResource: Fault = {
   needs: 'Pacemaker',
   isGentle: true,
   atRandom: [],
-  harm: (asked) => inGuest(asked, ...administrationOf(asked).ban(instanceAsked(asked))),
+  harm: (asked) => inGuest(asked, ...administrationOf(asked, 'ban')(instanceAsked(asked))),
 };

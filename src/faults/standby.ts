@@ -7,5 +7,5 @@ export const standby: Fault = {
   needs: 'Pacemaker',
   isGentle: true,
   atRandom: [],
-  harm: (asked) => inGuest(asked, ...administrationOf(asked).standby),
+  harm: (asked) => inGuest(asked, ...administrationOf(asked, 'standby')),
 };

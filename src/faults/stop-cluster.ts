@@ -4,8 +4,8 @@ export const stopCluster: Fault = {
   takes: '<guest>',
   does: 'the cluster software of a guest stops in an orderly way',
   see: 'the cluster moves its resources to other guests, and fences nobody',
-  needs: 'Pacemaker',
+  needs: 'Pacemaker, or `cluster.units`',
   isGentle: true,
   atRandom: [],
-  harm: (asked) => inGuest(asked, ...administrationOf(asked).leave),
+  harm: (asked) => inGuest(asked, ...administrationOf(asked, 'leave')),
 };

@@ -21,6 +21,8 @@ const harmless = [
   'tail',
   'test',
   'uname',
+  // The user's program `cluster.health`. docs/without-pacemaker.md demands that it changes nothing.
+  '/usr/local/sbin/lab-health',
   'which',
 ];
 
@@ -80,8 +82,8 @@ const readOnly: Readonly<Record<string, RegExp>> = {
 };
 
 function isReadOnly([program = '', ...args]: readonly string[]): boolean {
-  // The first argument of timeout(1) is the time. The command follows.
-  if (program === 'timeout') return isReadOnly(args.slice(1));
+  // timeout(1) takes an option, and the time. The command follows.
+  if (program === 'timeout') return isReadOnly(args.slice(args[0]?.startsWith('--kill-after=') ? 2 : 1));
   if (harmless.includes(program)) return true;
   // `ssh HOST true` only tests the login. A longer command is a single argument too, so it never equals `true`.
   if (program === 'ssh') return args.at(-1) === 'true';

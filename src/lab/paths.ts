@@ -38,3 +38,6 @@ export function hostPaths({ name, firstHost }: Pick<Lab, 'name' | 'firstHost'>) 
     lock: `${run}/${name}.lock`,
   };
 }
+
+/** Where the nodes have the program that `cluster.health` names. */
+export const healthProgram = '/usr/local/sbin/lab-health';

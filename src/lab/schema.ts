@@ -208,6 +208,8 @@ function fencing(devices: DriverNames['fenceDevices']) {
   });
 }
 
+const UNITS_EXPECTED = 'a list of units, such as [etcd]';
+
 const cluster = (stacks: readonly string[]) =>
   section({
     stack: z.enum(stacks).optional().describe('The cluster software. Default: pacemaker; none above 128 guests.'),
@@ -227,6 +229,14 @@ const cluster = (stacks: readonly string[]) =>
     resources: is.localFile
       .optional()
       .describe('A file with resources for Pacemaker: XML, `crm configure show`, or commands.'),
+    health: is.localFile
+      .optional()
+      .describe('stack none: a program that runs in each node. Exit code 0: healthy. It prints the leader’s name.'),
+    units: z
+      .array(is.unit, { error: UNITS_EXPECTED })
+      .min(1, { error: UNITS_EXPECTED })
+      .optional()
+      .describe('stack none: the units of systemd that run your service. The first one gives it its name.'),
     configVersion: is.configVersion.optional().describe('cman: the first config_version. Default: 1.'),
     services: named(
       is.serviceName,

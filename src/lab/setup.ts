@@ -5,6 +5,7 @@ import { asBadInput } from './mistakes.ts';
 import type { Guest, LocalFile, Setup, SetupCommand, SetupFile } from './lab.ts';
 import type { Spec } from './schema.ts';
 import type { Path, Source } from './source.ts';
+import { healthProgram } from './paths.ts';
 
 /** A setup without its commands, which may name its files. */
 type Files = Omit<Setup, 'run'>;
@@ -14,9 +15,10 @@ export const isPackageFile = (written: string) => written.endsWith('.deb');
 /**
  * Returns a function that adds `setup` to a guest: first the setup of all guests, then that of this guest. If both have a file for the
  * same path, the guest gets its own. The user's own fence agent (`fencing.agent`) is one of the files of all guests.
+ * The program `cluster.health` is a file of all nodes.
  */
 export function withSetup(
-  { setup, guests, fencing: { agent } }: Spec,
+  { setup, guests, fencing: { agent }, cluster: { health } }: Spec,
   labFile: string,
   source: Source,
 ): (guest: Guest) => Guest {
@@ -42,17 +44,19 @@ export function withSetup(
     const hint = known.length > 0 ? `it has ${known.join(', ')}` : 'add the file to setup.files';
     throw asBadInput(source, [{ path, expected: 'a file that setup copies into the guest', hint }]);
   };
-  const place = source.place(['fencing', 'agent'], 'value');
-  const agents: readonly SetupFile[] = agent
-    ? [{ from: localFile(['fencing', 'agent'], agent), to: `/usr/sbin/${basename(agent)}`, isProgram: true, place }]
-    : [];
+  const program = (path: Path, written: string, to: string): SetupFile => {
+    return { from: localFile(path, written), to, isProgram: true, place: source.place(path, 'value') };
+  };
+  const agents = agent ? [program(['fencing', 'agent'], agent, `/usr/sbin/${basename(agent)}`)] : [];
+  const ofNodes = health ? [program(['cluster', 'health'], health, healthProgram)] : [];
   return (guest) => {
     const [ownSpec, ownPath] = [certain(guests[guest.name], guest.name).setup, ['guests', guest.name, 'setup']];
     const own = setupOf(ownSpec, ownPath);
+    const files = [...agents, ...(guest.cluster ? ofNodes : []), ...shared.files, ...own.files];
     const all: Files = {
       packages: [...shared.packages, ...own.packages],
       packageFiles: [...shared.packageFiles, ...own.packageFiles],
-      files: [...new Map([...agents, ...shared.files, ...own.files].map((file) => [file.to, file])).values()],
+      files: [...new Map(files.map((file) => [file.to, file])).values()],
     };
     const commandsOf = ({ run }: Spec['setup'], at: Path) =>
       run.map((written, n): SetupCommand => {

@@ -48,6 +48,9 @@ export const hostName = text(
 /** The name of a service. rgmanager allows more characters, but these are safe everywhere. */
 export const serviceName = text(/^[A-Za-z][A-Za-z0-9_-]{0,62}$/, 'a name: letters, digits, _ and -, at most 63');
 
+/** The name of a unit of systemd (systemd.unit(5)). systemctl would take a leading `-` for an option. */
+export const unit = text(/^[A-Za-z0-9][\w:.@-]{0,254}$/, 'the name of a unit of systemd, such as etcd');
+
 /** Names that a guest cannot have, because they mean the host, or because /etc/xen has files with these names. */
 const RESERVED = ['dom0', 'domain-0', 'host', 'local', 'localhost', 'default', 'auto', 'scripts'];
 

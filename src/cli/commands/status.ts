@@ -76,7 +76,9 @@ function guestTable(guests: Status['guests'], { hosts }: Lab): readonly string[]
   return table(rows).map((line) => `  ${line}`);
 }
 
-function showCluster({ quorate, fencing = {} }: Status): string {
+function showCluster({ quorate, fencing = {}, leaders = {} }: Status): string {
+  const [service] = Object.entries(leaders);
+  if (service) return `leader of ${service[0]}: ${service[1].join(' and ') || 'none'}`;
   if (quorate === undefined) return 'cluster and fencing: unknown, because a guest does not answer';
   const devices = Object.entries(fencing).map(([id, node]) => `${id} on ${node}`);
   return `cluster: ${quorate ? 'quorate' : 'not quorate'}; fencing: ${devices.join(', ') || 'none'}`;

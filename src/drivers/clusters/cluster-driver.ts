@@ -46,6 +46,32 @@ export interface ClusterView {
   readonly barred?: readonly Barred[];
   /** Why resources do not run: each failed operation with its reason, and the maintenance mode if it is on. */
   readonly failed?: readonly string[];
+  /** Only for a `Service`: why it is not whole, a sentence each. Empty if all nodes are healthy, and one leads. */
+  readonly troubles?: readonly string[];
+}
+
+/** What the program `cluster.health` tells in one guest. */
+export interface Health {
+  readonly guest: string;
+  /** `unclear`: the program hangs, cannot run, or prints no guest's name. `silent`: the guest does not answer. */
+  readonly is: 'healthy' | 'unhealthy' | 'unclear' | 'silent';
+  /** The guest that a healthy guest names as the leader. */
+  readonly leader?: string;
+  /** The same as a sentence: `e1 follows e2`. */
+  readonly says: string;
+}
+
+/** Software that elects its leader without Pacemaker. No guest knows all about it, so lab reads each of them. */
+export interface Service {
+  /** Its name as a resource: that of its first unit. */
+  readonly name: string;
+  readonly units: readonly string[];
+  /** A guest that does not answer is `silent`, after a timeout. @throws Interrupted */
+  readonly health: (on: Readers['on'], guest: Guest) => Promise<Health>;
+  /** The service as one promotable resource. It has quorum if exactly one guest leads. */
+  readonly view: (on: Readers['on']) => Promise<ClusterView>;
+  /** The health as lines for the log of a report. `eventIn` understands them. */
+  readonly logLines: (health: Health) => readonly string[];
 }
 
 /** A resource that has failed on a guest, so that the cluster does not try this guest again. */
@@ -90,18 +116,18 @@ export interface Instance {
 /** Two scripts for sh on a node. The second one undoes the first. */
 type Undoable = readonly [begin: string, end: string];
 
-/** What administrators do with a cluster, as scripts for sh on a node. */
+/** What administrators do with a cluster, as scripts for sh on a node. A `Service` lacks the optional ones. */
 export interface Administration {
   /** Forbids that the resource runs on the node that runs the script, or is promoted there. */
-  ban(instance: Instance): Undoable;
+  readonly ban?: (instance: Instance) => Undoable;
   /** Moves all resources away from the node that runs the script. */
-  readonly standby: Undoable;
+  readonly standby?: Undoable;
   /** Stops the cluster software on the node that runs the script. */
   readonly leave: Undoable;
   /** Tells the cluster that the resource has failed. The end clears the failure, because the cluster would later stop the resource instead of demoting it. */
-  fail(instance: Instance): Undoable;
+  readonly fail?: (instance: Instance) => Undoable;
   /** Kills the processes of the resource on the node that runs the script. Fails if it finds none. The end clears the failure. */
-  kill(instance: Instance): Undoable;
+  readonly kill: (instance: Instance) => Undoable;
   /** The resources that lab made for the shared disk. */
   readonly storage: readonly string[];
 }
@@ -115,6 +141,8 @@ type ResourceState = 'starting' | 'started' | 'promoting' | 'promoted' | 'demoti
 export interface Observation {
   /** The cluster as one guest sees it. Undefined if the cluster software does not run there. */
   readonly view: (guest: Reader) => Promise<ClusterView | undefined>;
+  /** Set if lab.yaml names software without Pacemaker. `view` then finds no cluster. */
+  readonly service?: Service;
   /** What a line in the journal of a guest tells about the cluster. Undefined if it tells nothing. */
   readonly eventIn?: (line: string, guest: string) => ClusterEvent | undefined;
   /** What a line in the journal of a guest tells about a call of an agent there. Undefined if it tells nothing. */
@@ -142,6 +170,8 @@ export interface Observation {
   readonly isNode?: (reader: Reader, guest: Guest) => Promise<boolean>;
   /** Starts the cluster software on the nodes that a running cluster misses, and changes no configuration. */
   readonly rejoin?: (slot: Slot, lab: LabOfNodes) => Step;
+  /** Waits until a `Service` is whole. */
+  readonly healthy?: (slot: Slot, lab: LabOfNodes) => Step;
 }
 
 /** Everything in lab that depends on the cluster software. */
@@ -150,6 +180,8 @@ export interface ClusterDriver extends Observation {
   readonly mostNodes: number;
   /** Keys of lab.yaml that only this driver knows, such as `cluster.resources`. */
   readonly ownKeys?: readonly string[];
+  /** The driver that takes the place of this one, if lab.yaml names a `Service`. */
+  readonly forService?: (lab: Lab, hypervisor: HypervisorDriver) => ClusterDriver | undefined;
   /** Settings in lab.yaml that do not work with this cluster software. */
   rules(spec: Spec): readonly Mistake[];
   /** Packages that the guests need besides the fence agent, by their names in the guests' distribution. */

@@ -6,16 +6,32 @@ import { corosyncFiles } from './pacemaker/corosync-conf.ts';
 import { delaysAndTimeOuts, usersFencingRuns } from './pacemaker/fencing-checks.ts';
 import { pacemakerRuns } from './pacemaker/cluster-checks.ts';
 import { observation } from './pacemaker/observation.ts';
+import { driverOfService } from './service/index.ts';
+import type { Mistake } from '../../lab/mistakes.ts';
+import type { Spec } from '../../lab/schema.ts';
+
+/** A service needs both of its keys. */
+function halfOfService({ health, units }: Spec['cluster']): readonly Mistake[] {
+  if ((health === undefined) === (units === undefined)) return [];
+  const [key, other, hint] =
+    units === undefined
+      ? ['health', 'units', 'name the units of systemd that run the service: units: [etcd]']
+      : ['units', 'health', 'name a program that tells whether a guest is healthy, and who leads: health: health.sh'];
+  return [{ path: ['cluster', key], at: 'key', found: `${key} without ${other}`, expected: 'both', hint }];
+}
 
 /** lab makes the guests, and proves that they can fence each other. People may make a Pacemaker cluster on them, which lab then sees. */
 export const none: ClusterDriver = {
   ...observation,
   mostNodes: Infinity,
+  ownKeys: ['cluster.health', 'cluster.units'],
+  forService: (lab, hypervisor) => driverOfService(lab, none, hypervisor),
   rules: ({ cluster, storage = 'none' }) => [
     ...(storage === 'none' ? [] : [{ path: ['storage'], expected: 'none, because GFS2 needs cluster software' }]),
     ...(cluster.tieBreaker === 'none'
       ? []
       : [{ path: ['cluster', 'tieBreaker'], expected: 'none, because there is no cluster to decide about' }]),
+    ...halfOfService(cluster),
   ],
   packages: () => [],
   checks(lab, agents) {

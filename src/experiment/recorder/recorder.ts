@@ -16,6 +16,7 @@ import { page } from '../../report/page.ts';
 import { newReport, writeIndex } from '../../report/reports.ts';
 import { version } from '../../report/version.ts';
 import { withoutSecrets } from '../../report/without-secrets.ts';
+import { FollowedHealth } from './follow-health.ts';
 import { FollowedLogs } from './follow-logs.ts';
 
 /** Follows the logs of a lab, and writes them into a report. */
@@ -55,12 +56,13 @@ export async function record(context: Context, name: string, calls?: string): Pr
   const guests = lab.guests.map((guest) => guest.name);
   const followed = followLogs(context);
   const [atBegin, versions] = await Promise.all([
-    ofAnyNode(context, (node) => cluster.view(hosts.host(node))),
+    cluster.service?.view((node) => hosts.host(node)) ?? ofAnyNode(context, (node) => cluster.view(hosts.host(node))),
     versionsIn(context),
     calls !== undefined && rm(calls, { force: true }),
   ]);
   const began = Date.now();
-  const journals = () => followed.flatMap(({ journal }) => journal).sort((a, b) => a.at - b.at);
+  const health = followHealth(context);
+  const journals = () => [...followed, ...health].flatMap(({ journal }) => journal).sort((a, b) => a.at - b.at);
   const hasLabFile = findLab(session).file !== undefined;
   const fixed = { name, guests, versions, atBegin, began, labFile: hasLabFile ? withoutSecrets(lab.source) : '' };
 
@@ -73,6 +75,7 @@ export async function record(context: Context, name: string, calls?: string): Pr
   async function end(played: Played): Promise<void> {
     // The time that lab needs for the report does not count.
     const ms = Date.now() - began;
+    for (const one of health) one.stop();
     const [files] = await Promise.all([filesOfGuests(context), ...followed.map((logs) => logs.stop())]);
     for (const { host, clusterLog } of followed)
       files.set(`${host}-cluster.log`, [...clusterLog].map((line) => `${line}\n`).join(''));
@@ -91,6 +94,15 @@ function followLogs({ lab, hosts, isSimulated }: Context): readonly FollowedLogs
     ...lab.hosts.map(({ name }) => new FollowedLogs(hosts, name, now, ['--unit=fence_*', '--unit=lab-fault-*'])),
     ...lab.guests.map(({ name }) => new FollowedLogs(hosts, name, now)),
   ];
+}
+
+/** Follows the health of each node, if lab.yaml names a service without Pacemaker. */
+function followHealth({ lab, hosts }: Context): readonly FollowedHealth[] {
+  const { service } = driversFor(lab).cluster;
+  if (!service) return [];
+  const on = (name: HostName) => hosts.host(name);
+  const { guests } = nodesOnly(lab);
+  return guests.map((guest) => new FollowedHealth(guest.name, () => service.health(on, guest), service.logLines));
 }
 
 /** Asks all nodes, and uses the first answer, because some nodes may be off. If none answers, the report lacks this part. */

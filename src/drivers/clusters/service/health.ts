@@ -1,0 +1,72 @@
+import type { Guest } from '../../../lab/lab.ts';
+import { healthProgram } from '../../../lab/paths.ts';
+import { Interrupted, LabError } from '../../../model/errors.ts';
+import type { Ran, Reader } from '../../../model/host.ts';
+import { tidy } from '../../../model/text.ts';
+import type { Health } from '../cluster-driver.ts';
+
+type Nodes = readonly Pick<Guest, 'name' | 'address'>[];
+
+/** How long the health program may run. */
+const programSeconds = 10;
+
+/** How long lab waits for a guest that runs, in milliseconds. */
+const guestTimeoutMs = 1000 * (programSeconds + 3);
+
+/** Guests that still owe an answer. A further read would only wait behind that one. */
+const overdue = new WeakMap<Reader, Health>();
+
+const silent = (guest: string, what: string): Health => ({ guest, is: 'silent', says: `${guest} ${what}` });
+
+/**
+ * Runs the program `cluster.health` in a guest.
+ * @param haltedAs the state of the guest's domain if it cannot answer: `paused`, `shut off`
+ * @throws Interrupted
+ */
+export async function readHealth(reader: Reader, nodes: Nodes, haltedAs: () => Promise<string | undefined>) {
+  const known = overdue.get(reader);
+  if (known) return known;
+  const answer = ask(reader, nodes);
+  let halted: string | undefined;
+  for (let waitedMs = 0; halted === undefined && waitedMs < guestTimeoutMs; waitedMs += 1000) {
+    const inTime = await Promise.race([answer, new Promise<undefined>((wake) => setTimeout(wake, 1000).unref())]);
+    if (inTime) return inTime;
+    halted = await haltedAs();
+  }
+  const health = silent(reader.name, halted === undefined ? 'does not answer' : `is ${halted}`);
+  overdue.set(reader, health);
+  // The late answer is too old to count.
+  const forget = () => overdue.delete(reader);
+  answer.then(forget, forget);
+  return health;
+}
+
+async function ask(reader: Reader, nodes: Nodes): Promise<Health> {
+  try {
+    const ran = await reader.read(['timeout', '--kill-after=1', String(programSeconds), healthProgram]);
+    return healthIn(ran, reader.name, nodes);
+  } catch (error) {
+    if (error instanceof Interrupted || !(error instanceof LabError)) throw error;
+    return silent(reader.name, `does not answer: ${firstLine(error.message)}`);
+  }
+}
+
+/** What a run of the health program means. */
+function healthIn({ code, stdout, stderr }: Ran, guest: string, nodes: Nodes): Health {
+  const unclear = (what: string): Health => ({ guest, is: 'unclear', says: `the health program on ${guest} ${what}` });
+  const reason = firstLine(stderr) || `exit code ${code}`;
+  // These exit codes are those of timeout(1).
+  if (code === 124 || code === 137) return unclear(`did not end within ${programSeconds} s`);
+  if (code === 126 || code === 127) return unclear(`cannot run: ${reason}`);
+  if (code !== 0) return { guest, is: 'unhealthy', says: `${guest} is not healthy: ${reason}` };
+  const printed = stdout.trim();
+  if (printed === '') return { guest, is: 'healthy', says: `${guest} is healthy, and names no leader` };
+  const leader = nodes.find(({ name, address }) => printed === name || printed === address)?.name;
+  if (leader === undefined) {
+    const names = nodes.map(({ name }) => name).join(', ');
+    return unclear(`printed ${JSON.stringify(printed.slice(0, 60))}, expected nothing or one of ${names}`);
+  }
+  return { guest, is: 'healthy', leader, says: `${guest} ${leader === guest ? 'leads' : `follows ${leader}`}` };
+}
+
+const firstLine = (text: string) => tidy(text).trim().replace(/\n[^]*/, '').slice(0, 200);

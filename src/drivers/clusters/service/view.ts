@@ -1,0 +1,31 @@
+import type { ClusterView, Health } from '../cluster-driver.ts';
+
+/** Only the word of a guest about itself counts, because the others may still name a leader that is gone. */
+export const leads = ({ guest, leader }: Health): boolean => leader === guest;
+
+/**
+ * A service as a cluster with one promotable resource. It runs on the healthy guests, and is promoted on the leader.
+ * @param all the health of each node
+ */
+export function viewOfService(name: string, all: readonly Health[]): ClusterView {
+  const healthy = all.filter(({ is }) => is === 'healthy').map(({ guest }) => guest);
+  const leaders = all.filter(leads).map(({ guest }) => guest);
+  const ofGuests = all.filter(({ is }) => is !== 'healthy').map(({ says }) => says);
+  return {
+    quorate: leaders.length === 1,
+    nodes: all.map(({ guest }) => guest),
+    online: healthy,
+    fencing: {},
+    runs: new Map([[name, healthy]]),
+    promoted: new Map([[name, leaders]]),
+    troubles: [...aboutLeader(name, leaders, all), ...ofGuests],
+  };
+}
+
+function aboutLeader(name: string, leaders: readonly string[], all: readonly Health[]): readonly string[] {
+  const [leader] = leaders;
+  if (leader === undefined) return [`no guest leads ${name}`];
+  if (leaders.length > 1) return [`${leaders.join(' and ')} lead ${name} at the same time`];
+  const mistaken = all.filter((one) => one.leader !== undefined && one.leader !== leader);
+  return mistaken.map(({ says }) => `${says}, but ${leader} leads`);
+}

@@ -1,0 +1,40 @@
+import { setTimeout } from 'node:timers/promises';
+import type { Health, Service } from '../../drivers/clusters/cluster-driver.ts';
+import { messageOf } from '../../model/errors.ts';
+import type { Entry } from '../../report/entry.ts';
+
+/** Between two runs of the health program in a guest, in milliseconds. */
+const pauseMs = 500;
+
+/** Reads the health of a guest again and again, and notes each change. */
+export class FollowedHealth {
+  readonly journal: Entry[] = [];
+  readonly #stopper = new AbortController();
+
+  constructor(guest: string, read: () => Promise<Health>, logLines: Service['logLines']) {
+    this.#follow(read, logLines).catch((error: unknown) => {
+      const text = `lab no longer reads the health: ${messageOf(error)}`;
+      this.journal.push({ at: Date.now(), from: guest, text });
+    });
+  }
+
+  stop(): void {
+    this.#stopper.abort();
+  }
+
+  async #follow(read: () => Promise<Health>, logLines: Service['logLines']): Promise<void> {
+    const { signal } = this.#stopper;
+    let before: readonly string[] = [];
+    for (;;) {
+      const asked = Date.now();
+      const health = await read();
+      if (signal.aborted) return;
+      // A guest that is not healthy may take long to answer. The picture must not show it as the leader meanwhile.
+      const at = health.is === 'healthy' ? Date.now() : asked;
+      const lines = logLines(health);
+      for (const text of lines) if (!before.includes(text)) this.journal.push({ at, from: health.guest, text });
+      before = lines;
+      if (!(await setTimeout(pauseMs, true, { signal, ref: false }).catch(() => false))) return;
+    }
+  }
+}
