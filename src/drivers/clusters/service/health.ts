@@ -16,6 +16,8 @@ const guestTimeoutMs = 1000 * (programSeconds + 3);
 /** Guests that still owe an answer. A further read would only wait behind that one. */
 const overdue = new WeakMap<Reader, Health>();
 
+const aSecond = () => new Promise<undefined>((wake) => setTimeout(() => wake(undefined), 1000).unref());
+
 const silent = (guest: string, what: string): Health => ({ guest, is: 'silent', says: `${guest} ${what}` });
 
 /**
@@ -29,7 +31,7 @@ export async function readHealth(reader: Reader, nodes: Nodes, haltedAs: () => P
   const answer = ask(reader, nodes);
   let halted: string | undefined;
   for (let waitedMs = 0; halted === undefined && waitedMs < guestTimeoutMs; waitedMs += 1000) {
-    const inTime = await Promise.race([answer, new Promise<undefined>((wake) => setTimeout(wake, 1000).unref())]);
+    const inTime = await Promise.race([answer, aSecond()]);
     if (inTime) return inTime;
     halted = await haltedAs();
   }
@@ -69,4 +71,8 @@ function healthIn({ code, stdout, stderr }: Ran, guest: string, nodes: Nodes): H
   return { guest, is: 'healthy', leader, says: `${guest} ${leader === guest ? 'leads' : `follows ${leader}`}` };
 }
 
-const firstLine = (text: string) => tidy(text).trim().replace(/\n[^]*/, '').slice(0, 200);
+const firstLine = (text: string) =>
+  tidy(text)
+    .trim()
+    .replace(/\n[^]*/, '')
+    .slice(0, 200);

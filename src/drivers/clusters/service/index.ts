@@ -16,7 +16,11 @@ import { viewOfService } from './view.ts';
  * @param plain the driver of `stack: none`
  * @returns undefined if lab.yaml names no such service
  */
-export function driverOfService(lab: Lab, plain: ClusterDriver, hypervisor: HypervisorDriver): ClusterDriver | undefined {
+export function driverOfService(
+  lab: Lab,
+  plain: ClusterDriver,
+  hypervisor: HypervisorDriver,
+): ClusterDriver | undefined {
   const { units = [] } = lab.cluster;
   const name = units[0]?.replace(/\.service$/, '');
   if (name === undefined) return undefined;

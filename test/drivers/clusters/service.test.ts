@@ -1,0 +1,143 @@
+import { afterEach, describe, expect, test, vi } from 'vitest';
+import { driversFor } from '../../../src/drivers/index.ts';
+import { readLab } from '../../../src/drivers/read-lab.ts';
+import { FollowedHealth } from '../../../src/experiment/recorder/follow-health.ts';
+import { faults } from '../../../src/faults/all.ts';
+import { assertReadOnly } from '../../../src/hosts/read-only.ts';
+import { certain } from '../../../src/model/certain.ts';
+import { BadInput, Unreachable } from '../../../src/model/errors.ts';
+import type { Argv, Ran, Reader } from '../../../src/model/host.ts';
+import { eventsAtBegin, eventsIn, sayEvent } from '../../../src/report/events.ts';
+
+const labWith = (cluster: string) =>
+  readLab(`guests: { e1: {}, e2: {}, e3: {}, client: { cluster: false } }\ncluster: { ${cluster} }`, 'lab.yaml');
+const lab = labWith('stack: none, health: health.sh, units: [etcd.service, proxy]');
+const { cluster } = driversFor(lab);
+const service = certain(cluster.service, 'the service');
+
+/** What the health program does: it prints a text, ends in another way, or its guest fails. */
+type Answer = string | Partial<Ran> | Error | Promise<string>;
+
+/** Hosts whose guests answer as the test says. @param domain the state of e1 */
+function hostsWith(answers: Record<string, Answer>, domain = 'running') {
+  const readers = new Map<string, Reader>();
+  const reader = (name: string) => {
+    const read = async (argv: Argv) => {
+      assertReadOnly(argv);
+      const answer = argv[0] === 'virsh' ? ` Id   Name   State\n------\n 1    e1     ${domain}\n` : await answers[name];
+      if (answer instanceof Error) throw answer;
+      return { argv, code: 0, stdout: '', stderr: '', ...(typeof answer === 'string' ? { stdout: answer } : answer) };
+    };
+    return { name, read } as Reader;
+  };
+  return (name: string) => readers.get(name) ?? certain(readers.set(name, reader(name)).get(name), name);
+}
+
+afterEach(() => vi.useRealTimers());
+
+describe('lab.yaml', () => {
+  test.each([
+    ['stack: none, health: health.sh', 'found health without units, expected both'],
+    ['stack: none, units: [etcd]', 'found units without health, expected both'],
+    ['health: health.sh, units: [etcd]', 'found health, expected it with stack none only'],
+    ['stack: none, health: health.sh, units: []', 'expected a list of units'],
+    ['stack: none, health: health.sh, units: etcd', 'expected a list of units'],
+    ['stack: none, health: health.sh, units: [--all]', 'expected the name of a unit'],
+    ['stack: none, health: health.sh, units: ["a; reboot"]', 'expected the name of a unit'],
+  ])('refuses %s', (keys, message) => {
+    expect(() => labWith(keys)).toThrow(message);
+  });
+
+  test('only the nodes get the health program', () => {
+    expect(lab.guests.map(({ setup }) => setup?.files.length)).toEqual([1, 1, 1, undefined]);
+  });
+});
+
+describe('the view of a service', () => {
+  test('is whole if all are healthy, and one names itself by its name or its address', async () => {
+    const view = await service.view(hostsWith({ e1: 'e2\n', e2: '192.168.77.12\n', e3: '' }));
+
+    expect(view).toMatchObject({ quorate: true, online: ['e1', 'e2', 'e3'], troubles: [] });
+    expect(view.promoted).toEqual(new Map([['etcd', ['e2']]]));
+  });
+
+  test.each<[string, Answer, string]>([
+    ['fails', { code: 1, stdout: 'e1', stderr: 'no quorum\nmore' }, 'e1 is not healthy: no quorum'],
+    ['hangs', { code: 124, stdout: 'e1' }, 'the health program on e1 did not end within 10 s'],
+    ['is missing', { code: 127, stderr: 'not found' }, 'the health program on e1 cannot run: not found'],
+    ['prints rubbish', 'e1\nok', 'the health program on e1 printed "e1\\nok", expected nothing or one of e1, e2, e3'],
+    ['names no node', 'client', 'the health program on e1 printed "client", expected nothing or one of e1, e2, e3'],
+    ['is out of reach', new Unreachable('e1', 'no route'), expect.stringMatching(/^e1 does not answer: .*no route/)],
+  ])('has no leader if its program %s, although the others name it', async (_, e1, trouble) => {
+    const view = await service.view(hostsWith({ e1, e2: 'e1', e3: 'e1' }));
+
+    expect(view).toMatchObject({ quorate: false, online: ['e2', 'e3'], troubles: ['no guest leads etcd', trouble] });
+  });
+
+  test('has no quorum with two leaders', async () => {
+    const view = await service.view(hostsWith({ e1: 'e1', e2: 'e2', e3: 'e2' }));
+
+    expect(view).toMatchObject({ quorate: false, troubles: ['e1 and e2 lead etcd at the same time'] });
+  });
+
+  test('is not whole while a guest follows another one than the leader', async () => {
+    const view = await service.view(hostsWith({ e1: 'e1', e2: 'e3', e3: 'e1' }));
+
+    expect(view.troubles).toEqual(['e2 follows e3, but e1 leads']);
+  });
+
+  test.each([
+    ['paused', 'e1 is paused'],
+    ['running', 'e1 does not answer'],
+  ])('goes on without a %s guest that is silent, and ignores its late answer', async (domain, trouble) => {
+    vi.useFakeTimers();
+    let wake: (text: string) => void = () => {};
+    const answers: Record<string, Answer> = { e1: new Promise((resolve) => (wake = resolve)), e2: 'e2', e3: 'e2' };
+    const hosts = hostsWith(answers, domain);
+
+    const first = service.view(hosts);
+    await vi.runAllTimersAsync();
+    expect((await first).troubles).toEqual([trouble]);
+    // No timer runs here, so lab does not wait for this guest again.
+    expect((await service.view(hosts)).troubles).toEqual([trouble]);
+
+    wake('e1');
+    answers.e1 = 'e2';
+    await vi.runAllTimersAsync();
+    expect((await service.view(hosts)).troubles).toEqual([]);
+  });
+});
+
+test('the recorder tells each change of a guest once', async () => {
+  const answers: Record<string, Answer> = { e1: 'e1', e2: 'e1', e3: 'e1' };
+  const hosts = hostsWith(answers);
+  const atBegin = eventsAtBegin(['e1', 'e2', 'e3'], await service.view(hosts));
+  const e1 = certain(lab.guests[0], 'e1');
+  const followed = new FollowedHealth('e1', () => service.health(hosts, e1), service.logLines);
+  const events = () => eventsIn(followed.journal, atBegin, cluster).map(sayEvent);
+
+  answers.e1 = new Unreachable('e1', 'no route');
+  await expect.poll(events, { timeout: 20_000 }).toHaveLength(2);
+  answers.e1 = 'e2';
+  await expect.poll(events, { timeout: 20_000 }).toHaveLength(4);
+  followed.stop();
+
+  expect(events()).toEqual(['e1: lost', 'etcd on e1: stopped', 'e1: in the cluster', 'etcd on e1: started']);
+});
+
+describe('faults', () => {
+  const instance = { resource: 'etcd', outermost: 'etcd', guest: 'e1', isPromoted: true };
+  const asked = { lab, id: 'fault', words: ['e1'], options: {}, instance };
+
+  test('stop-cluster stops all units, and its end starts them', () => {
+    const { begin, end } = faults['stop-cluster'].harm(asked);
+
+    expect(begin.at(-1)).toContain('systemctl stop etcd.service proxy');
+    expect(end?.at(-1)).toContain('systemctl start --no-block etcd.service proxy');
+  });
+
+  test.each(['move', 'standby', 'fail-monitor'] as const)('%s is refused', (name) => {
+    expect(() => faults[name].harm(asked)).toThrow(BadInput);
+    expect(() => faults[name].harm(asked)).toThrow('found etcd, of which lab knows only the units, expected Pacemaker');
+  });
+});
