@@ -1,6 +1,6 @@
 name: patroni
 hypervisor: container
-guests: { p1: {}, p2: {}, p3: {} }
+guests: { p1: {}, p2: {}, p3: {}, dcs: { cluster: false } }
 setup:
   packages: [etcd-server, patroni, python3-etcd, postgresql, curl]
   files:

@@ -1,6 +1,6 @@
 scope: lab
 restapi: { listen: 0.0.0.0:8008 }
-etcd3: { hosts: [p1:2379, p2:2379, p3:2379] }
+etcd3: { host: dcs:2379 }
 bootstrap:
   dcs:
     synchronous_mode: true
@@ -8,7 +8,7 @@ bootstrap:
     # In seconds. Patroni's defaults are 30, 10 and 10.
     ttl: 20
     loop_wait: 2
-    retry_timeout: 8
+    retry_timeout: 5
     postgresql: { use_pg_rewind: true, parameters: { shared_buffers: 32MB, wal_keep_size: 128MB } }
   initdb: [data-checksums]
   post_bootstrap: psql -c 'create table numbers (n bigint); create table reads ()'

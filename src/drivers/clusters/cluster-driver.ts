@@ -48,13 +48,18 @@ export interface ClusterView {
   readonly failed?: readonly string[];
   /** Only for a `Service`: why it is not whole, a sentence each. Empty if all nodes are healthy, and one leads. */
   readonly troubles?: readonly string[];
+  /** Those of `troubles` because of which lab cannot tell whether a guest leads. */
+  readonly doubts?: readonly string[];
 }
 
 /** What the program `cluster.health` tells in one guest. */
 export interface Health {
   readonly guest: string;
-  /** `unclear`: the program hangs, cannot run, or prints no guest's name. `silent`: the guest does not answer. */
-  readonly is: 'healthy' | 'unhealthy' | 'unclear' | 'silent';
+  /**
+   * `unclear`: the program hangs, cannot run, or prints no guest's name. `halted`: the guest is off or paused.
+   * `silent`: the guest runs, and does not answer.
+   */
+  readonly is: 'healthy' | 'unhealthy' | 'unclear' | 'halted' | 'silent';
   /** The guest that a healthy guest names as the leader. */
   readonly leader?: string;
   /** The same as a sentence: `e1 follows e2`. */
@@ -66,7 +71,7 @@ export interface Service {
   /** Its name as a resource: that of its first unit. */
   readonly name: string;
   readonly units: readonly string[];
-  /** A guest that does not answer is `silent`, after a timeout. @throws Interrupted */
+  /** Returns within seconds, also if the guest does not answer. @throws Interrupted */
   readonly health: (on: Readers['on'], guest: Guest) => Promise<Health>;
   /** The service as one promotable resource. It has quorum if exactly one guest leads. */
   readonly view: (on: Readers['on']) => Promise<ClusterView>;

@@ -9,7 +9,7 @@ import { within } from './cib.ts';
 import { type Settings, settingsOfCluster } from './settings.ts';
 
 /** The state of the cluster, from `crm_mon -1 --output-as=xml` (pacemaker 2.1, crm_mon-2.*.rng). */
-export interface ClusterState extends Required<Omit<ClusterView, 'troubles'>>, Settings {
+export interface ClusterState extends Required<Omit<ClusterView, 'troubles' | 'doubts'>>, Settings {
   /** The id that corosync gives each node, by the name of the node. */
   readonly nodeIds: ReadonlyMap<string, string>;
   /** Resources that run nowhere, although none of their operations failed. */

@@ -14,42 +14,51 @@ const programSeconds = 10;
 const guestTimeoutMs = 1000 * (programSeconds + 3);
 
 /** Guests that still owe an answer. A further read would only wait behind that one. */
-const overdue = new WeakMap<Reader, Health>();
+const overdue = new WeakSet<Reader>();
 
 const aSecond = () => new Promise<undefined>((wake) => setTimeout(() => wake(undefined), 1000).unref());
-
-const silent = (guest: string, what: string): Health => ({ guest, is: 'silent', says: `${guest} ${what}` });
 
 /**
  * Runs the program `cluster.health` in a guest.
  * @param haltedAs the state of the guest's domain if it cannot answer: `paused`, `shut off`
  * @throws Interrupted
  */
-export async function readHealth(reader: Reader, nodes: Nodes, haltedAs: () => Promise<string | undefined>) {
-  const known = overdue.get(reader);
-  if (known) return known;
+export async function readHealth(
+  reader: Reader,
+  nodes: Nodes,
+  haltedAs: () => Promise<string | undefined>,
+): Promise<Health> {
+  const guest = reader.name;
+  const answer = overdue.has(reader) ? 'late' : await inTime(reader, nodes, haltedAs);
+  if (answer !== 'late' && answer.is !== 'silent') return answer;
+  const halted = await haltedAs();
+  if (halted !== undefined) return { guest, is: 'halted', says: `${guest} is ${halted}` };
+  return answer === 'late' ? { guest, is: 'silent', says: `${guest} does not answer` } : answer;
+}
+
+/** Waits for the answer of a guest, unless the guest is halted. */
+async function inTime(reader: Reader, nodes: Nodes, haltedAs: () => Promise<string | undefined>) {
   const answer = ask(reader, nodes);
-  let halted: string | undefined;
-  for (let waitedMs = 0; halted === undefined && waitedMs < guestTimeoutMs; waitedMs += 1000) {
-    const inTime = await Promise.race([answer, aSecond()]);
-    if (inTime) return inTime;
-    halted = await haltedAs();
+  for (let waitedMs = 0; waitedMs < guestTimeoutMs; waitedMs += 1000) {
+    const health = await Promise.race([answer, aSecond()]);
+    if (health) return health;
+    if ((await haltedAs()) !== undefined) break;
   }
-  const health = silent(reader.name, halted === undefined ? 'does not answer' : `is ${halted}`);
-  overdue.set(reader, health);
+  overdue.add(reader);
   // The late answer is too old to count.
   const forget = () => overdue.delete(reader);
   answer.then(forget, forget);
-  return health;
+  return 'late';
 }
 
 async function ask(reader: Reader, nodes: Nodes): Promise<Health> {
+  const guest = reader.name;
   try {
     const ran = await reader.read(['timeout', '--kill-after=1', String(programSeconds), healthProgram]);
-    return healthIn(ran, reader.name, nodes);
+    return healthIn(ran, guest, nodes);
   } catch (error) {
     if (error instanceof Interrupted || !(error instanceof LabError)) throw error;
-    return silent(reader.name, `does not answer: ${firstLine(error.message)}`);
+    return { guest, is: 'silent', says: `${guest} does not answer: ${firstLine(error.message)}` };
   }
 }
 

@@ -19,6 +19,7 @@ export function viewOfService(name: string, all: readonly Health[]): ClusterView
     runs: new Map([[name, healthy]]),
     promoted: new Map([[name, leaders]]),
     troubles: [...aboutLeader(name, leaders, all), ...ofGuests],
+    doubts: all.filter(({ is }) => is === 'unclear' || is === 'silent').map(({ says }) => says),
   };
 }
 
