@@ -3,7 +3,13 @@ import { leads } from './view.ts';
 
 /* No journal tells who is healthy, or who leads. So lab writes lines of its own into the log of a report. */
 
-const guestStates = { healthy: 'in the cluster', unhealthy: 'running', unclear: 'running', halted: 'lost', silent: 'lost' } as const;
+const guestStates = {
+  healthy: 'in the cluster',
+  unhealthy: 'running',
+  unclear: 'running',
+  halted: 'lost',
+  silent: 'lost',
+} as const;
 
 const roles = { leader: 'promoted', follower: 'started', none: 'stopped' } as const;
 
