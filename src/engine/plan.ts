@@ -5,7 +5,7 @@ import type { Node } from '../model/step.ts';
 import { gateOf, type Overlay, type Proofs, providersOf, readersFor, type Viewpoint } from './readers.ts';
 
 /** The state of a step or trial in the plan. */
-export type Judged = { readonly changes: readonly Change[] } & (
+export type Assessed = { readonly changes: readonly Change[] } & (
   | { readonly is: 'met' } // The step is up to date. `changes` contains only notes for the user (`note` in model/change.ts).
   | { readonly is: 'change' }
   // lab cannot check the step before `waitsFor` is done. `changes` are the changes that are certain already.
@@ -13,7 +13,7 @@ export type Judged = { readonly changes: readonly Change[] } & (
   | { readonly is: 'failed'; readonly error: unknown }
 );
 
-export type Plan = ReadonlyMap<Node, Judged>;
+export type Plan = ReadonlyMap<Node, Assessed>;
 
 /** Simulates a host that does not exist yet, as it is after its installation. Undefined if lab cannot do that. */
 export type Foresight = (host: HostName) => Pick<Hosts, 'host'> | undefined;
@@ -49,7 +49,7 @@ async function planAtOnce(nodes: readonly Node[], { hosts, proofs, answers }: Pl
 async function planInOrder(nodes: readonly Node[], firstPlan: Plan, planning: Planning): Promise<Plan> {
   const { hosts, proofs, answers, foresee } = planning;
   const providers = providersOf(nodes);
-  const finalPlan = new Map<Node, Judged>();
+  const finalPlan = new Map<Node, Assessed>();
   const overlay: Overlay = new Map();
   // A step may come before the step that starts its host. Then the first plan tells whether the host runs now.
   const isUp = (step: Node) => (finalPlan.get(step) ?? firstPlan.get(step))?.is === 'met';
@@ -77,7 +77,7 @@ async function planInOrder(nodes: readonly Node[], firstPlan: Plan, planning: Pl
 }
 
 /** Checks one step or trial. Returns an error instead of throwing it. */
-export async function judge(node: Node, viewpoint: Viewpoint): Promise<Judged> {
+export async function judge(node: Node, viewpoint: Viewpoint): Promise<Assessed> {
   try {
     const readers = readersFor(node, viewpoint);
     // Only trials have `run`. Steps have `check`.

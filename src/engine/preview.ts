@@ -2,7 +2,7 @@ import type { Hosts } from '../model/host.ts';
 import { sh } from '../model/sh.ts';
 import type { Node, RunIsolated } from '../model/step.ts';
 import isolated from './isolated.sh';
-import type { Judged } from './plan.ts';
+import type { Assessed } from './plan.ts';
 import { readersFor } from './readers.ts';
 
 const namespaces = ['--mount', '--net', '--ipc', '--uts', '--pid', '--fork', '--kill-child'];
@@ -11,7 +11,7 @@ const namespaces = ['--mount', '--net', '--ipc', '--uts', '--pid', '--fork', '--
 const timeoutMs = 600_000;
 
 /** Adds the `preview` of a step to the changes that its check has found. Returns an error instead of throwing it. */
-export async function withPreview(node: Node, judged: Judged, hosts: Pick<Hosts, 'host'>): Promise<Judged> {
+export async function withPreview(node: Node, judged: Assessed, hosts: Pick<Hosts, 'host'>): Promise<Assessed> {
   if (judged.is !== 'change' || !('check' in node) || !node.preview) return judged;
   const run: RunIsolated = (argv, input) =>
     hosts.host(node.on).run(['unshare', ...namespaces, ...sh(isolated, ...argv)], { input, timeoutMs });

@@ -3,7 +3,7 @@ import { type Change, sayChange } from '../model/change.ts';
 import { brief, DidNotSettle, LabError, messageOf, Unreachable } from '../model/errors.ts';
 import type { HostName } from '../model/host.ts';
 import type { Node, Readers, Settle, Step } from '../model/step.ts';
-import { type Judged, judge } from './plan.ts';
+import { type Assessed, judge } from './plan.ts';
 import { readersFor, type Viewpoint } from './readers.ts';
 import type { RunOptions } from './run-options.ts';
 import { stallWatch } from './stalls.ts';
@@ -93,7 +93,7 @@ export async function untilBack(run: Waiting, host: HostName, asker: Node, says:
   says(`${host} was lost; waiting for it`);
   const offUntil = performance.now() + restartMs * (await run.slowness());
   let staysOff = false;
-  const judgeNow = async (): Promise<Judged> => {
+  const judgeNow = async (): Promise<Assessed> => {
     const now = await judge(provider, run.viewpoint);
     staysOff = hasChanges(now) && performance.now() > offUntil;
     // `met` ends the wait.
@@ -123,21 +123,21 @@ async function errorIfGone(run: Waiting, what: string): Promise<LabError | undef
 }
 
 /** Whether lab must make a change, and not only wait. If the step that starts a machine has such a change, the machine is off. */
-const hasChanges = (now: Judged) => now.is === 'change' && now.changes.some((change) => change.is !== 'wait');
+const hasChanges = (now: Assessed) => now.is === 'change' && now.changes.some((change) => change.is !== 'wait');
 
 /** The unreachable host that prevented a check, or the id of the step that starts it. */
-function unreachableIn(judged: Judged): string | undefined {
+function unreachableIn(judged: Assessed): string | undefined {
   if (judged.is === 'later') return judged.waitsFor;
   return judged.is === 'failed' && judged.error instanceof Unreachable ? judged.error.host : undefined;
 }
 
 /** What lab waits for, in words. Empty if the check does not tell. */
-const problemsOf = (judged: Judged): string =>
+const problemsOf = (judged: Assessed): string =>
   judged.is === 'change'
     ? judged.changes.flatMap((change) => (change.is === 'wait' ? change.problem : [])).join('; ')
     : '';
 
-function lateMessage(judged: Judged, seconds: number, hasEnded = false): string {
+function lateMessage(judged: Assessed, seconds: number, hasEnded = false): string {
   const changes = judged.is === 'change' ? judged.changes : [];
   const problems = problemsOf(judged);
   if (problems) return `${problems} after ${seconds} s`;

@@ -1,8 +1,10 @@
 import type { ClusterView } from '../drivers/clusters/cluster-driver.ts';
-import { clean } from '../model/text.ts';
+import { actionsIn } from './actions.ts';
+import { withAsides } from './asides.ts';
 import { eventsAtBegin, eventsIn, type JournalReader } from './events.ts';
 import { type Lane, lanesOf } from './lanes.ts';
-import { withoutSecrets } from './without-secrets.ts';
+import { tellingLines } from './telling-lines.ts';
+import { publishable } from './without-secrets.ts';
 import type { Entry } from './entry.ts';
 
 /** A line of output, and when it came, in milliseconds since 1970. */
@@ -56,6 +58,8 @@ export interface AgentAction {
   readonly isFailure: boolean;
   /** What the agent printed. */
   readonly output: string;
+  /** The lines of `output` that most likely tell why the action failed. `dataOf` adds them. */
+  readonly telling?: readonly string[];
 }
 
 /** Something that lab has judged, and the time in which it happened: a situation of `lab check`, or a random fault. */
@@ -86,11 +90,15 @@ export interface TestData {
   /** The text of lab.yaml. Empty if the lab has no such file. */
   readonly labFile: string;
   readonly guests: readonly string[];
+  /** Fence devices are resources too, but they would hide those of the user. So only those that failed are here. */
   readonly lanes: readonly Lane[];
+  /** The calls of agents by the cluster and by lab, sorted by time. Of fence devices, only those that failed. */
+  readonly actions: readonly AgentAction[];
+  readonly judged: readonly Judged[];
   /** What the test printed, and the commands that it called. */
   readonly did: readonly Entry[];
   readonly clients?: Clients;
-  /** The journals of all hosts, and `did`, sorted by time. */
+  /** The journals of all hosts, `did`, and the verdicts of `judged`, sorted by time. */
   readonly log: readonly Entry[];
 }
 
@@ -117,31 +125,55 @@ interface Recorded extends Pick<TestData, 'name' | 'guests' | 'versions' | 'labF
 
 /** Puts together what the runner and the recorder know. */
 export function dataOf(
-  { output, command = '', ...played }: Played,
+  { output, command = '', wrong, actions = [], judged = [], ...played }: Played,
   { began, atBegin, calls, journals, ...recorded }: Recorded,
   reader: JournalReader,
 ): TestData {
   const { guests } = recorded;
-  const sorted = (entries: readonly Entry[]) =>
-    entries
-      .toSorted((a, b) => a.at - b.at)
-      .map(({ at, from, text }) => ({ at: Math.round(at - began), from, text: withoutSecrets(clean(text)) }));
-  const did = [...calls, ...output.map((line) => ({ ...line, from: 'test' }))];
-  const log = sorted([...did, ...journals]);
+  const since = (at: number) => Math.round(at - began);
+  const shown = (entry: Entry): Entry => ({ ...entry, at: since(entry.at), text: publishable(entry.text) });
+  const printed = output.map(({ at, text, isRepair }) => ({ at, from: 'test', text, isAside: isRepair }));
+  const did = withAsides(byTime([...calls, ...printed]), guests);
+  const verdicts = judged.map(({ to, verdict, says }) => ({ at: to, from: 'lab', text: `${verdict}: ${says}` }));
+  const log = byTime([...did, ...verdicts, ...journals]).map(shown);
   // The guests may log their last lines after the test has ended.
   const ms = Math.max(recorded.ms, log.at(-1)?.at ?? 0);
+
   const first = eventsAtBegin(guests, atBegin);
   const events = [...first.map((event) => ({ at: 0, ...event })), ...eventsIn(log, first, reader)];
+  const isFenceDevice = (resource = '') => atBegin?.fenceDevices?.includes(resource) ?? false;
+  const hasFailed = ({ spans }: Lane) => spans.some(({ state }) => state === 'failed');
+  const allActions = byTime([...actions, ...actionsIn(byTime(journals), reader.actionIn)]);
   return {
     ...played,
     ...recorded,
     command,
+    wrong: wrong.map(publishable),
     ms,
     began: new Date(began).toISOString(),
-    lanes: lanesOf(guests, events, ms),
-    did: sorted(did),
+    lanes: lanesOf(guests, events, ms).filter((lane) => !isFenceDevice(lane.resource) || hasFailed(lane)),
+    actions: allActions
+      .filter(({ resource, isFailure }) => !isFenceDevice(resource) || isFailure)
+      .map((action) => ({ ...publishableAction(action), at: since(action.at) })),
+    judged: judged.map((one) => ({ ...one, from: since(one.from), to: since(one.to), says: publishable(one.says) })),
+    did: did.map(shown),
     log,
   };
+}
+
+const byTime = <T extends { readonly at: number }>(all: readonly T[]) => all.toSorted((a, b) => a.at - b.at);
+
+/** A report keeps at most this many characters of the output of an action, because it may have hundreds of actions. */
+const longestOutput = 4000;
+
+function publishableAction(action: AgentAction): AgentAction {
+  const { ms, isFailure } = action;
+  const result = action.result && publishable(action.result);
+  const whole = publishable(action.output).trim();
+  const half = longestOutput / 2;
+  const output = whole.length > longestOutput ? `${whole.slice(0, half)}\n…\n${whole.slice(-half)}` : whole;
+  const telling = isFailure ? tellingLines(output, result) : undefined;
+  return { ...action, ms: ms && Math.round(ms), result, output, telling };
 }
 
 /** The log as text, with a line for each entry: `  12.345 s  molly  corosync[250]: …`. */

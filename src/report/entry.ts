@@ -5,4 +5,6 @@ export interface Entry {
   /** The name of the host, `test` for what the test printed, or `lab` for a command that the test called. */
   readonly from: string;
   readonly text: string;
+  /** Whether the entry only tells of lab's own repair, wait or progress. */
+  readonly isAside?: true;
 }

@@ -1,10 +1,9 @@
 import type { ClusterDriver, ClusterEvent, ClusterView } from '../drivers/clusters/cluster-driver.ts';
-import { clean } from '../model/text.ts';
 import { actionsIn } from './actions.ts';
 import type { AgentAction } from './data.ts';
 import type { Entry } from './entry.ts';
 import { tellingLines } from './telling-lines.ts';
-import { withoutSecrets } from './without-secrets.ts';
+import { publishable } from './without-secrets.ts';
 
 /** How lab reads the journals. Both functions are missing if there is no cluster. */
 export type JournalReader = Pick<ClusterDriver, 'eventIn' | 'actionIn'>;
@@ -69,14 +68,14 @@ export function eventsIn(
   return events.map((event) => withOutput(event, failed));
 }
 
-/** Adds to a failure what its action printed. The text comes from a guest, so lab hides secrets and escapes it. */
+/** Adds to a failure what its action printed. */
 function withOutput(event: TimedEvent, failed: readonly AgentAction[]): TimedEvent {
   const { at, guest, resource, failure } = event;
   if (!failure) return event;
   const endsThen = (action: AgentAction) => Math.abs(action.at + (action.ms ?? 0) - at) < 1;
   const output = failed.find((one) => one.guest === guest && one.resource === resource && endsThen(one))?.output;
-  const result = withoutSecrets(clean(failure.result));
-  return { ...event, failure: { ...failure, result, ...(output && { output: withoutSecrets(clean(output)) }) } };
+  const result = publishable(failure.result);
+  return { ...event, failure: { ...failure, result, ...(output && { output: publishable(output) }) } };
 }
 
 /** A verdict quotes at most this many characters of a line. */

@@ -6,6 +6,7 @@ import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { TestData } from '../../src/report/data.ts';
 import { page as htmlOf } from '../../src/report/page.ts';
 import { scratch } from '../cli/process.ts';
+import { check } from './check.ts';
 import { failover } from './failover.ts';
 
 let browser: Browser;
@@ -41,7 +42,7 @@ async function open(data: TestData, { hash = '', html = htmlOf(data) } = {}): Pr
     expect(complaints).toEqual([]);
   });
   const end = Date.parse(data.began) + data.ms;
-  await page.clock.install({ time: end - 3_600_000 });
+  await page.clock.install({ time: Math.max(0, end - 3_600_000) });
   await page.clock.pauseAt(end);
   await page.goto(url + hash);
   return { page, file, complaints };
@@ -76,6 +77,28 @@ async function drag(page: Page, fromSecond: number, toSecond: number): Promise<v
   await moveTo(page, toSecond);
   await page.mouse.up();
 }
+
+/** The texts of the rows that are marked as the cause, and that people see without scrolling. */
+async function visibleCauses(page: Page, list: string): Promise<readonly string[]> {
+  const frame = await boxOf(page, list);
+  const texts = [];
+  for (const row of await page.locator(`${list} .cause`).all()) {
+    const { y = NaN, height = 0 } = (await row.boundingBox()) ?? {};
+    if (y >= frame.y && y + height <= frame.y + frame.height) texts.push(await row.innerText());
+  }
+  return texts;
+}
+
+/** The texts of the chart that cover another text, or that leave the chart. */
+const crowdedTexts = (page: Page) =>
+  page.evaluate<string[]>(`{
+    const chart = document.querySelector('#chart').getBoundingClientRect();
+    const boxes = [...document.querySelectorAll('#chart text')].map((text) => [text, text.getBoundingClientRect()]);
+    const covers = (a, b) => a !== b && a.left < b.right && b.left < a.right && Math.abs(a.top - b.top) < 11;
+    boxes
+      .filter(([, box]) => box.right > chart.right + 1 || boxes.some(([, other]) => covers(box, other)))
+      .map(([text]) => text.textContent);
+  }`);
 
 describe('report.html in Chromium', { tags: 'system' }, () => {
   beforeAll(async () => {
@@ -124,12 +147,6 @@ describe('report.html in Chromium', { tags: 'system' }, () => {
     expect(await rowOf('web on molly: started')).toBe(await rowOf('web on frederick: started'));
   });
 
-  test('a fencing resource appears only if it failed', async () => {
-    const { page } = await open(failover);
-
-    expect((await chartTexts(page)).filter((text) => text.startsWith('fence-'))).toEqual(['fence-frederick']);
-  });
-
   test('answers have the colour of their guest, and a slower answer lies higher', async () => {
     const { page } = await open(failover);
     const answersOf = async (guest: string) => {
@@ -161,6 +178,79 @@ describe('report.html in Chromium', { tags: 'system' }, () => {
 
     expect(await shownRange(page)).toBe('0.00 s – 40.0 s');
     expect(await hashOf(page)).toBe('');
+  });
+
+  test('the page opens at the words of the failed action, however long the log is', async () => {
+    const { page } = await open({ ...check(), judged: [], wrong: ['app on frederick: start failed: error'] });
+
+    expect(await shownRange(page)).toBe('261.0 s – 321.0 s');
+    expect((await visibleCauses(page, '#log')).join()).toMatch(/Result of start.*cannot create \/run\/slowd\/pid/s);
+    expect((await visibleCauses(page, '#actions')).join()).toMatch(/app start: exit code 1 \(error\), 1.0 s.*cannot/s);
+
+    await page.getByRole('button', { name: 'show all' }).click();
+
+    expect(await shownRange(page)).toBe('0.00 s – 400.0 s');
+    expect((await visibleCauses(page, '#log')).join()).toContain('cannot create');
+  });
+
+  test('without a failed action, the page opens at the first lost write, or else at the last line', async () => {
+    const { page } = await open(failover);
+    const { x, width } = await boxOf(page, '#cause');
+    expect(Math.abs(x + width / 2 - (await xOf(page, 10)))).toBeLessThan(60);
+
+    const log = [...check().log, { at: 400_000, from: 'test', text: 'no greeting' }];
+    const ended = await open({ ...check(), judged: [], actions: [], log, wrong: ['no greeting'] });
+    expect(await visibleCauses(ended.page, '#log')).toEqual([expect.stringContaining('no greeting')]);
+  });
+
+  test('a check opens at its first failed situation, and lists the failures first', async () => {
+    const { page } = await open(check());
+
+    expect(await shownRange(page)).toBe('119.6 s – 128.4 s');
+    expect(await page.locator('#counts').textContent()).toBe('2 failed, 1 warning, 37 ok');
+    expect(await visibleCauses(page, '#judged')).toEqual([expect.stringContaining('again: lab check nginx')]);
+    expect(await visibleCauses(page, '#log')).toEqual([expect.stringContaining('2 processes still run')]);
+    expect(await page.locator('#actions').innerText()).toContain('nginx stop: exit code 0, 250 ms, called by lab');
+  });
+
+  test('a click on a situation shows its time, in the list and in the chart', async () => {
+    const { page } = await open(check());
+
+    await page.getByRole('button', { name: 'app on frederick: start failed' }).click();
+    expect(await shownRange(page)).toBe('299.6 s – 308.4 s');
+    expect((await visibleCauses(page, '#actions')).join()).toContain('cannot create');
+
+    await page.getByRole('button', { name: 'show all' }).click();
+    await page.locator('#chart rect', { hasText: 'ok: situation 35 ' }).click();
+    expect(await shownRange(page)).toBe('349.6 s – 358.4 s');
+    expect(await visibleCauses(page, '#judged')).toEqual([expect.stringContaining('situation 35 ')]);
+
+    await page.getByRole('button', { name: 'show the cause' }).click();
+    expect(await shownRange(page)).toBe('119.6 s – 128.4 s');
+  });
+
+  test.each([900, 1300])('no texts of the chart overlap in a window of %i pixels', async (width) => {
+    const { page, file } = await open({ ...check(), clients: failover.clients });
+    await page.setViewportSize({ width, height: 900 });
+
+    for (const hash of ['#0-400000', '#0-40000', '#295000-330000', '#305950-306050']) {
+      await page.goto('about:blank');
+      await page.goto(pathToFileURL(file).href + hash);
+      expect(await crowdedTexts(page), hash).toEqual([]);
+    }
+  });
+
+  test('a fault has its line, also if its text finds no room', async () => {
+    const { page } = await open(check(), { hash: '#0-400000' });
+
+    expect(await page.locator('#drawing line').count()).toBe(40);
+  });
+
+  test('the repairs of lab step back', async () => {
+    const { page } = await open(check(), { hash: '#0-20000' });
+
+    expect(await page.locator('#chart .aside').allTextContents()).toEqual(['lab fault end', 'lab fault end']);
+    expect(await page.locator('#log .aside span').allTextContents()).toEqual(['lab fault end', 'lab fault end']);
   });
 
   test('a click chooses no time', async () => {
@@ -208,7 +298,7 @@ describe('report.html in Chromium', { tags: 'system' }, () => {
     ['a running watch shows its last lines', true, 'line 500'],
   ] as const)('of a long log, %s, and says that there are more', async (_, isLive, first) => {
     const log = Array.from({ length: 1500 }, (_, at) => ({ at, from: 'molly', text: `line ${at}` }));
-    const { page } = await open({ ...failover, log, isLive });
+    const { page } = await open({ ...failover, passed: undefined, wrong: [], log, isLive });
 
     const shown = await logTexts(page);
 
@@ -232,7 +322,7 @@ describe('report.html in Chromium', { tags: 'system' }, () => {
   test('a test that recorded nothing has a page without errors', async () => {
     const { page } = await open({ ...failover, ms: 0, lanes: [], did: [], log: [], clients: undefined });
 
-    expect(await chartTexts(page)).toEqual(['0.0 s', 'what the test did', 'guests']);
+    expect(await chartTexts(page)).toEqual(['0.00 s', 'what the test did', 'guests']);
   });
 
   test.each([
@@ -254,13 +344,17 @@ describe('report.html in Chromium', { tags: 'system' }, () => {
       lanes: [{ guest: text, resource: text, spans }],
       did: entries,
       log: entries,
+      actions: [{ at: 1000, guest: text, resource: text, action: text, result: text, isFailure: true, output: text }],
+      judged: [{ from: 0, to: 40_000, verdict: 'failed', says: text }],
       clients: { requests: [], troubles: [{ from: 0, to: 1000, says: text }] },
     });
 
     expect(await page.title()).toBe(`${text} failed after 40.0 s: ${text}`);
     expect(await logTexts(page)).toEqual([text]);
-    // The action, the resource, its guest and the trouble.
-    expect((await chartTexts(page)).filter((shown) => shown === text)).toHaveLength(4);
+    expect(await page.locator('#actions samp').textContent()).toBe(text);
+    expect(await page.locator('#judged span').textContent()).toBe(text);
+    // The situation, the command, the guest of the resource, and the trouble. The name of the resource may be cut.
+    expect((await chartTexts(page)).filter((shown) => shown === text).length).toBeGreaterThanOrEqual(4);
     expect(await page.locator('img, image').count()).toBe(0);
     expect(await page.locator('script').count()).toBe(2);
   });

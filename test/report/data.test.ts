@@ -4,6 +4,8 @@ import { sayEvent } from '../../src/report/events.ts';
 import type { Lane } from '../../src/report/lanes.ts';
 import { withoutSecrets } from '../../src/report/without-secrets.ts';
 import { eventIn } from '../../src/drivers/clusters/pacemaker/events.ts';
+import { actionIn } from '../../src/drivers/clusters/pacemaker/actions.ts';
+import { withAsides } from '../../src/report/asides.ts';
 
 const ended: Played = {
   passed: true,
@@ -143,4 +145,70 @@ test.each([
   ['cluster: {token: 5000}', 'cluster: {token: 5000}'],
 ])('a report hides passwords: %s', (text, shownText) => {
   expect(withoutSecrets(text)).toBe(shownText);
+});
+
+test('a fence device appears only if it failed, whatever its name is', () => {
+  const runs = new Map(['ipmi', 'pdu', 'fence-posts'].map((id) => [id, ['molly']]));
+  const atBegin = { ...allOnline, fenceDevices: ['ipmi', 'pdu'], runs };
+  const journals = lines(
+    [1, 'molly', controld('Result of monitor operation for ipmi on molly: ok')],
+    [2, 'molly', controld('Result of monitor operation for pdu on molly: error')],
+  );
+  const { lanes, actions } = dataOf(ended, { ...recorded, atBegin, journals }, { eventIn, actionIn });
+  expect(lanes.flatMap(({ resource }) => resource ?? [])).toEqual(['fence-posts', 'pdu']);
+  expect(actions.map(({ resource }) => resource)).toEqual(['pdu']);
+});
+
+test('after the restore of a snapshot, all guests boot, and nothing is fenced or failed', () => {
+  const atBegin = { ...allOnline, runs: new Map([['web', ['molly']]]) };
+  const journals = lines(
+    [2, 'molly', 'systemd-journald[49]: Journal started'],
+    [2, 'frederick', 'systemd-journald[49]: Journal started'],
+    [4, 'molly', controld('Node frederick state is now lost')],
+    [5, 'molly', controld('Node molly state is now member')],
+    [5, 'molly', controld('Node frederick state is now member')],
+    [6, 'molly', controld('Result of probe operation for web on molly: not running')],
+    [7, 'molly', controld('Result of start operation for web on molly: ok')],
+  );
+  const { lanes, actions } = dataOf(ended, { ...recorded, atBegin, journals }, { eventIn, actionIn });
+  expect(lanes.map(shown)).toEqual([
+    'molly: in the cluster 0-2, booting 2-5, in the cluster 5-9',
+    'frederick: in the cluster 0-2, booting 2-5, in the cluster 5-9',
+    'web on molly: started 0-2, started 7-9',
+  ]);
+  expect(actions.filter(({ isFailure }) => isFailure)).toEqual([]);
+});
+
+test('verdicts and actions get the times of the test, and lose their secrets', () => {
+  const text = 'cannot log in with password=geheim';
+  const action = { at: 1_002_000, ms: 5, guest: 'molly', resource: 'db', action: 'start', code: 1, isFailure: true };
+  const judged = [{ from: 1_001_000, to: 1_003_000, verdict: 'failed', says: text } as const];
+  const played = { ...ended, wrong: [text], judged, actions: [{ ...action, output: text }] };
+  const data = dataOf(played, { ...recorded, journals: [] }, {});
+  expect(data).toMatchObject({ judged: [{ from: 1000, to: 3000 }], actions: [{ at: 2000 }] });
+  expect(JSON.stringify(data)).not.toContain('geheim');
+});
+
+test('what lab prints about its own work steps back, but not what the test prints, nor a failure', () => {
+  const did = lines(
+    [1, 'lab', 'lab fault power molly'],
+    [1, 'test', 'power molly, until 04:55:14'],
+    [1, 'test', 'What to see: the cluster fences'],
+    [1, 'test', '             the guest'],
+    [2, 'lab', 'lab wait web'],
+    [2, 'test', 'lab: reading molly … 1 s'],
+    [2, 'test', 'frederick'],
+    [3, 'lab', 'lab fault end'],
+    [4, 'lab', 'lab up'],
+    [4, 'test', '  changed  Start corosync on molly'],
+    [4, 'test', '6 changed, 59 up to date, in 7.6 s'],
+    [5, 'test', 'now again'],
+    [6, 'lab', 'lab up'],
+    [6, 'test', '  failed  Start corosync on molly'],
+  );
+  expect(withAsides(did, recorded.guests).flatMap(({ text, isAside }) => (isAside ? [] : text))).toEqual([
+    'lab fault power molly',
+    'now again',
+    '  failed  Start corosync on molly',
+  ]);
 });

@@ -41,10 +41,11 @@ export const failover: TestData = {
       spans: [span('started', 0, 15), span('promoting', 15, 20), span('promoted', 20, 40)],
     },
     { guest: 'molly', resource: 'fence-frederick', spans: [span('started', 0, 5), span('failed', 5, 15)] },
-    { guest: 'frederick', resource: 'fence-molly', spans: [span('started', 0, 40)] },
     { guest: 'molly', resource: 'web', spans: [span('started', 0, 15)] },
     { guest: 'frederick', resource: 'web', spans: [span('started', 16, 40)] },
   ],
+  actions: [],
+  judged: [],
   did: [fault],
   clients: {
     requests: [

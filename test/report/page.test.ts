@@ -18,6 +18,8 @@ const data: TestData = {
   labFile: 'guests: {molly: {}}',
   guests: ['molly'],
   lanes: [],
+  actions: [],
+  judged: [],
   did: [],
   log: [],
 };

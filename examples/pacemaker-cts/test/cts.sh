@@ -22,4 +22,6 @@ log=cts-$LAB_SEED.log
     ${CTS_OPTIONS:---once} 2>&1 || echo "CTS FAILED with exit code $?"
 } | tee "$log"
 # CTS exits with 0 even after a failed audit, or an unexpected error in a log (BadNews).
-! grep -m 1 -E 'FAILED|BadNews: ' "$log"
+# README.md tells why this one error is harmless.
+harmless='BadNews: .* pacemakerd\[[0-9]+\]: +error: Could not get executable for PID [0-9]+: No such file or directory'
+! grep -v -E "$harmless" "$log" | grep -m 1 -E 'FAILED|BadNews: '

@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { sayEvent, type TimedEvent } from '../../report/events.ts';
 import { checkersOf } from '../checkers/of-clients.ts';
 import type { ClientChoices } from '../clients/choices.ts';
 import { type Experiment, Misbehaved } from '../experiment.ts';
@@ -12,6 +13,9 @@ interface Choices extends Pick<Experiment, 'command'> {
   readonly clients?: ClientChoices;
 }
 
+/** A test cannot know what an agent has printed. Monitors do not count, because tests make them fail on purpose. */
+const isTellingFailure = ({ failure }: TimedEvent) => failure?.output !== undefined && failure.operation !== 'monitor';
+
 /** A test of `lab test`: a program of the user, which ends with exit code 0 if it passes. */
 export const usersProgram = (
   { path, seed, logs }: TestRun,
@@ -23,9 +27,11 @@ export const usersProgram = (
   seed,
   clients,
   checkers: checkersOf(clients),
-  async scenario({ signal, tell }) {
+  async scenario({ signal, tell, events }) {
     const seeded = { ...env, LAB_SEED: String(seed) };
     const { failure } = await runProgram(wrap([resolve(path)]), seeded, within, signal, tell);
-    if (failure !== undefined) throw new Misbehaved(undefined, failure);
+    if (failure === undefined) return;
+    const cause = events().find(isTellingFailure);
+    throw new Misbehaved(undefined, cause ? `${failure}; before that, ${sayEvent(cause)}` : failure);
   },
 });

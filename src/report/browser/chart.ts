@@ -4,13 +4,23 @@ import { findElement, svgElement } from './elements.ts';
 import { drawActions } from './parts/actions.ts';
 import { drawAxis } from './parts/axis.ts';
 import { drawClients } from './parts/clients.ts';
+import { drawDid } from './parts/did.ts';
 import { drawGuests } from './parts/guests.ts';
+import { drawJudged } from './parts/judged.ts';
 import type { ChartPart } from './parts/part.ts';
 import { drawResources } from './parts/resources.ts';
 import { type TimeRange, TimeScale } from './time-scale.ts';
 
 /** The parts of the chart, from top to bottom. */
-const parts: readonly ChartPart[] = [drawAxis, drawActions, drawGuests, drawResources, drawClients];
+const parts: readonly ChartPart[] = [
+  drawAxis,
+  drawJudged,
+  drawDid,
+  drawGuests,
+  drawResources,
+  drawActions,
+  drawClients,
+];
 
 /** Where the cursor and the selection begin, below the texts of the axis. */
 const marksTop = 14;
@@ -19,6 +29,8 @@ const marksTop = 14;
 export class Chart {
   readonly element = findElement('#chart', SVGSVGElement);
   scale: TimeScale;
+  /** The time of the failure that the page points at. */
+  causeAt: number | undefined;
   readonly #data: TestData;
   readonly #drawing = findElement('#drawing', SVGGElement);
   readonly #marks = findElement('#marks', SVGGElement);
@@ -38,6 +50,10 @@ export class Chart {
       const { shapes, height } = part(this.#data, this.scale, top);
       for (const shape of shapes) this.#drawing.append(shape);
       top += height;
+    }
+    if (this.causeAt !== undefined) {
+      const place = { x: this.scale.x(this.causeAt) - 5, y: marksTop, width: 10, height: '100%' };
+      this.#drawing.prepend(svgElement('rect', { ...place, id: 'cause', fill: palette.cause }));
     }
     this.element.setAttribute('height', String(top + 4));
   }

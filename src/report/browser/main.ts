@@ -1,9 +1,12 @@
 /*
- * The program of report.html. It draws the data of a test as a chart above a log.
+ * The program of report.html. It draws the data of a test as a chart above its lists and its log.
  * All texts may come from guests. So this folder makes elements one by one, and never lets the browser parse HTML.
  */
-import type { TestData } from '../data.ts';
+import type { Judged, TestData } from '../data.ts';
+import { ActionList } from './action-list.ts';
+import { type Cause, causeOf, causeOfJudged } from './cause.ts';
 import { Chart } from './chart.ts';
+import { JudgedList } from './judged-list.ts';
 import { hashOfRange, rangeInHash } from './location.ts';
 import { LogView } from './log-view.ts';
 import { followPointer } from './pointer.ts';
@@ -17,25 +20,53 @@ const abandonedAfterMs = 60_000;
 const data = JSON.parse(findElement('#data', HTMLScriptElement).text) as TestData;
 const wholeTest: TimeRange = { from: 0, to: Math.max(data.ms, 1) };
 const chart = new Chart(data, wholeTest);
-const log = new LogView(data, wholeTest);
+const situations = new JudgedList(data, chooseJudged);
+const actions = new ActionList(data);
+const log = new LogView(data);
+const firstCause = causeOf(data);
 
-function show(range: TimeRange): void {
+/** Shows a time. If the cause lies in it, the lists scroll there, and mark it. */
+function show(range: TimeRange, wanted = firstCause): void {
+  const cause = wanted && wanted.at >= range.from && wanted.at <= range.to ? wanted : undefined;
+  // While `lab watch` runs, the newest lines matter most.
+  const time = cause?.at ?? (data.isLive ? range.to : range.from);
+  chart.causeAt = cause?.judged?.verdict === 'ok' ? undefined : cause?.at;
   chart.show(range);
-  log.show(range);
+  situations.mark(cause?.judged);
+  actions.show(range, time, cause);
+  log.show(range, time, cause);
   findElement('#range', HTMLElement).textContent = sayRange(range);
+  findElement('#all', HTMLButtonElement).disabled = range.from <= 0 && range.to >= wholeTest.to;
 }
 
 /** Shows a time, and keeps it in the address, so that a link leads to the same view. */
-function choose(range: TimeRange): void {
+function choose(range: TimeRange, cause?: Cause): void {
   history.replaceState(null, '', range === wholeTest ? ' ' : hashOfRange(range));
-  show(range);
+  show(range, cause);
 }
 
-const chosen = rangeInHash(location.hash, wholeTest);
-show(chosen ?? wholeTest);
+function chooseJudged(judged: Judged): void {
+  const cause = causeOfJudged(data, judged);
+  choose(cause.range, cause);
+}
+
+for (const legend of document.querySelectorAll<HTMLElement>('.of-clients')) legend.hidden = !data.clients;
+const toCause = findElement('#to-cause', HTMLButtonElement);
+toCause.hidden = !firstCause;
+toCause.addEventListener('click', () => choose(firstCause?.range ?? wholeTest));
+findElement('#all', HTMLButtonElement).addEventListener('click', () => choose(wholeTest));
+show(rangeInHash(location.hash, wholeTest) ?? firstCause?.range ?? wholeTest);
 
 const pointer = followPointer(chart, {
-  pointsAt: (at) => log.pointAt(at),
+  pointsAt(at) {
+    for (const { rows } of [actions, log]) rows.pointAt(at, chart.scale.ms / 200);
+  },
+  clicks(shape) {
+    const judged = data.judged[Number(shape.dataset.judged)];
+    if (!judged) return;
+    chooseJudged(judged);
+    situations.scrollTo(judged);
+  },
   chooses: choose,
   choosesAll: () => choose(wholeTest),
 });
@@ -43,9 +74,9 @@ addEventListener('resize', () => chart.show(chart.scale.range));
 
 // `lab watch` writes this file again and again. The page stays as it is while somebody looks at a part of it.
 if (data.isLive && Date.now() < Date.parse(data.began) + data.ms + abandonedAfterMs) {
-  if (!chosen) log.scrollToEnd();
   setInterval(() => {
-    const isInUse = location.hash !== '' || pointer.isDragging() || log.isInUse();
+    const isRead = document.querySelector('.list:hover') !== null;
+    const isInUse = location.hash !== '' || pointer.isDragging() || log.isSearched() || isRead;
     if (!isInUse) location.reload();
   }, reloadEveryMs);
 }

@@ -6,6 +6,8 @@ interface Gestures {
   pointsAt(at: number): void;
   /** The user has dragged over a time. */
   chooses(range: TimeRange): void;
+  /** The user has clicked a shape of the chart. */
+  clicks(shape: SVGElement): void;
   /** The user has double-clicked. */
   choosesAll(): void;
 }
@@ -18,9 +20,11 @@ export function followPointer(chart: Chart, gestures: Gestures): { isDragging():
   const { element } = chart;
   const timeOf = ({ clientX }: PointerEvent) => chart.scale.timeAt(clientX - element.getBoundingClientRect().left);
   let dragBegan: number | undefined;
+  let pressed: EventTarget | null = null;
 
   element.addEventListener('pointerdown', (event) => {
     dragBegan = timeOf(event);
+    pressed = event.target;
     element.setPointerCapture(event.pointerId);
   });
   element.addEventListener('pointermove', (event) => {
@@ -33,6 +37,7 @@ export function followPointer(chart: Chart, gestures: Gestures): { isDragging():
     const to = Math.max(dragBegan, timeOf(event));
     dragBegan = undefined;
     if (to - from > chart.scale.ms * shortestDrag) gestures.chooses({ from, to });
+    else if (pressed instanceof SVGElement) gestures.clicks(pressed);
   });
   element.addEventListener('dblclick', () => gestures.choosesAll());
 

@@ -23,7 +23,7 @@ export class TimeScale {
   constructor(range: TimeRange, width: number) {
     this.range = range;
     this.width = width;
-    this.right = Math.max(width - 12, this.left + 1);
+    this.right = Math.max(width - 24, this.left + 1);
   }
 
   /** How many milliseconds the chart shows. */

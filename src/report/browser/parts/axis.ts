@@ -1,11 +1,13 @@
 import { svgText } from '../elements.ts';
 import type { ChartPart } from './part.ts';
 
-const stepsInSeconds = [0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1200, 3600];
-const mostTicks = 14;
+const stepsInSeconds = [0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1200, 3600];
+/** The least distance between two times, in pixels. */
+const leastDistance = 70;
 
 /** The times above the chart. */
 export const drawAxis: ChartPart = (_data, scale, top) => {
+  const mostTicks = (scale.right - scale.left) / leastDistance;
   const stepMs = 1000 * (stepsInSeconds.find((seconds) => scale.ms / (1000 * seconds) < mostTicks) ?? 7200);
   const shapes = [];
   for (let at = Math.ceil(scale.range.from / stepMs) * stepMs; at <= scale.range.to; at += stepMs) {
@@ -15,6 +17,6 @@ export const drawAxis: ChartPart = (_data, scale, top) => {
 };
 
 function sayTick(at: number, stepMs: number): string {
-  if (stepMs < 1000) return `${(at / 1000).toFixed(1)} s`;
+  if (stepMs < 1000) return `${(at / 1000).toFixed(stepMs < 100 ? 2 : 1)} s`;
   return stepMs < 60_000 ? `${at / 1000} s` : `${at / 60_000} min`;
 }

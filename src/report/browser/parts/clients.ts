@@ -3,7 +3,7 @@ import { colourOfGuest, palette } from '../colours.ts';
 import { type SvgAttributes, svgElement, svgText } from '../elements.ts';
 import type { TimeScale } from '../time-scale.ts';
 import { type ChartPart, partHeading, timeBar } from './part.ts';
-import { textRows, widthOfText } from './text-rows.ts';
+import { fitted, textRows } from './text-rows.ts';
 
 type Requests = Clients['requests'];
 
@@ -82,14 +82,14 @@ function drawUnanswered(plot: Plot, requests: Requests): SVGElement[] {
 }
 
 function drawTroubles({ scale, top }: Plot, troubles: Clients['troubles']): SVGElement[] {
-  const takeRow = textRows(scale, 3);
+  const takeRoom = textRows(scale, 3);
   // The last troubles are the worst, so their texts get room first.
   const shown = troubles.filter((trouble) => scale.shows(trouble)).reverse();
   return shown.flatMap((trouble) => {
     const { says, from } = trouble;
     const area = timeBar(scale, trouble, says, { y: top, height: plotHeight, fill: palette.bad, opacity: 0.1 });
-    const x = Math.min(scale.x(from) + 3, scale.width - widthOfText(says));
-    const row = takeRow(x, says);
-    return row === undefined ? area : [...area, svgText(x, top + 11 + row * 13, says, { class: 'bad' })];
+    const short = fitted(says, (scale.width - scale.left) / 2 - 10);
+    const room = takeRoom(scale.x(from) + 3, short);
+    return room ? [...area, svgText(room.x, top + 11 + room.row * 14, short, { class: 'bad' })] : area;
   });
 }

@@ -2,7 +2,7 @@ import type { Lane } from '../../lanes.ts';
 import { colourOfGuest } from '../colours.ts';
 import { type SvgAttributes, svgText } from '../elements.ts';
 import type { TimeScale } from '../time-scale.ts';
-import { type ChartPart, partHeading, timeBar } from './part.ts';
+import { type ChartPart, partHeading, rowName, timeBar } from './part.ts';
 
 const rowHeight = 16;
 
@@ -26,7 +26,7 @@ function drawRow({ guest, spans }: Lane, fill: string, scale: TimeScale, y: numb
     timeBar(scale, span, `${guest}: ${span.state}`, { y, height: 12, fill, ...looks[span.state] }),
   );
   const texts = spans
-    .filter(({ state, from, to }) => state === 'fenced' && scale.x(to) - scale.x(from) > 40)
+    .filter(({ state, from, to }) => state === 'fenced' && scale.x(to) - scale.x(from) > 50)
     .map(({ from }) => svgText(scale.x(from) + 3, y + 10, 'fenced', { class: 'bad' }));
-  return [svgText(8, y + 10, guest), ...bars, ...texts];
+  return [rowName(scale, y + 10, guest), ...bars, ...texts];
 }

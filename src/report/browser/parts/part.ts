@@ -1,6 +1,7 @@
 import type { TestData } from '../../data.ts';
 import { type SvgAttributes, svgElement, svgText } from '../elements.ts';
 import { sayRange, type TimeRange, type TimeScale } from '../time-scale.ts';
+import { fitted } from './text-rows.ts';
 
 /** Draws one part of the chart, across its whole width. `top` and `height` are in pixels. */
 export type ChartPart = (
@@ -11,6 +12,9 @@ export type ChartPart = (
 
 /** The name of a part, at its top left. */
 export const partHeading = (text: string, top: number) => svgText(0, top + 10, text, { class: 'head' });
+
+/** The name of a row, to the left of the axis. `y` is its baseline. */
+export const rowName = (scale: TimeScale, y: number, name: string) => svgText(8, y, fitted(name, scale.left - 14));
 
 /**
  * A bar for a time. Empty if the chart does not show this time.

@@ -2,7 +2,8 @@ import type { Lane } from '../../lanes.ts';
 import { colourOfGuest, palette } from '../colours.ts';
 import { type SvgAttributes, svgText } from '../elements.ts';
 import type { TimeScale } from '../time-scale.ts';
-import { type ChartPart, partHeading, timeBar } from './part.ts';
+import { type ChartPart, partHeading, rowName, timeBar } from './part.ts';
+import { widthOfText } from './text-rows.ts';
 
 const rowHeight = 14;
 
@@ -20,7 +21,7 @@ export const drawResources: ChartPart = ({ lanes, guests }, scale, top) => {
   if (rows.length === 0) return { shapes: [], height: 0 };
   const shapes = rows.flatMap(({ resource, stays }, n) => {
     const y = top + 16 + n * rowHeight;
-    const name = rows[n - 1]?.resource === resource ? [] : [svgText(8, y + 9, resource)];
+    const name = rows[n - 1]?.resource === resource ? [] : [rowName(scale, y + 9, resource)];
     return [...name, ...stays.flatMap((stay) => drawStay(stay, colourOfGuest(stay.guest, guests), scale, y))];
   });
   return { shapes: [partHeading('resources', top), ...shapes], height: rows.length * rowHeight + 22 };
@@ -31,8 +32,6 @@ function rowsOf(lanes: readonly Lane[]): readonly Row[] {
   const rows: Row[] = [];
   for (const { resource, guest, spans } of lanes) {
     if (resource === undefined) continue;
-    // Each guest has a fencing resource. These rows would hide the user's resources, so they need a failure to appear.
-    if (resource.startsWith('fence-') && !spans.some(({ state }) => state === 'failed')) continue;
     const stays = spans.map((span) => ({ ...span, guest, resource }));
     const isFree = (row: Row) => row.stays.every((a) => stays.every((b) => a.to <= b.from || b.to <= a.from));
     const free = rows.find((row) => row.resource === resource && isFree(row));
@@ -50,7 +49,7 @@ function drawStay(stay: Stay, colour: string, scale: TimeScale, y: number): SVGE
   const bar = timeBar(scale, stay, `${resource} on ${guest}: ${state}`, { y, height: 11, ...lookOf(stay, colour) });
   const text = state === 'promoted' || state === 'failed' ? `${guest}: ${state}` : guest;
   const x = scale.x(stay.from);
-  const hasRoom = scale.x(stay.to) - x > text.length * 6.5 + 8;
+  const hasRoom = scale.x(stay.to) - x > widthOfText(text) + 8;
   if (isBusy(stay) || !hasRoom) return bar;
   return [...bar, svgText(x + 4, y + 9, text, state === 'started' ? {} : { fill: '#fff' })];
 }

@@ -1,0 +1,43 @@
+import type { AgentAction, TestData } from '../data.ts';
+import { type Cause, endOf } from './cause.ts';
+import { findElement } from './elements.ts';
+import { htmlElement, TimedRows, whenAndWho } from './rows.ts';
+import type { TimeRange } from './time-scale.ts';
+
+/** The calls of agents in the chosen time, each with its exit code, duration and output. */
+export class ActionList {
+  readonly rows: TimedRows<AgentAction>;
+  readonly #actions: readonly AgentAction[];
+
+  constructor({ actions, guests }: TestData) {
+    const element = findElement('#actions', HTMLElement);
+    findElement('section:has(#actions)', HTMLElement).hidden = actions.length === 0;
+    this.#actions = actions;
+    this.rows = new TimedRows(element, (action) => rowOf(action, guests));
+  }
+
+  /** @param time where the list scrolls to */
+  show(range: TimeRange, time: number, cause?: Cause): void {
+    const shown = this.#actions.filter((action) => endOf(action) >= range.from && action.at <= range.to);
+    this.rows.show(shown, time, cause?.action ? [cause.action] : []);
+  }
+}
+
+function rowOf(one: AgentAction, guests: readonly string[]): HTMLElement {
+  const { at, guest, resource, action, ms, result, isFailure, output } = one;
+  const duration = ms === undefined ? '' : `, ${ms < 1000 ? `${ms} ms` : `${(ms / 1000).toFixed(1)} s`}`;
+  const said = htmlElement(
+    'span',
+    '',
+    htmlElement('span', isFailure ? 'wrong' : '', `${resource} ${action}: ${sayEnd(one)}`),
+    htmlElement('span', 'soft', duration, result === undefined ? ', called by lab' : ''),
+    ...(output === '' ? [] : [htmlElement('samp', isFailure ? '' : 'soft', output)]),
+  );
+  return htmlElement('div', '', ...whenAndWho(at, guest, guests), said);
+}
+
+/** `exit code 7 (not running)`. The exit reason is left out, because the output has it. */
+function sayEnd({ code, result }: AgentAction): string {
+  if (code === undefined) return result ?? 'timeout';
+  return `exit code ${code}${result === undefined || code === 0 ? '' : ` (${result.replace(/ \(.*/s, '')})`}`;
+}

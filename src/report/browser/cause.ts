@@ -1,0 +1,71 @@
+import type { AgentAction, Judged, TestData } from '../data.ts';
+import type { Entry } from '../entry.ts';
+import type { TimeRange } from './time-scale.ts';
+
+/** The place in a report that tells why something has failed. */
+export interface Cause {
+  readonly at: number;
+  /** The time that the page shows with it. */
+  readonly range: TimeRange;
+  readonly action?: AgentAction;
+  readonly judged?: Judged;
+  /** The lines of the log that tell of it. */
+  readonly lines: readonly Entry[];
+}
+
+/** How much time the page shows around a cause, in milliseconds. A fencing with its boot fits before it. */
+const shown = { before: 45_000, after: 15_000 };
+
+/** The first failure of a test. Undefined if the test has not failed. */
+export function causeOf(data: TestData): Cause | undefined {
+  const judged = data.judged.find(({ verdict }) => verdict === 'failed');
+  if (judged) return causeOfJudged(data, judged);
+  if (data.wrong.length === 0 || data.isLive) return undefined;
+  const found = search(data, { from: 0, to: data.ms }, data.wrong.join('\n'));
+  const length = shown.before + shown.after;
+  const from = Math.max(0, Math.min(found.at - shown.before, data.ms - length));
+  return { ...found, range: { from, to: Math.min(from + length, Math.max(data.ms, 1)) } };
+}
+
+/** The time of a situation, with its failure if it has one. */
+export function causeOfJudged(data: TestData, judged: Judged): Cause {
+  const margin = Math.max(100, (judged.to - judged.from) / 20);
+  const range = { from: Math.max(0, judged.from - margin), to: Math.min(data.ms, judged.to + margin) };
+  if (judged.verdict === 'ok') return { at: judged.from, range, judged, lines: [] };
+  return { ...search(data, judged, judged.says), range, judged };
+}
+
+export const endOf = ({ at, ms = 0 }: AgentAction) => at + ms;
+
+/** Prefers what the verdict names, because a test may cause other failures on purpose, above all those of monitors. */
+function search(data: TestData, { from, to }: TimeRange, verdict: string): Omit<Cause, 'range'> {
+  const isWithin = (at: number) => at >= from && at <= to;
+  const failed = data.actions.filter((action) => action.isFailure && isWithin(action.at));
+  const named = failed.find((one) => verdict.includes(`${one.resource} on ${one.guest}: ${one.action} failed`));
+  if (named) return ofAction(data, named);
+
+  const trouble = data.clients?.troubles.find((one) => isWithin(one.from) && verdict.includes(one.says));
+  const write = data.clients?.requests.find((one) => isWithin(one.to) && one.wrong);
+  const ofClients = write?.to ?? trouble?.from;
+  const action = failed.find((one) => one.action !== 'monitor');
+  if (action && action.at <= (ofClients ?? to)) return ofAction(data, action);
+  if (ofClients !== undefined) return { at: ofClients, lines: [] };
+  if (failed[0]) return ofAction(data, failed[0]);
+
+  // The verdict of a test is its last line.
+  const tellsVerdict = ({ text }: Entry) =>
+    text.trim() !== '' && (verdict.includes(text.trim()) || text.endsWith(verdict));
+  const last = data.log.findLast((line) => isWithin(line.at) && tellsVerdict(line));
+  return { at: last?.at ?? to, lines: last ? [last] : [] };
+}
+
+/** The cluster logs the output of an action at most this many milliseconds after its result. */
+const lateMs = 100;
+
+function ofAction({ log }: TestData, action: AgentAction): Omit<Cause, 'range'> {
+  const { guest, result, telling = [] } = action;
+  const at = endOf(action);
+  const words = [...telling, ...(result === undefined ? [] : [`: ${result}`])];
+  const near = log.filter((line) => line.from === guest && line.at >= action.at - lateMs && line.at <= at + lateMs);
+  return { at, action, lines: near.filter(({ text }) => words.some((word) => text.includes(word))) };
+}

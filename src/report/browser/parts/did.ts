@@ -1,0 +1,64 @@
+import type { Entry } from '../../entry.ts';
+import { palette } from '../colours.ts';
+import { svgElement, svgText } from '../elements.ts';
+import { type ChartPart, partHeading } from './part.ts';
+import { fitted, textRows, widthOfText } from './text-rows.ts';
+
+const rowHeight = 14;
+/** In pixels. */
+const longestText = 360;
+const mostEntries = 200;
+
+/** What the test did: a text and a dashed line for each entry that finds room. Each fault gets its line. */
+export const drawDid: ChartPart = ({ did }, scale, top) => {
+  const entries = did
+    .filter((entry) => scale.shows({ from: entry.at, to: entry.at }) && !isProgress(entry))
+    .sort((a, b) => rankOf(a) - rankOf(b))
+    .slice(0, mostEntries);
+  const takeRoom = textRows(scale, 4);
+  const lines = [];
+  const texts = [];
+  let rowsUsed = 1;
+  const withoutRoom: Entry[] = [];
+  for (const entry of entries) {
+    // Repairs must not fill the gaps that remain if the test itself lacks room.
+    if (entry.isAside && withoutRoom.some(({ isAside }) => !isAside)) break;
+    const short = fitted(entry.text, longestText);
+    const x = scale.x(entry.at);
+    const room = takeRoom(x + 3, short);
+    if (!room) {
+      withoutRoom.push(entry);
+      continue;
+    }
+    rowsUsed = Math.max(rowsUsed, room.row + 1);
+    const y = top + room.row * rowHeight;
+    lines.push(dashedLine(entry, x, y));
+    // The white ground hides the lines of other entries.
+    texts.push(
+      svgElement('rect', { x: room.x - 1, y, width: widthOfText(short) + 2, height: rowHeight - 1, fill: '#fff' }),
+      svgText(room.x, y + 10, short, entry.isAside ? { class: 'aside' } : {}),
+    );
+  }
+  for (const fault of withoutRoom.filter(isFault)) lines.push(dashedLine(fault, scale.x(fault.at), top));
+  return { shapes: [partHeading('what the test did', top), ...lines, ...texts], height: rowsUsed * rowHeight + 8 };
+};
+
+/** The line of a repair is only as long as its text is high. */
+function dashedLine(entry: Entry, x: number, top: number): SVGElement {
+  const stroke = isFault(entry) ? palette.bad : '#9aa3ad';
+  const y2 = entry.isAside ? top + rowHeight - 2 : '100%';
+  return svgElement('line', { x1: x, x2: x, y1: top, y2, stroke, 'stroke-dasharray': '3 3' });
+}
+
+const isFault = ({ text, isAside }: Entry) => !isAside && text.startsWith('lab fault ');
+
+/** Of lab's repairs, the chart shows only the commands. The log has their output. */
+const isProgress = ({ text, isAside }: Entry) => isAside && !text.startsWith('lab ');
+
+/** A lower rank gets room first: faults, other commands of lab, the output of the test, other calls, repairs. */
+function rankOf(entry: Entry): number {
+  if (entry.isAside) return 4;
+  if (isFault(entry)) return 0;
+  if (entry.from !== 'lab') return 2;
+  return entry.text.startsWith('lab') ? 1 : 3;
+}
