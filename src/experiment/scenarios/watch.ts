@@ -43,7 +43,8 @@ export async function watching({ draw, directory, events, signal }: Stage, watch
     assertGoesOn({ signal });
     const now = Date.now();
     for (const event of events()) {
-      const key = JSON.stringify(event);
+      // The output of a failed action may arrive later than its result.
+      const key = JSON.stringify({ ...event, failure: event.failure?.operation });
       if (event.at >= now - lagMs || passedOn.has(key)) continue;
       passedOn.add(key);
       watcher.onChange(event);

@@ -39,5 +39,6 @@ function rowOf(one: AgentAction, guests: readonly string[]): HTMLElement {
 /** `exit code 7 (not running)`. The exit reason is left out, because the output has it. */
 function sayEnd({ code, result }: AgentAction): string {
   if (code === undefined) return result ?? 'timeout';
-  return `exit code ${code}${result === undefined || code === 0 ? '' : ` (${result.replace(/ \(.*/s, '')})`}`;
+  if (result === undefined || code === 0) return `exit code ${code}`;
+  return `exit code ${code} (${result.replace(/ \((?!(failed|degraded)\)).*/s, '')})`;
 }

@@ -31,7 +31,7 @@ const output = /^pacemaker-controld\S* +\w+: (\S+?)_(?:migrate_)?[a-z-]+_\d+@\S+
 /** `ocf_log` of the resource-agents writes into the journal, as `AGENT(RESOURCE)[PID]`. */
 const logged = /^[\w.-]+\(([\w.-]+)(?::\d+)?\)\[\d+\]: (.*)/s;
 
-/** What a line in the journal of a guest tells about a call of an agent on this guest. Undefined if it tells nothing. */
+/** What a line in the journal of a guest tells about a call of an agent there. Undefined if it tells nothing. */
 export function actionIn(line: string): ActionStep | undefined {
   const [, begun, begunFor] = begin.exec(line) ?? [];
   if (begun && begunFor) return { is: 'begin', resource: begunFor, action: begun };

@@ -11,7 +11,7 @@ export const drawActions: ChartPart = ({ actions, guests }, scale, top) => {
       const { at, resource, guest, action, isFailure } = one;
       const look = isFailure
         ? { y: top, height: 15, fill: palette.bad, stroke: palette.bad }
-        : { y: top + 4, height: 7, fill: colourOfGuest(guest, guests) };
+        : { y: top + 4, height: 7, fill: colourOfGuest(guest, guests), stroke: 'none' };
       const title = `${resource} on ${guest}: ${action}${isFailure ? ' failed' : ''}`;
       return timeBar(scale, { from: at, to: endOf(one) }, title, look);
     });
