@@ -1,6 +1,27 @@
 import type { ClusterDriver } from '../drivers/clusters/cluster-driver.ts';
-import type { AgentAction } from './data.ts';
 import type { Entry } from './entry.ts';
+
+/** One call of a resource agent. */
+export interface AgentAction {
+  /** When it began. Without `ms`, when it ended. */
+  readonly at: number;
+  /** Undefined if the cluster did not log the begin, as with a repeated monitor. */
+  readonly ms?: number;
+  readonly guest: string;
+  readonly resource: string;
+  /** `start`, `probe`, `monitor` … */
+  readonly action: string;
+  /** Undefined if the agent did not end within its timeout, or if `result` names no exit code. */
+  readonly code?: number;
+  /** The result in the words of the cluster: `error (no such file)`. Undefined if lab called the agent itself. */
+  readonly result?: string;
+  /** Whether the exit code is not the one that was expected. */
+  readonly isFailure: boolean;
+  /** What the agent printed. */
+  readonly output: string;
+  /** The lines of `output` that most likely tell why the action failed. `dataOf` adds them. */
+  readonly telling?: readonly string[];
+}
 
 /** The cluster does not log when a repeated monitor begins. What the agent logged in this time counts as its output. */
 const monitorMs = 2000;

@@ -1,5 +1,5 @@
 import type { ClusterView } from '../drivers/clusters/cluster-driver.ts';
-import { actionsIn } from './actions.ts';
+import { actionsIn, type AgentAction } from './actions.ts';
 import { withAsides } from './asides.ts';
 import { eventsAtBegin, eventsIn, type JournalReader } from './events.ts';
 import { type Lane, lanesOf } from './lanes.ts';
@@ -40,27 +40,7 @@ export interface Clients {
   readonly troubles: readonly Trouble[];
 }
 
-/** One call of a resource agent. */
-export interface AgentAction {
-  /** When it began. Without `ms`, when it ended. */
-  readonly at: number;
-  /** Undefined if the cluster did not log the begin, as with a repeated monitor. */
-  readonly ms?: number;
-  readonly guest: string;
-  readonly resource: string;
-  /** `start`, `probe`, `monitor` … */
-  readonly action: string;
-  /** Undefined if the agent did not end within its timeout, or if `result` names no exit code. */
-  readonly code?: number;
-  /** The result in the words of the cluster: `error (no such file)`. Undefined if lab called the agent itself. */
-  readonly result?: string;
-  /** Whether the exit code is not the one that was expected. */
-  readonly isFailure: boolean;
-  /** What the agent printed. */
-  readonly output: string;
-  /** The lines of `output` that most likely tell why the action failed. `dataOf` adds them. */
-  readonly telling?: readonly string[];
-}
+export type { AgentAction } from './actions.ts';
 
 /** Something that lab has judged, and the time in which it happened: a situation of `lab check`, or a random fault. */
 export interface Judged {

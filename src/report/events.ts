@@ -1,6 +1,5 @@
 import type { ClusterDriver, ClusterEvent, ClusterView } from '../drivers/clusters/cluster-driver.ts';
-import { actionsIn } from './actions.ts';
-import type { AgentAction } from './data.ts';
+import { actionsIn, type AgentAction } from './actions.ts';
 import type { Entry } from './entry.ts';
 import { tellingLines } from './telling-lines.ts';
 import { publishable } from './without-secrets.ts';
