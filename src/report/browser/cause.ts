@@ -3,7 +3,7 @@ import type { Entry } from '../entry.ts';
 import type { TimeRange } from './time-scale.ts';
 
 /** The place in a report that tells why something has failed. */
-export interface Cause {
+export interface Evidence {
   readonly at: number;
   /** The time that the page shows with it. */
   readonly range: TimeRange;
@@ -17,9 +17,9 @@ export interface Cause {
 const shown = { before: 45_000, after: 15_000 };
 
 /** The first failure of a test. Undefined if the test has not failed. */
-export function causeOf(data: TestData): Cause | undefined {
+export function firstFailureOf(data: TestData): Evidence | undefined {
   const judged = data.judged.find(({ verdict }) => verdict === 'failed');
-  if (judged) return causeOfJudged(data, judged);
+  if (judged) return evidenceOf(data, judged);
   if (data.wrong.length === 0 || data.isLive) return undefined;
   const found = search(data, { from: 0, to: data.ms }, data.wrong.join('\n'));
   const length = shown.before + shown.after;
@@ -28,7 +28,7 @@ export function causeOf(data: TestData): Cause | undefined {
 }
 
 /** The time of a situation, with its failure if it has one. */
-export function causeOfJudged(data: TestData, judged: Judged): Cause {
+export function evidenceOf(data: TestData, judged: Judged): Evidence {
   const margin = Math.max(100, (judged.to - judged.from) / 20);
   const range = { from: Math.max(0, judged.from - margin), to: Math.min(data.ms, judged.to + margin) };
   if (judged.verdict === 'ok') return { at: judged.from, range, judged, lines: [] };
@@ -38,7 +38,7 @@ export function causeOfJudged(data: TestData, judged: Judged): Cause {
 export const endOf = ({ at, ms = 0 }: AgentAction) => at + ms;
 
 /** Prefers what the verdict names, because a test may cause other failures on purpose, above all those of monitors. */
-function search(data: TestData, { from, to }: TimeRange, verdict: string): Omit<Cause, 'range'> {
+function search(data: TestData, { from, to }: TimeRange, verdict: string): Omit<Evidence, 'range'> {
   const isWithin = (at: number) => at >= from && at <= to;
   const failed = data.actions.filter((action) => action.isFailure && isWithin(action.at));
   const named = failed.find((one) => verdict.includes(`${one.resource} on ${one.guest}: ${one.action} failed`));
@@ -62,7 +62,7 @@ function search(data: TestData, { from, to }: TimeRange, verdict: string): Omit<
 /** The cluster logs the output of an action at most this many milliseconds after its result. */
 const lateMs = 100;
 
-function ofAction({ log }: TestData, action: AgentAction): Omit<Cause, 'range'> {
+function ofAction({ log }: TestData, action: AgentAction): Omit<Evidence, 'range'> {
   const { guest, result, telling = [] } = action;
   const at = endOf(action);
   const words = [...telling, ...(result === undefined ? [] : [`: ${result}`])];

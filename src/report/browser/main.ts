@@ -4,7 +4,7 @@
  */
 import type { Judged, TestData } from '../data.ts';
 import { ActionList } from './action-list.ts';
-import { type Cause, causeOf, causeOfJudged } from './cause.ts';
+import { type Evidence, firstFailureOf, evidenceOf } from './cause.ts';
 import { Chart } from './chart.ts';
 import { JudgedList } from './judged-list.ts';
 import { hashOfRange, rangeInHash } from './location.ts';
@@ -23,7 +23,7 @@ const chart = new Chart(data, wholeTest);
 const situations = new JudgedList(data, chooseJudged);
 const actions = new ActionList(data);
 const log = new LogView(data);
-const firstCause = causeOf(data);
+const firstCause = firstFailureOf(data);
 
 /** Shows a time. If the cause lies in it, the lists scroll there, and mark it. */
 function show(range: TimeRange, wanted = firstCause): void {
@@ -40,13 +40,13 @@ function show(range: TimeRange, wanted = firstCause): void {
 }
 
 /** Shows a time, and keeps it in the address, so that a link leads to the same view. */
-function choose(range: TimeRange, cause?: Cause): void {
+function choose(range: TimeRange, cause?: Evidence): void {
   history.replaceState(null, '', range === wholeTest ? ' ' : hashOfRange(range));
   show(range, cause);
 }
 
 function chooseJudged(judged: Judged): void {
-  const cause = causeOfJudged(data, judged);
+  const cause = evidenceOf(data, judged);
   choose(cause.range, cause);
 }
 
