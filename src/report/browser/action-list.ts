@@ -1,5 +1,5 @@
 import type { AgentAction, TestData } from '../data.ts';
-import { type Evidence, endOf } from './cause.ts';
+import { type Spot, endOf } from './cause.ts';
 import { findElement } from './elements.ts';
 import { htmlElement, TimedRows, whenAndWho } from './rows.ts';
 import type { TimeRange } from './time-scale.ts';
@@ -17,7 +17,7 @@ export class ActionList {
   }
 
   /** @param time where the list scrolls to */
-  show(range: TimeRange, time: number, cause?: Evidence): void {
+  show(range: TimeRange, time: number, cause?: Spot): void {
     const shown = this.#actions.filter((action) => endOf(action) >= range.from && action.at <= range.to);
     this.rows.show(shown, time, cause?.action ? [cause.action] : []);
   }

@@ -3,7 +3,7 @@ import type { Entry } from '../entry.ts';
 import type { TimeRange } from './time-scale.ts';
 
 /** The place in a report that tells why something has failed. */
-export interface Evidence {
+export interface Spot {
   readonly at: number;
   /** The time that the page shows with it. */
   readonly range: TimeRange;
@@ -17,9 +17,9 @@ export interface Evidence {
 const shown = { before: 45_000, after: 15_000 };
 
 /** The first failure of a test. Undefined if the test has not failed. */
-export function firstFailureOf(data: TestData): Evidence | undefined {
+export function firstFailureOf(data: TestData): Spot | undefined {
   const judged = data.judged.find(({ verdict }) => verdict === 'failed');
-  if (judged) return evidenceOf(data, judged);
+  if (judged) return spotOf(data, judged);
   if (data.wrong.length === 0 || data.isLive) return undefined;
   const found = search(data, { from: 0, to: data.ms }, data.wrong.join('\n'));
   const length = shown.before + shown.after;
@@ -28,7 +28,7 @@ export function firstFailureOf(data: TestData): Evidence | undefined {
 }
 
 /** The time of a situation, with its failure if it has one. */
-export function evidenceOf(data: TestData, judged: Judged): Evidence {
+export function spotOf(data: TestData, judged: Judged): Spot {
   const margin = Math.max(100, (judged.to - judged.from) / 20);
   const range = { from: Math.max(0, judged.from - margin), to: Math.min(data.ms, judged.to + margin) };
   if (judged.verdict === 'ok') return { at: judged.from, range, judged, lines: [] };
@@ -38,7 +38,7 @@ export function evidenceOf(data: TestData, judged: Judged): Evidence {
 export const endOf = ({ at, ms = 0 }: AgentAction) => at + ms;
 
 /** Prefers what the verdict names, because a test may cause other failures on purpose, above all those of monitors. */
-function search(data: TestData, { from, to }: TimeRange, verdict: string): Omit<Evidence, 'range'> {
+function search(data: TestData, { from, to }: TimeRange, verdict: string): Omit<Spot, 'range'> {
   const isWithin = (at: number) => at >= from && at <= to;
   const failed = data.actions.filter((action) => action.isFailure && isWithin(action.at));
   const named = failed.find((one) => verdict.includes(`${one.resource} on ${one.guest}: ${one.action} failed`));
@@ -62,7 +62,7 @@ function search(data: TestData, { from, to }: TimeRange, verdict: string): Omit<
 /** The cluster logs the output of an action at most this many milliseconds after its result. */
 const lateMs = 100;
 
-function ofAction({ log }: TestData, action: AgentAction): Omit<Evidence, 'range'> {
+function ofAction({ log }: TestData, action: AgentAction): Omit<Spot, 'range'> {
   const { guest, result, telling = [] } = action;
   const at = endOf(action);
   const words = [...telling, ...(result === undefined ? [] : [`: ${result}`])];

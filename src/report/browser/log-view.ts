@@ -1,6 +1,6 @@
 import type { TestData } from '../data.ts';
 import type { Entry } from '../entry.ts';
-import type { Evidence } from './cause.ts';
+import type { Spot } from './cause.ts';
 import { findElement } from './elements.ts';
 import { htmlElement, TimedRows, whenAndWho } from './rows.ts';
 import type { TimeRange } from './time-scale.ts';
@@ -29,7 +29,7 @@ export class LogView {
   }
 
   /** Shows the lines of a range that the search finds. @param time where the log scrolls to */
-  show(range: TimeRange, time: number, cause?: Evidence): void {
+  show(range: TimeRange, time: number, cause?: Spot): void {
     this.#showAgain = () => this.show(range, time, cause);
     const word = this.#search.value.toLowerCase();
     const hidesBoring = this.#withoutBoot.checked;

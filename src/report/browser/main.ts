@@ -4,7 +4,7 @@
  */
 import type { Judged, TestData } from '../data.ts';
 import { ActionList } from './action-list.ts';
-import { type Evidence, firstFailureOf, evidenceOf } from './cause.ts';
+import { type Spot, firstFailureOf, spotOf } from './cause.ts';
 import { Chart } from './chart.ts';
 import { JudgedList } from './judged-list.ts';
 import { hashOfRange, rangeInHash } from './location.ts';
@@ -40,13 +40,13 @@ function show(range: TimeRange, wanted = firstCause): void {
 }
 
 /** Shows a time, and keeps it in the address, so that a link leads to the same view. */
-function choose(range: TimeRange, cause?: Evidence): void {
+function choose(range: TimeRange, cause?: Spot): void {
   history.replaceState(null, '', range === wholeTest ? ' ' : hashOfRange(range));
   show(range, cause);
 }
 
 function chooseJudged(judged: Judged): void {
-  const cause = evidenceOf(data, judged);
+  const cause = spotOf(data, judged);
   choose(cause.range, cause);
 }
 
