@@ -24,8 +24,12 @@ export const restoreRun = (lab: Lab, snapshots: Snapshots, name: string): readon
 /** The steps that a restore leaves out, because the guests must be as they were saved, whatever lab.yaml says now. */
 const comparesWithLabFile = /^(6\.define-|6\.verify-|6\.setup-|9\.nodes-|9\.former$|resources\.applied$)/;
 
-/** Boots restored guests (chapter 6), starts the cluster (7 and 9), and waits for the user's resources. @param chapters those of `lab up` */
-export const bootRun = (chapters: readonly Chapter[]): readonly Chapter[] =>
+/**
+ * Boots restored guests (chapter 6), and starts the cluster (7 and 9).
+ * @param chapters those of `lab up`
+ * @param withResources whether to wait for the user's resources, and to clear their failures
+ */
+export const bootRun = (chapters: readonly Chapter[], withResources = true): readonly Chapter[] =>
   chapters
-    .filter(({ id }) => ['6', '7', '9', 'resources'].includes(id))
+    .filter(({ id }) => ['6', '7', '9'].includes(id) || (id === 'resources' && withResources))
     .map((chapter) => ({ ...chapter, nodes: chapter.nodes.filter(({ id }) => !comparesWithLabFile.test(id)) }));

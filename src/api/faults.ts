@@ -1,7 +1,7 @@
 import type { Instance } from '../drivers/clusters/cluster-driver.ts';
 import { activeInstances } from '../drivers/clusters/places.ts';
 import { driversFor, hasContainers, machinesInstead } from '../drivers/index.ts';
-import { faults } from '../faults/all.ts';
+import { faultNamed } from '../faults/all.ts';
 import { commandsOf, faultsOn } from '../faults/begun.ts';
 import { type Asked, type Fault, takesResource } from '../faults/fault.ts';
 import { badInput, CommandFailed, ifReachable, LabError } from '../model/errors.ts';
@@ -11,6 +11,7 @@ import { assertOurs } from './run.ts';
 import type { Session } from './session.ts';
 import { assertResource, quorateView } from './wait-for-view.ts';
 import { assertExists } from './no-lab.ts';
+import type { Lab } from '../lab/lab.ts';
 
 export interface FaultOptions {
   /** How long the fault lasts, in milliseconds. Default: 10 minutes. The host ends it then, also if this process has ended. */
@@ -25,37 +26,56 @@ export interface BegunFault {
   readonly says: string;
   /** What the cluster should do now. Undefined if the fault hits a guest outside the cluster, or a service without Pacemaker. */
   readonly see?: string;
+  /** Set if lab looked at the effect of the fault, and saw none. It tells what lab saw. */
+  readonly noEffect?: string;
 }
 
 const defaultDurationMs = 600_000;
 
 /** Begins a fault. @param words its arguments @throws BadInput; LabError if the fault did not begin */
 export async function beginFault(session: Session, name: string, words: readonly string[], given: FaultOptions = {}) {
+  faultFor(name, words, given);
+  return withContext(session, async (context) => {
+    await assertOurs(context);
+    return beginFaultIn(context, name, words, given);
+  });
+}
+
+/** The same in a lab that is open. */
+export async function beginFaultIn(
+  context: Context,
+  name: string,
+  words: readonly string[],
+  given: FaultOptions = {},
+): Promise<BegunFault> {
+  const { lab } = context;
   const { forMs, ...others } = given;
-  const fault = faultFor(name, words, others);
+  const fault = faultFor(name, words, given);
   // The same values as on the command line: a word, or true for an option without one.
   const asTyped = (value: FaultOptions[string]) =>
     typeof value === 'number' ? String(value) : value === false ? undefined : value;
   const options = Object.fromEntries(Object.entries(others).map(([key, value]) => [key, asTyped(value)]));
-  return withContext(session, async (context): Promise<BegunFault> => {
-    const { lab } = context;
-    await assertOurs(context);
-    // A unit name cannot contain a comma. So for molly,frederick the id has only molly.
-    const id = [name, ...words.slice(0, 1)].join('-').replace(/,.*/, '');
-    const instance = takesResource(fault) ? await instanceOf(context, words[0] ?? '') : undefined;
-    if (fault.ofMachines && hasContainers(lab))
-      throw badInput(`lab fault ${name}`, 'found containers, which have neither a kernel nor disks', machinesInstead);
-    const says = await inflict(context, name, fault, { lab, id, words, options, instance }, forMs);
-    const isOutside = lab.guests.some((guest) => !guest.cluster && words.includes(guest.name));
-    // `see` tells what Pacemaker does.
-    return { says, see: isOutside || driversFor(lab).cluster.service ? undefined : fault.see };
-  });
+  // A unit name cannot contain a comma. So for molly,frederick the id has only molly.
+  const id = [name, ...words.slice(0, 1)].join('-').replace(/,.*/, '');
+  const instance = takesResource(fault) ? await instanceOf(context, words[0] ?? '') : undefined;
+  if (fault.ofMachines && hasContainers(lab))
+    throw badInput(`lab fault ${name}`, 'found containers, which have neither a kernel nor disks', machinesInstead);
+  const begun = await inflict(context, name, fault, { lab, id, words, options, instance }, forMs);
+  const isOutside = lab.guests.some((guest) => !guest.cluster && words.includes(guest.name));
+  // `see` tells what Pacemaker does.
+  return { ...begun, see: isOutside || driversFor(lab).cluster.service ? undefined : fault.see };
+}
+
+/** Why `lab check` and `lab fault random` cannot use a fault in this lab. Undefined if they can. */
+export function whyImpossible(lab: Lab, fault: Fault): string | undefined {
+  if (fault.ofMachines && hasContainers(lab)) return 'needs machines';
+  const needsPacemaker = fault.needs === 'Pacemaker' || fault.atRandom?.includes('corosync');
+  return needsPacemaker && driversFor(lab).cluster.service ? 'needs Pacemaker' : undefined;
 }
 
 /** The fault with this name. @throws BadInput if there is none, or if it does not take these arguments and options */
 function faultFor(name: string, words: readonly string[], options: object): Fault {
-  const fault = new Map(Object.entries(faults)).get(name);
-  if (!fault) throw badInput('lab fault', `found "${name}", expected one of ${Object.keys(faults).join(', ')}`);
+  const fault = faultNamed(name);
   const takes = fault.takes.split(' ').filter(Boolean);
   if (words.length > takes.length || words.length < takes.filter((one) => one.startsWith('<')).length)
     throw badInput(`lab fault ${name}`, `found "${words.join(' ')}", expected ${fault.takes || 'no argument'}`);
@@ -63,13 +83,13 @@ function faultFor(name: string, words: readonly string[], options: object): Faul
   const known = Object.keys(fault.options ?? {}).map((flags) =>
     flags.replace(/^--| .*/g, '').replace(/-(.)/g, (_, letter: string) => letter.toUpperCase()),
   );
-  const unknown = Object.keys(options).find((key) => !known.includes(key));
+  const unknown = Object.keys(options).find((key) => key !== 'forMs' && !known.includes(key));
   if (unknown === undefined) return fault;
   throw badInput(`lab fault ${name}`, `found the option ${unknown}, expected ${['forMs', ...known].join(', ')}`);
 }
 
-/** Runs the commands that begin a fault. @returns its description */
-async function inflict({ hosts }: Context, name: string, fault: Fault, asked: Asked, forMs?: number): Promise<string> {
+/** Runs the commands that begin a fault. */
+async function inflict({ hosts }: Context, name: string, fault: Fault, asked: Asked, forMs?: number) {
   const { words, instance } = asked;
   const harm = fault.harm(asked);
   if (forMs !== undefined && !harm.end) throw badInput('--for', `found it with ${name}, which only lab up can repair`);
@@ -79,7 +99,9 @@ async function inflict({ hosts }: Context, name: string, fault: Fault, asked: As
   const commands = commandsOf(asked, harm, durationMs / 1000, says);
   try {
     for (const [host, argv] of commands.begin) await mustRun(hosts.host(host), argv);
-    return says;
+    const { proof } = harm;
+    const hasFailed = proof && (await hosts.host(proof.on).run(proof.argv)).code !== 0;
+    return { says, noEffect: hasFailed ? proof.otherwise : undefined };
   } catch (error) {
     // The fault may have begun on some of the hosts. On the others, these commands fail, so their exit codes tell nothing.
     for (const [host, argv] of commands.end) await hosts.host(host).run(argv);
@@ -106,10 +128,15 @@ export const listFaults = (session: Session): Promise<readonly string[]> =>
 export const endAllFaults = (session: Session): Promise<readonly string[]> =>
   withContext(session, async (context) => {
     await assertExists(context);
-    const present = await presentFaults(context);
-    for (const { host, unit } of present) await mustRun(host, ['systemctl', 'stop', unit]);
-    return present.map(({ says }) => says);
+    return endFaultsIn(context);
   });
+
+/** The same in a lab that is open. */
+export async function endFaultsIn(context: Context): Promise<readonly string[]> {
+  const present = await presentFaults(context);
+  for (const { host, unit } of present) await mustRun(host, ['systemctl', 'stop', unit]);
+  return present.map(({ says }) => says);
+}
 
 /** The present faults on all hosts that answer. */
 async function presentFaults({ lab, hosts }: Context) {

@@ -15,8 +15,12 @@ const bad = (message: string, hint: string) => badInput('lab snapshot', message,
 /** The lab whose guests are in a snapshot. With Xen in a sandbox, its only guest is the dom0, which contains all guests of the user. */
 const savedLab = ({ lab, sandbox }: Context): Lab => (sandbox ? labOfBoxes(lab) : lab);
 
+/** Whether lab can save this lab at one point in time. */
+export const canSave = (context: Context): boolean =>
+  context.lab.hosts.length === 1 && driversFor(savedLab(context)).hypervisor.snapshots !== undefined;
+
 /** @throws BadInput if lab cannot save this lab */
-function snapshotsOf(context: Context): Snapshots {
+export function snapshotsOf(context: Context): Snapshots {
   if (context.lab.hosts.length > 1)
     throw bad('found a lab with several hosts: lab cannot save them at one point in time', 'use a lab with one host');
   const lab = savedLab(context);

@@ -13,6 +13,7 @@ const commands: Readonly<Record<string, readonly [string, () => Promise<{ readon
   up: ['create the lab, or what is missing of it', () => import('./commands/up.ts')],
   status: ['show the state of host, guests, cluster and fencing', () => import('./commands/status.ts')],
   list: ['show all your labs: their state, host, directory and size', () => import('./commands/list.ts')],
+  check: ['does it fail over? a verdict without writing a test', () => import('./commands/check.ts')],
   'fence-test': ['test fencing; on request, really fence a guest', () => import('./commands/fence-test.ts')],
   fault: ['let something go wrong on purpose, and end it', () => import('./commands/fault.ts')],
   wait: ['wait until the cluster is whole, a resource runs, or a guest is fenced', () => import('./commands/wait.ts')],

@@ -103,8 +103,8 @@ export function time(text: string): number {
 }
 
 /** An option whose value is a time, in milliseconds. @param byDefault such as `90s` */
-export const timeOption = (flags: string, description: string, byDefault: string) =>
-  new Option(flags, description).argParser(time).default(time(byDefault), byDefault);
+export const timeOption = (flags: string, description: string, byDefault?: string) =>
+  new Option(flags, description).argParser(time).default(byDefault && time(byDefault), byDefault);
 
 /** Adds the options of the clients (`ClientOptions`). */
 export const withClientOptions = (command: Command): Command =>
@@ -113,5 +113,8 @@ export const withClientOptions = (command: Command): Command =>
       '--write <program>',
       'a client: stores its argument, a number; exit code 0: acknowledged; may print who answered',
     )
-    .option('--read <program>', 'a client: prints all stored numbers; default of both: clients in lab.yaml')
+    .option(
+      '--read <program>',
+      'a client: prints all stored numbers, or alone: ends with 0 if the software answers; default of both: clients in lab.yaml',
+    )
     .addOption(timeOption('--back-within <time>', 'how long the clients may get no answer', '60s'));

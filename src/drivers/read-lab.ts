@@ -55,7 +55,7 @@ export function labReader(text: string, file: string, chosen?: string): (found?:
     const beside = (path: string) => resolve(dirname(file), path);
     return {
       ...lab,
-      clients: clients && { write: beside(clients.write), read: beside(clients.read) },
+      clients: clients && { write: clients.write && beside(clients.write), read: beside(clients.read) },
       guests: lab.guests.map(withSetup(spec, file, source)),
       resources: resources === undefined ? undefined : localFiles(file, source)(['cluster', 'resources'], resources),
       source: text,

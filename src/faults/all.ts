@@ -21,6 +21,7 @@ import { standby } from './standby.ts';
 import { starve } from './starve.ts';
 import { stopCluster } from './stop-cluster.ts';
 import { stopProcess } from './stop-process.ts';
+import { badInput } from '../model/errors.ts';
 
 /** All faults, by the names that users type after `lab fault`. To add a fault, add its file and a line here. */
 export const faults = {
@@ -47,3 +48,10 @@ export const faults = {
   'slow-fencing': slowFencing,
   device: misbehavingDevice,
 } as const satisfies Readonly<Record<string, Fault>>;
+
+/** The fault with this name. @throws BadInput if there is none */
+export function faultNamed(name: string): Fault {
+  const fault = new Map(Object.entries(faults)).get(name);
+  if (fault) return fault;
+  throw badInput('lab fault', `found "${name}", expected one of ${Object.keys(faults).join(', ')}`);
+}

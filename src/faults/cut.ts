@@ -1,6 +1,7 @@
 import { guestNamed } from '../lab/named.ts';
 import { badInput } from '../model/errors.ts';
-import { packetLoss, type Fault, macs } from './fault.ts';
+import { packetLoss, type Fault, macs, withLostPackets } from './fault.ts';
+import { certain } from '../model/certain.ts';
 
 export const cut: Fault = {
   takes: '<guests> [guests]',
@@ -11,6 +12,7 @@ export const cut: Fault = {
   does: 'two groups of guests do not reach each other: `cut molly,rei frederick`; without a second group, all others',
   see: 'one group is fenced; with a second network between them, nobody is',
   needs: 'nft on the host',
+  reaction: 'one-side-wins',
   atRandom: [],
   harm(asked) {
     const { lab, words, options } = asked;
@@ -24,6 +26,7 @@ export const cut: Fault = {
     const fromMacs = macs(lab, from, options.network);
     const toMacs = macs(lab, to ?? others, options.network);
     const rules = [`ether saddr ${fromMacs} ether daddr ${toMacs}`, `ether saddr ${toMacs} ether daddr ${fromMacs}`];
-    return packetLoss(asked, 'bridge forward', options.oneWay ? rules.slice(0, 1) : rules);
+    const harm = packetLoss(asked, 'bridge forward', options.oneWay ? rules.slice(0, 1) : rules);
+    return withLostPackets(asked, certain(from[0], 'a guest'), harm);
   },
 };

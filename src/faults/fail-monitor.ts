@@ -7,6 +7,7 @@ export const failMonitor: Fault = {
   needs: 'Pacemaker',
   isGentle: true,
   breaksResource: true,
+  reaction: 'restarts',
   atRandom: [],
   harm: (asked) => inGuest(asked, ...administrationOf(asked, 'fail')(instanceAsked(asked))),
 };

@@ -8,6 +8,8 @@ import { disksOf } from '../lab/nodes.ts';
 import { certain } from '../model/certain.ts';
 import { badInput } from '../model/errors.ts';
 import type { Argv, HostName } from '../model/host.ts';
+import { sh } from '../model/sh.ts';
+import dropsPackets from './drops-packets.sh';
 
 /** Something that goes wrong on purpose. `lab fault`, its help and docs/faults.md show the texts in this object. */
 export interface Fault {
@@ -27,11 +29,21 @@ export interface Fault {
   readonly isGentle?: true;
   /** Whether a gentle fault makes a resource fail. */
   readonly breaksResource?: true;
+  /** What must become of the resources that it hits. Default: `may-move`. */
+  readonly reaction?: Reaction;
   /** The arguments after the guest or resource if `lab fault random` chooses this fault. Undefined if it never chooses this fault. */
   readonly atRandom?: readonly string[];
   /** @throws BadInput */
   harm(asked: Asked): Harm;
 }
+
+/**
+ * - `moves`: each resource becomes active on another guest.
+ * - `one-side-wins`: it becomes active on another guest, or stays while all other guests are fenced.
+ * - `restarts`: the cluster notices that the resource has failed, and starts it again on any guest.
+ * - `may-move`: the cluster need not react. The resource must be active after the fault.
+ */
+export type Reaction = 'moves' | 'one-side-wins' | 'restarts' | 'may-move';
 
 /** What the user typed after the name of a fault. */
 export interface Asked {
@@ -79,6 +91,8 @@ export interface Harm {
    * again. So a restart of the guest must end a fault in the guest too. Missing if only `lab up` repairs what the fault broke.
    */
   readonly end?: Argv;
+  /** Runs on a host after `begin`, and fails if the fault had no effect. Missing if `begin` fails then. */
+  readonly proof?: { readonly on: HostName; readonly argv: Argv; readonly otherwise: string };
 }
 
 const bad = (message: string) => badInput('lab fault', message);
@@ -89,20 +103,27 @@ export function checkedWord(word: string | true | undefined, pattern: RegExp, ex
   throw bad(`found "${String(word)}", expected ${expected}`);
 }
 
-/**
- * The arguments of pkill(1) for the processes with the name that the user typed after the guest. The kernel knows only 15 characters of a name.
- * @throws BadInput
- */
+/** The name of a process that the user typed after the guest. The kernel knows only 15 characters of a name. @throws BadInput */
 export const processNamed = ({ words }: Asked): string =>
-  `-x ${checkedWord(words[1], /^[\w.-]+$/, 'the name of a process').slice(0, 15)}`;
+  checkedWord(words[1], /^\w[\w.-]*$/, 'the name of a process').slice(0, 15);
 
 /** Runs commands for sh(1) in a guest. The host logs in to the guest, so that it can end the fault even if lab does not run any more. */
-export function inGuest(asked: Asked, begin: string, end?: string): Harm {
+export function inGuest(
+  asked: Asked,
+  begin: string,
+  end?: string,
+  proof?: readonly [script: string, otherwise: string],
+): Harm {
   const { lab } = asked;
   const guest = guestOf(asked);
   const options = loginOptions(lab, { BatchMode: 'yes', ConnectTimeout: '60', ServerAliveInterval: '15' });
   const ssh = (script: string): Argv => ['ssh', '-F', '/dev/null', ...options, `root@${guest.address}`, script];
-  return { on: [guest.host], begin: ssh(begin), end: end === undefined ? undefined : ssh(end) };
+  return {
+    on: [guest.host],
+    begin: ssh(begin),
+    end: end === undefined ? undefined : ssh(end),
+    proof: proof && { on: guest.host, argv: ssh(proof[0]), otherwise: proof[1] },
+  };
 }
 
 /** Changes the domain of a guest, for example with `pause` and `resume`. */
@@ -140,6 +161,15 @@ export function packetLoss({ lab, id }: Asked, hook: 'bridge forward' | 'inet in
     // The priority -10 puts these rules before the host's firewall, which usually has 0.
     begin: ['nft', `table ${table} { chain ${chain} { type filter hook ${chain} priority -10; ${drops} }; }`],
     end: ['nft', `delete table ${table}`],
+  };
+}
+
+/** Adds the proof that packets are lost to a fault of `packetLoss`. @param guest one whose packets it hits */
+export function withLostPackets({ lab, id }: Asked, guest: Guest, harm: Harm): Harm {
+  const argv = sh(dropsPackets, 'bridge', `lab-${lab.name}-${id}`);
+  return {
+    ...harm,
+    proof: { on: guest.host, argv, otherwise: 'so far, these guests have sent nothing that was lost' },
   };
 }
 

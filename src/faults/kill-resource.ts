@@ -1,4 +1,5 @@
 import { administrationOf, type Fault, inGuest, instanceAsked } from './fault.ts';
+import { driversFor } from '../drivers/index.ts';
 
 export const killResource: Fault = {
   takes: '<resource>',
@@ -7,6 +8,16 @@ export const killResource: Fault = {
   needs: 'Pacemaker, or `cluster.units`',
   isGentle: true,
   breaksResource: true,
+  reaction: 'restarts',
   atRandom: [],
-  harm: (asked) => inGuest(asked, ...administrationOf(asked, 'kill')(instanceAsked(asked))),
+  harm(asked) {
+    const instance = instanceAsked(asked);
+    const isDead = driversFor(asked.lab).cluster.administration?.isDead?.(instance);
+    const otherwise = `lab killed the processes of ${instance.resource}, but its agent says that it runs`;
+    return inGuest(
+      asked,
+      ...administrationOf(asked, 'kill')(instance),
+      isDead === undefined ? undefined : [isDead, otherwise],
+    );
+  },
 };

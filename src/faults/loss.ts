@@ -1,4 +1,4 @@
-import { checkedWord, packetLossAround, type Fault } from './fault.ts';
+import { checkedWord, packetLossAround, type Fault, guestOf, withLostPackets } from './fault.ts';
 
 export const loss: Fault = {
   takes: '<guest> <percent>',
@@ -9,6 +9,6 @@ export const loss: Fault = {
   atRandom: ['40%'],
   harm(asked) {
     const percent = checkedWord(asked.words[1], /^\d\d?%?$/, 'a part of 100: 30%').replace('%', '');
-    return packetLossAround(asked, `numgen random mod 100 < ${percent}`);
+    return withLostPackets(asked, guestOf(asked), packetLossAround(asked, `numgen random mod 100 < ${percent}`));
   },
 };

@@ -6,6 +6,7 @@ export const moveResource: Fault = {
   see: 'the cluster stops or demotes the resource, and starts or promotes it on another guest',
   needs: 'Pacemaker',
   isGentle: true,
+  reaction: 'moves',
   atRandom: [],
   harm: (asked) => inGuest(asked, ...administrationOf(asked, 'ban')(instanceAsked(asked))),
 };

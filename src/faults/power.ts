@@ -7,6 +7,7 @@ export const power: Fault = {
   takes: '<guest>',
   does: 'a guest loses its power, or a host that lab made: `power host2`',
   see: 'the cluster fences the guest; the guests of a host start on another host if the hosts are a cluster',
+  reaction: 'moves',
   atRandom: [],
   harm(asked) {
     const { lab, words } = asked;

@@ -6,6 +6,7 @@ export const standby: Fault = {
   see: 'the cluster stops its resources, and starts them on other guests',
   needs: 'Pacemaker',
   isGentle: true,
+  reaction: 'moves',
   atRandom: [],
   harm: (asked) => inGuest(asked, ...administrationOf(asked, 'standby')),
 };

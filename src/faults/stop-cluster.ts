@@ -6,6 +6,7 @@ export const stopCluster: Fault = {
   see: 'the cluster moves its resources to other guests, and fences nobody',
   needs: 'Pacemaker, or `cluster.units`',
   isGentle: true,
+  reaction: 'moves',
   atRandom: [],
   harm: (asked) => inGuest(asked, ...administrationOf(asked, 'leave')),
 };

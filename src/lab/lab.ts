@@ -49,7 +49,7 @@ export interface Lab extends Pick<Spec, Written> {
   /** The file that `cluster.resources` names: a `<configuration>` for Pacemaker, or commands. */
   readonly resources?: LocalFile;
   /** The absolute paths of the programs that write and read during tests (experiment/clients/). */
-  readonly clients?: { readonly write: string; readonly read: string };
+  readonly clients?: { readonly write?: string; readonly read: string };
   /** For cman: dom0's own cluster. With `none`, dom0 runs `fence_xvmd -LX`. */
   readonly dom0Cluster: 'none' | { readonly name: string; readonly node?: string };
   /** Names of the guests in lab.yaml that already exist. */

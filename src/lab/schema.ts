@@ -347,11 +347,15 @@ export const labSchema = ({ hypervisors, toolstacks, fenceDevices, stacks, syste
     cluster: cluster(stacks).prefault({}).describe('The cluster of the guests.'),
     storage,
     clients: mapping({
-      write: is.localFile.describe('A program that stores its argument, a number. Exit code 0: acknowledged.'),
-      read: is.localFile.describe('A program that prints all stored numbers.'),
+      write: is.localFile
+        .optional()
+        .describe('A program that stores its argument, a number. Exit code 0: acknowledged.'),
+      read: is.localFile.describe(
+        'A program that prints all stored numbers. Without `write`, only its exit code counts: 0 means that the software answers.',
+      ),
     })
       .optional()
-      .describe('Programs that use your software during lab test, lab fault random and lab watch.'),
+      .describe('Programs that use your software during lab check, lab test, lab fault random and lab watch.'),
     dom0Cluster,
     annotate: flag.default(false).describe('Keep the old lines of a domain file as comments, as the cookbook does.'),
   }).describe('A cluster of virtual machines.');

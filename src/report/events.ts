@@ -88,9 +88,13 @@ export function sayEvent({ guest, resource, state, failure }: ClusterEvent): str
   const subject = resource === undefined ? guest : `${resource} on ${guest}`;
   if (!failure) return `${subject}: ${state}`;
   const { operation, result, output = '' } = failure;
+  return `${subject}: ${operation} failed: ${result}${sayPrinted(output, result)}`;
+}
+
+/** The end of a sentence about a failed action: `; the agent printed "…"`. Empty if it printed nothing telling. */
+export function sayPrinted(output: string, result?: string): string {
   const quotes = tellingLines(output, result).map((line) => `"${shortened(line)}"`);
-  const printed = quotes.length === 0 ? '' : `; the agent printed ${quotes.join(' and ')}`;
-  return `${subject}: ${operation} failed: ${result}${printed}`;
+  return quotes.length === 0 ? '' : `; the agent printed ${quotes.join(' and ')}`;
 }
 
 /** Leaves out the middle of a long line, because programs put the reason at the end. */

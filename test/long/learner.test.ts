@@ -176,8 +176,9 @@ const crmshEnd: Lesson = {
 
 const web = 'pacemaker, pacemaker-cli-utils, resource-agents, apache2, wget';
 const containers = 'hypervisor: container\nguests: { anna: {}, berta: {}, clara: {} }';
-const machines =
-  'hypervisor: kvm\ndisks: {}\nguests: { anna: { disks: { data: 100M } }, berta: { disks: { data: 100M } } }';
+// In 512 MiB, pcsd leaves too little memory for corosync, and the kernel kills corosync.
+const machine = '{ memory: 1G, disks: { data: 100M } }';
+const machines = `hypervisor: kvm\ndisks: {}\nguests: { anna: ${machine}, berta: ${machine} }`;
 
 const walks = [
   { name: 'pcs', yaml: containers, guests: three, packages: 'pcs', lessons: [...pcsBasics, ...pcsNodes], end: pcsEnd },

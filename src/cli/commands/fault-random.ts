@@ -1,47 +1,108 @@
 import { resumeCommand } from '../../api/resume.ts';
 import { type ClientOptions, clientWords } from '../../experiment/clients/choices.ts';
+import type { FaultWords } from '../../experiment/failover/suffer.ts';
+import type { SeriesVerdict } from '../../experiment/scenarios/random-faults.ts';
 import { quote } from '../../hosts/quote.ts';
-import { elapsed } from '../../model/text.ts';
+import { counted, elapsed } from '../../model/text.ts';
 import { typed } from '../called.ts';
 import { count, labCommand, type LabFlags, timeOption, withClientOptions } from '../options.ts';
+import { readingLine } from '../reading-line.ts';
+import { sayNotTried } from '../reporters/words.ts';
 import { sessionFor } from '../session.ts';
+import { wrapped } from '../wrapped.ts';
+import { testDirectory } from '../test-directory.ts';
 
 interface Options extends LabFlags, ClientOptions {
   readonly seed: number;
+  readonly faults?: number;
   /** In milliseconds. */
-  readonly for: number;
+  readonly for?: number;
+  readonly shorten: boolean;
 }
 
-export const command = withClientOptions(
+export const random = withClientOptions(
   labCommand(`
-Three clients write numbers and read them back. They reach the guests as tests do (lab test --help).
-Two of three faults are gentle, such as move and standby, and last 10 s. The others, such as power and cut, last 30 s.
-After each fault, lab up makes the cluster whole again. The run ends at the first mistake.
+Each kind of fault comes once, in a random order. The rules are those of lab check: a resource must be active on another guest
+before lab repairs anything, and never on two. No action of an agent may fail. With clients, no acknowledged write may be lost.
+The run ends at the first mistake. In a sandbox, lab then finds the fewest faults that still fail, and writes them into test/.
 lab-report/random-SEED/report.html shows what happened. history.jsonl beside it has the form that Jepsen's checkers read.
 
 Examples:
+  lab fault random
+  lab fault random --faults 50 --seed 7
   lab fault random --write ./write.sh --read ./read.sh --for 5m --back-within 60s
 
-Exit codes: 0 the software kept all that it acknowledged; 1 it did not, its agent failed, or lab could not make the cluster whole.`),
+Exit codes: 0 the cluster survived each fault; 1 it did not; 2 bad input.`),
 )
   .name('random')
-  .description('random faults while clients write and read: does your software keep what it acknowledged?')
-  .addOption(timeOption('--for <time>', 'how long new faults begin', '5m'))
+  .description('random faults: does your software fail over, and keep what it acknowledged?')
+  .option('--faults <N>', 'how many faults; default: one of each kind', count)
+  .addOption(timeOption('--for <time>', 'how long new faults begin, instead of a number'))
   .option('--seed <N>', 'the same number gives the same faults', count, 1)
+  .option('--no-shorten', 'leave the cluster as the failure left it, and write no test')
   .action((_: unknown, called: { optsWithGlobals(): Options }) => run(called.optsWithGlobals()));
+
+export const replay = withClientOptions(
+  labCommand(`
+@NAME is the guest on which this resource is active at that time. lab fault random writes such a command for a failing run.
+
+Examples:
+  lab fault replay 'power @web' 'standby @web'
+
+Exit codes: 0 the cluster survived each fault; 1 it did not; 2 bad input.`),
+)
+  .name('replay')
+  .description('these faults, one after the other, under the rules of lab fault random')
+  .argument('<fault...>', "each as one argument: 'power molly'")
+  .action(async (faults: readonly string[], _: unknown, called: { optsWithGlobals(): Options }) => {
+    const { replayFaults } = await import('../../experiment/scenarios/random-faults.ts');
+    const options = called.optsWithGlobals();
+    const session = sessionFor(options);
+    const command = repeated(['replay', ...clientWords(options), ...faults], options);
+    const verdict = await session.interruptibly(() => replayFaults(session, faults, { ...options, command, onLine }));
+    printVerdict(verdict);
+    // `lab test` shows the last line of a test as the reason of its failure.
+    if (verdict.wrong[0] !== undefined && process.env.LAB_SEED !== undefined) print('', verdict.wrong[0]);
+  });
+
+const repeated = (words: readonly string[], options: Options) =>
+  typed(resumeCommand(`lab fault ${quote(words)}`, options));
+
+function onLine(text: string, ms: number): void {
+  readingLine.hide(true);
+  process.stdout.write(`${elapsed(ms).padStart(12)}  ${text}\n`);
+}
+
+const print = (word: string, text: string) => void process.stdout.write(`${wrapped(word.padEnd(8), text)}\n`);
+const saySeries = (series: readonly FaultWords[]) => series.map((words) => words.join(' ')).join(', ');
+
+function printVerdict({ wrong, happened, notTried, ofClients, report }: SeriesVerdict): void {
+  for (const text of wrong) print('FAILED', text);
+  if (wrong.length === 0) {
+    print('ok', `${counted(happened.length, 'fault')}: ${[...new Set(happened.map(([name]) => name))].join(', ')}`);
+    if (notTried.size > 0) print('', sayNotTried([...notTried].map(([what, why]) => ({ what, why }))));
+  }
+  if (ofClients) print('', ofClients);
+  process.stdout.write(`        see ${report}\n`);
+  if (wrong.length > 0) process.exitCode = 1;
+}
 
 async function run(options: Options): Promise<void> {
   // The other faults do not need this code.
   const { runRandomFaults } = await import('../../experiment/scenarios/random-faults.ts');
   const session = sessionFor(options);
-  const words = [...clientWords(options), '--for', `${options.for / 1000}s`, '--seed', String(options.seed)];
-  const repeat = typed(resumeCommand(`lab fault random ${quote(words)}`, options));
-  const onLine = (text: string, ms: number) => process.stdout.write(`${elapsed(ms).padStart(12)}  ${text}\n`);
-  const { wrong, ofClients, report } = await session.interruptibly(() =>
-    runRandomFaults(session, { ...options, command: repeat, onLine }),
-  );
-  for (const text of wrong) process.stdout.write(`FAILED  ${text}\n`);
-  if (ofClients) process.stdout.write(`${wrong.length === 0 ? 'ok      ' : '        '}${ofClients}\n`);
-  process.stdout.write(`        see ${report}\n`);
-  if (wrong.length > 0) process.exitCode = 1;
+  const length = [
+    ...(options.faults === undefined ? [] : ['--faults', String(options.faults)]),
+    ...(options.for === undefined ? [] : ['--for', `${options.for / 1000}s`]),
+  ];
+  const command = repeated(['random', ...clientWords(options), ...length, '--seed', String(options.seed)], options);
+  const onShortening = () => print('', 'lab looks for the fewest faults that fail; Ctrl-C ends that');
+  const onShorter = (series: readonly FaultWords[], hasFailed: boolean) =>
+    print('', `${hasFailed ? 'fails' : 'passes'}: ${saySeries(series)}`);
+  const tests = options.shorten ? testDirectory(options) : undefined;
+  const choices = { ...options, command, tests, onLine, onVerdict: printVerdict, onShortening, onShorter };
+  const shortest = await session.interruptibly(() => runRandomFaults(session, choices));
+  if (!shortest) return;
+  print('', `the fewest faults that fail: ${saySeries(shortest.series)}`);
+  process.stdout.write(`        again: ${typed(resumeCommand(quote(['lab', 'test', shortest.test]), options))}\n`);
 }

@@ -5,7 +5,7 @@ import type { Fault } from '../../faults/fault.ts';
 import { labCommand, subcommand, time } from '../options.ts';
 import { sessionFor } from '../session.ts';
 import { wrapped } from '../wrapped.ts';
-import { command as random } from './fault-random.ts';
+import { random, replay } from './fault-random.ts';
 
 export const command = labCommand(`
 Without a fault, it lists what can go wrong, and what is going wrong now.
@@ -28,7 +28,7 @@ for (const [name, fault] of Object.entries(faults)) {
   if (fault.takes) faultCommand.arguments(fault.takes);
   for (const [flags, description] of Object.entries(fault.options ?? {})) faultCommand.option(flags, description);
 }
-command.addCommand(random);
+command.addCommand(random).addCommand(replay);
 subcommand(command, 'end', 'end all faults').action(async (_: unknown, called: Command) => {
   for (const says of await endAllFaults(sessionFor(called.optsWithGlobals()))) process.stdout.write(`ended: ${says}\n`);
 });
@@ -37,8 +37,13 @@ async function begin(name: string, { options = {} }: Fault, called: Command): Pr
   const keys = Object.keys(options).map((flags) => new Option(flags).attributeName());
   const own = Object.fromEntries(keys.map((key) => [key, called.getOptionValue(key) as string | true | undefined]));
   const forMs = called.getOptionValue('for') as number | undefined;
-  const { says, see } = await beginFault(sessionFor(called.optsWithGlobals()), name, called.args, { ...own, forMs });
-  process.stdout.write(`${says}\n${see === undefined ? '' : `${wrapped('What to see: ', see)}\n`}`);
+  const { says, see, noEffect } = await beginFault(sessionFor(called.optsWithGlobals()), name, called.args, {
+    ...own,
+    forMs,
+  });
+  process.stdout.write(`${says}\n`);
+  if (noEffect !== undefined) process.stdout.write(`${wrapped('It had no effect: ', noEffect)}\n`);
+  else if (see !== undefined) process.stdout.write(`${wrapped('What to see: ', see)}\n`);
 }
 
 async function list(_: unknown, called: Command): Promise<void> {

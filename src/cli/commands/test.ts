@@ -1,7 +1,5 @@
-import { dirname, join, relative } from 'node:path';
 import { createInterface } from 'node:readline';
 import { Option } from 'commander';
-import { fileOf } from '../../api/find-lab.ts';
 import { writtenLab } from '../../api/lab-file.ts';
 import { resumeCommand } from '../../api/resume.ts';
 import { type ClientOptions, clientWords } from '../../experiment/clients/choices.ts';
@@ -15,6 +13,7 @@ import { typed } from '../called.ts';
 import { count, labCommand, type LabFlags, timeOption, withClientOptions } from '../options.ts';
 import { testsView } from '../reporters/tests.ts';
 import { sessionFor } from '../session.ts';
+import { testDirectory } from '../test-directory.ts';
 
 interface Options extends LabFlags, WhichRuns, ClientOptions, Pick<TestChoices, 'within' | 'keep' | 'junit'> {
   readonly jobs?: number;
@@ -76,10 +75,6 @@ Exit codes: 0 all tests passed; 1 a test failed; 2 bad input; 3 the cluster did 
     const running = session.interruptibly(() => runTests(session, paths, { ...choices, ...view, commandOf }));
     if (!(await running.finally(view.close))) process.exitCode = 1;
   });
-
-/** The directory test/ of the project. `--file` does not choose another one, because a project may have several. */
-const testDirectory = (options: LabFlags) =>
-  options.file === undefined ? relative('', join(dirname(fileOf(options)), 'test')) || '.' : 'test';
 
 /** Prints `ready`. Then each line of stdin tells what the test does, and the end of stdin is the end of the test. */
 async function tellInput({ tell }: Stage): Promise<void> {

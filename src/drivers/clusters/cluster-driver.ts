@@ -12,6 +12,7 @@ import type { DebianImage } from '../../steps/debian-image.ts';
 import type { Broken, Slot } from '../../steps/step.ts';
 import type { HypervisorDriver } from '../hypervisors/hypervisor-driver.ts';
 import type { ResourceSteps, StartSteps, StartWithoutSteps, StopSteps, StorageSteps } from './cluster-steps.ts';
+import type { Inspection, Undoable } from './inspection.ts';
 
 /** Tells whether a guest runs. */
 export type Running = Pick<HypervisorDriver, 'isRunning'>;
@@ -118,9 +119,6 @@ export interface Instance {
   readonly isPromoted: boolean;
 }
 
-/** Two scripts for sh on a node. The second one undoes the first. */
-type Undoable = readonly [begin: string, end: string];
-
 /** What administrators do with a cluster, as scripts for sh on a node. A `Service` lacks the optional ones. */
 export interface Administration {
   /** Forbids that the resource runs on the node that runs the script, or is promoted there. */
@@ -133,6 +131,8 @@ export interface Administration {
   readonly fail?: (instance: Instance) => Undoable;
   /** Kills the processes of the resource on the node that runs the script. Fails if it finds none. The end clears the failure. */
   readonly kill: (instance: Instance) => Undoable;
+  /** Fails if the agent says that a killed resource runs. */
+  readonly isDead?: (instance: Instance) => string;
   /** The resources that lab made for the shared disk. */
   readonly storage: readonly string[];
 }
@@ -154,6 +154,8 @@ export interface Observation {
   readonly actionIn?: (line: string) => ActionStep | undefined;
   /** For faults such as `lab fault move`. */
   readonly administration?: Administration;
+  /** For `lab check` and `lab fault random`. */
+  readonly inspection?: Inspection;
   /** A script for sh. It ends when the cluster has nothing left to start, stop or fence. */
   readonly settled?: string;
   /** Whether a link of the cluster to another node is lost, as one guest sees it. Missing if the cluster has only one link. */

@@ -12,15 +12,16 @@ export interface ClientOptions {
 }
 
 /** The programs of the clients, and what lab expects of the software. */
-export type ClientChoices = Required<ClientOptions>;
+export interface ClientChoices extends ClientOptions {
+  readonly read: string;
+}
 
 /** The clients that the options or lab.yaml name. Undefined if there are none. @throws BadInput */
 export function chosenClients({ clients }: Lab, options: ClientOptions): ClientChoices | undefined {
   const { write = clients?.write, read = clients?.read, backWithin } = options;
   if (write === undefined && read === undefined) return undefined;
-  if (write === undefined || read === undefined)
-    throw badInput(write === undefined ? '--read' : '--write', 'found one client, expected both --write and --read');
-  [write, read].forEach(assertProgram);
+  if (read === undefined) throw badInput('--write', 'found one client, expected both --write and --read');
+  for (const program of [write, read]) if (program !== undefined) assertProgram(program);
   return { write, read, backWithin };
 }
 

@@ -36,17 +36,22 @@ const clientCount = 3;
 /** Each run of the clients writes numbers from a range of this size, which no earlier run has used. So a test can start clients of its own. */
 const rangeSize = 1_000_000;
 
-/** Clients that write numbers and read them back until `halt`. @throws LabError if the first write or read fails; errors of `ask` */
-export async function startClients(ask: Ask, log: (line: HistoryLine) => void) {
+/**
+ * Clients that write numbers and read them back until `halt`.
+ * @param writes false if the clients only read, to see whether the software answers
+ * @throws LabError if the first write or read fails; errors of `ask`
+ */
+export async function startClients(ask: Ask, log: (line: HistoryLine) => void, writes = true) {
   const requests = new Requests(ask, log);
   const { operations } = requests;
-  await requests.begin();
+  await requests.begin(writes);
   let isOver = false;
 
   async function client(process: number): Promise<void> {
     while (!isOver) {
       // Jepsen expects that a process ends after a request without an answer. So the client goes on as another process.
-      if ((await requests.send(process, requests.nextKind())) !== undefined) process += clientCount + 1;
+      if ((await requests.send(process, writes ? requests.nextKind() : 'read')) !== undefined)
+        process += clientCount + 1;
       await setTimeout(100);
     }
   }
@@ -99,12 +104,15 @@ class Requests {
   }
 
   /** Chooses the range of this run, and writes its first number. @throws LabError */
-  async begin(): Promise<void> {
+  async begin(writes: boolean): Promise<void> {
     const mustAnswer = async (f: Operation['f'], name: string) => {
       const failure = await this.send(0, f);
       if (failure !== undefined) throw new LabError(`the first ${name} failed, before any fault: ${failure}`);
     };
+    // Without writes, the numbers in an answer mean nothing.
+    if (!writes) this.#range = { first: 0, end: 0 };
     await mustAnswer('read', 'read');
+    if (!writes) return;
     // Remove this read from the operations, because it contains the numbers of earlier runs.
     const highest = (this.operations.pop()?.numbers ?? []).reduce((a, b) => Math.max(a, b), -1);
     this.#next = Math.ceil((highest + 1) / rangeSize) * rangeSize;

@@ -1,5 +1,5 @@
 import { appendFileSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { counted, elapsed } from '../../model/text.ts';
 import type { Clients } from '../../report/data.ts';
 import { longestSilence } from '../checkers/silence.ts';
@@ -7,12 +7,15 @@ import { runProgram } from '../program.ts';
 import type { Surroundings } from '../surroundings.ts';
 import type { ClientChoices } from './choices.ts';
 import { seenBy } from './seen.ts';
-import { type Ask, type Operation, startClients } from './start-clients.ts';
+import { type Ask, type HistoryLine, type Operation, startClients } from './start-clients.ts';
+import { certain } from '../../model/certain.ts';
 
 /** How long a program of the user may take for one request, in milliseconds. */
 const requestTimeoutMs = 10_000;
 
 export interface UsersClients {
+  /** In milliseconds since 1970. The times of their requests count from here. */
+  readonly began: number;
   /** What the clients saw until now, for the picture. */
   readonly seen: () => Clients;
   /** Waits until a read is answered, or until that takes too long. @returns all requests, with that read as the last one @throws Interrupted */
@@ -26,41 +29,60 @@ export interface UsersClients {
 }
 
 /**
- * Runs the user's programs as clients, and writes their requests into history.jsonl.
- * @param directory the directory of the report
+ * Runs the user's programs as clients.
+ * @param history the path of the file that gets their requests
  * @throws LabError if the first write or read fails; Interrupted
  */
 export async function usersClients(
   { write, read, backWithin }: ClientChoices,
   { env, wrap }: Surroundings,
-  directory: string,
+  history: string,
   signal?: AbortSignal,
 ): Promise<UsersClients> {
-  const history = join(directory, 'history.jsonl');
   writeFileSync(history, '');
   // Without LAB_CALLS, the picture does not list each ssh of a client as something that the test did.
   const asClient = { ...env, LAB_CALLS: '', LAB_CLIENT: 'yes' };
   const ask: Ask = async (number) => {
-    const argv = number === undefined ? wrap([resolve(read)]) : wrap([resolve(write), String(number)]);
+    const argv =
+      number === undefined ? wrap([resolve(read)]) : wrap([resolve(certain(write, 'a writer')), String(number)]);
     const { failure, output } = await runProgram(argv, asClient, requestTimeoutMs, signal);
     return { answered: failure === undefined, says: failure ?? output.map(({ text }) => text).join('\n') };
   };
-  const clients = await startClients(ask, (line) => appendFileSync(history, `${JSON.stringify(line)}\n`));
+  const began = Date.now();
+  const log = (line: HistoryLine) => appendFileSync(history, `${JSON.stringify(line)}\n`);
+  const clients = await startClients(ask, log, write !== undefined);
   const { operations, halt } = clients;
   const readAll = async () => {
     await clients.read(backWithin);
     return [...operations];
   };
   return {
+    began,
     seen: () => seenBy(operations),
     readAll,
     stop: () => halt().then(readAll),
     halt,
     summary() {
-      const writes = operations.filter(({ f }) => f === 'add');
+      const writes = operations.filter(({ f }) => f === (write === undefined ? 'read' : 'add'));
       const unanswered = writes.filter(({ answered }) => !answered).length;
       const silence = elapsed(longestSilence(operations));
-      return `${counted(writes.length, 'write')}, ${unanswered} without an answer; the longest silence was ${silence}`;
+      return `${counted(writes.length, write === undefined ? 'request' : 'write')}, ${unanswered} without an answer; the longest silence was ${silence}`;
     },
   };
+}
+
+/** What several runs of clients saw, on the time axis of a report. Undefined without clients. @param began in milliseconds since 1970 */
+export function seenByAll(all: readonly UsersClients[], began: number): Clients | undefined {
+  const runs = all.map((clients) => {
+    const later = clients.began - began;
+    const moved = <T extends { from: number; to: number }>(span: T) => ({
+      ...span,
+      from: span.from + later,
+      to: span.to + later,
+    });
+    const { requests, troubles } = clients.seen();
+    return { requests: requests.map(moved), troubles: troubles.map(moved) };
+  });
+  if (runs.length === 0) return undefined;
+  return { requests: runs.flatMap(({ requests }) => requests), troubles: runs.flatMap(({ troubles }) => troubles) };
 }

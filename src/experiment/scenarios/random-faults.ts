@@ -1,123 +1,221 @@
-import { setTimeout } from 'node:timers/promises';
-import { withContext } from '../../api/context.ts';
-import type { LabHandle } from '../../api/lab-handle.ts';
-import { handleOf } from '../../api/open-lab.ts';
-import { assertGoesOn, quietly, type Session } from '../../api/session.ts';
-import { quorateView } from '../../api/wait-for-view.ts';
-import type { Fault } from '../../faults/fault.ts';
-import { type RandomFault, randomFault } from '../../faults/random.ts';
-import { badInput, Interrupted, LabError } from '../../model/errors.ts';
-import { sayEvent, type TimedEvent } from '../../report/events.ts';
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type Context, withContext } from '../../api/context.ts';
+import { whyImpossible } from '../../api/faults.ts';
+import { assertExists } from '../../api/no-lab.ts';
+import type { Session } from '../../api/session.ts';
+import { faultNamed } from '../../faults/all.ts';
+import { randomFault, randomKinds, type Targets } from '../../faults/random.ts';
+import { quote } from '../../hosts/quote.ts';
+import { badInput, LabError } from '../../model/errors.ts';
 import { checkersOf } from '../checkers/of-clients.ts';
-import { chosenClients, type ClientChoices, type ClientOptions } from '../clients/choices.ts';
+import { chosenClients, type ClientChoices, type ClientOptions, clientWords } from '../clients/choices.ts';
 import { warnIfEmulated } from '../emulated.ts';
 import { type Experiment, Misbehaved, type Stage, type Verdict } from '../experiment.ts';
+import { type Saved, saveSandbox } from '../failover/saved.ts';
+import { activeOn, Scene } from '../failover/scene.ts';
+import { type FaultWords, NotTried, suffer } from '../failover/suffer.ts';
 import { runExperiment } from '../run.ts';
+import { shortened } from '../shorten.ts';
 import { subjectOf } from '../subject.ts';
+import { isInTest } from '../tests/alone.ts';
 
-export interface RandomChoices extends Pick<Experiment, 'command'> {
+/** Gets what lab does, and when, in milliseconds since the experiment began. */
+type OnLine = (text: string, ms: number) => void;
+
+export interface RandomChoices extends ClientOptions, Pick<Experiment, 'command'> {
   /** The same number gives the same faults. */
   readonly seed: number;
+  /** How many faults the run has. Default: one of each kind, unless `for` is given. */
+  readonly faults?: number;
   /** How long new faults begin, in milliseconds. */
-  readonly for: number;
-  /** Gets what lab does, and when, in milliseconds since the experiment began. */
-  readonly onLine: (text: string, ms: number) => void;
+  readonly for?: number;
+  /** Where lab writes the test for a failing run. Undefined if lab shall not shorten the run. */
+  readonly tests?: string;
+  readonly onLine: OnLine;
+  /** Gets the verdict, before lab shortens a failing run. */
+  readonly onVerdict: (verdict: SeriesVerdict) => void;
+  readonly onShortening: () => void;
+  /** Gets each shorter series that lab has tried. */
+  readonly onShorter: (series: readonly FaultWords[], hasFailed: boolean) => void;
 }
 
-/** What the scenario needs of a lab. */
-export interface Target {
-  readonly lab: Pick<LabHandle, 'fault' | 'endFaults' | 'up' | 'waitFor'>;
-  /** Chooses the N-th fault, from 0 on. */
-  readonly next: (n: number) => Promise<RandomFault>;
-  /** How long a fault lasts, in milliseconds. */
-  readonly lasts: (fault: Fault) => number;
+/** How a series of faults has ended. */
+export interface SeriesVerdict extends Verdict {
+  /** The faults that have happened, in their order. */
+  readonly happened: readonly FaultWords[];
+  /** The kinds of faults that have not happened, each with the reason. */
+  readonly notTried: ReadonlyMap<string, string>;
 }
 
-/** `lab fault random`. @throws BadInput, Interrupted */
-export function runRandomFaults(session: Session, options: RandomChoices & ClientOptions): Promise<Verdict> {
-  return withContext(session, async (context) => {
-    const clients = chosenClients(context.lab, options);
-    if (!clients)
-      throw badInput('lab fault random', 'found no clients, expected --write and --read, or clients in lab.yaml');
-    await warnIfEmulated(context);
-    const target: Target = {
-      lab: handleOf(quietly(session)),
-      next: async (n) => randomFault(context.lab, await quorateView(context), options.seed, n),
-      // In 30 s, the cluster can notice a fault and fence a guest.
-      lasts: ({ isGentle }) => (isGentle ? 10_000 : 30_000),
+/** The fewest faults that fail, and the path of their test. */
+export interface Shortest {
+  readonly series: readonly FaultWords[];
+  readonly test: string;
+}
+
+interface Series extends Pick<Experiment, 'name' | 'command' | 'seed' | 'clients'> {
+  /** The N-th fault, from 0 on. Undefined ends the series. @param count how many faults have happened */
+  readonly next: (n: number, count: number, ms: number) => FaultWords | undefined;
+  readonly onLine?: OnLine;
+}
+
+/** `lab fault random`. @returns undefined unless lab has shortened a failing run @throws BadInput, Interrupted */
+export function runRandomFaults(session: Session, choices: RandomChoices): Promise<Shortest | undefined> {
+  return withScene(session, 'lab fault random', choices, async (scene, clients) => {
+    const { seed, command, onLine, tests } = choices;
+    const whyNot: Targets['whyNot'] = (fault) => whyImpossible(scene.context.lab, fault);
+    const targets = { nodes: scene.nodes, resources: scene.running, whyNot };
+    const kinds = randomKinds(targets);
+    const oneRound = [...kinds.values()].filter((why) => why === undefined).length;
+    const next: Series['next'] = (n, count, ms) => {
+      const isEnough =
+        choices.faults === undefined ? choices.for === undefined && n >= oneRound : count >= choices.faults;
+      // Without any fault, the run would prove nothing.
+      const isOver = count > 0 ? isEnough || ms > (choices.for ?? Infinity) : n >= oneRound;
+      return isOver ? undefined : randomFault(targets, seed, n);
     };
-    return runExperiment(subjectOf(context), randomFaults(target, clients, options));
+    // The snapshot of `lab test` is the fresh cluster there, and its time is limited.
+    const saved = tests === undefined || isInTest() ? undefined : await saveSandbox(scene, 'random');
+    try {
+      const verdict = await play(scene, { name: `random-${seed}`, command, seed, clients, next, onLine });
+      const missing = [...kinds].filter(([kind]) => !verdict.happened.some(([name]) => name === kind));
+      const reasons = missing.map(
+        ([kind, why]) => [kind, why ?? verdict.notTried.get(kind) ?? 'the run ended before'] as const,
+      );
+      choices.onVerdict({ ...verdict, notTried: new Map(reasons) });
+      if (!saved || tests === undefined || verdict.wrong.length === 0 || verdict.happened.length === 0)
+        return undefined;
+      if (verdict.happened.length > 1) choices.onShortening();
+      const series = await shorten(scene, saved, verdict.happened, { ...choices, clients });
+      return { series, test: writeTest(tests, series, choices) };
+    } finally {
+      await saved?.remove();
+    }
   });
 }
 
-/** One fault after the other, while clients write and read. The experiment ends at the first mistake. */
-export function randomFaults(target: Target, clients: ClientChoices, choices: RandomChoices): Experiment {
-  const { seed, command, onLine } = choices;
-  async function scenario(stage: Stage): Promise<void> {
-    const tell = (text: string) => {
-      stage.tell(text);
-      onLine(text, Date.now() - stage.began);
+/** `lab fault replay`: these faults, under the rules of `lab fault random`. @throws BadInput, Interrupted */
+export function replayFaults(
+  session: Session,
+  texts: readonly string[],
+  choices: ClientOptions & Pick<RandomChoices, 'command' | 'onLine'>,
+): Promise<SeriesVerdict> {
+  const series = texts.map((text): FaultWords => {
+    const [name = '', target, ...others] = text.trim().split(/\s+/);
+    if (faultNamed(name).atRandom && target !== undefined) return [name, target, ...others];
+    throw badInput('lab fault replay', `found "${text}", expected a fault of lab fault random: 'power molly'`);
+  });
+  return withScene(session, 'lab fault replay', choices, async (scene, clients) => {
+    const known = [
+      ...scene.nodes,
+      ...scene.running.flatMap((one) => [`@${one.id}`, ...[one, ...one.primitives].map(({ id }) => id)]),
+    ];
+    for (const [, target] of series)
+      if (!known.includes(target))
+        throw badInput('lab fault replay', `found "${target}", expected one of ${[...new Set(known)].join(', ')}`);
+    const verdict = await play(scene, { ...choices, name: 'replay', clients, next: (n) => series[n] });
+    const skipped = [...verdict.notTried].map(([name, why]) => `${name} did not happen: ${why}`);
+    return { ...verdict, wrong: [...verdict.wrong, ...skipped], notTried: new Map() };
+  });
+}
+
+function withScene<T>(
+  session: Session,
+  command: string,
+  options: ClientOptions,
+  work: (scene: Scene, clients: ClientChoices | undefined) => Promise<T>,
+): Promise<T> {
+  return withContext(session, async (context: Context) => {
+    const clients = chosenClients(context.lab, options);
+    await assertExists(context);
+    const scene = await Scene.of(context, command);
+    await warnIfEmulated(context);
+    return work(scene, clients);
+  });
+}
+
+/** One fault after the other, while the clients write and read. The experiment ends at the first mistake. */
+async function play(scene: Scene, { next, onLine, ...experiment }: Series): Promise<SeriesVerdict> {
+  const happened: FaultWords[] = [];
+  const notTried = new Map<string, string>();
+
+  async function scenario(given: Stage): Promise<void> {
+    const saying = (tell: (text: string) => void) => (text: string) => {
+      tell(text);
+      onLine?.(text, Date.now() - given.began);
     };
-    let notBegun = 0;
-    let hasAnyBegun = false;
-    // The time is only over after a fault has begun. Without one, the experiment would prove nothing.
-    for (let n = 0; !hasAnyBegun || Date.now() < stage.began + choices.for; n++) {
-      const next = await target.next(n);
-      const since = Date.now();
-      notBegun = (await suffer(target, next, tell, stage.signal)) ? 0 : notBegun + 1;
-      hasAnyBegun ||= notBegun === 0;
-      if (notBegun === 5) throw new LabError('five faults in a row did not begin');
-      const failure = stage.events().find((one) => one.at > since && isAgentsMistake(one, next.fault));
-      if (failure) throw new Misbehaved(undefined, `${sayEvent(failure)}, after lab fault ${next.words.join(' ')}`);
-      await stage.check();
+    const stage: Stage = { ...given, tell: saying(given.tell), tellRepair: saying(given.tellRepair) };
+    const [stopped] = scene.resources.filter((one) => !one.leftAlone && !scene.running.includes(one));
+    if (stopped) throw new LabError(`${stopped.id} is active on no guest, before any fault`);
+    for (let n = 0, words; (words = next(n, happened.length, Date.now() - stage.began)); n++) {
+      const aimed = await aim(scene, words);
+      const from = Date.now();
+      const says = `lab fault ${aimed.join(' ')}`;
+      try {
+        const { outcomes, wrong } = await suffer(scene, stage, [aimed], stage.check);
+        happened.push(words);
+        const mistake = [...outcomes.values()].find((one) => one.wrong)?.wrong ?? wrong;
+        const verdict = mistake === undefined ? 'ok' : 'failed';
+        stage.tellJudged({ from, to: Date.now(), verdict, says: mistake === undefined ? says : `${says}: ${mistake}` });
+        // The checkers of the clients have noted their mistake themselves.
+        if (mistake !== undefined && mistake === wrong && stage.hasFailed()) return;
+        if (mistake !== undefined) throw new Misbehaved(undefined, `${mistake}, after ${says}`);
+      } catch (error) {
+        if (!(error instanceof NotTried)) throw error;
+        notTried.set(words[0], error.message);
+        stage.tell(`this fault did not happen: ${error.message}`);
+      }
     }
+    if (happened.length === 0) throw new LabError('no fault has happened');
   }
   const leftover = 'the last fault may still go on; to end it: lab up';
-  return { name: `random-${seed}`, leftover, command, seed, clients, checkers: checkersOf(clients), scenario };
+  const checkers = checkersOf(experiment.clients);
+  const verdict = await runExperiment(subjectOf(scene.context), { ...experiment, leftover, checkers, scenario });
+  return { ...verdict, happened, notTried };
 }
 
-/**
- * Begins a fault, lets the cluster react, and makes it whole again.
- * @returns whether the fault began
- * @throws LabError if the cluster does not become whole
- */
-async function suffer({ lab, lasts }: Target, next: RandomFault, tell: (text: string) => void, signal?: AbortSignal) {
-  /** @returns the message of its failure */
-  const attempt = async (text: string, call: () => Promise<unknown>) => {
-    tell(text);
-    try {
-      await call();
-      return undefined;
-    } catch (error) {
-      if (!(error instanceof LabError) || error instanceof Interrupted) throw error;
-      return error.message;
-    }
-  };
-  const must = async (text: string, call: () => Promise<unknown>) => {
-    const failure = await attempt(text, call);
-    if (failure !== undefined) throw new LabError(`${text} failed: ${failure}`);
-  };
-  const [name = '', ...words] = next.words;
-  const why = await attempt(`lab fault ${next.words.join(' ')}`, () => lab.fault(name, ...words));
-  if (why !== undefined) {
-    // Some faults cannot begin. For example, kill-resource finds no process of an IP address, or the kernel lacks the module for delay.
-    tell(`this fault did not begin: ${why.replaceAll(/\s*\n\s*/g, '; ')}`);
-    return false;
+/** Replaces `@web` by the guest on which web is active now. */
+async function aim(scene: Scene, [name, target, ...others]: FaultWords): Promise<FaultWords> {
+  const resource = scene.running.find(({ id }) => `@${id}` === target);
+  if (!resource) return [name, target, ...others];
+  const [guest] = activeOn(await scene.view(), resource);
+  if (guest === undefined) throw new LabError(`${resource.id} is active on no guest`);
+  return [name, guest, ...others];
+}
+
+/** Tries shorter series, each on the cluster as it was before the run. lab then takes the cluster back once more. */
+async function shorten(
+  scene: Scene,
+  saved: Saved,
+  failing: readonly FaultWords[],
+  { seed, clients, onShorter }: RandomChoices & Pick<Series, 'clients'>,
+): Promise<readonly FaultWords[]> {
+  try {
+    return await shortened(failing, async (series) => {
+      await saved.restore();
+      const { wrong, happened } = await play(scene, {
+        name: `random-${seed}-shorter`,
+        clients,
+        next: (n) => series[n],
+      });
+      // A failure before the first fault is another one.
+      const last = wrong.length > 0 ? happened.at(-1) : undefined;
+      onShorter(series, last !== undefined);
+      return last && series.indexOf(last) + 1;
+    });
+  } finally {
+    await saved.putBack();
   }
-  await setTimeout(lasts(next.fault), undefined, { signal }).catch(() => assertGoesOn({ signal }));
-  // `lab up` ends faults too, but first reads the cluster, which may not answer during a fault.
-  await must('lab fault end', () => lab.endFaults());
-  await must('lab up', () => lab.up());
-  await must('lab wait', () => lab.waitFor());
-  return true;
 }
 
-/**
- * After a gentle fault, no operation of the user's agents may fail. A guest may lack an agent. If the fault broke the resource, its monitor may fail, and
- * demote may say that the resource does not run.
- */
-function isAgentsMistake({ resource, failure }: TimedEvent, { isGentle, breaksResource }: Fault): boolean {
-  if (!failure || !isGentle || resource?.startsWith('fence-')) return false;
-  const allowed = breaksResource ? /^(probe|monitor|asyncmon|demote not running)/i : /^probe not installed/i;
-  return !allowed.test(`${failure.operation} ${failure.result}`);
+/** Writes a test for `lab test`. It overwrites no file. @returns its path */
+function writeTest(directory: string, series: readonly FaultWords[], choices: RandomChoices): string {
+  const argv = ['lab', 'fault', 'replay', ...clientWords(choices), ...series.map((words) => words.join(' '))];
+  const comment = `# The fewest faults of \`lab fault random --seed ${choices.seed}\` that fail. @NAME is the guest of that resource.`;
+  mkdirSync(directory, { recursive: true });
+  let path = join(directory, `random-${choices.seed}.sh`);
+  for (let n = 2; existsSync(path); n++) path = join(directory, `random-${choices.seed}-${n}.sh`);
+  writeFileSync(path, ['#!/bin/sh', comment, `exec ${quote(argv)}`, ''].join('\n'), { mode: 0o755, flag: 'wx' });
+  return path;
 }

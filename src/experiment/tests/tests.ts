@@ -121,7 +121,7 @@ export async function runOn(
   function writeJunit(reason: Omit<NotRun, 'names'> = { why: 'lab ended before this test had a result' }): void {
     const ended = new Set(results.map(({ run }) => run));
     const names = runs.filter((run) => !ended.has(run)).map(({ name }) => name);
-    if (file !== undefined) writeFileSync(file, junit(results, { names, ...reason }));
+    if (file !== undefined) writeFileSync(file, junit(results, [{ names, ...reason }]));
   }
 
   async function runOne(run: TestRun, cluster: Subject, isFirst: boolean): Promise<void> {

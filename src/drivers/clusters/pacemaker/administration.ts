@@ -1,9 +1,10 @@
 import { element } from '../../../formats/xml.ts';
 import { quote } from '../../../hosts/quote.ts';
-import { sh } from '../../../model/sh.ts';
+import { asArgument, sh } from '../../../model/sh.ts';
 import type { Administration, Instance } from '../cluster-driver.ts';
 import { storageIds } from './wanted-resources.ts';
-import killResource from './kill-resource.sh';
+import killResource from './kill-resource.py';
+import isDead from './is-dead.sh';
 
 const crmResource = (action: string, { resource, guest }: Instance) =>
   quote(['crm_resource', action, '--resource', resource, '--node', guest]);
@@ -27,6 +28,10 @@ export const administration: Administration = {
   standby: ['crm_standby --lifetime reboot --update on', 'crm_standby --lifetime reboot --delete'],
   leave: ['systemctl stop pacemaker corosync', 'systemctl start pacemaker'],
   fail: (instance) => [crmResource('--fail', instance), crmResource('--cleanup', instance)],
-  kill: (instance) => [quote(sh(killResource, instance.resource)), crmResource('--cleanup', instance)],
+  kill: (instance) => [
+    quote(['python3', '-c', asArgument(killResource), instance.resource]),
+    crmResource('--cleanup', instance),
+  ],
+  isDead: ({ resource }) => quote(sh(isDead, resource)),
   storage: Object.values(storageIds),
 };

@@ -9,6 +9,7 @@ import { eventIn } from './events.ts';
 import { runningCluster } from './fencing-steps.ts';
 import { isConfiguredNode, rejoined } from './rejoin.ts';
 import waitUntilIdle from './wait-until-idle.sh';
+import { inspection } from './inspection.ts';
 
 /**
  * The cluster as a guest sees it. Pacemaker may keep a node that people have removed, and call it offline for ever. Such a node is not in
@@ -30,6 +31,7 @@ export const observation: Observation = {
   eventIn,
   actionIn,
   administration,
+  inspection,
   settled: asArgument(waitUntilIdle),
   lostLinks: async (guest) => /\sdisconnected$/m.test((await guest.read(['corosync-cfgtool', '-s'])).stdout),
 

@@ -1,0 +1,62 @@
+import { resumeCommand } from '../../api/resume.ts';
+import { check } from '../../experiment/check/check.ts';
+import { agentSituations, clusterSituations, risks } from '../../experiment/check/situations/all.ts';
+import { type ClientOptions, clientWords } from '../../experiment/clients/choices.ts';
+import { quote } from '../../hosts/quote.ts';
+import { typed } from '../called.ts';
+import { json, labCommand, type LabFlags, withClientOptions } from '../options.ts';
+import { checkView, jsonCheckView } from '../reporters/check.ts';
+import { sessionFor } from '../session.ts';
+import { wrapped } from '../wrapped.ts';
+
+interface Options extends LabFlags, ClientOptions {
+  readonly only?: readonly string[];
+  readonly junit?: string;
+  readonly yes?: boolean;
+}
+
+const situations = (heading: string, names: readonly string[]) => wrapped(`  ${heading.padEnd(13)}`, names.join(', '));
+
+export const command = withClientOptions(
+  labCommand(`
+lab brings the cluster up, and takes each resource through a list of situations. It needs no test.
+In a sandbox, lab puts everything back afterwards. On other hosts, it asks first.
+lab-report/check/report.html shows what happened.
+
+Situations:
+${situations('the cluster', [...Object.keys(clusterSituations), risks])}
+${situations('the agent', Object.keys(agentSituations))}
+
+Examples:
+  lab check
+  lab check nginx --only main-process-dies
+  lab check --junit results.xml
+
+Exit codes: 0 no situation failed, although some may warn; 1 a situation failed; 2 bad input;
+            3 the cluster did not start; 4 another run uses the lab.`),
+)
+  .argument('[resource...]', 'primitives, groups or clones; default: all of yours')
+  .option(
+    '--only <SITUATION>',
+    'only these situations (repeatable, or with commas)',
+    (text, before: readonly string[] = []) => [...before, ...text.split(',')],
+  )
+  .addOption(json())
+  .option('--junit <FILE>', 'also write the results as JUnit XML')
+  .option('--yes', 'do not ask, also where lab cannot put the guests back')
+  .action(async (resources: readonly string[], options: Options) => {
+    // stdout has only the results.
+    const session = sessionFor({ ...options, json: false }, { steps: process.stderr });
+    const asTyped = (text: string) =>
+      typed(resumeCommand([text, quote(clientWords(options))].join(' ').trim(), options));
+    const only = options.only ? ['--only', options.only.join(',')] : [];
+    const again = asTyped(quote(['lab', 'check', ...resources, ...only]));
+    const view = options.json ? jsonCheckView() : checkView();
+    const choices = { ...options, ...view, resources, typed: asTyped, command: again };
+    const checked = await session.interruptibly(() => check(session, choices)).finally(view.close);
+    view.onEnd(checked);
+    const { results, error } = checked;
+    // A run without any situation has proven nothing.
+    if (error !== undefined || results.length === 0 || results.some(({ verdict }) => verdict === 'failed'))
+      process.exitCode = 1;
+  });

@@ -1,0 +1,110 @@
+#!/usr/bin/env python3
+# Usage: kill-resource.py RESOURCE
+# Kills the processes that descend from the start of a resource.
+#
+# A server is an orphan once its agent has ended, and it stays in the cgroup of Pacemaker. That tells which trees of
+# processes come from agents, but not from which one. A tree belongs to the resource if one of its processes still has
+# the variable that Pacemaker gave to the agent, or if the monitor of the resource looks at one of them.
+import os
+import re
+import signal
+import subprocess
+import sys
+import time
+import xml.etree.ElementTree as xml
+
+resource = sys.argv[1]
+
+
+def read(path):
+    try:
+        with open(path, errors='replace') as file:
+            return file.read()
+    except OSError:
+        return ''
+
+
+def output_of(argv, env=None):
+    try:
+        ran = subprocess.run(argv, env=env, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=30)
+        return ran.stdout.decode(errors='replace')
+    except (OSError, subprocess.TimeoutExpired):
+        return ''
+
+
+def living():
+    found = {}
+    for pid in map(int, filter(str.isdigit, os.listdir('/proc'))):
+        before, _, after = read('/proc/%d/stat' % pid).rpartition(') ')
+        if after and after[0] != 'Z':
+            found[pid] = {'parent': int(after.split()[1]), 'name': before.partition('(')[2]}
+    return found
+
+
+def tree(root):
+    return {root}.union(*(tree(pid) for pid, one in table.items() if one['parent'] == root))
+
+
+def owner(pid):
+    environment = '\0' + read('/proc/%d/environ' % pid)
+    # A running monitor is spared, because it shall notice the kill. The instances of a clone are db:0, db:1 …
+    if re.search('\0OCF_RESKEY_CRM_meta_interval=[1-9]', environment):
+        return None
+    found = re.search('\0OCF_RESOURCE_INSTANCE=([^\0]*?)(:[0-9]+)?\0', environment)
+    return found and found.group(1)
+
+
+def unclaimed_trees():
+    for pid, one in table.items():
+        # su(1) may move a server into the scope of a session.
+        is_of_agent = re.search(r'/(pacemaker\.service|session-[^/]*\.scope)\n', read('/proc/%d/cgroup' % pid))
+        if one['parent'] == 1 and is_of_agent and not one['name'].startswith('pacemaker'):
+            if not any(map(owner, tree(pid))):
+                yield tree(pid)
+
+
+def traces_of_monitor():
+    # With -VV, the shell functions of ClusterLabs trace the agent.
+    yield output_of(['crm_resource', '--resource', resource, '--force-check', '-VV'])
+    agent = '/usr/lib/ocf/resource.d/%s/%s' % (primitive.get('provider'), primitive.get('type'))
+    shell = re.match(r'#!.*\b((ba)?sh)\b', read(agent))
+    pairs = primitive.findall('instance_attributes/nvpair')
+    env = {'OCF_RESKEY_' + pair.get('name', ''): pair.get('value', '') for pair in pairs}
+    env.update(PATH=os.environ['PATH'], OCF_ROOT='/usr/lib/ocf', OCF_RESOURCE_INSTANCE=resource)
+    yield output_of([shell.group(1), '-x', agent, 'monitor'], env) if shell else ''
+
+
+def watched_by_monitor():
+    trees = list(unclaimed_trees())
+    for trace in traces_of_monitor() if trees else []:
+        # A process id is a word of its own in a command, or a part of a path below /proc.
+        numbers = set(map(int, re.findall(r'(?m)(?:[ =\']|/proc/)(\d+)(?=[ /\']|$)', trace)))
+        watched = [one for one in trees if one & numbers]
+        if watched:
+            return set().union(*watched)
+    return set()
+
+
+configured = output_of(['cibadmin', '--query', '--xpath', "//primitive[@id='%s']" % resource])
+primitive = xml.fromstring(configured if configured.startswith('<') else '<primitive/>')
+table = living()
+if primitive.get('class') in ('systemd', 'service'):
+    unit = output_of(['systemctl', 'show', '--value', '--property', 'ControlGroup', primitive.get('type')]).strip()
+    victims = {pid for pid in table if unit and unit + '\n' in read('/proc/%d/cgroup' % pid)}
+else:
+    victims = set().union(watched_by_monitor(), *(tree(pid) for pid in table if owner(pid) == resource))
+if not victims:
+    sys.exit('found no process of %s; lab fault kill-process takes the name of a process' % resource)
+
+# All stand still first, so that no supervisor starts a new server.
+for number in (signal.SIGSTOP, signal.SIGKILL):
+    for pid in victims:
+        try:
+            os.kill(pid, number)
+        except ProcessLookupError:
+            pass
+end = time.monotonic() + 30
+while victims & set(living()):
+    if time.monotonic() > end:
+        sys.exit('these processes do not end: ' + ', '.join(table[pid]['name'] for pid in victims & set(living())))
+    time.sleep(0.05)

@@ -1,0 +1,24 @@
+import { healthy, Mistake } from '../../agent.ts';
+import type { AgentSituation } from '../../situation.ts';
+
+export const killed: AgentSituation = {
+  title: 'a server that dies',
+  says: 'monitor, stop and start after all its processes died',
+  source: 'OCF Resource Agent API 1.1, "monitor"; Pacemaker Explained, "Failure Response"',
+  needs: 'processes',
+  async play(agent) {
+    await agent.running();
+    await agent.kill();
+    const { code, says } = await agent.call('monitor');
+    // systemd may have started a unit again.
+    if (healthy.includes(code) && (await agent.processes()).length === 0)
+      throw new Mistake(`${says}, although no process of it runs`);
+    if (code !== undefined && hardErrors.includes(code))
+      agent.warnings.push(`${says}; after this code, Pacemaker does not start it on this guest again`);
+    await agent.stop();
+    await agent.start('after stop');
+  },
+};
+
+/** Pacemaker Explained, "OCF Return Codes". */
+const hardErrors = [2, 3, 4, 5, 6];

@@ -1,0 +1,16 @@
+#!/bin/sh
+# Usage: may-vanish.sh PATH
+# Prints the path without a slash at its end, if lab may move it away. That is true of data and of configuration, but
+# not of the system, of a mount, or of a directory that many programs share.
+path=${1%/}
+[ -f "$path" ] || [ -d "$path" ] || exit 0
+real=$(readlink -f "$path")
+case $real in
+  /usr/local/*/* | /usr/share/*/*) ;;
+  /dev/* | /proc/* | /sys/* | /run/* | /usr/* | /bin/* | /sbin/* | /lib*) exit 0 ;;
+  /var/lib | /var/log | /var/tmp | /var/cache | /var/spool | /var/lib/pacemaker* | /etc/passwd | /etc/hosts) exit 0 ;;
+  /*/*) ;;
+  *) exit 0 ;;
+esac
+awk -v path="$real" '$2 == path || index($2, path "/") == 1 { exit 1 }' /proc/self/mounts && echo "$path"
+exit 0

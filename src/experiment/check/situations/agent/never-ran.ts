@@ -1,0 +1,18 @@
+import { ocf } from '../../../../drivers/clusters/inspection.ts';
+import { Mistake } from '../../agent.ts';
+import { sayLeft } from '../../processes.ts';
+import type { AgentSituation } from '../../situation.ts';
+
+/** lab plays this before it starts the earlier primitives of a group, because Pacemaker probes each resource on each node. */
+export const neverRan: AgentSituation = {
+  title: 'probe and stop where nothing runs',
+  says: 'probe and stop where nothing runs',
+  source: 'OCF Resource Agent API 1.1, "monitor" and "stop"; Pacemaker Explained, "Multiple Monitor Operations"',
+  isAlone: true,
+  async play(agent) {
+    await agent.expect('probe', ocf.notRunning);
+    const started = await agent.lingering();
+    if (started.length > 0) throw new Mistake(`the probe has started something: ${sayLeft(started)}`);
+    await agent.stop();
+  },
+};

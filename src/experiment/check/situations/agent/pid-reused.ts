@@ -1,0 +1,34 @@
+import { sh } from '../../../../model/sh.ts';
+import { DoesNotApply, healthy } from '../../agent.ts';
+import { mainProcess } from '../../processes.ts';
+import type { AgentSituation } from '../../situation.ts';
+import pidFiles from './pid-files.sh';
+
+/** Only a warning, because it is rare, and nearly all agents trust their pid file. */
+export const pidReused: AgentSituation = {
+  title: 'a server that dies',
+  says: 'monitor and stop after another process got the id of the dead server',
+  source: 'OCF Resource Agent API 1.1, "monitor": it must tell the state of this instance',
+  needs: 'processes',
+  async play(agent) {
+    const main = mainProcess(await agent.running());
+    const paths = [...agent.agent.parameters.values()].filter((value) => value.startsWith('/'));
+    const found = main ? await agent.run(sh(pidFiles, String(main.pid), ...paths)) : '';
+    const files = found.split('\n').filter((line) => line.startsWith('/'));
+    if (files.length === 0) throw new DoesNotApply();
+    await agent.kill();
+    const stranger = await agent.keeper.stranger();
+    for (const file of files) await agent.mustRun(sh('echo "$1" > "$2"', String(stranger), file));
+    const { code } = await agent.call('monitor', undefined, { waitMs: 5000 });
+    await agent.call('stop', undefined, { waitMs: 5000, toldMs: 10_000 });
+    const lives = (await agent.run(sh('grep -s State: "/proc/$1/status"', String(stranger)))).includes('sleeping');
+    const mistakes = [
+      ...(healthy.includes(code) ? ['monitor says that it runs'] : []),
+      ...(lives ? [] : ['stop kills that process']),
+    ];
+    if (mistakes.length > 0) agent.warnings.push(`it trusts ${files.join(' and ')}: ${mistakes.join(', and ')}`);
+    await agent.keeper.undo();
+    await agent.mustRun(['rm', '-f', ...files]);
+    await agent.call('stop');
+  },
+};

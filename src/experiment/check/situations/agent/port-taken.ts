@@ -1,0 +1,33 @@
+import { setTimeout } from 'node:timers/promises';
+import { ocf } from '../../../../drivers/clusters/inspection.ts';
+import { DoesNotApply, healthy, Mistake } from '../../agent.ts';
+import type { AgentSituation } from '../../situation.ts';
+
+/** How long the start may try, in milliseconds. Many agents wait for their server until Pacemaker kills them. */
+const startMs = 3000;
+
+export const portTaken: AgentSituation = {
+  title: 'a start that fails',
+  says: 'stop after a start that could not succeed, because its port was taken',
+  source: 'OCF Resource Agent API 1.1, "start"; Pacemaker Explained, "Failure Response": stop follows a failed start',
+  needs: 'processes',
+  async play(agent) {
+    await agent.running();
+    const ports = await agent.ports();
+    if (ports.length === 0) throw new DoesNotApply();
+    await agent.stop();
+    await agent.keeper.holdPorts(ports);
+    const { code } = await agent.call('start', undefined, { waitMs: startMs });
+    // The server must have found its port taken. Otherwise the stop would race with a start that lab has cut short.
+    if (code !== undefined) await setTimeout(1000);
+    const isDead = (await agent.lingering(code === undefined ? 10_000 : 0)).length === 0;
+    if (code === ocf.success && isDead) {
+      const monitor = await agent.call('monitor', undefined, { waitMs: startMs });
+      if (healthy.includes(monitor.code))
+        throw new Mistake('start and monitor returned 0, although no process of it runs');
+      agent.warnings.push('start returned 0, although the server has ended at once');
+    }
+    await agent.keeper.undo();
+    await agent.stop();
+  },
+};

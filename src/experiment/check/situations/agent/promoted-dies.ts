@@ -1,0 +1,21 @@
+import { DoesNotApply, healthy, Mistake } from '../../agent.ts';
+import type { AgentSituation } from '../../situation.ts';
+
+export const promotedDies: AgentSituation = {
+  title: 'promote and demote',
+  says: 'demote, stop and start after the promoted server died',
+  source: 'Pacemaker Explained, "Promotable clones": Pacemaker demotes a failed instance before it stops it',
+  needs: 'promotion',
+  async play(agent) {
+    if ((await agent.running()).length === 0) throw new DoesNotApply();
+    await agent.promoted();
+    await agent.kill();
+    const monitor = await agent.call('monitor');
+    if (healthy.includes(monitor.code)) throw new Mistake(`${monitor.says}, although no process of it runs`);
+    // Each exit code leads to the stop. But the failover waits until demote has ended.
+    const demote = await agent.call('demote');
+    if (demote.code === undefined) throw new Mistake(demote.says);
+    await agent.stop();
+    await agent.startAsFormerPrimary();
+  },
+};

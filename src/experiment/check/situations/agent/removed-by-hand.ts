@@ -1,0 +1,28 @@
+import type { Argv } from '../../../../model/host.ts';
+import { DoesNotApply, healthy, Mistake } from '../../agent.ts';
+import type { AgentSituation } from '../../situation.ts';
+
+/** The command that removes a line of guest-state.sh. */
+function removal(line: string): Argv | undefined {
+  const [kind = '', ...words] = line.split(' ');
+  if (kind === 'mount') return ['umount', ...words];
+  return ['address', 'route', 'link'].includes(kind) ? ['ip', kind, 'delete', ...words] : undefined;
+}
+
+export const removedByHand: AgentSituation = {
+  title: 'an address or a mount that vanishes',
+  says: 'monitor, stop and start after its address, route or mount vanished',
+  source: 'OCF Resource Agent API 1.1, "monitor" and "stop"',
+  async play(agent) {
+    if ((await agent.running()).length > 0) throw new DoesNotApply();
+    const [line] = (await agent.added()).filter(removal);
+    const argv = line === undefined ? undefined : removal(line);
+    if (!argv) throw new DoesNotApply();
+    await agent.mustRun(argv);
+    const { code, says } = await agent.call('monitor');
+    const isBack = (await agent.added()).includes(line ?? '');
+    if (healthy.includes(code) && !isBack) throw new Mistake(`${says}, although this is gone: ${line ?? ''}`);
+    await agent.stop();
+    await agent.start('after stop');
+  },
+};

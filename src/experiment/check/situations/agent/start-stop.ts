@@ -1,0 +1,29 @@
+import { setTimeout } from 'node:timers/promises';
+import { ocf } from '../../../../drivers/clusters/inspection.ts';
+import type { AgentSituation } from '../../situation.ts';
+
+/** How long lab watches a server after its start, in milliseconds. */
+const watchedMs = 2000;
+
+export const startStop: AgentSituation = {
+  title: 'start and stop',
+  says: 'start, monitor and stop',
+  source: 'OCF Resource Agent API 1.1, "start", "monitor" and "stop"',
+  isBasic: true,
+  async play(agent) {
+    await agent.stopped();
+    await agent.start();
+    const early = await agent.ports();
+    if (early.length === 0 && (await agent.processes()).length > 0) {
+      await setTimeout(watchedMs);
+      const [late] = await agent.ports();
+      if (late !== undefined) agent.warnings.push(`start returned before the server listened on port ${late}`);
+    }
+    await agent.expect('probe', ocf.success, 'while it runs');
+    await agent.expect('monitor', ocf.success, 'while it runs');
+    await agent.stop();
+    await agent.expect('monitor', ocf.notRunning, 'after stop');
+    await agent.start('after stop');
+    await agent.stop();
+  },
+};

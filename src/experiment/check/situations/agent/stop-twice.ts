@@ -1,0 +1,12 @@
+import type { AgentSituation } from '../../situation.ts';
+
+export const stopTwice: AgentSituation = {
+  title: 'stop twice',
+  says: 'stop twice',
+  source: 'OCF Resource Agent API 1.1, "stop": it must be idempotent',
+  async play(agent) {
+    await agent.running();
+    await agent.stop();
+    await agent.stop();
+  },
+};

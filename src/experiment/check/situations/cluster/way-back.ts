@@ -1,0 +1,10 @@
+import type { ClusterSituation } from '../../situation.ts';
+
+/** After a power cut, files of the resource are stale, and its directories below /run are gone. */
+export const wayBack: ClusterSituation = {
+  title: 'the way back',
+  says: (guest) => `starts on ${guest} again after its power cut`,
+  source: 'OCF Resource Agent API 1.1, "start"; file-hierarchy(7): /run is empty after a boot',
+  fault: (guest) => ['power', guest],
+  afterwards: (guest, nodes) => nodes.filter((node) => node !== guest).map((node) => ['standby', node]),
+};

@@ -1,0 +1,64 @@
+import { bootRun } from '../../../recipes/runs/restore.ts';
+import { endFaultsIn } from '../../api/faults.ts';
+import { runChapters } from '../../api/run.ts';
+import { quietly } from '../../api/session.ts';
+import type { ClusterView } from '../../drivers/clusters/cluster-driver.ts';
+import type { Resource } from '../../drivers/clusters/inspection.ts';
+import { driversFor } from '../../drivers/index.ts';
+import { LabError } from '../../model/errors.ts';
+import { mustRun } from '../../model/must-run.ts';
+import { sh } from '../../model/sh.ts';
+import { Calm } from './calm.ts';
+import { activeOn, type Scene } from './scene.ts';
+
+/**
+ * Boots the guests that are off, and starts their cluster software. Unlike `lab up`, this clears no failure of a resource, because that
+ * would hide the mistake of an agent.
+ * @throws RunFailed, CommandFailed, Interrupted
+ */
+export async function startNodes(scene: Scene): Promise<void> {
+  const { context } = scene;
+  await scene.forget();
+  const quiet = { ...context, session: quietly(context.session) };
+  await runChapters(quiet, bootRun(context.chapters(), false), { yes: true, brief: true, command: 'lab up' });
+  // lab does not start a cluster that people made, if it runs on no guest.
+  const { view, administration } = driversFor(context.lab).cluster;
+  const starts = scene.nodes.map(async (node) => {
+    const guest = context.hosts.host(node);
+    if (administration && !(await view(guest))) await mustRun(guest, sh(administration.leave[1]));
+  });
+  await Promise.all(starts);
+}
+
+/** Ends all faults, and brings back each node. @returns the resources that do not run afterwards @throws LabError */
+export async function repair(scene: Scene): Promise<readonly Resource[]> {
+  await endFaultsIn(scene.context);
+  const views = await scene.look();
+  const isComplete = (node: string) => scene.nodes.every((other) => views.get(node)?.online.includes(other));
+  if (!scene.nodes.every(isComplete)) await startNodes(scene);
+  return settle(scene);
+}
+
+/**
+ * Waits until all nodes are in the cluster, these resources are active, and the cluster is idle.
+ * @returns the resources that are not active when the cluster has given up
+ * @throws LabError if a node stays away; Interrupted
+ */
+export async function settle(scene: Scene, wanted = scene.running): Promise<readonly Resource[]> {
+  const calm = new Calm(scene);
+  const absentIn = (view?: ClusterView) => scene.nodes.filter((node) => !view?.online.includes(node));
+  const patienceMs = Math.max(10_000, ...wanted.map(({ reactsWithinMs }) => reactsWithinMs));
+  for (let wasWhole = false; ; await scene.pause()) {
+    const views = await scene.look();
+    const [node, view] = [...views].find(([, { quorate }]) => quorate) ?? [];
+    const absent = absentIn(view);
+    const missing = wanted.filter((resource) => !view || activeOn(view, resource).length === 0);
+    const isWhole: boolean = node !== undefined && absent.length + missing.length === 0 && (await scene.isIdle(node));
+    // Two looks must agree, because the cluster may not have begun to act at the first one.
+    if (isWhole && wasWhole) return [];
+    wasWhole = isWhole;
+    if ((await calm.ms(views)) < patienceMs) continue;
+    if (absent.length === 0) return missing;
+    throw new LabError([`the cluster lacks ${absent.join(' and ')}`, ...(view?.failed ?? [])].join('; '));
+  }
+}

@@ -1,0 +1,51 @@
+import { restoreRun } from '../../../recipes/runs/restore.ts';
+import { endFaultsIn } from '../../api/faults.ts';
+import { runChapters } from '../../api/run.ts';
+import { notify, quietly } from '../../api/session.ts';
+import { canSave, deleteSnapshot, saveSnapshot, snapshotsIn, snapshotsOf } from '../../api/snapshots.ts';
+import { settle, startNodes } from './repair.ts';
+import type { Scene } from './scene.ts';
+import type { Context } from '../../api/context.ts';
+
+/** A lab as it was before lab disturbed it. */
+export interface Saved {
+  /** Takes the lab back, and waits for its cluster. @throws LabError */
+  readonly restore: () => Promise<void>;
+  /** Takes the lab back, also after Ctrl-C. @throws LabError */
+  readonly putBack: () => Promise<void>;
+  readonly remove: () => Promise<void>;
+}
+
+/** Whether lab may save and restore a lab without a question. */
+export const isSavable = (context: Context): boolean => context.sandbox !== undefined && canSave(context);
+
+/**
+ * Saves a sandbox as it is now, with all that people did by hand.
+ * @param purpose the first word of the snapshot's name
+ * @returns undefined for other hosts, and for a sandbox that lab cannot save
+ */
+export async function saveSandbox(scene: Scene, purpose: string): Promise<Saved | undefined> {
+  const { context } = scene;
+  if (!isSavable(context)) return undefined;
+  for (const { name } of await snapshotsIn(context))
+    if (new RegExp(`^${purpose}-\\d{8}-\\d{6}$`).test(name))
+      notify(context.session, `a run that was killed left the snapshot ${name}\n  lab snapshot delete ${name}`);
+  const name = `${purpose}-${new Date().toISOString().slice(0, 19).replace(/[-:]/g, '').replace('T', '-')}`;
+  const quiet = quietly(context.session);
+  await saveSnapshot(quiet, name);
+
+  async function restore(into: Scene): Promise<void> {
+    const snapshots = snapshotsOf(context);
+    const run = { yes: true, command: `lab snapshot restore ${name}` };
+    await endFaultsIn(into.context);
+    const session = quietly(into.context.session);
+    await runChapters({ ...into.context, session }, restoreRun(context.lab, snapshots, name), run);
+    await (snapshots.boots ? startNodes(into) : into.forget());
+    await settle(into);
+  }
+  return {
+    restore: () => restore(scene),
+    putBack: () => restore(scene.afterInterruption()),
+    remove: () => deleteSnapshot({ ...quiet, signal: undefined }, name),
+  };
+}

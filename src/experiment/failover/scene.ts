@@ -1,0 +1,124 @@
+import { setTimeout } from 'node:timers/promises';
+import type { Context } from '../../api/context.ts';
+import { assertGoesOn } from '../../api/session.ts';
+import { waitForView } from '../../api/wait-for-view.ts';
+import type { ClusterView } from '../../drivers/clusters/cluster-driver.ts';
+import type { Inspection, Resource } from '../../drivers/clusters/inspection.ts';
+import { placesOf } from '../../drivers/clusters/places.ts';
+import { driversFor } from '../../drivers/index.ts';
+import type { Lab } from '../../lab/lab.ts';
+import { nodesOnly } from '../../lab/nodes.ts';
+import { badInput, Interrupted, LabError } from '../../model/errors.ts';
+
+/** The cluster as each node sees it, by the name of the node. Nodes that do not answer are missing. */
+export type Views = ReadonlyMap<string, ClusterView>;
+
+/** In milliseconds. */
+const pauseMs = 200;
+/** How long a look waits for a node, in milliseconds. A later answer counts for the next look. */
+const answerMs = 1000;
+
+/** @param command for the message @throws BadInput if lab cannot judge the failover of this cluster software */
+export function inspectionOf(lab: Lab, command: string): Inspection {
+  const { inspection } = driversFor(lab).cluster;
+  if (inspection) return inspection;
+  throw badInput(command, `found the cluster software ${lab.cluster.stack}, expected Pacemaker`);
+}
+
+/** A cluster that lab disturbs, and what it had before. */
+export class Scene {
+  readonly context: Context;
+  readonly inspection: Inspection;
+  /** The guests that were in the cluster at the beginning. */
+  readonly nodes: readonly string[];
+  readonly resources: readonly Resource[];
+  /** The resources that ran at the beginning. They must run after each repair. */
+  readonly running: readonly Resource[];
+  /** The reads that have not ended, or whose result no look has used yet. */
+  readonly #reads = new Map<string, Promise<ClusterView | undefined>>();
+  readonly #first: ClusterView;
+
+  /** @param view the cluster at the beginning */
+  constructor(context: Context, inspection: Inspection, view: ClusterView, resources: readonly Resource[]) {
+    this.#first = view;
+    this.context = context;
+    this.inspection = inspection;
+    this.nodes = nodesOnly(context.lab).guests.flatMap(({ name }) => (view.online.includes(name) ? name : []));
+    this.resources = resources;
+    this.running = resources.filter((resource) => !resource.leftAlone && activeOn(view, resource).length > 0);
+  }
+
+  /** @param command for messages @throws BadInput; LabError if no cluster answers */
+  static async of(context: Context, command: string, timeoutMs = 60_000): Promise<Scene> {
+    const inspection = inspectionOf(context.lab, command);
+    const noQuorum = ({ quorate }: ClusterView) => (quorate ? undefined : 'the cluster has no quorum');
+    const { guest, view } = await waitForView(context, noQuorum, timeoutMs);
+    return new Scene(context, inspection, view, await inspection.resources(context.hosts.host(guest.name)));
+  }
+
+  /** The same scene, for the work that lab must finish after Ctrl-C. */
+  afterInterruption(): Scene {
+    const context = { ...this.context, session: { ...this.context.session, signal: this.context.session.broken } };
+    return new Scene(context, this.inspection, this.#first, this.resources);
+  }
+
+  /** Reads the cluster on these nodes. A node that hangs delays this by one second at most. @throws Interrupted */
+  async look(nodes = this.nodes): Promise<Views> {
+    assertGoesOn(this.context.session);
+    const stopper = new AbortController();
+    const late = setTimeout(answerMs, 'late' as const, stopper).catch(() => 'late' as const);
+    const answers = nodes.map(async (node) => {
+      const read = this.#reads.get(node) ?? this.#read(node);
+      this.#reads.set(node, read);
+      const view = await Promise.race([read, late]);
+      if (view === 'late') return [];
+      this.#reads.delete(node);
+      return view ? [[node, view] as const] : [];
+    });
+    return new Map((await Promise.all(answers).finally(() => stopper.abort())).flat());
+  }
+
+  /** The cluster as one node with quorum sees it now. @throws LabError if none answers within a minute */
+  async view(): Promise<ClusterView> {
+    for (const end = Date.now() + 60_000; Date.now() < end; await this.pause()) {
+      const view = [...(await this.look()).values()].find(({ quorate }) => quorate);
+      if (view) return view;
+    }
+    throw new LabError('no guest with quorum answers');
+  }
+
+  /** Whether the cluster has nothing left to do, as this node knows. False if the node does not answer. */
+  async isIdle(node: string): Promise<boolean> {
+    const idle = unlessLost(this.inspection.isIdle?.(this.context.hosts.host(node)) ?? Promise.resolve(true));
+    return (await Promise.race([idle, setTimeout(10 * answerMs, false, { ref: false })])) ?? false;
+  }
+
+  /** Waits between two looks. */
+  readonly pause = (): Promise<void> => setTimeout(pauseMs);
+
+  /** Closes the connections to guests that may have lost their power, because such a connection hangs. */
+  async forget(nodes = this.nodes): Promise<void> {
+    for (const node of nodes) this.#reads.delete(node);
+    await Promise.all(nodes.map((node) => this.context.hosts.forget(node)));
+  }
+
+  #read(node: string): Promise<ClusterView | undefined> {
+    const { lab, hosts } = this.context;
+    return unlessLost(driversFor(lab).cluster.view(hosts.host(node)));
+  }
+}
+
+/** Undefined if the guest does not answer. That is normal during a fault. */
+export const unlessLost = <T>(read: Promise<T>): Promise<T | undefined> =>
+  read.catch((error: unknown) => {
+    if (error instanceof LabError && !(error instanceof Interrupted)) return undefined;
+    throw error;
+  });
+
+/** The guests on which all of a resource runs, and is promoted if it is promotable. */
+export function activeOn(view: ClusterView, { primitives, isPromotable }: Resource): readonly string[] {
+  const isActive = (guest: string) =>
+    primitives.every(({ id }) => placesOf(view, id).includes(guest)) &&
+    (!isPromotable || primitives.some(({ id }) => placesOf(view, id, true).includes(guest)));
+  return view.online.filter(isActive);
+}
