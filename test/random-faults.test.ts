@@ -1,57 +1,77 @@
 import { expect, test } from 'vitest';
-import type { ClusterView } from '../src/drivers/clusters/cluster-driver.ts';
+import { whyImpossible } from '../src/api/faults.ts';
 import { readLab } from '../src/drivers/read-lab.ts';
-import { randomFault } from '../src/faults/random.ts';
+import { shortened } from '../src/experiment/shorten.ts';
+import { randomFault, randomKinds, type Targets } from '../src/faults/random.ts';
 
-const guests = ['n1', 'n2', 'n3', 'n4', 'n5', 'n6'];
-const labWith = (line: string) =>
-  readLab(`${line}\nguests: {${guests.map((name) => `${name}: {}`).join()}}`, 'lab.yaml');
-const bare: ClusterView = {
-  quorate: true,
-  online: guests,
-  fencing: { 'fence-n1': 'n2' },
-  fenceDevices: ['fence-n1'],
-  runs: new Map([
-    ['fence-n1', ['n2']],
-    ['dlm', guests],
-  ]),
-};
-const withDatabase: ClusterView = {
-  ...bare,
-  runs: new Map([...(bare.runs ?? []), ['db', ['n3', 'n4']]]),
-  promoted: new Map([['db', ['n4']]]),
-};
+const nodes = ['n1', 'n2', 'n3', 'n4', 'n5', 'n6'];
+const web = { id: 'web', primitives: [{ id: 'address' }, { id: 'nginx' }] };
 
-function series(seed: number, view = withDatabase, line = 'hypervisor: container'): readonly string[] {
-  const lab = labWith(line);
-  return Array.from({ length: 60 }, (_, n) => randomFault(lab, view, seed, n).words.join(' '));
+function targetsOf(resources: Targets['resources'] = [web], hypervisor = 'container'): Targets {
+  const lab = readLab(`hypervisor: ${hypervisor}\nguests: {${nodes.map((name) => `${name}: {}`).join()}}`, 'lab.yaml');
+  return { nodes, resources, whyNot: (fault) => whyImpossible(lab, fault) };
 }
+
+const series = (seed: number, targets = targetsOf()) =>
+  Array.from({ length: 60 }, (_, n) => randomFault(targets, seed, n).join(' '));
 
 test('a seed gives the same random faults again', () => {
   expect(series(7)).toEqual(series(7));
   expect(series(7)).not.toEqual(series(8));
 });
 
-test.each([1, 2, 3, 4])(
-  'with seed %i, the first seven faults have each gentle one, at the promoted instance',
-  (seed) => {
-    expect(series(seed).slice(0, 7)).toEqual(
-      expect.arrayContaining(['move db', 'standby n4', 'stop-cluster n4', 'fail-monitor db', 'kill-resource db']),
-    );
-  },
-);
-
-test('the other faults hit the promoted instance most often, but also other guests', () => {
-  const hit = series(1).flatMap((words, n) => (n % 3 === 2 ? words.split(' ')[1] : []));
-  expect(hit.filter((guest) => guest === 'n4').length).toBeGreaterThan(hit.length / 2);
-  expect(new Set(hit).size).toBeGreaterThan(2);
+test.each([1, 2, 3, 4])('with seed %i, the first round has each kind once, aimed at the resource', (seed) => {
+  expect(series(seed).slice(0, 12).toSorted()).toEqual([
+    'cut @web',
+    'delay @web 500ms',
+    'fail-monitor nginx',
+    'kill-process @web corosync',
+    'kill-resource nginx',
+    'loss @web 40%',
+    'move nginx',
+    'pause @web',
+    'power @web',
+    'standby @web',
+    'stop-cluster @web',
+    'stop-process @web corosync',
+  ]);
 });
 
-test('no fault is aimed at the resources of lab', () => {
-  expect(series(1, bare).join()).not.toMatch(/fence-|dlm|move|-resource|-monitor/);
+test('later rounds also hit other guests', () => {
+  expect(series(1).slice(12).join()).toMatch(/ n\d.* n\d/);
+});
+
+test('without a resource, the faults hit guests, and lab can tell why the others are missing', () => {
+  expect(series(1, targetsOf([])).join()).not.toMatch(/@|move|-resource|-monitor/);
+  expect(randomKinds(targetsOf([])).get('move')).toBe('no resource runs');
 });
 
 test('only machines panic', () => {
   expect(series(1).join()).not.toContain('panic');
-  expect(series(1, withDatabase, 'hypervisor: kvm').join()).toContain('panic');
+  expect(randomKinds(targetsOf()).get('panic')).toBe('needs machines');
+  expect(series(1, targetsOf([web], 'kvm')).join()).toContain('panic');
+});
+
+/** Shortens the numbers from 1 to 20. A series fails at the last of `needed`, if it has all of them. */
+async function shortenedTo(...needed: readonly number[]) {
+  let tries = 0;
+  const failsAfter = (tried: readonly number[]) => {
+    tries++;
+    return Promise.resolve(needed.every((n) => tried.includes(n)) ? tried.indexOf(20) + 1 : undefined);
+  };
+  const all = Array.from({ length: 20 }, (_, n) => n + 1);
+  return { result: await shortened(all, failsAfter), tries };
+}
+
+test.each([[[20]], [[1, 20]], [[7, 20]], [[19, 20]], [[2, 11, 20]]])('a run is shortened to %j', async (needed) => {
+  const { result, tries } = await shortenedTo(...needed);
+
+  expect(result).toEqual(needed);
+  expect(tries).toBeLessThan(10 * needed.length);
+});
+
+test('a shorter series that fails before its end loses that end', async () => {
+  const failsAfter = (tried: readonly string[]) => Promise.resolve(tried.indexOf('b') + 1 || undefined);
+
+  expect(await shortened(['a', 'b', 'c', 'd'], failsAfter)).toEqual(['b']);
 });

@@ -1,15 +1,10 @@
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { always, type Experiment } from '../../src/experiment/experiment.ts';
 import { runExperiment } from '../../src/experiment/run.ts';
-import { randomFaults, type Target } from '../../src/experiment/scenarios/random-faults.ts';
 import { watching } from '../../src/experiment/scenarios/watch.ts';
 import { oneByOne, sideBySide } from '../../src/experiment/tests/schedule.ts';
-import { faults } from '../../src/faults/all.ts';
 import { Held, Interrupted, LabError } from '../../src/model/errors.ts';
 import type { Played } from '../../src/report/data.ts';
-import { scratch } from '../cli/process.ts';
 import { subjectWithoutGuests } from './subject.ts';
 
 /** A subject, and the reports that the runner has ended. */
@@ -57,61 +52,6 @@ describe('the runner', () => {
       expect(reports).toMatchObject([{ passed: undefined }]);
     },
   );
-});
-
-describe('random faults', () => {
-  /** Software that keeps its numbers in a file, in a lab whose calls all succeed unless `calls` replaces them. */
-  async function wrongWith(calls: (more: { stored: string } & ReturnType<typeof recorded>) => Partial<Target['lab']>) {
-    const here = scratch();
-    const [write, read, stored] = [join(here, 'write'), join(here, 'read'), join(here, 'stored')];
-    writeFileSync(write, `#!/bin/sh\necho $1 >> ${stored}\n`, { mode: 0o755 });
-    writeFileSync(read, `#!/bin/sh\ntouch ${stored}; cat ${stored}\n`, { mode: 0o755 });
-    const cluster = recorded();
-    const none = () => Promise.resolve([]);
-    const lab = { fault: () => Promise.resolve({ says: '' }), endFaults: none, up: none, waitFor: none };
-    const target: Target = {
-      lab: { ...lab, ...calls({ ...cluster, stored }) },
-      next: () => Promise.resolve({ fault: faults.standby, words: ['standby', 'molly'] }),
-      lasts: () => 0,
-    };
-    const experiment = randomFaults(target, { write, read, backWithin: 60_000 }, { seed: 1, for: 0, onLine() {} });
-    return (await runExperiment(cluster.subject, experiment)).wrong;
-  }
-
-  test('pass if the software keeps all numbers', async () => {
-    expect(await wrongWith(() => ({}))).toEqual([]);
-  });
-
-  test('fail if a fault loses a number', async () => {
-    const wrong = await wrongWith(({ stored }) => ({
-      fault() {
-        writeFileSync(stored, '');
-        return Promise.resolve({ says: '' });
-      },
-    }));
-    expect(wrong).toEqual([expect.stringMatching(/^\d+ acknowledged writes? lost/)]);
-  });
-
-  test('fail if an agent fails after a gentle fault', async () => {
-    const failure = { operation: 'stop', result: 'error' };
-    const wrong = await wrongWith(({ events }) => ({
-      endFaults() {
-        events.push({ at: Date.now() + 1, guest: 'molly', resource: 'db', state: 'failed', failure });
-        return Promise.resolve([]);
-      },
-    }));
-    expect(wrong).toEqual(['db on molly: stop failed: error, after lab fault standby molly']);
-  });
-
-  test('fail if the cluster does not become whole', async () => {
-    const wrong = await wrongWith(() => ({ waitFor: () => Promise.reject(new LabError('the cluster lacks molly')) }));
-    expect(wrong).toEqual(['lab wait failed: the cluster lacks molly']);
-  });
-
-  test('fail if no fault begins', async () => {
-    const wrong = await wrongWith(() => ({ fault: () => Promise.reject(new LabError('no such module')) }));
-    expect(wrong).toEqual(['five faults in a row did not begin']);
-  });
 });
 
 test('a watch passes each change on once, and ends with its signal', async () => {
