@@ -1,6 +1,6 @@
 import type { Lab } from '../../src/lab/lab.ts';
 import type { Snapshots } from '../../src/model/snapshots.ts';
-import type { Chapter, Step } from '../../src/model/step.ts';
+import type { Chapter, Node, Step } from '../../src/model/step.ts';
 import { clocksSet } from '../more/clocks.ts';
 
 /** A step, and then the clocks that stood still meanwhile. Guests that boot read the right time themselves. */
@@ -27,9 +27,12 @@ const comparesWithLabFile = /^(6\.define-|6\.verify-|6\.setup-|9\.nodes-|9\.form
 /**
  * Boots restored guests (chapter 6), and starts the cluster (7 and 9).
  * @param chapters those of `lab up`
- * @param withResources whether to wait for the user's resources, and to clear their failures
+ * @param withResources whether to wait for the user's resources or service, and to clear their failures
  */
 export const bootRun = (chapters: readonly Chapter[], withResources = true): readonly Chapter[] =>
   chapters
     .filter(({ id }) => ['6', '7', '9'].includes(id) || (id === 'resources' && withResources))
-    .map((chapter) => ({ ...chapter, nodes: chapter.nodes.filter(({ id }) => !comparesWithLabFile.test(id)) }));
+    .map((chapter) => {
+      const isWanted = ({ id }: Node) => !comparesWithLabFile.test(id) && (withResources || id !== '9.healthy');
+      return { ...chapter, nodes: chapter.nodes.filter(isWanted) };
+    });

@@ -65,7 +65,10 @@ export async function waitForView(
   throw new LabError(`after ${timeoutMs / 1000} s, ${lastProblem}`);
 }
 
-/** @throws LabError if no guest is a node of a cluster that people made, because a wait for that cluster would never end */
+/** lab.yaml has `stack: none` and names no service, and no guest is a node of a Pacemaker. */
+export class NoCluster extends LabError {}
+
+/** @throws NoCluster if no guest is a node of a cluster that people made, because a wait for that cluster would never end */
 async function assertSetUp({ lab, hosts }: Context): Promise<void> {
   const { isNode } = driversFor(lab).cluster;
   const asked = nodesOnly(lab).guests.map(async (guest) => {
@@ -75,10 +78,10 @@ async function assertSetUp({ lab, hosts }: Context): Promise<void> {
   const failure = await Promise.any(asked).catch((error: unknown) => error as AggregateError);
   if (!failure) return;
   const reasons = failure.errors.slice(0, 3).map(messageOf).join('; ');
-  throw new LabError(
+  throw new NoCluster(
     `${lab.name} has no cluster: ${reasons}`,
-    'make one in the guests, for example with pcs cluster setup; or let lab make it: cluster.stack in lab.yaml; ' +
-      'or name your service without Pacemaker: cluster.health and cluster.units in lab.yaml',
+    'name your service without Pacemaker in lab.yaml: cluster.health and cluster.units (docs/without-pacemaker.md)\n' +
+      '  or make a cluster in the guests, for example with pcs cluster setup; or let lab make it: cluster.stack',
   );
 }
 

@@ -1,6 +1,6 @@
 import { resumeCommand } from '../../api/resume.ts';
 import { check } from '../../experiment/check/check.ts';
-import { agentSituations, clusterSituations, risks } from '../../experiment/check/situations/all.ts';
+import { agentSituations, clusterSituations, risks, serviceSituations } from '../../experiment/check/situations/all.ts';
 import { type ClientOptions, clientWords } from '../../experiment/clients/choices.ts';
 import { quote } from '../../hosts/quote.ts';
 import { typed } from '../called.ts';
@@ -26,6 +26,7 @@ lab-report/check/report.html shows what happened.
 Situations:
 ${situations('the cluster', [...Object.keys(clusterSituations), risks])}
 ${situations('the agent', Object.keys(agentSituations))}
+${situations('no Pacemaker', Object.keys(serviceSituations))}
 
 Examples:
   lab check

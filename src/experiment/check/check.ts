@@ -51,9 +51,9 @@ const command = 'lab check';
 /** `lab check`: takes resources through all situations. @throws BadInput before any situation; NotStarted, Held, Declined, Interrupted */
 export async function check(session: Session, choices: CheckChoices): Promise<Checked> {
   const lab = writtenLab(session);
-  const unknown = choices.only?.find((name) => !situationNames.includes(name));
+  const unknown = choices.only?.find((name) => !situationNames(lab).includes(name));
   if (unknown !== undefined)
-    throw badInput('--only', `found "${unknown}", expected one of ${situationNames.join(', ')}`);
+    throw badInput('--only', `found "${unknown}", expected one of ${situationNames(lab).join(', ')}`);
   inspectionOf(lab, command);
   chosenClients(lab, choices);
   prepareReports();

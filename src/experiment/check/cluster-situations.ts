@@ -11,7 +11,7 @@ import { type FaultWords, NotTried, suffer, type Suffered } from '../failover/su
 import { isFailure } from '../tests/fresh.ts';
 import type { CheckRun } from './check-run.ts';
 import type { ClusterSituation } from './situation.ts';
-import { clusterSituations } from './situations/all.ts';
+import { clusterSituations, serviceSituations } from './situations/all.ts';
 
 /** What a situation has done to one resource. `from` and `to` are in milliseconds since 1970. */
 interface Seen extends Partial<Outcome> {
@@ -43,7 +43,7 @@ export class ClusterSituations {
   async check(resource: Resource): Promise<void> {
     const run = this.#run;
     this.#last = undefined;
-    for (const [name, situation] of Object.entries(clusterSituations)) {
+    for (const [name, situation] of Object.entries(run.scene.service ? serviceSituations : clusterSituations)) {
       if (!run.wants(name)) continue;
       const { title, source } = situation;
       try {
@@ -64,7 +64,7 @@ export class ClusterSituations {
   async #play(name: string, situation: ClusterSituation, resource: Resource): Promise<Seen> {
     const run = this.#run;
     const { scene } = run;
-    for (const [fault] of [situation.fault('', resource), ...(situation.afterwards?.('', scene.nodes) ?? [])]) {
+    for (const [fault] of [situation.fault('', resource), ...(situation.afterwards?.('', scene.nodes, []) ?? [])]) {
       const why = whyImpossible(scene.context.lab, faultNamed(fault));
       if (why !== undefined) throw new NotTried(why);
     }
@@ -82,8 +82,10 @@ export class ClusterSituations {
     run.options.onDoing(`${resource.id}: ${situation.says(victim, resource.isSingle ? 'moves' : 'runs on')}`);
 
     let suffered = isPrepared ? undefined : await this.#suffer([situation.fault(victim, resource)]);
-    const then = situation.afterwards?.(victim, scene.nodes) ?? [];
-    if (then.length > 0 && !run.isSpoiled) suffered = await this.#suffer(then);
+    const then = run.isSpoiled
+      ? []
+      : (situation.afterwards?.(victim, scene.nodes, activeOn(await scene.view(), resource)) ?? []);
+    if (then.length > 0) suffered = await this.#suffer(then);
     run.isSpoiled ||= situation.spoils === true;
 
     const time = { victim, from, to: Date.now() };

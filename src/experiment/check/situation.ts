@@ -15,8 +15,11 @@ export interface ClusterSituation extends Described {
   says(guest: string, moves: string): string;
   /** The fault that happens to the guest on which the resource is active. */
   fault(guest: string, resource: Resource): FaultWords;
-  /** Faults that follow after the repair, at the same time. The result is then the one of these faults. */
-  readonly afterwards?: (guest: string, nodes: readonly string[]) => readonly FaultWords[];
+  /**
+   * Faults that follow after the repair, at the same time. The result is then the one of these faults.
+   * @param active the guests on which the resource is active after the repair
+   */
+  readonly afterwards?: (guest: string, nodes: readonly string[], active: readonly string[]) => readonly FaultWords[];
   /** Set if the guest may be damaged afterwards. */
   readonly spoils?: true;
 }

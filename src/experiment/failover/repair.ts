@@ -9,6 +9,7 @@ import { LabError } from '../../model/errors.ts';
 import { mustRun } from '../../model/must-run.ts';
 import { sh } from '../../model/sh.ts';
 import { Calm } from './calm.ts';
+import { settleService } from './of-service.ts';
 import { activeOn, type Scene } from './scene.ts';
 
 /**
@@ -45,6 +46,7 @@ export async function repair(scene: Scene): Promise<readonly Resource[]> {
  * @throws LabError if a node stays away; Interrupted
  */
 export async function settle(scene: Scene, wanted = scene.running): Promise<readonly Resource[]> {
+  if (scene.service) return settleService(scene, scene.service).then(() => []);
   const calm = new Calm(scene);
   const absentIn = (view?: ClusterView) => scene.nodes.filter((node) => !view?.online.includes(node));
   const patienceMs = Math.max(10_000, ...wanted.map(({ reactsWithinMs }) => reactsWithinMs));

@@ -1,8 +1,8 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Context } from '../../api/context.ts';
 import { assertGoesOn } from '../../api/session.ts';
-import { waitForView } from '../../api/wait-for-view.ts';
-import type { ClusterView } from '../../drivers/clusters/cluster-driver.ts';
+import { NoCluster, quorateView, waitForView } from '../../api/wait-for-view.ts';
+import type { ClusterView, Service } from '../../drivers/clusters/cluster-driver.ts';
 import type { Inspection, Resource } from '../../drivers/clusters/inspection.ts';
 import { placesOf } from '../../drivers/clusters/places.ts';
 import { driversFor } from '../../drivers/index.ts';
@@ -29,6 +29,8 @@ export function inspectionOf(lab: Lab, command: string): Inspection {
 export class Scene {
   readonly context: Context;
   readonly inspection: Inspection;
+  /** Set if the cluster is a service without Pacemaker. */
+  readonly service: Service | undefined;
   /** The guests that were in the cluster at the beginning. */
   readonly nodes: readonly string[];
   readonly resources: readonly Resource[];
@@ -43,6 +45,7 @@ export class Scene {
     this.#first = view;
     this.context = context;
     this.inspection = inspection;
+    this.service = driversFor(context.lab).cluster.service;
     this.nodes = nodesOnly(context.lab).guests.flatMap(({ name }) => (view.online.includes(name) ? name : []));
     this.resources = resources;
     this.running = resources.filter((resource) => !resource.leftAlone && activeOn(view, resource).length > 0);
@@ -51,8 +54,13 @@ export class Scene {
   /** @param command for messages @throws BadInput; LabError if no cluster answers */
   static async of(context: Context, command: string, timeoutMs = 60_000): Promise<Scene> {
     const inspection = inspectionOf(context.lab, command);
-    const noQuorum = ({ quorate }: ClusterView) => (quorate ? undefined : 'the cluster has no quorum');
-    const { guest, view } = await waitForView(context, noQuorum, timeoutMs);
+    const notReady = ({ quorate, troubles = [] }: ClusterView) => {
+      if (troubles.length > 0) return troubles.join('; ');
+      return quorate ? undefined : 'the cluster has no quorum';
+    };
+    const { guest, view } = await waitForView(context, notReady, timeoutMs).catch((error: unknown) => {
+      throw error instanceof NoCluster ? badInput(command, error.message, error.hint) : error;
+    });
     return new Scene(context, inspection, view, await inspection.resources(context.hosts.host(guest.name)));
   }
 
@@ -80,6 +88,7 @@ export class Scene {
 
   /** The cluster as one node with quorum sees it now. @throws LabError if none answers within a minute */
   async view(): Promise<ClusterView> {
+    if (this.service) return quorateView(this.context);
     for (const end = Date.now() + 60_000; Date.now() < end; await this.pause()) {
       const view = [...(await this.look()).values()].find(({ quorate }) => quorate);
       if (view) return view;

@@ -9,6 +9,7 @@ import { LabError } from '../../model/errors.ts';
 import { sayEvent, type TimedEvent } from '../../report/events.ts';
 import { Misbehaved, type Stage } from '../experiment.ts';
 import { isFailure } from '../tests/fresh.ts';
+import { reactionOfService } from './of-service.ts';
 import { type Outcome, reactionTo } from './reaction.ts';
 import { repair } from './repair.ts';
 import { activeOn, type Scene } from './scene.ts';
@@ -45,7 +46,10 @@ export async function suffer(scene: Scene, stage: Stage, all: readonly FaultWord
   const at = await begin(scene, stage, all);
   const { reaction = 'may-move', isGentle = false } = fault;
   const outcomes = new Map<Resource, Outcome>();
-  if (reaction === 'may-move') {
+  if (scene.service) {
+    const outcome = await reactionOfService(scene, scene.service, { reaction, victims, at, mayMoveMs });
+    for (const resource of scene.running) outcomes.set(resource, outcome);
+  } else if (reaction === 'may-move') {
     const { signal } = stage;
     await setTimeout(mayMoveMs, undefined, { signal }).catch(() => assertGoesOn({ signal }));
   } else {

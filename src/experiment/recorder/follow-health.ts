@@ -27,7 +27,9 @@ export class FollowedHealth {
     let before: readonly string[] = [];
     for (;;) {
       const asked = Date.now();
-      const health = await read();
+      const first = await read();
+      // lab itself closes connections, for example when it repairs the cluster.
+      const health = first.is === 'silent' ? await read() : first;
       if (signal.aborted) return;
       // A guest that is not healthy may take long to answer. The picture must not show it as the leader meanwhile.
       const at = health.is === 'healthy' ? Date.now() : asked;

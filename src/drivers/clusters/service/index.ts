@@ -5,6 +5,7 @@ import { ifReachable } from '../../../model/errors.ts';
 import { sh } from '../../../model/sh.ts';
 import { type HypervisorDriver, isAlive } from '../../hypervisors/hypervisor-driver.ts';
 import type { ClusterDriver, Service } from '../cluster-driver.ts';
+import type { Resource } from '../inspection.ts';
 import { eventInHealthLine, healthLines } from './events.ts';
 import { readHealth } from './health.ts';
 import killUnits from './kill-units.sh';
@@ -41,10 +42,23 @@ export function driverOfService(
       kill: () => [quote(sh(killUnits, ...units)), start],
       storage: [],
     },
+    inspection: { resources: () => Promise.resolve([asResource(name)]) },
     rejoin: (slot, nodes) => unitsStarted(slot, nodes, service),
     healthy: (slot, nodes) => serviceHealthy(slot, nodes, service),
   };
 }
+
+const asResource = (id: string): Resource => ({
+  id,
+  primitives: [{ id }],
+  isPromotable: true,
+  isSingle: true,
+  isColocated: false,
+  banned: [],
+  forbidden: [],
+  // A service does not tell when it is idle. Its timeouts are in experiment/failover/leadership.ts.
+  reactsWithinMs: 0,
+});
 
 function serviceOf(lab: Lab, name: string, units: readonly string[], { stateOf }: HypervisorDriver): Service {
   const nodes = nodesOnly(lab).guests;

@@ -1,3 +1,5 @@
+import { driversFor } from '../../../drivers/index.ts';
+import type { Lab } from '../../../lab/lab.ts';
 import type { AgentSituation, ClusterSituation } from '../situation.ts';
 import { describesItself } from './agent/describes-itself.ts';
 import { filesGone } from './agent/files-gone.ts';
@@ -26,6 +28,12 @@ import { networkSplits } from './cluster/split.ts';
 import { inStandby } from './cluster/standby.ts';
 import { clusterStops } from './cluster/stop-cluster.ts';
 import { wayBack } from './cluster/way-back.ts';
+import { unitsKilled } from './service/kill-units.ts';
+import { leaderPaused } from './service/pause.ts';
+import { leaderLosesPower } from './service/power.ts';
+import { leaderCutOff } from './service/split.ts';
+import { unitsStop } from './service/stop-units.ts';
+import { leaderComesBack } from './service/way-back.ts';
 
 /** The situations of an agent, in their order, by the names that `--only` takes. To add one, add its file and a line here. */
 export const agentSituations: Readonly<Record<string, AgentSituation>> = {
@@ -62,11 +70,21 @@ export const clusterSituations: Readonly<Record<string, ClusterSituation>> = {
   'disk-errors': failingDisk,
 };
 
+/** The situations of a service without Pacemaker, likewise. */
+export const serviceSituations: Readonly<Record<string, ClusterSituation>> = {
+  'stop-cluster': unitsStop,
+  killed: unitsKilled,
+  power: leaderLosesPower,
+  'way-back': leaderComesBack,
+  pause: leaderPaused,
+  split: leaderCutOff,
+};
+
 /** The name under which lab warns of risks in the configuration. */
 export const risks = 'risks';
 
-export const situationNames: readonly string[] = [
-  ...Object.keys(agentSituations),
-  ...Object.keys(clusterSituations),
-  risks,
-];
+/** The names that `--only` takes in this lab. */
+export const situationNames = (lab: Lab): readonly string[] =>
+  driversFor(lab).cluster.service
+    ? Object.keys(serviceSituations)
+    : [...Object.keys(agentSituations), ...Object.keys(clusterSituations), risks];

@@ -1,0 +1,9 @@
+import type { ClusterSituation } from '../../situation.ts';
+
+/** systemd may start the units again at once, so the same guest may lead again. */
+export const unitsKilled: ClusterSituation = {
+  title: 'a kill of the units',
+  says: (guest) => `has one leader again after a kill on ${guest}`,
+  source: 'Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm", 5.2',
+  fault: (_, { id }) => ['kill-resource', id],
+};

@@ -1,0 +1,8 @@
+import type { ClusterSituation } from '../../situation.ts';
+
+export const leaderCutOff: ClusterSituation = {
+  title: 'a split',
+  says: (guest) => `only another guest leads when ${guest} is cut off`,
+  source: 'Kleppmann, "Designing Data-Intensive Applications", "The leader and the lock"',
+  fault: (guest) => ['cut', guest],
+};
