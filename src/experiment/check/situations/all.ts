@@ -57,7 +57,7 @@ export const agentSituations: Readonly<Record<string, AgentSituation>> = {
   'promoted-dies': promotedDies,
 };
 
-/** The situations of the cluster, likewise. */
+/** The situations of the cluster, likewise. In this order, each of two nodes is fenced at least once. */
 export const clusterSituations: Readonly<Record<string, ClusterSituation>> = {
   standby: inStandby,
   move: movedByHand,
@@ -65,8 +65,8 @@ export const clusterSituations: Readonly<Record<string, ClusterSituation>> = {
   power: powerLost,
   'way-back': wayBack,
   pause: paused,
-  split: networkSplits,
   'corosync-dies': corosyncDies,
+  split: networkSplits,
   'disk-errors': failingDisk,
 };
 
