@@ -1,6 +1,7 @@
 import { argv } from 'zx';
 import { before } from './before.mjs';
 import { box } from './box.mjs';
+import { check } from './check.mjs';
 import { containers } from './containers.mjs';
 import { hosts } from './hosts.mjs';
 import { list } from './list.mjs';
@@ -22,6 +23,7 @@ const help = `npm run build && npm run bench [NAME…] [-- OPTIONS]
   containers the life of a lab whose guests are containers; also with 16 and 32 guests;
              takes a quarter of an hour
   list       lab list with ten labs of two containers each, against node -e 0; takes 4 minutes
+  check      lab check of a simple resource and of PostgreSQL; takes 8 minutes for each run
   before     this build against that of another clone (--clone): start-up, plan, the life of a lab,
              and the time between two faults of lab fault random; takes 20 minutes
 
@@ -36,7 +38,7 @@ Commands that are compared run in turn, because the speed of a machine changes.
 Compare ratios, not seconds.
 `;
 
-const benches = { 'start-up': startUp, noop, plan, box, hosts, containers, list, before };
+const benches = { 'start-up': startUp, noop, plan, box, hosts, containers, list, check, before };
 
 const {
   _: positionals,

@@ -43,6 +43,7 @@ Examples:
   lab up --dry-run             print every command and file, change nothing
   lab up                       create the lab, by default on a host in a container on this machine
   lab ssh molly -- crm_mon -1  run a command in a guest
+  lab check                    does each resource fail over?
   lab fence-test               test again that fencing works
   lab doctor                   find out why fencing does not work
   lab down                     stop the cluster, then the guests

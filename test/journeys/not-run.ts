@@ -13,6 +13,7 @@ export const notRun: Readonly<Record<string, string>> = {
   'virsh dumpxml --inactive Default | lab rewrite - --name molly --uuid new --disk /guests/molly.img,vda,w': ownHost,
   'lab test --repeat 100': 'is a benchmark: npm run bench containers',
   'lab test --within 1h': 'takes 30 minutes; the journey runs one test of CTS',
+  'lab check nginx --only main-process-dies': 'needs an image with nginx; test/long/debian-agents.test.ts has one',
   'lab fence-test --host host2': hostCluster,
   'lab down --host host2': hostCluster,
 };

@@ -51,14 +51,13 @@ describe('lab test', () => {
     const { exitCode, stdout } = await lab(
       'fault',
       'random',
-      '--for',
-      '1s',
+      '--no-shorten',
       '--write',
       '/bin/true',
       '--read',
       '/bin/true',
     );
-    expect(stdout).toMatch(/lab fault end\n[^]*\nFAILED {2}\d+ acknowledged writes lost/);
+    expect(stdout).toMatch(/ lab fault [^]*\nFAILED {2}\d+ acknowledged writes lost/);
     expect(exitCode).toBe(1);
   });
 

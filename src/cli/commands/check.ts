@@ -31,7 +31,7 @@ ${situations('no Pacemaker', Object.keys(serviceSituations))}
 Examples:
   lab check
   lab check nginx --only main-process-dies
-  lab check --junit results.xml
+  lab check --only standby,power --junit results.xml
 
 Exit codes: 0 no situation failed, although some may warn; 1 a situation failed; 2 bad input;
             3 the cluster did not start; 4 another run uses the lab.`),

@@ -29,7 +29,7 @@ lab-report/random-SEED/report.html shows what happened. history.jsonl beside it 
 
 Examples:
   lab fault random
-  lab fault random --faults 50 --seed 7
+  lab fault random --faults 3 --seed 7
   lab fault random --write ./write.sh --read ./read.sh --for 5m --back-within 60s
 
 Exit codes: 0 the cluster survived each fault; 1 it did not; 2 bad input.`),

@@ -19,7 +19,7 @@ function kill(resource: string) {
   return execa('sh', ['-c', script], { reject: false });
 }
 
-test('kill-resource kills the servers of a resource, but no running monitor and no other resource', async () => {
+test('kill-resource kills the servers of a resource, but no running monitor and no other resource', { tags: 'system' }, async () => {
   const db = `db-${uuid()}`;
   const ends = [
     startedByAgent(db),
@@ -33,7 +33,7 @@ test('kill-resource kills the servers of a resource, but no running monitor and 
   expect(await Promise.all(ends.map((end) => end()))).toEqual(['SIGKILL', 'SIGKILL', 'survived', 'survived']);
 });
 
-test('kill-resource refuses a resource without a server, also during its monitor', async () => {
+test('kill-resource refuses a resource without a server, also during its monitor', { tags: 'system' }, async () => {
   const address = `address-${uuid()}`;
   startedByAgent(address, '10000');
 
