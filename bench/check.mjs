@@ -18,13 +18,21 @@ export async function check({ directory, runs }) {
     mkdirSync(cwd);
     cpSync(fileURLToPath(new URL(`check/${name}.xml`, import.meta.url)), join(cwd, 'resources.xml'));
     const guests = { molly: {}, frederick: {} };
-    const spec = { name, hypervisor: 'container', host: 'sandbox', guests, setup, cluster: { resources: 'resources.xml' } };
+    const spec = {
+      name,
+      hypervisor: 'container',
+      host: 'sandbox',
+      guests,
+      setup,
+      cluster: { resources: 'resources.xml' },
+    };
     writeFileSync(join(cwd, 'lab.yaml'), JSON.stringify(spec));
     const run = $({ cwd, quiet: true, env: { ...$.env, XDG_STATE_HOME: join(directory, 'state') } });
     const checked = async () => {
       // Debian's agents have mistakes, so the exit code may be 1.
       const { stdout, stderr, duration } = await run`node ${lab} check`.nothrow();
-      if (!/^ {2}ok +runs on one guest only/m.test(stdout)) throw new Error(`lab check ended early:\n${stdout}${stderr}`);
+      if (!/^ {2}ok +runs on one guest only/m.test(stdout))
+        throw new Error(`lab check ended early:\n${stdout}${stderr}`);
       return duration / 1000;
     };
     const restarted = async () => (await run`node ${lab} down && node ${lab} up`).duration / 1000;

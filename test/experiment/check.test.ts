@@ -41,7 +41,12 @@ describe('lab calls an agent as Pacemaker does', () => {
 
     expect(agent.call('stop', 'a')).toMatchObject({
       argv: ['/usr/lib/ocf/resource.d/p/T', 'stop'],
-      env: { OCF_RESKEY_a: '1', OCF_RESKEY_b: '2', OCF_RESOURCE_INSTANCE: 'web', OCF_RESKEY_CRM_meta_timeout: '120000' },
+      env: {
+        OCF_RESKEY_a: '1',
+        OCF_RESKEY_b: '2',
+        OCF_RESOURCE_INSTANCE: 'web',
+        OCF_RESKEY_CRM_meta_timeout: '120000',
+      },
       timeoutMs: 120_000,
     });
     expect(agent.call('probe', 'a')).toMatchObject({ env: { OCF_RESKEY_CRM_meta_interval: '0' }, timeoutMs: 45_000 });
@@ -146,7 +151,10 @@ describe('the keeper', { tags: 'system' }, () => {
     const { keeper, run } = await keeperHere();
     await keeper.stranger();
 
-    expect(await run('env -i setsid tail -f /dev/null & echo started; exit 7')).toMatchObject({ code: 7, output: 'started\n' });
+    expect(await run('env -i setsid tail -f /dev/null & echo started; exit 7')).toMatchObject({
+      code: 7,
+      output: 'started\n',
+    });
 
     const [server, ...others] = await keeper.processes();
     expect(others).toEqual([]);

@@ -19,7 +19,10 @@ test('twenty faults are shortened to the two that a mistake needs', { timeout: 3
   const path = 'test/random-5.sh';
   expect(existsSync(join(lab.directory, path))).toBe(true);
   expect(readFileSync(join(lab.directory, path), 'utf8')).toContain('lab fault replay');
-  expect(await lab.run('test', path)).toMatchObject({ exitCode: 1, stdout: expect.stringContaining('stop failed') as string });
+  expect(await lab.run('test', path)).toMatchObject({
+    exitCode: 1,
+    stdout: expect.stringContaining('stop failed') as string,
+  });
   await lab.must('fault', 'end');
   await lab.plant();
   await lab.must('up');

@@ -1,5 +1,5 @@
 import { resumeCommand } from '../../api/resume.ts';
-import { check } from '../../experiment/check/check.ts';
+import { runCheck } from '../../experiment/check/check.ts';
 import { agentSituations, clusterSituations, risks, serviceSituations } from '../../experiment/check/situations/all.ts';
 import { type ClientOptions, clientWords } from '../../experiment/clients/choices.ts';
 import { quote } from '../../hosts/quote.ts';
@@ -54,7 +54,7 @@ Exit codes: 0 no situation failed, although some may warn; 1 a situation failed;
     const again = asTyped(quote(['lab', 'check', ...resources, ...only]));
     const view = options.json ? jsonCheckView() : checkView();
     const choices = { ...options, ...view, resources, typed: asTyped, command: again };
-    const checked = await session.interruptibly(() => check(session, choices)).finally(view.close);
+    const checked = await session.interruptibly(() => runCheck(session, choices)).finally(view.close);
     view.onEnd(checked);
     const { results, error } = checked;
     // A run without any situation has proven nothing.

@@ -1,5 +1,5 @@
 import type { Checked } from '../../experiment/check/check.ts';
-import type { Listener, Result } from '../../experiment/check/results.ts';
+import type { Listener, SituationResult } from '../../experiment/check/results.ts';
 import { counted, elapsed } from '../../model/text.ts';
 import { readingLine } from '../reading-line.ts';
 import { canOverwrite, showsColours, withColours, withCursor } from '../terminal.ts';
@@ -18,7 +18,7 @@ const indent = ' '.repeat(11);
 const timeColumn = 72;
 
 function countsOf({ results }: Checked) {
-  const count = (wanted: Result['verdict']) => results.filter(({ verdict }) => verdict === wanted).length;
+  const count = (wanted: SituationResult['verdict']) => results.filter(({ verdict }) => verdict === wanted).length;
   return { situations: results.length, ok: count('ok'), failed: count('failed'), warnings: count('warning') };
 }
 

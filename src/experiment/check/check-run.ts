@@ -7,7 +7,7 @@ import type { Saved } from '../failover/saved.ts';
 import type { Scene } from '../failover/scene.ts';
 import { bringUp } from '../../api/up.ts';
 import { quietly } from '../../api/session.ts';
-import type { LeftOut, Listener, Result } from './results.ts';
+import type { LeftOut, Listener, SituationResult } from './results.ts';
 
 /** A resource that the user has chosen, and the primitives in it whose agents lab checks. */
 export interface Chosen {
@@ -16,7 +16,7 @@ export interface Chosen {
 }
 
 /** What the user has chosen for one run of `lab check`. */
-export interface RunOptions extends Listener {
+export interface CheckOptions extends Listener {
   /** The names of situations. Undefined: all. */
   readonly only?: readonly string[];
   readonly clients?: ClientChoices;
@@ -28,14 +28,14 @@ export interface RunOptions extends Listener {
 export class CheckRun {
   readonly scene: Scene;
   readonly stage: Stage;
-  readonly options: RunOptions;
-  readonly results: Result[] = [];
+  readonly options: CheckOptions;
+  readonly results: SituationResult[] = [];
   readonly leftOut: LeftOut[] = [];
   /** Set if a situation has left the cluster in a state on which the next one must not build. */
   isSpoiled = false;
   readonly #saved: Saved | undefined;
 
-  constructor(scene: Scene, stage: Stage, saved: Saved | undefined, options: RunOptions) {
+  constructor(scene: Scene, stage: Stage, saved: Saved | undefined, options: CheckOptions) {
     this.scene = scene;
     this.stage = stage;
     this.options = options;
@@ -52,11 +52,11 @@ export class CheckRun {
   }
 
   /** Notes a verdict. @param from when the situation began, in milliseconds since 1970 */
-  add(found: Omit<Result, 'event' | 'ms' | 'again'>, from: number, to = Date.now()): void {
+  add(found: Omit<SituationResult, 'event' | 'ms' | 'again'>, from: number, to = Date.now()): void {
     const { resource, situation, verdict, says } = found;
     const command = quote(['lab', 'check', resource, '--only', situation]);
     const again = verdict === 'ok' ? undefined : this.options.typed(command);
-    const result: Result = { event: 'situation', ...found, ms: to - from, again };
+    const result: SituationResult = { event: 'situation', ...found, ms: to - from, again };
     this.results.push(result);
     const named = says.includes(resource) ? says : `${resource}: ${says}`;
     this.stage.tellJudged({ from, to, verdict, says: again === undefined ? named : `${named}\nagain: ${again}` });

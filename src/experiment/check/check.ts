@@ -20,12 +20,12 @@ import { subjectOf } from '../subject.ts';
 import { testAlone } from '../tests/alone.ts';
 import { isFailure, NotStarted } from '../tests/fresh.ts';
 import { checkAgents } from './agent-situations.ts';
-import { CheckRun, type Chosen, type RunOptions } from './check-run.ts';
+import { CheckRun, type Chosen, type CheckOptions } from './check-run.ts';
 import { ClusterSituations } from './cluster-situations.ts';
-import type { LeftOut, Result } from './results.ts';
+import type { LeftOut, SituationResult } from './results.ts';
 import { agentSituations, clusterSituations, risks, situationNames } from './situations/all.ts';
 
-export interface CheckChoices extends ClientOptions, Omit<RunOptions, 'clients'> {
+export interface CheckChoices extends ClientOptions, Omit<CheckOptions, 'clients'> {
   /** The ids of groups, clones and primitives. Empty: all resources of the user. */
   readonly resources: readonly string[];
   /** The path of a file for the results, as JUnit XML. */
@@ -38,7 +38,7 @@ export interface CheckChoices extends ClientOptions, Omit<RunOptions, 'clients'>
 
 /** How `lab check` has ended. */
 export interface Checked {
-  readonly results: readonly Result[];
+  readonly results: readonly SituationResult[];
   readonly leftOut: readonly LeftOut[];
   /** Why lab could not play all situations. Undefined if it could. */
   readonly error?: string;
@@ -49,7 +49,7 @@ export interface Checked {
 const command = 'lab check';
 
 /** `lab check`: takes resources through all situations. @throws BadInput before any situation; NotStarted, Held, Declined, Interrupted */
-export async function check(session: Session, choices: CheckChoices): Promise<Checked> {
+export async function runCheck(session: Session, choices: CheckChoices): Promise<Checked> {
   const lab = writtenLab(session);
   const unknown = choices.only?.find((name) => !situationNames(lab).includes(name));
   if (unknown !== undefined)
@@ -57,11 +57,11 @@ export async function check(session: Session, choices: CheckChoices): Promise<Ch
   inspectionOf(lab, command);
   chosenClients(lab, choices);
   prepareReports();
-  const results: Result[] = [];
+  const results: SituationResult[] = [];
   const writeJunit = (leftOut: readonly LeftOut[], error?: string) => {
     if (choices.junit !== undefined) writeFileSync(choices.junit, junitOf(results, leftOut, error));
   };
-  const onResult = (result: Result) => {
+  const onResult = (result: SituationResult) => {
     results.push(result);
     writeJunit([], unfinished);
     choices.onResult(result);
@@ -82,7 +82,7 @@ export async function check(session: Session, choices: CheckChoices): Promise<Ch
 
 const unfinished = 'lab check ended before it had all results';
 
-function junitOf(results: readonly Result[], leftOut: readonly LeftOut[], error?: string): string {
+function junitOf(results: readonly SituationResult[], leftOut: readonly LeftOut[], error?: string): string {
   const cases = results.map(({ resource, situation, verdict, says, ms }) => ({
     name: `${resource} ${situation}`,
     ms,

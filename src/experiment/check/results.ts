@@ -1,5 +1,5 @@
 /** The verdict on one situation. It is a line of `lab check --json`. */
-export interface Result {
+export interface SituationResult {
   readonly event: 'situation';
   /** The id of a group, a clone or a primitive, as `lab check RESOURCE` takes it. */
   readonly resource: string;
@@ -39,5 +39,5 @@ export interface Listener {
   readonly onResource: (began: ResourceBegan) => void;
   /** Gets what lab does now. */
   readonly onDoing: (text: string) => void;
-  readonly onResult: (result: Result) => void;
+  readonly onResult: (result: SituationResult) => void;
 }

@@ -14,7 +14,8 @@ const corosyncDetail = /\[(KNET|SERV|QB|WD|VOTEQ|MAIN) *\]/i;
 const askedByLab = /Current ping state/;
 
 const isOfTest = ({ from }: Entry) => from === 'test' || from === 'lab';
-const isBoring = (line: Entry) => !isOfTest(line) && [bootMessage, corosyncDetail, askedByLab].some((one) => one.test(line.text));
+const isBoring = (line: Entry) =>
+  !isOfTest(line) && [bootMessage, corosyncDetail, askedByLab].some((one) => one.test(line.text));
 
 /** The log below the chart, with its search. */
 export class LogView {

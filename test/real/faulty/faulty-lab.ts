@@ -1,5 +1,5 @@
 import { cpSync } from 'node:fs';
-import type { Result } from '../../../src/experiment/check/results.ts';
+import type { SituationResult } from '../../../src/experiment/check/results.ts';
 import { TouchedLab } from '../touched-lab.ts';
 
 const yamlWith = (resources: string) => `hypervisor: container
@@ -31,7 +31,7 @@ export class FaultyLab extends TouchedLab {
   async check(...args: readonly string[]) {
     const { exitCode, stdout, all } = await this.run('check', '--json', ...args);
     const events = stdout.split('\n').flatMap((line) => (line === '' ? [] : (JSON.parse(line) as { event: string })));
-    const results = events.filter((event): event is Result => event.event === 'situation');
+    const results = events.filter((event): event is SituationResult => event.event === 'situation');
     const findings = results.flatMap(({ verdict, situation, says }) =>
       verdict === 'ok' ? [] : `${verdict} ${situation}: ${says}`,
     );

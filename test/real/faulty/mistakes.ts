@@ -14,7 +14,12 @@ export const ofWeb: readonly Planted[] = [
   // apache, d5cff19d0
   ['judges-before-sigkill', 'hangs', 'failed', /stop returned 1 .*although the server is gone/],
   // Filesystem, bfbc99003
-  ['busy-mount-signals-all', 'mount-busy', 'failed', /stop sent SIGTERM to a process that is not its own|lost the guest/],
+  [
+    'busy-mount-signals-all',
+    'mount-busy',
+    'failed',
+    /stop sent SIGTERM to a process that is not its own|lost the guest/,
+  ],
   ['busy-mount-fails', 'mount-busy', 'failed', /stop returned 1/],
   ['leaves-workers', 'main-process-dies', 'failed', /stop returned 0, but 1 process still runs/],
   ['stale-pid-file-blocks-start', 'killed', 'failed', /left this behind|after stop, start returned 1/],

@@ -19,19 +19,23 @@ function kill(resource: string) {
   return execa('sh', ['-c', script], { reject: false });
 }
 
-test('kill-resource kills the servers of a resource, but no running monitor and no other resource', { tags: 'system' }, async () => {
-  const db = `db-${uuid()}`;
-  const ends = [
-    startedByAgent(db),
-    startedByAgent(`${db}:1`, '0'),
-    startedByAgent(db, '2000'),
-    startedByAgent(`${db}2`),
-  ];
+test(
+  'kill-resource kills the servers of a resource, but no running monitor and no other resource',
+  { tags: 'system' },
+  async () => {
+    const db = `db-${uuid()}`;
+    const ends = [
+      startedByAgent(db),
+      startedByAgent(`${db}:1`, '0'),
+      startedByAgent(db, '2000'),
+      startedByAgent(`${db}2`),
+    ];
 
-  expect(await kill(db)).toMatchObject({ exitCode: 0 });
+    expect(await kill(db)).toMatchObject({ exitCode: 0 });
 
-  expect(await Promise.all(ends.map((end) => end()))).toEqual(['SIGKILL', 'SIGKILL', 'survived', 'survived']);
-});
+    expect(await Promise.all(ends.map((end) => end()))).toEqual(['SIGKILL', 'SIGKILL', 'survived', 'survived']);
+  },
+);
 
 test('kill-resource refuses a resource without a server, also during its monitor', { tags: 'system' }, async () => {
   const address = `address-${uuid()}`;
