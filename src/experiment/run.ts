@@ -3,11 +3,11 @@ import { assertGoesOn } from '../api/session.ts';
 import { Interrupted, LabError } from '../model/errors.ts';
 import type { AgentAction, Judged, Line } from '../report/data.ts';
 import type { Operation } from './clients/start-clients.ts';
-import { seenByAll, type UsersClients, usersClients } from './clients/users-clients.ts';
+import { ClientRuns } from './clients/client-runs.ts';
+import type { UsersClients } from './clients/users-clients.ts';
 import { type Checker, type Experiment, Misbehaved, type Stage, type Verdict } from './experiment.ts';
 import type { Recording } from './recorder/recorder.ts';
 import type { Surroundings } from './surroundings.ts';
-import type { ClientChoices } from './clients/choices.ts';
 
 /** The cluster on which an experiment runs. */
 export interface Subject {
@@ -31,26 +31,9 @@ export async function runExperiment(subject: Subject, experiment: Experiment): P
   const actions: AgentAction[] = [];
   const judged: Judged[] = [];
   const findings = new Findings(checkers ?? []);
-  const allClients: UsersClients[] = [];
+  const allClients = new ClientRuns(subject, recording);
   let clients: UsersClients | undefined;
-  const known = () => ({
-    command,
-    seed,
-    output,
-    actions,
-    judged,
-    wrong: findings.wrong,
-    clients: seenByAll(allClients, began),
-  });
-  const startClients = async (choices: ClientChoices) => {
-    const history = join(
-      directory,
-      allClients.length === 0 ? 'history.jsonl' : `history-${allClients.length + 1}.jsonl`,
-    );
-    const started = await usersClients(choices, await subject.surroundings(), history, subject.signal);
-    allClients.push(started);
-    return started;
-  };
+  const known = () => ({ command, seed, output, actions, judged, wrong: findings.wrong, clients: allClients.seen() });
   const stage: Stage = {
     began,
     directory,
@@ -63,14 +46,14 @@ export async function runExperiment(subject: Subject, experiment: Experiment): P
     draw: (isLive) => recording.draw({ ...known(), isLive }),
     check: async () => findings.meanwhile((await clients?.readAll()) ?? []),
     hasFailed: () => findings.wrong.length > 0,
-    startClients,
+    startClients: (choices) => allClients.start(choices),
   };
 
   let passed: boolean | undefined;
   let ms: number;
   try {
     const isReady = await findings.attempt(async () => {
-      clients = experiment.clients && (await startClients(experiment.clients));
+      clients = experiment.clients && (await allClients.start(experiment.clients));
       for (const checker of checkers ?? []) await checker.prepare?.();
     });
     if (isReady) await findings.attempt(() => experiment.scenario(stage));
@@ -82,7 +65,7 @@ export async function runExperiment(subject: Subject, experiment: Experiment): P
     if (!(error instanceof Interrupted)) throw error;
     throw new Interrupted(error.message, [experiment.leftover, `see ${report}`].filter(Boolean).join('\n  '));
   } finally {
-    for (const one of allClients) await one.halt();
+    await allClients.halt();
     ms = Date.now() - began;
     await recording.end({ ...known(), passed });
   }

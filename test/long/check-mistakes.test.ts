@@ -31,7 +31,9 @@ describe('a mistake that shows only in the cluster', () => {
     ['probe-and-stop-need-device', /probe returned 1 .*"there is no such device"/],
   ] as const)('%s is named, although lab up fails', async ([mistake, says], { onTestFinished }) => {
     const lab = new FaultyLab('wrong-probe', 'web');
-    onTestFinished(async () => void (await lab.must('destroy', '--yes')));
+    onTestFinished(async () => {
+      await lab.must('destroy', '--yes');
+    });
     await lab.must('up');
     const holder = await lab.must('wait', 'web');
     await lab.sh(holder, 'touch /etc/faulty-device');
@@ -47,7 +49,9 @@ describe('a mistake that shows only in the cluster', () => {
   // anything, 2d40b2cc2
   test('a start that needs a directory below /run fails on the way back', async ({ onTestFinished }) => {
     const lab = new FaultyLab('wrong-boot', 'web');
-    onTestFinished(async () => void (await lab.must('destroy', '--yes')));
+    onTestFinished(async () => {
+      await lab.must('destroy', '--yes');
+    });
     await lab.must('up');
     await lab.must('ssh', '--all', '--', 'mkdir -p /run/web');
     await lab.plant('no-run-directory');

@@ -52,6 +52,8 @@ describe('lab test', () => {
       'fault',
       'random',
       '--no-shorten',
+      // The first fault of this seed is a standby.
+      '--seed=6',
       '--write',
       '/bin/true',
       '--read',

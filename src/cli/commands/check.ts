@@ -40,7 +40,7 @@ Exit codes: 0 no situation failed, although some may warn; 1 a situation failed;
   .option(
     '--only <SITUATION>',
     'only these situations (repeatable, or with commas)',
-    (text, before: readonly string[] = []) => [...before, ...text.split(',')],
+    (text, before?: readonly string[]) => [...(before ?? []), ...text.split(',')],
   )
   .addOption(json())
   .option('--junit <FILE>', 'also write the results as JUnit XML')

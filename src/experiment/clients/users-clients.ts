@@ -70,19 +70,3 @@ export async function usersClients(
     },
   };
 }
-
-/** What several runs of clients saw, on the time axis of a report. Undefined without clients. @param began in milliseconds since 1970 */
-export function seenByAll(all: readonly UsersClients[], began: number): Clients | undefined {
-  const runs = all.map((clients) => {
-    const later = clients.began - began;
-    const moved = <T extends { from: number; to: number }>(span: T) => ({
-      ...span,
-      from: span.from + later,
-      to: span.to + later,
-    });
-    const { requests, troubles } = clients.seen();
-    return { requests: requests.map(moved), troubles: troubles.map(moved) };
-  });
-  if (runs.length === 0) return undefined;
-  return { requests: runs.flatMap(({ requests }) => requests), troubles: runs.flatMap(({ troubles }) => troubles) };
-}

@@ -39,7 +39,7 @@ export async function reactionTo(scene: Scene, hit: Hit): Promise<ReadonlyMap<Re
   const witnesses = reaction === 'moves' ? scene.nodes.filter((node) => !victims.includes(node)) : scene.nodes;
   const outcomes = new Map<Resource, Outcome>();
   const calm = new Calm(scene);
-  for (; ; await scene.pause()) {
+  for (;;) {
     const views = await scene.look(witnesses);
     const isNoticed = hasNoticed(views, hit);
     const isHandled = isNoticed && [...views.values()].every(({ unclean = [] }) => unclean.length === 0);
@@ -57,6 +57,7 @@ export async function reactionTo(scene: Scene, hit: Hit): Promise<ReadonlyMap<Re
         outcomes.set(resource, { ms, wrong: whyNot(resource, hit, views, isNoticed) });
     }
     if (outcomes.size === hit.resources.length && (isHandled || calmMs > 5000)) return outcomes;
+    await scene.pause();
   }
 }
 

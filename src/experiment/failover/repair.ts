@@ -50,7 +50,7 @@ export async function settle(scene: Scene, wanted = scene.running): Promise<read
   const calm = new Calm(scene);
   const absentIn = (view?: ClusterView) => scene.nodes.filter((node) => !view?.online.includes(node));
   const patienceMs = Math.max(10_000, ...wanted.map(({ reactsWithinMs }) => reactsWithinMs));
-  for (let wasWhole = false; ; await scene.pause()) {
+  for (let wasWhole = false; ; ) {
     const views = await scene.look();
     const [node, view] = [...views].find(([, { quorate }]) => quorate) ?? [];
     const absent = absentIn(view);
@@ -59,6 +59,7 @@ export async function settle(scene: Scene, wanted = scene.running): Promise<read
     // Two looks must agree, because the cluster may not have begun to act at the first one.
     if (isWhole && wasWhole) return [];
     wasWhole = isWhole;
+    await scene.pause();
     if ((await calm.ms(views)) < patienceMs) continue;
     if (absent.length === 0) return missing;
     throw new LabError([`the cluster lacks ${absent.join(' and ')}`, ...(view?.failed ?? [])].join('; '));
