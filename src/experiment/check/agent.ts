@@ -79,6 +79,7 @@ export class AgentUnderTest {
   readonly #proven = new Set<Action>();
   /** The lines of guest-state.sh before the first start. */
   #before: readonly string[] = [];
+  #earlier: readonly ResourceAgent[] = [];
 
   constructor(
     id: string,
@@ -94,8 +95,9 @@ export class AgentUnderTest {
     this.#stage = stage;
   }
 
-  /** Notes how the guest is without the resource. */
-  async begin(): Promise<void> {
+  /** Notes how the guest is without the resource. @param earlier the agents before this one in its group */
+  async begin(earlier: readonly ResourceAgent[]): Promise<void> {
+    this.#earlier = earlier;
     this.#before = await this.#state();
     await this.keeper.atEnd([this.agent.call('stop', this.guest, 10_000)]);
   }
@@ -179,6 +181,11 @@ export class AgentUnderTest {
     await this.expect('stop', ocf.success);
     await this.assertGone();
     await this.expect('probe', ocf.notRunning, 'after stop');
+  }
+
+  /** Stops the earlier primitives of the group, in Pacemaker's order. Their own situations judge these stops. */
+  async stopEarlier(): Promise<void> {
+    for (const agent of this.#earlier.toReversed()) await this.keeper.call(agent.call('stop', this.guest));
   }
 
   /** Call this after a stop that returned 0. @throws Mistake if the guest is not as before */

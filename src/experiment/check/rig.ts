@@ -91,7 +91,11 @@ export class Rig {
       const keeper = await Keeper.on(this.#scene.context.hosts, this.#guest);
       const next = new AgentUnderTest(id, this.#guest, agent, keeper, this.#stage);
       this.#agents.push(next);
-      await next.begin();
+      const before = primitives.slice(
+        0,
+        primitives.findIndex((one) => one.id === id),
+      );
+      await next.begin(before.flatMap((one) => (typeof one.agent === 'object' ? one.agent : [])));
     }
     return certain(this.#agents.at(-1), 'the agent');
   }

@@ -13,6 +13,10 @@ export const neverRan: AgentSituation = {
     await agent.expect('probe', ocf.notRunning);
     const started = await agent.lingering();
     if (started.length > 0) throw new Mistake(`the probe has started something: ${sayLeft(started)}`);
-    await agent.stop();
+    await agent.expect('stop', ocf.success);
+    // A stop may close a port on purpose, which the stop of an earlier primitive opens again.
+    if ((await agent.added()).length > 0) await agent.stopEarlier();
+    await agent.assertGone();
+    await agent.expect('probe', ocf.notRunning, 'after stop');
   },
 };
