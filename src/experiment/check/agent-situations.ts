@@ -77,8 +77,9 @@ async function take(run: CheckRun, turn: Turn, agentOf: () => Promise<AgentUnder
     run.add({ resource: primitive.id, situation: name, verdict, says, source: situation.source }, from);
   };
   run.options.onDoing(subject);
+  let agent: AgentUnderTest | undefined;
   try {
-    const agent = await agentOf();
+    agent = await agentOf();
     agent.warnings.length = 0;
     if (situation.needs === 'processes' && (await agent.running()).length === 0) {
       // An address or a mount is known to have no processes. Any other resource may have some that lab does not see.
@@ -101,6 +102,8 @@ async function take(run: CheckRun, turn: Turn, agentOf: () => Promise<AgentUnder
     if (error instanceof Mistake) add(error.verdict, error.message);
     else if (error instanceof Unreachable) add('failed', `lab lost the guest meanwhile: ${error.message}`);
     else run.leaveOut(`${situation.title} of ${primitive.id}`, error.message);
-    return situation.isBasic === true || !isRigReady() ? 'start and stop must work first' : undefined;
+    if (situation.isBasic === true || !isRigReady()) return 'start and stop must work first';
+    if (error instanceof Mistake && !situation.isAlone && (await agent?.recovers())) run.isSpoiled = false;
+    return undefined;
   }
 }

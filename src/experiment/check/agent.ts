@@ -11,6 +11,7 @@ import type { Ended, GuestProcess, Keeper } from '../keeper.ts';
 import guestState from './guest-state.sh';
 import { isPause, sayLeft } from './processes.ts';
 import { withoutSecrets } from '../../report/without-secrets.ts';
+import { isFailure } from '../tests/fresh.ts';
 
 /** An agent has broken a rule. The situation ends, and lab begins the next one afresh. */
 export class Mistake extends LabError {
@@ -75,6 +76,8 @@ export class AgentUnderTest {
   readonly warnings: string[] = [];
   readonly #stage: Pick<Stage, 'tellAction' | 'signal'>;
   #runs = false;
+  /** Set if the agent has signalled processes that are not its own. */
+  #hasHarmed = false;
   /** The actions that have succeeded once. */
   readonly #proven = new Set<Action>();
   /** The lines of guest-state.sh before the first start. */
@@ -112,8 +115,9 @@ export class AgentUnderTest {
     if (action === 'stop') this.#runs = false;
     const ended = await this.keeper.call({ ...call, timeoutMs });
     const { code, ms, output, signals } = ended;
-    const isFailure = signals.length > 0 || (good !== undefined && (code === undefined || !good.includes(code)));
-    this.#stage.tellAction({ at, ms, guest: this.guest, resource: this.id, action, code, isFailure, output });
+    const isWrong = signals.length > 0 || (good !== undefined && (code === undefined || !good.includes(code)));
+    this.#stage.tellAction({ at, ms, guest: this.guest, resource: this.id, action, code, isFailure: isWrong, output });
+    this.#hasHarmed ||= signals.length > 0;
     if (signals.length > 0) throw new Mistake(`${action} sent ${signals[0] ?? ''} to a process that is not its own`);
     const result = code === undefined ? `did not end within ${elapsed(timeoutMs)}` : `returned ${sayCode(code)}`;
     return {
@@ -181,6 +185,24 @@ export class AgentUnderTest {
     await this.expect('stop', ocf.success);
     await this.assertGone();
     await this.expect('probe', ocf.notRunning, 'after stop');
+  }
+
+  /**
+   * Clears up after a mistake, which is much quicker than a restore of the lab.
+   * @returns whether the guest was then as before, and the resource has started again
+   */
+  async recovers(): Promise<boolean> {
+    if (this.#hasHarmed) return false;
+    try {
+      await this.kill();
+      await this.keeper.undo();
+      await this.stop();
+      await this.start();
+      return true;
+    } catch (error) {
+      if (isFailure(error) && error.exitCode === 1) return false;
+      throw error;
+    }
   }
 
   /** Stops the earlier primitives of the group, in Pacemaker's order. Their own situations judge these stops. */
