@@ -66,6 +66,9 @@ export const healthy: readonly (number | undefined)[] = [ocf.success, ocf.promot
 /** How long a process may outlive a stop, in milliseconds: any process, and how much longer one that is busy or only a `sleep`. */
 const lingersMs = { any: 500, ending: 5000 };
 
+/** How long lab waits for a server to listen, in milliseconds. */
+const listensWithinMs = 2000;
+
 /** One primitive on one guest. The cluster has stopped it, and lab calls its agent. */
 export class AgentUnderTest {
   readonly id: string;
@@ -264,6 +267,14 @@ export class AgentUnderTest {
       .split('\n')
       .filter((line) => pids.some((pid) => line.includes(pid)));
     return [...new Set(lines.map((line) => Number(/:(\d+)\s/.exec(line)?.[1])))];
+  }
+
+  /** Like `ports`, but a server that has none yet gets a moment. Some agents do not wait for their server. */
+  async awaitedPorts(): Promise<readonly number[]> {
+    for (const end = Date.now() + listensWithinMs; ; await setTimeout(200)) {
+      const ports = await this.ports();
+      if (ports.length > 0 || Date.now() > end) return ports;
+    }
   }
 
   /** Runs a program of lab in the guest. @returns what it printed */

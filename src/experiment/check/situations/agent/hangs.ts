@@ -16,9 +16,10 @@ export const hangs: AgentSituation = {
   source: 'OCF Resource Agent API 1.1, "monitor" and "stop"; Pacemaker fences the guest if stop fails',
   needs: 'processes',
   async play(agent) {
-    const processes = await agent.running();
+    await agent.running();
+    const hasPorts = (await agent.awaitedPorts()).length > 0;
+    const processes = await agent.processes();
     const main = mainProcess(processes);
-    const hasPorts = (await agent.ports()).length > 0;
     await agent.keeper.kill(processes, 'SIGSTOP');
     const isMain = ({ pid }: { readonly pid: number }) => pid === main?.pid;
     const standsStill = async () => (await agent.processes()).find(isMain)?.state === 'T';

@@ -13,7 +13,7 @@ export const portTaken: AgentSituation = {
   needs: 'processes',
   async play(agent) {
     await agent.running();
-    const ports = await agent.ports();
+    const ports = await agent.awaitedPorts();
     if (ports.length === 0) throw new DoesNotApply();
     await agent.stop();
     await agent.keeper.holdPorts(ports);

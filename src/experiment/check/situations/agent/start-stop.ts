@@ -1,9 +1,5 @@
-import { setTimeout } from 'node:timers/promises';
 import { ocf } from '../../../../drivers/clusters/inspection.ts';
 import type { AgentSituation } from '../../situation.ts';
-
-/** How long lab watches a server after its start, in milliseconds. */
-const watchedMs = 2000;
 
 export const startStop: AgentSituation = {
   title: 'start and stop',
@@ -15,8 +11,7 @@ export const startStop: AgentSituation = {
     await agent.start();
     const early = await agent.ports();
     if (early.length === 0 && (await agent.processes()).length > 0) {
-      await setTimeout(watchedMs);
-      const [late] = await agent.ports();
+      const [late] = await agent.awaitedPorts();
       if (late !== undefined) agent.warnings.push(`start returned before the server listened on port ${late}`);
     }
     await agent.expect('probe', ocf.success, 'while it runs');
