@@ -186,6 +186,11 @@ export class AgentUnderTest {
   /** Stops the resource. The guest must then be as before. @throws Mistake */
   async stop(): Promise<void> {
     await this.expect('stop', ocf.success);
+    await this.assertStopped();
+  }
+
+  /** Like `assertGone`, and the probe must say so too. @throws Mistake */
+  async assertStopped(): Promise<void> {
     await this.assertGone();
     await this.expect('probe', ocf.notRunning, 'after stop');
   }

@@ -16,7 +16,6 @@ export const neverRan: AgentSituation = {
     await agent.expect('stop', ocf.success);
     // A stop may close a port on purpose, which the stop of an earlier primitive opens again.
     if ((await agent.added()).length > 0) await agent.stopEarlier();
-    await agent.assertGone();
-    await agent.expect('probe', ocf.notRunning, 'after stop');
+    await agent.assertStopped();
   },
 };

@@ -1,3 +1,5 @@
+import { ocf } from '../../../../drivers/clusters/inspection.ts';
+import { Mistake } from '../../agent.ts';
 import type { AgentSituation } from '../../situation.ts';
 
 export const stopPromoted: AgentSituation = {
@@ -7,7 +9,11 @@ export const stopPromoted: AgentSituation = {
   needs: 'promotion',
   async play(agent) {
     await agent.promoted();
-    await agent.stop();
+    const { code, says } = await agent.call('stop', [ocf.success]);
+    // Some agents refuse this on purpose. Fencing is a right answer to a primary that cannot be demoted.
+    if (code !== ocf.success)
+      throw new Mistake(`${says}, so the cluster would fence the guest after a failed demote`, 'warning');
+    await agent.assertStopped();
     await agent.startAsFormerPrimary();
   },
 };
