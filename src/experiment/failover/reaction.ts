@@ -67,8 +67,9 @@ function hasNoticed(views: Views, { reaction, victims, before, isTold }: Hit): b
   if (reaction === 'restarts')
     return all.some(({ failed = [] }) => failed.some((one) => !before.failed?.includes(one)));
   if (isTold) return true;
-  // If both sides of a split have fenced each other, nobody answers.
-  return all.length === 0 || all.some(({ online }) => victims.some((victim) => !online.includes(victim)));
+  // The guest that was cut off may win the split. If both sides have fenced each other, nobody answers.
+  const losers = reaction === 'one-side-wins' ? before.online : victims;
+  return all.length === 0 || all.some(({ online }) => losers.some((loser) => !online.includes(loser)));
 }
 
 /** Undefined as long as the resource is not where it must be. */
