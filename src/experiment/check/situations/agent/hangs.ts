@@ -1,5 +1,6 @@
 import { ocf } from '../../../../drivers/clusters/inspection.ts';
 import { LabError } from '../../../../model/errors.ts';
+import { elapsed } from '../../../../model/text.ts';
 import { until } from '../../../../model/until.ts';
 import { healthy, Mistake } from '../../agent.ts';
 import { mainProcess, sayLeft } from '../../processes.ts';
@@ -31,6 +32,9 @@ export const hangs: AgentSituation = {
 
     const { code, says } = await agent.call('stop', [ocf.success], stopTimes);
     const stuck = (await agent.lingering()).filter(isMain);
+    const { timeoutMs } = agent.agent.call('stop', agent.guest);
+    if (code === undefined && timeoutMs > stopTimes.waitMs)
+      throw new Mistake(`${says}; the cluster fences the guest if it takes more than ${elapsed(timeoutMs)}`, 'warning');
     // Fencing is a right answer to a server that cannot be stopped.
     if (code === undefined || (code !== ocf.success && stuck.length > 0))
       throw new Mistake(`${says}, so the cluster would fence the guest`, 'warning');
