@@ -5,12 +5,15 @@
 path=${1%/}
 [ -f "$path" ] || [ -d "$path" ] || exit 0
 real=$(readlink -f "$path")
-case $real in
-  /usr/local/*/* | /usr/share/*/*) ;;
-  /dev/* | /proc/* | /sys/* | /run/* | /usr/* | /bin/* | /sbin/* | /lib*) exit 0 ;;
-  /var/lib | /var/log | /var/tmp | /var/cache | /var/spool | /var/lib/pacemaker* | /etc/passwd | /etc/hosts) exit 0 ;;
-  /*/*) ;;
-  *) exit 0 ;;
-esac
+# A link in /usr/bin belongs to the system, wherever it leads.
+for place in "$real" "$(realpath "$(dirname "$path")" | sed 's,^/$,,')/${path##*/}"; do
+  case $place in
+    /usr/local/*/* | /usr/share/*/*) ;;
+    /dev/* | /proc/* | /sys/* | /run/* | /usr/* | /bin/* | /sbin/* | /lib*) exit 0 ;;
+    /var/lib | /var/log | /var/tmp | /var/cache | /var/spool | /var/lib/pacemaker* | /etc/passwd | /etc/hosts) exit 0 ;;
+    /*/*) ;;
+    *) exit 0 ;;
+  esac
+done
 awk -v path="$real" '$2 == path || index($2, path "/") == 1 { exit 1 }' /proc/self/mounts && echo "$path"
 exit 0
