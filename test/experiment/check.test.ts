@@ -4,7 +4,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { clusterIn, resourcesIn, risksIn } from '../../src/drivers/clusters/pacemaker/inspection.ts';
 import { chosenOf } from '../../src/experiment/check/check.ts';
 import { mainProcess } from '../../src/experiment/check/processes.ts';
-import { situationNames } from '../../src/experiment/check/situations/all.ts';
+import { agentSituations, clusterSituations } from '../../src/experiment/check/situations/all.ts';
 import { isAgentsMistake } from '../../src/experiment/failover/suffer.ts';
 import { Keeper } from '../../src/experiment/keeper.ts';
 import { faults } from '../../src/faults/all.ts';
@@ -133,10 +133,11 @@ test.each([
 
 test('each situation is one file, and docs/check.md names it', () => {
   const files = ['agent', 'cluster'].flatMap((kind) => readdirSync(`src/experiment/check/situations/${kind}`));
+  const names = Object.keys({ ...agentSituations, ...clusterSituations });
   const page = readFileSync('docs/check.md', 'utf8');
 
-  expect(situationNames.filter((name) => !files.includes(`${name}.ts`))).toEqual(['risks']);
-  expect(situationNames.filter((name) => !page.includes(`\`${name}\``))).toEqual([]);
+  expect(names.filter((name) => !files.includes(`${name}.ts`))).toEqual([]);
+  expect(names.filter((name) => !page.includes(`\`${name}\``))).toEqual([]);
 });
 
 describe('the keeper', { tags: 'system' }, () => {
