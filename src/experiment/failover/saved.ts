@@ -41,7 +41,8 @@ export async function saveSandbox(scene: Scene, purpose: string): Promise<Saved 
     const session = quietly(into.context.session);
     await runChapters({ ...into.context, session }, restoreRun(context.lab, snapshots, name), run);
     await (snapshots.boots ? startNodes(into) : into.forget());
-    for (const { id } of await settle(into)) notify(context.session, `${id} does not start after the guests have booted`);
+    for (const { id } of await settle(into))
+      notify(context.session, `${id} does not start after the guests have booted`);
   }
   return {
     restore: () => restore(scene),

@@ -89,7 +89,7 @@ export class Scene {
   /** The cluster as one node with quorum sees it now. @throws LabError if none answers within a minute */
   async view(): Promise<ClusterView> {
     if (this.service) return quorateView(this.context);
-    for (const end = Date.now() + 60_000; Date.now() < end; ) {
+    for (const end = Date.now() + 60_000; Date.now() < end;) {
       const view = [...(await this.look()).values()].find(({ quorate }) => quorate);
       if (view) return view;
       await this.pause();
