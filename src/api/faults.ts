@@ -60,7 +60,8 @@ export async function beginFaultIn(
   const instance = takesResource(fault) ? await instanceOf(context, words[0] ?? '') : undefined;
   if (fault.ofMachines && hasContainers(lab))
     throw badInput(`lab fault ${name}`, 'found containers, which have neither a kernel nor disks', machinesInstead);
-  const begun = await inflict(context, name, fault, { lab, id, words, options, instance }, forMs);
+  const ports = fault.needsPorts && (await portsIn(context));
+  const begun = await inflict(context, name, fault, { lab, id, words, options, instance, ports }, forMs);
   const isOutside = lab.guests.some((guest) => !guest.cluster && words.includes(guest.name));
   // `see` tells what Pacemaker does.
   return { ...begun, see: isOutside || driversFor(lab).cluster.service ? undefined : fault.see };
@@ -109,6 +110,11 @@ async function inflict({ hosts }: Context, name: string, fault: Fault, asked: As
     const why = error.stderr.trim() || `exit code ${error.code}`;
     throw new LabError(`${name} did not begin on ${error.host}: ${why}`, fault.needs && `it needs ${fault.needs}`);
   }
+}
+
+/** Undefined for a lab with several hosts, because all hosts get the same rules, and their ports have the same names. */
+async function portsIn({ lab, hosts }: Context): Promise<Asked['ports']> {
+  return lab.hosts.length === 1 ? driversFor(lab).hypervisor.cards(hosts.host(lab.firstHost.name)) : undefined;
 }
 
 /** Where a resource is promoted, or else runs. @throws BadInput if there is no such resource; LabError if it does not run */

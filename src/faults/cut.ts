@@ -1,7 +1,20 @@
+import type { Guest } from '../lab/lab.ts';
 import { guestNamed } from '../lab/named.ts';
 import { badInput } from '../model/errors.ts';
-import { packetLoss, type Fault, macs, withLostPackets } from './fault.ts';
+import { type Asked, packetLoss, type Fault, macs, withLostPackets } from './fault.ts';
 import { certain } from '../model/certain.ts';
+
+/** The rules of nft(8) for the packets from one group to another. */
+function rulesAgainst({ lab, options, ports }: Asked, from: readonly Guest[], to: readonly Guest[]): readonly string[] {
+  const senders = `ether saddr ${macs(lab, from, options.network)}`;
+  const isCut = (_: string, n: number) => options.network === undefined || lab.networks[n]?.name === options.network;
+  const exits = to.flatMap(({ name }) => ports?.get(name)?.filter(isCut) ?? []).map((port) => `"${port}"`);
+  return [
+    `${senders} ether daddr ${macs(lab, to, options.network)}`,
+    // A multicast, as keepalived sends it, has no guest's MAC as its destination. Only its port tells who gets it.
+    ...(exits.length > 0 ? [`${senders} oifname { ${exits.join(', ')} }`] : []),
+  ];
+}
 
 export const cut: Fault = {
   takes: '<guests> [guests]',
@@ -13,6 +26,7 @@ export const cut: Fault = {
   see: 'one group is fenced; with a second network between them, nobody is',
   needs: 'nft on the host',
   reaction: 'one-side-wins',
+  needsPorts: true,
   atRandom: [],
   harm(asked) {
     const { lab, words, options } = asked;
@@ -23,10 +37,9 @@ export const cut: Fault = {
       const found = `found all guests of ${lab.name} in the first group, and no second group`;
       throw badInput('lab fault cut', found, 'name two groups: lab fault cut GUEST,GUEST GUEST');
     }
-    const fromMacs = macs(lab, from, options.network);
-    const toMacs = macs(lab, to ?? others, options.network);
-    const rules = [`ether saddr ${fromMacs} ether daddr ${toMacs}`, `ether saddr ${toMacs} ether daddr ${fromMacs}`];
-    const harm = packetLoss(asked, 'bridge forward', options.oneWay ? rules.slice(0, 1) : rules);
+    const there = rulesAgainst(asked, from, to ?? others);
+    const back = options.oneWay ? [] : rulesAgainst(asked, to ?? others, from);
+    const harm = packetLoss(asked, 'bridge forward', [...there, ...back]);
     return withLostPackets(asked, certain(from[0], 'a guest'), harm);
   },
 };

@@ -25,6 +25,8 @@ export interface Fault {
   readonly needs?: string;
   /** Whether the guest must be a machine, because the fault is in its kernel, its disk or its virtual processors. */
   readonly ofMachines?: true;
+  /** Whether `harm` uses `Asked.ports`. */
+  readonly needsPorts?: true;
   /** Whether the cluster must cope with this fault by stopping and starting resources, without a fencing. */
   readonly isGentle?: true;
   /** Whether a gentle fault makes a resource fail. */
@@ -55,6 +57,8 @@ export interface Asked {
   readonly options: Readonly<Record<string, string | true | undefined>>;
   /** Where the resource runs, if the fault takes one. */
   readonly instance?: Instance;
+  /** The ports of the bridges, for each guest in the order of its networks. Only for a fault with `needsPorts`. */
+  readonly ports?: ReadonlyMap<string, readonly string[]>;
 }
 
 export const takesResource = ({ takes }: Fault): boolean => takes.startsWith('<resource>');

@@ -38,6 +38,13 @@ test('with --network, the other network still works', () => {
   expect(droppedIn('main', ['a', 'b'], { network: 'ring' })).toBe('');
 });
 
+test('multicasts of one group do not leave through the ports of the other one', () => {
+  const ports = new Map(['a', 'b', 'c'].map((name) => [name, [`${name}-main`, `${name}-ring`]]));
+  const [, table = ''] = cut.harm({ lab, id: 'cut-a', words: ['a'], options: { network: 'ring' }, ports }).begin;
+
+  expect(table.match(/(?<=oifname )\{.*?\}/g)).toEqual(['{ "b-ring", "c-ring" }', '{ "a-ring" }']);
+});
+
 test('a cut between all guests and nobody is refused', () => {
   expect(() => droppedIn('main', ['a,b,c,d'])).toThrow('no second group');
 });
