@@ -2,7 +2,7 @@ import { setTimeout } from 'node:timers/promises';
 import type { ClusterView } from '../../drivers/clusters/cluster-driver.ts';
 import { elapsed } from '../../model/text.ts';
 
-/* The rules of a failover for a service without Pacemaker. Nobody is fenced, so an old leader must step down by itself. */
+/* The rules of a failover without Pacemaker. Nobody is fenced, so an old leader must step down by itself. */
 
 /** Reads the service on all nodes. @throws Interrupted */
 export type Look = () => Promise<ClusterView>;
@@ -51,7 +51,7 @@ export interface Election {
 export async function awaitLeader(look: Look, { deposed, at, slowness }: Election) {
   const areRivals = rivalry(0);
   let steady: { readonly guest: string; readonly since: number } | undefined;
-  for (; ; await setTimeout(pauseMs)) {
+  for (;;) {
     const view = await look();
     const now = Date.now();
     if (areRivals(view)) return { ms: now - at, wrong: troublesIn(view) };
@@ -62,6 +62,7 @@ export async function awaitLeader(look: Look, { deposed, at, slowness }: Electio
     // A leader that has come in time may still prove that it stays.
     const limitMs = electionMs * slowness + (steady ? steadyMs : 0);
     if (now - at > limitMs) return { ms: now - at, wrong: `after ${elapsed(now - at)}, ${whyNoLeader(view, deposed)}` };
+    await setTimeout(pauseMs);
   }
 }
 
@@ -77,9 +78,10 @@ function whyNoLeader(view: ClusterView, deposed: readonly string[]): string {
 /** Watches a service that need not react to a fault. @returns what went wrong */
 export async function watchForRivals(look: Look, forMs: number): Promise<string | undefined> {
   const areRivals = rivalry(0);
-  for (const end = Date.now() + forMs; Date.now() < end; await setTimeout(pauseMs)) {
+  for (const end = Date.now() + forMs; Date.now() < end;) {
     const view = await look();
     if (areRivals(view)) return troublesIn(view);
+    await setTimeout(pauseMs);
   }
   return undefined;
 }
@@ -88,12 +90,14 @@ export async function watchForRivals(look: Look, forMs: number): Promise<string 
 export async function awaitWhole(look: Look, slowness: number): Promise<string | undefined> {
   const areRivals = rivalry(stepDownMs * slowness);
   const began = Date.now();
-  for (let wasWhole = false; ; await setTimeout(pauseMs)) {
+  let wasWhole = false;
+  for (;;) {
     const view = await look();
     const troubles = troublesIn(view);
     if (troubles === '' && wasWhole) return undefined;
     wasWhole = troubles === '';
     const ms = Date.now() - began;
     if (areRivals(view) || (!wasWhole && ms > recoveryMs * slowness)) return `after ${elapsed(ms)}, ${troubles}`;
+    await setTimeout(pauseMs);
   }
 }
