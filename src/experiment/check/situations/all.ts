@@ -28,11 +28,11 @@ import { networkSplits } from './cluster/split.ts';
 import { inStandby } from './cluster/standby.ts';
 import { clusterStops } from './cluster/stop-cluster.ts';
 import { wayBack } from './cluster/way-back.ts';
-import { unitsKilled } from './service/kill-units.ts';
+import { unitsKilled } from './service/killed.ts';
 import { leaderPaused } from './service/pause.ts';
 import { leaderLosesPower } from './service/power.ts';
 import { leaderCutOff } from './service/split.ts';
-import { unitsStop } from './service/stop-units.ts';
+import { unitsStop } from './service/stop-cluster.ts';
 import { leaderComesBack } from './service/way-back.ts';
 
 /** The situations of an agent, in their order, by the names that `--only` takes. To add one, add its file and a line here. */
