@@ -39,12 +39,14 @@ export async function reactionTo(scene: Scene, hit: Hit): Promise<ReadonlyMap<Re
   const witnesses = reaction === 'moves' ? scene.nodes.filter((node) => !victims.includes(node)) : scene.nodes;
   const outcomes = new Map<Resource, Outcome>();
   const calm = new Calm(scene);
-  for (;;) {
+  // corosync needs little more than two tokens.
+  const noticedWithinMs = 60_000 + 10 * scene.context.lab.cluster.token;
+  for (let isNoticed = false; ;) {
     const views = await scene.look(witnesses);
-    const isNoticed = hasNoticed(views, hit);
+    isNoticed ||= hasNoticed(views, hit);
     const isHandled = isNoticed && [...views.values()].every(({ unclean = [] }) => unclean.length === 0);
     // Only a monitor notices a dead server, so that wait counts from the fault on.
-    if (!isNoticed && reaction !== 'restarts') calm.restart();
+    if (!isNoticed && reaction !== 'restarts' && Date.now() - hit.at < noticedWithinMs) calm.restart();
     const calmMs = witnesses.length === 0 ? Infinity : await calm.ms(views);
     for (const resource of hit.resources.filter((one) => !outcomes.has(one))) {
       const ms = Date.now() - hit.at;
