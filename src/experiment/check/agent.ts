@@ -55,8 +55,9 @@ const meanings = [
   'failed while promoted',
 ];
 
-/** Makes the exit reason of an agent a line like any other. */
-const withReasons = (output: string) => output.replace(/^ocf-exit-reason:/gm, 'ERROR: ');
+/** Makes the exit reason of an agent a line like any other, and removes the times that `ocf_log` prints. */
+const withReasons = (output: string) =>
+  output.replace(/^ocf-exit-reason:/gm, 'ERROR: ').replace(/^\w{3} +\d+ \d\d:\d\d:\d\d /gm, '');
 
 const sayCode = (code: number) => (code > 0 && meanings[code] ? `${code} (${meanings[code]})` : String(code));
 

@@ -1,6 +1,10 @@
-import { DoesNotApply } from '../../agent.ts';
+import { setTimeout } from 'node:timers/promises';
+import { DoesNotApply, healthy } from '../../agent.ts';
 import { isPause, mainProcess } from '../../processes.ts';
 import type { AgentSituation } from '../../situation.ts';
+
+/** How long a server may take to get over the death of a worker, in milliseconds. */
+const settlesWithinMs = 15_000;
 
 export const workerDies: AgentSituation = {
   title: 'a server that dies',
@@ -14,8 +18,12 @@ export const workerDies: AgentSituation = {
     const worker = processes.find((one) => one !== main && isLeaf(one) && !isPause(one));
     if (!worker) throw new DoesNotApply();
     await agent.kill([worker]);
-    // The server may replace its worker, so each answer is right.
-    await agent.call('monitor');
+    // The server may replace its worker, so each answer is right. A stop in the middle of that would test a race in
+    // the server, and not the agent.
+    for (const end = Date.now() + settlesWithinMs; Date.now() < end; await setTimeout(1000)) {
+      const { code } = await agent.call('monitor');
+      if (healthy.includes(code) || (await agent.processes()).length === 0) break;
+    }
     await agent.stop();
     await agent.start('after stop');
   },
