@@ -70,6 +70,9 @@ const lingersMs = { any: 500, ending: 5000 };
 /** How long lab waits for a server to listen, in milliseconds. */
 const listensWithinMs = 2000;
 
+/** How long a helper that start leaves behind may live, in milliseconds. One example announces a new address. */
+const helperMs = 10_000;
+
 /** One primitive on one guest. The cluster has stopped it, and lab calls its agent. */
 export class AgentUnderTest {
   readonly id: string;
@@ -80,6 +83,8 @@ export class AgentUnderTest {
   readonly warnings: string[] = [];
   readonly #stage: Pick<Stage, 'tellAction' | 'signal'>;
   #runs = false;
+  /** What `hasServer` has found. */
+  #hasServer: boolean | undefined;
   /** Set if the agent has signalled processes that are not its own. */
   #hasHarmed = false;
   /** The actions that have succeeded once. */
@@ -148,10 +153,26 @@ export class AgentUnderTest {
     this.#runs = true;
   }
 
-  /** Starts the resource, unless an earlier situation has left it running. @returns its processes @throws Mistake */
+  /** Starts the resource, unless an earlier situation has left it running. @returns its server's processes @throws Mistake */
   async running(): Promise<readonly GuestProcess[]> {
     if (!this.#runs) await this.start();
-    return this.processes();
+    return (await this.hasServer()) ? this.processes() : [];
+  }
+
+  /**
+   * Whether the processes of the running resource stay, or are only helpers of its start. The first call watches them.
+   * @throws Mistake if the resource does not work after they have ended
+   */
+  async hasServer(): Promise<boolean> {
+    const end = Date.now() + helperMs;
+    while (this.#hasServer === undefined) {
+      if ((await this.processes()).length === 0) {
+        await this.expect('monitor', ocf.success, 'soon after start');
+        this.#hasServer = false;
+      } else if (Date.now() > end || (await this.ports()).length > 0) this.#hasServer = true;
+      else await setTimeout(200);
+    }
+    return this.#hasServer;
   }
 
   /** Starts and promotes the resource. @throws Mistake, CannotGoOn */
@@ -221,7 +242,7 @@ export class AgentUnderTest {
 
   /** Call this after a stop that returned 0. @throws Mistake if the guest is not as before */
   async assertGone(): Promise<void> {
-    const left = await this.lingering();
+    const left = await this.lingering(this.#hasServer === false ? helperMs : undefined);
     if (left.length > 0) throw new Mistake(`stop returned 0, but ${sayLeft(left)}`);
     const now = await this.#state();
     const [added, removed] = [without(now, this.#before), without(this.#before, now)];

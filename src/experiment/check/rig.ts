@@ -86,7 +86,8 @@ export class Rig {
       if (typeof agent !== 'object') throw new CannotGoOn(`lab cannot start ${id}: ${agent ?? 'it has no agent'}`);
       const earlier = this.#agents.at(-1);
       await earlier?.running().catch((error: unknown) => {
-        throw error instanceof Mistake ? new CannotGoOn(`${earlier.id} must run first, but ${error.message}`) : error;
+        if (!(error instanceof Mistake || error instanceof CannotGoOn)) throw error;
+        throw new CannotGoOn(`${earlier.id} must run first, but ${error.message}`);
       });
       const keeper = await Keeper.on(this.#scene.context.hosts, this.#guest);
       const next = new AgentUnderTest(id, this.#guest, agent, keeper, this.#stage);

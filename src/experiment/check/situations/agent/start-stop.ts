@@ -10,8 +10,8 @@ export const startStop: AgentSituation = {
     await agent.stopped();
     await agent.start();
     const early = await agent.ports();
-    if (early.length === 0 && (await agent.processes()).length > 0) {
-      const [late] = await agent.awaitedPorts();
+    if ((await agent.hasServer()) && early.length === 0) {
+      const [late] = await agent.ports();
       if (late !== undefined) agent.warnings.push(`start returned before the server listened on port ${late}`);
     }
     await agent.expect('probe', ocf.success, 'while it runs');
