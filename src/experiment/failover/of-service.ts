@@ -1,5 +1,6 @@
 import { assertGoesOn } from '../../api/session.ts';
 import type { Service } from '../../drivers/clusters/cluster-driver.ts';
+import { hasContainers } from '../../drivers/index.ts';
 import type { Reaction } from '../../faults/fault.ts';
 import { LabError } from '../../model/errors.ts';
 import { awaitLeader, awaitWhole, type Look, watchForRivals } from './leadership.ts';
@@ -22,17 +23,23 @@ function lookAt({ context }: Scene, service: Service): Look {
   };
 }
 
+/** A sandbox has a slowness of 3 at least, because its machines may be emulated. Containers never are. */
+async function slownessOf({ context }: Scene): Promise<number> {
+  const slowness = await context.slowness();
+  return hasContainers(context.lab) ? Math.max(1, slowness / 3) : slowness;
+}
+
 /** Judges a service without Pacemaker while a fault lasts. lab repairs nothing meanwhile. @throws Interrupted */
 export async function reactionOfService(scene: Scene, service: Service, begun: Begun): Promise<Outcome> {
   const { reaction, victims, at, mayMoveMs } = begun;
   const look = lookAt(scene, service);
   if (reaction === 'may-move') return { ms: 0, wrong: await watchForRivals(look, mayMoveMs) };
   const deposed = reaction === 'restarts' ? [] : victims;
-  return awaitLeader(look, { deposed, at, slowness: await scene.context.slowness() });
+  return awaitLeader(look, { deposed, at, slowness: await slownessOf(scene) });
 }
 
 /** Waits until a service is whole. @throws LabError, Interrupted */
 export async function settleService(scene: Scene, service: Service): Promise<void> {
-  const wrong = await awaitWhole(lookAt(scene, service), await scene.context.slowness());
+  const wrong = await awaitWhole(lookAt(scene, service), await slownessOf(scene));
   if (wrong !== undefined) throw new LabError(wrong);
 }
