@@ -3,17 +3,15 @@ import type { Health } from '../../src/drivers/clusters/cluster-driver.ts';
 import { viewOfService } from '../../src/drivers/clusters/service/view.ts';
 import { awaitLeader, awaitWhole, watchForRivals } from '../../src/experiment/failover/leadership.ts';
 
-// A pause moves the clock of the test, and takes no time.
-vi.mock('node:timers/promises', () => ({
-  setTimeout: (ms: number) => Promise.resolve(vi.setSystemTime(Date.now() + ms)),
-}));
-beforeEach(() => vi.useFakeTimers({ now: 0 }));
+beforeEach(() => vi.useFakeTimers({ now: -300, toFake: ['Date'] }));
 afterEach(() => vi.useRealTimers());
 
 const kinds: Record<string, Health['is']> = { L: 'healthy', f: 'healthy', u: 'unhealthy', h: 'halted', '?': 'unclear' };
 
 /** @param story from which second on the guests a, b and c are what: Leader, follower, unhealthy, halted or unclear */
 const lookAt = (story: Record<number, string>) => () => {
+  // Each look takes 300 ms by the clock of the test.
+  vi.setSystemTime(Date.now() + 300);
   const [, letters = ''] = Object.entries(story).findLast(([second]) => 1000 * Number(second) <= Date.now()) ?? [];
   const all = ['a', 'b', 'c'].map((guest, n): Health => {
     const is = kinds[letters.charAt(n)] ?? 'silent';

@@ -1,10 +1,9 @@
-import { setTimeout } from 'node:timers/promises';
 import type { ClusterView } from '../../drivers/clusters/cluster-driver.ts';
 import { elapsed } from '../../model/text.ts';
 
 /* The rules of a failover without Pacemaker. Nobody is fenced, so an old leader must step down by itself. */
 
-/** Reads the service on all nodes. @throws Interrupted */
+/** Reads the service on all nodes. Each call but the first begins with a short pause. @throws Interrupted */
 export type Look = () => Promise<ClusterView>;
 
 /** In milliseconds. Patroni with its default settings needs up to 40 s. */
@@ -15,8 +14,6 @@ const steadyMs = 5000;
 const stepDownMs = 10_000;
 /** How long a service may need to become whole after a fault, in milliseconds. A replica may have to copy all data. */
 const recoveryMs = 180_000;
-/** Between two looks, in milliseconds. */
-const pauseMs = 300;
 
 const leadersIn = ({ promoted }: ClusterView) => [...(promoted?.values() ?? [])].flat();
 const troublesIn = ({ troubles = [] }: ClusterView) => troubles.join('; ');
@@ -62,7 +59,6 @@ export async function awaitLeader(look: Look, { deposed, at, slowness }: Electio
     // A leader that has come in time may still prove that it stays.
     const limitMs = electionMs * slowness + (steady ? steadyMs : 0);
     if (now - at > limitMs) return { ms: now - at, wrong: `after ${elapsed(now - at)}, ${whyNoLeader(view, deposed)}` };
-    await setTimeout(pauseMs);
   }
 }
 
@@ -81,7 +77,6 @@ export async function watchForRivals(look: Look, forMs: number): Promise<string 
   for (const end = Date.now() + forMs; Date.now() < end;) {
     const view = await look();
     if (areRivals(view)) return troublesIn(view);
-    await setTimeout(pauseMs);
   }
   return undefined;
 }
@@ -98,6 +93,5 @@ export async function awaitWhole(look: Look, slowness: number): Promise<string |
     wasWhole = troubles === '';
     const ms = Date.now() - began;
     if (areRivals(view) || (!wasWhole && ms > recoveryMs * slowness)) return `after ${elapsed(ms)}, ${troubles}`;
-    await setTimeout(pauseMs);
   }
 }

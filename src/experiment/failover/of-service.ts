@@ -16,8 +16,12 @@ interface Begun {
   readonly mayMoveMs: number;
 }
 
-function lookAt({ context }: Scene, service: Service): Look {
-  return () => {
+function lookAt(scene: Scene, service: Service): Look {
+  const { context } = scene;
+  let isFirst = true;
+  return async () => {
+    if (!isFirst) await scene.pause();
+    isFirst = false;
     assertGoesOn(context.session);
     return service.view((name) => context.hosts.host(name));
   };
