@@ -2,7 +2,7 @@ import type { Primitive } from '../../drivers/clusters/inspection.ts';
 import { Unreachable } from '../../model/errors.ts';
 import { settle } from '../failover/repair.ts';
 import { isFailure } from '../tests/fresh.ts';
-import { type AgentUnderTest, CannotGoOn, DoesNotApply, Mistake } from './agent.ts';
+import { type AgentUnderTest, CannotGoOn, DoesNotApply, BrokenRule } from './agent.ts';
 import type { CheckRun, Chosen } from './check-run.ts';
 import { Rig } from './rig.ts';
 import type { AgentSituation } from './situation.ts';
@@ -99,11 +99,11 @@ async function take(run: CheckRun, turn: Turn, agentOf: () => Promise<AgentUnder
       add('warning', error.message);
       return 'see the warning';
     }
-    if (error instanceof Mistake) add(error.verdict, error.message);
+    if (error instanceof BrokenRule) add(error.verdict, error.message);
     else if (error instanceof Unreachable) add('failed', `lab lost the guest meanwhile: ${error.message}`);
     else run.leaveOut(`${situation.title} of ${primitive.id}`, error.message);
     if (situation.isBasic === true || !isRigReady()) return 'start and stop must work first';
-    if (error instanceof Mistake && !situation.isAlone && (await agent?.recovers())) run.isSpoiled = false;
+    if (error instanceof BrokenRule && !situation.isAlone && (await agent?.recovers())) run.isSpoiled = false;
     return undefined;
   }
 }

@@ -14,9 +14,9 @@ import { withoutSecrets } from '../../report/without-secrets.ts';
 import { isFailure } from '../tests/fresh.ts';
 
 /** An agent has broken a rule. The situation ends, and lab begins the next one afresh. */
-export class Mistake extends LabError {
+export class BrokenRule extends LabError {
   readonly verdict: 'failed' | 'warning';
-  constructor(message: string, verdict: Mistake['verdict'] = 'failed') {
+  constructor(message: string, verdict: BrokenRule['verdict'] = 'failed') {
     super(message);
     this.verdict = verdict;
   }
@@ -29,7 +29,7 @@ export class DoesNotApply extends Error {}
 export class CannotGoOn extends LabError {}
 
 /** How an action has ended. */
-export interface Answer extends Ended {
+export interface ActionResult extends Ended {
   /** `stop returned 1 (error): "cannot kill 4711"` */
   readonly says: string;
 }
@@ -114,8 +114,12 @@ export class AgentUnderTest {
     await this.keeper.atEnd([this.agent.call('stop', this.guest, 10_000)]);
   }
 
-  /** Calls an action. @param good the exit codes that the report shows as no failure @throws Mistake if the agent signals strangers */
-  async call(action: Action, good?: readonly number[], { waitMs = Infinity, toldMs }: Times = {}): Promise<Answer> {
+  /** Calls an action. @param good the exit codes that the report shows as no failure @throws BrokenRule if the agent signals strangers */
+  async call(
+    action: Action,
+    good?: readonly number[],
+    { waitMs = Infinity, toldMs }: Times = {},
+  ): Promise<ActionResult> {
     assertGoesOn(this.#stage);
     const { timeoutMs: configuredMs } = this.agent.call(action, this.guest);
     const call = this.agent.call(action, this.guest, toldMs && Math.min(toldMs, configuredMs));
@@ -127,7 +131,7 @@ export class AgentUnderTest {
     const isWrong = signals.length > 0 || (good !== undefined && (code === undefined || !good.includes(code)));
     this.#stage.tellAction({ at, ms, guest: this.guest, resource: this.id, action, code, isFailure: isWrong, output });
     this.#hasHarmed ||= signals.length > 0;
-    if (signals.length > 0) throw new Mistake(`${action} sent ${signals[0] ?? ''} to a process that is not its own`);
+    if (signals.length > 0) throw new BrokenRule(`${action} sent ${signals[0] ?? ''} to a process that is not its own`);
     const result = code === undefined ? `did not end within ${elapsed(timeoutMs)}` : `returned ${sayCode(code)}`;
     return {
       ...ended,
@@ -135,7 +139,7 @@ export class AgentUnderTest {
     };
   }
 
-  /** Calls an action that must return this exit code. @param when for the message: `after start` @throws Mistake */
+  /** Calls an action that must return this exit code. @param when for the message: `after start` @throws BrokenRule */
   async expect(action: Action, code: number, when = ''): Promise<void> {
     // A degraded resource works too.
     const degraded = { [ocf.success]: ocf.degraded, [ocf.promoted]: ocf.promotedDegraded }[code];
@@ -143,17 +147,17 @@ export class AgentUnderTest {
     const answer = await this.call(action, good);
     if (answer.code !== undefined && good.includes(answer.code)) return;
     const expected = code === ocf.success && !/monitor|probe/.test(action) ? '' : `; expected ${sayCode(code)}`;
-    throw new Mistake(`${when && `${when}, `}${answer.says}${expected}`);
+    throw new BrokenRule(`${when && `${when}, `}${answer.says}${expected}`);
   }
 
-  /** Starts the resource. It must run when start returns. @throws Mistake */
+  /** Starts the resource. It must run when start returns. @throws BrokenRule */
   async start(when = ''): Promise<void> {
     await this.#first('start', when);
     await this.expect('monitor', ocf.success, 'right after start');
     this.#runs = true;
   }
 
-  /** Starts the resource, unless an earlier situation has left it running. @returns its server's processes @throws Mistake */
+  /** Starts the resource, unless an earlier situation has left it running. @returns its server's processes @throws BrokenRule */
   async running(): Promise<readonly GuestProcess[]> {
     if (!this.#runs) await this.start();
     return (await this.hasServer()) ? this.processes() : [];
@@ -161,7 +165,7 @@ export class AgentUnderTest {
 
   /**
    * Whether the processes of the running resource stay, or are only helpers of its start. The first call watches them.
-   * @throws Mistake if the resource does not work after they have ended
+   * @throws BrokenRule if the resource does not work after they have ended
    */
   async hasServer(): Promise<boolean> {
     const end = Date.now() + helperMs;
@@ -175,18 +179,18 @@ export class AgentUnderTest {
     return this.#hasServer;
   }
 
-  /** Starts and promotes the resource. @throws Mistake, CannotGoOn */
+  /** Starts and promotes the resource. @throws BrokenRule, CannotGoOn */
   async promoted(): Promise<void> {
     await this.running();
     await this.#first('promote');
     await this.expect('monitor', ocf.promoted, 'right after promote');
   }
 
-  /** Starts an instance that was promoted when it stopped. It must not be promoted then. @throws Mistake */
+  /** Starts an instance that was promoted when it stopped. It must not be promoted then. @throws BrokenRule */
   async startAsFormerPrimary(): Promise<void> {
     const { code, says } = await this.call('start', [ocf.success]);
     // Some agents refuse this on purpose, because the data may be ahead of that of the new primary.
-    if (code !== ocf.success) throw new Mistake(`${says}; somebody must repair such a guest by hand`, 'warning');
+    if (code !== ocf.success) throw new BrokenRule(`${says}; somebody must repair such a guest by hand`, 'warning');
     await this.expect('monitor', ocf.success, 'right after start');
     this.#runs = true;
   }
@@ -194,24 +198,24 @@ export class AgentUnderTest {
   /** An action that has never succeeded may need something of the cluster. The situations of the cluster tell whether it works there. */
   async #first(action: 'start' | 'promote', when = ''): Promise<void> {
     await this.expect(action, ocf.success, when).catch((error: unknown) => {
-      if (this.#proven.has(action) || !(error instanceof Mistake)) throw error;
+      if (this.#proven.has(action) || !(error instanceof BrokenRule)) throw error;
       throw new CannotGoOn(`without the cluster, on ${this.guest}, ${error.message}`);
     });
     this.#proven.add(action);
   }
 
-  /** Stops the resource, unless it is stopped. @throws Mistake */
+  /** Stops the resource, unless it is stopped. @throws BrokenRule */
   async stopped(): Promise<void> {
     if (this.#runs) await this.stop();
   }
 
-  /** Stops the resource. The guest must then be as before. @throws Mistake */
+  /** Stops the resource. The guest must then be as before. @throws BrokenRule */
   async stop(): Promise<void> {
     await this.expect('stop', ocf.success);
     await this.assertStopped();
   }
 
-  /** Like `assertGone`, and the probe must say so too. @throws Mistake */
+  /** Like `assertGone`, and the probe must say so too. @throws BrokenRule */
   async assertStopped(): Promise<void> {
     await this.assertGone();
     await this.expect('probe', ocf.notRunning, 'after stop');
@@ -240,26 +244,28 @@ export class AgentUnderTest {
     for (const agent of this.#earlier.toReversed()) await this.keeper.call(agent.call('stop', this.guest));
   }
 
-  /** Call this after a stop that returned 0. @throws Mistake if the guest is not as before */
+  /** Call this after a stop that returned 0. @throws BrokenRule if the guest is not as before */
   async assertGone(): Promise<void> {
     const left = await this.lingering(this.#hasServer === false ? helperMs : undefined);
-    if (left.length > 0) throw new Mistake(`stop returned 0, but ${sayLeft(left)}`);
+    if (left.length > 0) throw new BrokenRule(`stop returned 0, but ${sayLeft(left)}`);
     const now = await this.#state();
     const [added, removed] = [without(now, this.#before), without(this.#before, now)];
-    if (added.length > 0) throw new Mistake(`stop returned 0, but left this behind: ${added.slice(0, 3).join('; ')}`);
+    if (added.length > 0)
+      throw new BrokenRule(`stop returned 0, but left this behind: ${added.slice(0, 3).join('; ')}`);
     if (removed.length > 0)
-      throw new Mistake(`stop removed what start had not made: ${removed.slice(0, 3).join('; ')}`);
+      throw new BrokenRule(`stop removed what start had not made: ${removed.slice(0, 3).join('; ')}`);
     const score = this.agent.score && (await this.run(this.agent.score(this.guest))).trim();
     if (score && /^\+?(0*[1-9]|INFINITY)/.test(score))
-      throw new Mistake(`stop returned 0, but the stopped instance keeps the promotion score ${score}`);
+      throw new BrokenRule(`stop returned 0, but the stopped instance keeps the promotion score ${score}`);
   }
 
   /** The processes that are still there after a moment. On a busy machine, a process needs time to end. @param ms that moment */
   async lingering(ms = lingersMs.any): Promise<readonly GuestProcess[]> {
-    for (const began = Date.now(); ; await setTimeout(50)) {
+    for (const began = Date.now(); ;) {
       const left = await this.processes();
       const isEnding = left.every(isPause) || left.some(({ state }) => state === 'R' || state === 'D');
       if (left.length === 0 || Date.now() - began > ms + (isEnding ? lingersMs.ending : 0)) return left;
+      await setTimeout(50);
     }
   }
 
@@ -273,11 +279,12 @@ export class AgentUnderTest {
     // systemd may start a unit again, so only its present processes count.
     const fixed = victims ?? (this.agent.unit === undefined ? undefined : await this.processes());
     if (fixed !== victims) return this.kill(fixed);
-    for (const end = Date.now() + 30_000; Date.now() < end; await setTimeout(20)) {
+    for (const end = Date.now() + 30_000; Date.now() < end;) {
       const left = (await this.processes()).filter(isVictim);
       if (left.length === 0) return;
       await this.keeper.kill(left, 'SIGSTOP');
       await this.keeper.kill(left, 'SIGKILL');
+      await setTimeout(20);
     }
     throw new LabError(`the processes of ${this.id} do not end after SIGKILL`);
   }
@@ -298,9 +305,10 @@ export class AgentUnderTest {
 
   /** Like `ports`, but a server that has none yet gets a moment. Some agents do not wait for their server. */
   async awaitedPorts(): Promise<readonly number[]> {
-    for (const end = Date.now() + listensWithinMs; ; await setTimeout(200)) {
+    for (const end = Date.now() + listensWithinMs; ;) {
       const ports = await this.ports();
       if (ports.length > 0 || Date.now() > end) return ports;
+      await setTimeout(200);
     }
   }
 

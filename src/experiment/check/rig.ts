@@ -12,7 +12,7 @@ import { settle } from '../failover/repair.ts';
 import type { Scene } from '../failover/scene.ts';
 import { Keeper } from '../keeper.ts';
 import { isFailure } from '../tests/fresh.ts';
-import { AgentUnderTest, CannotGoOn, Mistake } from './agent.ts';
+import { AgentUnderTest, CannotGoOn, BrokenRule } from './agent.ts';
 
 /** The situations of all agents of one resource end within this time. */
 const longestMs = 4 * 3_600_000;
@@ -39,7 +39,7 @@ export class Rig {
     this.#resource = resource;
   }
 
-  /** Has the cluster stop the resource. @throws Mistake if its stop fails; CannotGoOn */
+  /** Has the cluster stop the resource. @throws BrokenRule if its stop fails; CannotGoOn */
   async holdBack(): Promise<void> {
     const [scene, resource] = [this.#scene, this.#resource];
     const { hosts, lab } = scene.context;
@@ -76,7 +76,7 @@ export class Rig {
   /**
    * The agent of a primitive.
    * @param isAlone whether the earlier primitives of its group stay stopped
-   * @throws Mistake or CannotGoOn if an earlier one does not start
+   * @throws BrokenRule or CannotGoOn if an earlier one does not start
    */
   async agentOf(primitive: Primitive, isAlone: boolean): Promise<AgentUnderTest> {
     const { primitives } = this.#resource;
@@ -86,7 +86,7 @@ export class Rig {
       if (typeof agent !== 'object') throw new CannotGoOn(`lab cannot start ${id}: ${agent ?? 'it has no agent'}`);
       const earlier = this.#agents.at(-1);
       await earlier?.running().catch((error: unknown) => {
-        if (!(error instanceof Mistake || error instanceof CannotGoOn)) throw error;
+        if (!(error instanceof BrokenRule || error instanceof CannotGoOn)) throw error;
         throw new CannotGoOn(`${earlier.id} must run first, but ${error.message}`);
       });
       const keeper = await Keeper.on(this.#scene.context.hosts, this.#guest);
@@ -124,7 +124,7 @@ export class Rig {
     );
     const isOurs = (id?: string) => this.#resource.primitives.some((one) => one.id === id);
     const failed = this.#stage.events().find((one) => one.at >= at && one.failure && isOurs(one.resource));
-    if (failed) throw new Mistake(`when the cluster stopped it: ${sayEvent(failed)}`);
+    if (failed) throw new BrokenRule(`when the cluster stopped it: ${sayEvent(failed)}`);
     if (error) throw error;
   }
 

@@ -34,6 +34,6 @@ export interface AgentSituation extends Described {
   readonly needs?: 'processes' | 'promotion';
   /** Set if the earlier primitives of its group must not run. */
   readonly isAlone?: true;
-  /** Makes it happen. @throws Mistake, DoesNotApply, CannotGoOn */
+  /** Makes it happen. @throws BrokenRule, DoesNotApply, CannotGoOn */
   play(agent: AgentUnderTest): Promise<void>;
 }

@@ -10,7 +10,7 @@ import { mainProcessDies } from './agent/main-process-dies.ts';
 import { mountBusy } from './agent/mount-busy.ts';
 import { neverRan } from './agent/never-ran.ts';
 import { pidReused } from './agent/pid-reused.ts';
-import { portTaken } from './agent/port-taken.ts';
+import { portInUse } from './agent/port-taken.ts';
 import { promoteDemote } from './agent/promote-demote.ts';
 import { promotedDies } from './agent/promoted-dies.ts';
 import { removedByHand } from './agent/removed-by-hand.ts';
@@ -50,7 +50,7 @@ export const agentSituations: Readonly<Record<string, AgentSituation>> = {
   'mount-busy': mountBusy,
   'files-gone': filesGone,
   'pid-reused': pidReused,
-  'port-taken': portTaken,
+  'port-taken': portInUse,
   hangs,
   'promote-demote': promoteDemote,
   'stop-promoted': stopPromoted,

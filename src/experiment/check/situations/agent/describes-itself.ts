@@ -1,6 +1,6 @@
 import { ocf } from '../../../../drivers/clusters/inspection.ts';
 import { children, descend } from '../../../../formats/xml.ts';
-import { DoesNotApply, Mistake } from '../../agent.ts';
+import { DoesNotApply, BrokenRule } from '../../agent.ts';
 import { metaDataOf } from '../../meta-data.ts';
 import type { AgentSituation } from '../../situation.ts';
 
@@ -12,7 +12,7 @@ export const describesItself: AgentSituation = {
   async play(agent) {
     if (agent.agent.unit !== undefined) throw new DoesNotApply();
     const metaData = await metaDataOf(agent);
-    if (typeof metaData === 'string') throw new Mistake(metaData);
+    if (typeof metaData === 'string') throw new BrokenRule(metaData);
     const listed = children(descend(metaData, 'actions'), 'action').map(({ attributes }) => attributes.name);
     const needed = ['start', 'stop', 'monitor', ...(agent.agent.score ? ['promote', 'demote'] : [])];
     const missing = needed.filter((action) => !listed.includes(action));

@@ -2,7 +2,7 @@ import { ocf } from '../../../../drivers/clusters/inspection.ts';
 import { children, descend } from '../../../../formats/xml.ts';
 import { quote } from '../../../../hosts/quote.ts';
 import { sh } from '../../../../model/sh.ts';
-import { type AgentUnderTest, DoesNotApply, Mistake } from '../../agent.ts';
+import { type AgentUnderTest, DoesNotApply, BrokenRule } from '../../agent.ts';
 import { metaDataOf } from '../../meta-data.ts';
 import { sayLeft } from '../../processes.ts';
 import type { AgentSituation } from '../../situation.ts';
@@ -51,7 +51,7 @@ async function stopWithout(agent: AgentUnderTest, without: string): Promise<void
   // A stop that fails is honest. Pacemaker then fences the guest.
   const { code } = await agent.call('stop');
   const left = code === ocf.success ? await agent.lingering() : [];
-  if (left.length > 0) throw new Mistake(`${without}, stop returned 0, but ${sayLeft(left)}`);
+  if (left.length > 0) throw new BrokenRule(`${without}, stop returned 0, but ${sayLeft(left)}`);
   if (monitor.code === ocf.notRunning && runs)
     agent.warnings.push(`${without}, monitor says "not running" while the server runs`);
   await agent.kill();

@@ -2,7 +2,7 @@ import { ocf } from '../../../../drivers/clusters/inspection.ts';
 import { LabError } from '../../../../model/errors.ts';
 import { elapsed } from '../../../../model/text.ts';
 import { until } from '../../../../model/until.ts';
-import { healthy, Mistake } from '../../agent.ts';
+import { healthy, BrokenRule } from '../../agent.ts';
 import { mainProcess, sayLeft } from '../../processes.ts';
 import type { AgentSituation } from '../../situation.ts';
 
@@ -34,13 +34,16 @@ export const hangs: AgentSituation = {
     const stuck = (await agent.lingering()).filter(isMain);
     const { timeoutMs } = agent.agent.call('stop', agent.guest);
     if (code === undefined && timeoutMs > stopTimes.waitMs)
-      throw new Mistake(`${says}; the cluster fences the guest if it takes more than ${elapsed(timeoutMs)}`, 'warning');
+      throw new BrokenRule(
+        `${says}; the cluster fences the guest if it takes more than ${elapsed(timeoutMs)}`,
+        'warning',
+      );
     // Fencing is a right answer to a server that cannot be stopped.
     if (code === undefined || (code !== ocf.success && stuck.length > 0))
-      throw new Mistake(`${says}, so the cluster would fence the guest`, 'warning');
+      throw new BrokenRule(`${says}, so the cluster would fence the guest`, 'warning');
     if (code !== ocf.success)
-      throw new Mistake(`${says}, although the server is gone; the cluster would fence the guest`);
-    if (stuck.length > 0) throw new Mistake(`stop returned 0, but ${sayLeft(await agent.processes())}`);
+      throw new BrokenRule(`${says}, although the server is gone; the cluster would fence the guest`);
+    if (stuck.length > 0) throw new BrokenRule(`stop returned 0, but ${sayLeft(await agent.processes())}`);
     // The other processes get their chance to see that the server is gone.
     await agent.keeper.kill(await agent.processes(), 'SIGCONT');
     await agent.lingering(3000);

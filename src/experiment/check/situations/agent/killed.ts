@@ -1,4 +1,4 @@
-import { healthy, Mistake } from '../../agent.ts';
+import { healthy, BrokenRule } from '../../agent.ts';
 import type { AgentSituation } from '../../situation.ts';
 
 export const killed: AgentSituation = {
@@ -12,7 +12,7 @@ export const killed: AgentSituation = {
     const { code, says } = await agent.call('monitor');
     // systemd may have started a unit again.
     if (healthy.includes(code) && (await agent.processes()).length === 0)
-      throw new Mistake(`${says}, although no process of it runs`);
+      throw new BrokenRule(`${says}, although no process of it runs`);
     if (code !== undefined && hardErrors.includes(code))
       agent.warnings.push(`${says}; after this code, Pacemaker does not start it on this guest again`);
     await agent.stop();

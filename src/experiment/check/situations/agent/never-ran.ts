@@ -1,5 +1,5 @@
 import { ocf } from '../../../../drivers/clusters/inspection.ts';
-import { Mistake } from '../../agent.ts';
+import { BrokenRule } from '../../agent.ts';
 import { sayLeft } from '../../processes.ts';
 import type { AgentSituation } from '../../situation.ts';
 
@@ -12,7 +12,7 @@ export const neverRan: AgentSituation = {
   async play(agent) {
     await agent.expect('probe', ocf.notRunning);
     const started = await agent.lingering();
-    if (started.length > 0) throw new Mistake(`the probe has started something: ${sayLeft(started)}`);
+    if (started.length > 0) throw new BrokenRule(`the probe has started something: ${sayLeft(started)}`);
     await agent.expect('stop', ocf.success);
     // A stop may close a port on purpose, which the stop of an earlier primitive opens again.
     if ((await agent.added()).length > 0) await agent.stopEarlier();

@@ -1,12 +1,12 @@
 import { setTimeout } from 'node:timers/promises';
 import { ocf } from '../../../../drivers/clusters/inspection.ts';
-import { DoesNotApply, healthy, Mistake } from '../../agent.ts';
+import { DoesNotApply, healthy, BrokenRule } from '../../agent.ts';
 import type { AgentSituation } from '../../situation.ts';
 
 /** How long the start may try, in milliseconds. Many agents wait for their server until Pacemaker kills them. */
 const startMs = 3000;
 
-export const portTaken: AgentSituation = {
+export const portInUse: AgentSituation = {
   title: 'a start that fails',
   says: 'stop after a start that could not succeed, because its port was taken',
   source: 'OCF Resource Agent API 1.1, "start"; Pacemaker Explained, "Failure Response": stop follows a failed start',
@@ -24,7 +24,7 @@ export const portTaken: AgentSituation = {
     if (code === ocf.success && isDead) {
       const monitor = await agent.call('monitor', undefined, { waitMs: startMs });
       if (healthy.includes(monitor.code))
-        throw new Mistake('start and monitor returned 0, although no process of it runs');
+        throw new BrokenRule('start and monitor returned 0, although no process of it runs');
       agent.warnings.push('start returned 0, although the server has ended at once');
     }
     await agent.keeper.undo();

@@ -1,6 +1,6 @@
 import { ocf } from '../../../../drivers/clusters/inspection.ts';
 import type { AgentSituation } from '../../situation.ts';
-import { Mistake } from '../../agent.ts';
+import { BrokenRule } from '../../agent.ts';
 
 export const promoteDemote: AgentSituation = {
   title: 'promote and demote',
@@ -18,7 +18,7 @@ export const promoteDemote: AgentSituation = {
     if (code === ocf.notRunning && (await agent.lingering()).length === 0) {
       agent.warnings.push('demote stops the server');
     } else {
-      if (code !== ocf.success) throw new Mistake(`right after demote, ${says}; expected 0`);
+      if (code !== ocf.success) throw new BrokenRule(`right after demote, ${says}; expected 0`);
       await agent.expect('demote', ocf.success, 'while it is not promoted');
       await agent.expect('monitor', ocf.success, 'after the second demote');
     }

@@ -1,4 +1,4 @@
-import { DoesNotApply, healthy, Mistake } from '../../agent.ts';
+import { DoesNotApply, healthy, BrokenRule } from '../../agent.ts';
 import type { AgentSituation } from '../../situation.ts';
 
 export const promotedDies: AgentSituation = {
@@ -11,10 +11,10 @@ export const promotedDies: AgentSituation = {
     await agent.promoted();
     await agent.kill();
     const monitor = await agent.call('monitor');
-    if (healthy.includes(monitor.code)) throw new Mistake(`${monitor.says}, although no process of it runs`);
+    if (healthy.includes(monitor.code)) throw new BrokenRule(`${monitor.says}, although no process of it runs`);
     // Each exit code leads to the stop. But the failover waits until demote has ended.
     const demote = await agent.call('demote');
-    if (demote.code === undefined) throw new Mistake(demote.says);
+    if (demote.code === undefined) throw new BrokenRule(demote.says);
     await agent.stop();
     await agent.startAsFormerPrimary();
   },

@@ -1,5 +1,5 @@
 import type { Argv } from '../../../../model/host.ts';
-import { DoesNotApply, healthy, Mistake } from '../../agent.ts';
+import { DoesNotApply, healthy, BrokenRule } from '../../agent.ts';
 import type { AgentSituation } from '../../situation.ts';
 
 /** The command that removes a line of guest-state.sh. */
@@ -21,7 +21,7 @@ export const removedByHand: AgentSituation = {
     await agent.mustRun(argv);
     const { code, says } = await agent.call('monitor');
     const isBack = (await agent.added()).includes(line ?? '');
-    if (healthy.includes(code) && !isBack) throw new Mistake(`${says}, although this is gone: ${line ?? ''}`);
+    if (healthy.includes(code) && !isBack) throw new BrokenRule(`${says}, although this is gone: ${line ?? ''}`);
     await agent.stop();
     await agent.start('after stop');
   },

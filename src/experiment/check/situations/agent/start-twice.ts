@@ -1,4 +1,4 @@
-import { Mistake } from '../../agent.ts';
+import { BrokenRule } from '../../agent.ts';
 import { mainProcess } from '../../processes.ts';
 import type { AgentSituation } from '../../situation.ts';
 
@@ -10,7 +10,7 @@ export const startTwice: AgentSituation = {
     const main = mainProcess(await agent.running());
     await agent.start('while it runs');
     const isRestarted = main && !(await agent.processes()).some(({ pid }) => pid === main.pid);
-    if (isRestarted) throw new Mistake(`the second start has ended the server that ran (${main.name})`, 'warning');
+    if (isRestarted) throw new BrokenRule(`the second start has ended the server that ran (${main.name})`, 'warning');
     // If the second start has made a second server, stop ends only one of them.
     await agent.stop();
   },

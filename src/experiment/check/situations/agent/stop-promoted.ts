@@ -1,5 +1,5 @@
 import { ocf } from '../../../../drivers/clusters/inspection.ts';
-import { Mistake } from '../../agent.ts';
+import { BrokenRule } from '../../agent.ts';
 import type { AgentSituation } from '../../situation.ts';
 
 export const stopPromoted: AgentSituation = {
@@ -12,7 +12,7 @@ export const stopPromoted: AgentSituation = {
     const { code, says } = await agent.call('stop', [ocf.success]);
     // Some agents refuse this on purpose. Fencing is a right answer to a primary that cannot be demoted.
     if (code !== ocf.success)
-      throw new Mistake(`${says}, so the cluster would fence the guest after a failed demote`, 'warning');
+      throw new BrokenRule(`${says}, so the cluster would fence the guest after a failed demote`, 'warning');
     await agent.assertStopped();
     await agent.startAsFormerPrimary();
   },
