@@ -1,0 +1,46 @@
+import { cpSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import type { SituationResult } from '../../src/experiment/check/results.ts';
+import { lines } from '../real/lab.ts';
+import { TouchedLab } from '../real/touched-lab.ts';
+
+/* Debian 12's unchanged agents go through `lab check`. The failures must be those of docs/debian-agents.md. */
+
+const source = 'test/long/debian-agents';
+
+/** For each file *.crm, the resources and the situations that fail. Warnings depend on the speed of the machine. */
+const failures: Readonly<Record<string, readonly string[]>> = {
+  network: ['Route never-ran'],
+  portblock: ['unblock never-ran', 'block start-stop', 'unblock start-stop'],
+  clones: [],
+  web: [
+    'rsyncd killed',
+    'rsyncd killed-unnoticed',
+    'rsyncd files-gone',
+    'rsyncd hangs',
+    'nginx main-process-dies',
+    'nginx files-gone',
+    'nginx hangs',
+    'apache files-gone',
+  ],
+  services: ['named files-gone'],
+  mysql: [],
+  pgsql: ['pgsql files-gone'],
+  redis: [],
+};
+
+test.for(Object.entries(failures))('lab check finds the known mistakes in %s.crm', async ([name, expected]) => {
+  const lab = new TouchedLab(name, readFileSync(join(source, 'lab.yaml'), 'utf8').replace(/^name: .*\n/m, ''));
+  onTestFinished(async () => void (await lab.run('destroy', '--yes')));
+  cpSync(join(source, 'prepare.sh'), join(lab.directory, 'prepare.sh'));
+  cpSync(join(source, `${name}.crm`), join(lab.directory, 'resources.crm'));
+
+  const { exitCode, stdout, all } = await lab.run('check', '--json', '--yes');
+
+  const results = lines(stdout).filter((line): line is SituationResult => line.event === 'situation');
+  const failed = results.flatMap((one) => (one.verdict === 'failed' ? `${one.resource} ${one.situation}` : []));
+  expect(failed, all).toEqual(expected);
+  expect(lines(stdout).at(-1), all).not.toHaveProperty('error');
+  expect(exitCode, all).toBe(expected.length > 0 ? 1 : 0);
+});
