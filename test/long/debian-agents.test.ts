@@ -32,7 +32,9 @@ const failures: Readonly<Record<string, readonly string[]>> = {
 
 test.for(Object.entries(failures))('lab check finds the known mistakes in %s.crm', async ([name, expected]) => {
   const lab = new TouchedLab(name, readFileSync(join(source, 'lab.yaml'), 'utf8').replace(/^name: .*\n/m, ''));
-  onTestFinished(async () => void (await lab.run('destroy', '--yes')));
+  onTestFinished(async () => {
+    await lab.must('destroy', '--yes');
+  });
   cpSync(join(source, 'prepare.sh'), join(lab.directory, 'prepare.sh'));
   cpSync(join(source, `${name}.crm`), join(lab.directory, 'resources.crm'));
 

@@ -20,9 +20,11 @@ export const workerDies: AgentSituation = {
     await agent.kill([worker]);
     // The server may replace its worker, so each answer is right. A stop in the middle of that would test a race in
     // the server, and not the agent.
-    for (const end = Date.now() + settlesWithinMs; Date.now() < end; await setTimeout(1000)) {
+    const end = Date.now() + settlesWithinMs;
+    while (Date.now() < end) {
       const { code } = await agent.call('monitor');
       if (healthy.includes(code) || (await agent.processes()).length === 0) break;
+      await setTimeout(1000);
     }
     await agent.stop();
     await agent.start('after stop');
