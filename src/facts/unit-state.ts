@@ -2,7 +2,7 @@ import type { Reader } from '../model/host.ts';
 
 /** Reads the state of a unit. Reads all properties with one call, because each start of systemctl(1) takes time. */
 export async function unitState(host: Reader, unit: string) {
-  const properties = ['LoadState', 'ActiveState', 'UnitFileState', 'NeedDaemonReload', 'ExecMainStartTimestamp'];
+  const properties = ['ActiveState', 'LoadState', 'UnitFileState', 'NeedDaemonReload', 'ExecMainStartTimestamp'];
   const shown = properties.flatMap((name) => ['-p', name]);
   const { stdout } = await host.read(['systemctl', 'show', ...shown, '--timestamp=us+utc', unit]);
   const value = (name: string) => new RegExp(`^${name}=(.*)$`, 'm').exec(stdout)?.[1] ?? '';

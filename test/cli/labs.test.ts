@@ -185,6 +185,7 @@ describe('the lab of a command', () => {
 const words: Readonly<Record<string, string | undefined>> = {
   up: undefined,
   test: undefined,
+  check: undefined,
   disconnect: undefined,
   'sandbox up': undefined,
   'fault random': undefined,
