@@ -3,7 +3,7 @@ import type { TimedEvent } from '../report/events.ts';
 import type { Operation } from './clients/start-clients.ts';
 import type { ClientChoices } from './clients/choices.ts';
 import type { AgentAction, Judged } from '../report/data.ts';
-import type { UsersClients } from './clients/users-clients.ts';
+import type { RunningClients } from './clients/running-clients.ts';
 
 /** Disturbs a cluster, and judges what happens. `runExperiment` runs all of them, and each gets the same report. */
 export interface Experiment {
@@ -47,7 +47,7 @@ export interface Stage {
   /** Whether a checker has found a mistake. */
   readonly hasFailed: () => boolean;
   /** Starts clients for a part of the scenario, which must judge and halt them itself. @throws LabError if they get no first answer */
-  readonly startClients: (choices: ClientChoices) => Promise<UsersClients>;
+  readonly startClients: (choices: ClientChoices) => Promise<RunningClients>;
 }
 
 /** Gets all requests of the clients until now. The last one is a read. @returns a sentence for each mistake */

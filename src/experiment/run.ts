@@ -4,7 +4,7 @@ import { Interrupted, LabError } from '../model/errors.ts';
 import type { AgentAction, Judged, Line } from '../report/data.ts';
 import type { Operation } from './clients/start-clients.ts';
 import { ClientRuns } from './clients/client-runs.ts';
-import type { UsersClients } from './clients/users-clients.ts';
+import type { RunningClients } from './clients/running-clients.ts';
 import { type Checker, type Experiment, Misbehaved, type Stage, type Verdict } from './experiment.ts';
 import type { Recording } from './recorder/recorder.ts';
 import type { Surroundings } from './surroundings.ts';
@@ -32,7 +32,7 @@ export async function runExperiment(subject: Subject, experiment: Experiment): P
   const judged: Judged[] = [];
   const findings = new Findings(checkers ?? []);
   const allClients = new ClientRuns(subject, recording);
-  let clients: UsersClients | undefined;
+  let clients: RunningClients | undefined;
   const known = () => ({ command, seed, output, actions, judged, wrong: findings.wrong, clients: allClients.seen() });
   const stage: Stage = {
     began,

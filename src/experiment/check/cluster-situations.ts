@@ -3,7 +3,7 @@ import type { Resource } from '../../drivers/clusters/inspection.ts';
 import { faultNamed } from '../../faults/all.ts';
 import { until } from '../../model/until.ts';
 import { checkersOf } from '../checkers/of-clients.ts';
-import type { UsersClients } from '../clients/users-clients.ts';
+import type { RunningClients } from '../clients/running-clients.ts';
 import { Misbehaved } from '../experiment.ts';
 import type { Outcome } from '../failover/reaction.ts';
 import { activeOn } from '../failover/scene.ts';
@@ -104,7 +104,7 @@ export class ClusterSituations {
     const { clients: choices } = run.options;
     this.#last = undefined;
     this.#hasPlayed = true;
-    let clients: UsersClients | undefined;
+    let clients: RunningClients | undefined;
     const check = async () => {
       const operations = (await clients?.readAll()) ?? [];
       for (const checker of checkersOf(choices)) {

@@ -3,7 +3,8 @@ import type { Clients } from '../../report/data.ts';
 import type { Recording } from '../recorder/recorder.ts';
 import type { Surroundings } from '../surroundings.ts';
 import type { ClientChoices } from './choices.ts';
-import { type UsersClients, usersClients } from './users-clients.ts';
+import type { RunningClients } from './running-clients.ts';
+import { usersClients } from './users-clients.ts';
 
 /** What clients need of the cluster of an experiment. */
 interface Reachable {
@@ -15,7 +16,7 @@ interface Reachable {
 export class ClientRuns {
   readonly #cluster: Reachable;
   readonly #recording: Recording;
-  readonly #runs: UsersClients[] = [];
+  readonly #runs: RunningClients[] = [];
 
   constructor(cluster: Reachable, recording: Recording) {
     this.#cluster = cluster;
@@ -23,7 +24,7 @@ export class ClientRuns {
   }
 
   /** @throws LabError if the first write or read fails; Interrupted */
-  async start(choices: ClientChoices): Promise<UsersClients> {
+  async start(choices: ClientChoices): Promise<RunningClients> {
     const file = this.#runs.length === 0 ? 'history.jsonl' : `history-${this.#runs.length + 1}.jsonl`;
     const history = join(this.#recording.directory, file);
     const run = await usersClients(choices, await this.#cluster.surroundings(), history, this.#cluster.signal);

@@ -1,32 +1,17 @@
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { counted, elapsed } from '../../model/text.ts';
-import type { Clients } from '../../report/data.ts';
 import { longestSilence } from '../checkers/silence.ts';
 import { runProgram } from '../program.ts';
 import type { Surroundings } from '../surroundings.ts';
 import type { ClientChoices } from './choices.ts';
 import { seenBy } from './seen.ts';
-import { type Ask, type HistoryLine, type Operation, startClients } from './start-clients.ts';
+import { type Ask, type HistoryLine, startClients } from './start-clients.ts';
 import { certain } from '../../model/certain.ts';
+import type { RunningClients } from './running-clients.ts';
 
 /** How long a program of the user may take for one request, in milliseconds. */
 const requestTimeoutMs = 10_000;
-
-export interface UsersClients {
-  /** In milliseconds since 1970. The times of their requests count from here. */
-  readonly began: number;
-  /** What the clients saw until now, for the picture. */
-  readonly seen: () => Clients;
-  /** Waits until a read is answered, or until that takes too long. @returns all requests, with that read as the last one @throws Interrupted */
-  readonly readAll: () => Promise<readonly Operation[]>;
-  /** Ends the clients, and then does the same as `readAll`. */
-  readonly stop: () => Promise<readonly Operation[]>;
-  /** Ends the clients without a last read. */
-  readonly halt: () => Promise<void>;
-  /** One sentence about all requests. */
-  readonly summary: () => string;
-}
 
 /**
  * Runs the user's programs as clients.
@@ -38,7 +23,7 @@ export async function usersClients(
   { env, wrap }: Surroundings,
   history: string,
   signal?: AbortSignal,
-): Promise<UsersClients> {
+): Promise<RunningClients> {
   writeFileSync(history, '');
   // Without LAB_CALLS, the picture does not list each ssh of a client as something that the test did.
   const asClient = { ...env, LAB_CALLS: '', LAB_CLIENT: 'yes' };
