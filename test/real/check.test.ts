@@ -69,6 +69,18 @@ test('kill-resource finds a server that has lost the environment of its agent', 
   await lab.must('up');
 });
 
+test('a cluster in maintenance mode fails at once, and its resource runs on', async () => {
+  await lab.must('wait');
+  const guest = await lab.must('wait', 'web');
+  const before = await lab.sh(guest, 'crm_attribute --name maintenance-mode --update true; pgrep -x faultyd');
+
+  const { exitCode, all } = await lab.run('check');
+
+  const after = await lab.sh(guest, 'crm_attribute --name maintenance-mode --update false; pgrep -x faultyd');
+  expect(all).toContain('nothing can fail over: maintenance-mode is true');
+  expect({ exitCode, after }).toEqual({ exitCode: 1, after: before });
+});
+
 test('a resource that is banned from the other guest fails both commands, without clients', async () => {
   const other = (await lab.must('wait', 'web')) === 'molly' ? 'frederick' : 'molly';
   await lab.sh('molly', `crm_resource --ban --resource web --node ${other}`);

@@ -6,7 +6,7 @@ import type { Session } from '../../api/session.ts';
 import { bringUp } from '../../api/up.ts';
 import type { Resource } from '../../drivers/clusters/inspection.ts';
 import { certain } from '../../model/certain.ts';
-import { badInput, RunFailed } from '../../model/errors.ts';
+import { badInput, LabError, RunFailed } from '../../model/errors.ts';
 import { junit } from '../../report/junit.ts';
 import { prepareOutput } from '../../report/output-file.ts';
 import { prepareReports } from '../../report/reports.ts';
@@ -152,6 +152,7 @@ export function chosenOf(resources: readonly Resource[], ids: readonly string[])
 async function checkIn(context: Context, choices: CheckChoices, notWhole: RunFailed | undefined): Promise<Checked> {
   const scene = await sceneAfter(context, notWhole);
   const chosen = chosenOf(scene.resources, choices.resources);
+  await assertActs(scene);
   await warnIfEmulated(context);
   choices.onDoing('lab saves the cluster');
   const saved = await saveSandbox(scene, 'check');
@@ -172,6 +173,12 @@ async function checkIn(context: Context, choices: CheckChoices, notWhole: RunFai
   } finally {
     await putBack(saved, choices, notWhole);
   }
+}
+
+/** @throws LabError if the cluster starts nothing. Its resources would not even come back after the guests have booted */
+async function assertActs(scene: Scene): Promise<void> {
+  const off = (await scene.view()).switchedOff?.find(({ name }) => name !== 'stonith-enabled');
+  if (off) throw new LabError(`nothing can fail over: ${off.says}`, `lab ssh ${scene.nodes[0] ?? ''} -- ${off.undo}`);
 }
 
 async function putBack(saved: Saved | undefined, { onDoing }: CheckChoices, notWhole: RunFailed | undefined) {
@@ -210,8 +217,10 @@ async function checkAll(run: CheckRun, all: readonly Chosen[], notWhole: RunFail
     }
     const unwatched = primitives.filter(({ agent, monitorMs }) => agent !== undefined && monitorMs === undefined);
     const ofResource = unwatched.map((one) => `${one.id} has no monitor, so the cluster does not notice when it fails`);
-    for (const says of run.wants(risks) ? [...ofCluster.splice(0), ...ofResource] : [])
-      run.add({ ...found, situation: risks, verdict: 'warning', says }, Date.now());
+    const warnings = run.wants(risks) ? [...ofCluster.splice(0), ...ofResource] : [];
+    for (const says of warnings) run.add({ ...found, situation: risks, verdict: 'warning', says }, Date.now());
+    if (run.wants(risks) && scene.inspection.risks && warnings.length === 0)
+      run.add({ ...found, situation: risks, verdict: 'ok', says: 'its configuration has no known risk' }, Date.now());
 
     // Agents begin on guests that know nothing of the earlier faults.
     if (cluster.hasPlayed() && run.canRestore && Object.keys(agentSituations).some((name) => run.wants(name)))

@@ -16,6 +16,13 @@ export interface Saved {
   readonly remove: () => Promise<void>;
 }
 
+const leftBehind = (name: string) =>
+  [
+    `a run that was killed left the snapshot ${name}, which has the lab as it was before that run`,
+    `  to go back: lab snapshot restore ${name}`,
+    `  to remove it: lab snapshot delete ${name}`,
+  ].join('\n');
+
 /** Whether lab may save and restore a lab without a question. */
 export const isSavable = (context: Context): boolean => context.sandbox !== undefined && canSave(context);
 
@@ -28,8 +35,7 @@ export async function saveSandbox(scene: Scene, purpose: string): Promise<Saved 
   const { context } = scene;
   if (!isSavable(context)) return undefined;
   for (const { name } of await snapshotsIn(context))
-    if (new RegExp(`^${purpose}-\\d{8}-\\d{6}$`).test(name))
-      notify(context.session, `a run that was killed left the snapshot ${name}\n  lab snapshot delete ${name}`);
+    if (new RegExp(`^${purpose}-\\d{8}-\\d{6}$`).test(name)) notify(context.session, leftBehind(name));
   const name = `${purpose}-${new Date().toISOString().slice(0, 19).replace(/[-:]/g, '').replace('T', '-')}`;
   const quiet = quietly(context.session);
   await saveSnapshot(quiet, name);

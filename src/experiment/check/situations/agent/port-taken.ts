@@ -8,7 +8,7 @@ const startMs = 3000;
 
 export const portInUse: AgentSituation = {
   title: 'a start that fails',
-  says: 'stop after a start that could not succeed, because its port was taken',
+  says: 'start and stop while another program has its port',
   source: 'OCF Resource Agent API 1.1, "start"; Pacemaker Explained, "Failure Response": stop follows a failed start',
   needs: 'processes',
   async play(agent) {
