@@ -39,7 +39,7 @@ Exit codes: 0 the cluster survived each fault; 1 it did not; 2 bad input.`),
   .option('--faults <N>', 'how many faults; default: one of each kind', count)
   .addOption(timeOption('--for <time>', 'how long new faults begin, instead of a number'))
   .option('--seed <N>', 'the same number gives the same faults', count, 1)
-  .option('--no-shorten', 'leave the cluster as the failure left it, and write no test')
+  .option('--no-shorten', 'after a failure, only end the last fault, and write no test')
   .action((_: unknown, called: { optsWithGlobals(): Options }) => run(called.optsWithGlobals()));
 
 export const replay = withClientOptions(

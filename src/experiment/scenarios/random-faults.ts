@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Context, withContext } from '../../api/context.ts';
-import { whyImpossible } from '../../api/faults.ts';
+import { endFaultsIn, whyImpossible } from '../../api/faults.ts';
 import { assertExists } from '../../api/no-lab.ts';
 import type { Session } from '../../api/session.ts';
 import { faultNamed } from '../../faults/all.ts';
@@ -172,6 +172,8 @@ async function play(scene: Scene, { next, onLine, ...experiment }: Series): Prom
   const leftover = 'the last fault may still go on; to end it: lab up';
   const checkers = checkersOf(experiment.clients);
   const verdict = await runExperiment(subjectOf(scene.context), { ...experiment, leftover, checkers, scenario });
+  // After a mistake, lab repairs nothing. But no fault outlives the run.
+  await endFaultsIn(scene.context);
   return { ...verdict, happened, notTried };
 }
 
