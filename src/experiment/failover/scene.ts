@@ -17,6 +17,8 @@ export type Views = ReadonlyMap<string, ClusterView>;
 const pauseMs = 200;
 /** How long a look waits for a node, in milliseconds. A later answer counts for the next look. */
 const answerMs = 1000;
+/** How long a read may take before lab gives it up, in milliseconds: at first, and at most. */
+const [firstLimitMs, longestLimitMs] = [5000, 120_000];
 
 /** @param command for the message @throws BadInput if lab cannot judge the failover of this cluster software */
 export function inspectionOf(lab: Lab, command: string): Inspection {
@@ -38,6 +40,10 @@ export class Scene {
   readonly running: readonly Resource[];
   /** The reads that have not ended, or whose result no look has used yet. */
   readonly #reads = new Map<string, Promise<ClusterView | undefined>>();
+  /** How long a read of each node may take, in milliseconds. */
+  readonly #limitsMs = new Map<string, number>();
+  /** The nodes whose connection is blocked by a read that lab has given up. */
+  readonly #hanging = new Set<string>();
   readonly #first: ClusterView;
 
   /** @param view the cluster at the beginning */
@@ -73,6 +79,7 @@ export class Scene {
   /** Reads the cluster on these nodes. A node that hangs delays this by one second at most. @throws Interrupted */
   async look(nodes = this.nodes): Promise<Views> {
     assertGoesOn(this.context.session);
+    await this.forget(nodes.filter((node) => this.#hanging.has(node)));
     const stopper = new AbortController();
     const late = setTimeout(answerMs, 'late' as const, stopper).catch(() => 'late' as const);
     const answers = nodes.map(async (node) => {
@@ -108,13 +115,23 @@ export class Scene {
 
   /** Closes the connections to guests that may have lost their power, because such a connection hangs. */
   async forget(nodes = this.nodes): Promise<void> {
-    for (const node of nodes) this.#reads.delete(node);
+    for (const node of nodes) {
+      this.#reads.delete(node);
+      this.#hanging.delete(node);
+    }
     await Promise.all(nodes.map((node) => this.context.hosts.forget(node)));
   }
 
-  #read(node: string): Promise<ClusterView | undefined> {
+  /** crm_mon(8) may hang for two minutes if it starts together with Pacemaker. So lab gives up a slow read, and has more patience with the next. */
+  async #read(node: string): Promise<ClusterView | undefined> {
     const { lab, hosts } = this.context;
-    return unlessLost(driversFor(lab).cluster.view(hosts.host(node)));
+    const limitMs = this.#limitsMs.get(node) ?? firstLimitMs;
+    const read = unlessLost(driversFor(lab).cluster.view(hosts.host(node)));
+    const view = await Promise.race([read, setTimeout(limitMs, 'hangs' as const, { ref: false })]);
+    if (view !== 'hangs') return view;
+    this.#limitsMs.set(node, Math.min(2 * limitMs, longestLimitMs));
+    this.#hanging.add(node);
+    return undefined;
   }
 }
 
