@@ -61,11 +61,11 @@ export const agentSituations: Readonly<Record<string, AgentSituation>> = {
 export const clusterSituations: Readonly<Record<string, ClusterSituation>> = {
   standby: inStandby,
   move: movedByHand,
-  'stop-cluster': clusterStops,
   power: powerLost,
   'way-back': wayBack,
   pause: paused,
   'corosync-dies': corosyncDies,
+  'stop-cluster': clusterStops,
   split: networkSplits,
   'disk-errors': failingDisk,
 };
