@@ -39,7 +39,9 @@ export async function check({ directory, runs }) {
     try {
       await run`node ${lab} up`;
       const tasks = { [`lab check, ${name}`]: checked, 'lab down, lab up': restarted };
-      const measured = row('check', `lab check, ${name}`, await inTurn(tasks, runs), { against: 'lab down, lab up' });
+      const measured = row('check', `lab check, ${name}`, await inTurn(tasks, runs, 0), {
+        against: 'lab down, lab up',
+      });
       rows.push({ ...measured, goal, met: measured.seconds <= goal });
     } finally {
       await run`node ${lab} destroy --yes`;
