@@ -4,6 +4,7 @@
       <instance_attributes id="db-parameters">
         <nvpair id="db-pgctl" name="pgctl" value="/usr/lib/postgresql/15/bin/pg_ctl"/>
         <nvpair id="db-pgdata" name="pgdata" value="/var/lib/postgresql/15/main"/>
+        <nvpair id="db-socketdir" name="socketdir" value="/var/run/postgresql"/>
         <nvpair id="db-config" name="config" value="/etc/postgresql/15/main/postgresql.conf"/>
       </instance_attributes>
       <operations>
