@@ -27,7 +27,7 @@ const endedSchema = z.object({
 /** How a program has ended. */
 export type Ended = z.infer<typeof endedSchema>;
 
-/** How much later than its timeout a request may be answered, in milliseconds. */
+/** In milliseconds. The keeper counts as dead if it answers this much later than the timeout of a request. */
 const marginMs = 60_000;
 
 /**

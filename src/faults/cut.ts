@@ -4,7 +4,7 @@ import { badInput } from '../model/errors.ts';
 import { type Asked, packetLoss, type Fault, macs, withLostPackets } from './fault.ts';
 import { certain } from '../model/certain.ts';
 
-/** The rules of nft(8) for the packets from one group to another. */
+/** The rules of nft(8) that match each packet from the guests `from` to the guests `to`. */
 function rulesAgainst({ lab, options, ports }: Asked, from: readonly Guest[], to: readonly Guest[]): readonly string[] {
   const senders = `ether saddr ${macs(lab, from, options.network)}`;
   const isCut = (_: string, n: number) => options.network === undefined || lab.networks[n]?.name === options.network;

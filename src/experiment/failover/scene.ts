@@ -76,7 +76,7 @@ export class Scene {
     return new Scene(context, this.inspection, this.#first, this.resources);
   }
 
-  /** Reads the cluster on these nodes. A node that hangs delays this by one second at most. @throws Interrupted */
+  /** Reads the cluster on these nodes. The result lacks a node that needs over a second. @throws Interrupted */
   async look(nodes = this.nodes): Promise<Views> {
     assertGoesOn(this.context.session);
     await this.forget(nodes.filter((node) => this.#hanging.has(node)));

@@ -76,7 +76,7 @@ export async function suffer(scene: Scene, stage: Stage, all: readonly FaultWord
     if (isWell() && reaction !== 'may-move') await check();
     if (!isWell()) return { outcomes } satisfies Suffered;
     stage.tellRepair('lab fault end');
-    // corosync declares a node lost after its token and its consensus, so that may still happen after the fault.
+    // The cluster may still lose a node after the fault, because corosync first waits for token and consensus.
     const steadyMs = reaction === 'may-move' ? 2.5 * scene.context.lab.cluster.token : 0;
     if (isWell(await repair(scene, steadyMs))) await check();
     return { outcomes } satisfies Suffered;

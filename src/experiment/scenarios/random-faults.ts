@@ -48,7 +48,7 @@ export interface SeriesVerdict extends Verdict {
   readonly notTried: ReadonlyMap<string, string>;
 }
 
-/** The fewest faults that fail, and the path of their test. */
+/** The shortest series of faults that still fails. `test` is the path of the test that lab wrote for it. */
 export interface Shortest {
   readonly series: readonly FaultWords[];
   readonly test: string;
