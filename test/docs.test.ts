@@ -66,11 +66,11 @@ test.each([
     ],
   ],
   ['libvirt + pacemaker', 3, [`${today}hypervisor: xen`, `${today}hypervisor: kvm`]],
-])('lab up has each step that docs/document.md names for %s', (_, column, texts) => {
+])('lab up has each step that docs/internals/document.md names for %s', (_, column, texts) => {
   const ids = texts
     .flatMap((text) => recipes(readLab(text, 'lab.yaml')))
     .flatMap(({ nodes }) => nodes.map(({ id }) => id));
-  const cells = found('docs/document.md', /^\|.*/gm).map((row) => row.split('|')[column]);
+  const cells = found('docs/internals/document.md', /^\|.*/gm).map((row) => row.split('|')[column]);
 
   const named = cells.join().match(/(?<=`)\d+\.[a-zA-Z][\w-]*(?=`)/g) ?? [];
 

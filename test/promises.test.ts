@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 
-const page = readFileSync('docs/promises.md', 'utf8');
+const page = readFileSync('docs/reference/promises.md', 'utf8');
 const rows = page
   .split('\n')
   .filter((line) => line.startsWith('| ') && !/^\| (promise|---)/.test(line))
@@ -17,11 +17,11 @@ const exceptions = page.match(/^- \*\*.*\*\*: /gm)?.flatMap((line) => line.match
 
 const testsIn = (cell: string) => cell.match(/[\w./-]+\.test\.ts/g) ?? [];
 
-test.each(rows)('%s: docs/promises.md names tests that exist', (...cells) => {
+test.each(rows)('%s: docs/reference/promises.md names tests that exist', (...cells) => {
   expect(testsIn(cells.join(' ')).filter((path) => !existsSync(path))).toEqual([]);
 });
 
-test.each(rows)('%s: docs/promises.md names machines and containers, or the exception', (...cells) => {
+test.each(rows)('%s: docs/reference/promises.md names machines and containers, or the exception', (...cells) => {
   const [, machines = '', containers = ''] = cells;
   const exceptionIn = (cell: string) => exceptions.find((exception) => cell.startsWith(exception));
 

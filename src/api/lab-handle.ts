@@ -59,7 +59,7 @@ export interface LabHandle {
   /** Has each guest ask the fencing host to do nothing. Nobody is fenced. @throws RunFailed if fencing does not work */
   readonly fenceTest: () => Promise<void>;
   /**
-   * Begins a fault of docs/faults.md, and returns at once.
+   * Begins a fault of docs/reference/faults.md, and returns at once.
    * @example await lab.fault('cut', 'molly', 'frederick', { oneWay: true, forMs: 90_000 });
    * @throws LabError if the fault did not begin
    */

@@ -80,7 +80,7 @@ async function assertSetUp({ lab, hosts }: Context): Promise<void> {
   const reasons = failure.errors.slice(0, 3).map(messageOf).join('; ');
   throw new NoCluster(
     `${lab.name} has no cluster: ${reasons}`,
-    'name your service without Pacemaker in lab.yaml: cluster.health and cluster.units (docs/without-pacemaker.md)\n' +
+    'name your service without Pacemaker in lab.yaml: cluster.health and cluster.units (docs/guides/without-pacemaker.md)\n' +
       '  or make a cluster in the guests, for example with pcs cluster setup; or let lab make it: cluster.stack',
   );
 }

@@ -22,7 +22,7 @@ export interface Cure {
 
 /** A reason why fencing does not work. */
 export interface Cause {
-  /** The name of the cause. Never change it, because scripts may test for it. docs/doctor.md lists all names. */
+  /** The name of the cause. Never change it, because scripts may test for it. docs/reference/doctor.md lists all names. */
   readonly name: string;
   readonly says: string;
   readonly cure: Cure;

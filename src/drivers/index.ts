@@ -24,7 +24,7 @@ import { suse } from './systems/suse/index.ts';
 import type { SystemDriver } from './systems/system-driver.ts';
 
 /*
- * Every driver, by its name in lab.yaml. To add a driver, add its folder and a line here (docs/contributing.md). No other file
+ * Every driver, by its name in lab.yaml. To add a driver, add its folder and a line here (docs/internals/contributing.md). No other file
  * needs a change, because no other code checks for a certain name.
  */
 

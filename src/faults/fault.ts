@@ -11,7 +11,7 @@ import type { Argv, HostName } from '../model/host.ts';
 import { sh } from '../model/sh.ts';
 import dropsPackets from './drops-packets.sh';
 
-/** Something that goes wrong on purpose. `lab fault`, its help and docs/faults.md show the texts in this object. */
+/** Something that goes wrong on purpose. `lab fault`, its help and docs/reference/faults.md show the texts in this object. */
 export interface Fault {
   /** The arguments of the fault, in the syntax of the package commander: `<guest> <time>`. `<resource>` gives the fault an `instance`. */
   readonly takes: string;

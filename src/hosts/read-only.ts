@@ -21,7 +21,7 @@ const harmless = [
   'tail',
   'test',
   'uname',
-  // The user's program `cluster.health`. docs/without-pacemaker.md demands that it changes nothing.
+  // The user's program `cluster.health`. docs/guides/without-pacemaker.md demands that it changes nothing.
   '/usr/local/sbin/lab-health',
   'which',
 ];

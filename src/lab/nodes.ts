@@ -33,5 +33,5 @@ export const disksOf = ({ disks }: Pick<Lab, 'disks'>, guest: Guest): Lab['disks
   ...guest.disks,
 ];
 
-/** A cluster with more nodes is large: the messages of its nodes to each other slow it down (docs/scale.md). */
+/** A cluster with more nodes is large: the messages of its nodes to each other slow it down (docs/reference/scale.md). */
 export const largeAbove = 8;

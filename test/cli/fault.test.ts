@@ -50,8 +50,8 @@ test.each([
   expect(run).toMatchObject({ code: 2, stderr: expect.stringContaining(message) });
 });
 
-test('docs/faults.md has a row for each fault', () => {
-  const docs = readFileSync('docs/faults.md', 'utf8');
+test('docs/reference/faults.md has a row for each fault', () => {
+  const docs = readFileSync('docs/reference/faults.md', 'utf8');
   for (const [name, { takes, does, see, needs }] of Object.entries(faults))
     expect(docs).toContain(`| \`${`${name} ${takes}`.trim()}\` | ${does} | ${see} | ${needs ?? ''} |`);
 });

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 
-test('docs/doctor.md lists every cause that doctor can name, and no other', () => {
+test('docs/reference/doctor.md lists every cause that doctor can name, and no other', () => {
   const sources = readdirSync('src', { encoding: 'utf8', recursive: true })
     .filter((file) => file.endsWith('.ts'))
     .map((file) => readFileSync(`src/${file}`, 'utf8'))
@@ -12,7 +12,7 @@ test('docs/doctor.md lists every cause that doctor can name, and no other', () =
     ),
   ]);
   const names = new Set(named.flatMap(([, ...found]) => found.filter(Boolean)));
-  const docs = readFileSync('docs/doctor.md', 'utf8');
+  const docs = readFileSync('docs/reference/doctor.md', 'utf8');
   const rows = docs.split('\n').filter((line) => line.startsWith('| ') && !line.startsWith('| ---'));
   const listed = new Set(
     rows.flatMap((row) => [...(row.split('|')[2] ?? '').matchAll(/`([\w-]+)`/g)].map(([, name]) => name)),

@@ -131,10 +131,10 @@ test.each([
   expect(isAgentsMistake(event, faults[fault], ['a'])).toBe(isMistake);
 });
 
-test('each situation is one file, and docs/check.md names it', () => {
+test('each situation is one file, and docs/guides/check.md names it', () => {
   const files = ['agent', 'cluster'].flatMap((kind) => readdirSync(`src/experiment/check/situations/${kind}`));
   const names = Object.keys({ ...agentSituations, ...clusterSituations });
-  const page = readFileSync('docs/check.md', 'utf8');
+  const page = readFileSync('docs/guides/check.md', 'utf8');
 
   expect(names.filter((name) => !files.includes(`${name}.ts`))).toEqual([]);
   expect(names.filter((name) => !page.includes(`\`${name}\``))).toEqual([]);

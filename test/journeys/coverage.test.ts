@@ -109,7 +109,7 @@ test('after each error, the journey types a hint of that screen, which is not th
 const withoutGuests = ['rewrite', 'init', 'schema', 'completion'];
 
 test('each command runs once with containers and once with machines in .ci/run', async () => {
-  // The faults have their own table in docs/faults.md.
+  // The faults have their own table in docs/reference/faults.md.
   const names = lab.commands.flatMap((command) =>
     command.commands.length === 0 || ['fault', 'completion'].includes(command.name())
       ? command.name()

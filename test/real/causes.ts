@@ -6,7 +6,7 @@ import { directory, file, inGuest, lab, onHost, spec, virsh } from './lab.ts';
 
 /** A way in which fencing fails, made on the real thing. */
 export interface Provocation {
-  /** What the doctor must call it (docs/doctor.md). */
+  /** What the doctor must call it (docs/reference/doctor.md). */
   readonly cause: string;
   /** How it is made, in words. */
   readonly by: string;

@@ -115,14 +115,16 @@ describe('lab test', () => {
     expect(result).toEqual({ exitCode: 255, stderr: 'lab: molly is off\n' });
   });
 
-  it('the examples of docs/library.md run from the packed package', async () => {
+  it('the examples of docs/reference/library.md run from the packed package', async () => {
     const project = join(parent, 'project');
     mkdirSync(project);
     const npm = execa({ cwd: project, env: await registryWithZx() });
     const { stdout: packed } = await npm`npm pack --silent ${resolve('.')}`;
     writeFileSync(join(project, 'package.json'), '{}');
     await npm`npm install ./${packed.split('\n').at(-1) ?? ''} zx`;
-    const [example = '', yaml = '', xml = '', inGuests = ''] = blocksOf('docs/library.md').map(({ text }) => text);
+    const [example = '', yaml = '', xml = '', inGuests = ''] = blocksOf('docs/reference/library.md').map(
+      ({ text }) => text,
+    );
     const program = example.replace('await lab.destroy', (end) => `await lab.up();\n${inGuests}${end}`);
     const files = { 'example.mjs': program, 'lab.yaml': yaml, 'resources.xml': xml };
     for (const [name, text] of Object.entries(files)) writeFileSync(join(project, name), text);

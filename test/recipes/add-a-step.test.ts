@@ -7,9 +7,10 @@ import { scratch } from '../cli/process.ts';
 import { course } from '../simulator/trees.ts';
 import { freshWorld, lab, labThatIsUp } from '../simulator/world.ts';
 
-/* Follows "Add a step" of docs/contributing.md, on a copy of the recipe. */
+/* Follows "Add a step" of docs/internals/contributing.md, on a copy of the recipe. */
 
-const [section = ''] = /^## Add a step$[^]*?(?=^## )/m.exec(readFileSync('docs/contributing.md', 'utf8')) ?? [];
+const [section = ''] =
+  /^## Add a step$[^]*?(?=^## )/m.exec(readFileSync('docs/internals/contributing.md', 'utf8')) ?? [];
 
 /** The blocks of code in a language, without the indentation of their list. */
 const blocksOf = (language: string) =>

@@ -183,7 +183,7 @@ export interface Observation {
 
 /** Everything in lab that depends on the cluster software. */
 export interface ClusterDriver extends Observation {
-  /** The most guests that can be in one cluster (docs/scale.md). */
+  /** The most guests that can be in one cluster (docs/reference/scale.md). */
   readonly mostNodes: number;
   /** Keys of lab.yaml that only this driver knows, such as `cluster.resources`. */
   readonly ownKeys?: readonly string[];

@@ -40,7 +40,7 @@ export interface TrialSummary {
   readonly victim?: string;
   readonly fenced?: string;
   readonly verdict: string;
-  /** In milliseconds since the fault began (docs/fence-trials.md). */
+  /** In milliseconds since the fault began (docs/guides/fence-trials.md). */
   readonly measured: Readonly<Record<string, number | string>>;
   readonly transcript: readonly string[];
   /** The absolute path of the report's data.json. */

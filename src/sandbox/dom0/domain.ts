@@ -14,7 +14,7 @@ export const machineMemory = (lab: Lab): number => dom0Memory + 1024 + Math.max(
 
 /**
  * The virtual machine in which Xen and dom0 run (libvirt, Domain XML format). QEMU boots them with its multiboot loader. libvirt has no
- * elements for this loader, so its options are in `qemu:commandline`. docs/decisions/001 explains the CPU model.
+ * elements for this loader, so its options are in `qemu:commandline`. docs/internals/decisions/001 explains the CPU model.
  */
 export function domain({ disks }: Lab, { disk, memoryMiB, vcpus }: Guest, console: string, isKvm: boolean): string {
   const images = dirname(disk);

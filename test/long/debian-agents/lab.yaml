@@ -1,4 +1,4 @@
-# Debian's resource agents (docs/debian-agents.md). Copy one of the files *.crm to resources.crm, and type `lab check`.
+# Debian's resource agents (docs/reference/debian-agents.md). Copy one of the files *.crm to resources.crm, and type `lab check`.
 name: agents
 hypervisor: container
 guests: { molly: {}, frederick: {} }

@@ -10,7 +10,7 @@ import { type Slot, step } from '../../../steps/step.ts';
 import { assertBlank } from '../assert-blank.ts';
 
 /*
- * sbd is the daemon that watches the quorum disk (docs/decisions/003-the-quorum-disk.md). Its package enables the service. systemd starts
+ * sbd is the daemon that watches the quorum disk (docs/internals/decisions/003-the-quorum-disk.md). Its package enables the service. systemd starts
  * it only together with corosync, not by hand. Without a disk and a watchdog, sbd fails, and pacemaker does not start.
  */
 

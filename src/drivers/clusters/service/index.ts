@@ -13,7 +13,7 @@ import { serviceHealthy, startUnits, unitsStarted } from './steps.ts';
 import { viewOfService } from './view.ts';
 
 /**
- * The driver for software that elects its leader without Pacemaker (docs/without-pacemaker.md).
+ * The driver for software that elects its leader without Pacemaker (docs/guides/without-pacemaker.md).
  * @param plain the driver of `stack: none`
  * @returns undefined if lab.yaml names no such service
  */
