@@ -10,7 +10,7 @@ import { ifReachable, LabError, NotYet } from '../model/errors.ts';
 import type { HostName, Hosts, Lock, Reader } from '../model/host.ts';
 import type { Chapter } from '../model/step.ts';
 import { boxesLackKvm } from '../sandbox/box/kvm.ts';
-import { assertMachine } from '../sandbox/box/machine.ts';
+import { assertMachine, assertProcessor } from '../sandbox/box/machine.ts';
 import { type BoxPaths, boxesOf, isHalfDeleted } from '../sandbox/box/paths.ts';
 import { boxTools } from '../sandbox/box/steps.ts';
 import { assertUserLimits } from '../sandbox/box/user-limits.ts';
@@ -128,6 +128,8 @@ async function reachHosts(session: Session, lab: Lab, hosts: Hosts, unreachable:
         `somebody has deleted files of the lab ${lab.name} in ${sandbox.state}`,
         `remove the rest: ${resumeCommand('lab destroy', { file: session.file, name: session.name, host: session.host })}`,
       );
+    const asContainers = resumeCommand('lab up', { ...session, hypervisor: 'container' });
+    await assertProcessor(machine, hasContainers(lab) ? undefined : asContainers);
     const noKvm = hasContainers(lab) ? undefined : await boxesLackKvm(machine);
     const instead = 'or use containers: lab up --hypervisor container';
     if (noKvm) notify(session, `${noKvm.says}, so the guests will be slow\n  ${noKvm.hint}\n  ${instead}`);

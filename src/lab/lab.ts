@@ -85,6 +85,8 @@ export interface Machine {
   readonly login?: MachineLogin;
   /** Whether the user is root on this machine. */
   readonly isRoot: boolean;
+  /** As `uname -m` names it: x86_64. */
+  readonly processor: string;
   /** The directory on this machine for the labs of the user. */
   readonly state: string;
   /** The directory on this machine for images that all labs of the user share. */

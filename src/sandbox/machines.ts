@@ -1,6 +1,7 @@
 import { statSync } from 'node:fs';
-import { homedir, userInfo } from 'node:os';
+import { homedir, machine as localProcessor, userInfo } from 'node:os';
 import { join } from 'node:path/posix';
+import { processorOf, x86 } from '../facts/processor.ts';
 import type { Machine } from '../lab/lab.ts';
 import type { Reader } from '../model/host.ts';
 
@@ -18,6 +19,9 @@ function ownHome(): string {
 const stateIn = (given: string | undefined, home = ownHome) => join(given || join(home(), '.local/state'), 'lab');
 const cacheIn = (given: string | undefined, home = ownHome) => join(given || join(home(), '.cache'), 'lab');
 
+/** Each processor has its own cache, because machines may share a home directory, and an image runs on only one. */
+const cacheFor = (processor: string, cache: string) => (processor === x86 ? cache : join(cache, processor));
+
 /** The directory for a lab's journal, its ssh configuration, and the boxes on this machine. */
 export const stateDirectory = (lab: string, environment = process.env) =>
   join(stateIn(environment.XDG_STATE_HOME), lab);
@@ -26,8 +30,9 @@ export const stateDirectory = (lab: string, environment = process.env) =>
 export const thisMachine = (environment: NodeJS.ProcessEnv = process.env): Machine => ({
   name: 'local',
   isRoot: process.getuid?.() === 0,
+  processor: localProcessor(),
   state: stateIn(environment.XDG_STATE_HOME),
-  cache: cacheIn(environment.XDG_CACHE_HOME),
+  cache: cacheFor(localProcessor(), cacheIn(environment.XDG_CACHE_HOME)),
   buildsImages: true,
 });
 
@@ -40,23 +45,30 @@ export function withDirectory(machine: Machine, directory: string | undefined): 
   const state = join(directory, 'state/lab');
   // A further cluster of `lab test --jobs` keeps its XDG_STATE_HOME, which is inside the directory of the first one.
   const isFurther = machine.state.startsWith(`${state}/`);
-  return { ...machine, state: isFurther ? machine.state : state, cache: join(directory, 'cache/lab') };
+  const cache = cacheFor(machine.processor, join(directory, 'cache/lab'));
+  return { ...machine, state: isFurther ? machine.state : state, cache };
 }
 
 /** Reads which directories and tools the user has on another machine. @param local the machine that runs lab */
 export async function otherMachine(host: Reader, local: Reader, login: Machine['login']): Promise<Machine> {
   const variables = ['HOME', 'XDG_STATE_HOME', 'XDG_CACHE_HOME'].map((name) => ['printenv', name] as const);
-  const [[home = '', state, cache, uid], ...haveMmdebstrap] = await Promise.all([
+  const [[home = '', state, cache, uid], processor, ...haveMmdebstrap] = await Promise.all([
     Promise.all([...variables, ['id', '-u'] as const].map(async (argv) => (await host.read(argv)).stdout.trim())),
+    processorOf(host),
     ...[host, local].map(async (one) => (await one.read(['which', 'mmdebstrap'])).code === 0),
   ]);
+  const canBuildHere = haveMmdebstrap[1] === true && processor === localProcessor();
   return {
     name: host.name,
     login,
     isRoot: uid === '0',
+    processor,
     state: stateIn(state, () => home),
-    cache: cacheIn(cache, () => home),
-    // If neither machine has mmdebstrap, the other machine builds the images, and lab asks the user to install mmdebstrap there.
-    buildsImages: haveMmdebstrap[0] === true || haveMmdebstrap[1] !== true,
+    cache: cacheFor(
+      processor,
+      cacheIn(cache, () => home),
+    ),
+    // If this machine cannot build for the other one, lab asks the user to install mmdebstrap there.
+    buildsImages: haveMmdebstrap[0] === true || !canBuildHere,
   };
 }

@@ -44,23 +44,30 @@ test.each(['up --host sandbox', 'up --host sandbox --only sandbox', 'sandbox up'
   'lab %s first names everything that this machine lacks for a sandbox, and makes nothing',
   async (command) => {
     const lacking = {
-      uname: '#!/bin/sh\necho aarch64\n',
+      uname: '#!/bin/sh\n[ "$1" = -r ] && echo 5.10.0-32-amd64 || echo x86_64\n',
       unshare: '#!/bin/sh\necho "unshare: unshare failed: Operation not permitted" >&2\nexit 1\n',
     };
     const { code, stdout, stderr, before, after } = await labWith(lacking, ...command.split(' '));
     expect([code, stdout]).toEqual([1, '']);
     expect(stderr).toContain('lab: this machine cannot run a lab yet:\n');
-    expect(stderr).toContain('its processor is aarch64, and guests need x86_64');
+    expect(stderr).toContain('it runs Linux 5.10.0-32-amd64, and lab needs Linux 5.11');
     expect(stderr).toContain('it cannot start a box: unshare: unshare failed: Operation not permitted');
     expect(after).toEqual(before);
   },
 );
 
-test('lab up says that the kernel of Debian 11 is too old for a sandbox', async () => {
-  const uname = '#!/bin/sh\n[ "$1" = -r ] && echo 5.10.0-32-amd64 || echo x86_64\n';
-  const { code, stderr } = await labWith({ uname }, 'up', '--host', 'sandbox');
-  expect(code).toBe(1);
-  expect(stderr).toContain('it runs Linux 5.10.0-32-amd64, and lab needs Linux 5.11');
+test.each([
+  ['aarch64', 'kvm', 'containers run on this processor: lab up --host sandbox --hypervisor container\n'],
+  ['aarch64', 'xen', 'containers run on this processor: lab up --host sandbox --hypervisor container\n'],
+  ['riscv64', 'container', 'and guests need x86_64 or aarch64\n  use another machine'],
+])('on %s, lab refuses %s before it gives other advice, and makes nothing', async (processor, hypervisor, says) => {
+  const args = ['up', '--host', 'sandbox', '--hypervisor', hypervisor];
+  const { code, stdout, stderr, before, after } = await labWith({ uname: `#!/bin/sh\necho ${processor}\n` }, ...args);
+  expect([code, stdout]).toEqual([1, '']);
+  expect(messages(stderr)).toMatch(`lab: this machine cannot run this lab: its processor is ${processor}, `);
+  expect(stderr).toContain(says);
+  expect(stderr).not.toContain('/dev/kvm');
+  expect(after).toEqual(before);
 });
 
 test('an ordinary user who wants to use this machine as the host gets a command that sudo can run', async () => {

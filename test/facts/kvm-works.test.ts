@@ -34,7 +34,14 @@ test.each([
 
 /** A machine with the id of its boot in `files`. `newLab` tries KVM in a new box there, and makes the changes. */
 function machineWith(box: Reader) {
-  const machine = { name: 'local', isRoot: false, state: '/state', cache: '/cache', buildsImages: true };
+  const machine = {
+    name: 'local',
+    isRoot: false,
+    processor: 'x86_64',
+    state: '/state',
+    cache: '/cache',
+    buildsImages: true,
+  };
   const files = new Map<string, Uint8Array>();
   const boot = (id: string) => files.set('/proc/sys/kernel/random/boot_id', Buffer.from(id));
   const on = () => ({ readFile: async (path: string) => files.get(path) }) as Reader;

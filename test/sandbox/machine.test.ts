@@ -12,13 +12,20 @@ import { sandboxDestroyed } from '../../src/sandbox/box/stop.ts';
 
 type Texts = Readonly<Record<string, string>>;
 
-const ofAda: Machine = { name: 'local', isRoot: false, state: '/ada/state', cache: '/ada/cache', buildsImages: true };
+const ofAda: Machine = {
+  name: 'local',
+  isRoot: false,
+  processor: 'x86_64',
+  state: '/ada/state',
+  cache: '/ada/cache',
+  buildsImages: true,
+};
 const labOn = (machine: Machine) => ({ ...readLab('guests: {molly: {}}', 'lab.yaml'), machine });
 
 /** A machine on which an empty box ends with these words. The answers of all other programs and its other files are those of a good machine. */
 function machineWhere(words: string, answers: Texts = {}, moreFiles: Texts = {}): Host {
   const user = { 'id -un': 'ada\n', 'id -u': '1000\n' };
-  const good = { ...user, 'uname -m': 'x86_64\n', 'uname -r': '6.1.0-41-amd64\n', 'stat -f': '99999999 4096\n' };
+  const good = { ...user, 'uname -r': '6.1.0-41-amd64\n', 'stat -f': '99999999 4096\n' };
   const all: Readonly<Record<string, string | undefined>> = { ...good, ...answers };
   const read = async ([program = '', option = '']: readonly string[]) => {
     const stdout = all[`${program} ${option}`] ?? '';
@@ -44,6 +51,7 @@ const refused = 'unshare: unshare failed: Operation not permitted';
 test.each([
   ['mount: proc: permission denied.', 'switch on nesting'],
   ['mount: root: wrong fs type, bad option, bad superblock on overlay, missing codepage …', 'on a volume'],
+  ['perl is neither for x86_64 nor for arm64', 'use a system for 64 bits'],
   [refused, 'run lab as root'],
 ])('if an empty box ends with "%s", the hint is: %s', async (words, hint) => {
   const error = await check(machineWhere(`${words}\n       dmesg(1) may have more information`));

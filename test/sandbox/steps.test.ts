@@ -136,7 +136,7 @@ test('if a server cannot build images, lab builds them here and copies them; it 
   const login = { destination: 'ada@server', at: 'ssh://ada@server', shared: 'test' };
   // No user of this machine has this home directory.
   const home = { state: '/home/somebody/.local/state/lab', cache: '/home/somebody/.cache/lab' };
-  const machine = { name: 'ada@server', login, isRoot: false, buildsImages: false, ...home };
+  const machine = { name: 'ada@server', login, isRoot: false, processor: 'x86_64', buildsImages: false, ...home };
   const kvm = readLab(`name: ${lab.name}\nhypervisor: kvm\nguests: {molly: {}}`, 'lab.yaml');
   const nodes = boxChapter({ lab: { ...kvm, machine }, hostPackages: [], guestImages }).nodes as readonly Step[];
 

@@ -1,3 +1,4 @@
+import { processorOf, wrongProcessor } from '../../facts/processor.ts';
 import { guestsMemory, type Lab, type Machine } from '../../lab/lab.ts';
 import { LabError, Refused } from '../../model/errors.ts';
 import { type Argv, type Host, type Reader, sayHost } from '../../model/host.ts';
@@ -35,6 +36,17 @@ const privileged = 'start this container with --privileged, which gives it the r
 const allowNesting =
   'in a container, switch on nesting (Proxmox: features: nesting=1; Incus: security.nesting=true), or use a virtual machine';
 
+/**
+ * Checks that the guests can run on the processor of a machine. If not, no other advice is worth following.
+ * @param asContainers see `wrongProcessor`
+ * @throws LabError
+ */
+export async function assertProcessor(host: Reader, asContainers: string | undefined): Promise<void> {
+  const wrong = wrongProcessor(await processorOf(host), asContainers);
+  if (wrong)
+    throw new LabError(`${sayHost(host.name)} cannot run this lab: ${wrong.says}`, wrong.hint.replaceAll('\n', '\n  '));
+}
+
 /** Checks that a machine can run the box of a lab. @throws LabError with everything that is missing, and the commands to type */
 export async function assertMachine(host: Host, tools: readonly string[], lab: Lab): Promise<void> {
   const [box] = boxesOf(lab);
@@ -43,7 +55,6 @@ export async function assertMachine(host: Host, tools: readonly string[], lab: L
   const forBox = await Promise.all([packagesOf(host, machine, tools), ...forUser]);
   const isPrepared = forBox.every((one) => one === undefined);
   const found = await Promise.all([
-    processor(host),
     kernel(host),
     devices(host),
     room(host, box, memoryOf(lab)),
@@ -58,12 +69,6 @@ export async function assertMachine(host: Host, tools: readonly string[], lab: L
     `${sayHost(host.name)} cannot run a lab yet${machine.login ? '; type the commands there' : ''}:`,
     lines.join('\n  '),
   );
-}
-
-async function processor(host: Reader): Promise<Broken | undefined> {
-  const machine = await outputOf(host, 'uname', '-m');
-  const says = `its processor is ${machine}, and guests need x86_64`;
-  return machine === 'x86_64' ? undefined : { says, hint: 'use another: lab up --host ssh://HOST' };
 }
 
 /** Checks the version of Linux. The box needs an overlay in a user namespace (`userxattr`), and Linux can mount one only since 5.11. */
@@ -96,6 +101,8 @@ async function emptyBox(host: Host, box: BoxPaths, isPrepared: boolean): Promise
   const words = await whyNoBox(host, box, isPrepared);
   if (words === undefined) return undefined;
   const says = `it cannot start a box: ${words}`;
+  // system-calls.pl says this in a system for 32 bits, whose kernel may have 64.
+  if (words.startsWith('perl is neither')) return { says, hint: 'use a system for 64 bits' };
   // In a container without nesting, Linux does not let the box mount proc(5).
   if (/^mount: .*proc: /.test(words)) return { says, hint: allowNesting };
   // The disk with the box cannot hold an overlay, or is mounted `noexec`. Then the error names env, which trial.sh

@@ -2,13 +2,16 @@
 # Usage: try-limits.pl INSTANCES WATCHES PROCESSES
 # Takes so many inotify instances, inotify watches and processes, and gives them back. Prints how many of each it got.
 # Only a trial shows this, because a user cannot see what the other users of his containers have taken (inotify(7)).
+require "../../steps/system-calls.pl";
 my ($instances, $watches, $processes) = @ARGV;
-my ($inotifyInit, $addWatch, $close, $exit, $onDelete) = (253, 254, 3, 231, 0x400);
+my ($inotifyInit, $addWatch, $close, $exit) =
+  map { number_of($_) } qw(inotify_init1 inotify_add_watch close exit_group);
+my $onDelete = 0x400;
 
 # Each descriptor is an instance.
 my @descriptors;
 while (@descriptors < $instances) {
-  my $descriptor = syscall $inotifyInit;
+  my $descriptor = syscall $inotifyInit, 0;
   last if $descriptor < 0;
   push @descriptors, $descriptor;
 }

@@ -2,7 +2,7 @@
 # Makes the current directory the root directory (pivot_root(2)), detaches the files of the machine (umount2(2)), and
 # starts systemd. One process does all this, because any other program would belong to the box and still see the files
 # of the machine. perl(1) is there, because mmdebstrap(1) needs it.
-my ($here, $pivotRoot, $umount, $detach) = (".", 155, 166, 2);
+my ($here, $pivotRoot, $umount, $detach) = (".", number_of("pivot_root"), number_of("umount2"), 2);
 syscall($pivotRoot, $here, $here) == 0 && syscall($umount, $here, $detach) == 0 or die "pivot_root: $!\n";
 # An empty box ends here. It shows that the machine can start boxes (sandbox/box/trial.ts).
 -e "lib" or print("ready\n"), exit;

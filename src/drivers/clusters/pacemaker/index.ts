@@ -22,6 +22,7 @@ import { observation } from './observation.ts';
  * After a fencing, dlm_controld asks Pacemaker whether the lost node is off. In Debian 13, dlm_controld (4.3.0-3) looks for the library of
  * Pacemaker 2, but Pacemaker is version 3. The new library has the same functions, so a link with the old name is enough. In Debian 12, the
  * old library exists, so ln(1) fails and changes nothing. `$1` is the root directory of the image.
+ * On arm64 it fails too, which does no harm: only machines run dlm_controld, and lab has none there.
  */
 const fencerForDlm = 'ln -s libstonithd.so.56 "$1"/usr/lib/x86_64-linux-gnu/libstonithd.so.26 || true';
 

@@ -7,7 +7,7 @@ import { step } from '../../../steps/step.ts';
 import { beside } from '../../../lab/decide.ts';
 import type { Image } from '../../../lab/lab.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
-import { kvmWith } from '../kvm/index.ts';
+import { hostCanRunGuests, kvmWith } from '../kvm/index.ts';
 import { libvirtOfKvm as libvirt } from '../libvirt/connection.ts';
 import openConsole from './console.sh';
 import { containerDisk } from './files.ts';
@@ -33,7 +33,7 @@ const kvm = kvmWith({
 /**
  * The libvirt domain of a container. Its QEMU runs no system, and needs no processor time. programs.ts tells why there is one. The domain starts
  * faster without the capability cpu-unavailable-features (kvm/emulation.ts). `pit=off` removes the machine's timer, because the timer
- * keeps waking QEMU.
+ * keeps waking QEMU. The domain is for x86_64 on each host, because QEMU emulates its one instruction anywhere.
  */
 const domain = (uuid: string) => `<domain type='qemu'>
   <name>Default</name>
@@ -74,6 +74,7 @@ export const container: HypervisorDriver = {
     fenceDelay: 10,
     sharesKernel: true,
   }),
+  ready: { ...kvm.ready, how: hostCanRunGuests(undefined) },
   lacks({ disks, guests, image, hostCluster, cluster, fencing }) {
     if (hostCluster !== 'none') return ['hostCluster'];
     if (cluster.tieBreaker === 'quorum-disk') return ['cluster', 'tieBreaker'];

@@ -3,8 +3,10 @@
 # Reads files as a container sees them: the directory CHANGES above the directory SYSTEM. CHANGES may be empty. The
 # program must run in a mount namespace of its own. It prints "NUMBER ANSWER" for each PATH that exists, from number 0.
 # WHAT is stat, bytes, digest or names. files.ts reads the answers.
+require "../../../steps/system-calls.pl";
 my ($system, $changes, @requests) = @ARGV;
-my ($mount, $readOnly, $openat2, $onlyPath, $noFollow, $inRoot) = (165, 1, 437, 010000000, 0400000, 0x10);
+my ($mount, $openat2, $onlyPath, $noFollow) = map { number_of($_) } qw(mount openat2 O_PATH O_NOFOLLOW);
+my ($readOnly, $inRoot) = (1, 0x10);
 # One byte more than the 8 MiB that lab accepts of a file.
 my $mostBytes = 8 * 1024**2 + 1;
 $| = 1;

@@ -1,5 +1,6 @@
 import { hostAnswers } from '../../../checks/addresses.ts';
 import { holds } from '../../../checks/check.ts';
+import { processorOf, wrongProcessor } from '../../../facts/processor.ts';
 import { textOf } from '../../../model/change.ts';
 import { packages, packagesThere } from '../../../steps/packages.ts';
 import { type How, requirement } from '../../../steps/step.ts';
@@ -14,12 +15,14 @@ import { kvmMoves } from './moves.ts';
 import { kvmSnapshots } from './snapshots.ts';
 import { emulatedWithoutKvm, kvmRunsGuests } from './without-kvm.ts';
 
-const hostCanRunGuests: How = (slot) =>
-  requirement({ ...slot, title: 'Check that the host can run guests' }, async ({ host }) => {
-    const machine = (await host.read(['uname', '-m'])).stdout.trim();
-    if (machine === 'x86_64') return undefined;
-    return { says: `${slot.on} is a ${machine} machine, and guests need x86_64`, hint: 'use another host: --host' };
-  });
+/** Checks the processor of the host. @param asContainers see `wrongProcessor` */
+export const hostCanRunGuests =
+  (asContainers: string | undefined): How =>
+  (slot) =>
+    requirement({ ...slot, title: 'Check that the host can run guests' }, async ({ host }) => {
+      const wrong = wrongProcessor(await processorOf(host), asContainers);
+      return wrong && { ...wrong, says: `${slot.on} cannot run this lab: ${wrong.says}` };
+    });
 
 /** The driver for KVM. On hosts without KVM, QEMU emulates the guests. `own` replaces commands of virsh(1). */
 export function kvmWith(special: Pick<LibvirtSpecial, 'cluster' | 'own'> = {}): HypervisorDriver {
@@ -43,7 +46,7 @@ export function kvmWith(special: Pick<LibvirtSpecial, 'cluster' | 'own'> = {}): 
       token: 5000,
     }),
     sandbox: 'box',
-    ready: { name: 'host', how: hostCanRunGuests },
+    ready: { name: 'host', how: hostCanRunGuests('lab up --host ssh://HOST --hypervisor container') },
     packages: (lab) => [
       'libvirt-daemon-system',
       'libvirt-clients',

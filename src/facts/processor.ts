@@ -1,0 +1,24 @@
+import type { Reader } from '../model/host.ts';
+
+/** The only processor on which lab runs virtual machines, as `uname -m` names it. */
+export const x86 = 'x86_64';
+/** The processors on which lab runs containers. steps/system-calls.pl has a column for each. */
+const forContainers = [x86, 'aarch64'];
+
+/** The processor of a host, as `uname -m` names it. */
+export const processorOf = async (host: Reader): Promise<string> => (await host.read(['uname', '-m'])).stdout.trim();
+
+/**
+ * Why guests cannot run on a processor, and what helps. Undefined if they can.
+ * @param asContainers the command that makes the lab of containers. Undefined if the guests are containers already
+ */
+export function wrongProcessor(processor: string, asContainers: string | undefined) {
+  const elsewhere = 'use another machine: lab up --host ssh://HOST';
+  if (!forContainers.includes(processor))
+    return { says: `its processor is ${processor}, and guests need ${forContainers.join(' or ')}`, hint: elsewhere };
+  if (processor === x86 || asContainers === undefined) return undefined;
+  return {
+    says: `its processor is ${processor}, and guests that are virtual machines need ${x86}`,
+    hint: `containers run on this processor: ${asContainers}\nor ${elsewhere}`,
+  };
+}
