@@ -1,13 +1,14 @@
-# A cluster of virtual machines on one host. Only guests is required. Everything else shows its default.
+# A high-availability cluster on one host. Only guests is required. Everything else shows its default.
 # `lab schema` describes every key. Sizes are in K, M, G or T, counted in 1024s.
 
 name: lolcats # of the cluster: at most 16 of A-Z a-z 0-9 _ -. Other clusters on the network need other names.
 
 # sandbox: lab makes a host on this machine. Others: qemu:///system | qemu+ssh://[user@]host[:port]/system | ssh://[user@]host[:port] | local
 # host: sandbox
-# kvm | xen. Default: xen if the host is a Xen dom0, and kvm on all other hosts.
+# kvm | xen | container. Default: xen if the host is a Xen dom0, and kvm on all other hosts.
 # hypervisor: kvm
 
+# Short forms: `guests: 3` makes node1, node2 and node3, and `guests: [molly, frederick]` makes these two.
 # New guests get node ids, MACs and addresses in this order. Existing guests keep theirs.
 # If you remove a guest here, the next lab up asks, and then deletes it.
 # A guest can have a fixed address: molly: {memory: 512M, vcpus: 1, address: 192.168.77.11}

@@ -8,61 +8,82 @@ import { readingLine } from './reading-line.ts';
 import { cleanAll } from './terminal.ts';
 import { version } from '../report/version.ts';
 
-/** All commands, in the order of `lab --help`. lab loads the file of a command only when somebody calls the command. */
-const commands: Readonly<Record<string, readonly [string, () => Promise<{ readonly command: Command }>]>> = {
-  up: ['create the lab, or what is missing of it', () => import('./commands/up.ts')],
-  status: ['show the state of host, guests, cluster and fencing', () => import('./commands/status.ts')],
-  list: ['show all your labs: their state, host, directory and size', () => import('./commands/list.ts')],
-  check: ['does it fail over? a verdict without writing a test', () => import('./commands/check.ts')],
-  'fence-test': ['test fencing; on request, really fence a guest', () => import('./commands/fence-test.ts')],
-  fault: ['let something go wrong on purpose, and end it', () => import('./commands/fault.ts')],
-  wait: ['wait until the cluster is whole, a resource runs, or a guest is fenced', () => import('./commands/wait.ts')],
-  watch: ['show what happens in the cluster, live', () => import('./commands/watch.ts')],
-  doctor: ['find out why fencing does not work, and repair it', () => import('./commands/doctor.ts')],
-  test: ['run your tests, each on a fresh cluster', () => import('./commands/test.ts')],
-  ssh: ['open a shell in a guest, or run one command', () => import('./commands/ssh.ts')],
-  copy: ['copy files to a guest, or back', () => import('./commands/copy.ts')],
-  'ssh-config': ['print an ssh configuration for the guests', () => import('./commands/ssh-config.ts')],
-  inventory: ['print an inventory of the guests for Ansible', () => import('./commands/inventory.ts')],
-  console: ['open the console of a guest; leave it with Ctrl-]', () => import('./commands/console.ts')],
-  move: ['move a running guest to another host of the lab', () => import('./commands/move.ts')],
-  down: ['stop the cluster, then the guests', () => import('./commands/down.ts')],
-  destroy: ['delete everything that lab made; lists it and asks first', () => import('./commands/destroy.ts')],
-  prune: ['remove the images that no lab uses; lists them and asks first', () => import('./commands/prune.ts')],
-  disconnect: ['close the ssh connection that stays open after a command', () => import('./commands/disconnect.ts')],
-  sandbox: ['manage the host that lab makes on this machine', () => import('./commands/sandbox.ts')],
-  snapshot: ['save and restore all guests, with memory and disks', () => import('./commands/snapshot.ts')],
-  rewrite: ['edit a Xen domain file or libvirt XML, and print the result', () => import('./commands/rewrite.ts')],
-  init: ['write a commented lab.yaml, after a few questions', () => import('./commands/init.ts')],
-  schema: ['print the JSON Schema of lab.yaml', () => import('./commands/schema.ts')],
-  completion: ['print the code that completes commands in your shell', () => import('./commands/completion.ts')],
+type Entry = readonly [description: string, load: () => Promise<{ readonly command: Command }>];
+
+/** All commands, in the groups of `lab --help`. lab loads the file of a command only when somebody calls the command. */
+const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> = {
+  'Make a lab': {
+    up: ['create the lab, or what is missing of it', () => import('./commands/up.ts')],
+    status: ['show the state of host, guests, cluster and fencing', () => import('./commands/status.ts')],
+    ssh: ['open a shell in a guest, or run one command', () => import('./commands/ssh.ts')],
+    down: ['stop the cluster, then the guests', () => import('./commands/down.ts')],
+    destroy: ['delete everything that lab made; lists it and asks first', () => import('./commands/destroy.ts')],
+    list: ['show all your labs: their state, host, directory and size', () => import('./commands/list.ts')],
+    init: ['write a commented lab.yaml, after a few questions', () => import('./commands/init.ts')],
+  },
+  'Break it, and watch': {
+    fault: ['let something go wrong on purpose, and end it', () => import('./commands/fault.ts')],
+    wait: ['wait for a whole cluster, a running resource, or a fencing', () => import('./commands/wait.ts')],
+    watch: ['show what happens in the cluster, live', () => import('./commands/watch.ts')],
+    snapshot: ['save and restore all guests, with memory and disks', () => import('./commands/snapshot.ts')],
+  },
+  'Test it': {
+    check: ['does it fail over? a verdict without writing a test', () => import('./commands/check.ts')],
+    test: ['run your tests, each on a fresh cluster', () => import('./commands/test.ts')],
+    'fence-test': ['test fencing; on request, really fence a guest', () => import('./commands/fence-test.ts')],
+    doctor: ['find out why fencing does not work, and repair it', () => import('./commands/doctor.ts')],
+  },
+  More: {
+    copy: ['copy files to a guest, or back', () => import('./commands/copy.ts')],
+    console: ['open the console of a guest; leave it with Ctrl-]', () => import('./commands/console.ts')],
+    'ssh-config': ['print an ssh configuration for the guests', () => import('./commands/ssh-config.ts')],
+    inventory: ['print an inventory of the guests for Ansible', () => import('./commands/inventory.ts')],
+    move: ['move a running guest to another host of the lab', () => import('./commands/move.ts')],
+    sandbox: ['manage the host that lab makes on this machine', () => import('./commands/sandbox.ts')],
+    prune: ['remove the images that no lab uses; lists them and asks first', () => import('./commands/prune.ts')],
+    disconnect: ['close the ssh connection that stays open after a command', () => import('./commands/disconnect.ts')],
+    rewrite: ['edit a Xen domain file or libvirt XML, and print the result', () => import('./commands/rewrite.ts')],
+    schema: ['print the JSON Schema of lab.yaml', () => import('./commands/schema.ts')],
+    completion: ['print the code that completes commands in your shell', () => import('./commands/completion.ts')],
+  },
 };
+
+const whatLabIs = `lab makes a high-availability cluster, breaks it, and shows if it fails over.
+Its guests are virtual machines or containers, with Pacemaker and real fencing.
+`;
 
 const help = `
 Examples:
-  lab up --dry-run             print every command and file, change nothing
-  lab up                       create the lab, by default on a host in a container on this machine
-  lab ssh molly -- crm_mon -1  run a command in a guest
-  lab check                    does each resource fail over?
-  lab fence-test               test again that fencing works
-  lab doctor                   find out why fencing does not work
-  lab down                     stop the cluster, then the guests
-  lab init                     write your own lab.yaml
+  lab up                         create the lab: two virtual machines
+  lab up --hypervisor container  the same with containers, which are faster
+  lab up --dry-run               print every command and file, change nothing
+  lab ssh molly -- crm_mon -1    run a command in a guest
+  lab check                      does each resource fail over?
+  lab fault --help               show the options of a command
 
-Exit codes: 0 done or nothing to do; 1 a step or a test failed; 2 bad input, nothing changed;
-            3 the cluster for a test did not start; 4 another run holds the lab; 130 interrupted (lab up resumes).`;
+Exit codes:
+  0  done, or nothing to do             3  the cluster for a test did not start
+  1  a step or a test failed; no lab    4  another run holds the lab
+  2  bad input; nothing was changed   130  interrupted; the next run resumes`;
 
 /** The command `lab`. @param isNeeded whether to load the file of a command. The others have only a name and a description */
 export async function program(isNeeded: (name: string) => boolean): Promise<Command> {
   const lab = new Command('lab')
-    .description('Turns one machine into a virtual-machine cluster with working fencing.')
+    .usage('[command]')
     .version(version)
     .showSuggestionAfterError()
+    .configureHelp({ subcommandTerm: (command) => command.name() })
+    .addHelpText('before', whatLabIs)
     .addHelpText('after', help);
-  for (const [name, [description, load]] of Object.entries(commands)) {
-    const command = isNeeded(name) ? (await load()).command : new Command();
-    lab.addCommand(command.name(name).description(description));
+  for (const [group, commands] of Object.entries(groups)) {
+    lab.commandsGroup(`${group}:`);
+    for (const [name, [description, load]] of Object.entries(commands)) {
+      const command = isNeeded(name) ? (await load()).command : new Command();
+      lab.addCommand(command.name(name).description(description));
+    }
   }
+  // Without this line, `help` would get a group of its own.
+  lab.helpCommand('help [command]', 'show the options of a command');
   return lab;
 }
 

@@ -6,7 +6,7 @@ import { domainChange, type Fault } from './fault.ts';
 export const power: Fault = {
   takes: '<guest>',
   does: 'a guest loses its power, or a host that lab made: `power host2`',
-  see: 'the cluster fences the guest; the guests of a host start on another host if the hosts are a cluster',
+  see: 'the cluster fences the guest, and moves its resources',
   reaction: 'moves',
   atRandom: [],
   harm(asked) {

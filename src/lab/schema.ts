@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import type { Subnet } from './addresses.ts';
+import { MOST_GUESTS, numberedGuests } from './numbered-guests.ts';
 import { perFurtherNode } from './token.ts';
 import * as is from './values.ts';
 
@@ -148,6 +149,40 @@ const guest = section({
     .describe('The image of a new guest, if it is not the default image: {install: {debian: trixie}}.'),
 });
 
+const GUESTS_EXPECTED = `1 to ${MOST_GUESTS} guests, such as 3, [molly, rei] or {molly: {memory: 1G}, rei: {}}`;
+
+const guestNames = z
+  .array(is.guestName)
+  .min(1, { error: GUESTS_EXPECTED })
+  .max(MOST_GUESTS, { error: GUESTS_EXPECTED })
+  .superRefine((names, context) => {
+    for (const [n, name] of names.entries())
+      if (names.indexOf(name) < n)
+        context.addIssue({
+          code: 'custom',
+          path: [n],
+          message: 'it once',
+          params: { found: `"${name}" a second time` },
+        });
+  })
+  .meta({ uniqueItems: true });
+
+const withDefaults = (names: readonly string[]) => Object.fromEntries(names.map((name) => [name, guest.parse({})]));
+
+/** A count, a list of names, or a mapping. All three give a mapping. */
+const guests = z.union(
+  [
+    z
+      .int({ error: GUESTS_EXPECTED })
+      .min(1)
+      .max(MOST_GUESTS)
+      .transform((count) => withDefaults(numberedGuests(count))),
+    guestNames.transform(withDefaults),
+    named(is.guestName, guest, GUESTS_EXPECTED, { least: 1, most: MOST_GUESTS }),
+  ],
+  { error: GUESTS_EXPECTED },
+);
+
 const image = section({
   path: is.path.default('/guests/default.img').describe('Its path on the host. The disks of the guests are beside it.'),
   shared: flag.default(true).describe('Whether several hosts share its directory. If not, guests stay on their host.'),
@@ -258,7 +293,7 @@ const dom0Cluster = noneOr({
 }).describe('cman: the dom0’s cluster of one, which fence_xvmd needs; none: fence_xvmd -LX, where it has that.');
 
 const fenceAgent = z
-  .object({ agent: is.fenceAgent }, { error: 'agent' })
+  .object({ agent: is.fenceAgent.describe('Its name, such as fence_ipmilan.') }, { error: 'agent' })
   .catchall(z.union([z.string(), z.number(), z.boolean()], { error: 'a text, a number, true or false' }))
   .superRefine((options, context) => {
     for (const key of Object.keys(options).filter((key) => /passw(or)?d$/.test(key)))
@@ -271,9 +306,18 @@ const fenceAgent = z
   });
 
 const usersHost = z
-  .union([is.usersHost, mapping({ at: is.usersHost, fence: fenceAgent.optional() })], {
-    error: 'an address such as qemu+ssh://root@ayanami/system, or a mapping with at and fence',
-  })
+  .union(
+    [
+      is.usersHost,
+      mapping({
+        at: is.usersHost.describe('The address of the host.'),
+        fence: fenceAgent.optional().describe('What cuts the power of the host: a fence agent, and its options.'),
+      }),
+    ],
+    {
+      error: 'an address such as qemu+ssh://root@ayanami/system, or a mapping with at and fence',
+    },
+  )
   .transform((written) => (typeof written === 'string' ? { at: written } : written));
 
 /** The keys of lab.yaml that say where the guests run. */
@@ -320,10 +364,9 @@ export const labSchema = ({ hypervisors, toolstacks, fenceDevices, stacks, syste
       .default(toolstacks[0] ?? '')
       .describe('The program that manages the guests. xm is for Xen on Red Hat Enterprise Linux 5.'),
     system: z.enum(systems).optional().describe('The guests’ operating system. Default: debian; with cman red-hat-5.'),
-    guests: named(is.guestName, guest, '1 to 256 guests, such as {molly: {}, frederick: {}}', {
-      least: 1,
-      most: 256,
-    }).describe('New guests get node ids, MACs and addresses in this order. Existing guests keep theirs.'),
+    guests: guests.describe(
+      'A count (3 means node1, node2 and node3), a list of names, or a mapping from names to settings. New guests get node ids, MACs and addresses in this order. Existing guests keep theirs.',
+    ),
     setup: setup.prefault({}).describe('Packages, files and commands for all guests. lab up does only what is new.'),
     mirror: is.packageServer
       .optional()
@@ -358,7 +401,7 @@ export const labSchema = ({ hypervisors, toolstacks, fenceDevices, stacks, syste
       .describe('Programs that use your software during lab check, lab test, lab fault random and lab watch.'),
     dom0Cluster,
     annotate: flag.default(false).describe('Keep the old lines of a domain file as comments, as the cookbook does.'),
-  }).describe('A cluster of virtual machines.');
+  }).describe('A high-availability cluster of virtual machines or containers.');
 
 /** The contents of lab.yaml. Defaults that depend on other values are missing: drivers/read-lab.ts and decide.ts add them. */
 export type WrittenLab = z.output<ReturnType<typeof labSchema>>;

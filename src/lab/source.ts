@@ -95,6 +95,10 @@ function find(document: Document.Parsed, path: Path) {
     const pair = isMap(value)
       ? value.items.find((item) => isScalar(item.key) && (item.key.value === null ? '' : item.key.toString()) === part)
       : undefined;
+    // In `guests: [molly, rei]`, an item of the list stands for the key of a guest.
+    const name = isSeq(value) ? value.items.find((item) => isScalar(item) && item.value === part) : undefined;
+    if (name && typeof part === 'string')
+      return { key: name as Node, value: name as Node, whole: part === path.at(-1) };
     const next = isSeq(value) ? value.items[Number(part)] : pair?.value;
     if (next === undefined) return { key, value, whole: false };
     key = pair ? (pair.key as Node) : key;

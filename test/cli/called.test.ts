@@ -46,9 +46,9 @@ test('all commands in `lab --help` are written as they must be typed', { tags: '
   const cwd = scratch();
   link(cwd);
   const { stdout } = await execa('./lab', ['--help'], { cwd });
-  const names = [...stdout.matchAll(/^ {2}([a-z-]+) .*\[(?:options|command)\]/gm)].map(([, name]) => name);
+  const names = [...stdout.matchAll(/^ {2}([a-z][a-z-]+) {2}/gm)].map(([, name]) => name);
   expect(names).toContain('fence-test');
-  expect(stdout).toContain('Usage: ./lab [options]');
+  expect(stdout).toContain('Usage: ./lab [command]');
   // Shells complete lab only if it is in PATH.
   const others = names.filter((name) => name !== 'completion' && name !== 'help');
   const helps = await Promise.all(others.map((name = '') => execa('./lab', [name, '--help'], { cwd })));

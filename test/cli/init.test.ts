@@ -57,7 +57,7 @@ it('never overwrites, and does not ask in vain', async () => {
 it('writes what was answered; a wrong answer is told at once and can be mended', async () => {
   const { io, seen } = answering([
     ['Name of the cluster', 'dogs\r'],
-    ['Guests:', 'rex, Bad_Name\r'],
+    ['Guests (', 'rex, Bad_Name\r'],
     ['a host name', `${'\x7f'.repeat(8)}lassie\r`],
     ['Memory', '1G\r'],
     ['Host', 'ssh://root@ayanami\r'],
@@ -77,10 +77,22 @@ it('writes what was answered; a wrong answer is told at once and can be mended',
   expect(seen()).toContain('Bad_Name');
 });
 
+it('takes a count of guests', async () => {
+  const { io } = answering([
+    ['Name of the cluster', '\r'],
+    ['Guests (', '3\r'],
+    ['Memory', '\r'],
+    ['Host', '\r'],
+    ['Subnet', '\r'],
+  ]);
+  await init({ file }, io);
+  expect(readLab(readFileSync(file, 'utf8'), file).guests.map(({ name }) => name)).toEqual(['node1', 'node2', 'node3']);
+});
+
 it('leaves nothing behind when it is interrupted', async () => {
   const { io } = answering([
     ['Name of the cluster', 'dogs\r'],
-    ['Guests:', '\x03'],
+    ['Guests (', '\x03'],
   ]);
   await expect(init({ file }, io)).rejects.toBeInstanceOf(Interrupted);
   expect(readdirSync(join(file, '..'))).toEqual([]);

@@ -19,6 +19,7 @@ const NAMES =
   'a host name such as molly or molly.example.com: letters, digits, - and dots, from a letter to a letter or digit, at most 63';
 const KEYS =
   'name, host, hosts, directory, hostCluster, hypervisor, toolstack, system, guests, setup, mirror, proxy, image, disks, network, networks, fencing, cluster, storage, clients, dom0Cluster or annotate';
+const GUESTS = '1 to 256 guests, such as 3, [molly, rei] or {molly: {memory: 1G}, rei: {}}';
 const SIZES = 'a size with its unit (K, M, G or T, counted in 1024s), such as 512M or 10G';
 const PATHS =
   'an absolute path of letters, digits, . _ - and /, without . and .. parts, not below /dev, /proc, /run or /sys';
@@ -65,25 +66,23 @@ describe('a file that is no lab', () => {
 
 describe('a single value', () => {
   it.each([
+    ['name: lolcats', [`lab.yaml:1:1: guests: found nothing, expected ${GUESTS}`]],
+    ['guests: {}', [`lab.yaml:1:9: guests: found an empty mapping, expected ${GUESTS}`]],
+    [many(257), [`lab.yaml:1:9: guests: found a mapping of 257, expected ${GUESTS}`]],
+    ['guests:\n', [`lab.yaml:1:1: guests: found nothing, expected ${GUESTS}`]],
+    ['guests: []', [`lab.yaml:1:9: guests: found a list, expected ${GUESTS}`]],
+    ...['0', '-1', '2.5', '257', '1e99', '.nan'].map((count): [string, string[]] => [
+      `guests: ${count}`,
+      [`lab.yaml:1:9: guests: found the number ${count}, expected ${GUESTS}`],
+    ]),
+    ['guests: "3"', [`lab.yaml:1:9: guests: found "3", expected ${GUESTS}`]],
+    ['guests: [a, b, a]', ['lab.yaml:1:16: guests.2: found "a" a second time, expected it once']],
+    ['guests: [a, b_c]', [`lab.yaml:1:13: guests.1: found "b_c", expected ${NAMES}`]],
+    ['guests: [1]', [`lab.yaml:1:10: guests.0: found the number 1, expected ${NAMES}`]],
+    ['guests: [a, {b: {}}]', [`lab.yaml:1:13: guests.1: found a mapping of 1, expected ${NAMES}`]],
     [
-      'name: lolcats',
-      ['lab.yaml:1:1: guests: found nothing, expected 1 to 256 guests, such as {molly: {}, frederick: {}}'],
-    ],
-    [
-      'guests: {}',
-      ['lab.yaml:1:9: guests: found an empty mapping, expected 1 to 256 guests, such as {molly: {}, frederick: {}}'],
-    ],
-    [
-      many(257),
-      ['lab.yaml:1:9: guests: found a mapping of 257, expected 1 to 256 guests, such as {molly: {}, frederick: {}}'],
-    ],
-    [
-      'guests:\n',
-      ['lab.yaml:1:1: guests: found nothing, expected 1 to 256 guests, such as {molly: {}, frederick: {}}'],
-    ],
-    [
-      'guests: [molly]',
-      ['lab.yaml:1:9: guests: found a list, expected 1 to 256 guests, such as {molly: {}, frederick: {}}'],
+      'guests: [a, A]',
+      ['lab.yaml:1:13: guests: found the names a and A, expected names that differ in more than capitals'],
     ],
     [
       'guests: {molly: {memroy: 1G}}',

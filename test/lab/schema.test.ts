@@ -5,6 +5,7 @@ interface Node {
   description?: string;
   default?: unknown;
   required?: string[];
+  anyOf?: Node[];
   properties?: Record<string, Node>;
   additionalProperties?: Node | boolean;
 }
@@ -17,6 +18,7 @@ function properties(node: Node, path = ''): [string, Node][] {
   const own = Object.entries(node.properties ?? {});
   return [
     ...inner,
+    ...(node.anyOf ?? []).flatMap((form) => properties(form, path)),
     ...own.flatMap(([name, value]): [string, Node][] => [
       [`${path}.${name}`, value],
       ...properties(value, `${path}.${name}`),
@@ -31,7 +33,9 @@ it('describes every property', () => {
 
 it('needs guests only, and takes no unknown keys', () => {
   expect(schema.required).toEqual(['guests']);
-  const mappings = [schema, ...properties(schema).map(([, node]) => node)].filter((node) => node.properties);
+  // The further keys of a host's fence agent are its options.
+  const strict = properties(schema).filter(([path]) => path !== '.hosts.*.fence');
+  const mappings = [schema, ...strict.map(([, node]) => node)].filter((node) => node.properties);
   expect(mappings.every((node) => node.additionalProperties === false)).toBe(true);
 });
 

@@ -4,6 +4,7 @@ import { Command } from 'commander';
 import { BadInput, badInput } from '../../model/errors.ts';
 import { readLab } from '../../drivers/read-lab.ts';
 import { quoteWord } from '../../hosts/quote.ts';
+import { MOST_GUESTS, numberedGuests } from '../../lab/numbered-guests.ts';
 import { type InitAnswers, DEFAULT_ANSWERS, labYaml } from '../../lab/template.ts';
 import { typed } from '../called.ts';
 import { asInterrupted } from '../questions.ts';
@@ -51,9 +52,14 @@ export function mistakeIn(answers: InitAnswers): true | string {
 /** The answers as the user typed them. */
 type Typed = { readonly [Name in keyof InitAnswers]?: string };
 
-/** Guests can be separated by commas or spaces. */
+/** Reads a count, or names with commas or spaces between them. A count that is out of range stays a wrong name. */
+function guestsIn(text: string): readonly string[] {
+  const count = /^ *\d+ *$/.test(text) ? Number(text) : 0;
+  return count >= 1 && count <= MOST_GUESTS ? numberedGuests(count) : text.split(/[\s,]+/).filter(Boolean);
+}
+
 const answersOf = ({ guests = '', ...others }: Typed): InitAnswers => {
-  const names = guests.split(/[\s,]+/).filter(Boolean);
+  const names = guestsIn(guests);
   return { ...DEFAULT_ANSWERS, ...others, ...(names.length > 0 && { guests: names }) };
 };
 
@@ -73,7 +79,7 @@ async function ask({ stdin, stdout }: InitIo): Promise<InitAnswers> {
   try {
     const answers = await inquirer.createPromptModule({ input: stdin, output: withCursor(stdout) })<Required<Typed>>([
       question('name', 'Name of the cluster:', name),
-      question('guests', 'Guests:', guests.join(', ')),
+      question('guests', 'Guests (a count, or names):', guests.join(', ')),
       question('memory', 'Memory of each guest:', memory),
       question(
         'host',

@@ -20,8 +20,10 @@ export const command = labCommand('\nThe exit code is 1 if the lab does not exis
   });
 
 /** Commands for the user to copy. They ask a fence device for the state of a guest, and switch nothing. */
-function fencingByHand(lab: Lab, which: LabFlags): readonly string[] {
-  const [from, target] = nodesOnly(lab).guests;
+function fencingByHand({ guests }: Status, lab: Lab, which: LabFlags): readonly string[] {
+  const nodes = nodesOnly(lab).guests;
+  const from = nodes.find((node) => guests.some(({ name, system }) => name === node.name && system !== 'off'));
+  const target = nodes.find((node) => node !== from);
   if (!from || !target) return [];
   const login = resumeCommand(`lab ssh ${from.name}`, which);
   // Only devices with `powersOn` know the operation `status`.
@@ -47,7 +49,7 @@ function show(status: Status, lab: Lab, which: LabFlags): string {
     ...(guests.length > 0 ? guestTable(guests, lab) : []),
     ...(dom0 === 'up' && guests.some(({ node }) => node !== 'none') ? [showCluster(status)] : []),
     ...warnings.map((warning) => `warning: ${warning}`),
-    ...(isOff ? [] : fencingByHand(lab, which)),
+    ...(isOff ? [] : fencingByHand(status, lab, which)),
     ...(isOff && !atWork ? [typed(elsewhere ?? `to start it: ${resumeCommand('lab up', which)}`)] : []),
     ...(atWork ? [showRunAtWork(atWork)] : []),
     ...(unfinished ? [showUnfinished(unfinished)] : []),

@@ -1,0 +1,18 @@
+import { expect, test } from 'vitest';
+import { program } from '../../src/cli/main.ts';
+
+test('lab --help first says what lab is, has four groups of commands, and fits a terminal', async () => {
+  let help = '';
+  const lab = await program(() => false);
+  lab.configureOutput({ writeOut: (text) => (help += text), getOutHelpWidth: () => 80 }).outputHelp();
+
+  expect(help).toMatch(/^lab makes a high-availability cluster/);
+  expect(help.match(/^.*(?=:\n {2}[a-z-]{2,} {2})/gm)).toEqual([
+    'Make a lab',
+    'Break it, and watch',
+    'Test it',
+    'More',
+  ]);
+  expect(help).not.toContain('[options]');
+  expect(help.split('\n').filter((line) => line.length > 80)).toEqual([]);
+});

@@ -1,0 +1,17 @@
+import { expect, test } from 'vitest';
+import { readLab } from '../../src/drivers/read-lab.ts';
+
+const guestsOf = (written: string) => readLab(`guests: ${written}`, 'lab.yaml').guests;
+
+test.each([
+  ['1', '{node1: {}}'],
+  ['3', '{node1: {}, node2: {}, node3: {}}'],
+  ['[c, a, b]', '{c: {}, a: {}, b: {}}'],
+  ['[constructor]', '{constructor: {}}'],
+])('guests: %s means %s', (short, long) => {
+  expect(guestsOf(short)).toEqual(guestsOf(long));
+});
+
+test('a larger count only adds guests, also from 9 to 10', () => {
+  expect(guestsOf('10').slice(0, 9)).toEqual(guestsOf('9'));
+});
