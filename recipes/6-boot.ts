@@ -1,10 +1,13 @@
+import { join } from 'node:path/posix';
 import { BadInput, Foreign, Refused } from '../src/model/errors.ts';
 import type { Chapter, Readers, Node, Step } from '../src/model/step.ts';
 import { type Guest, hostOfDisks, type Lab, onHost } from '../src/lab/lab.ts';
+import { isWithin, whyCopied } from '../src/lab/mounts.ts';
 import { cardsOf } from '../src/lab/networks.ts';
 import { disksOf, nodesOnly } from '../src/lab/nodes.ts';
 import { type GuestFile, missingInGuest } from '../src/steps/guest-files.ts';
 import { guestSetup } from '../src/steps/guest-setup.ts';
+import { mountsCopied, withoutFormerCopies } from '../src/steps/mounts/copied.ts';
 import { changedSince } from '../src/drivers/hypervisors/hardware.ts';
 import { driversFor } from '../src/drivers/index.ts';
 import { type How, type Slot, step } from '../src/steps/step.ts';
@@ -46,16 +49,19 @@ export function boot(lab: Lab, after: readonly Node[]): Chapter {
 
   // "make sure /etc/sysconfig/network-scripts/ifcfg-eth0 has a MAC address matching"
   const filesOf = guestFiles(lab);
-  for (const { guest, started } of booted)
-    recipe.add(
-      verified({ id: `6.verify-${guest.name}`, on: guest.name, after: [started] }, lab, guest, filesOf(guest)),
-    );
+  for (const guest of lab.guests) refuseClashingFiles(lab, guest, filesOf(guest));
+  const checked = booted.map(({ guest, started }) => {
+    const slot = { id: `6.verify-${guest.name}`, on: guest.name, after: [started] };
+    return recipe.add(verified(slot, lab, guest, filesOf(guest)));
+  });
+
+  // Copy the mounted directories into guests that cannot see them.
+  if (getsCopies(lab)) recipe.addOnEach(lab.guests, '6.mounts', checked, (slot) => mountsCopied(slot, lab.mounts));
 
   // Set up one guest after the other, because a new version of the cluster software stops the cluster in that guest.
   for (const guest of lab.guests) {
     const { name, setup } = guest;
     if (!setup) continue;
-    refuseOwnFiles(setup, filesOf(guest));
     const allEarlier = recipe.chapter.nodes.slice(emulation.length);
     recipe.add(guestSetup({ id: `6.setup-${name}`, title: `Set up ${name}`, on: name, after: allEarlier }, setup));
   }
@@ -66,8 +72,14 @@ export function boot(lab: Lab, after: readonly Node[]): Chapter {
 /** Checks that a running guest is as lab.yaml says, and writes the files that may change while it runs. */
 function verified(slot: Slot, lab: Lab, guest: Guest, files: readonly GuestFile[]): Step {
   return step({ ...slot, title: `Check name, address and files of ${guest.name}` }, async (readers) => {
-    const { wrong, changes } = await wrongIdentity(readers, lab, guest, files);
-    if (wrong.length === 0) return changes;
+    const { missingMounts } = driversFor(lab).hypervisor;
+    const [{ wrong, changes }, mounts] = await Promise.all([
+      wrongIdentity(readers, lab, guest, files),
+      missingMounts && whyCopied(lab) === undefined
+        ? missingMounts(readers, guest, lab.mounts)
+        : withoutFormerCopies(readers.host, lab.mounts),
+    ]);
+    if (wrong.length === 0) return [...mounts, ...changes];
     const isReplaced = await driversFor(lab).cluster.isReplaced?.(readers, nodesOnly(lab));
     const keep = isReplaced
       ? '\nor keep the cluster that you made, with only this under the key cluster in lab.yaml: cluster: { stack: none }'
@@ -79,11 +91,32 @@ function verified(slot: Slot, lab: Lab, guest: Guest, files: readonly GuestFile[
   });
 }
 
-/** @throws BadInput if `setup` contains a file that lab writes itself */
-function refuseOwnFiles(setup: NonNullable<Guest['setup']>, ownFiles: readonly GuestFile[]): void {
-  const taken = setup.files.filter(({ to }) => ownFiles.some(({ path }) => path === to));
+/** Whether the guests get copies of mounted directories. @throws BadInput if such a mount is writable */
+function getsCopies(lab: Lab): boolean {
+  const why = whyCopied(lab);
+  if (why === undefined) return false;
+  const message = `found a writable mount, expected a read-only one: ${why}, so they get only a copy`;
+  const hint = 'use containers on this machine; or leave writable out, and fetch the results with lab copy';
+  const writable = lab.mounts.filter((mount) => mount.writable);
+  if (writable.length > 0) throw new BadInput(writable.map(({ place }) => ({ place, message, hint })));
+  return lab.mounts.length > 0;
+}
+
+/** @throws BadInput if `setup` contains a file that lab writes itself, or if a mount hides a file of either */
+function refuseClashingFiles({ mounts }: Lab, { setup }: Guest, ownFiles: readonly GuestFile[]): void {
+  const ofSetup = (setup?.files ?? []).flatMap(({ from, to, place }) => {
+    const paths = 'entries' in from ? from.entries().map(({ name }) => join(to, name)) : [to];
+    return paths.map((path) => ({ path, place }));
+  });
+  const taken = ofSetup.filter((one) => ownFiles.some(({ path }) => path === one.path));
   const message = `found a file that lab writes itself, expected another path`;
-  if (taken.length > 0) throw new BadInput(taken.map(({ place }) => ({ place, message })));
+  if (taken.length > 0) throw new BadInput(taken.map(({ path, place }) => ({ place, message, hint: `it is ${path}` })));
+  for (const { to, place } of mounts) {
+    const hidden = [...ownFiles, ...ofSetup].find(({ path }) => isWithin(path, to));
+    if (hidden === undefined) continue;
+    const message = `found a mount that hides ${hidden.path}, which lab writes, expected another path`;
+    throw new BadInput([{ place, message }]);
+  }
 }
 
 /**

@@ -3,6 +3,7 @@ export { type RecordedLab, useLab, type UseLabOptions } from './experiment/use-l
 
 export type { Examination } from './api/examination.ts';
 export type { BegunFault, FaultOptions } from './api/faults.ts';
+export type { Forward } from './api/forward.ts';
 export type { GuestShell } from './api/guest-shell.ts';
 export type { GuestHandle, LabEvent, LabHandle, LabOptions } from './api/lab-handle.ts';
 export type { Question } from './api/session.ts';

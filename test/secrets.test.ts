@@ -56,7 +56,7 @@ function overheard(hosts: Hosts, seen: string[]): Hosts {
     digest: (path) => host.digest(path),
     list: (path) => host.list(path),
     disk: (image) => host.disk(image),
-    writeFile: (path, bytes, ...rest) => {
+    writeFile: (path, bytes: Uint8Array, ...rest) => {
       seen.push(path, Buffer.from(bytes).toString('latin1'));
       return host.writeFile(path, bytes, ...rest);
     },

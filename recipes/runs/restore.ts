@@ -2,6 +2,7 @@ import type { Lab } from '../../src/lab/lab.ts';
 import type { Snapshots } from '../../src/model/snapshots.ts';
 import type { Chapter, Node, Step } from '../../src/model/step.ts';
 import { clocksSet } from '../more/clocks.ts';
+import { copiesMounts } from './mounts.ts';
 
 /** A step, and then the clocks that stood still meanwhile. Guests that boot read the right time themselves. */
 const withClocks = (lab: Lab, { boots }: Snapshots, step: Step) => [step, ...(boots ? [] : clocksSet(lab, step))];
@@ -27,12 +28,14 @@ const comparesWithLabFile = /^(6\.define-|6\.verify-|6\.setup-|9\.nodes-|9\.form
 /**
  * Boots restored guests (chapter 6), and starts the cluster (7 and 9).
  * @param chapters those of `lab up`
- * @param withResources whether to wait for the user's resources or service, and to clear their failures
+ * @param withResources whether to copy the mounted directories, to wait for the user's resources or service, and
+ * to clear their failures
  */
 export const bootRun = (chapters: readonly Chapter[], withResources = true): readonly Chapter[] =>
   chapters
     .filter(({ id }) => ['6', '7', '9'].includes(id) || (id === 'resources' && withResources))
     .map((chapter) => {
-      const isWanted = ({ id }: Node) => !comparesWithLabFile.test(id) && (withResources || id !== '9.healthy');
+      const isOfUser = ({ id }: Node) => id === '9.healthy' || copiesMounts({ id });
+      const isWanted = (node: Node) => !comparesWithLabFile.test(node.id) && (withResources || !isOfUser(node));
       return { ...chapter, nodes: chapter.nodes.filter(isWanted) };
     });

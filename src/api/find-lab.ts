@@ -4,7 +4,7 @@ import { dirname, join, relative } from 'node:path';
 import { labReader } from '../drivers/read-lab.ts';
 import { quoteWord } from '../hosts/quote.ts';
 import { DEFAULT_LAB, type Lab } from '../lab/lab.ts';
-import { readRegular } from '../lab/setup.ts';
+import { readRegular } from '../lab/local-files.ts';
 import { badInput } from '../model/errors.ts';
 import { boxPaths } from '../sandbox/box/paths.ts';
 import { thisMachine } from '../sandbox/machines.ts';

@@ -3,6 +3,7 @@ import { labReader } from '../drivers/read-lab.ts';
 import type { Found } from '../lab/decide.ts';
 import { DEFAULT_LAB, imagesOf, type Lab } from '../lab/lab.ts';
 import { badInput } from '../model/errors.ts';
+import { thisMachine } from '../sandbox/machines.ts';
 import { findLab } from './find-lab.ts';
 import type { Choice } from './session.ts';
 
@@ -16,7 +17,9 @@ export const writtenLab = (which: Choice): Lab => readLabFile(which)();
 export function readLabFile(which: Choice): DecideLab {
   const { file = DEFAULT_LAB[1], source, host: at, madeWith } = findLab(which);
   const { hypervisor, adopt = [] } = which;
-  const decide = labReader(source, file, hypervisor);
+  // A further cluster of `lab test --jobs` has its own variables.
+  const ownDirectories = [thisMachine(), thisMachine(which.env)].flatMap(({ state, cache }) => [state, cache]);
+  const decide = labReader(source, file, hypervisor, ownDirectories);
   return (found) => {
     const lab = decide({ ...found, at, hypervisor: found?.hypervisor ?? madeWith });
     // If lab.yaml has `hosts`, `decide` ignores `--host`.

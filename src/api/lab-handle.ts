@@ -3,6 +3,7 @@ import type { Snapshot } from '../model/snapshots.ts';
 import type { ShownStep } from '../report/changes.ts';
 import type { Examination } from './examination.ts';
 import type { BegunFault, FaultOptions } from './faults.ts';
+import type { Forward } from './forward.ts';
 import type { GuestShell } from './guest-shell.ts';
 import type { Notice, Question, ResourceFailed, WhichLab } from './session.ts';
 import type { Status } from './status.ts';
@@ -35,7 +36,8 @@ export interface GuestHandle {
 }
 
 /**
- * A lab. Each call reads lab.yaml and the hosts again, and closes its connections at its end. So there is nothing to close.
+ * A lab. Each call reads lab.yaml and the hosts again, and closes its connections at its end. So there is nothing to
+ * close, except a `forward`.
  *
  * Each expected error is a `LabError`, with the `exitCode` of the command line, and often a `hint`:
  * - `BadInput`: lab.yaml or an argument is wrong. Nothing was changed.
@@ -77,6 +79,12 @@ export interface LabHandle {
   readonly waitFor: (wanted?: Wanted) => Promise<readonly string[]>;
   /** Moves a running guest to another host of the lab. */
   readonly move: (guest: string, host: string) => Promise<void>;
+  /**
+   * Brings a TCP port of the lab to 127.0.0.1, through the host. Node keeps running until you call `close`.
+   * @param port 0 chooses a free one
+   * @param target `192.168.77.100:80` or `molly:80`
+   */
+  readonly forward: (port: number, target: string) => Promise<Forward>;
   /** Memory and disks of all guests at one point in time. A name is a letter, then up to 39 letters, digits, `_`, `.` or `-`. */
   readonly snapshots: {
     /** The oldest first. */

@@ -8,6 +8,7 @@ import { doctor } from './doctor.ts';
 import { bringDown } from './down.ts';
 import { beginFault, endAllFaults, type FaultOptions } from './faults.ts';
 import { fenceTest } from './fence-test.ts';
+import { forwardPort } from './forward.ts';
 import { guestShell, type OnCall } from './guest-shell.ts';
 import { writtenLab } from './lab-file.ts';
 import type { LabEvent, LabHandle, LabOptions } from './lab-handle.ts';
@@ -129,6 +130,7 @@ export function handleOf(session: Session, onCall?: OnCall): LabHandle {
     waitFor: (wanted = {}) =>
       called(['wait', ...wantedAsWords(wanted)], () => waitFor(session, checked('waitFor', wanted))),
     move: (guest, host) => called(['move', guest, host], () => moveGuest(session, guest, host)).then(() => undefined),
+    forward: (port, target) => forwardPort(session, port, target),
     snapshots: {
       list: () => listSnapshots(session),
       save: (name) => called(['snapshot save', name], () => saveSnapshot(session, name)),

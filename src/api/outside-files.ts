@@ -22,11 +22,11 @@ function projectOf(which: Choice): string {
 }
 
 /** The paths of the files on this machine whose content goes into the guests. */
-function localPaths({ guests, resources }: Lab): readonly string[] {
+function localPaths({ guests, resources, mounts }: Lab): readonly string[] {
   const files = guests.flatMap(({ setup }) =>
     setup ? [...setup.packageFiles, ...setup.files.map(({ from }) => from)] : [],
   );
-  return [...files, ...(resources ? [resources] : [])].map(({ path }) => path);
+  return [...files, ...mounts.map(({ from }) => from), ...(resources ? [resources] : [])].map(({ path }) => path);
 }
 
 /** The paths of the images, installation trees and block devices on the host whose content goes into the guests. */

@@ -5,6 +5,7 @@ import type { Lab } from '../lab/lab.ts';
 import { badInput, ifReachable } from '../model/errors.ts';
 import type { Snapshot, Snapshots } from '../model/snapshots.ts';
 import { type Context, withContext } from './context.ts';
+import { askForOutsideFiles } from './outside-files.ts';
 import { labOfBoxes } from './places/sandbox.ts';
 import { confirm } from './questions.ts';
 import { assertOurs, type RunChoices, runChapters } from './run.ts';
@@ -81,6 +82,8 @@ export async function restoreSnapshot(session: Session, name: string, choices: R
     await assertOurs(context);
     const question = `This takes the lab back to ${name}; what happened since is lost. Go on?`;
     if (!choices.dryRun && !choices.yes) await confirm(session, 'lab snapshot', question);
+    // Containers on a server get the mounted directories while they boot.
+    if (context.lab.mounts.length > 0) await askForOutsideFiles(context, choices);
     await restoreIn(context, name, choices);
   });
 }

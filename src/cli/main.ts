@@ -25,6 +25,7 @@ const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> = {
     fault: ['let something go wrong on purpose, and end it', () => import('./commands/fault.ts')],
     wait: ['wait for a whole cluster, a running resource, or a fencing', () => import('./commands/wait.ts')],
     watch: ['show what happens in the cluster, live', () => import('./commands/watch.ts')],
+    forward: ['bring a port of the lab to this machine', () => import('./commands/forward.ts')],
     snapshot: ['save and restore all guests, with memory and disks', () => import('./commands/snapshot.ts')],
   },
   'Test it': {

@@ -3,11 +3,13 @@ import { decideHosts, decideLab, type Found } from '../lab/decide.ts';
 import { type ExistingGuests, withIdentities } from '../lab/existing-guests.ts';
 import { asBadInput, mistakesOf } from '../lab/mistakes.ts';
 import type { Lab } from '../lab/lab.ts';
+import { localFiles } from '../lab/local-files.ts';
+import { mountRules, mountsOf } from '../lab/mounts.ts';
 import { lanOfUsersHosts, networksIn } from '../lab/networks.ts';
 import { optionsOutside } from '../lab/outside.ts';
 import { brokenRules } from '../lab/rules.ts';
 import { jsonSchemaWith, labSchema } from '../lab/schema.ts';
-import { localFiles, withSetup } from '../lab/setup.ts';
+import { withSetup } from '../lab/setup.ts';
 import { readSource } from '../lab/source.ts';
 import { driverRules, names, withDrivers } from './driver-rules.ts';
 import { fenceDevicesOf, hypervisorFor, known } from './index.ts';
@@ -17,10 +19,16 @@ import { fenceDevicesOf, hypervisorFor, known } from './index.ts';
  * host, because the lab also depends on what is there.
  * @param file the name of lab.yaml in messages
  * @param chosen the hypervisor from `--hypervisor`, which replaces that of lab.yaml
+ * @param ownDirectories where lab keeps its labs and images on this machine, unless lab.yaml has `directory`
  * @returns a function that makes the lab from what the caller found on the host. It throws BadInput if a rule is broken.
  * @throws BadInput with all YAML mistakes, or, if there are none, with all wrong values
  */
-export function labReader(text: string, file: string, chosen?: string): (found?: Found) => Lab {
+export function labReader(
+  text: string,
+  file: string,
+  chosen?: string,
+  ownDirectories: readonly string[] = [],
+): (found?: Found) => Lab {
   const source = readSource(text, file);
   const { data: written, error } = labSchema(names).safeParse(source.data, { reportInput: true });
   if (!written) throw asBadInput(source, mistakesOf(error.issues));
@@ -29,6 +37,10 @@ export function labReader(text: string, file: string, chosen?: string): (found?:
       { path: ['network'], at: 'key', found: 'network and networks', expected: 'one of them' },
     ]);
   const [network, ...otherNetworks] = networksIn(written);
+  const inDirectory = written.directory
+    ? ['state/lab', 'cache/lab'].map((name) => resolve(written.directory ?? '', name))
+    : [];
+  const local = localFiles(file, source, [...ownDirectories, ...inDirectory]);
   return (found = {}) => {
     const { existing = new Map() } = found;
     const drivers = withDrivers(written, chosen ?? written.hypervisor ?? found.hypervisor);
@@ -48,16 +60,17 @@ export function labReader(text: string, file: string, chosen?: string): (found?:
     if (found.usersHosts) mistakes.push(...lanOfUsersHosts(spec));
     if (mistakes.length > 0 || !hosts) throw asBadInput(source, mistakes);
     const lab = decideLab(spec, hosts, found);
-    const outside = optionsOutside(lab);
-    if (outside.length > 0) throw asBadInput(source, outside);
+    const laterMistakes = [...optionsOutside(lab), ...mountRules(spec, lab)];
+    if (laterMistakes.length > 0) throw asBadInput(source, laterMistakes);
     const { resources } = spec.cluster;
     const { clients } = spec;
     const beside = (path: string) => resolve(dirname(file), path);
     return {
       ...lab,
       clients: clients && { write: clients.write && beside(clients.write), read: beside(clients.read) },
-      guests: lab.guests.map(withSetup(spec, file, source)),
-      resources: resources === undefined ? undefined : localFiles(file, source)(['cluster', 'resources'], resources),
+      guests: lab.guests.map(withSetup(spec, file, source, local)),
+      mounts: mountsOf(spec, source, local),
+      resources: resources === undefined ? undefined : local.file(['cluster', 'resources'], resources),
       source: text,
     };
   };

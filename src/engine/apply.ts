@@ -49,7 +49,7 @@ export async function makeChange(
   says(brief(sayChange(change)));
   // Kills lab in the middle of the change.
   const midway = interruption?.how === 'kill-during' ? die : undefined;
-  if (change.is === 'file') await host.writeFile(change.path, change.after, change.mode, midway);
+  if (change.is === 'file') await host.writeFile(change.path, change.large ?? change.after, change.mode, midway);
   else if (change.is === 'command') await run(change, host, slowness, midway);
   else {
     if (midway) setImmediate(midway);
@@ -61,10 +61,10 @@ export async function makeChange(
 
 /** Runs the command of a change. @param midway is called while the command runs @throws CommandFailed */
 async function run(change: CommandChange, host: Host, slowness: number, midway?: () => void) {
-  const { argv, input, retryAfterTimeout, explain } = change;
+  const { argv, input, stream, retryAfterTimeout, explain } = change;
   const timeoutMs = (change.timeoutMs ?? defaultTimeoutMs) * slowness;
-  let ran = await host.run(argv, { timeoutMs, midway, input });
-  if (ran.timedOut && retryAfterTimeout) ran = await host.run(argv, { timeoutMs, midway, input });
+  let ran = await host.run(argv, { timeoutMs, midway, input, stream });
+  if (ran.timedOut && retryAfterTimeout) ran = await host.run(argv, { timeoutMs, midway, input, stream });
   const { code, stderr, stdout, timedOut } = ran;
   if (code === 0) return;
   const hint = timedOut ? `it was stopped after ${Math.round(timeoutMs / 1000)} s` : explain?.(ran);

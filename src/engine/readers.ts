@@ -1,5 +1,4 @@
-import { createHash } from 'node:crypto';
-import type { FileChange } from '../model/change.ts';
+import { digestAfter, type FileChange } from '../model/change.ts';
 import { brief, LabError, NotYet } from '../model/errors.ts';
 import type { Argv, FileReader, Host, HostName, Hosts, Ran, Reader, Stat } from '../model/host.ts';
 import type { Node, Readers, Step } from '../model/step.ts';
@@ -96,12 +95,12 @@ async function readTwice(host: Reader, argv: Argv): Promise<Ran> {
 
 function statOf(change: FileChange | undefined): Stat | undefined {
   if (!change) return undefined;
-  const { mode, after } = change;
+  const { length } = change.large ?? change.after;
   // lab will write the file later, so it will be newer than all existing files.
-  return { kind: 'file', size: after.length, allocated: after.length, mode, modified: Infinity };
+  return { kind: 'file', size: length, allocated: length, mode: change.mode, modified: Infinity };
 }
 
-const digestOf = (change: FileChange | undefined) => change && createHash('sha256').update(change.after).digest('hex');
+const digestOf = (change: FileChange | undefined) => change && digestAfter(change);
 
 /** For each host, the step that starts it. */
 export function providersOf(nodes: readonly Node[]): ReadonlyMap<HostName, Step> {

@@ -12,6 +12,8 @@ export interface DiskSpec {
   /** Whether other guests write to this disk too. */
   readonly shared?: boolean;
   readonly cdrom?: boolean;
+  /** The serial number that the guest reads. Only for the XML of libvirt. */
+  readonly serial?: string;
 }
 
 const FORMATS = ['raw', 'qcow2', 'qcow', 'vhd', 'qed', 'vmdk'];

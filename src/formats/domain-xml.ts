@@ -150,10 +150,15 @@ function addDisk(xml: XmlEditor, devices: Element, kind: string, { device, share
   return disk;
 }
 
-/** Corrects path, format and flags of a disk. Its bus, cache mode and address stay. */
-function setDisk(xml: XmlEditor, disk: Element, { path, format = 'raw', readOnly, shared }: DiskSpec): void {
+/**
+ * Corrects path, format and flags of a disk. Its bus, cache mode and address stay. Its serial number stays as long as
+ * its path does, because people may have chosen it.
+ */
+function setDisk(xml: XmlEditor, disk: Element, { path, format = 'raw', readOnly, shared, serial }: DiskSpec): void {
   const [type, key] = path.startsWith('/dev/') ? ['block', 'dev'] : ['file', 'file'];
   const source = descend(disk, 'source');
+  const keepsSerial = source?.attributes[key] === path && descend(disk, 'serial') !== undefined;
+  if (serial !== undefined && !keepsSerial) xml.put(disk, 'serial', {}, serial);
   // The XML of a running domain also lists the backing files of its image. They do not belong to the new image.
   if (source?.attributes[key] !== path) for (const backing of children(disk, 'backingStore')) xml.remove(backing);
   if (path !== '') setSource(xml, disk, type, { [key]: path });

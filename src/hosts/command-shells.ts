@@ -29,8 +29,8 @@ const longestInput = 65_536;
 const idleMs = 300;
 
 /** Whether a command may run in a shell that other commands use too. */
-export const fitsShell = (argv: Argv, { input = '' }: CommandOptions): boolean =>
-  (programs.has(argv[0]) || argv[2] === asArgument(writeScript)) && input.length <= longestInput;
+export const fitsShell = (argv: Argv, { input = '', stream }: CommandOptions): boolean =>
+  !stream && (programs.has(argv[0]) || argv[2] === asArgument(writeScript)) && input.length <= longestInput;
 
 /**
  * Runs commands in open shells, one command at a time in each shell. Entering a box or its guests takes longer than most of the commands that lab runs there.

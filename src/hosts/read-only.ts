@@ -15,6 +15,7 @@ const harmless = [
   'ping',
   'printenv',
   'readlink',
+  'sha256sum',
   'ss',
   'ssh-keyscan',
   'stat',
@@ -55,6 +56,7 @@ const readOnly: Readonly<Record<string, RegExp>> = {
   // With `-o null`, fence_xvm fences nobody (fence_xvm(8)).
   fence_xvm: /(^| )-o (list|null|status)( |$)/,
   fence_xvmd: /^-h$/,
+  find: /^(--version|\/[^ ]+ -print0)$/,
   gfs2_edit: /^-p jindex [^ ]+$/,
   ip: /(^| )show( |$)|^route get /,
   'iptables-save': /^(-c)?$/,

@@ -1,7 +1,8 @@
+import { Readable } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { execa } from 'execa';
-import { messageOf } from '../model/errors.ts';
-import type { Argv, FileReader, Host, HostName, Ran, CommandOptions } from '../model/host.ts';
+import { LabError, messageOf } from '../model/errors.ts';
+import type { Argv, FileReader, Host, HostName, LargeContent, Ran, CommandOptions } from '../model/host.ts';
 import type { Channel } from './channel.ts';
 import { CommandShells, fitsShell } from './command-shells.ts';
 import { lockHolderScript, withWorkLock } from './lock.ts';
@@ -35,6 +36,20 @@ const batchTimeoutMs = 180_000;
 
 /** Runs a program with a pipe as stdin. Node would give it a socket, and no program can open /dev/stdin if that is a socket. */
 const piped = ['sh', '-c', 'cat | "$@"', 'sh'];
+
+/** Ends at an error of the stream, and adds the error to `failures`. Its reader may not notice the early end. */
+async function* untilError(stream: LargeContent['stream'], failures: unknown[]): AsyncGenerator<Uint8Array> {
+  const pieces = stream()[Symbol.asyncIterator]();
+  try {
+    for (;;) {
+      const piece = await pieces.next().catch((error: unknown) => void failures.push(error));
+      if (!piece || piece.done) return;
+      yield piece.value;
+    }
+  } finally {
+    await pieces.return?.();
+  }
+}
 
 /** lab sends reads in batches to one open shell on the host. Commands run in other processes, so that reads do not wait for them. */
 export class ShellHost implements Host {
@@ -122,7 +137,7 @@ export class ShellHost implements Host {
   }
 
   async #run(argv: Argv, options: CommandOptions): Promise<Ran> {
-    const { input, timeoutMs, midway } = options;
+    const { timeoutMs, midway, stream } = options;
     this.roundTrips++;
     const channel = await this.channel();
     this.#assertUsable();
@@ -131,6 +146,8 @@ export class ShellHost implements Host {
     // LAB_INTERRUPT uses `midway` to kill lab during a command. After 30 ms, a short command may have ended already.
     if (midway) setTimeout(midway, 30);
     if (channel.sharesShells && fitsShell(argv, options)) return this.#commandShells.run(locked(['sh']), argv, options);
+    const failures: unknown[] = [];
+    const input = stream ? Readable.from(untilError(stream, failures), { objectMode: false }) : options.input;
     // Programs must print English, because lab looks for words in their output.
     const [program, ...rest] = locked(['env', 'LC_ALL=C', ...(input === undefined ? [] : piped), ...argv]);
     const child = execa(program, rest, {
@@ -151,6 +168,7 @@ export class ShellHost implements Host {
     clearTimeout(timer);
     if (pid !== undefined) this.#running.delete(pid);
     this.#assertUsable();
+    for (const error of failures) throw error instanceof LabError ? error : new LabError(messageOf(error));
     const timedOut = timeout.isOver;
     const code = timedOut ? 124 : exitCode;
     // There is no exit code if the local program did not start, or if a signal ended it.
@@ -158,7 +176,7 @@ export class ShellHost implements Host {
     return { argv, code, stdout, stderr, timedOut };
   }
 
-  async writeFile(path: string, bytes: Uint8Array, mode: number, midway?: () => void): Promise<void> {
+  async writeFile(path: string, bytes: Uint8Array | LargeContent, mode: number, midway?: () => void): Promise<void> {
     await writeFile(this, path, bytes, mode, midway);
   }
 

@@ -1,5 +1,5 @@
 import { CommandFailed, Refused } from '../model/errors.ts';
-import type { Host } from '../model/host.ts';
+import type { Host, LargeContent } from '../model/host.ts';
 import { sh } from '../model/sh.ts';
 import writeScript from './write-file.sh';
 
@@ -10,12 +10,13 @@ export const unsafePath = 46;
 export async function writeFile(
   host: Pick<Host, 'name' | 'run'>,
   path: string,
-  bytes: Uint8Array,
+  bytes: Uint8Array | LargeContent,
   mode: number,
   midway?: () => void,
 ): Promise<void> {
   const argv = sh(writeScript, path, mode.toString(8), String(bytes.length));
-  const { code, stderr } = await host.run(argv, { input: bytes, midway });
+  const content = 'stream' in bytes ? { stream: bytes.stream } : { input: bytes };
+  const { code, stderr } = await host.run(argv, { ...content, midway });
   if (code === unsafePath)
     throw new Refused(
       `on ${host.name}: ${path} was not written: ${stderr.trim()}`,

@@ -73,7 +73,7 @@ export function decideHosts(
 }
 
 /** @param spec must follow the rules in rules.ts */
-export function decideLab(spec: Spec, hosts: Lab['hosts'], unchecked: Found): Omit<Lab, 'source'> {
+export function decideLab(spec: Spec, hosts: Lab['hosts'], unchecked: Found): Omit<Lab, 'source' | 'mounts'> {
   // The hosts report where the guests are. If a hacked host reported `local`, lab would change the machine that it runs on. So lab ignores
   // all places that are not hosts of the lab.
   const places = [...(unchecked.places ?? [])].filter(([, place]) => hosts.some((host) => host.name === place));

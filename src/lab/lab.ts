@@ -1,3 +1,4 @@
+import type { Member } from '../formats/tar.ts';
 import { certain } from '../model/certain.ts';
 import type { TextPlace } from '../model/errors.ts';
 import type { HostName } from '../model/host.ts';
@@ -46,8 +47,10 @@ export interface Lab extends Pick<Spec, Written> {
   readonly storage?: Storage;
   /** The directory that all guests share: the GFS2, or a directory of the host. Undefined if there is none. */
   readonly sharedDirectory?: string;
+  /** The directories of this machine that all guests have. */
+  readonly mounts: readonly Mount[];
   /** The file that `cluster.resources` names: a `<configuration>` for Pacemaker, or commands. */
-  readonly resources?: LocalFile;
+  readonly resources?: Pick<LocalFile, 'path' | 'name' | 'read' | 'mode'>;
   /** The absolute paths of the programs that write and read during tests (experiment/clients/). */
   readonly clients?: { readonly write?: string; readonly read: string };
   /** For cman: dom0's own cluster. With `none`, dom0 runs `fence_xvmd -LX`. */
@@ -171,14 +174,14 @@ export interface SetupCommand {
   /** A command for sh(1), or a script that begins with `#!`. */
   readonly text: string;
   /** The command runs again when one of these changes. Each is a `from` of `files`, or one of `packageFiles`. */
-  readonly files: readonly LocalFile[];
+  readonly files: readonly (LocalFile | LocalDirectory)[];
 }
 
-/** A file to copy into a guest. */
+/** A file or a directory to copy into a guest. */
 export interface SetupFile {
-  readonly from: LocalFile;
+  readonly from: LocalFile | LocalDirectory;
   readonly to: string;
-  /** Undefined: 0644, or 0755 for a program; less if `from` is secret. */
+  /** Undefined: 0644, or 0755 for a program; less if `from` is secret. The files of a directory keep their own. */
   readonly mode?: number;
   readonly isProgram?: true;
   /** Where `to` is in lab.yaml, for error messages. */
@@ -195,10 +198,44 @@ export interface LocalFile {
   read(): Uint8Array;
   /** Its permission bits. @throws BadInput as `read` does */
   mode(): number;
+  /** In bytes. @throws BadInput as `read` does */
+  size(): number;
+  /** Whether it has more than 1 MiB. lab then copies it without `read`. @throws BadInput as `read` does */
+  isLarge(): boolean;
+  /** Its sha256, in hexadecimal. @throws BadInput as `read` does */
+  digest(): string;
+}
+
+/** A directory on the machine that runs lab. Each function reads it anew, and throws BadInput if it cannot. */
+export interface LocalDirectory extends Pick<LocalFile, 'path' | 'name'> {
+  /** Its path without links. */
+  realPath(): string;
+  /** The directory itself, and all files, directories and links below it. lab's own reports and labs are left out. */
+  entries(): readonly LocalEntry[];
+  /** A sha256 of the names, modes and contents of `entries`. */
+  digest(): string;
+}
+
+/** Something in a local directory. Its `name` is relative to that directory. */
+export interface LocalEntry extends Member {
+  /** The absolute path. */
+  readonly path: string;
+  /** The sha256 of a file, or the target of a link. Empty for a directory. @throws BadInput */
+  readonly content: () => string;
+}
+
+/** A directory of this machine that the guests have (mounts.ts). */
+export interface Mount {
+  readonly from: LocalDirectory;
+  /** Its path in the guests. */
+  readonly to: string;
+  readonly writable: boolean;
+  /** Where the mount is in lab.yaml, for error messages. */
+  readonly place: TextPlace;
 }
 
 /** Whether a local file is secret: other users may not read it. The plan does not show the text of such a file. @throws BadInput */
-export const isSecret = (local: LocalFile): boolean => (local.mode() & 0o004) === 0;
+export const isSecret = (local: Pick<LocalFile, 'mode'>): boolean => (local.mode() & 0o004) === 0;
 
 /** A guest that is no longer in lab.yaml, with the values that lab needs to remove it. */
 export type Former = Pick<Guest, 'name' | 'host' | 'address' | 'mac' | 'nodeId' | 'cluster' | 'disk' | 'domainFile'>;

@@ -80,18 +80,29 @@ const setup = section({
   packages: list(is.packageOrFile, 'a list of packages').describe('Names, or local files such as foo_2.0_all.deb.'),
   files: list(
     mapping({
-      from: is.localFile.describe('A file on the machine that runs lab, relative to lab.yaml.'),
+      from: is.localFile.describe('A file or a directory on the machine that runs lab, relative to lab.yaml.'),
       to: is.path.describe('Its path in the guests.'),
       mode: is.mode
         .optional()
-        .describe('Its permission bits. Default: 0644; less if others may not read the local file.'),
+        .describe(
+          'Its permission bits. Default: 0644, or less if others may not read it here. In a directory: as here.',
+        ),
     }),
     'a list of files, such as [{from: motd, to: /etc/motd}]',
-  ).describe('Files to copy into the guests. They belong to root.'),
+  ).describe('Files and directories to copy into the guests. They belong to root.'),
   run: list(setupCommand, 'a list of commands').describe(
     'Commands for sh, or scripts that begin with #!. Each runs once in each guest, in order.',
   ),
 });
+
+const mounts = list(
+  mapping({
+    from: is.localDirectory.describe('A directory on the machine that runs lab, relative to lab.yaml.'),
+    to: is.path.describe('Its path in the guests. The mount hides what they have there.'),
+    writable: flag.default(false).describe('Whether the guests may change it. Only for containers on this machine.'),
+  }),
+  'a list of directories, such as [{from: ., to: /src}]',
+).describe('Directories that all guests have. Containers on this machine see them at once. Other guests get a copy.');
 
 const debian = z.enum(['bookworm', 'trixie']).describe('Install this release of Debian.');
 const cloud = is.pathOrUrl.describe('Install a cloud image (qcow2 or raw).');
@@ -368,6 +379,7 @@ export const labSchema = ({ hypervisors, toolstacks, fenceDevices, stacks, syste
       'A count (3 means node1, node2 and node3), a list of names, or a mapping from names to settings. New guests get node ids, MACs and addresses in this order. Existing guests keep theirs.',
     ),
     setup: setup.prefault({}).describe('Packages, files and commands for all guests. lab up does only what is new.'),
+    mounts,
     mirror: is.packageServer
       .optional()
       .describe('Where Debian’s packages come from. Default: deb.debian.org. Not for red-hat-5.'),

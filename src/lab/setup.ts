@@ -1,8 +1,8 @@
-import { readFileSync, statSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { certain } from '../model/certain.ts';
 import { asBadInput } from './mistakes.ts';
-import type { Guest, LocalFile, Setup, SetupCommand, SetupFile } from './lab.ts';
+import type { Guest, Setup, SetupCommand, SetupFile } from './lab.ts';
+import type { LocalFiles } from './local-files.ts';
 import type { Spec } from './schema.ts';
 import type { Path, Source } from './source.ts';
 import { healthProgram } from './paths.ts';
@@ -21,8 +21,8 @@ export function withSetup(
   { setup, guests, fencing: { agent }, cluster: { health } }: Spec,
   labFile: string,
   source: Source,
+  { file: localFile, fileOrDirectory }: LocalFiles,
 ): (guest: Guest) => Guest {
-  const localFile = localFiles(labFile, source);
   const setupOf = ({ packages, files }: Spec['setup'], at: Path): Files => ({
     packages: packages.filter((written) => !isPackageFile(written)),
     packageFiles: packages.flatMap((written, n) =>
@@ -30,12 +30,17 @@ export function withSetup(
     ),
     files: files.map(({ from, to, mode }, n) => {
       const path = [...at, 'files', n];
-      return { from: localFile([...path, 'from'], from), to, mode, place: source.place([...path, 'to'], 'value') };
+      return {
+        from: fileOrDirectory([...path, 'from'], from),
+        to,
+        mode,
+        place: source.place([...path, 'to'], 'value'),
+      };
     }),
   });
   const shared = setupOf(setup, ['setup']);
   /** The file that a command names. If a guest has its own file for the same path, the name means that one. */
-  const fileNamed = ({ files, packageFiles }: Files, name: string, path: Path): LocalFile => {
+  const fileNamed = ({ files, packageFiles }: Files, name: string, path: Path): SetupFile['from'] => {
     const local = resolve(dirname(labFile), name);
     const target = [...files, ...shared.files].find(({ from, to }) => to === name || from.path === local)?.to;
     const found = files.find(({ to }) => to === target)?.from ?? packageFiles.find((one) => one.path === local);
@@ -67,39 +72,4 @@ export function withSetup(
     const combined: Setup = { ...all, run: [...commandsOf(setup, ['setup']), ...commandsOf(ownSpec, ownPath)] };
     return Object.values(combined).some(({ length }) => length > 0) ? { ...guest, setup: combined } : guest;
   };
-}
-
-/**
- * Finds the files that lab.yaml names. lab reads a file only when it needs the content, because some commands use the copy of lab.yaml on
- * the host, and the files are not there.
- * @param labFile the path of lab.yaml. Local files are relative to it.
- * @returns a function that takes the place of the file's name in lab.yaml, and this name
- */
-export function localFiles(labFile: string, source: Source): (path: Path, written: string) => LocalFile {
-  return (path, written) => {
-    const absolute = resolve(dirname(labFile), written);
-    const refuse = (why: string) =>
-      asBadInput(source, [{ path, expected: 'a file that lab can read', hint: `${absolute} ${why}` }]);
-    let bytes: Uint8Array | undefined;
-    const read = () => (bytes ??= readRegular(absolute, refuse));
-    // `mode` calls `read` first, because `read` throws BadInput if lab cannot read the file.
-    const mode = () => {
-      // The read refuses a file that is missing or is no regular file.
-      read();
-      return statSync(absolute).mode & 0o777;
-    };
-    return { path: absolute, name: basename(absolute), read, mode };
-  };
-}
-
-/** Reads a regular file. Refuses others, because reading a FIFO would block, and a device may have no end. */
-export function readRegular(path: string, refuse: (why: string) => Error): Buffer {
-  let why = 'is not a regular file';
-  try {
-    if (statSync(path).isFile()) return readFileSync(path);
-  } catch (error) {
-    const { code, message } = error as NodeJS.ErrnoException;
-    why = code === 'ENOENT' ? 'does not exist' : `cannot be read: ${message}`;
-  }
-  throw refuse(why);
 }

@@ -101,6 +101,8 @@ export const packageOrFile = text(
 
 export const localFile = text(/^[^\p{C}]{1,1000}$/u, 'the path of a local file');
 
+export const localDirectory = text(/^[^\p{C}]{1,1000}$/u, 'the path of a local directory');
+
 const MODE_EXPECTED = 'permission bits such as 0644';
 /** Permission bits. YAML reads 0644 as the decimal number 644, so lab turns it back into digits and reads these as octal. */
 export const mode = z

@@ -1,4 +1,5 @@
-import type { Argv, Host, HostName, Ran } from './host.ts';
+import { hash } from 'node:crypto';
+import type { Argv, Host, HostName, LargeContent, Ran } from './host.ts';
 import { sayCommand } from './sh.ts';
 
 /** A change that lab has to make, as data. `--dry-run` prints the same objects that `lab up` executes. */
@@ -22,6 +23,8 @@ export interface FileChange extends Told, Placeable {
   /** The present content of the file. Undefined if the file does not exist, or if lab does not know the content yet. */
   readonly before?: Uint8Array;
   readonly after: Uint8Array;
+  /** The new content if lab does not keep it in memory. `after` is then empty, and the plan shows no diff. */
+  readonly large?: LargeContent;
   readonly secret?: true;
   /** What the change destroys. lab asks before it makes such a change. */
   readonly destroys?: string;
@@ -41,6 +44,8 @@ export interface CommandChange extends Told, Placeable {
   readonly argv: Argv;
   /** The input for stdin. It must not be a secret, because the plan shows it. */
   readonly input?: string;
+  /** An input that the plan does not show, instead of `input`. `why` must tell what it contains. */
+  readonly stream?: LargeContent['stream'];
   /** The purpose of the command. Set if the command itself does not show it. */
   readonly why?: string;
   /** What the command destroys. lab asks before it runs such a command. */
@@ -98,6 +103,9 @@ export function file(path: string, mode: number, content: string | Uint8Array, b
   return { is: 'file', path, mode, before, after };
 }
 
+/** The sha256 of the new content of a file, in hexadecimal. */
+export const digestAfter = ({ after, large }: FileChange): string => large?.digest() ?? hash('sha256', after);
+
 export function textOf(bytes: Uint8Array): string;
 export function textOf(bytes: Uint8Array | undefined): string | undefined;
 export function textOf(bytes: Uint8Array | undefined): string | undefined {
@@ -129,6 +137,6 @@ export function editedFiles(changes: readonly Change[]): readonly (FileChange & 
 
 /** A text that identifies a change. Two changes with the same text do the same thing. */
 export function showable(change: Change): string {
-  if (change.is === 'file') return `${change.path} ${change.mode} ${textOf(change.after)}`;
+  if (change.is === 'file') return `${change.path} ${change.mode} ${change.large?.digest() ?? textOf(change.after)}`;
   return change.is === 'act' || change.is === 'wait' ? change.says : JSON.stringify([change.argv, change.input]);
 }

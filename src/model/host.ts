@@ -58,9 +58,20 @@ export interface Reader extends FileReader {
   disk(image: string): FileReader;
 }
 
+/** The content of a file that may be too large for the memory. */
+export interface LargeContent {
+  /** In bytes. */
+  readonly length: number;
+  /** Its sha256, in hexadecimal. */
+  readonly digest: () => string;
+  readonly stream: () => AsyncIterable<Uint8Array>;
+}
+
 export interface CommandOptions {
   /** The input for stdin. Use this for secrets, because other users can see the arguments of a command. */
   readonly input?: string | Uint8Array;
+  /** An input that may be too large for the memory, instead of `input`. `run` throws the error of the stream. */
+  readonly stream?: LargeContent['stream'];
   /** lab kills the command after this time. The exit code is then 124, as with timeout(1). */
   readonly timeoutMs?: number;
   /**
@@ -73,7 +84,7 @@ export interface CommandOptions {
 export interface Host extends Reader {
   run(argv: Argv, options?: CommandOptions): Promise<Ran>;
   /** Writes a file atomically. Creates missing directories. */
-  writeFile(path: string, bytes: Uint8Array, mode: number, midway?: () => void): Promise<void>;
+  writeFile(path: string, bytes: Uint8Array | LargeContent, mode: number, midway?: () => void): Promise<void>;
 }
 
 /** A kernel lock. The kernel releases it when the process or connection that holds it ends, or goes silent. */

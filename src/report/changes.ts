@@ -1,8 +1,7 @@
 import { isUtf8 } from 'node:buffer';
-import { hash } from 'node:crypto';
 import { createTwoFilesPatch, FILE_HEADERS_ONLY } from 'diff';
 import { quote } from '../hosts/quote.ts';
-import type { Change, FileChange } from '../model/change.ts';
+import { type Change, digestAfter, type FileChange } from '../model/change.ts';
 import { clean, indented } from '../model/text.ts';
 import type { Failure, StepEvent } from '../model/event.ts';
 
@@ -20,9 +19,9 @@ function withoutPasswords(text: string): string {
 /** lab shows no diff with more changes than this. The time grows with their square, and a guest can write files that differ everywhere. */
 const mostEdits = 2000;
 
-/** The unified diff of a change to a file. Undefined for secrets and for files that are not text. */
-export function diffOf({ path, before, after, secret }: FileChange): string | undefined {
-  if (secret) return undefined;
+/** The unified diff of a change to a file. Undefined for secrets, for large files, and for files that are not text. */
+export function diffOf({ path, before, after, secret, large }: FileChange): string | undefined {
+  if (secret || large) return undefined;
   const [old, text] = [before && textOf(before), textOf(after)];
   if (text === undefined || (before && old === undefined)) return undefined;
   const from = before === undefined ? '/dev/null' : path;
@@ -44,7 +43,7 @@ export interface ShownChange {
   /** The digest of the new content, in hexadecimal. */
   readonly sha256?: string;
   readonly secret?: true;
-  /** A unified diff. Undefined for secrets, and for files that are not text. */
+  /** A unified diff. Undefined for secrets, for large files, and for files that are not text. */
   readonly diff?: string;
   readonly argv?: readonly string[];
   /** The stdin of the command. */
@@ -69,8 +68,8 @@ export const shownStep = ({ failure, changes, ...step }: StepEvent): ShownStep =
 
 export function changeAsJson(change: Change): ShownChange {
   if (change.is === 'file') {
-    const { is, on, path, mode, after, secret, destroys } = change;
-    const sha256 = hash('sha256', after);
+    const { is, on, path, mode, secret, destroys } = change;
+    const sha256 = digestAfter(change);
     return { is, on, path, mode: showMode(mode), sha256, secret, diff: diffOf(change), destroys };
   }
   if (change.is === 'wait') return { is: change.is, says: change.says };
@@ -94,10 +93,11 @@ function changeInWords(change: Change): string {
 }
 
 function fileInWords(change: FileChange): string {
-  const { on, path, mode, before, after, secret } = change;
+  const { on, path, mode, before, after, secret, large } = change;
   const line = `write ${path}${on ? ` on ${on}` : ''} (mode ${showMode(mode)})`;
-  const digest = `sha256 ${hash('sha256', after)}`;
+  const digest = `sha256 ${digestAfter(change)}`;
   if (secret) return `${line}: secret, ${digest}`;
+  if (large) return `${line}: ${large.length} bytes, ${digest}`;
   const diff = diffOf(change);
   if (diff === undefined) return `${line}: ${after.length} bytes that are not text, ${digest}`;
   if (before && Buffer.compare(before, after) === 0) return `${line}: its content stays`;

@@ -11,11 +11,9 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { labReport } from '../model/lab-report.ts';
 import { badInput } from '../model/errors.ts';
 import { escaped, verdictIn } from './page.ts';
-
-/** The directory with the reports of all tests. Each report is a directory. */
-const labReport = 'lab-report';
 
 /** How many earlier runs of a test lab keeps, besides the last one that passed. */
 const earlierRuns = 5;

@@ -26,10 +26,10 @@ export const isRootOfBoxes = (uid: number): boolean => uid === firstId;
 const asBoxRoot = ['setpriv', `--reuid=${firstId}`, `--regid=${firstId}`, '--clear-groups'];
 
 /** The arguments FIRST_ID and COUNT of the scripts. */
-const ids = [String(firstId), String(userCount)];
+export const idsOfBoxes = [String(firstId), String(userCount)];
 
 /** Runs a command in a new user namespace (user_namespaces(7)). The user is root there, and nowhere else. */
-export const inUserNamespace = (argv: Argv): Argv => sh(userNamespace, ...ids, ...argv);
+export const inUserNamespace = (argv: Argv): Argv => sh(userNamespace, ...idsOfBoxes, ...argv);
 
 /** Runs a command as root, with mounts of its own. They end with the command, and no other program can keep them busy. */
 export const withOwnMounts = ({ isRoot }: Pick<Machine, 'isRoot'>, argv: Argv): Argv =>
@@ -50,10 +50,10 @@ export function removal(machine: Pick<Machine, 'isRoot'>, directory: string): Ar
  * namespace, so the files have the right owners already.
  */
 export const toBoxes = ({ isRoot }: Machine, directory: string): readonly Argv[] =>
-  isRoot ? [sh(giveImage, ...ids, directory)] : [];
+  isRoot ? [sh(giveImage, ...idsOfBoxes, directory)] : [];
 
 /** Runs a command as root, after root has given a box the current directory and the cgroup of the process. */
-export const withDirectoryGiven = (argv: Argv): Argv => sh(giveDirectory, ...ids, ...argv);
+export const withDirectoryGiven = (argv: Argv): Argv => sh(giveDirectory, ...idsOfBoxes, ...argv);
 
 /**
  * Runs slirp4netns(1), or another program that makes a network card in a box. If root runs lab, the program runs as an ordinary user,

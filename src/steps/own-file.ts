@@ -1,6 +1,6 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { readMark, withSeal, withoutSeal } from '../formats/seal.ts';
-import { type Change, command, file, type FileChange, textOf } from '../model/change.ts';
+import { type Change, command, type EditedFile, file, type FileChange, textOf } from '../model/change.ts';
 import type { FileReader, Reader } from '../model/host.ts';
 import { lostLines } from '../model/lost-lines.ts';
 import type { Readers, Step } from '../model/step.ts';
@@ -12,8 +12,10 @@ import { type Placed, step } from './step.ts';
 export const keptBefore = (path: string) => `${path}.before-lab`;
 
 /** The backup of a version that somebody edited. Its name contains a digest, so that lab saves the same edit only once. */
-export function keptByHand(path: string, edited: Uint8Array | string): string {
-  const backup = `${path}.by-hand-${createHash('sha256').update(edited).digest('hex').slice(0, 8)}`;
+export const keptByHand = (path: string, edited: Uint8Array | string): string => keptAs(path, hash('sha256', edited));
+
+function keptAs(path: string, digest: string): string {
+  const backup = `${path}.by-hand-${digest.slice(0, 8)}`;
   // Red Hat's network script starts each file ifcfg-*, unless its name has an ending such as .bak.
   return path.includes('/network-scripts/ifcfg-') ? `${backup}.bak` : backup;
 }
@@ -81,12 +83,20 @@ export async function overwriteEdited(
   files: Pick<FileReader, 'stat'>,
   shown = write.path,
 ): Promise<readonly Change[]> {
-  const { path, before = '' } = write;
-  const backup = keptByHand(path, before);
-  return [
-    ...((await files.stat(backup)) ? [] : [link(path, backup)]),
-    { ...write, byHand: { file: shown, backup: keptByHand(shown, before) } },
-  ];
+  const { changes, byHand } = await backedUp(files, write.path, hash('sha256', write.before ?? ''), shown);
+  return [...changes, { ...write, byHand }];
+}
+
+/** The changes that save a file as a backup beside it, and the names for a question. @param digest its sha256 */
+export async function backedUp(
+  files: Pick<FileReader, 'stat'>,
+  path: string,
+  digest: string,
+  shown = path,
+): Promise<{ readonly changes: readonly Change[]; readonly byHand: EditedFile }> {
+  const backup = keptAs(path, digest);
+  const changes = (await files.stat(backup)) ? [] : [link(path, backup)];
+  return { changes, byHand: { file: shown, backup: keptAs(shown, digest) } };
 }
 
 /** A step that writes a file on the host. */

@@ -196,6 +196,7 @@ const words: Readonly<Record<string, string | undefined>> = {
   doctor: '',
   ssh: 'one -- true',
   copy: 'lab.yaml one:/root',
+  forward: '8080 one:80',
   'ssh-config': '',
   inventory: '',
   console: 'one',

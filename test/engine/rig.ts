@@ -31,7 +31,7 @@ function mapHost(files: Map<string, string>, writes: string[]): Host {
     read: no,
     run: no,
     disk: () => reader,
-    async writeFile(path, bytes) {
+    async writeFile(path, bytes: Uint8Array) {
       writes.push(path);
       files.set(path, Buffer.from(bytes).toString());
     },

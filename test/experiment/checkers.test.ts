@@ -110,7 +110,7 @@ describe('the shared disk', () => {
     const guest = (name: string): Partial<Host> => ({
       name,
       readFile: (path) => Promise.resolve(disk.get(path)),
-      writeFile: (path, bytes) => Promise.resolve(void cache.set(path, bytes)),
+      writeFile: (path, bytes: Uint8Array) => Promise.resolve(void cache.set(path, bytes)),
       run(argv) {
         if (argv[0] === 'sync') cache.forEach((bytes, path) => disk.set(path, bytes));
         if (argv.slice(0, 2).join(' ') === 'rm -f') for (const path of argv) cache.delete(path);

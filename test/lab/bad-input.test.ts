@@ -18,7 +18,7 @@ const guests = 'guests: {molly: }\n';
 const NAMES =
   'a host name such as molly or molly.example.com: letters, digits, - and dots, from a letter to a letter or digit, at most 63';
 const KEYS =
-  'name, host, hosts, directory, hostCluster, hypervisor, toolstack, system, guests, setup, mirror, proxy, image, disks, network, networks, fencing, cluster, storage, clients, dom0Cluster or annotate';
+  'name, host, hosts, directory, hostCluster, hypervisor, toolstack, system, guests, setup, mounts, mirror, proxy, image, disks, network, networks, fencing, cluster, storage, clients, dom0Cluster or annotate';
 const GUESTS = '1 to 256 guests, such as 3, [molly, rei] or {molly: {memory: 1G}, rei: {}}';
 const SIZES = 'a size with its unit (K, M, G or T, counted in 1024s), such as 512M or 10G';
 const PATHS =

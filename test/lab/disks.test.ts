@@ -4,6 +4,9 @@ import { expect, test } from 'vitest';
 import { writtenLab } from '../../src/api/lab-file.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
 import { scratch } from '../cli/process.ts';
+import { hardwareOf } from '../../src/drivers/hypervisors/hardware.ts';
+import { editDomainXml } from '../../src/formats/domain-xml.ts';
+import { certain } from '../../src/model/certain.ts';
 
 test('a guest has its own disks after the shared ones, as files or as block devices of the host', () => {
   const lab = readLab(
@@ -64,4 +67,36 @@ test.each([
   writeFileSync(file, `hypervisor: kvm\nguests: {a: {${setting}}}`);
 
   for (const name of [path, 'all']) expect(writtenLab({ file, adopt: [name] }).adopt).toContain(path);
+});
+
+const hardwareIn = (yaml: string) => {
+  const lab = readLab(yaml, 'lab.yaml');
+  return hardwareOf(lab, certain(lab.guests[0], 'the guest'));
+};
+
+test('each disk of a KVM guest has a serial number of its own, with at most 20 characters', () => {
+  const own = '{data: 1G, system: 1G, twenty-one-letters-01: 1G, twenty-one-letters-02: 1G}';
+
+  const { disks } = hardwareIn(`hypervisor: kvm\nguests: {a: {disks: ${own}}}\ndisks: {data: {size: 1G}}`);
+
+  const serials = disks.map(({ serial = '' }) => serial);
+  expect(serials.join(' ')).toMatch(/^system_disk data data_\w{6} system( twenty-one-le_\w{6}){2}$/);
+  expect(new Set(serials).size).toBe(disks.length);
+});
+
+test('the disks of Xen have no serial numbers', () => {
+  expect(hardwareIn('hypervisor: xen\nguests: {a: {}}').disks.filter(({ serial }) => serial)).toEqual([]);
+});
+
+test('a serial number that somebody chose stays as long as its disk does', () => {
+  const disk = "<disk type='file' device='disk'><source file='/a'/><target dev='vdb'/><serial>mine</serial></disk>";
+  const edited = (path: string) =>
+    editDomainXml(
+      `<domain><devices>${disk}</devices></domain>`,
+      { disks: [{ path, device: 'vdb', serial: 'new' }] },
+      '',
+    );
+
+  expect(edited('/a')).toContain('<serial>mine</serial>');
+  expect(edited('/b')).toContain('<serial>new</serial>');
 });

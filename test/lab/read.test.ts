@@ -45,6 +45,7 @@ const LOLCATS: Lab = {
   firstHost: dom0,
   hosts: [dom0],
   hostCluster: 'none',
+  mounts: [],
   usersHosts: false,
   hypervisor: 'xen',
   toolstack: 'libvirt',

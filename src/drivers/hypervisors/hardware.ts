@@ -1,9 +1,37 @@
+import { hash } from 'node:crypto';
+import type { DiskSpec } from '../../formats/disk-spec.ts';
 import type { DomainFacts } from '../../formats/domain-facts.ts';
 import type { Hardware } from '../../formats/domain-xml.ts';
-import type { Guest, Lab } from '../../lab/lab.ts';
+import type { Disk, Guest, Lab } from '../../lab/lab.ts';
 import { cardsOf } from '../../lab/networks.ts';
 import { disksOf } from '../../lab/nodes.ts';
 import { Foreign } from '../../model/errors.ts';
+
+/** A disk of virtio has a serial number of at most 20 characters (VIRTIO_BLK_ID_BYTES). */
+const longestSerial = 20;
+
+/**
+ * The disks of a guest, that of its system first. udev makes /dev/disk/by-id/virtio-SERIAL from each serial number. The
+ * disks of Xen have none.
+ */
+function disksWithNames(lab: Lab, guest: Guest): readonly DiskSpec[] {
+  const prefix = lab.firstHost.disks;
+  const others = disksOf(lab, guest);
+  const serialOf = (disk: Disk) => {
+    const { name } = disk;
+    if (others.find((other) => other.name === name) === disk && name.length <= longestSerial) return name;
+    // The name is too long, or a shared disk has it too. No name of a disk has an underscore.
+    const digest = hash('sha256', `${name} ${lab.disks.includes(disk) ? 'shared' : 'own'}`).slice(0, 6);
+    return `${name.slice(0, longestSerial - 7)}_${digest}`;
+  };
+  const system = others.some(({ name }) => name === 'system') ? 'system_disk' : 'system';
+  const disks = [
+    { path: guest.disk, device: `${prefix}a`, serial: system },
+    ...others.map((disk) => ({ ...disk, shared: lab.disks.includes(disk), serial: serialOf(disk) })),
+  ];
+  const hasSerials = prefix === 'vd' && !lab.firstHost.sharesKernel;
+  return hasSerials ? disks : disks.map((disk) => ({ ...disk, serial: undefined }));
+}
 
 export const hardwareOf = (lab: Lab, guest: Guest) =>
   ({
@@ -12,11 +40,7 @@ export const hardwareOf = (lab: Lab, guest: Guest) =>
     maxmem: guest.memoryMiB,
     memory: guest.memoryMiB,
     vcpus: guest.vcpus,
-    disks: [
-      // `lab.firstHost.disks` is the prefix of device names: vd or xvd.
-      { path: guest.disk, device: `${lab.firstHost.disks}a` },
-      ...disksOf(lab, guest).map((disk) => ({ ...disk, shared: lab.disks.includes(disk) })),
-    ],
+    disks: disksWithNames(lab, guest),
     vifs: cardsOf(lab, guest).map(({ mac, network: { bridge } }) => ({ mac, bridge })),
   }) satisfies Hardware;
 

@@ -3,7 +3,7 @@ import type { Change } from '../../model/change.ts';
 import type { Argv, HostName, Reader } from '../../model/host.ts';
 import type { Snapshots } from '../../model/snapshots.ts';
 import type { Readers, Node, Step } from '../../model/step.ts';
-import type { Guest, Image, Install, Lab, LabHost, LabOnHost, Network } from '../../lab/lab.ts';
+import type { Guest, Image, Install, Lab, LabHost, LabOnHost, Mount, Network } from '../../lab/lab.ts';
 import type { WrittenLab } from '../../lab/schema.ts';
 import type { SystemDriver } from '../systems/system-driver.ts';
 import type { GuestDisk } from '../../steps/guest-disk.ts';
@@ -138,6 +138,8 @@ export interface HypervisorDriver {
   readonly emulated?: (slot: Slot, lab: LabOnHost) => Step;
   /** Tells the hypervisor about the guest. Missing if the hypervisor reads the domain file at each start. */
   readonly define?: (slot: Slot, lab: Lab, guest: Guest) => Step;
+  /** The changes that show directories of this machine in a running guest. Missing if guests get only copies. */
+  readonly missingMounts?: (readers: Readers, guest: Guest, mounts: readonly Mount[]) => Promise<readonly Change[]>;
   /** Boots the guest and waits until it answers. */
   boot(slot: Slot, lab: Lab, guest: Guest, system: SystemDriver): Step;
   /** Shuts the guest down. This needs no login. */

@@ -79,6 +79,8 @@ export class AgentUnderTest {
   readonly guest: string;
   readonly agent: ResourceAgent;
   readonly keeper: Keeper;
+  /** The paths in the guest of the user's own directories. lab must not change them. */
+  readonly mounted: readonly string[];
   /** The warnings of the present situation. */
   readonly warnings: string[] = [];
   readonly #stage: Pick<Stage, 'tellAction' | 'signal'>;
@@ -99,12 +101,14 @@ export class AgentUnderTest {
     agent: ResourceAgent,
     keeper: Keeper,
     stage: Pick<Stage, 'tellAction' | 'signal'>,
+    mounted: readonly string[],
   ) {
     this.id = id;
     this.guest = guest;
     this.agent = agent;
     this.keeper = keeper;
     this.#stage = stage;
+    this.mounted = mounted;
   }
 
   /** Notes how the guest is without the resource. @param earlier the agents before this one in its group */

@@ -90,7 +90,8 @@ export class Rig {
         throw new CannotGoOn(`${earlier.id} must run first, but ${error.message}`);
       });
       const keeper = await Keeper.on(this.#scene.context.hosts, this.#guest);
-      const next = new AgentUnderTest(id, this.#guest, agent, keeper, this.#stage);
+      const mounted = this.#scene.context.lab.mounts.map(({ to }) => to);
+      const next = new AgentUnderTest(id, this.#guest, agent, keeper, this.#stage, mounted);
       this.#agents.push(next);
       const before = primitives.slice(
         0,

@@ -21,6 +21,7 @@ import { disturbanceOf, type TrialChoice } from './choice.ts';
 import type { Disturbance } from './disturbance.ts';
 import { clusterTimeoutMs, Witness } from './witness.ts';
 import { testsFencing } from '../../../recipes/runs/fence-test.ts';
+import { copiesMounts } from '../../../recipes/runs/mounts.ts';
 import { rejoinRun } from '../../../recipes/runs/rejoin.ts';
 import { readersOfDoctor } from '../../api/diagnosis.ts';
 import { isMadeByHand, withRunningNodes } from '../../drivers/by-hand.ts';
@@ -299,8 +300,9 @@ async function assertComplete({ lab, hosts, journal, chapters }: Context): Promi
   const nodes = chapters().flatMap((chapter) => chapter.nodes.filter((node) => !('run' in node && testsFencing(node))));
   const planned = await plan(nodes, { hosts, proofs: journal });
   // Faults of `lab fault` may continue, so that users can test whether fencing works in spite of them.
+  // A mounted directory may change at any time.
   const missing = [...planned].flatMap(([{ id, title }, { is }]) =>
-    is === 'met' || id === endOfFaults ? [] : [title],
+    is === 'met' || id === endOfFaults || copiesMounts({ id }) ? [] : [title],
   );
   if (missing.length === 0) return;
   const more = missing.length > 3 ? `, and ${missing.length - 3} more` : '';

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { type Context, openContext } from '../../api/context.ts';
 import { writtenLab } from '../../api/lab-file.ts';
+import { renewMounts } from '../../api/mounts.ts';
 import { notify, quietly, type Session } from '../../api/session.ts';
 import {
   deleteSnapshot,
@@ -26,12 +27,16 @@ export class NotStarted extends LabError {
 export const isFailure = (error: unknown): error is LabError =>
   error instanceof LabError && !(error instanceof Interrupted || error instanceof Declined);
 
-/** The name of the snapshot of a fresh cluster. It changes with lab.yaml, and with each file that lab.yaml names. */
+/**
+ * The name of the snapshot of a fresh cluster. It changes with lab.yaml, and with each file that lab.yaml names. It
+ * does not change with the files in a mounted directory, because each test gets these as they are then.
+ */
 export function snapshotOf(lab: Lab): string {
-  // A value with the method `read` is a file that lab.yaml names. Use its content.
-  const withContent = (_: string, value: { readonly read?: unknown } | null | undefined) =>
-    typeof value?.read === 'function' ? (value as { read(): Buffer }).read().toString('base64') : value;
-  return `test-${hash('sha256', JSON.stringify(lab, withContent)).slice(0, 12)}`;
+  // A value with the method `digest` is a file or a directory that lab.yaml names.
+  const withContent = (_: string, value: { readonly digest?: unknown } | null | undefined) =>
+    typeof value?.digest === 'function' ? (value as { digest(): string }).digest() : value;
+  const mounts = lab.mounts.map(({ from, to, writable }) => [from.path, to, writable]);
+  return `test-${hash('sha256', JSON.stringify({ ...lab, mounts }, withContent)).slice(0, 12)}`;
 }
 
 /** The snapshots of earlier tests of this lab. */
@@ -77,7 +82,9 @@ export function testCluster(session: Session, { start = startFirst, pause, onOpe
         context = await openContext(session);
         if (!(await snapshotsIn(context)).some(({ name }) => name === snapshot)) return undefined;
       }
+      await renewMounts(context, 'shares');
       await restoreIn({ ...context, session: quietly(session), pause: pause ?? context.pause }, snapshot);
+      await renewMounts(context, 'copies');
       return context;
     } catch (error) {
       if (!isFailure(error) || error instanceof BadInput) throw error;
@@ -88,7 +95,10 @@ export function testCluster(session: Session, { start = startFirst, pause, onOpe
   async function started(snapshot: string): Promise<Context> {
     await close();
     await start(session, snapshot);
-    return (context = await openContext(session));
+    context = await openContext(session);
+    // `start` may have ended with a restore.
+    await renewMounts(context, 'copies');
+    return context;
   }
 
   async function fresh(): Promise<Subject> {

@@ -1,5 +1,6 @@
 import { basename, dirname, join } from 'node:path/posix';
 import type { Image, Lab, Machine } from '../../lab/lab.ts';
+import { whyCopied } from '../../lab/mounts.ts';
 import { command } from '../../model/change.ts';
 import type { Chapter, Step } from '../../model/step.ts';
 import { packages } from '../../steps/packages.ts';
@@ -13,6 +14,7 @@ import { boxImage, type GuestImage, guestsRoot, hostRoot } from './images.ts';
 import { boxesOf } from './paths.ts';
 import { powerSwitched } from './power.ts';
 import { boxesMade, connected, imagesCopied, linked, serversOpened } from './run.ts';
+import { directoriesShared } from './shares.ts';
 import { boxStarted } from './start.ts';
 
 /** The packages that the boxes need on their machine. @param images the images of the guests */
@@ -71,6 +73,7 @@ export function boxChapter(wanted: Wanted): Chapter {
       ...power,
       ...runs,
       ...links,
+      ...shareSteps(lab, runs),
       ...(lab.networks.some(({ made }) => made?.internet) ? [online, servers] : []),
       ...(dom0 ? dom0Steps(dom0.lab, lab, runs) : []),
     ],
@@ -149,6 +152,20 @@ function imageSteps({ lab, hostPackages, guestImages, dom0 }: Wanted) {
   const xenBuilt = xen ? built('dom0-image', 'the system of dom0', xen) : [];
 
   return { root, xen, installed, hostBuilt, guestsBuilt, xenBuilt };
+}
+
+/** The step that gives each box the mounted directories. It also removes former ones, so it always exists. */
+function shareSteps(lab: Lab, runs: readonly Step[]): readonly Step[] {
+  if (whyCopied(lab) !== undefined) return [];
+  return boxesOf(lab).map((box, _, { length }) => {
+    const place = placesOn('sandbox', box.machine.name);
+    const placed = place(
+      length > 1 ? `mounts-${box.name}` : 'mounts',
+      `Give ${box.name} the mounted directories`,
+      runs,
+    );
+    return directoriesShared(placed, box, lab.mounts);
+  });
 }
 
 /** The step that starts each box. */

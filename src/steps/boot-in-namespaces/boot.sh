@@ -2,7 +2,7 @@
 # Usage: boot.sh MARK HOSTNAME LEAVE_MACHINE [FROM TO]…
 # Runs in the directory of a box, after gather.sh, and with the same MARK, FROM, TO and INSIDE_BOX. Makes the root
 # directory of the box, and starts its systemd there. LEAVE_MACHINE is the text of the Perl program that does the last.
-# For a container, MEMORY_KIB is its memory.
+# For a container, MEMORY_KIB is its memory. WITH_ROOT is a command that gets the root directory before the boot.
 set -e
 . ./bind.sh
 . ./devices.sh
@@ -44,6 +44,8 @@ while [ $# -gt 0 ]; do
   bind "machine/files$2" "root$2"
   shift 2
 done
+# This comes before /proc, whose links lead out. The boot goes on after an error, which `lab up` then reports.
+[ -z "$INSIDE_BOX" ] || [ -z "$WITH_ROOT" ] || $WITH_ROOT root || true
 
 # Without -P, sh would use the absolute path, which root may have closed.
 cd -P root

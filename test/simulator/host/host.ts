@@ -16,6 +16,8 @@ import { refusedAsReadOnly } from './read-only-disk.ts';
 import type { SimulatedOptions } from './options.ts';
 import type { Machine, World } from './world.ts';
 import type { Worlds } from './worlds.ts';
+import { buffer } from 'node:stream/consumers';
+import type { LargeContent } from '../../../src/model/host.ts';
 
 /** The names of the machine that runs the guests. A Xen host is called dom0. */
 export const hostNames = ['dom0', 'host'];
@@ -133,7 +135,8 @@ export class SimulatedHost implements Host {
     return { argv, code, stdout, stderr, timedOut };
   }
 
-  async writeFile(path: string, bytes: Uint8Array, mode: number, midway?: () => void): Promise<void> {
+  async writeFile(path: string, content: Uint8Array | LargeContent, mode: number, midway?: () => void): Promise<void> {
+    const bytes = 'stream' in content ? await buffer(content.stream()) : content;
     await this.#sent();
     this.#worlds.change((world) => {
       const machine = this.#reached(world);

@@ -72,7 +72,7 @@ export function usersCommands(lab: Lab, agents: readonly FenceAgent[]): UsersCom
   const input = `${copy.replace(/\n */g, '')}\n${formOf(text) === 'crm-show' ? loadable(text) : text}`;
   // The commands may load a file that `setup` copies.
   const loaded = (setup?.files ?? []).filter(({ to }) => text.includes(basename(to)));
-  const digest = hash('sha256', Buffer.concat([Buffer.from(input), ...loaded.map(({ from }) => from.read())]));
+  const digest = hash('sha256', input + loaded.map(({ from }) => from.digest()).join(''));
   const firstLine = `<!-- ${digest} -->\n`;
   const wantedIn = (result: string) => usersConfiguration(lab, agents, addedTo(copy, result, fileNameOf(lab)));
   const failureOf = ({ code, stderr }: Ran) =>

@@ -24,4 +24,5 @@ if [ -n "$SHARED_IN_GUEST" ]; then
   set -- "$PWD/../$SHARED_FILES/changes" "$SHARED_IN_GUEST"
 fi
 export INSIDE_BOX=yes
+[ ! -e "$SHARES" ] || export WITH_ROOT="perl $here/mount-shares $SHARES $name"
 exec sh "$here/gather" "$home/" "$@" -- sh "$here/boot" "$home/" "$name" "$(cat "$here/leave-machine")" "$@"

@@ -12,6 +12,7 @@ import { libvirtOfKvm as libvirt } from '../libvirt/connection.ts';
 import openConsole from './console.sh';
 import { containerDisk } from './files.ts';
 import { missingLimits } from './limits.ts';
+import { missingMounts } from './mounts.ts';
 import { containerSnapshots } from './snapshots.ts';
 import { firmware, namespaces, programsFor, systemsDirectory, unitOf } from './programs.ts';
 import { containerBoot, containerHasBooted } from './booted.ts';
@@ -111,6 +112,7 @@ export const container: HypervisorDriver = {
   isContainer: true,
   systemOf,
   diskOf: ({ disk, image }) => containerDisk(disk.replace(/\.img$/, ''), systemOf(image)),
+  missingMounts,
   hasBooted: containerHasBooted,
   bootReport: containerBoot,
   defaultDomainFile: async (_, { image }) => domain(image.uuid),

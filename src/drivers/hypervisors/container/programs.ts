@@ -2,11 +2,13 @@ import { shellVariables } from '../../../hosts/quote.ts';
 import type { Lab } from '../../../lab/lab.ts';
 import { bootInNamespaces, gather, leaveMachine } from '../../../steps/boot-in-namespaces/index.ts';
 import { imageMark } from '../../../steps/installed-image.ts';
+import { listOfShares } from '../../../steps/mounts/shares.ts';
 import bootContainer from './boot-container.sh';
 import connect from './connect.sh';
 import hook from './hook.sh';
 import limit from './limit.sh';
 import { cgroupsV1 } from './limits.ts';
+import mountSharesProgram from './mount-shares.pl';
 
 /*
  * libvirt has a domain for each container, so that fence_virtd, virsh and lab can treat it like a virtual machine. The QEMU of the domain runs no
@@ -27,6 +29,9 @@ export const namespaces = ['--mount', '--uts', '--ipc', '--net', '--pid', '--cgr
 export const sharedFiles = '@shared';
 
 const directory = '/usr/lib/cluster-lab';
+
+/** The path of mount-shares.pl on the host. */
+export const mountShares = `${directory}/mount-shares`;
 
 /** A program for the virtual processor: each byte is the instruction HLT. */
 export const firmware = { path: `${directory}/halt.rom`, mode: 0o644, bytes: Buffer.alloc(65_536, 0xf4) };
@@ -61,6 +66,7 @@ const valuesOf = ({ guests, sharedDirectory = '' }: Lab) =>
     IMAGE_MARK: imageMark,
     SHARED_FILES: sharedFiles,
     SHARED_IN_GUEST: sharedDirectory,
+    SHARES: listOfShares,
     CGROUPS_V1: cgroupsV1,
     GUESTS: guests.map(({ name, vcpus }) => `${name}=${vcpus}`).join(' '),
   });
@@ -76,5 +82,6 @@ export const programsFor = (lab: Lab) =>
     { path: `${directory}/gather`, mode: 0o644, text: gather },
     { path: `${directory}/boot`, mode: 0o644, text: bootInNamespaces },
     { path: `${directory}/leave-machine`, mode: 0o644, text: leaveMachine },
+    { path: mountShares, mode: 0o644, text: mountSharesProgram },
     { path: `${directory}/connect`, mode: 0o644, text: connect },
   ].map(({ path, mode, text }) => ({ path, mode, bytes: Buffer.from(text) }));

@@ -4,6 +4,13 @@ import { wayOut } from '../../../lab/networks.ts';
 import type { Spec } from '../../../lab/schema.ts';
 import { installsIn, loginFiles, type SystemDriver } from '../system-driver.ts';
 
+const noMounts = {
+  path: ['mounts'],
+  at: 'key',
+  found: 'mounts with system red-hat-5',
+  expected: 'setup.files, because its kernel has no read-only bind mounts',
+} as const;
+
 /** rc.local, the last script of a boot, creates this file (initscripts of Red Hat 5 and 6). So the boot is done if the file exists. */
 const bootedMark = '/var/lock/subsys/local';
 
@@ -30,6 +37,7 @@ export const redHat5: SystemDriver = {
       const hint = 'Debian has no cman: name the installation tree of a Red Hat system of its day';
       return [{ path, found: `${by} with stack cman`, expected, hint }];
     }),
+    ...(spec.mounts.length > 0 ? [noMounts] : []),
     ...packageRules(spec.setup, []),
     ...Object.entries(spec.guests).flatMap(([name, { setup }]) => packageRules(setup, ['guests', name])),
   ],

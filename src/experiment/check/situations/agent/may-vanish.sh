@@ -1,12 +1,16 @@
 #!/bin/sh
-# Usage: may-vanish.sh PATH
+# Usage: may-vanish.sh PATH [MOUNTED…]
 # Prints the path without a slash at its end, if lab may move it away. That is true of data and of configuration, but
-# not of the system, of a mount, or of a directory that many programs share.
+# not of the system, of a mount, or of a directory that many programs share. Each MOUNTED is a directory of the user.
 path=${1%/}
+shift
 [ -f "$path" ] || [ -d "$path" ] || exit 0
 real=$(readlink -f "$path")
 # A link in /usr/bin belongs to the system, wherever it leads.
 for place in "$real" "$(realpath "$(dirname "$path")" | sed 's,^/$,,')/${path##*/}"; do
+  for mounted; do
+    case $place in "$(readlink -f "$mounted")"/*) exit 0 ;; esac
+  done
   case $place in
     /usr/local/*/* | /usr/share/*/*) ;;
     /dev/* | /proc/* | /sys/* | /run/* | /usr/* | /bin/* | /sbin/* | /lib*) exit 0 ;;

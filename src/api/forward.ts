@@ -1,0 +1,155 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
+import { killGroup } from '../hosts/shell.ts';
+import { isIn, parseSubnet, type Subnet } from '../lab/addresses.ts';
+import type { Lab } from '../lab/lab.ts';
+import { badInput, LabError, messageOf, NotYet, Unreachable } from '../model/errors.ts';
+import type { Argv, HostName } from '../model/host.ts';
+import { asArgument } from '../model/sh.ts';
+import { tidy } from '../model/text.ts';
+import { type Context, openContext } from './context.ts';
+import { writtenLab } from './lab-file.ts';
+import { explainedIfAbsent, noLabHere } from './no-lab.ts';
+import relayProgram from './relay.pl';
+import { notify, type Session } from './session.ts';
+
+/** A port of this machine that leads into a lab. */
+export interface Forward {
+  /** The port on 127.0.0.1. */
+  readonly port: number;
+  /** Where the port leads: `192.168.77.100:80`. */
+  readonly to: string;
+  /** Closes the port and its connections. */
+  readonly close: () => Promise<void>;
+}
+
+const command = 'lab forward';
+
+/**
+ * Brings a TCP port of the lab to 127.0.0.1. A host makes each connection, so the port outlives any guest. The lock of
+ * the lab stays free. A connection that fails is a notice of the session.
+ * @param port 0 chooses a free one
+ * @param target `ADDRESS:PORT` or `GUEST:PORT`
+ * @throws BadInput, also if the port is taken; LabError if the lab does not run
+ */
+export async function forwardPort(session: Session, port: number | string, target: string): Promise<Forward> {
+  const localPort = portIn(String(port), 0);
+  // Refuse a wrong target before any login. Only the hosts know the final addresses of the guests.
+  targetIn(writtenLab(session), target);
+  const context = await openContext(session);
+  try {
+    const [address, targetPort] = targetIn(context.lab, target);
+    await assertCanRelay(context);
+    const to = `${address}:${targetPort}`;
+    const relay: Argv = ['perl', '-e', asArgument(relayProgram), address, String(targetPort)];
+    const clients = new Set<Socket>();
+    const relays = new Set<Promise<void>>();
+    const server = createServer({ allowHalfOpen: true, noDelay: true }, (client) => {
+      // A client that breaks its connection is no failure of lab. `close` follows.
+      client.on('error', () => {}).once('close', () => clients.delete(client));
+      const served = onFirstHost(context, (host) => context.hosts.argv(host, relay, false))
+        .then((argv) => (client.destroyed ? undefined : serve(client, argv)))
+        .catch((error: unknown) => {
+          if (!client.destroyed) client.resetAndDestroy();
+          notify(session, `no connection to ${to}: ${messageOf(error)}`);
+        })
+        .finally(() => relays.delete(served));
+      clients.add(client);
+      relays.add(served);
+    });
+    async function close(): Promise<void> {
+      server.close();
+      for (const client of clients) client.destroy();
+      await Promise.all(relays);
+      await context.hosts.close();
+    }
+    return { port: await listen(server, localPort), to, close };
+  } catch (error) {
+    throw await explainedIfAbsent(context, error).finally(() => context.hosts.close());
+  }
+}
+
+/** @throws BadInput */
+function portIn(text: string, least: number): number {
+  if (/^\d{1,5}$/.test(text) && Number(text) >= least && Number(text) <= 65_535) return Number(text);
+  throw badInput(command, `found ${JSON.stringify(text)}, expected a port from ${least} to 65535`);
+}
+
+/** The address and the port of `ADDRESS:PORT` or `GUEST:PORT`. @throws BadInput */
+function targetIn({ guests, networks }: Lab, target: string): readonly [string, number] {
+  const [, name, port] = /^([^:]+):([^:]+)$/.exec(target) ?? [];
+  if (name === undefined || port === undefined)
+    throw badInput(command, `found ${JSON.stringify(target)}, expected ADDRESS:PORT or GUEST:PORT`);
+  const address = guests.find((guest) => guest.name === name)?.address ?? name;
+  const subnets = networks.map(({ subnet }) => subnet);
+  if (subnets.some((subnet) => isIn(parseSubnet(subnet) as Subnet, address))) return [address, portIn(port, 1)];
+  const expected = `an address in ${subnets.join(' or ')}, or a guest: ${guests.map((one) => one.name).join(', ')}`;
+  throw badInput(command, `found ${JSON.stringify(name)}, expected ${expected}`);
+}
+
+/** @throws BadInput, LabError */
+async function assertCanRelay(context: Context): Promise<void> {
+  if (context.isSimulated) throw badInput(command, 'found a simulated host, which has no network', 'leave out --host');
+  await onFirstHost(context, async (name) => {
+    const { code, stderr } = await context.hosts.host(name).run(['perl', '-MIO::Socket::INET', '-e', '1']);
+    if (code !== 0) throw new LabError(`${command} needs perl on ${name}: ${tidy(stderr)}`, 'install perl there');
+  });
+  if (context.lab.existing.length === 0) throw await noLabHere(context);
+}
+
+/** Does `work` on the first host that answers. @throws the error of the last host */
+async function onFirstHost<T>({ lab, silent }: Context, work: (host: HostName) => Promise<T>): Promise<T> {
+  const names = lab.hosts.map(({ name }) => name).toSorted((a, b) => Number(silent.has(a)) - Number(silent.has(b)));
+  let failure: unknown;
+  for (const name of names) {
+    try {
+      return await work(name);
+    } catch (error) {
+      if (!(error instanceof NotYet || error instanceof Unreachable)) throw error;
+      failure = error;
+    }
+  }
+  throw failure;
+}
+
+/** @returns the port that the server has got @throws BadInput */
+async function listen(server: Server, port: number): Promise<number> {
+  try {
+    await once(server.listen(port, '127.0.0.1'), 'listening');
+    return (server.address() as AddressInfo).port;
+  } catch (error) {
+    const reasons: Readonly<Record<string, string>> = {
+      EADDRINUSE: 'another program listens there',
+      EACCES: 'only root may listen there',
+    };
+    const reason = reasons[(error as NodeJS.ErrnoException).code ?? ''] ?? messageOf(error);
+    throw badInput(command, `cannot use 127.0.0.1:${port}: ${reason}`, 'choose another port; 0 takes a free one');
+  }
+}
+
+/** Connects a client with relay.pl, until one of them ends. @throws LabError if relay.pl could not connect */
+async function serve(client: Socket, [program, ...args]: Argv): Promise<void> {
+  // Ctrl-C must not reach the relay, and a program in a box must not get the user's terminal.
+  const relay = spawn(program, args, { detached: true });
+  const seen = { isConnected: false, stderr: '' };
+  relay.stderr.on('data', (chunk: Buffer) => (seen.stderr = (seen.stderr + chunk.toString()).slice(-1000)));
+  relay.stdin.on('error', () => client.resume()); // The server has closed the connection.
+  client.once('close', () => {
+    if (relay.exitCode === null && relay.signalCode === null) killGroup(relay.pid);
+    relay.stdout.destroy();
+  });
+  client.pipe(relay.stdin);
+  relay.stdout.on('data', function awaitConnection(chunk: Buffer) {
+    const at = chunk.indexOf('+');
+    // A request must not arrive long after its client has given up.
+    if (at < 0 && client.readableEnded) client.destroy();
+    if (at < 0) return;
+    seen.isConnected = true;
+    client.write(chunk.subarray(at + 1));
+    relay.stdout.off('data', awaitConnection).pipe(client);
+  });
+  await once(relay, 'close');
+  if (seen.isConnected || client.destroyed) client.destroySoon();
+  else throw new LabError(tidy(seen.stderr) || 'the host ended the connection');
+}

@@ -1,0 +1,24 @@
+import type { Guest, Mount } from '../../../lab/lab.ts';
+import { type Change, command, textOf } from '../../../model/change.ts';
+import type { Readers } from '../../../model/step.ts';
+import { identityOf } from '../../../steps/mounts/identity.ts';
+import { listOfShares, sayMount, sharesAsText, sharesOf } from '../../../steps/mounts/shares.ts';
+import { mountShares } from './programs.ts';
+
+/** The change that gives a running container these mounts, and no others. A container that boots gets them itself. */
+export async function missingMounts(
+  { on }: Pick<Readers, 'on'>,
+  guest: Guest,
+  mounts: readonly Mount[],
+): Promise<readonly Change[]> {
+  const shares = sharesOf(mounts);
+  const [record, identities] = await Promise.all([
+    on(guest.host).readFile(`${listOfShares}.${guest.name}`),
+    Promise.all(shares.map(({ to }) => identityOf(on(guest.name), to))),
+  ]);
+  const areShown = shares.every(({ identity }, n) => identities[n] === identity);
+  if (areShown && (textOf(record) ?? '') === sharesAsText(shares)) return [];
+  const why = shares.length > 0 ? `mount only ${shares.map(sayMount).join(', ')}` : 'end the mounts of lab.yaml';
+  const explain = () => 'choose another path for `to` of this mount in lab.yaml';
+  return [command(['perl', mountShares, listOfShares, guest.name], { on: guest.host, why, explain })];
+}

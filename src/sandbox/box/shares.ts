@@ -1,0 +1,61 @@
+import type { Mount } from '../../lab/lab.ts';
+import { type Change, command, described, file, madeOn, textOf } from '../../model/change.ts';
+import { NotYet } from '../../model/errors.ts';
+import type { Argv, Ran } from '../../model/host.ts';
+import { asArgument, sh } from '../../model/sh.ts';
+import type { Step } from '../../model/step.ts';
+import { identityOf } from '../../steps/mounts/identity.ts';
+import { listOfShares, sayMount, type Share, sharesAsText, sharesInBox, sharesOf } from '../../steps/mounts/shares.ts';
+import { type Placed, step } from '../../steps/step.ts';
+import { idsOfBoxes } from '../namespaces.ts';
+import type { Box } from './paths.ts';
+import shareProgram from './share.pl';
+import { intoBox, leaderOf } from './start.ts';
+
+const says = (mount: Mount) => `let the guests mount ${sayMount(mount)}`;
+
+/** Mounts directories of this machine in a running box, and removes former ones. @throws BadInput */
+export function directoriesShared(placed: Placed, box: Box, mounts: readonly Mount[]): Step {
+  const foreseen = sharesOf(mounts).map((share) => described(says(share)));
+  return step({ ...placed, foreseen }, async (readers) => {
+    const inside = readers.on(box.name);
+    const shares = sharesOf(mounts);
+    const [list, names = [], identities] = await Promise.all([
+      inside.readFile(listOfShares),
+      inside.list(sharesInBox),
+      Promise.all(shares.map(({ inBox }) => identityOf(inside, inBox))),
+    ]);
+    const missing = shares.filter(({ identity }, n) => identities[n] !== identity);
+    const leader = missing.length > 0 ? await leaderOf(readers.host, box) : 0;
+    if (leader === undefined) throw new NotYet('sandbox.run');
+    const text = sharesAsText(shares);
+    const former = names.map((name) => `${sharesInBox}/${name}`).filter((path) => !text.includes(`${path} `));
+    return [
+      ...missing.flatMap((share) => sharing(box, leader, share)),
+      ...madeOn(box.name, [
+        ...(text === (textOf(list) ?? '') ? [] : [file(listOfShares, 0o644, text, list)]),
+        ...former.map((path) => command(sh(unshare, path), { why: `unmount ${path}` })),
+      ]),
+    ];
+  });
+}
+
+/** rmdir(1) cannot delete a file of the user, even if the directory is still mounted. */
+const unshare = '! mountpoint -q "$1" || umount --lazy "$1"; rmdir "$1"';
+
+function sharing({ name, machine }: Box, leader: number, share: Share): readonly Change[] {
+  const { realPath, writable, inBox } = share;
+  const values = [realPath, writable ? 'rw' : 'ro', String(leader), inBox];
+  const program: Argv = ['unshare', '--mount', 'perl', '-e', asArgument(shareProgram), ...values];
+  const argv: Argv = machine.isRoot
+    ? [...program, ...idsOfBoxes]
+    : ['nsenter', ...intoBox(machine, leader), ...program];
+  return [command(['mkdir', '-p', inBox], { on: name }), command(argv, { why: says(share), explain })];
+}
+
+function explain({ stderr }: Ran): string | undefined {
+  if (stderr.includes('Function not implemented')) return 'mounts need Linux 5.12 or newer';
+  if (!stderr.includes('no mapping of owners')) return undefined;
+  const cure = 'run lab as an ordinary user, or move the directory to ext4, XFS or Btrfs';
+  return `on this file system, the guests of root can only read what all users may read: ${cure}`;
+}

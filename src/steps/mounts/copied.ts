@@ -1,0 +1,101 @@
+import { hash } from 'node:crypto';
+import { dirname, join } from 'node:path/posix';
+import type { Mount } from '../../lab/lab.ts';
+import { labInGuest } from '../../lab/mounts.ts';
+import { type Change, command, described, file, textOf } from '../../model/change.ts';
+import { Refused } from '../../model/errors.ts';
+import type { Reader } from '../../model/host.ts';
+import { mustRead } from '../../model/must-run.ts';
+import { sh } from '../../model/sh.ts';
+import type { Step } from '../../model/step.ts';
+import { type Slot, step } from '../step.ts';
+import { inGroups, isSameEntry, readTree } from '../trees/read-tree.ts';
+import { sendTree, someOf } from '../trees/send-tree.ts';
+import { identityOf } from './identity.ts';
+import removeCopy from './remove-copy.sh';
+
+/*
+ * A guest that cannot see a directory of this machine gets a copy in a directory of lab, and mounts that read-only. So
+ * lab deletes only in its own directory, and the files at the mount point come back when the mount ends.
+ */
+
+const copies = `${labInGuest}/mounts`;
+const fstab = '/etc/fstab';
+
+const copyFor = (to: string) => `${copies}/${hash('sha256', to).slice(0, 12)}`;
+
+/** With `nofail` alone, services would start before the mount (systemd.mount(5)). */
+const fstabLine = (to: string) => `${copyFor(to)} ${to} none bind,ro,nofail,x-systemd.before=local-fs.target 0 0\n`;
+
+const routeOf = ({ from, to }: Mount) => `from ${from.path} for ${to}`;
+
+/** The step that brings the copies in a guest up to date, and mounts them. @throws BadInput */
+export function mountsCopied(slot: Slot, mounts: readonly Mount[]): Step {
+  const foreseen = mounts.flatMap((mount) => [
+    ...sendTree(mount.from.entries(), copyFor(mount.to), routeOf(mount)),
+    described(`mount the copy read-only at ${mount.to}, and add it to ${fstab}`),
+  ]);
+  // lab does not check again, because a log in the directory would never be up to date.
+  const work = { ...slot, title: `Copy the mounted directories to ${slot.on}`, foreseen, once: true } as const;
+  return step(work, async ({ host: guest }) => {
+    const [before, copied, mounted] = await Promise.all([
+      guest.readFile(fstab),
+      Promise.all(mounts.map((mount) => missingInCopy(guest, mount))),
+      Promise.all(mounts.map(({ to }) => missingMount(guest, to))),
+    ]);
+    const text = textOf(before) ?? '';
+    const lines = mounts.map(({ to }) => fstabLine(to)).filter((line) => !text.includes(line));
+    const added = file(fstab, 0o644, text.replace(/(?<=[^\n])$/, '\n') + lines.join(''), before);
+    return [...copied.flat(), ...(lines.length > 0 ? [added] : []), ...mounted.flat()];
+  });
+}
+
+async function missingMount(guest: Reader, to: string): Promise<readonly Change[]> {
+  const [shown, copy] = await Promise.all([identityOf(guest, to), identityOf(guest, copyFor(to))]);
+  if (copy !== undefined && shown === copy) return [];
+  return [command(['mkdir', '-p', to]), command(['mount', '-o', 'bind,ro', copyFor(to), to])];
+}
+
+async function missingInCopy(guest: Reader, mount: Mount): Promise<readonly Change[]> {
+  const copy = copyFor(mount.to);
+  const wanted = new Map(mount.from.entries().map((entry) => [entry.name, entry]));
+  const names = await namesIn(guest, copy);
+  const found = await readTree(
+    guest,
+    copy,
+    names.filter((name) => wanted.has(name)),
+  );
+  const gone = new Set(names.filter((name) => !wanted.has(name) || wanted.get(name)?.kind !== found.get(name)?.kind));
+  const removed = [...gone].filter((name) => !gone.has(dirname(name)));
+  const removals = inGroups(removed.map((name) => join(copy, name))).map((paths) => {
+    const why = `remove from the copy for ${mount.to}: ${someOf(paths.map((path) => path.slice(copy.length + 1)))}`;
+    return command(['rm', '-rf', '--one-file-system', '--', ...paths], { why });
+  });
+  const changed = [...wanted.values()].filter((entry) => !isSameEntry(entry, found.get(entry.name)));
+  return [...removals, ...sendTree(changed, copy, routeOf(mount))];
+}
+
+/** The relative paths of all that a directory contains, and `.`. Empty if it does not exist. @throws Refused */
+async function namesIn(guest: Reader, directory: string): Promise<readonly string[]> {
+  const [stat, find] = await Promise.all([guest.stat(directory), guest.read(['find', '--version'])]);
+  if (find.code === 127) throw new Refused(`${guest.name} has no find(1)`, 'add findutils to the image of the guests');
+  if (!stat) return [];
+  const { stdout } = await mustRead(guest, ['find', directory, '-print0']);
+  const paths = stdout.split('\0').slice(0, -1);
+  return paths.map((path) => path.slice(directory.length + 1) || '.');
+}
+
+/** The changes that remove from a guest the copies of mounts that lab.yaml no longer has. */
+export async function withoutFormerCopies(guest: Reader, mounts: readonly Mount[]): Promise<readonly Change[]> {
+  const before = await guest.readFile(fstab);
+  const lines = (textOf(before) ?? '').split(/(?<=\n)/);
+  const pointOf = (line: string) => line.split(' ')[1] ?? '';
+  const former = lines.filter(
+    (line) => line === fstabLine(pointOf(line)) && !mounts.some(({ to }) => to === pointOf(line)),
+  );
+  if (former.length === 0) return [];
+  const removal = (to: string) =>
+    command(sh(removeCopy, copyFor(to), to), { why: `unmount ${to}, and remove its copy` });
+  const rest = lines.filter((line) => !former.includes(line)).join('');
+  return [...former.map(pointOf).map(removal), file(fstab, 0o644, rest, before)];
+}

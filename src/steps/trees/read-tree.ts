@@ -1,0 +1,85 @@
+import { join } from 'node:path/posix';
+import type { LocalEntry } from '../../lab/lab.ts';
+import { CannotRead } from '../../model/errors.ts';
+import type { Reader } from '../../model/host.ts';
+import { mustRead } from '../../model/must-run.ts';
+
+/** What a guest has at a path. */
+export interface FoundEntry {
+  readonly kind: LocalEntry['kind'] | 'other';
+  readonly mode: number;
+  /** As `LocalEntry.content`. */
+  readonly content: string;
+}
+
+/** The kinds of files by the bits S_IFMT of their mode (inode(7)). */
+const kinds: Readonly<Record<number, FoundEntry['kind']>> = {
+  0o100000: 'file',
+  0o40000: 'directory',
+  0o120000: 'link',
+};
+
+/** Splits paths into groups that fit into one command. Over ssh, a command is one argument, which may have 128 KiB. */
+export function inGroups(paths: readonly string[]): readonly (readonly string[])[] {
+  const groups: string[][] = [];
+  let bytes = Infinity;
+  for (const path of paths) {
+    if (bytes > 20_000) {
+      groups.push([]);
+      bytes = 0;
+    }
+    groups.at(-1)?.push(path);
+    bytes += Buffer.byteLength(path) + 3;
+  }
+  return groups;
+}
+
+/**
+ * Reads entries below a directory of a guest. It needs only coreutils there, and follows no link at the end of a path.
+ * @returns those that exist, by their names
+ */
+export async function readTree(
+  guest: Reader,
+  top: string,
+  names: readonly string[],
+): Promise<ReadonlyMap<string, FoundEntry>> {
+  const paths = names.map((name) => join(top, name));
+  const found = new Map((await Promise.all(inGroups(paths).map((group) => readGroup(guest, group)))).flat());
+  return new Map(
+    names.flatMap((name) => {
+      const entry = found.get(join(top, name));
+      return entry ? [[name, entry] as const] : [];
+    }),
+  );
+}
+
+async function readGroup(guest: Reader, paths: readonly string[]) {
+  const { code, stdout, stderr } = await guest.read(['stat', '--printf', String.raw`%f %n\0`, '--', ...paths]);
+  const problem = stderr.split('\n').find((line) => !/^$|No such file or directory$|Not a directory$/.test(line));
+  if (code !== 0 && problem !== undefined) throw new CannotRead(guest.name, String(paths[0]), problem);
+  const entries = [...stdout.matchAll(/([0-9a-f]+) ([^\0]+)\0/g)].map(([, hex = '', path = '']) => {
+    const bits = Number.parseInt(hex, 16);
+    return { path, kind: kinds[bits & 0o170000] ?? 'other', mode: bits & 0o7777 };
+  });
+  const pathsOf = (wanted: FoundEntry['kind']) => entries.filter(({ kind }) => kind === wanted).map(({ path }) => path);
+  const targetOf = async (path: string) => [path, (await mustRead(guest, ['readlink', '-n', path])).stdout] as const;
+  const [digests, targets] = await Promise.all([
+    digestsOf(guest, pathsOf('file')),
+    Promise.all(pathsOf('link').map(targetOf)),
+  ]);
+  const contents = new Map([...digests, ...targets]);
+  return entries.map(({ path, kind, mode }) => [path, { kind, mode, content: contents.get(path) ?? '' }] as const);
+}
+
+async function digestsOf(guest: Reader, paths: readonly string[]) {
+  if (paths.length === 0) return [];
+  // sha256sum(1) prints one line for each file. The line begins with a backslash if the name has special characters.
+  const lines = (await mustRead(guest, ['sha256sum', '--', ...paths])).stdout.split('\n');
+  return paths.map((path, n) => [path, lines[n]?.replace(/^\\/, '').slice(0, 64) ?? ''] as const);
+}
+
+/** Whether a guest has an entry as it is here. Links have no mode of their own. */
+export const isSameEntry = (wanted: LocalEntry, found: FoundEntry | undefined): boolean =>
+  found?.kind === wanted.kind &&
+  (wanted.kind === 'link' || found.mode === wanted.mode) &&
+  found.content === wanted.content();

@@ -1,0 +1,52 @@
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, renameSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join, resolve } from 'node:path';
+import { execa } from 'execa';
+import { expect, onTestFinished } from 'vitest';
+
+/** A new directory of a user, in which a test edits files and types commands. It also contains the state of its lab. */
+export function newProject() {
+  const directory = mkdtempSync(join(tmpdir(), 'labtest-'));
+  const env = { CI: 'true', XDG_STATE_HOME: join(directory, 'state') };
+  const start = (...args: readonly string[]) =>
+    execa(resolve('lab'), args, { cwd: directory, env, reject: false, stdin: 'ignore', all: true });
+
+  /** Runs a command that must succeed. @returns its stdout */
+  async function lab(...args: readonly string[]): Promise<string> {
+    const { exitCode, stdout, all } = await start(...args);
+    expect(exitCode, all.slice(-4000)).toBe(0);
+    return stdout;
+  }
+
+  return {
+    directory,
+    start,
+    lab,
+    path: (name: string) => join(directory, name),
+    inGuest: (guest: string, line: string) => lab('ssh', guest, '--', line),
+    /** Writes a file as an editor does: it renames a new file over the old one. */
+    write: (name: string, content: string | Uint8Array, mode = 0o644) => {
+      const path = join(directory, name);
+      mkdirSync(dirname(path), { recursive: true });
+      writeFileSync(`${path}~`, content, { mode });
+      renameSync(`${path}~`, path);
+    },
+    /** The ids of the steps that `lab up` has to do. */
+    changedByUp: async (...args: readonly string[]): Promise<readonly string[]> => {
+      const lines = (await lab('up', '--json', ...args)).split('\n');
+      const steps = lines.map((line) => JSON.parse(line) as { id: string; verdict?: string });
+      return steps.filter(({ verdict }) => verdict === 'change').map(({ id }) => id);
+    },
+    /** Starts `lab forward` on a free port, until the end of the test. */
+    forward: async (target: string) => {
+      const running = start('forward', '0', target);
+      onTestFinished(() => void running.kill());
+      const [told] = (await Promise.race([once(running.stdout, 'data'), running.then(({ all }) => [all])])) as [
+        unknown,
+      ];
+      expect(String(told)).toMatch(/^127\.0\.0\.1:\d+ leads to /);
+      return { running, port: Number(/:(\d+)/.exec(String(told))?.[1]) };
+    },
+  };
+}

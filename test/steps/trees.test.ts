@@ -1,0 +1,205 @@
+import { hash } from 'node:crypto';
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { execa } from 'execa';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { readLab } from '../../src/drivers/read-lab.ts';
+import { makeChange } from '../../src/engine/apply.ts';
+import { tarHeader } from '../../src/formats/tar.ts';
+import { localChannel } from '../../src/hosts/channel.ts';
+import { ShellHost } from '../../src/hosts/shell-host.ts';
+import { certain } from '../../src/model/certain.ts';
+import { type Change, editedFiles, sayChange } from '../../src/model/change.ts';
+import type { Argv, Host } from '../../src/model/host.ts';
+import type { Step } from '../../src/model/step.ts';
+import { changeAsJson, changeAsText } from '../../src/report/changes.ts';
+import { guestSetup } from '../../src/steps/guest-setup.ts';
+import { mountsCopied } from '../../src/steps/mounts/copied.ts';
+
+/** A guest whose root directory is `root`. The real programs of this machine do its work. */
+function guestIn(root: string): Host {
+  const shell = new ShellHost('molly', () => Promise.resolve(localChannel));
+  onTestFinished(() => shell.close());
+  const inside = (word: string) => (word.startsWith('/') ? root + word : word);
+  // sync(1) would wait for all disks of this machine.
+  const argvOf = ([program, ...args]: Argv): Argv => [program, ...args.map((one) => inside(one).replace(/sync$/, ':'))];
+  return {
+    name: 'molly',
+    disk: (image) => shell.disk(image),
+    list: (path) => shell.list(inside(path)),
+    stat: (path) => shell.stat(inside(path)),
+    digest: (path) => shell.digest(inside(path)),
+    readFile: (path) => shell.readFile(inside(path)),
+    writeFile: (path, ...rest) => shell.writeFile(inside(path), ...rest),
+    run: (argv, options) => shell.run(argv[0] === 'mount' ? ['true'] : argvOf(argv), options),
+    async read(argv) {
+      const ran = await shell.read(argvOf(argv));
+      return { ...ran, stdout: ran.stdout.replaceAll(root, '') };
+    },
+  };
+}
+
+/** A project in `here`, and a guest in `guest`. */
+function given(yaml: string) {
+  const top = fs.mkdtempSync(join(tmpdir(), 'lab-trees-'));
+  onTestFinished(() => fs.rmSync(top, { recursive: true }));
+  const host = guestIn(join(top, 'guest'));
+  const path = (name: string) => join(top, name);
+  const slot = { id: '6.molly', title: '', on: 'molly', after: [] };
+  function stepNow(): Step {
+    const { guests, mounts } = readLab(`guests: {molly: {}}\n${yaml}`, path('here/lab.yaml'));
+    return mounts.length > 0 ? mountsCopied(slot, mounts) : guestSetup(slot, certain(guests[0]?.setup, 'the setup'));
+  }
+  const plan = () => stepNow().check({ host, on: () => host });
+  return {
+    path,
+    plan,
+    read: (name: string) => fs.readFileSync(path(name), 'utf8'),
+    write: (name: string, content: string | Uint8Array, mode = 0o644) => {
+      fs.mkdirSync(dirname(path(name)), { recursive: true });
+      fs.writeFileSync(path(name), content);
+      fs.chmodSync(path(name), mode);
+    },
+    up: async (): Promise<readonly Change[]> => {
+      const changes = await plan();
+      for (const change of changes) await makeChange(change, host, () => {});
+      return changes;
+    },
+  };
+}
+
+const oddNames = [
+  'with blank',
+  'line\nbreak',
+  'back\\slash',
+  '-rf',
+  "it's $HOME",
+  'grüße',
+  `${'long'.repeat(40)}/file`,
+];
+const modeOf = (path: string) => fs.statSync(path).mode & 0o777;
+
+describe('setup.files', () => {
+  test('copies a file above 8 MiB once, and again after an edit', async () => {
+    const { write, up, path } = given('setup: {files: [{from: etcd, to: /usr/local/bin/etcd, mode: 0755}]}');
+    for (const letter of ['a', 'b']) {
+      const bytes = Buffer.alloc(9 * 1024 ** 2, letter);
+      write('here/etcd', bytes);
+
+      const [change] = await up();
+
+      expect(change && changeAsJson(change)).toMatchObject({ is: 'file', sha256: hash('sha256', bytes) });
+      expect(fs.readFileSync(path('guest/usr/local/bin/etcd')).equals(bytes)).toBe(true);
+      expect(await up()).toEqual([]);
+    }
+  });
+
+  test('keeps a large file that lab did not write', async () => {
+    const { write, up, path } = given('setup: {files: [{from: small, to: /opt/file}]}');
+    write('here/small', 'small');
+    write('guest/opt/file', Buffer.alloc(9 * 1024 ** 2));
+
+    await up();
+
+    expect(fs.readdirSync(path('guest/opt'))).toEqual(['file', expect.stringMatching(/^file\.by-hand-/)]);
+  });
+
+  const directory = 'setup: {files: [{from: app, to: /opt/app}], run: [{command: "true", files: [app]}]}';
+
+  test('copies a directory with modes, links and odd names, and then only what has changed', async () => {
+    const { write, read, up, path } = given(directory);
+    for (const name of oddNames) write(`here/app/${name}`, name);
+    write('here/app/run', 'one', 0o775);
+    write('here/app/key', 'PRIVATE', 0o600);
+    fs.mkdirSync(path('here/app/empty'));
+    fs.symlinkSync('/etc/passwd', path('here/app/link'));
+
+    expect((await up()).map(changeAsText).join()).not.toContain('PRIVATE');
+
+    expect(oddNames.map((name) => read(`guest/opt/app/${name}`))).toEqual(oddNames);
+    expect(['run', 'key', 'empty'].map((name) => modeOf(path(`guest/opt/app/${name}`)))).toEqual([0o755, 0o600, 0o755]);
+    expect(fs.readlinkSync(path('guest/opt/app/link'))).toBe('/etc/passwd');
+    expect(await up()).toEqual([]);
+
+    write('here/app/run', 'two', 0o775);
+    const changes = (await up()).map(sayChange).filter((says) => !says.startsWith('write /var/lib'));
+    expect(changes).toEqual([expect.stringMatching(/to \/opt\/app: run \(/), 'true']);
+  });
+
+  test('keeps other files in a directory, and asks before it overwrites an edit', async () => {
+    const { write, read, up, plan, path } = given(directory);
+    write('here/app/conf', 'mine');
+    write('guest/opt/app/conf', 'of a package');
+    write('guest/opt/app/other', 'other');
+    fs.chmodSync(path('guest/opt/app'), 0o700);
+
+    expect(editedFiles(await up())).toEqual([]);
+    expect(read(`guest/opt/app/conf.by-hand-${hash('sha256', 'of a package').slice(0, 8)}`)).toBe('of a package');
+    expect([read('guest/opt/app/conf'), read('guest/opt/app/other')]).toEqual(['mine', 'other']);
+    expect(modeOf(path('guest/opt/app'))).toBe(0o700);
+
+    write('guest/opt/app/conf', 'edited');
+    expect(editedFiles(await plan())).toMatchObject([{ byHand: { file: 'molly:/opt/app/conf' } }]);
+  });
+
+  test('refuses to put a file in the place of a directory', async () => {
+    const { write, plan } = given('setup: {files: [{from: file, to: /opt}]}');
+    write('here/file', '');
+    write('guest/opt/other', '');
+
+    await expect(plan()).rejects.toThrow('/opt is a directory in molly, and setup.files has a file for this path');
+  });
+});
+
+describe('the copy of a mounted directory', () => {
+  const copy = `guest/var/lib/cluster-lab/mounts/${hash('sha256', '/src').slice(0, 12)}`;
+  const listing = async (cwd: string) =>
+    (await execa('find', ['.', '-printf', '%p %M %l\\0'], { cwd })).stdout.split('\0').sort();
+
+  test('follows each kind of change, and leaves the mount point alone', async () => {
+    const { write, read, up, plan, path } = given('mounts: [{from: ., to: /src}]');
+    for (const name of [...oddNames, 'gone/deep/file', 'becomes-directory', 'becomes-file/file', 'same-size'])
+      write(`here/${name}`, 'one');
+    fs.symlinkSync('gone', path('here/was-link'));
+    write('guest/src/hidden', 'stays');
+    await up();
+
+    for (const name of ['gone', 'line\nbreak', 'becomes-directory', 'becomes-file', 'was-link'])
+      fs.rmSync(path(`here/${name}`), { recursive: true });
+    for (const name of ['becomes-directory/file', 'becomes-file', 'same-size', 'was-link/deep/file'])
+      write(`here/${name}`, 'two');
+    fs.chmodSync(path('here/-rf'), 0o700);
+    await up();
+
+    expect(await listing(path(copy))).toEqual(await listing(path('here')));
+    expect([read(`${copy}/same-size`), read('guest/src/hidden')]).toEqual(['two', 'stays']);
+    // This guest cannot mount.
+    expect((await plan()).map(sayChange)).toEqual(['mkdir -p /src', expect.stringMatching(/^mount /)]);
+  });
+
+  test('has neither reports nor FIFOs', async () => {
+    const { write, up, path } = given('mounts: [{from: ., to: /src}]');
+    write('here/lab-report/index.html', '');
+    await execa('mkfifo', [path('here/fifo')]);
+
+    await up();
+
+    expect(fs.readdirSync(path(copy))).toEqual([]);
+  });
+});
+
+test('tar reads the size of a file above 8 GiB', async () => {
+  const input = tarHeader({ name: 'huge', kind: 'file', mode: 0o644, size: 2 ** 34, modified: 0 });
+
+  expect((await execa('tar', ['-tvf', '-'], { input, reject: false })).stdout).toContain(` ${2 ** 34} `);
+});
+
+test('a command fails with the error of its stream, also if the program misses nothing', async () => {
+  async function* stream() {
+    yield await Promise.resolve(Buffer.from('half'));
+    throw new Error('the disk is broken');
+  }
+
+  await expect(guestIn(tmpdir()).run(['cat'], { stream })).rejects.toThrow('the disk is broken');
+});
