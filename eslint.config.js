@@ -104,7 +104,7 @@ export default ts.config(
   // JavaScript has no types to check.
   { files: ['**/*.{js,cjs,mjs}'], extends: [ts.configs.disableTypeChecked] },
   {
-    files: ['**/*.cjs', 'bench/**', 'docs/*.mjs'],
+    files: ['**/*.cjs', 'bench/**', 'tools/pictures/*.mjs'],
     languageOptions: { globals: { module: 'writable', console: 'readonly', performance: 'readonly' } },
     rules: { 'no-console': 'off' },
   },

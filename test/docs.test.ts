@@ -12,10 +12,57 @@ const filesIn = (directory: string) =>
 const pages = ['README.md', ...filesIn('docs'), ...filesIn('examples')].filter((path) => path.endsWith('.md'));
 const found = (page: string, pattern: RegExp) => readFileSync(page, 'utf8').match(pattern) ?? [];
 
-test.each(pages)('the links of %s lead to files', (page) => {
-  const links = found(page, /(?<=\]\()(?!\w+:)[^)#\s]+/g);
+/** The anchors of the headings of a page, as GitHub makes them. */
+const anchorsOf = (page: string) =>
+  (
+    readFileSync(page, 'utf8')
+      .replace(/^```[^]*?^```$/gm, '')
+      .match(/(?<=^#+ ).*/gm) ?? []
+  ).map((heading) =>
+    heading
+      .toLowerCase()
+      .replace(/[^\w -]/g, '')
+      .replaceAll(' ', '-'),
+  );
 
-  expect(links.filter((link) => !existsSync(join(dirname(page), link)))).toEqual([]);
+/** The links of a page to files of the project. */
+const linksOf = (page: string) =>
+  found(page, /(?<=\]\()(?!\w+:)[^)\s]+/g).map((link) => {
+    const [path, anchor] = link.split('#');
+    return { link, anchor, file: path ? join(dirname(page), path) : page };
+  });
+
+test.each([...pages, 'CHANGELOG.md'])('the links of %s lead to files and headings', (page) => {
+  const broken = linksOf(page).filter(
+    ({ file, anchor }) => !existsSync(file) || (anchor !== undefined && !anchorsOf(file).includes(anchor)),
+  );
+
+  expect(broken.map(({ link }) => link)).toEqual([]);
+});
+
+test('the pages that the code names exist', () => {
+  const files = ['src', 'recipes', 'examples'].flatMap(filesIn).filter((path) => /\.(ts|js|sh|yaml)$/.test(path));
+
+  const named = files.flatMap((file) => found(file, /\bdocs\/[\w/-]+\.md/g));
+
+  expect(named.filter((page) => !existsSync(page))).toEqual([]);
+});
+
+test.each([
+  ['docs/README.md', pages.filter((page) => page.startsWith('docs/'))],
+  ['examples/README.md', filesIn('examples').filter((path) => existsSync(`${path}/lab.yaml`))],
+])('%s lists them all', (index, all) => {
+  const listed = [index, ...linksOf(index).map(({ file }) => file)];
+
+  expect(all.filter((path) => !listed.includes(path))).toEqual([]);
+});
+
+test('README has at most 700 words', () => {
+  expect(found('README.md', /\S+/g).length).toBeLessThanOrEqual(700);
+});
+
+test('the tutorial shows the lab.yaml of its example', () => {
+  expect(readFileSync('docs/tutorial.md', 'utf8')).toContain(readFileSync('examples/tutorial/lab.yaml', 'utf8'));
 });
 
 const code = ['src', 'recipes', 'test'].flatMap(filesIn);

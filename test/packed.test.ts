@@ -1,5 +1,5 @@
-import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { execa } from 'execa';
 import { expect, test } from 'vitest';
 import { engines, scripts } from '../package.json';
@@ -50,12 +50,35 @@ test(
   },
 );
 
-test('the packed package has the licence of each library that it contains', { tags: 'slow' }, async () => {
+/** Packs the build, and unpacks it. @returns the directory of the package */
+async function unpacked(): Promise<string> {
   const directory = scratch();
   const env = { npm_config_cache: join(directory, 'cache'), npm_config_ignore_scripts: 'true' };
   const { stdout } = await execa('npm', ['pack', '--pack-destination', directory], { env });
   await execa('tar', ['-xf', stdout.trim().split('\n').at(-1) ?? ''], { cwd: directory });
-  const dist = join(directory, 'package/dist');
+  return join(directory, 'package');
+}
+
+test('the packed package has only what users need, and all that its pages link to', { tags: 'slow' }, async () => {
+  const root = await unpacked();
+  const pages = readdirSync(root, { encoding: 'utf8', recursive: true }).filter((path) =>
+    /^(?!dist).*\.md$/.test(path),
+  );
+
+  const linked = pages.flatMap((page) =>
+    (readFileSync(join(root, page), 'utf8').match(/(?<=\]\()(?!\w+:)[^)#\s]+/g) ?? []).map((link) =>
+      join(dirname(page), link),
+    ),
+  );
+
+  expect(readdirSync(root).join(' ')).toBe('CHANGELOG.md LICENSE README.md dist docs examples package.json');
+  expect(linked).toContain('docs/pictures/failover.svg');
+  expect(linked.filter((path) => !existsSync(join(root, path)))).toEqual([]);
+  expect(Object.keys(scripts).filter((name) => name.endsWith('install'))).toEqual([]);
+});
+
+test('the packed package has the licence of each library that it contains', { tags: 'slow' }, async () => {
+  const dist = join(await unpacked(), 'dist');
 
   const sections = readFileSync(join(dist, 'LICENSES.md'), 'utf8').split(/^## /m);
 
@@ -79,4 +102,17 @@ test.each(['18.20.4', '20.18.3'])('lab and npm run build say in one line that No
       stderr: `lab needs Node ${needed} or newer, but ${process.execPath} is ${version}; get it from https://nodejs.org/en/download`,
     });
   }
+});
+
+test('lab says in one line that it needs Linux', async () => {
+  const mac = `Object.defineProperty(process, 'platform', { value: 'darwin' })`;
+
+  const run = await execa(process.execPath, ['--import', `data:text/javascript,${mac}`, 'dist/lab.js'], {
+    reject: false,
+  });
+
+  expect(run).toMatchObject({
+    exitCode: 2,
+    stderr: expect.stringMatching(/^lab needs Linux, but this system is darwin.*$/),
+  });
 });

@@ -1,4 +1,4 @@
-# Debian 12 and 13 in one cluster, as during an upgrade. docs/guides/releases.md tells what this cluster cannot do.
+# Debian 12 and 13 in one cluster, as during an upgrade. docs/guides/systems.md tells what this cluster cannot do.
 name: releases
 guests:
   molly: {}

@@ -1,5 +1,10 @@
 // lab and its build run this file first. It is JavaScript, because an older Node cannot load the rest.
-import { execPath, exit, stderr, versions } from 'node:process';
+import { execPath, exit, platform, stderr, versions } from 'node:process';
+
+if (platform !== 'linux') {
+  stderr.write(`lab needs Linux, but this system is ${platform}; use a virtual machine: docs/guides/install.md\n`);
+  exit(2);
+}
 
 const [major, minor] = versions.node.split('.').map(Number);
 if (major < 20 || (major === 20 && minor < 19)) {

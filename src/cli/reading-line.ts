@@ -11,6 +11,8 @@ let since: number | undefined;
 const firstLineAt = 700;
 /** When to print the next line if lab cannot overwrite the last one, in milliseconds since `since`. */
 let nextLineAt = firstLineAt;
+/** The hosts that the last line has named. */
+let lastNames = '';
 let isPaused = false;
 let isVisible = false;
 /** Whether lab has shown this line or other output. */
@@ -34,7 +36,9 @@ function show(): void {
   const text = `reading ${names} … ${Math.round(ms / 1000)} s`;
   // The last \r moves the cursor to the start of the line, so that the next output overwrites it.
   if (readingLine.terminal) withCursor(process.stderr).write(`\r\x1b[K${text.slice(0, process.stderr.columns - 1)}\r`);
-  else process.stderr.write(`lab: ${text}\n`);
+  // A further short read of the same hosts is no news.
+  else if (names !== lastNames || nextLineAt > firstLineAt) process.stderr.write(`lab: ${text}\n`);
+  lastNames = names;
   isVisible = readingLine.terminal;
   hasShown = true;
   // Without a terminal, each further line comes later: after 0.7 s, 2.8 s, 11 s …

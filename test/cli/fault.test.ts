@@ -1,6 +1,5 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { faults } from '../../src/faults/all.ts';
 import { lab, labThatIsUp, scratch } from './process.ts';
 
 const on = ['--host', 'simulated:world'];
@@ -48,12 +47,6 @@ test.each([
 ])('refuses %s', async (line, message) => {
   const run = await lab(['fault', ...line.split(' '), ...on], { cwd: scratch() });
   expect(run).toMatchObject({ code: 2, stderr: expect.stringContaining(message) });
-});
-
-test('docs/reference/faults.md has a row for each fault', () => {
-  const docs = readFileSync('docs/reference/faults.md', 'utf8');
-  for (const [name, { takes, does, see, needs }] of Object.entries(faults))
-    expect(docs).toContain(`| \`${`${name} ${takes}`.trim()}\` | ${does} | ${see} | ${needs ?? ''} |`);
 });
 
 test.each([

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { execa } from 'execa';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { clusterIn, resourcesIn, risksIn } from '../../src/drivers/clusters/pacemaker/inspection.ts';
@@ -131,13 +131,11 @@ test.each([
   expect(isAgentsMistake(event, faults[fault], ['a'])).toBe(isMistake);
 });
 
-test('each situation is one file, and docs/guides/check.md names it', () => {
+test('each situation is one file', () => {
   const files = ['agent', 'cluster'].flatMap((kind) => readdirSync(`src/experiment/check/situations/${kind}`));
   const names = Object.keys({ ...agentSituations, ...clusterSituations });
-  const page = readFileSync('docs/guides/check.md', 'utf8');
 
   expect(names.filter((name) => !files.includes(`${name}.ts`))).toEqual([]);
-  expect(names.filter((name) => !page.includes(`\`${name}\``))).toEqual([]);
 });
 
 describe('the keeper', { tags: 'system' }, () => {

@@ -6,6 +6,7 @@ const hostCluster = 'needs a cluster of hosts, which has no journey yet; test/lo
  * run has a comment in its page instead.
  */
 export const notRun: Readonly<Record<string, string>> = {
+  'npm ci': 'would remove the build while other journeys use it; the first hour types it before ./lab up',
   'lab up --host qemu:///system': ownHost,
   'lab up --host ssh://ada@server': 'needs a second machine; test/long/server.test.ts makes one',
   'lab up --host ssh://root@ayanami --file mylab.yaml': 'needs a Xen dom0; test/long/xen.test.ts makes one',

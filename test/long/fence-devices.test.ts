@@ -6,7 +6,7 @@ import { quote } from '../../src/hosts/quote.ts';
 import { directory, expectDone, lab, summary, told } from '../real/lab.ts';
 
 /*
- * Each fence device, with a lab of its own, and how it misbehaves. Prints the rows of the table in docs/guides/fence-devices.md. LAB_REAL_DEVICE chooses
+ * Each fence device, with a lab of its own, and how it misbehaves. Prints the figures of the table in docs/guides/fence-devices.md. LAB_REAL_DEVICE chooses
  * devices: `ipmi,pdu`.
  */
 

@@ -28,6 +28,8 @@ export interface ClusterSituation extends Described {
 export interface AgentSituation extends Described {
   /** What happens. */
   readonly says: string;
+  /** What must hold, for docs/reference/situations.md. */
+  readonly holds: string;
   /** Set if the other situations make no sense after this one has failed. */
   readonly isBasic?: true;
   /** Set if the situation needs a resource with processes, or a promotable one. */

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** What shall go wrong on the simulated machines. Users and tests write it to DIR/trouble.json (docs/reference/faults.md). */
+/** What shall go wrong on the simulated machines. Users and tests write it to DIR/trouble.json (docs/internals/contributing.md). */
 export interface Trouble {
   /** What happens when a guest is started. `no-memory`: Xen cannot create the domain. */
   readonly guests?: Readonly<Record<string, 'never-boots' | 'no-network' | 'panics' | 'no-memory'>>;

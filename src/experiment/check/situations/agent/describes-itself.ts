@@ -7,6 +7,7 @@ import type { AgentSituation } from '../../situation.ts';
 export const describesItself: AgentSituation = {
   title: 'meta-data',
   says: 'describes itself',
+  holds: 'the meta-data is XML, and lists the actions',
   source: 'OCF Resource Agent API 1.1, "Resource Agent Meta-Data" and "Exit Status Codes"',
   isAlone: true,
   async play(agent) {

@@ -24,6 +24,7 @@ async function pathsOf(agent: AgentUnderTest): Promise<readonly (readonly [strin
 export const filesGone: AgentSituation = {
   title: 'files that vanish',
   says: 'stop after its files vanished',
+  holds: 'stop ends the server, or fails. lab moves each path among the parameters away',
   source: 'OCF Resource Agent API 1.1, "stop": it may return 0 only if the resource is stopped',
   needs: 'processes',
   async play(agent) {

@@ -14,6 +14,7 @@ const stopTimes = { toldMs: 10_000, waitMs: 40_000 };
 export const hangs: AgentSituation = {
   title: 'a server that hangs',
   says: 'monitor and stop while the server hangs',
+  holds: 'stop ends all processes. It is a warning if monitor does not notice, or if stop gives up',
   source: 'OCF Resource Agent API 1.1, "monitor" and "stop"; Pacemaker fences the guest if stop fails',
   needs: 'processes',
   async play(agent) {

@@ -4,6 +4,7 @@ import type { AgentSituation } from '../../situation.ts';
 export const killed: AgentSituation = {
   title: 'a server that dies',
   says: 'monitor, stop and start after all its processes died',
+  holds: 'monitor notices; stop and start succeed',
   source: 'OCF Resource Agent API 1.1, "monitor"; Pacemaker Explained, "Failure Response"',
   needs: 'processes',
   async play(agent) {

@@ -5,6 +5,7 @@ import type { AgentSituation } from '../../situation.ts';
 export const mainProcessDies: AgentSituation = {
   title: 'a server that dies',
   says: 'stop after its main process died',
+  holds: 'stop ends the other processes',
   source: 'OCF Resource Agent API 1.1, "stop": afterwards, no part of the resource may be active',
   needs: 'processes',
   async play(agent) {

@@ -4,6 +4,7 @@ import type { AgentSituation } from '../../situation.ts';
 export const mountBusy: AgentSituation = {
   title: 'a busy mount',
   says: 'stop while its mount is in use',
+  holds: 'stop succeeds',
   source: 'OCF Resource Agent API 1.1, "stop"; Pacemaker fences the guest if stop fails',
   async play(agent) {
     await agent.running();

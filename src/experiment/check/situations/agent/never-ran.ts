@@ -7,6 +7,7 @@ import type { AgentSituation } from '../../situation.ts';
 export const neverRan: AgentSituation = {
   title: 'probe and stop where nothing runs',
   says: 'probe and stop where nothing runs',
+  holds: 'the probe says "not running", and stop succeeds',
   source: 'OCF Resource Agent API 1.1, "monitor" and "stop"; Pacemaker Explained, "Multiple Monitor Operations"',
   isAlone: true,
   async play(agent) {

@@ -8,6 +8,7 @@ import pidFiles from './pid-files.sh';
 export const pidReused: AgentSituation = {
   title: 'a server that dies',
   says: 'monitor and stop after another process got the id of the dead server',
+  holds: 'it is a warning if the agent believes its pid file',
   source: 'OCF Resource Agent API 1.1, "monitor": it must tell the state of this instance',
   needs: 'processes',
   async play(agent) {

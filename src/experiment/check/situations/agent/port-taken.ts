@@ -9,6 +9,7 @@ const startMs = 3000;
 export const portInUse: AgentSituation = {
   title: 'a start that fails',
   says: 'start and stop while another program has its port',
+  holds: 'start fails, and stop succeeds',
   source: 'OCF Resource Agent API 1.1, "start"; Pacemaker Explained, "Failure Response": stop follows a failed start',
   needs: 'processes',
   async play(agent) {

@@ -5,6 +5,7 @@ import { BrokenRule } from '../../agent.ts';
 export const promoteDemote: AgentSituation = {
   title: 'promote and demote',
   says: 'promote twice, and demote twice',
+  holds: 'monitor tells the role at once',
   source: 'OCF Resource Agent API 1.1, "promote" and "demote": they must be idempotent',
   needs: 'promotion',
   async play(agent) {

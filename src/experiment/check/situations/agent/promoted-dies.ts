@@ -4,6 +4,7 @@ import type { AgentSituation } from '../../situation.ts';
 export const promotedDies: AgentSituation = {
   title: 'promote and demote',
   says: 'demote, stop and start after the promoted server died',
+  holds: 'stop succeeds, and the next start is not promoted',
   source: 'Pacemaker Explained, "Promotable clones": Pacemaker demotes a failed instance before it stops it',
   needs: 'promotion',
   async play(agent) {

@@ -12,6 +12,7 @@ function removal(line: string): Argv | undefined {
 export const removedByHand: AgentSituation = {
   title: 'an address or a mount that vanishes',
   says: 'monitor, stop and start after its address, route or mount vanished',
+  holds: 'monitor notices; stop and start succeed',
   source: 'OCF Resource Agent API 1.1, "monitor" and "stop"',
   async play(agent) {
     if ((await agent.running()).length > 0) throw new DoesNotApply();

@@ -5,6 +5,7 @@ import type { AgentSituation } from '../../situation.ts';
 export const stopPromoted: AgentSituation = {
   title: 'promote and demote',
   says: 'stop while it is promoted, and start again',
+  holds: 'stop succeeds, and the next start is not promoted. It is a warning if stop refuses',
   source: 'Pacemaker Explained, "Promotable clones": stop follows a failed demote, and an instance starts unpromoted',
   needs: 'promotion',
   async play(agent) {

@@ -9,6 +9,7 @@ const settlesWithinMs = 15_000;
 export const workerDies: AgentSituation = {
   title: 'a server that dies',
   says: 'stop after another of its processes died',
+  holds: 'stop ends the other processes',
   source: 'OCF Resource Agent API 1.1, "stop": it must succeed in each state of the resource',
   needs: 'processes',
   async play(agent) {

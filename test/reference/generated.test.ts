@@ -1,0 +1,56 @@
+import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { expect, test } from 'vitest';
+import { agentSituations, clusterSituations, serviceSituations } from '../../src/experiment/check/situations/all.ts';
+import { faults } from '../../src/faults/all.ts';
+import type { Fault } from '../../src/faults/fault.ts';
+import { commandSections } from './commands.ts';
+import { keySections } from './keys.ts';
+import { code, markdownTable } from './markdown.ts';
+
+/* Parts of docs/reference/ come from the code. They stand between `<!-- generated: NAME -->` and `<!-- end -->`. */
+
+const faultRow = ([name, { takes, does, see, needs, ofMachines }]: readonly [string, Fault]) => [
+  code(`${name} ${takes}`.trim()),
+  does,
+  see,
+  [ofMachines && 'machines', needs].filter(Boolean).join('; '),
+];
+
+const situationTable = (situations: typeof clusterSituations) =>
+  markdownTable(
+    ['`--only`', 'what must hold', 'source of the rule'],
+    Object.entries(situations).map(([name, one]) => [code(name), one.says('GUEST', 'moves'), one.source]),
+  );
+
+const pages: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  commands: { commands: await commandSections() },
+  'lab-yaml': { keys: keySections() },
+  faults: {
+    faults: markdownTable(
+      ['`lab fault …`', 'what happens', 'what to see', 'needs'],
+      Object.entries(faults).map(faultRow),
+    ),
+  },
+  situations: {
+    'cluster-situations': situationTable(clusterSituations),
+    'service-situations': situationTable(serviceSituations),
+    'agent-situations': markdownTable(
+      ['`--only`', 'what happens', 'what must hold'],
+      Object.entries(agentSituations).map(([name, { says, holds }]) => [code(name), says, holds]),
+    ),
+  },
+};
+
+test.each(Object.entries(pages))('docs/reference/%s.md is fresh; if not, type: npm run docs', async (page, parts) => {
+  const path = resolve(`docs/reference/${page}.md`);
+  let text = readFileSync(path, 'utf8');
+
+  for (const [name, part] of Object.entries(parts)) {
+    const place = new RegExp(`(?<=<!-- generated: ${name} -->)[^]*?(?=<!-- end -->)`);
+    expect(text).toMatch(place);
+    text = text.replace(place, () => `\n\n${part}\n\n`);
+  }
+
+  await expect(text).toMatchFileSnapshot(path);
+});

@@ -1,0 +1,68 @@
+import { labJsonSchema } from '../../src/drivers/read-lab.ts';
+import { code, markdownTable } from './markdown.ts';
+
+/** The parts of a JSON Schema that the page shows. */
+interface Schema {
+  readonly description?: string;
+  readonly default?: unknown;
+  readonly enum?: readonly string[];
+  readonly anyOf?: readonly Schema[];
+  readonly items?: Schema;
+  readonly properties?: Readonly<Record<string, Schema>>;
+  readonly additionalProperties?: Schema | boolean;
+}
+
+type Key = readonly [path: string, schema: Schema];
+
+/** The keys directly below a key, in all its forms. A key that several forms have comes once. */
+function keysBelow([path, { anyOf = [], items, properties = {}, additionalProperties: named }]: Key): readonly Key[] {
+  const keys = [
+    ...Object.entries(properties).map(([name, schema]): Key => [path ? `${path}.${name}` : name, schema]),
+    ...anyOf.flatMap((form) => keysBelow([path, form])),
+    ...(items ? keysBelow([`${path}[]`, items]) : []),
+    ...(typeof named === 'object' ? keysBelow([`${path}.NAME`, named]) : []),
+  ];
+  return [...new Map(keys)];
+}
+
+const withAllBelow = (key: Key): readonly Key[] => [key, ...keysBelow(key).flatMap(withAllBelow)];
+const topKeys = keysBelow(['', labJsonSchema()]);
+
+/** The key with a shorter path that has the same keys below it, as `setup` for `guests.NAME.setup`. */
+function twinOf(key: Key): Key | undefined {
+  const shape = (one: Key) => JSON.stringify(keysBelow(one).map(([, schema]) => schema));
+  if (keysBelow(key).length === 0) return undefined;
+  return topKeys.flatMap(withAllBelow).find((other) => other[0].length < key[0].length && shape(other) === shape(key));
+}
+
+function meaningOf(key: Key): string {
+  const [, { description, enum: values, default: value }] = key;
+  const twin = twinOf(key);
+  const isPlain = typeof value === 'string' || typeof value === 'number' || typeof value === 'boolean';
+  return [
+    description,
+    values && `One of ${values.map(code).join(', ')}.`,
+    isPlain && `Default: ${code(String(value))}.`,
+    twin && `It has the keys of ${code(twin[0])}.`,
+  ]
+    .filter(Boolean)
+    .join(' ');
+}
+
+const shownBelow = (key: Key): readonly Key[] =>
+  twinOf(key) ? [] : keysBelow(key).flatMap((one) => [one, ...shownBelow(one)]);
+
+const tableOf = (keys: readonly Key[]) =>
+  markdownTable(
+    ['key', 'meaning'],
+    keys.map((key) => [code(key[0]), meaningOf(key)]),
+  );
+
+/** A table of the simple keys of lab.yaml, and a section for each key that has further keys. */
+export const keySections = (): string =>
+  [
+    tableOf(topKeys.filter((key) => shownBelow(key).length === 0)),
+    ...topKeys
+      .filter((key) => shownBelow(key).length > 0)
+      .flatMap((key) => [`## ${key[0]}`, meaningOf(key), tableOf(shownBelow(key))]),
+  ].join('\n\n');

@@ -1,0 +1,62 @@
+// `npm run pictures` makes the pictures of README from a real run of examples/tutorial. It needs the package chromium.
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { homedir, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import process from 'node:process';
+import { pathToFileURL } from 'node:url';
+import { chromium } from 'playwright-core';
+import { $, which } from 'zx';
+import { animate } from './animate.mjs';
+import { record } from './record.mjs';
+
+const commands = [
+  'lab up',
+  'lab ssh node3 -- http-get 192.168.77.100',
+  'lab fault power node1',
+  'lab wait web --not-on node1',
+  'lab ssh node3 -- http-get 192.168.77.100',
+];
+const size = { cols: 80, rows: 28 };
+
+const cwd = mkdtempSync(join(tmpdir(), 'lab-pictures-'));
+const env = { ...process.env, PATH: `${process.cwd()}:${process.env.PATH}`, XDG_STATE_HOME: join(cwd, 'state') };
+const inProject = $({ cwd, env, stdio: 'inherit' });
+
+async function recordFailover() {
+  // The first run of a machine builds the images, which takes minutes.
+  await inProject`lab up && lab destroy --yes`;
+  const screens = await record(commands, { ...size, cwd, env });
+  const title = 'a real run with cached images, played at double speed';
+  // For a moment, a line of progress may show a path of this machine.
+  const showsPath = (screen) =>
+    [tmpdir(), homedir(), process.cwd()].some((path) => JSON.stringify(screen).includes(path));
+  const svg = animate(
+    screens.filter((screen) => !showsPath(screen)),
+    { ...size, title, speed: 2 },
+  );
+  writeFileSync('docs/pictures/failover.svg', svg);
+}
+
+async function photographCheck() {
+  await inProject`lab check --only hangs,power,split`;
+  const browser = await chromium.launch({
+    executablePath: await which('chromium'),
+    args: ['--host-resolver-rules=MAP * ~NOTFOUND', '--disable-quic'],
+  });
+  try {
+    const page = await browser.newPage({ viewport: { width: 1100, height: 505 } });
+    await page.goto(pathToFileURL(join(cwd, 'lab-report/check/report.html')).href);
+    await page.screenshot({ path: 'docs/pictures/check.png' });
+  } finally {
+    await browser.close();
+  }
+}
+
+cpSync('examples/tutorial', cwd, { recursive: true });
+try {
+  await recordFailover();
+  await photographCheck();
+} finally {
+  await inProject`lab destroy --yes`;
+  rmSync(cwd, { recursive: true });
+}

@@ -1,0 +1,64 @@
+import { spawn } from '@lydell/node-pty';
+import xterm from '@xterm/headless';
+import process from 'node:process';
+import { clearInterval, setInterval } from 'node:timers';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+const sampleMs = 250;
+const keyMs = 60;
+const readingMs = 2000;
+
+/** The cells of a row, joined where they look alike: `{ column, text, colour, isBold, isDim }`. Blank cells are left out. */
+function piecesOf(row) {
+  const pieces = [];
+  for (let column = 0; column < row.length; column++) {
+    const cell = row.getCell(column);
+    const look = { colour: cell.getFgColor(), isBold: cell.isBold() > 0, isDim: cell.isDim() > 0 };
+    const last = pieces.at(-1);
+    const isAlike = last && Object.entries(look).every(([key, value]) => last[key] === value);
+    if (isAlike) last.text += cell.getChars() || ' ';
+    else pieces.push({ column, text: cell.getChars() || ' ', ...look });
+  }
+  return pieces.map((piece) => ({ ...piece, text: piece.text.trimEnd() })).filter(({ text }) => text !== '');
+}
+
+/**
+ * Types commands into bash in a real pseudo terminal.
+ * @returns the screens in their order, each as `{ ms, rows }`. A row is a list of pieces (`piecesOf`)
+ * @throws Error if a command fails
+ */
+export async function record(commands, { cols, rows, cwd, env }) {
+  const terminal = new xterm.Terminal({ cols, rows, allowProposedApi: true });
+  // The prompt tells the exit code with an invisible mark (OSC 133). What the user types is bold.
+  const prompts = { PS1: String.raw`\[\e]133;$?\a\e[0;32m\]$ \[\e[0;1m\]`, PS0: String.raw`\e[0m` };
+  const shellEnv = { ...env, ...prompts, TERM: 'xterm-256color', HISTFILE: '' };
+  const shell = spawn('bash', ['--norc'], { cols, rows, cwd, env: shellEnv });
+  shell.onData((data) => terminal.write(data));
+  const prompt = () =>
+    new Promise((resolve) => terminal.parser.registerOscHandler(133, (exitCode) => (resolve(exitCode), true)));
+  await prompt();
+
+  const began = performance.now();
+  const screens = [];
+  const sample = () => {
+    const { active } = terminal.buffer;
+    const visible = Array.from({ length: rows }, (_, n) => piecesOf(active.getLine(active.baseY + n)));
+    screens.push({ ms: performance.now() - began, rows: visible });
+  };
+  const timer = setInterval(sample, sampleMs);
+  try {
+    for (const command of commands) {
+      for (const key of command) await sleep(keyMs).then(() => shell.write(key));
+      const ended = prompt();
+      shell.write('\r');
+      const exitCode = await ended;
+      if (exitCode !== '0') throw new Error(`${command} ended with ${exitCode}`);
+      process.stdout.write(`recorded: ${command}\n`);
+      await sleep(readingMs);
+    }
+    return screens;
+  } finally {
+    clearInterval(timer);
+    shell.kill();
+  }
+}
