@@ -41,17 +41,17 @@ export async function box({ directory, runs, from }) {
   });
 }
 
-/** Gives `work` a new lab, and removes it afterwards. `options` are further options of `lab up`, and `program` is its lab.js. */
+/** Gives `work` a new lab, and removes it afterwards. `options` are further options of `lab up`, `program` is its lab.js, and `more` are further lines of lab.yaml. */
 export async function inBox(
   directory,
   cache,
   work,
-  { guests = ['molly', 'frederick'], hypervisor = 'kvm', options = [], program = lab } = {},
+  { guests = ['molly', 'frederick'], hypervisor = 'kvm', options = [], program = lab, more = '' } = {},
 ) {
   const home = mkdtempSync(join(directory, 'lab-'));
   const file = join(home, 'lab.yaml');
   const names = guests.map((guest) => `${guest}: {}`).join(', ');
-  writeFileSync(file, `name: bench\nhost: sandbox\nhypervisor: ${hypervisor}\nguests: { ${names} }\n`);
+  writeFileSync(file, `name: bench\nhost: sandbox\nhypervisor: ${hypervisor}\nguests: { ${names} }\n${more}\n`);
   const env = { ...process.env, XDG_CACHE_HOME: cache, XDG_STATE_HOME: join(home, 'state') };
   const run = (...args) => timed([program, ...args, '--file', file], { env, cwd: home });
   const up = async () => {

@@ -7,6 +7,7 @@ import { hosts } from './hosts.mjs';
 import { list } from './list.mjs';
 import { inScratch } from './measure.mjs';
 import { noop } from './noop.mjs';
+import { ownImage } from './own-image.mjs';
 import { plan } from './plan.mjs';
 import { startUp } from './start-up.mjs';
 
@@ -22,6 +23,8 @@ const help = `npm run build && npm run bench [NAME…] [-- OPTIONS]
              takes as long
   containers the life of a lab whose guests are containers; also with 16 and 32 guests;
              takes a quarter of an hour
+  own-image  two containers from an OCI image of Debian 14, against lab's own image; takes 6 minutes;
+             needs skopeo and umoci
   list       lab list with ten labs of two containers each, against node -e 0; takes 4 minutes
   check      lab check of a simple resource and of PostgreSQL; takes 8 minutes for each run
   before     this build against that of another clone (--clone): start-up, plan, the life of a lab,
@@ -29,6 +32,7 @@ const help = `npm run build && npm run bench [NAME…] [-- OPTIONS]
 
   --clone=DIR     before: the other clone, with its dist/
   --hypervisor=kvm  before: what runs the guests; default: container
+  --image=NAME    own-image: your image instead, such as docker-archive:/tmp/node.tar
   --runs=7        how often each command runs
   --guests=2,16   noop: how many guests the labs have
   --from=nothing  box: build the images in each run, not only in the first
@@ -38,7 +42,7 @@ Commands that are compared run in turn, because the speed of a machine changes.
 Compare ratios, not seconds.
 `;
 
-const benches = { 'start-up': startUp, noop, plan, box, hosts, containers, list, check, before };
+const benches = { 'start-up': startUp, noop, plan, box, hosts, containers, 'own-image': ownImage, list, check, before };
 
 const {
   _: positionals,
@@ -46,6 +50,7 @@ const {
   guests = '2,16',
   from,
   clone,
+  image,
   hypervisor = 'container',
   json,
   help: wantsHelp,
@@ -55,7 +60,7 @@ const names = positionals.length > 0 ? positionals : ['start-up', 'noop'];
 if (wantsHelp || names.some((name) => !Object.hasOwn(benches, name))) {
   console.log(help);
 } else {
-  const options = { runs, guests: String(guests).split(',').map(Number), from, clone, hypervisor };
+  const options = { runs, guests: String(guests).split(',').map(Number), from, clone, image, hypervisor };
   const rows = await inScratch(async (directory) => {
     const all = [];
     for (const name of names) all.push(...(await benches[name]({ ...options, directory })));

@@ -1,5 +1,5 @@
 import type { Chapter, Readers, Node } from '../src/model/step.ts';
-import { type Disk, hostOfDisks, type LabOnHost } from '../src/lab/lab.ts';
+import { type Disk, hostOfDisks, imagesOf, type LabOnHost } from '../src/lab/lab.ts';
 import { probeFound, probeWritten } from '../src/steps/hosts-together.ts';
 import { sparseImage } from '../src/steps/images.ts';
 import { isHandedOver } from '../src/steps/installed-image.ts';
@@ -7,6 +7,7 @@ import { directoryOf, missingDirectories } from '../src/steps/marks.ts';
 import { step } from '../src/steps/step.ts';
 import { Recipe } from '../src/steps/recipe.ts';
 import { chapterIds } from './ids.ts';
+import { hasContainers } from '../src/drivers/index.ts';
 
 /** Makes empty files for the default image and the shared disks. They are sparse, so lab writes no zeros. */
 export function images(lab: LabOnHost, after: readonly Node[]): Chapter {
@@ -40,6 +41,10 @@ export function images(lab: LabOnHost, after: readonly Node[]): Chapter {
   //   $ dd if=/dev/null count=0 seek=BYTES  src/steps/images.ts
   const hasKnownSize = image.install.by !== 'copy' && image.install.by !== 'none';
   if (hasKnownSize) addImage('2.default', image, (readers) => isHandedOver(readers, image));
+
+  // The other images of containers stay empty too, so chapter 3 does not make them.
+  const others = hasContainers(lab) ? imagesOf(lab).slice(1) : [];
+  for (const other of others) addImage(`2.default${other.suffix}`, other, (readers) => isHandedOver(readers, other));
 
   // "Create some shared images. If you want to play with a quorum disk, be sure to include that."
   // "dd if=/dev/zero of=/guests/quorum.dsk bs=1M count=10"

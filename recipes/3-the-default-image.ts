@@ -33,7 +33,8 @@ export function theDefaultImage(lab: LabOnHost, after: readonly Node[]): Chapter
     // Without an installer, lab builds the system itself, or copies a finished image. The image gets the cluster
     // packages, which are turned off at boot.
     //   $ mmdebstrap  src/steps/debian-image.ts
-    if (!installer) {
+    // The sandbox has brought the systems of containers.
+    if (!installer && !hypervisor.sharedSystems) {
       const placed = { id: `3.install${suffix}`, title: `Install ${path}`, on, after };
       recipe.add(installedImage(placed, { owner: lab, image, ...guestSystem(lab, image) }));
     }

@@ -7,10 +7,12 @@ import { driversFor } from '../src/drivers/index.ts';
 import { Recipe } from '../src/steps/recipe.ts';
 import { defaultDomainFile } from './3-the-default-image.ts';
 import { chapterIds } from './ids.ts';
+import { ociSourcesOf } from '../src/lab/oci.ts';
 
 /** Clones a disk for each guest, and writes its domain file. */
 export function theGuests(lab: Lab, after: readonly Node[]): Chapter {
   const { hypervisor } = driversFor(lab);
+  const shared = hypervisor.sharedSystems;
   const recipe = new Recipe(chapterIds.guests, 'The guests');
 
   const unique = recipe.add(namesUnique(onHost(lab), after));
@@ -29,7 +31,16 @@ export function theGuests(lab: Lab, after: readonly Node[]): Chapter {
 
     // The domain file comes after the disk. So if only the domain file exists, lab knows that the guest lost its disk.
     recipe.add(editedDomainFile(lab, guest, [clone]));
+
+    // The disk of a container is empty. It gets a link to the system that all containers of its image share.
+    if (shared) recipe.add(shared.link({ id: `4.system-${guest.name}`, on: placed.on, after: [clone] }, guest));
   }
+
+  const allEarlier = [...recipe.chapter.nodes];
+  if (shared && ociSourcesOf(lab).length > 0)
+    recipe.addOnEach(lab.image.shared ? [lab.firstHost] : lab.hosts, '4.old-systems', allEarlier, (slot) =>
+      shared.prune(slot, lab),
+    );
 
   return recipe.chapter;
 }

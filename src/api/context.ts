@@ -28,6 +28,8 @@ import { readHosts } from './read-hosts.ts';
 import { assertGoesOn, notify, type Session } from './session.ts';
 import { showWhere, type Where } from './where.ts';
 import { resumeCommand } from './resume.ts';
+import { withDigests } from '../lab/oci.ts';
+import { tagsIn } from '../sandbox/box/systems.ts';
 
 /** A lab as it is now, with open connections to its hosts. */
 export interface Context {
@@ -105,10 +107,15 @@ export async function openContext(given: Session, opening: Opening = {}): Promis
 
     // 3. The hosts tell which guests exist. These keep their addresses, so only now can lab log in to them.
     const answering = placed.hosts.filter(({ name }) => !reached.silent.has(name));
-    const lab = decide({ ...atPlace, ...(await readHosts(hosts, placed, answering)) });
+    const { sandbox } = reached;
+    const [found, tags] = await Promise.all([
+      readHosts(hosts, placed, answering),
+      sandbox ? tagsIn(hosts.host(sandbox.machine.name), sandbox.systems, placed) : new Map<string, string>(),
+    ]);
+    const lab = withDigests(decide({ ...atPlace, ...found }), tags);
     setGuests([...lab.guests, ...lab.leaving]);
     const containers = hasContainers(lab) ? lab.guests : [];
-    if (opening.builds && reached.sandbox) await assertUserLimits(hosts, labOfBoxes(lab), containers);
+    if (opening.builds && sandbox) await assertUserLimits(hosts, labOfBoxes(lab), containers);
     return contextOf({ ...reached, session, lab, place, hosts }, where);
   } catch (error) {
     await hosts.close();
@@ -169,6 +176,13 @@ function contextOf(known: Reached & Pick<Context, 'session' | 'lab' | 'place' | 
     pause: isSimulated ? 1 : 50,
   };
 }
+
+/** The same context, for a more complete lab. */
+export const withLab = (context: Context, lab: Lab): Context => ({
+  ...context,
+  lab,
+  chapters: () => withNoteOfMaker(context.place.chapters(lab), context.maker),
+});
 
 async function hostsThatAreOff(hosts: Hosts, lab: Lab): Promise<Silent> {
   const off = new Map<HostName, LabError>();

@@ -9,6 +9,7 @@ import { loginOf, readWhere, showHosts } from './where.ts';
 import { mustAgree } from './questions.ts';
 import { resumeCommand } from './resume.ts';
 import { emit, type Question, type Choice } from './session.ts';
+import { ociSourcesOf } from '../lab/oci.ts';
 
 /*
  * lab.yaml may come from a stranger, and a command in a guest can send away everything that the guest has. So a file outside the project
@@ -26,7 +27,9 @@ function localPaths({ guests, resources, mounts }: Lab): readonly string[] {
   const files = guests.flatMap(({ setup }) =>
     setup ? [...setup.packageFiles, ...setup.files.map(({ from }) => from)] : [],
   );
-  return [...files, ...mounts.map(({ from }) => from), ...(resources ? [resources] : [])].map(({ path }) => path);
+  const named = [...files, ...mounts.map(({ from }) => from), ...(resources ? [resources] : [])];
+  const archives = ociSourcesOf({ guests }).flatMap(({ archive }) => archive ?? []);
+  return [...named.map(({ path }) => path), ...archives];
 }
 
 /** The paths of the images, installation trees and block devices on the host whose content goes into the guests. */

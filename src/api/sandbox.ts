@@ -12,6 +12,7 @@ import { runningPid } from '../sandbox/running-pid.ts';
 import { type Context, type Opening, withContext } from './context.ts';
 import { tellIfAbsent } from './no-lab.ts';
 import { labNotes } from './notes.ts';
+import { withPulledImages } from './oci-images.ts';
 import { askForOutsideFiles } from './outside-files.ts';
 import { forgetLab, rememberLab } from './remember.ts';
 import { type RunChoices, runChapters } from './run.ts';
@@ -34,9 +35,10 @@ export function withSandbox<T>(
 
 /** Builds and starts the hosts. */
 export function sandboxUp(session: Session, choices: RunChoices): Promise<void> {
-  const work = async (context: Context) => {
-    await tellOfLogout(context);
-    await askForOutsideFiles(context, choices);
+  const work = async (opened: Context) => {
+    await tellOfLogout(opened);
+    await askForOutsideFiles(opened, choices);
+    const context = await withPulledImages(opened, choices);
     if (!choices.dryRun) await rememberLab(context);
     await runChapters(context, hostsRun(context.chapters()), {
       ...choices,

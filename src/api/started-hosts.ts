@@ -1,5 +1,6 @@
 import { hostsRun } from '../../recipes/runs/up.ts';
 import { type Context, withContext } from './context.ts';
+import { withPulledImages } from './oci-images.ts';
 import { askForOutsideFiles } from './outside-files.ts';
 import { rememberLab } from './remember.ts';
 import { type RunChoices, runChapters } from './run.ts';
@@ -24,9 +25,10 @@ export function onStartedHosts<T>(
     if (snapshot !== undefined) await restoreIn(context, snapshot, later);
     return work(context, later);
   };
-  const start = async (context: Context) => {
-    await tellOfLogout(context);
-    await askForOutsideFiles(context, choices);
+  const start = async (opened: Context) => {
+    await tellOfLogout(opened);
+    await askForOutsideFiles(opened, choices);
+    const context = await withPulledImages(opened, choices);
     if (!choices.dryRun) await rememberLab(context);
     if (choices.dryRun || !context.isOff) return restoreAndWork(context, choices);
     await runChapters(context, hostsRun(context.chapters()), { ...choices, command: 'lab up' });

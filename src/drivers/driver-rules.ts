@@ -1,5 +1,6 @@
 import type { Mistake } from '../lab/mistakes.ts';
 import { nodesIn } from '../lab/nodes.ts';
+import { firstOciKey } from '../lab/oci.ts';
 import type { DriverNames, Spec, WrittenLab } from '../lab/schema.ts';
 import { clusters, fenceDevices, fenceDevicesOf, hypervisorFor, hypervisors, known, systems } from './index.ts';
 
@@ -38,7 +39,8 @@ const usualHypervisor = (written: WrittenLab): string =>
 function unsupported(written: WrittenLab & { readonly hypervisor: string }): readonly string[] | undefined {
   const driver = hypervisorFor(written);
   // driverRules checks the toolstack first. So without a driver, the hypervisor does not support `hostCluster`.
-  return driver ? driver.lacks?.(written) : ['hostCluster'];
+  if (!driver) return ['hostCluster'];
+  return (driver.isContainer ? undefined : firstOciKey(written)) ?? driver.lacks?.(written);
 }
 
 /**
@@ -69,7 +71,7 @@ export function driverRules(spec: Spec, network: WrittenLab['network']): readonl
         path,
         at: 'key',
         found: `${path.at(-1) ?? 'the lab'} with hypervisor ${hypervisor}`,
-        expected: 'hypervisor: kvm',
+        expected: `hypervisor: ${path.at(-1) === 'oci' ? 'container' : 'kvm'}`,
       },
     ];
   for (const name of spec.fencing.device) {

@@ -1,4 +1,4 @@
-import type { Image, Lab } from '../lab/lab.ts';
+import type { Guest, Image, Lab } from '../lab/lab.ts';
 import type { ClusterDriver } from './clusters/cluster-driver.ts';
 import { cman } from './clusters/cman/index.ts';
 import { none } from './clusters/none.ts';
@@ -21,7 +21,8 @@ import { debian } from './systems/debian/index.ts';
 import { redHat5 } from './systems/red-hat-5/index.ts';
 import { redHat9 } from './systems/red-hat-9/index.ts';
 import { suse } from './systems/suse/index.ts';
-import type { SystemDriver } from './systems/system-driver.ts';
+import { withOciImages } from './systems/oci/index.ts';
+import type { Program, SystemDriver } from './systems/system-driver.ts';
 
 /*
  * Every driver, by its name in lab.yaml. To add a driver, add its folder and a line here (docs/internals/contributing.md). No other file
@@ -70,19 +71,26 @@ export const systems: Named<SystemDriver> = { debian, 'red-hat-5': redHat5, 'red
 
 /**
  * The system that lab installs in an image, and the files in it that the host needs to boot guests.
- * `directory` is set only if all guests share one directory with the system (containers).
+ * `shared` is set only if all guests share one directory with the system (containers).
  */
 export function guestSystem(lab: Lab, image: Image) {
   const { hypervisor, fencing, system, cluster } = driversFor(lab);
-  const { modules, bootFiles, systemOf } = hypervisor;
+  const { modules, bootFiles, sharedSystems } = hypervisor;
   const { offAtBoot = [], image: clusterNeeds = { files: [], hooks: [] } } = cluster;
   const agents = fencing.agents(lab).flatMap((agent) => agent.packages);
   const packages = [...new Set(agents), ...cluster.packages(lab)];
   return {
     system: system.image(lab, image, { ...clusterNeeds, packages, modules, offAtBoot }),
     bootFiles: bootFiles?.(image) ?? [],
-    directory: systemOf?.(image),
+    shared: sharedSystems?.of(image),
   };
+}
+
+/** The programs that the fence devices and the cluster software need in these guests. */
+export function neededPrograms(lab: Lab, guests: readonly Guest[]): readonly Program[] {
+  const { fencing, cluster } = driversFor(lab);
+  if (!guests.some((guest) => guest.cluster)) return [];
+  return [...(cluster.programs ?? []), ...fencing.agents(lab).flatMap(({ programs = [] }) => programs)];
 }
 
 /** The driver that creates and runs the guests. Undefined if no driver supports this combination of values. */
@@ -107,7 +115,7 @@ export const driversFor = (lab: Lab) => ({
   hypervisor: known(hypervisorFor(lab)),
   fencing: inTurn(fenceDevicesOf(lab)),
   cluster: clusterFor(lab),
-  system: known(systems[lab.system]),
+  system: withOciImages(known(systems[lab.system])),
 });
 
 /** Returns the driver itself. The schema allows only names of existing drivers, so the driver is never undefined. */

@@ -6,6 +6,7 @@ import type { Lab } from '../lab/lab.ts';
 import { localFiles } from '../lab/local-files.ts';
 import { mountRules, mountsOf } from '../lab/mounts.ts';
 import { lanOfUsersHosts, networksIn } from '../lab/networks.ts';
+import { withArchivesBeside } from '../lab/oci.ts';
 import { optionsOutside } from '../lab/outside.ts';
 import { brokenRules } from '../lab/rules.ts';
 import { jsonSchemaWith, labSchema } from '../lab/schema.ts';
@@ -30,8 +31,9 @@ export function labReader(
   ownDirectories: readonly string[] = [],
 ): (found?: Found) => Lab {
   const source = readSource(text, file);
-  const { data: written, error } = labSchema(names).safeParse(source.data, { reportInput: true });
-  if (!written) throw asBadInput(source, mistakesOf(error.issues));
+  const { data: parsed, error } = labSchema(names).safeParse(source.data, { reportInput: true });
+  if (!parsed) throw asBadInput(source, mistakesOf(error.issues));
+  const written = withArchivesBeside(parsed, file);
   if (written.network && written.networks)
     throw asBadInput(source, [
       { path: ['network'], at: 'key', found: 'network and networks', expected: 'one of them' },

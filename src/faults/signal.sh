@@ -2,6 +2,7 @@
 # Usage: signal.sh SIGNAL STATES NAME
 # Sends a signal to the processes with this name. Fails unless they are soon gone, or in one of these states of ps(1).
 # A process that systemd starts in their place does not count.
+command -v pgrep > /dev/null || { echo "the guest has no pgrep: install procps there" >&2; exit 1; }
 pids=$(pgrep -d , -x "$3") || { echo "no process has the name $3" >&2; exit 1; }
 pkill "-$1" -x "$3"
 for _ in $(seq 100); do

@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { dirname, join } from 'node:path/posix';
 import { isDeepStrictEqual } from 'node:util';
 import { v5 } from 'uuid';
@@ -189,10 +190,15 @@ function decideGuests(
 /** The image of a guest. An image that only some guests have is beside the default image, and has the same size. */
 function decideImage(standard: Image, install: Install = standard.install): Image {
   if (isDeepStrictEqual(install, standard.install)) return standard;
-  const variant = 'suite' in install ? install.suite : 'sha256' in install ? install.sha256.slice(0, 8) : install.by;
   // The disk of a guest is NAME.img. Names of guests have no underscore, so /guests/default_trixie.img is never the disk of a guest.
-  const suffix = `_${variant}`;
+  const suffix = `_${variantOf(install)}`;
   return { ...standard, install, suffix, path: standard.path.replace(/(\.[^./]*)?$/, `${suffix}$1`) };
+}
+
+function variantOf(install: Install): string {
+  if ('suite' in install) return install.suite;
+  if ('sha256' in install) return install.sha256.slice(0, 8);
+  return install.by === 'oci' ? hash('sha256', install.from).slice(0, 8) : install.by;
 }
 
 function decideLeaving({ guests, image }: Spec, host: LabHost, { existing = new Map(), places }: Found): Former[] {

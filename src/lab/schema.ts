@@ -124,7 +124,36 @@ const install = z.union(
   { error: 'none, or a mapping with one of debian, cloud, copy or virtInstall' },
 );
 
-export type Install = z.output<typeof install>;
+/** An OCI image. `from` is its name in lab.yaml. */
+interface FromOci {
+  readonly by: 'oci';
+  readonly from: string;
+  /** The absolute path of its archive or directory, if it has one. */
+  readonly archive?: string;
+  /** Identifies its layers, with 64 hexadecimal digits. Undefined until lab has read the image (api/oci-images.ts). */
+  readonly digest?: string;
+}
+
+export type Install = z.output<typeof install> | FromOci;
+
+const oci = is.ociName
+  .optional()
+  .describe('Containers: your own image, instead of `install`. docker://REGISTRY/NAME:TAG, oci-archive:FILE …');
+
+/** Makes one value of the keys `install` and `oci` of an image. @param usual the value if both are missing */
+const withOneSource =
+  (usual?: Install) =>
+  <Others extends object>(
+    written: Others & { readonly install?: Install; readonly oci?: string },
+    context: z.RefinementCtx,
+  ) => {
+    const { install: installed, oci: from, ...others } = written;
+    const chosen = from === undefined ? (installed ?? usual) : { by: 'oci' as const, from };
+    if (chosen && !(installed && from)) return { ...others, install: chosen };
+    const found = chosen ? 'install and oci' : 'neither install nor oci';
+    context.addIssue({ code: 'custom', path: chosen ? ['oci'] : [], message: 'one of them', params: { found } });
+    return z.NEVER;
+  };
 
 const guest = section({
   memory: is.memorySize.prefault('512M').describe('Memory of the guest, at least 128M.'),
@@ -154,10 +183,13 @@ const guest = section({
       .refine(({ by }) => by !== 'none' && by !== 'virtInstall', {
         error: 'debian, cloud or copy for a single guest',
       })
+      .optional()
       .describe('How lab makes the image: debian, cloud or copy.'),
+    oci,
   })
+    .transform(withOneSource())
     .optional()
-    .describe('The image of a new guest, if it is not the default image: {install: {debian: trixie}}.'),
+    .describe('Its image, if that is not the default image: {install: {debian: trixie}}, or {oci: NAME}.'),
 });
 
 const GUESTS_EXPECTED = `1 to ${MOST_GUESTS} guests, such as 3, [molly, rei] or {molly: {memory: 1G}, rei: {}}`;
@@ -199,8 +231,9 @@ const image = section({
   shared: flag.default(true).describe('Whether several hosts share its directory. If not, guests stay on their host.'),
   size: is.imageSize.prefault('10G').describe('The file is sparse: it takes only the space that is in use.'),
   uuid: is.uuid.optional().describe('The uuid of its domain, which never runs. Default: calculated from the name.'),
-  install: install.prefault({ debian: 'bookworm' }).describe('How lab makes the image. none: the image exists.'),
-});
+  install: install.optional().describe('How lab makes the image. Default: {debian: bookworm}. none: the image exists.'),
+  oci,
+}).transform(withOneSource({ by: 'debian', suite: 'bookworm' }));
 
 const network = section({
   bridge: is.bridge.optional().describe('A bridge of the host. Default: with KVM, lab makes one; with Xen, xenbr0.'),

@@ -89,6 +89,29 @@ export const packageServer = text(
 );
 export const pathOrUrl = text(new RegExp(`^(?:${URL}|${PATH})$`), `an http or https URL, or ${PATH_EXPECTED}`);
 
+const OCI_EXPECTED =
+  'the name of an image that begins with docker://, oci-archive:, docker-archive:, oci:, containers-storage: or docker-daemon:';
+const IMAGE_NAME = String.raw`(?:\[[0-9a-f:]+\]|\w)[\w.:/-]{0,500}(?:@sha256:[0-9a-f]{64})?`;
+const IMAGE_FILE = String.raw`[^\p{C}:]{1,1000}(?::[\w.:/@-]{1,500})?`;
+/**
+ * The name of an image (containers-transports(5)). containers-storage takes no [DRIVER@ROOT:OPTIONS] here, because its
+ * options can start a program.
+ */
+export const ociName = z
+  .string({ error: OCI_EXPECTED })
+  .refine((name) => !/^docker:\/\/[^/]*@(?!sha256:)/.test(name), {
+    error: 'a name without it, because lab.yaml is not secret',
+    params: { found: 'a login', hint: 'log in once: skopeo login REGISTRY' },
+    abort: true,
+  })
+  .regex(
+    new RegExp(
+      `^(?:(?:docker://|containers-storage:|docker-daemon:)${IMAGE_NAME}|(?:oci|oci-archive|docker-archive):${IMAGE_FILE})$`,
+      'u',
+    ),
+    { error: OCI_EXPECTED },
+  );
+
 export const sha256 = text(/^[0-9a-fA-F]{64}$/, 'a SHA-256 of 64 hex digits').transform((digits) =>
   digits.toLowerCase(),
 );

@@ -5,7 +5,7 @@ import { overShared } from '../hosts/ssh.ts';
 import type { Machine } from '../lab/lab.ts';
 import { type Change, command, madeOn, sayChange } from '../model/change.ts';
 import { NotYet } from '../model/errors.ts';
-import type { Ran } from '../model/host.ts';
+import type { Ran, Reader } from '../model/host.ts';
 import { sh } from '../model/sh.ts';
 import type { Readers, Step } from '../model/step.ts';
 import { type Placed, step } from '../steps/step.ts';
@@ -25,7 +25,9 @@ export interface Build {
   /** The name of the image's directory (`imageName`). */
   readonly name: string;
   /** Returns the changes that build the files of the image in `root`. `work` is a path for temporary files. */
-  readonly build: (root: string, work: string) => readonly Change[];
+  readonly build: (root: string, work: string, machine: Machine) => readonly Change[];
+  /** Returns a change that runs before `build`, as the user. Only the machine that runs lab can make it. */
+  readonly fetch?: (work: string) => Change;
 }
 
 /**
@@ -52,19 +54,16 @@ interface Wanted {
   readonly forBoxes: Copies;
   /** Its paths on the machine that builds it. The same object as `forBoxes`, unless that machine cannot build. */
   readonly forBuild: Copies;
-  /** What the sandbox makes of the image. If this path exists, the sandbox keeps the image that it began with. */
-  readonly used: string;
+  /** Whether the sandbox has made its own of the image. It then keeps that. @param host the machine of the boxes */
+  readonly isUsed: (host: Reader) => Promise<boolean>;
 }
 
 const hasOwn = async (readers: Readers, { machine, own }: Copies) =>
   (await readers.on(machine.name).stat(join(own, 'digest'))) !== undefined;
 
-async function hasImage(readers: Readers, { forBoxes, used }: Wanted): Promise<boolean> {
-  const [result, isThere] = await Promise.all([
-    readers.on(forBoxes.machine.name).stat(used),
-    hasOwn(readers, forBoxes),
-  ]);
-  return result !== undefined || isThere;
+async function hasImage(readers: Readers, { forBoxes, isUsed }: Wanted): Promise<boolean> {
+  const found = await Promise.all([isUsed(readers.on(forBoxes.machine.name)), hasOwn(readers, forBoxes)]);
+  return found.includes(true);
 }
 
 /** Runs commands as root of the machine or of a user namespace, but shows them without the words for this. */
@@ -105,7 +104,7 @@ const unfinishedRemoved = ({ machine, own, unfinished }: Copies) =>
   [`${own}.new`, unfinished].map((path) => removed(machine, path));
 
 /** Gives a lab an image: from a cache if it is whole there, else by a build. */
-export function cachedImage(placed: Placed, { build }: Build, wanted: Wanted): Step {
+export function cachedImage(placed: Placed, { build, fetch }: Build, wanted: Wanted): Step {
   const { forBoxes, forBuild } = wanted;
   const places = [...new Set([forBoxes, forBuild])];
   // After lab has removed a damaged image, the check finds the next change. Other labs may fill the cache meanwhile.
@@ -117,7 +116,9 @@ export function cachedImage(placed: Placed, { build }: Build, wanted: Wanted): S
       if (await readers.on(copies.machine.name).stat(copies.cached)) return taken(copies);
     }
     const fresh = `${forBuild.own}.new`;
-    return made(forBuild, asRootOf(forBuild.machine, build(join(fresh, 'root'), join(fresh, 'work'))));
+    const [{ machine }, work] = [forBuild, join(fresh, 'work')];
+    const fetched = madeOn(machine.name, fetch ? [fetch(work)] : []);
+    return made(forBuild, [...fetched, ...asRootOf(machine, build(join(fresh, 'root'), work, machine))]);
   });
 }
 

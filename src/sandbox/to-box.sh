@@ -12,10 +12,11 @@ find_below() {
 # Gives the files in a directory to the boxes of root: adds FIRST_ID to the ids of their owners. So a file of user 5
 # belongs to user 5 of a box. The function skips files with an id of COUNT or more, which belong to boxes already.
 to_box() {
-  programs=$(find_below "$3" -type f -uid "-$2" -perm /6000 -printf '%m %p\n')
+  # chown(1) removes the setuid bit of a program. No name passes through a pipe, because it may contain a newline.
+  # shellcheck disable=SC2016 # The inner shell expands this.
+  give='for path; do set -- $(stat -c "%u %g %a" "$path"); chown "$(($1 + $0)):$(($2 + $0))" "$path" && chmod "$3" "$path" || exit; done'
+  find_below "$3" -type f -uid "-$2" -perm /6000 -exec sh -c "$give" "$1" {} +
   find_below "$3" -uid "-$2" -printf '%U %G\n' | sort -u | while read -r uid gid; do
     find_below "$3" -uid "$uid" -gid "$gid" -exec chown -h "$((uid + $1)):$((gid + $1))" {} +
   done
-  # chown(1) has removed the setuid bit of programs.
-  [ -z "$programs" ] || printf '%s\n' "$programs" | while read -r mode path; do chmod "$mode" "$path"; done
 }

@@ -31,6 +31,6 @@ duplicate() {
   cp -al "$1/root" "$2" || return
   # The /etc of each system is a real copy, because cron(8) and others ignore a file that has several links.
   for etc in "$1/root/etc" "$1"/root/var/lib/cluster-lab-systems/*/root/etc; do
-    [ ! -d "$etc" ] || cp -aT --remove-destination "$etc" "$2${etc#"$1"}" || return
+    [ ! -d "$etc" ] || [ -L "$etc" ] || cp -aT --remove-destination "$etc" "$2${etc#"$1"}" || return
   done
 }

@@ -1,6 +1,15 @@
 import type { Archive } from '../lab/lab.ts';
 import { type Change, command, file } from '../model/change.ts';
 
+/** A file that lab writes into an image. */
+interface ImageFile {
+  readonly path: string;
+  readonly mode: number;
+  readonly text: string;
+  /** For an OCI image: the file belongs to the user `owner`, and lab writes it only if the image has the file `beside`. */
+  readonly only?: { readonly owner: string; readonly beside: string };
+}
+
 export interface DebianImage {
   /** The name of the Debian release: bookworm. */
   readonly suite: string;
@@ -9,7 +18,7 @@ export interface DebianImage {
   /** The kernel modules in the initrd. `packages` must contain tiny-initramfs, which needs no udev and no shell. Undefined without a kernel. */
   readonly initrdModules?: readonly string[];
   /** Files that lab writes before any package is configured. */
-  readonly files: readonly { readonly path: string; readonly mode: number; readonly text: string }[];
+  readonly files: readonly ImageFile[];
   /** Units to disable, and units to enable. */
   readonly disable: readonly string[];
   readonly enable: readonly string[];

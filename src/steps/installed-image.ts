@@ -8,6 +8,7 @@ import { fetchFile } from './cloud-image.ts';
 import { buildImage, type SystemImage } from './system-image.ts';
 import { mark, markOn, newFile, type Owner, owned, unfinished } from './marks.ts';
 import { type Placed, step } from './step.ts';
+import type { OciImage } from './oci-image/index.ts';
 
 /** A file in the image that describes what lab installed. An image without this file is not complete. */
 export const imageMark = '/etc/cluster-lab-image';
@@ -16,7 +17,7 @@ interface Wanted {
   readonly owner: Owner;
   readonly image: Image;
   /** The system to install. Undefined if lab.yaml chooses another way to make the image. */
-  readonly system: SystemImage | undefined;
+  readonly system: SystemImage | OciImage | undefined;
   /** Files to copy out of the new system, as [path in the system, path on this host]. */
   readonly bootFiles: readonly (readonly [string, string])[];
 }
@@ -70,7 +71,7 @@ async function isInstalled(readers: Readers, image: Image, { size }: Stat): Prom
 }
 
 function build({ owner: { name }, image: { path, bytes }, system, bootFiles }: Wanted): readonly Change[] {
-  if (!system) throw new Error('nothing to install was given');
+  if (!system || 'source' in system) throw new Error('nothing to install was given');
   const keep = bootFiles.map(([from, to]) => [from, unfinished(to, name)] as const);
   const finalPaths = [...bootFiles.map(([, to]) => to), path];
   return [

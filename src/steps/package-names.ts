@@ -33,6 +33,8 @@ export const packageNames: Readonly<Record<string, Row>> = {
   procps: ['/usr/bin/pgrep', 'procps-ng', 'procps', 'procps-ng'],
   'qemu-system-x86': ['/usr/bin/qemu-system-x86_64', 'qemu-kvm', 'qemu-x86', 'qemu-base'],
   'qemu-utils': ['/usr/bin/qemu-img', 'qemu-img', 'qemu-tools', 'qemu-img'],
+  skopeo: ['/usr/bin/skopeo', 'skopeo', 'skopeo', 'skopeo'],
   slirp4netns: ['/usr/bin/slirp4netns', 'slirp4netns', 'slirp4netns', 'slirp4netns'],
   uidmap: ['/usr/bin/newuidmap', 'shadow-utils', 'shadow', 'shadow'],
+  umoci: ['/usr/bin/umoci', '', 'umoci', 'umoci'],
 };

@@ -135,6 +135,7 @@ export const packagesThere = (placed: Placed, names: readonly Package[]): Step =
 const sources: Readonly<Record<string, string>> = {
   '/usr/bin/mmdebstrap':
     'mmdebstrap (a Perl script, which also needs apt and python3: https://gitlab.mister-muffin.de/josch/mmdebstrap; on Arch Linux, the AUR has it)',
+  '/usr/bin/umoci': 'umoci (a single file: https://github.com/opencontainers/umoci/releases)',
   '/usr/share/keyrings/debian-archive-keyring.gpg':
     '/usr/share/keyrings/debian-archive-keyring.gpg (in the package https://packages.debian.org/debian-archive-keyring)',
 };

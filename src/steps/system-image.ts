@@ -7,6 +7,14 @@ import { type BuildDirectories, type DebianImage, installDebian } from './debian
 /** A system that lab installs in an image: Debian from its packages, or a distribution's cloud image. */
 export type SystemImage = DebianImage | CloudImage;
 
+/** Where a host has a system that guests share. Each of the two directories contains the system as `root`. */
+export interface SharedSystem {
+  /** Its directory if the host began with it. */
+  readonly directory: string;
+  /** Its directory if it came later, beside the images. */
+  readonly later: string;
+}
+
 interface ImageFiles extends Pick<BuildDirectories, 'work'> {
   /** The path of the image, which is a sparse file. */
   readonly output: string;

@@ -12,6 +12,7 @@ export const notRun: Readonly<Record<string, string>> = {
   'lab up --host ssh://root@ayanami --file mylab.yaml': 'needs a Xen dom0; test/long/xen.test.ts makes one',
   'lab up --hypervisor xen': 'takes an hour without KVM; test/long/xen.test.ts runs it',
   'virsh dumpxml --inactive Default | lab rewrite - --name molly --uuid new --disk /guests/molly.img,vda,w': ownHost,
+  'git clone https://github.com/corosync/corosync': 'needs the internet; the journey takes the source from Debian',
   'lab test --repeat 100': 'is a benchmark: npm run bench containers',
   'lab test --within 1h': 'takes 30 minutes; the journey runs one test of CTS',
   'lab check nginx --only main-process-dies': 'needs an image with nginx; test/long/debian-agents.test.ts has one',

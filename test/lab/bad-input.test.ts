@@ -154,7 +154,7 @@ describe('a single value', () => {
     ],
     [
       'guests: {a: {image: trixie}}',
-      ['lab.yaml:1:21: guests.a.image: found "trixie", expected a mapping with install'],
+      ['lab.yaml:1:21: guests.a.image: found "trixie", expected a mapping with install or oci'],
     ],
     [
       `${guests}image: {install: {virtInstall: {location: /x}}}`,

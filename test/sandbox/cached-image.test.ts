@@ -36,7 +36,7 @@ async function getImage(cache: string, { more = [], signal, state = scratch() }:
   let wasBuilt = false;
   const noted: Change = { is: 'act', says: 'note the build', act: async () => void (wasBuilt = true) };
   const build = (root: string) => [noted, command(sh(fill, root, ...files)), ...more];
-  const wanted = { forBoxes: copies, forBuild: copies, used: join(state, 'images') };
+  const wanted = { forBoxes: copies, forBuild: copies, isUsed: () => Promise.resolve(false) };
   const step = cachedImage({ id: 'image', title: 'image', on: 'local', after: [] }, { name: 'tiny', build }, wanted);
   const { options, steps } = rig([step]);
   const hosts = new LabHosts({ hosts: new Map() });

@@ -8,7 +8,7 @@ import type { Channel } from '../../hosts/channel.ts';
 import { LabHosts, type Opener } from '../../hosts/lab-hosts.ts';
 import { withWorkLock } from '../../hosts/lock.ts';
 import { commandThrough, openSsh, proxyThrough, sharedConnection } from '../../hosts/ssh.ts';
-import { imagesOf, type Lab, type Machine } from '../../lab/lab.ts';
+import { type Image, imagesOf, type Lab, type Machine } from '../../lab/lab.ts';
 import { asBadInput } from '../../lab/mistakes.ts';
 import { readSource } from '../../lab/source.ts';
 import { type BadInput, badInput, CannotRead, LabError } from '../../model/errors.ts';
@@ -28,6 +28,8 @@ import { connectionsOver, type Place } from './place.ts';
 import { resumeCommand } from '../resume.ts';
 import type { Session } from '../session.ts';
 import { boxElsewhere } from '../../sandbox/running-boxes.ts';
+import { certain } from '../../model/certain.ts';
+import type { GuestImage } from '../../sandbox/box/images.ts';
 
 /**
  * The hosts that lab makes on a machine. Usually each host is a box, in namespaces of its own. With Xen, the host is a dom0, in a virtual
@@ -82,12 +84,23 @@ export const sandbox: Place = {
   },
   chapters(lab) {
     const outer = labOfBoxes(lab);
-    const guestImages = imagesOf(lab).map((image) => ({ image, ...guestSystem(lab, image) }));
+    const guestImages = guestImagesOf(lab);
     const dom0 = outer === lab ? undefined : { lab, packages: hostTools(lab).map(debianName) };
     const chapter = boxChapter({ lab: outer, hostPackages: hostTools(outer).map(debianName), guestImages, dom0 });
     return [chapter, ...recipes(lab, chapter.nodes)];
   },
 };
+
+/** An image of a lab, with the system in it. */
+export const guestImageOf = (lab: Lab, image: Image): GuestImage => ({ image, ...guestSystem(lab, image) });
+
+/** The images that a sandbox needs. For containers, these are only the systems that a guest has, each of them once. */
+function guestImagesOf(lab: Lab): readonly GuestImage[] {
+  if (!hasContainers(lab)) return imagesOf(lab).map((image) => guestImageOf(lab, image));
+  const used = imagesOf({ ...lab, image: certain(lab.guests[0], 'the first guest').image });
+  const all = used.map((image) => guestImageOf(lab, image));
+  return [...new Map(all.map((one) => [one.shared?.directory, one])).values()];
+}
 
 /** @throws BadInput if `directory` has changed since `lab up`. lab would look in the wrong place, and find no lab */
 function assertSameDirectory(lab: Lab, session: Session): void {
@@ -180,8 +193,8 @@ cluster: { stack: none }
 
 /** Simulates a box as it will be after its first boot, so that a dry run shows what lab will do there. */
 export function newBox(lab: Lab, hasKvm: boolean): Foresight {
-  // virt-install runs in the box, so the images that it makes do not exist at the first boot.
-  const built = imagesOf(lab).filter(({ install }) => install.by !== 'virtInstall');
+  // The images of virt-install, and the empty ones of containers, are made in the box after its first boot.
+  const built = (hasContainers(lab) ? [] : imagesOf(lab)).filter(({ install }) => install.by !== 'virtInstall');
   const images = new Map(built.map(({ path, bytes }) => [path, bytes]));
   const { domainFiles } = lab.firstHost;
   const directories = ['/etc', '/etc/systemd', '/etc/systemd/system', domainFiles, dirname(lab.image.path)];

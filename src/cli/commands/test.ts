@@ -66,7 +66,7 @@ Exit codes: 0 all tests passed; 1 a test failed; 2 bad input; 3 the cluster did 
     const choices = { ...options, asks: process.stdin.isTTY };
     if (options.record !== undefined) {
       await agreeToTests(session, choices);
-      return recordOutsideTest(session, options.record, tellInput);
+      return recordOutsideTest(session, options.record, tellInput, options.yes);
     }
     const paths = tests.length > 0 ? tests : testsIn(testDirectory(options));
     const view = testsView(paths, firstGuest(writtenLab(session)).name);

@@ -13,6 +13,7 @@ import type { Broken, Slot } from '../../steps/step.ts';
 import type { HypervisorDriver } from '../hypervisors/hypervisor-driver.ts';
 import type { ResourceSteps, StartSteps, StartWithoutSteps, StopSteps, StorageSteps } from './cluster-steps.ts';
 import type { Inspection, Undoable } from './inspection.ts';
+import type { Program } from '../systems/system-driver.ts';
 
 /** Tells whether a guest runs. */
 export type Running = Pick<HypervisorDriver, 'isRunning'>;
@@ -193,6 +194,8 @@ export interface ClusterDriver extends Observation {
   rules(spec: Spec): readonly Mistake[];
   /** Packages that the guests need besides the fence agent, by their names in the guests' distribution. */
   packages(lab: Lab): readonly string[];
+  /** The programs that the nodes need. */
+  readonly programs?: readonly Program[];
   /** Units that must not start at boot, so that a fenced node stays out until somebody has looked at it. */
   readonly offAtBoot?: readonly string[];
   /** Files for the default image, and commands that prepare it. */

@@ -16,6 +16,7 @@ import { pathTrial, transcriptOf } from './null-test.ts';
 import power from './power.sh';
 import { misbehaviour } from './power.ts';
 import start from './start-devices.sh';
+import type { Program } from '../systems/system-driver.ts';
 
 /** A kind of fence device that real machines have, such as a BMC. lab emulates it on the host, where it switches guests on and off. */
 interface EmulatedDevice extends Pick<FencingDriver, 'says' | 'packages'> {
@@ -23,6 +24,8 @@ interface EmulatedDevice extends Pick<FencingDriver, 'says' | 'packages'> {
   readonly name: string;
   /** The fence agent for the device. */
   readonly agent: string;
+  /** The program that the agent calls. */
+  readonly calls?: Program;
   /** Whether one device powers all guests, as a power strip does. If not, each guest has a device of its own. */
   readonly isShared?: true;
   /** What the agent needs besides the address of the device. */
@@ -63,6 +66,10 @@ export function emulated(device: EmulatedDevice): FencingDriver {
     name: device.agent,
     // These are the packages for all kinds of devices, so that a lab can change its device without a new image.
     packages: ['fence-agents', 'ipmitool', 'snmp'],
+    programs: [
+      { name: device.agent, packages: ['fence-agents', 'fence-agents-all', 'fence-agents'] },
+      ...(device.calls ? [device.calls] : []),
+    ],
     timeout: 180,
     slowStart: true,
     options: (lab, guest) => ({ ip: deviceOf(device, lab, guest), ...device.options(lab, guest) }),

@@ -28,6 +28,7 @@ export const request: FencingDriver['request'] = (lab, guest, operation) =>
 export const xvmAgent: FenceAgent = {
   name: 'fence_xvm',
   packages: ['fence-virt'],
+  programs: [{ name: 'fence_xvm', packages: ['fence-virt', 'fence-virt', 'fence-agents'] }],
   timeout: 120,
   options: ({ fencing: { key, address, port } }) => ({
     key_file: key,

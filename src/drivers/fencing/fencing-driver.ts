@@ -9,6 +9,7 @@ import type { LabOfNodes } from '../../lab/nodes.ts';
 import type { Spec } from '../../lab/schema.ts';
 import type { Package } from '../../steps/package-names.ts';
 import type { How, Slot } from '../../steps/step.ts';
+import type { Program } from '../systems/system-driver.ts';
 
 /** A fence agent: the program in the guests with which the cluster powers a guest off. */
 export interface FenceAgent {
@@ -16,6 +17,8 @@ export interface FenceAgent {
   readonly name: string;
   /** The packages with the agent, by their names in Debian; with cman, by their names in Red Hat. */
   readonly packages: readonly string[];
+  /** The agent itself, and the programs that it calls. */
+  readonly programs?: readonly Program[];
   /** The longest time of one fencing in an emulated guest, in seconds. */
   readonly timeout: number;
   /** Whether an emulated guest needs more than Pacemaker's usual 20 s to start the agent and get an answer. */
@@ -117,7 +120,7 @@ export function agentFor({ fencing }: Lab, usual: FenceAgent): FenceAgent {
   const usersAgent = fencing.agent?.split('/').at(-1);
   return {
     ...usual,
-    ...(usersAgent !== undefined && { name: usersAgent, slowStart: true }),
+    ...(usersAgent !== undefined && { name: usersAgent, programs: [], slowStart: true }),
     options: (lab, guest) => ({ ...usual.options(lab, guest), ...fencing.options }),
   };
 }

@@ -10,6 +10,7 @@ import type { GuestDisk } from '../../steps/guest-disk.ts';
 import type { How, NamedHow, Placed, Slot } from '../../steps/step.ts';
 import type { Package } from '../../steps/package-names.ts';
 import type { BootReport } from '../../checks/addresses.ts';
+import type { SharedSystem } from '../../steps/system-image.ts';
 
 /** How QEMU runs the processors of guests: with KVM, or with its much slower emulation. */
 export type Accelerator = 'kvm' | 'emulation';
@@ -93,8 +94,14 @@ export interface HypervisorDriver {
 
   /** The kernel modules that a guest needs for its disks and its network card. Empty for containers, which have no kernel. */
   readonly modules: readonly string[];
-  /** The directory on the host with the system of an image, which all its guests share. Missing if each guest has a copy on its disk. */
-  readonly systemOf?: (image: Image) => string;
+  /** Set if all guests of an image share one directory with its system. The image and the disks are then empty files. */
+  readonly sharedSystems?: {
+    of(image: Image): SharedSystem;
+    /** Gives a guest the system of its image. */
+    link(slot: Slot, guest: Guest): Step;
+    /** Removes the systems that nothing needs any more. */
+    prune(slot: Slot, lab: Lab): Step;
+  };
   /** Set if the guests share the kernel of their host, and have no disks. */
   readonly isContainer?: true;
   /** The files of a guest that is off. Missing if they are in the guest's image. */

@@ -95,7 +95,7 @@ export const cloudSystem = (distribution: Distribution): SystemDriver => ({
   stacks: ['pacemaker', 'none'],
   rules: (spec) =>
     installsIn(spec)
-      .filter(({ by }) => by !== 'cloud')
+      .filter(({ by }) => by !== 'cloud' && by !== 'oci')
       .map(({ by, path }) => ({ path, found: by, expected: 'cloud, with a cloud image of this system' })),
   image: (lab, image, needs) => cloudImage(lab, image, needs, distribution),
   identity: cloudIdentity,

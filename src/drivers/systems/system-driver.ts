@@ -7,6 +7,9 @@ import type { Spec } from '../../lab/schema.ts';
 import type { DebianImage } from '../../steps/debian-image.ts';
 import type { SystemImage } from '../../steps/system-image.ts';
 import type { GuestFile } from '../../steps/guest-files.ts';
+import type { OciImage } from '../../steps/oci-image/index.ts';
+import { cardsOf, wayOut } from '../../lab/networks.ts';
+import { largeAbove } from '../../lab/nodes.ts';
 
 /** What the cluster software, the fence agent and the hypervisor need in the guests. */
 export interface Needs {
@@ -21,6 +24,15 @@ export interface Needs {
   readonly hooks: readonly string[];
 }
 
+/** A program that guests need. lab refuses an OCI image without it. */
+export interface Program {
+  readonly name: string;
+  /** The programs and units that belong to it. Default: its name. */
+  readonly files?: readonly string[];
+  /** The package that has it. Only the names in Debian were tested. */
+  readonly packages: readonly [debian: string, redHat: string, suse: string];
+}
+
 /** The operating system of the guests. */
 export interface SystemDriver {
   /** The values of `cluster.stack` that work on this system. pacemaker needs systemd in the guests, and cman needs init scripts. */
@@ -30,7 +42,7 @@ export interface SystemDriver {
   /** Settings of ssh_config(5) that a connection to these guests needs. */
   readonly sshSettings?: Readonly<Record<string, string>>;
   /** The system that lab installs in an image. Undefined if lab.yaml names a finished image, or an installer. */
-  image(lab: Lab, image: Image, needs: Needs): SystemImage | undefined;
+  image(lab: Lab, image: Image, needs: Needs): SystemImage | OciImage | undefined;
   /**
    * The files that turn a clone into this guest: host name, network by its MAC, ssh host keys, and who may log in (loginFiles).
    * Text files begin with `markLine(lab.name)`, so that lab recognises edits.
@@ -38,6 +50,34 @@ export interface SystemDriver {
   identity(lab: Lab, guest: Guest): readonly GuestFile[];
   /** Whether the guest has booted, and its state in words. This may run only commands that hosts/read-only.ts lists. */
   bootState(guest: Reader): Promise<{ readonly done: boolean; readonly says: string }>;
+}
+
+/** Units that fail or do nothing in a container, because it has no kernel of its own. */
+export const kernelUnits = [
+  'modprobe@configfs.service',
+  'sys-kernel-debug.mount',
+  'sys-kernel-tracing.mount',
+  'systemd-modules-load.service',
+  'systemd-network-generator.service',
+  'systemd-remount-fs.service',
+  'systemd-tmpfiles-setup-dev.service',
+];
+
+/**
+ * The network cards of the other guests in one network, whose MACs a container in a large lab must know for good. Linux
+ * learns only 1024 MACs for all containers together (gc_thresh3 in arp(7)), and 32 guests need more.
+ * @param network its index in `lab.networks`
+ */
+export function neighboursOf(lab: Lab, guest: Guest, network: number) {
+  if (!lab.firstHost.sharesKernel || lab.guests.length <= largeAbove) return [];
+  return lab.guests.filter(({ name }) => name !== guest.name).flatMap((other) => cardsOf(lab, other)[network] ?? []);
+}
+
+/** The file with the DNS servers of the guests, if they have any. */
+export function resolvConf(lab: Lab): readonly GuestFile[] {
+  const servers = wayOut(lab).dns.map((server) => `nameserver ${server}\n`);
+  const text = `${markLine(lab.name)}\n${servers.join('')}`;
+  return servers.length > 0 ? [{ path: '/etc/resolv.conf', mode: 0o644, text }] : [];
 }
 
 /** How lab gets the default image and the images of single guests (`by`), and the path of this setting in lab.yaml. */

@@ -321,14 +321,15 @@ export class AgentUnderTest {
     return (await this.keeper.call({ argv, env: {}, timeoutMs: 120_000 })).output;
   }
 
-  /** Runs a program that must succeed. @throws LabError */
-  async mustRun(argv: Argv): Promise<void> {
+  /** Runs a program that must succeed. @returns what it printed @throws LabError */
+  async mustRun(argv: Argv): Promise<string> {
     const { code, output } = await this.keeper.call({ argv, env: {}, timeoutMs: 600_000 });
     if (code !== 0) throw new LabError(`${argv[0]} failed on ${this.guest}: ${output.trim()}`);
+    return output;
   }
 
   async #state(): Promise<readonly string[]> {
-    return (await this.run(sh(guestState))).split('\n').filter(Boolean);
+    return (await this.mustRun(sh(guestState))).split('\n').filter(Boolean);
   }
 }
 

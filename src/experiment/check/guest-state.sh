@@ -1,17 +1,47 @@
 #!/bin/sh
 # Prints what an agent may add to a guest, a line each: addresses, links, routes, mounts, and rules of the firewall.
 # Lines that change by themselves are left out: counters, lifetimes, link-local addresses, and the mounts of logins.
-ip -o address show | awk '$6 != "link" && $4 !~ /^fe80/ { print "address", $4, "dev", $2 }'
-ip -o link show | awk '{ sub(/[@:].*/, "", $2); print "link", $2 }'
-for family in -4 -6; do
-  ip -o $family route show table all | grep -Ev 'proto (kernel|ra|dhcp)' | sed 's/^/route /; s/ *$//'
-  ip -o $family rule show | sed 's/^[0-9]*:[[:space:]]*/routing rule /'
-done
-awk '$2 !~ /^\/(run\/(user|credentials)|proc\/sys\/fs\/binfmt_misc)/ { print "mount", $2 }' /proc/self/mounts
-for program in iptables-save ip6tables-save; do
-  ! command -v $program > /dev/null || $program | sed -n 's/^-A /rule /p'
-done
-# nft also lists the rules of iptables, in tables with these names.
-! command -v nft > /dev/null || nft --stateless --handle list ruleset 2> /dev/null | awk '
-  $1 == "table" { is_of_iptables = $3 ~ /^(filter|nat|mangle|raw)$/ && $2 ~ /^ip/; next }
-  !is_of_iptables && / # handle / && !/\{ # handle/ { sub(/ # handle.*/, ""); $1 = $1; print "rule", $0 }'
+# The script fails if it cannot read one of them, because lab would miss what an agent has left behind.
+set -e
+
+# Usage: lines PROGRAM COMMAND…
+# Prints the output of COMMAND, changed by a PROGRAM for awk(1). Unlike a pipe, it fails if COMMAND fails.
+lines() {
+  program=$1
+  shift
+  output=$("$@")
+  [ -z "$output" ] || printf '%s\n' "$output" | awk "$program"
+}
+
+# Usage: optional PROGRAM COMMAND…
+# As `lines`, if the guest has the command, and its kernel has the feature. Without them, no agent can add a rule.
+# The warnings of the command match no rule, so PROGRAM drops them.
+optional() {
+  program=$1
+  shift
+  command -v "$1" > /dev/null || return 0
+  if output=$("$@" 2>&1); then
+    printf '%s\n' "$output" | awk "$program"
+  elif ! printf '%s\n' "$output" | grep -q 'not supported'; then
+    echo "$output" >&2
+    return 1
+  fi
+}
+
+# shellcheck disable=SC2016 # These are programs for awk.
+{
+  lines '$6 != "link" && $4 !~ /^fe80/ { print "address", $4, "dev", $2 }' ip -o address show
+  lines '{ sub(/[@:].*/, "", $2); print "link", $2 }' ip -o link show
+  for family in -4 -6; do
+    [ "$family" = -4 ] || [ -e /proc/net/if_inet6 ] || continue
+    lines '!/proto (kernel|ra|dhcp)/ { sub(/ *$/, ""); print "route", $0 }' ip -o "$family" route show table all
+    optional '{ sub(/^[0-9]*:[ \t]*/, "routing rule "); print }' ip -o "$family" rule show
+  done
+  lines '$2 !~ /^\/(run\/(user|credentials)|proc\/sys\/fs\/binfmt_misc)/ { print "mount", $2 }' cat /proc/self/mounts
+  for save in iptables-save ip6tables-save; do optional 'sub(/^-A /, "rule ")' "$save"; done
+  # nft also lists the rules of iptables, in tables with these names.
+  optional '
+    $1 == "table" { is_of_iptables = $3 ~ /^(filter|nat|mangle|raw)$/ && $2 ~ /^ip/; next }
+    !is_of_iptables && / # handle / && !/\{ # handle/ { sub(/ # handle.*/, ""); $1 = $1; print "rule", $0 }
+  ' nft --stateless --handle list ruleset
+}

@@ -10,13 +10,19 @@ import { testCluster } from '../tests/fresh.ts';
  * Records a test that lab does not run, such as one of vitest, on a fresh cluster. lab does not know whether the test passed.
  * @param name the name of the report
  * @param scenario called when the cluster is fresh. The recording ends with it
+ * @param yes agrees to what `lab up` would ask
  * @throws BadInput, NotStarted, Held
  */
-export async function recordOutsideTest(session: Session, name: string, scenario: (stage: Stage) => Promise<void>) {
+export async function recordOutsideTest(
+  session: Session,
+  name: string,
+  scenario: (stage: Stage) => Promise<void>,
+  yes = false,
+) {
   if (!/^[^./][^/]*$/.test(name)) throw badInput('--record', `found "${name}", expected the name of a directory`);
   prepareReports();
   const release = await testAlone(session);
-  const cluster = testCluster(session);
+  const cluster = testCluster(session, { yes });
   try {
     await runExperiment(await cluster.fresh(), { name, scenario });
   } finally {

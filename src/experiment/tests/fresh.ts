@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { type Context, openContext } from '../../api/context.ts';
+import { type Context, openContext, withContext } from '../../api/context.ts';
 import { writtenLab } from '../../api/lab-file.ts';
 import { renewMounts } from '../../api/mounts.ts';
 import { notify, quietly, type Session } from '../../api/session.ts';
@@ -17,6 +17,8 @@ import { BadInput, Declined, Interrupted, LabError, RunFailed } from '../../mode
 import { record } from '../recorder/recorder.ts';
 import type { Subject } from '../run.ts';
 import { sharedConnections, surroundingsOf } from '../surroundings.ts';
+import { currentDigests } from '../../api/oci-images.ts';
+import { type Digests, ociSourcesOf, withDigests } from '../../lab/oci.ts';
 
 /** The cluster did not start, so the test did not run. `cause` tells why. */
 export class NotStarted extends LabError {
@@ -28,7 +30,7 @@ export const isFailure = (error: unknown): error is LabError =>
   error instanceof LabError && !(error instanceof Interrupted || error instanceof Declined);
 
 /**
- * The name of the snapshot of a fresh cluster. It changes with lab.yaml, and with each file that lab.yaml names. It
+ * The name of the snapshot of a fresh cluster. It changes with lab.yaml, and with each file and image that it names. It
  * does not change with the files in a mounted directory, because each test gets these as they are then.
  */
 export function snapshotOf(lab: Lab): string {
@@ -57,6 +59,8 @@ export interface TestCluster {
 }
 
 interface ClusterOptions {
+  /** Agrees to what `lab up` would ask, such as the loss of a guest whose image has changed. */
+  readonly yes?: boolean;
   /** Starts the cluster, and saves the snapshot with this name. lab calls it if the snapshot does not exist, or if its restore fails. */
   readonly start?: (session: Session, snapshot: string) => Promise<void>;
   /** The shortest pause between two reads while the cluster starts, in milliseconds. */
@@ -66,9 +70,12 @@ interface ClusterOptions {
 }
 
 /** The cluster of a lab, for tests. Its connections stay open from test to test. */
-export function testCluster(session: Session, { start = startFirst, pause, onOpen }: ClusterOptions = {}): TestCluster {
+export function testCluster(session: Session, options: ClusterOptions = {}): TestCluster {
+  const { yes = false, start = (_, snapshot) => startFirst(session, snapshot, yes), pause, onOpen } = options;
   let context: Context | undefined;
   let isFirstUse = true;
+  /** lab reads them once, so that all tests of a run have the same images. */
+  let digests: Digests | undefined;
 
   async function close(): Promise<void> {
     await context?.hosts.close();
@@ -102,7 +109,9 @@ export function testCluster(session: Session, { start = startFirst, pause, onOpe
   }
 
   async function fresh(): Promise<Subject> {
-    const snapshot = snapshotOf(writtenLab(session));
+    const lab = writtenLab(session);
+    digests ??= ociSourcesOf(lab).length > 0 ? await withContext(session, currentDigests) : new Map();
+    const snapshot = snapshotOf(withDigests(lab, digests));
     const opened = (await restored(snapshot)) ?? (await started(snapshot));
     if (isFirstUse) await onOpen?.(opened);
     isFirstUse = false;
@@ -117,8 +126,19 @@ export function testCluster(session: Session, { start = startFirst, pause, onOpe
   return { fresh, close };
 }
 
+/** Whether a restore succeeds. After a failure, `lab up` repairs the cluster, or tells what is wrong. */
+async function succeeds(restore: Promise<void>): Promise<boolean> {
+  try {
+    await restore;
+    return true;
+  } catch (error) {
+    if (isFailure(error)) return false;
+    throw error;
+  }
+}
+
 /** Starts the cluster with `lab up`, and saves it. @throws NotStarted */
-async function startFirst(session: Session, snapshot: string): Promise<void> {
+async function startFirst(session: Session, snapshot: string, isAgreed: boolean): Promise<void> {
   const failsWith = (message: string) => (error: unknown) => {
     if (!isFailure(error)) throw error;
     // The events of a run have told why it failed.
@@ -128,11 +148,10 @@ async function startFirst(session: Session, snapshot: string): Promise<void> {
   const yes = { yes: true };
   // Restore any earlier snapshot first, because a test may have damaged the cluster so that `lab up` fails.
   const [earlier] = await savedTests(session);
-  if (earlier !== undefined)
-    await restoreSnapshot(quietly(session), earlier, yes).catch((error: unknown) => {
-      if (!isFailure(error)) throw error; // `lab up` repairs the cluster, or tells what is wrong.
-    });
-  await bringUp(session, { brief: true }).catch(failsWith('the cluster did not start, so lab ran no test'));
+  const isRestored = earlier !== undefined && (await succeeds(restoreSnapshot(quietly(session), earlier, yes)));
+  // Restored guests have nothing of the user's that `lab up` could lose.
+  const choices = { brief: true, yes: isAgreed || isRestored };
+  await bringUp(session, choices).catch(failsWith('the cluster did not start, so lab ran no test'));
   const save = async () => {
     const saved = await savedTests(session);
     for (const old of saved) if (old !== snapshot) await deleteSnapshot(quietly(session), old);

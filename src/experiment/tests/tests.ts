@@ -85,7 +85,7 @@ export async function runTests(
   const release = await testAlone(session, boxes);
   // With three clusters or more, lab reads a starting cluster less often, because the others need the processors.
   const pause = further.length > 1 ? 500 : undefined;
-  const first = testCluster(session, { pause, onOpen: warnIfEmulated });
+  const first = testCluster(session, { pause, yes: options.yes, onOpen: warnIfEmulated });
   const others = further.map((lab) => testCluster(lab.session, { pause, start: (_, name) => startFurther(lab, name) }));
   const onLostSpare = (error: unknown) => {
     if (!isFailure(error)) throw error;

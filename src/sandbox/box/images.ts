@@ -3,10 +3,14 @@ import { dirname } from 'node:path';
 import type { Archive, Image } from '../../lab/lab.ts';
 import { command } from '../../model/change.ts';
 import { type DebianImage, installDebian } from '../../steps/debian-image.ts';
-import { imageMark } from '../../steps/installed-image.ts';
-import { buildImage, ext4Of, imageKey, type SystemImage } from '../../steps/system-image.ts';
+import { fetched, type OciImage, ociKey, unpacked } from '../../steps/oci-image/index.ts';
+import { buildImage, imageKey, type SharedSystem, type SystemImage } from '../../steps/system-image.ts';
 import { type Build, imageName } from '../cached-image.ts';
 import { fenceBox } from './power.ts';
+import { inUserNamespace, toBoxes } from '../namespaces.ts';
+import { certain } from '../../model/certain.ts';
+import type { Argv } from '../../model/host.ts';
+import { sayCommand, sh } from '../../model/sh.ts';
 
 /** The settings of libvirt in the box. QEMU runs as root of the box, because other users of the box may not open /dev/kvm. */
 const qemu = 'user = "root"\ngroup = "root"\nnamespaces = []\ncgroup_controllers = []\nremember_owner = 0\n';
@@ -56,42 +60,62 @@ export const hostRoot = (image: DebianImage): Build => ({
 export interface GuestImage {
   readonly image: Image;
   /** The system to install. Undefined if lab does not install the image. */
-  readonly system: SystemImage | undefined;
+  readonly system: SystemImage | OciImage | undefined;
   /** Files that the host needs to boot guests (HypervisorDriver.bootFiles). */
   readonly bootFiles: readonly (readonly [string, string])[];
-  /** The directory on the host with the system, which all guests share (HypervisorDriver.systemOf). */
-  readonly directory?: string;
+  /** Where the host has the system, if all guests share it. */
+  readonly shared?: SharedSystem;
 }
 
 /**
  * How to build an image for guests. `root` in its directory has the same paths as the host.
- *
- * Containers share one system, which is also in `root`. Their image contains only the file that describes this system. Each guest gets a copy of
- * the image, and lab writes the guest's files into this copy.
+ * @param processor that of the machine of the guests
  */
-export function guestsRoot({ image: { path, bytes }, system, bootFiles, directory }: GuestImage): Build {
+export function guestsRoot(
+  { image: { path, bytes }, system, bootFiles, shared }: GuestImage,
+  processor: string,
+): Build {
+  if (system && 'source' in system) return ociRoot(system, certain(shared, 'the system of containers'), processor);
   const contents = JSON.stringify([system && imageKey(system), path, bytes, bootFiles]);
   return {
     name: imageName('guests', createHash('sha256').update(contents).digest('hex').slice(0, 16)),
     build(root, work) {
-      // The guests are containers.
-      if (directory !== undefined && system && 'suite' in system) {
-        const installed = `${root}${directory}/root`;
-        const mark = `${work}/mark`;
+      if (shared && system && 'suite' in system)
         return [
-          command(['install', '-d', '-m', '0755', root + dirname(path), dirname(installed)]),
-          // libvirtd looks for its hook only when it starts. lab writes the content later (container/programs.ts).
-          command(['install', '-D', '/dev/null', `${root}/etc/libvirt/hooks/qemu`]),
-          ...installDebian(system, { work, root: installed }),
-          command(['install', '-D', '-m', '0644', installed + imageMark, mark + imageMark]),
-          command(ext4Of(mark, root + path, bytes)),
+          command(['install', '-d', '-m', '0755', root + shared.directory]),
+          emptyHook(root),
+          ...installDebian(system, { work, root: `${root}${shared.directory}/root` }),
         ];
-      }
       const keep = bootFiles.map(([from, to]) => [from, root + to] as const);
       return [
         command(['install', '-d', '-m', '0755', root + dirname(path)]),
         ...(system ? buildImage(system, { work, output: root + path, bytes, keep }) : []),
       ];
+    },
+  };
+}
+
+/** libvirtd looks for its hook only when it starts. lab writes the content later (container/programs.ts). */
+const emptyHook = (root: string) => command(['install', '-D', '/dev/null', `${root}/etc/libvirt/hooks/qemu`]);
+
+function ociRoot(image: OciImage, { directory }: SharedSystem, processor: string): Build {
+  return {
+    name: imageName('guests', ociKey(image)),
+    fetch: (work) => fetched(image, processor, work),
+    build(root, work, machine) {
+      // The commands of an ordinary user run in a user namespace already. Root's work directory is below /root, which
+      // the user of the namespace cannot enter, so it becomes /tmp for the command.
+      const inWork = (argv: Argv): Argv =>
+        machine.isRoot
+          ? sh('mount --bind "$1" /tmp && cd /tmp && shift && exec "$@"', work, ...inUserNamespace(argv))
+          : ['env', '-C', work, ...argv];
+      const confined = (commands: readonly Argv[]) => [
+        ...toBoxes(machine, dirname(work)).map((argv) => command(argv, { why: `give ${work} to root's boxes` })),
+        ...commands.map((argv) =>
+          command(inWork(argv), { why: `in ${work}: ${sayCommand(argv)}`, timeoutMs: 1_800_000 }),
+        ),
+      ];
+      return [...unpacked(image, { work, to: root + directory, confined }), emptyHook(root)];
     },
   };
 }

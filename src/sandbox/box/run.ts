@@ -14,7 +14,7 @@ import { intoBox, leaderOf } from './start.ts';
 import { type Placed, step } from '../../steps/step.ts';
 
 interface Copying {
-  /** The directories with the images. */
+  /** The directories with the images. Empty for containers. */
   readonly from: readonly string[];
   /** Returns further changes to the unfinished copy in `fresh`. */
   readonly more: (fresh: string) => readonly Change[];
@@ -35,6 +35,7 @@ export function imagesCopied(placed: Placed, boxes: readonly BoxPaths[], { from,
       const fresh = `${box.images}.new`;
       return [
         unfinishedRemoved(box),
+        ...(from.length === 0 ? [command(['install', '-d', '-m', '00755', fresh])] : []),
         ...from.map((path) => command(['cp', '-aT', '--reflink=auto', '--sparse=always', path, fresh])),
         ...more(fresh),
         command(['mv', '-T', fresh, box.images]),

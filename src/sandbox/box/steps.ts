@@ -1,14 +1,13 @@
-import { basename, dirname, join } from 'node:path/posix';
+import { dirname, join } from 'node:path/posix';
 import type { Image, Lab, Machine } from '../../lab/lab.ts';
 import { whyCopied } from '../../lab/mounts.ts';
 import { command } from '../../model/change.ts';
 import type { Chapter, Step } from '../../model/step.ts';
 import { packages } from '../../steps/packages.ts';
 import { placesOn } from '../../steps/step.ts';
-import { type Build, cachedImage, copiedImage, type Copies } from '../cached-image.ts';
+import type { Build } from '../cached-image.ts';
 import { dom0Files, dom0Image, forDom0 } from '../dom0/image.ts';
 import { dom0Steps } from '../dom0/steps.ts';
-import { stateDirectory, thisMachine } from '../machines.ts';
 import { removal } from '../namespaces.ts';
 import { boxImage, type GuestImage, guestsRoot, hostRoot } from './images.ts';
 import { boxesOf } from './paths.ts';
@@ -16,9 +15,13 @@ import { powerSwitched } from './power.ts';
 import { boxesMade, connected, imagesCopied, linked, serversOpened } from './run.ts';
 import { directoriesShared } from './shares.ts';
 import { boxStarted } from './start.ts';
+import { systemCopied, tagsWritten } from './systems.ts';
+import { ociSourcesOf } from '../../lab/oci.ts';
+import { ociTools } from '../../steps/oci-image/index.ts';
+import { guestImageBuild, imageBuild, isUsedAs, titleOfImage } from './image-build.ts';
 
 /** The packages that the boxes need on their machine. @param images the images of the guests */
-export const boxTools = ({ isRoot, buildsImages }: Machine, images: readonly Image[]): readonly string[] => [
+export const boxTools = ({ isRoot, buildsImages, login }: Machine, images: readonly Image[]): readonly string[] => [
   ...(buildsImages ? ['mmdebstrap', 'debian-archive-keyring', 'e2fsprogs'] : []),
   'slirp4netns',
   'iproute2',
@@ -28,6 +31,7 @@ export const boxTools = ({ isRoot, buildsImages }: Machine, images: readonly Ima
   'netbase',
   ...(isRoot ? [] : ['uidmap']),
   ...(buildsImages && images.some(({ install }) => install.by === 'cloud') ? ['curl', 'qemu-utils', 'fuse2fs'] : []),
+  ...(!login && images.some(({ install }) => install.by === 'oci') ? ociTools : []),
 ];
 
 interface Wanted {
@@ -89,26 +93,38 @@ function fileSteps(wanted: Wanted) {
   const place = placesOn('sandbox', machine.name);
   const { root, xen, installed, hostBuilt, guestsBuilt, xenBuilt } = imageSteps(wanted);
   const own = ({ name }: Build) => join(first.systems, name);
-  const ofGuests = guestImages.map((guest) => own(guestsRoot(guest)));
-  const hasLayers = guestImages.some(({ directory }) => directory !== undefined);
-  const layers = hasLayers ? ofGuests.map((directory) => join(directory, 'root')) : [];
+  const ownOf = (guest: GuestImage) => own(guestsRoot(guest, machine.processor));
+  const ofContainers = guestImages.filter(({ shared }) => shared);
+  const ofMachines = guestImages.filter(({ shared }) => !shared);
+  const layers = ofContainers.map((guest) => join(ownOf(guest), 'root'));
 
   const title = `Make the directories of the ${boxes.length > 1 ? 'hosts' : 'box'}`;
-  const linkedImages = [...hostBuilt, ...(hasLayers ? guestsBuilt : [])];
+  const linkedImages = [...hostBuilt, ...(layers.length > 0 ? guestsBuilt : [])];
   const made = boxesMade(place('directories', title, linkedImages), boxes, { host: own(root), layers }, lab.hosts);
-  const rootOf = (guest: GuestImage, n: number) =>
-    hasLayers ? join(first.layers, String(n)) : join(own(guestsRoot(guest)), 'root');
   // Machines need only the copies. The empty directory still tells `lab prune` which image the lab was made from.
   const emptied = (directory: string) => [
     command(removal(machine, directory), { why: `rm -rf ${directory}` }),
     command(['mkdir', directory]),
   ];
   const images = imagesCopied(place('images', 'Copy the images', [...guestsBuilt, ...xenBuilt, made]), boxes, {
-    from: guestImages.map((guest, n) => join(rootOf(guest, n), dirname(guest.image.path))),
+    from: ofMachines.map((guest) => join(ownOf(guest), 'root', dirname(guest.image.path))),
     more: (fresh) => (xen ? lab.disks.flatMap((disk) => forDom0(fresh, join(own(xen), 'root'), disk, machine)) : []),
-    afterwards: hasLayers ? [] : [...ofGuests, ...(xen ? [own(xen)] : [])].flatMap(emptied),
+    afterwards: [...ofMachines.map(ownOf), ...(xen ? [own(xen)] : [])].flatMap(emptied),
   });
-  return { nodes: [...installed, ...hostBuilt, ...guestsBuilt, ...xenBuilt, made, images], made, images };
+  const later = ofContainers.flatMap((guest) => {
+    const placed = place(
+      `system${guest.image.suffix}`,
+      `Give the ${boxes.length > 1 ? 'hosts' : 'box'} ${titleOfImage(guest)}`,
+      [images],
+    );
+    return guest.shared ? systemCopied(placed, boxes, guest.shared, ownOf(guest)) : [];
+  });
+  const hasTags = ociSourcesOf(lab).length > 0;
+  const tags = hasTags
+    ? [tagsWritten(place('tags', 'Note the digests of the images', [images, ...later]), first, lab)]
+    : [];
+  const nodes = [...installed, ...hostBuilt, ...guestsBuilt, ...xenBuilt, made, images, ...later, ...tags];
+  return { nodes, made, images };
 }
 
 /** The steps that install the tools and build the systems. `root` and `xen` are those of the host and of dom0. */
@@ -124,32 +140,11 @@ function imageSteps({ lab, hostPackages, guestImages, dom0 }: Wanted) {
   // ones.
   const tools = boxTools(machine, labImages);
   const installed = machine.login ? [] : [packages(place('packages', 'Install the tools for the box', []), tools)];
-  // The steps that build an image, and copy it if the machine of the boxes cannot build it.
-  const built = (name: string, title: string, image: Build, used = first.images) => {
-    const copiesOn = (one: Machine, own: string): Copies => {
-      const cached = join(one.cache, image.name);
-      return { machine: one, own, cached, unfinished: cached + first.unfinished };
-    };
-    const forBoxes = copiesOn(machine, join(first.systems, image.name));
-    const forBuild = machine.buildsImages
-      ? forBoxes
-      : copiesOn(thisMachine(), join(stateDirectory(lab.name), image.name + first.unfinished));
-    const wanted = { forBoxes, forBuild, used };
-    const onBuilder = placesOn('sandbox', forBuild.machine.name);
-    const build = cachedImage(onBuilder(name, `Build ${title}`, installed), image, wanted);
-    if (machine.buildsImages) return [build];
-    return [build, copiedImage(onBuilder(`${name}-copy`, `Copy ${title}`, []), build, wanted)];
-  };
+  const built = (name: string, title: string, image: Build, used: string) =>
+    imageBuild(lab, image, { name, title, after: installed, isUsed: isUsedAs(used) }).steps;
   const hostBuilt = built('host-image', 'the system of the host', root, join(first.host, 'root'));
-  const guestsBuilt = guestImages.flatMap((guest) =>
-    built(
-      `guests-image${guest.image.suffix}`,
-      basename(guest.image.path),
-      guestsRoot(guest),
-      guest.directory === undefined ? first.images : join(first.layers, '0'),
-    ),
-  );
-  const xenBuilt = xen ? built('dom0-image', 'the system of dom0', xen) : [];
+  const guestsBuilt = guestImages.flatMap((guest) => guestImageBuild(lab, guest, installed).steps);
+  const xenBuilt = xen ? built('dom0-image', 'the system of dom0', xen, first.images) : [];
 
   return { root, xen, installed, hostBuilt, guestsBuilt, xenBuilt };
 }

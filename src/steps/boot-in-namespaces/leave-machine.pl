@@ -5,6 +5,7 @@
 my ($here, $pivotRoot, $umount, $detach) = (".", number_of("pivot_root"), number_of("umount2"), 2);
 syscall($pivotRoot, $here, $here) == 0 && syscall($umount, $here, $detach) == 0 or die "pivot_root: $!\n";
 # An empty box ends here. It shows that the machine can start boxes (sandbox/box/trial.ts).
--e "lib" or print("ready\n"), exit;
+-e "usr" or print("ready\n"), exit;
 %ENV = (container => "lab", PATH => "/usr/sbin:/usr/bin:/sbin:/bin");
-exec "/lib/systemd/systemd", "--log-target=journal" or die "systemd: $!\n";
+exec "$_/systemd/systemd", "--log-target=journal" for "/usr/lib", "/lib";
+die "systemd: $!\n";

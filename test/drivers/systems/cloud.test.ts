@@ -30,7 +30,7 @@ test.each([
 ])('a cloud image of %s gets the packages of the cluster', (system, installer, packages) => {
   const lab = readLab(`{guests: {molly: {}}, system: ${system}, ${cloud}}`, 'lab.yaml');
   const { system: image } = guestSystem(lab, lab.image);
-  if (!image) throw new Error('there is nothing to install');
+  if (!image || 'source' in image) throw new Error('there is nothing to install');
 
   const changes = buildImage(image, { work: '/build', output: '/guests/default.img', bytes: 1024 });
 

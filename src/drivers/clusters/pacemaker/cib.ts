@@ -259,6 +259,8 @@ export const configure = (xml: string): Change =>
 export const cibFile = {
   path: '/var/lib/pacemaker/cib/cib.xml',
   mode: 0o600,
+  // Pacemaker has this schema since 2.1.5. An older one starts without the file, and waits 20 s for other nodes.
+  only: { owner: 'hacluster', beside: '/usr/share/pacemaker/pacemaker-3.9.rng' },
   text: `<cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" admin_epoch="0" epoch="1" num_updates="0">
   <configuration>
     <crm_config>

@@ -53,6 +53,23 @@ export const pacemaker: ClusterDriver = {
     // Install sbd only with a tie breaker, because pacemaker does not start if sbd is installed without a configuration.
     ...(tieBreaker ? ['sbd'] : []),
   ],
+  programs: [
+    {
+      name: 'corosync',
+      files: ['corosync', 'corosync-cfgtool', 'corosync-cmapctl', 'corosync-quorumtool', 'corosync.service'],
+      packages: ['corosync', 'corosync', 'corosync'],
+    },
+    {
+      name: 'pacemakerd',
+      files: ['pacemakerd', 'pacemaker.service'],
+      packages: ['pacemaker', 'pacemaker', 'pacemaker'],
+    },
+    {
+      name: 'crm_mon',
+      files: ['crm_mon', 'crm_resource', 'cibadmin', 'stonith_admin'],
+      packages: ['pacemaker-cli-utils', 'pacemaker-cli', 'pacemaker-cli'],
+    },
+  ],
   offAtBoot: ['corosync.service', 'pacemaker.service', 'dlm.service'],
   // Pacemaker reads its configuration only if the file belongs to its own user, hacluster.
   image: { files: [cibFile], hooks: [`chroot "$1" chown hacluster:haclient ${cibFile.path}`, fencerForDlm] },

@@ -9,6 +9,7 @@ export const pdu = emulated({
   // `elsewhere`: the program, and its packages in Fedora, openSUSE and Arch Linux ('' if there is none).
   packages: [{ name: 'snmpd', elsewhere: ['/usr/sbin/snmpd', 'net-snmp', 'net-snmp', 'net-snmp'] }],
   agent: 'fence_apc_snmp',
+  calls: { name: 'snmpset', packages: ['snmp', 'net-snmp-utils', 'net-snmp'] },
   isShared: true,
   options: (lab, { name, nodeId }) => ({
     ...login(lab),

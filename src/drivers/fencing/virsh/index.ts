@@ -14,6 +14,7 @@ export const virsh = emulated({
   says: 'the host, at the request of fence_virsh, which logs in there',
   packages: ['openssh-server'],
   agent: 'fence_virsh',
+  calls: { name: 'ssh', packages: ['openssh-client', 'openssh-clients', 'openssh-clients'] },
   isShared: true,
   // The agent does not understand how today's ssh(1) asks about a new host key. An emulated guest needs more than the usual 5 s to log in.
   options: (_, { name }) => ({

@@ -9,13 +9,6 @@ disk=$(sed -n "s/.*<source file='\([^']*\)'.*/\1/p" "/run/cluster-lab/$name.xml"
 home=${disk%.img}
 mkdir -p "$home/changes"
 cd "$home"
-if [ ! -e host ]; then
-  # This file has a line "debian RELEASE DIGEST". debugfs prints its version on stderr, and ends with 0 after an error.
-  output=$(debugfs -R "cat $IMAGE_MARK" "$disk" 2>&1)
-  release=$(echo "$output" | sed -n 's/^debian \([^ ]*\).*/\1/p')
-  [ -n "$release" ] || { echo "$output" >&2; exit 1; }
-  ln -s "$SYSTEMS/$release" host
-fi
 
 # From here on, the arguments are the pairs FROM and TO of gather.sh.
 set --

@@ -30,7 +30,7 @@ const withOwnMounts = (program: string, ...args: readonly string[]): Argv => [
  */
 export function containerDisk(home: string, newSystem: string): GuestDisk {
   const [changes, work] = [`${home}/changes`, `${home}/work-of-lab`];
-  // A container keeps the system of its first boot (boot-container.sh).
+  // In a dry run, a new container has no link to its system yet (systems.ts).
   const systemOn = async (host: Reader) => `${(await host.stat(`${home}/host`)) ? `${home}/host` : newSystem}/root`;
   return {
     path: changes,

@@ -14,8 +14,9 @@ import { containerDisk } from './files.ts';
 import { missingLimits } from './limits.ts';
 import { missingMounts } from './mounts.ts';
 import { containerSnapshots } from './snapshots.ts';
-import { firmware, namespaces, programsFor, systemsDirectory, unitOf } from './programs.ts';
+import { firmware, namespaces, programsFor, unitOf } from './programs.ts';
 import { containerBoot, containerHasBooted } from './booted.ts';
+import { homeOf, oldSystemsRemoved, sharedSystemOf, systemLinked } from './systems.ts';
 
 const script = (...commands: readonly Argv[]): Argv => ['sh', '-c', commands.map(quote).join(' && ')];
 
@@ -62,7 +63,8 @@ const domain = (uuid: string) => `<domain type='qemu'>
 /** Makes libvirt examine QEMU in the background. Otherwise the first `virsh define` waits a second for that. */
 const examineQemu = command(['systemd-run', '--quiet', '--collect', ...libvirt.virsh('domcapabilities')]);
 
-const systemOf = ({ install }: Image) => `${systemsDirectory}/${'suite' in install ? install.suite : ''}`;
+/** Whether containers can have an image that is made in this way. */
+const isUsable = ({ install }: Pick<Image, 'install'>) => install.by === 'debian' || install.by === 'oci';
 
 /** Guests that share the kernel of their host. They boot within a second, also without KVM. */
 export const container: HypervisorDriver = {
@@ -81,11 +83,11 @@ export const container: HypervisorDriver = {
     if (cluster.tieBreaker === 'quorum-disk') return ['cluster', 'tieBreaker'];
     if (fencing.device.includes('sbd')) return ['fencing', 'device'];
     if (Object.keys(disks).length > 0) return ['disks'];
-    if (image.install.by !== 'debian') return ['image', 'install'];
+    if (!isUsable(image)) return ['image', 'install'];
     const own = Object.entries(guests).flatMap(([name, { disk, disks, image }]) => [
       ...(disk ? [['guests', name, 'disk']] : []),
       ...(Object.keys(disks).length > 0 ? [['guests', name, 'disks']] : []),
-      ...(image && image.install.by !== 'debian' ? [['guests', name, 'image']] : []),
+      ...(image && !isUsable(image) ? [['guests', name, 'image']] : []),
     ]);
     return own[0];
   },
@@ -110,8 +112,8 @@ export const container: HypervisorDriver = {
   modules: [],
   bootFiles: undefined,
   isContainer: true,
-  systemOf,
-  diskOf: ({ disk, image }) => containerDisk(disk.replace(/\.img$/, ''), systemOf(image)),
+  sharedSystems: { of: sharedSystemOf, link: systemLinked, prune: oldSystemsRemoved },
+  diskOf: (guest) => containerDisk(homeOf(guest), sharedSystemOf(guest.image).directory),
   missingMounts,
   hasBooted: containerHasBooted,
   bootReport: containerBoot,

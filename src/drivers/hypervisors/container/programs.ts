@@ -1,7 +1,6 @@
 import { shellVariables } from '../../../hosts/quote.ts';
 import type { Lab } from '../../../lab/lab.ts';
 import { bootInNamespaces, gather, leaveMachine } from '../../../steps/boot-in-namespaces/index.ts';
-import { imageMark } from '../../../steps/installed-image.ts';
 import { listOfShares } from '../../../steps/mounts/shares.ts';
 import bootContainer from './boot-container.sh';
 import connect from './connect.sh';
@@ -15,9 +14,6 @@ import mountSharesProgram from './mount-shares.pl';
  * system: its processor only halts. systemd runs the container itself. libvirt's hook starts the container when the domain starts, and stops it
  * when the domain stops.
  */
-
-/** The systems of the guests on the host, one directory for each Debian release. */
-export const systemsDirectory = '/var/lib/cluster-lab-systems';
 
 /** The unit of systemd that runs a container. */
 export const unitOf = (name: string) => `container@${name}.service`;
@@ -62,8 +58,6 @@ RestartForceExitStatus=SIGHUP
  */
 const valuesOf = ({ guests, sharedDirectory = '' }: Lab) =>
   shellVariables({
-    SYSTEMS: systemsDirectory,
-    IMAGE_MARK: imageMark,
     SHARED_FILES: sharedFiles,
     SHARED_IN_GUEST: sharedDirectory,
     SHARES: listOfShares,

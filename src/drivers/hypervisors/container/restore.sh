@@ -23,6 +23,7 @@ errors=$(guests "$@" | xargs -P 0 -I {} virsh -k 0 -c qemu:///system -q destroy 
 for name; do
   rm -rf "$files/$name/changes" && mkdir -p "$files/$name" || exit
   mv "$files/.new/$name/changes" "$files/$name/changes" || exit
+  [ ! -L "$from/$name.host" ] || cp -PT --remove-destination "$from/$name.host" "$files/$name/host" || exit
 done
 rm -rf "$files/.new" "$note"
 guests "$@" | xargs -P 0 -I {} virsh -k 0 -c qemu:///system start {}

@@ -12,6 +12,8 @@ code=0
 systemctl freeze 'container@*.service' || code=1
 for name; do
   tar --xattrs --xattrs-include='*' -C "$files" -cf "$new/$name.tar" "$name/changes" || { code=1; break; }
+  # The files of a guest fit only the system that it has now.
+  [ ! -L "$files/$name/host" ] || cp -P "$files/$name/host" "$new/$name.host" || { code=1; break; }
 done
 # The guests get the room back before they run again.
 [ $code = 0 ] || rm -rf "$new"

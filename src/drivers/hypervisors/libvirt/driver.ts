@@ -47,6 +47,8 @@ export const libvirtHost = ({ name }: Parameters<HypervisorDriver['host']>[0]) =
 /** The packages that the host needs for each value of `install` in lab.yaml. */
 const installPackages: Readonly<Partial<Record<Install['by'], readonly string[]>>> = {
   debian: ['mmdebstrap'],
+  // The same, so that all labs of containers share one system for their box.
+  oci: ['mmdebstrap'],
   cloud: ['curl', 'qemu-utils'],
   copy: ['curl'],
 };

@@ -3,7 +3,7 @@ import { asArgument } from '../../../model/sh.ts';
 import { type DebianImage, sshdReadsOnce } from '../../../steps/debian-image.ts';
 import { imageKey } from '../../../steps/system-image.ts';
 import { imageMark } from '../../../steps/installed-image.ts';
-import type { Needs } from '../system-driver.ts';
+import { kernelUnits, type Needs } from '../system-driver.ts';
 import copyCertificates from './copy-certificates.sh';
 import unpackKernel from './unpack-kernel.sh';
 
@@ -62,17 +62,6 @@ const needlessUnits = [
   'modprobe@loop.service',
   'proc-sys-fs-binfmt_misc.automount',
   'sys-fs-fuse-connections.mount',
-];
-
-/** Units that fail or do nothing in a container, because it has no kernel of its own. */
-const kernelUnits = [
-  'modprobe@configfs.service',
-  'sys-kernel-debug.mount',
-  'sys-kernel-tracing.mount',
-  'systemd-modules-load.service',
-  'systemd-network-generator.service',
-  'systemd-remount-fs.service',
-  'systemd-tmpfiles-setup-dev.service',
 ];
 
 /** Generators of systemd (systemd.generator(7)) that lab switches off, because a guest does not need them. */

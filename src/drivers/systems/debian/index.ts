@@ -2,10 +2,9 @@ import { guestImage } from './guest-image.ts';
 import { markLine } from '../../../formats/seal.ts';
 import type { Guest, Lab } from '../../../lab/lab.ts';
 import { cardsOf, wayOut } from '../../../lab/networks.ts';
-import { largeAbove } from '../../../lab/nodes.ts';
 import { bootState } from '../../../facts/machine.ts';
 import { cloudIdentity, cloudImage, type Distribution } from '../cloud.ts';
-import { type SystemDriver, systemdFiles } from '../system-driver.ts';
+import { neighboursOf, resolvConf, type SystemDriver, systemdFiles } from '../system-driver.ts';
 import prepare from './prepare.sh';
 
 const initramfsConf = 'MODULES=list\nCOMPRESS=zstd\nCOMPRESSLEVEL=1\nRESUME=none\n';
@@ -21,18 +20,11 @@ export const debianCloud: Distribution = {
   ],
 };
 
-/**
- * Sections that tell a container in a large lab the MACs of the other guests in one network (systemd.network(5)). Linux remembers only 1024 MACs for
- * all containers together (gc_thresh3 in arp(7)), and 32 guests need more. These permanent entries do not count.
- */
-function neighbours(lab: Lab, guest: Guest, network: number): string {
-  if (!lab.firstHost.sharesKernel || lab.guests.length <= largeAbove) return '';
-  return lab.guests
-    .filter(({ name }) => name !== guest.name)
-    .flatMap((other) => cardsOf(lab, other)[network] ?? [])
+/** The sections of systemd.network(5) for `neighboursOf`. */
+const neighbours = (lab: Lab, guest: Guest, network: number): string =>
+  neighboursOf(lab, guest, network)
     .map(({ address, mac }) => `[Neighbor]\nAddress=${address}\nLinkLayerAddress=${mac}\n\n`)
     .join('');
-}
 
 /** Debian as lab installs it (one file system on the whole disk, systemd, systemd-networkd), or from a cloud image. */
 export const debian: SystemDriver = {
@@ -45,7 +37,7 @@ export const debian: SystemDriver = {
   /** systemd finds the network card by its MAC (systemd.network(5)), like HWADDR= in the cookbook's ifcfg-eth0. */
   identity(lab, guest) {
     if (guest.image.install.by === 'cloud') return cloudIdentity(lab, guest);
-    const { gateway, dns } = wayOut(lab);
+    const { gateway } = wayOut(lab);
     const cards = cardsOf(lab, guest).map(({ network, mac, address }, n) => {
       const own = `[Match]
 MACAddress=${mac}
@@ -63,12 +55,7 @@ ${gateway?.network === network ? `Gateway=${gateway.address}\n` : ''}`;
         live: (found: string) => found.endsWith(own),
       };
     });
-    const resolvConf = [markLine(lab.name), ...dns.map((server) => `nameserver ${server}`)];
-    return [
-      ...cards,
-      ...(dns.length > 0 ? [{ path: '/etc/resolv.conf', mode: 0o644, text: `${resolvConf.join('\n')}\n` }] : []),
-      ...systemdFiles(lab, guest),
-    ];
+    return [...cards, ...resolvConf(lab), ...systemdFiles(lab, guest)];
   },
 
   bootState,

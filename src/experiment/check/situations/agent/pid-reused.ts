@@ -14,7 +14,7 @@ export const pidReused: AgentSituation = {
   async play(agent) {
     const main = mainProcess(await agent.running());
     const paths = [...agent.agent.parameters.values()].filter((value) => value.startsWith('/'));
-    const found = main ? await agent.run(sh(pidFiles, String(main.pid), ...paths)) : '';
+    const found = main ? await agent.mustRun(sh(pidFiles, String(main.pid), ...paths)) : '';
     const files = found.split('\n').filter((line) => line.startsWith('/'));
     if (files.length === 0) throw new DoesNotApply();
     await agent.kill();

@@ -1,0 +1,87 @@
+import { basename } from 'node:path/posix';
+import { beside } from '../../../lab/decide.ts';
+import type { Guest, Image, Lab } from '../../../lab/lab.ts';
+import { hostPaths } from '../../../lab/paths.ts';
+import { command } from '../../../model/change.ts';
+import type { Reader } from '../../../model/host.ts';
+import { sh } from '../../../model/sh.ts';
+import type { Step } from '../../../model/step.ts';
+import { directoryOf } from '../../../steps/marks.ts';
+import { type Slot, step } from '../../../steps/step.ts';
+import type { SharedSystem } from '../../../steps/system-image.ts';
+import { unitOf } from './programs.ts';
+import replace from './replace.sh';
+
+/*
+ * Containers share their system, read-only. The link `host` in the directory of a container leads to its system.
+ */
+
+const systemsDirectory = '/var/lib/cluster-lab-systems';
+const ociPrefix = 'oci-';
+
+/** The system of an image. Its name is the release of Debian, or has the digest of an OCI image. */
+export function sharedSystemOf({ install, path }: Image): SharedSystem {
+  const digest = install.by === 'oci' ? install.digest : undefined;
+  const name = 'suite' in install ? install.suite : ociPrefix + (digest?.slice(0, 12) ?? 'unknown');
+  return { directory: `${systemsDirectory}/${name}`, later: beside(path, `@${name}`) };
+}
+
+/** The directory with the files of a container. */
+export const homeOf = ({ disk }: Pick<Guest, 'disk'>): string => disk.replace(/\.img$/, '');
+
+/** The name of the system at a path: `bookworm`. */
+const nameOf = (path: string) => basename(path).replace(/^@/, '');
+
+const linkTargets = async (host: Reader, ...links: readonly string[]) =>
+  links.length === 0 ? [] : (await host.read(['readlink', ...links])).stdout.split('\n').filter(Boolean);
+
+/**
+ * Links a new container to its system. If its OCI image has changed, the step makes the container anew, because its
+ * files belong to the old system. A container keeps its release of Debian, as a machine does.
+ */
+export function systemLinked(slot: Slot, guest: Guest): Step {
+  const { name, image } = guest;
+  const home = homeOf(guest);
+  const { directory, later } = sharedSystemOf(image);
+  return step({ ...slot, title: `Give ${name} its system`, unsettles: true }, async ({ host }) => {
+    const [[found], atStart] = await Promise.all([linkTargets(host, `${home}/host`), host.list(systemsDirectory)]);
+    const wanted = nameOf(directory);
+    const target = atStart === undefined || atStart.includes(wanted) ? directory : later;
+    const link = command(sh('mkdir -p "$1" && ln -s "$2" "$1/host"', home, target), {
+      why: `link ${home}/host to ${target}`,
+    });
+    if (found === undefined) return [link];
+    const isOci = [nameOf(found), wanted].some((one) => one.startsWith(ociPrefix));
+    if (!isOci || nameOf(found) === wanted) return [];
+    const destroys = `all files of ${name}: its image has changed from ${nameOf(found)} to ${wanted}`;
+    return [
+      command(sh(replace, name, unitOf(name), home), { why: `shut ${name} down, and empty ${home}`, destroys }),
+      link,
+    ];
+  });
+}
+
+/** Removes the copies of OCI images that neither a guest nor a snapshot has. Each new build of an image leaves one. */
+export function oldSystemsRemoved(slot: Slot, lab: Lab): Step {
+  const directory = directoryOf(lab.image.path);
+  const { snapshots } = hostPaths(lab);
+  return step({ ...slot, title: 'Remove the systems that no guest has' }, async ({ host }) => {
+    const [names = [], saved = []] = await Promise.all([host.list(directory), host.list(snapshots)]);
+    const wanted = lab.guests.map(({ image }) => sharedSystemOf(image).later);
+    const copies = names.filter((name) => name.startsWith(`@${ociPrefix}`)).map((name) => `${directory}/${name}`);
+    const others = copies.filter((path) => !wanted.includes(path));
+    if (others.length === 0) return [];
+    const files = await Promise.all(
+      saved.map(async (one) =>
+        ((await host.list(`${snapshots}/${one}`)) ?? []).map((file) => `${snapshots}/${one}/${file}`),
+      ),
+    );
+    const inSnapshots = await linkTargets(host, ...files.flat());
+    return others
+      .filter((path) => !inSnapshots.includes(path))
+      .map((path) => command(sh(removeSystem, path), { why: `rm -rf ${path}` }));
+  });
+}
+
+/** The rename comes first, so that no half system stays under its name. */
+const removeSystem = 'rm -rf --one-file-system "$1.old" && mv -T "$1" "$1.old" && rm -rf --one-file-system "$1.old"';

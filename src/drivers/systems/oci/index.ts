@@ -1,0 +1,110 @@
+import { markLine } from '../../../formats/seal.ts';
+import type { Guest, Lab } from '../../../lab/lab.ts';
+import { cardsOf, wayOut } from '../../../lab/networks.ts';
+import type { OciSource } from '../../../lab/oci.ts';
+import { hostPaths } from '../../../lab/paths.ts';
+import type { GuestFile } from '../../../steps/guest-files.ts';
+import type { OciImage } from '../../../steps/oci-image/index.ts';
+import {
+  kernelUnits,
+  type Needs,
+  neighboursOf,
+  resolvConf,
+  type SystemDriver,
+  systemdFiles,
+} from '../system-driver.ts';
+import network from './network.sh';
+
+/* A system from an OCI image may be any distribution with systemd, sshd and ip(8). lab assumes nothing else of it. */
+
+const networkScript = '/etc/cluster-lab/network.sh';
+const networkCommands = '/etc/cluster-lab/network';
+
+const networkUnit = `[Unit]
+Description=The addresses of this guest
+DefaultDependencies=no
+Wants=network.target
+Before=network.target network-online.target
+
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+ExecStart=/bin/sh ${networkScript} ${networkCommands}
+`;
+
+/** Options of sshd(8) that override the image's sshd_config, because lab logs in as root, many times at once. */
+const sshdOptions = [
+  'PermitRootLogin=yes',
+  'PubkeyAuthentication=yes',
+  'AuthorizedKeysFile=.ssh/authorized_keys',
+  'MaxStartups=200',
+  'UseDNS=no',
+];
+
+/** sshd(8) demands its absolute path, which differs between distributions. */
+const sshdUnit = (keyType: string) => `[Unit]
+Description=OpenSSH server
+After=network.target
+
+[Service]
+ExecStart=/bin/sh -c 'exec "$$(command -v sshd)" -D -p 22 -h /etc/ssh/ssh_host_${keyType}_key -o ${sshdOptions.join(' -o ')}'
+ExecReload=/bin/sh -c 'kill -HUP $MAINPID'
+KillMode=process
+Restart=on-failure
+RuntimeDirectory=sshd
+`;
+
+/** Units that would take over the network cards, close ports, or start another sshd. People can still start them. */
+const inTheWay = [
+  '(NetworkManager|systemd-networkd|wicked|dhcpcd|cloud-)[\\w.-]*',
+  '(networking|firewalld|ufw)\\.service',
+  'sshd?\\.(service|socket)',
+  'sshd-keygen[\\w.@-]*',
+];
+
+function ociImage(lab: Lab, source: OciSource, needs: Needs): OciImage {
+  const unit = (name: string, text: string) => ({ path: `/etc/systemd/system/${name}`, mode: 0o644, text });
+  const files = [
+    { path: networkScript, mode: 0o644, text: network },
+    unit('cluster-lab-network.service', networkUnit),
+    unit('sshd.service', sshdUnit(hostPaths(lab).keyType)),
+    unit('basic.target.d/cluster-lab.conf', '[Unit]\nWants=cluster-lab-network.service sshd.service\n'),
+    // An empty file masks a unit (systemd.unit(5)) or a generator (systemd.generator(7)) of the same name.
+    ...[...kernelUnits, 'sys-kernel-config.mount'].map((name) => unit(name, '')),
+    { path: '/etc/systemd/system-generators/systemd-ssh-generator', mode: 0o644, text: '' },
+    ...needs.files,
+  ];
+  return { source, files, off: [...inTheWay, ...needs.offAtBoot.map((name) => name.replaceAll('.', '\\.'))] };
+}
+
+/** The network cards of a container are named eth0, eth1 … in the order of the networks (container/connect.sh). */
+function ociIdentity(lab: Lab, guest: Guest): readonly GuestFile[] {
+  const { gateway } = wayOut(lab);
+  const cards = cardsOf(lab, guest);
+  const own = [
+    ...cards.flatMap(({ network: { prefix }, address }, n) => [
+      `link set eth${n} up`,
+      `address replace ${address}/${prefix} broadcast + dev eth${n}`,
+    ]),
+    ...(gateway ? [`route replace default via ${gateway.address}`] : []),
+  ].join('\n');
+  const neighbours = cards.flatMap((_, n) =>
+    neighboursOf(lab, guest, n).map(({ address, mac }) => `neighbour replace ${address} lladdr ${mac} dev eth${n}\n`),
+  );
+  const beginning = `${markLine(lab.name)}\n${own}\n`;
+  // lab may write the file in a running guest if only the neighbours differ, because other guests may come and go.
+  const live = (found: string) => found.replaceAll(/^(#|neighbour ).*\n/gm, '') === `${own}\n`;
+  return [
+    { path: networkCommands, mode: 0o644, text: beginning + neighbours.join(''), live },
+    ...resolvConf(lab),
+    ...systemdFiles(lab, guest),
+  ];
+}
+
+/** A system driver that also makes the guests with an OCI image. */
+export const withOciImages = (system: SystemDriver): SystemDriver => ({
+  ...system,
+  image: (lab, image, needs) =>
+    image.install.by === 'oci' ? ociImage(lab, image.install, needs) : system.image(lab, image, needs),
+  identity: (lab, guest) => (guest.image.install.by === 'oci' ? ociIdentity(lab, guest) : system.identity(lab, guest)),
+});

@@ -1,0 +1,94 @@
+import { hash } from 'node:crypto';
+import { basename, join } from 'node:path/posix';
+import type { SharedSystem } from '../../steps/system-image.ts';
+import type { Lab } from '../../lab/lab.ts';
+import { type Digests, forSkopeo, type OciSource, ociSourcesOf } from '../../lab/oci.ts';
+import { command } from '../../model/change.ts';
+import type { Reader } from '../../model/host.ts';
+import { sh } from '../../model/sh.ts';
+import type { Step } from '../../model/step.ts';
+import { type Placed, step } from '../../steps/step.ts';
+import { removal, withOwnMounts } from '../namespaces.ts';
+import type { BoxPaths } from './paths.ts';
+
+/*
+ * The systems of containers. Those that a lab begins with are layers of its boxes. The layers of a running box cannot
+ * change, so a later system is a copy among the images.
+ */
+
+const copyIn = ({ images }: BoxPaths, { later }: SharedSystem) => join(images, basename(later));
+
+/** The boxes that began without a system, and have no copy of it. Undefined if the boxes have not got their layers yet. */
+async function boxesWithout(host: Reader, boxes: readonly [BoxPaths, ...BoxPaths[]], system: SharedSystem) {
+  const [{ layers }] = boxes;
+  const names = (await host.list(layers)) ?? [];
+  if (names.length === 0) return undefined;
+  const owners = [...new Map(boxes.map((box) => [box.images, box])).values()];
+  const [inLayers, copies] = await Promise.all([
+    Promise.all(names.map((name) => host.stat(join(layers, name, system.directory)))),
+    Promise.all(owners.map((box) => host.stat(copyIn(box, system)))),
+  ]);
+  return inLayers.some(Boolean) ? [] : owners.filter((_, n) => !copies[n]);
+}
+
+/** Whether all boxes of a lab have a system. @param host their machine */
+export const hasSystem = async (...args: Parameters<typeof boxesWithout>): Promise<boolean> =>
+  (await boxesWithout(...args))?.length === 0;
+
+/**
+ * Copies a system to the boxes that began without it.
+ * @param own the lab's copy of the image, which the step removes afterwards
+ */
+export function systemCopied(
+  placed: Placed,
+  boxes: readonly [BoxPaths, ...BoxPaths[]],
+  system: SharedSystem,
+  own: string,
+): Step {
+  const [{ machine }] = boxes;
+  // The unfinished copy is not among the images, because root in a box could put a link in its place there.
+  const fresh = `${own}.copy`;
+  const removed = (path: string) => command(removal(machine, path), { why: `rm -rf ${path}` });
+  const from = join(own, 'root', system.directory);
+  return step({ ...placed, cleanUp: [removed(fresh)] }, async ({ host }) => {
+    const missing = (await boxesWithout(host, boxes, system)) ?? [];
+    if (missing.length === 0) return [];
+    const copied = missing.flatMap((box) => {
+      const to = copyIn(box, system);
+      const copy = sh('cp -a --reflink=auto "$1" "$2" && mv -T "$2" "$3"', from, fresh, to);
+      return [removed(fresh), command(withOwnMounts(machine, copy), { why: `copy ${from} to ${to}` })];
+    });
+    return [...copied, removed(own)];
+  });
+}
+
+/**
+ * A tag is a link whose target is the digest that the name of an OCI image had at the last `lab up`. With it, commands
+ * need not ask the registry. A lab has its own tags, and the cache has a copy of each.
+ */
+const tagOf = (source: OciSource) => `tag-${hash('sha256', JSON.stringify(forSkopeo(source))).slice(0, 16)}`;
+
+/** Reads the tags of a lab's images in a directory. An image without a tag is left out. */
+export async function tagsIn(host: Reader, directory: string, lab: Pick<Lab, 'guests'>): Promise<Digests> {
+  const tags = ociSourcesOf(lab).map(async (source) => {
+    const digest = (await host.read(['readlink', join(directory, tagOf(source))])).stdout.trim();
+    return /^[0-9a-f]{64}$/.test(digest) ? [[source.from, digest] as const] : [];
+  });
+  return new Map((await Promise.all(tags)).flat());
+}
+
+/** Writes the link $2, and its copy $3, unless somebody has deleted the cache. */
+const writeTag = 'ln -sfn "$1" "$2" && { ln -sfn "$1" "$3" || [ ! -d "${3%/*}" ]; }';
+
+/** Writes the tags of a lab. */
+export function tagsWritten(placed: Placed, { systems, cache }: BoxPaths, lab: Pick<Lab, 'guests'>): Step {
+  return step(placed, async ({ host }) => {
+    const tags = await tagsIn(host, systems, lab);
+    return ociSourcesOf(lab).flatMap((source) => {
+      const { from, digest } = source;
+      if (digest === undefined || tags.get(from) === digest) return [];
+      const links = [systems, cache].map((directory) => join(directory, tagOf(source)));
+      return command(sh(writeTag, digest, ...links), { why: `note that ${from} is ${digest.slice(0, 12)}` });
+    });
+  });
+}

@@ -1,0 +1,17 @@
+#!/bin/sh
+# Usage: fetch-image.sh DIRECTORY ARCHITECTURE NAME DIGEST WORK
+# Copies an image to the OCI layout WORK/layout. DIGEST is the sha256 of what inspect-image.sh has printed.
+set -e
+. ./skopeo.sh
+cd "$1"
+architecture=$2 name=$3 digest=$4
+mkdir -p "$5"
+# The path of the layout leads through a file descriptor, because WORK may contain a colon.
+exec 9< "$5"
+layout=oci:/proc/$$/fd/9/layout:image
+tls=$(tls_of "$name")
+# umoci(1) cannot read zstd.
+skopeo --override-arch "$architecture" copy --quiet --retry-times 3 ${tls:+"--src-$tls"} --remove-signatures \
+  --dest-compress-format gzip --dest-compress-level 1 "$name" "$layout"
+found=$(describe "$architecture" "$layout")
+[ "$(echo "$found" | sha256sum)" = "$digest  -" ] || { echo "$name has changed while lab fetched it" >&2; exit 1; }
