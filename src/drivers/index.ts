@@ -21,7 +21,7 @@ import { debian } from './systems/debian/index.ts';
 import { redHat5 } from './systems/red-hat-5/index.ts';
 import { redHat9 } from './systems/red-hat-9/index.ts';
 import { suse } from './systems/suse/index.ts';
-import { withOciImages } from './systems/oci/index.ts';
+import { withOciImages } from './systems/oci.ts';
 import type { Program, SystemDriver } from './systems/system-driver.ts';
 
 /*

@@ -70,7 +70,11 @@ async function refuseLinks({ guest, host, files }: GuestPlace, disk: GuestDisk, 
   const stats = await Promise.all(paths.map((path) => files.stat(path)));
   const link = paths.find((_, n) => stats[n] && stats[n].kind !== 'directory');
   if (link === undefined) return;
-  const hint = `if it may go, run on the host: ${await disk.removal(host, link)}`;
+  const inImage = await disk.original(host).stat(link);
+  const hint =
+    inImage && inImage.kind !== 'directory'
+      ? 'it comes from the image; make it a directory there'
+      : `if it may go, run on the host: ${await disk.removal(host, link)}`;
   throw new Refused(`on the disk of ${guest}, ${link} is not a directory`, hint);
 }
 

@@ -1,7 +1,8 @@
-import { rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { directory as parent, expectDone, lab as run, told } from '../real/lab.ts';
+import { install, makeImage, nodeLayer } from '../real/oci.ts';
 import { bootSshServer } from './ssh-server.ts';
 
 /*
@@ -58,6 +59,18 @@ test('the hint about a small home leads to a lab', async () => {
 
   expect(await done('up')).toMatch(copiesImages);
   expect((await server.machine.ada('find . -path "*/lab*"')).all).toBe('');
+});
+
+test('a guest gets an OCI image of this machine, although the server has no skopeo', async () => {
+  const before = readFileSync(file, 'utf8');
+  await install('skopeo');
+  await makeImage(`docker-archive:${join(directory, 'node.tar')}`, [await nodeLayer('forky')]);
+  writeFileSync(file, before.replace('frederick: {}', 'frederick: {image: {oci: "docker-archive:node.tar"}}'));
+
+  await done('up', '--yes');
+
+  expect(await done('ssh', 'frederick', '--', 'cat /etc/os-release')).toContain('forky');
+  writeFileSync(file, before);
 });
 
 test('a new lab takes its images from the cache of the server', async () => {

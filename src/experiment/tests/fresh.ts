@@ -62,7 +62,7 @@ interface ClusterOptions {
   /** Agrees to what `lab up` would ask, such as the loss of a guest whose image has changed. */
   readonly yes?: boolean;
   /** Starts the cluster, and saves the snapshot with this name. lab calls it if the snapshot does not exist, or if its restore fails. */
-  readonly start?: (session: Session, snapshot: string) => Promise<void>;
+  readonly start?: (session: Session, snapshot: string, yes: boolean) => Promise<void>;
   /** The shortest pause between two reads while the cluster starts, in milliseconds. */
   readonly pause?: number;
   /** Called once, when the hosts run. */
@@ -71,7 +71,7 @@ interface ClusterOptions {
 
 /** The cluster of a lab, for tests. Its connections stay open from test to test. */
 export function testCluster(session: Session, options: ClusterOptions = {}): TestCluster {
-  const { yes = false, start = (_, snapshot) => startFirst(session, snapshot, yes), pause, onOpen } = options;
+  const { yes = false, start = startFirst, pause, onOpen } = options;
   let context: Context | undefined;
   let isFirstUse = true;
   /** lab reads them once, so that all tests of a run have the same images. */
@@ -101,7 +101,7 @@ export function testCluster(session: Session, options: ClusterOptions = {}): Tes
 
   async function started(snapshot: string): Promise<Context> {
     await close();
-    await start(session, snapshot);
+    await start(session, snapshot, yes);
     context = await openContext(session);
     // `start` may have ended with a restore.
     await renewMounts(context, 'copies');

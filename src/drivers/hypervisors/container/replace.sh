@@ -3,7 +3,8 @@
 # Shuts a container down, and removes its DIRECTORY. After two minutes, the script cuts its power.
 name=$1 unit=$2 directory=$3
 virsh="virsh -c qemu:///system"
-if leader=$(pgrep -P "$(systemctl show --property MainPID --value "$unit" | grep -vx 0 || echo $$)" -x systemd); then
+main=$(systemctl show --property MainPID --value "$unit") || exit
+if [ "$main" != 0 ] && leader=$(pgrep -P "$main"); then
   # systemd starts poweroff.target at this signal (systemd(1)). Pacemaker then moves its resources away.
   kill -s RTMIN+4 "$leader"
   timeout 120 tail --pid "$leader" --sleep-interval 0.1 --follow /dev/null

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Usage: network.sh FILE
+# Usage: set-addresses.sh FILE
 # Gives a guest its addresses. FILE has commands for ip(8), and `link set CARD up` for each network card.
 # The host adds the cards while the guest boots.
 while read -r object verb card _; do

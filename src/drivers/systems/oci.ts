@@ -1,23 +1,16 @@
-import { markLine } from '../../../formats/seal.ts';
-import type { Guest, Lab } from '../../../lab/lab.ts';
-import { cardsOf, wayOut } from '../../../lab/networks.ts';
-import type { OciSource } from '../../../lab/oci.ts';
-import { hostPaths } from '../../../lab/paths.ts';
-import type { GuestFile } from '../../../steps/guest-files.ts';
-import type { OciImage } from '../../../steps/oci-image/index.ts';
-import {
-  kernelUnits,
-  type Needs,
-  neighboursOf,
-  resolvConf,
-  type SystemDriver,
-  systemdFiles,
-} from '../system-driver.ts';
-import network from './network.sh';
+import { markLine } from '../../formats/seal.ts';
+import type { Guest, Lab } from '../../lab/lab.ts';
+import { cardsOf, wayOut } from '../../lab/networks.ts';
+import type { OciSource } from '../../lab/oci.ts';
+import { hostPaths } from '../../lab/paths.ts';
+import type { GuestFile } from '../../steps/guest-files.ts';
+import type { OciImage } from '../../steps/oci-image/index.ts';
+import { kernelUnits, type Needs, neighboursOf, resolvConf, type SystemDriver, systemdFiles } from './system-driver.ts';
+import setAddresses from './set-addresses.sh';
 
 /* A system from an OCI image may be any distribution with systemd, sshd and ip(8). lab assumes nothing else of it. */
 
-const networkScript = '/etc/cluster-lab/network.sh';
+const networkScript = '/etc/cluster-lab/set-addresses.sh';
 const networkCommands = '/etc/cluster-lab/network';
 
 const networkUnit = `[Unit]
@@ -65,7 +58,7 @@ const inTheWay = [
 function ociImage(lab: Lab, source: OciSource, needs: Needs): OciImage {
   const unit = (name: string, text: string) => ({ path: `/etc/systemd/system/${name}`, mode: 0o644, text });
   const files = [
-    { path: networkScript, mode: 0o644, text: network },
+    { path: networkScript, mode: 0o644, text: setAddresses },
     unit('cluster-lab-network.service', networkUnit),
     unit('sshd.service', sshdUnit(hostPaths(lab).keyType)),
     unit('basic.target.d/cluster-lab.conf', '[Unit]\nWants=cluster-lab-network.service sshd.service\n'),
