@@ -32,7 +32,12 @@ for my $line (@wanted) {
   my $point = (split " ", $line)[1];
   eval {
     my $path = "";
-    for my $name ($point =~ m{/[^/]+}g) { -d ($path .= $name) or mkdir $path or die "$path is no directory: $!\n" }
+    for my $name ($point =~ m{/[^/]+}g) {
+      $path .= $name;
+      next if -d $path;
+      lstat $path and die "$path is no directory in $guest\n";
+      mkdir $path or die "mkdir $path: $!\n";
+    }
     attach($sources{$line}{tree}, "$point/.") if identity($point) ne $sources{$line}{identity};
     syswrite $record, $line or die "$list.$guest: $!\n";
   } or $code = 1, print STDERR "lab cannot mount $point: $@";

@@ -2,7 +2,7 @@ import type { Guest, Mount } from '../../../lab/lab.ts';
 import { type Change, command, textOf } from '../../../model/change.ts';
 import type { Readers } from '../../../model/step.ts';
 import { identityOf } from '../../../steps/mounts/identity.ts';
-import { listOfShares, sayMount, sharesAsText, sharesOf } from '../../../steps/mounts/shares.ts';
+import { listOfShares, sharesAsText, sharesOf } from '../../../steps/mounts/shares.ts';
 import { mountShares } from './programs.ts';
 
 /** The change that gives a running container these mounts, and no others. A container that boots gets them itself. */
@@ -18,7 +18,7 @@ export async function missingMounts(
   ]);
   const areShown = shares.every(({ identity }, n) => identities[n] === identity);
   if (areShown && (textOf(record) ?? '') === sharesAsText(shares)) return [];
-  const why = shares.length > 0 ? `mount only ${shares.map(sayMount).join(', ')}` : 'end the mounts of lab.yaml';
+  const why = `give ${guest.name} the mounts of lab.yaml: ${shares.map(({ to }) => to).join(', ') || 'none'}`;
   const explain = () => 'choose another path for `to` of this mount in lab.yaml';
   return [command(['perl', mountShares, listOfShares, guest.name], { on: guest.host, why, explain })];
 }
