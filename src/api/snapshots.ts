@@ -2,6 +2,7 @@ import { bootRun, deleteRun, restoreRun, saveRun } from '../../recipes/runs/rest
 import { driversFor } from '../drivers/index.ts';
 import { unfinishedRestore } from '../facts/unfinished-restore.ts';
 import type { Lab } from '../lab/lab.ts';
+import { whyCopied } from '../lab/mounts.ts';
 import { badInput, ifReachable } from '../model/errors.ts';
 import type { Snapshot, Snapshots } from '../model/snapshots.ts';
 import { type Context, withContext } from './context.ts';
@@ -82,8 +83,9 @@ export async function restoreSnapshot(session: Session, name: string, choices: R
     await assertOurs(context);
     const question = `This takes the lab back to ${name}; what happened since is lost. Go on?`;
     if (!choices.dryRun && !choices.yes) await confirm(session, 'lab snapshot', question);
-    // Containers on a server get the mounted directories while they boot.
-    if (context.lab.mounts.length > 0) await askForOutsideFiles(context, choices);
+    // Containers on a server get copies of the mounted directories while they boot. `yes` agrees only to the restore.
+    const getsCopies = context.lab.mounts.length > 0 && snapshotsOf(context).boots && whyCopied(context.lab) !== undefined;
+    if (getsCopies) await askForOutsideFiles(context, { dryRun: choices.dryRun });
     await restoreIn(context, name, choices);
   });
 }

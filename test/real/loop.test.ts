@@ -131,14 +131,13 @@ test('each test has the agent as it is then, and no restore changes a mounted di
 ssh "$(lab wait web)" grep ${version} /run/web/version
 ssh molly 'echo ${version} >> /lib/out/tests'
 `;
-  write('test/agent.sh', check('.'), 0o755);
-  await lab('test', '--yes');
+  for (const version of ['two', 'three']) {
+    write('agents/web', agent(version), 0o755);
+    write('test/agent.sh', check(version), 0o755);
+    await lab('test', '--yes');
+  }
 
-  write('agents/web', agent('two'), 0o755);
-  write('test/agent.sh', check('two'), 0o755);
-  await lab('test', '--yes');
-
-  expect(readFileSync(path('out/tests'), 'utf8')).toBe('.\ntwo\n');
+  expect(readFileSync(path('out/tests'), 'utf8')).toBe('two\nthree\n');
 });
 
 test('lab destroy leaves the mounted directories', async () => {

@@ -155,8 +155,12 @@ async function startFirst(session: Session, snapshot: string, isAgreed: boolean)
   const save = async () => {
     const saved = await savedTests(session);
     for (const old of saved) if (old !== snapshot) await deleteSnapshot(quietly(session), old);
-    // If the snapshot exists, its restore failed before. Try again, because `lab up` may have repaired the cause.
-    await (saved.includes(snapshot) ? restoreSnapshot(session, snapshot, yes) : saveSnapshot(session, snapshot));
+    if (!saved.includes(snapshot)) await saveSnapshot(session, snapshot);
+    const { mounts, firstHost } = writtenLab(session);
+    // If the snapshot existed, its restore failed before. Try again, because `lab up` may have repaired the cause.
+    if (saved.includes(snapshot)) await restoreSnapshot(session, snapshot, yes);
+    // A resource may have started before the last edit of its mounted agent. Containers boot at a restore.
+    else if (mounts.length > 0 && firstHost.sharesKernel) await restoreSnapshot(quietly(session), snapshot, yes);
   };
   await save().catch(failsWith('lab could not save the cluster, so it ran no test'));
 }

@@ -1,0 +1,22 @@
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { execa } from 'execa';
+import { expect, onTestFinished, test } from 'vitest';
+import mayVanish from '../../src/experiment/check/situations/agent/may-vanish.sh';
+import { sh } from '../../src/model/sh.ts';
+
+test('lab check moves no file of a mounted directory away, also behind a link', async () => {
+  const top = mkdtempSync(join(tmpdir(), 'lab-vanish-'));
+  onTestFinished(() => rmSync(top, { recursive: true }));
+  mkdirSync(join(top, 'src'));
+  for (const name of ['src/conf', 'src.conf']) writeFileSync(join(top, name), '');
+  symlinkSync('src', join(top, 'link'));
+
+  const answers = ['src/conf', 'link/conf', 'src.conf'].map(async (name) => {
+    const [program, ...args] = sh(mayVanish, join(top, name), join(top, 'src'));
+    return (await execa(program, args)).stdout;
+  });
+
+  expect(await Promise.all(answers)).toEqual(['', '', join(top, 'src.conf')]);
+});
