@@ -84,7 +84,8 @@ export async function restoreSnapshot(session: Session, name: string, choices: R
     const question = `This takes the lab back to ${name}; what happened since is lost. Go on?`;
     if (!choices.dryRun && !choices.yes) await confirm(session, 'lab snapshot', question);
     // Containers on a server get copies of the mounted directories while they boot. `yes` agrees only to the restore.
-    const getsCopies = context.lab.mounts.length > 0 && snapshotsOf(context).boots && whyCopied(context.lab) !== undefined;
+    const getsCopies =
+      context.lab.mounts.length > 0 && snapshotsOf(context).boots && whyCopied(context.lab) !== undefined;
     if (getsCopies) await askForOutsideFiles(context, { dryRun: choices.dryRun });
     await restoreIn(context, name, choices);
   });

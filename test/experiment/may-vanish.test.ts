@@ -1,5 +1,4 @@
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
@@ -7,7 +6,8 @@ import mayVanish from '../../src/experiment/check/situations/agent/may-vanish.sh
 import { sh } from '../../src/model/sh.ts';
 
 test('lab check moves no file of a mounted directory away, also behind a link', async () => {
-  const top = mkdtempSync(join(tmpdir(), 'lab-vanish-'));
+  // The script refuses all below /dev, where the tests have their TMPDIR.
+  const top = mkdtempSync('/var/tmp/lab-vanish-');
   onTestFinished(() => rmSync(top, { recursive: true }));
   mkdirSync(join(top, 'src'));
   for (const name of ['src/conf', 'src.conf']) writeFileSync(join(top, name), '');
