@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { spawn as spawnOnTerminal } from '@lydell/node-pty';
 import { execa } from 'execa';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { isRunning } from '../processes.ts';
 import { directory as parent, environment, expectDone, start } from '../real/lab.ts';
 import { bootSshServer, password } from './ssh-server.ts';
@@ -167,11 +167,15 @@ describe('the limits of the user', () => {
 
   it('refuse containers if the user may have too few processes', async () => {
     await inShell('lab sandbox down');
-    await asRoot('echo "ada - nproc 100" > /etc/security/limits.d/a.conf');
+    // Linux counts all threads with ada's id, also those on the machines of other tests.
+    const threads = await execa('ps', ['--no-headers', '-L', '-U', '1000'], { reject: false, lines: true });
+    await asRoot(`echo "ada - nproc ${threads.stdout.length + 90}" > /etc/security/limits.d/a.conf`);
+    onTestFinished(async () => {
+      await asRoot('rm /etc/security/limits.d/a.conf');
+      await done('disconnect');
+    });
     await done('disconnect');
     expect(await lab('up')).toMatchObject({ code: 1, stderr: expect.stringContaining('needs 130 more processes') });
-    await asRoot('rm /etc/security/limits.d/a.conf');
-    await done('disconnect');
   });
 
   it('let lab name the units of a container that does not boot', async () => {

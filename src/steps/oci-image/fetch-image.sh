@@ -6,9 +6,11 @@ set -e
 cd "$1"
 architecture=$2 name=$3 digest=$4
 mkdir -p "$5"
-# The path of the layout leads through a file descriptor, because WORK may contain a colon.
-exec 9< "$5"
-layout=oci:/proc/$$/fd/9/layout:image
+# The path of the layout leads through a link, because skopeo would take a colon in WORK for the end of the path.
+links=$(mktemp -d)
+trap 'rm -rf "$links"' EXIT
+ln -s "$5" "$links/work"
+layout=oci:$links/work/layout:image
 tls=$(tls_of "$name")
 # umoci(1) cannot read zstd.
 skopeo --override-arch "$architecture" copy --quiet --retry-times 3 ${tls:+"--src-$tls"} --remove-signatures \
