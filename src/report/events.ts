@@ -42,16 +42,21 @@ export function eventsIn(
     states.set(keyOf(event), event.state);
     events.push({ at, ...event });
   };
-  for (const { at, from, text } of log) {
-    if (!states.has(from)) continue;
+  const told = log.flatMap(({ at, from, text }) => {
+    if (!states.has(from)) return [];
     const isBoot = /^systemd-journald\[\d+\]: Journal started/.test(text);
     const event = isBoot ? { guest: from, state: 'booting' as const } : eventIn?.(text, from);
-    if (!event || !states.has(event.guest)) continue;
+    return event && states.has(event.guest) ? [{ at, from, event }] : [];
+  });
+  const fencings = told.filter(({ event }) => event.state === 'fenced');
+  for (const { at, from, event } of told) {
     const [writerIs, guestIs] = [states.get(from), states.get(event.guest)];
     // A guest outside the cluster just runs.
     if (event.state === 'booting' && guestIs === 'running') continue;
     // A guest that was paused believes that it has lost all others. A guest that has left the cluster is not lost.
     if (event.state === 'lost' && (writerIs !== 'in the cluster' || guestIs !== 'in the cluster')) continue;
+    // In a split, each side calls the other lost. The guest that is fenced next is wrong.
+    if (event.state === 'lost' && fencings.find((one) => one.at >= at)?.event.guest === from) continue;
     // After a split, the guest that fences the others is in the cluster.
     if (event.state === 'fenced' && writerIs === 'lost' && from !== event.guest)
       add(at, { guest: from, state: 'in the cluster' });

@@ -86,12 +86,12 @@ test.each([
   ],
   [
     'the guest that was called lost first wins a split',
-    lines([2, 'rei', controld('Node molly state is now lost')], [4, 'molly', fencing('rei')]),
-    [
-      'molly: in the cluster 0-2, lost 2-4, in the cluster 4-9',
-      'frederick: in the cluster 0-9',
-      'rei: in the cluster 0-4, fenced 4-9',
-    ],
+    lines(
+      [2, 'rei', controld('Node molly state is now lost')],
+      [3, 'molly', controld('Node rei state is now lost')],
+      [4, 'molly', fencing('rei')],
+    ),
+    ['molly: in the cluster 0-9', 'frederick: in the cluster 0-9', 'rei: in the cluster 0-3, lost 3-4, fenced 4-9'],
   ],
   [
     'a guest stops its cluster software',
