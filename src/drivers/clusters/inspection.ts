@@ -49,6 +49,8 @@ export interface Resource {
   readonly isSingle: boolean;
   /** Whether a constraint ties it to the guest of another resource. */
   readonly isColocated: boolean;
+  /** Set if its configuration asks for a fencing when it fails. */
+  readonly fencesOnFailure?: boolean;
   /** The guests on which it may not run, or not be promoted. */
   readonly banned: readonly string[];
   /** What the configuration forbids, a sentence for each constraint. */

@@ -14,6 +14,7 @@ import { type Outcome, reactionTo } from './reaction.ts';
 import { repair } from './repair.ts';
 import { activeOn, type Scene } from './scene.ts';
 import { Lives } from './still-active.ts';
+import { filterAsync } from '../../model/at-once.ts';
 
 /** The words that follow `lab fault`: the name of a fault, its guest or resource, and further arguments. */
 export type FaultWords = readonly [name: string, target: string, ...others: string[]];
@@ -56,6 +57,7 @@ export async function suffer(scene: Scene, stage: Stage, all: readonly FaultWord
     const hit = { reaction, victims, resources, before, lives, at, isTold: isGentle };
     for (const [resource, outcome] of await reactionTo(scene, hit)) outcomes.set(resource, outcome);
   }
+  if (isGentle && !scene.service) await addFencing(outcomes, fault, scene, lives);
 
   /** Adds the failed actions of agents to the outcomes. @returns whether all is well */
   function isWell(missing: readonly Resource[] = []): boolean {
@@ -85,6 +87,18 @@ export async function suffer(scene: Scene, stage: Stage, all: readonly FaultWord
     const wrong = error instanceof Misbehaved ? error.message : `the cluster does not become whole: ${error.message}`;
     return (isWell() ? { outcomes, wrong } : { outcomes }) satisfies Suffered;
   }
+}
+
+/**
+ * Marks the outcomes of a gentle fault as wrong if a guest was fenced. The logs may not tell of the failed stop behind
+ * it, because the guest loses its last lines with its power.
+ */
+async function addFencing(outcomes: Map<Resource, Outcome>, { breaksResource }: Fault, scene: Scene, lives: Lives) {
+  if (breaksResource && [...outcomes.keys()].some(({ fencesOnFailure }) => fencesOnFailure)) return;
+  const fenced = await filterAsync(scene.nodes, (node) => lives.hasEnded(node));
+  if (fenced.length === 0) return;
+  const wrong = `the cluster fenced ${fenced.join(' and ')}, which it need not do; usually a stop failed there`;
+  for (const [resource, outcome] of outcomes) outcomes.set(resource, { ...outcome, wrong: outcome.wrong ?? wrong });
 }
 
 /** The guests that these faults hit, and the resources that must react. */

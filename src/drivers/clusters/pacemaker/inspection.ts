@@ -93,12 +93,18 @@ function resourceOf(cluster: Cluster, top: Element): Resource {
     primitives,
     isPromotable,
     isSingle: !clone || clone.get(isPromotable ? 'promoted-max' : 'clone-max') === '1',
+    fencesOnFailure: [top, descend(cib, 'configuration', 'op_defaults')].some(asksForFencing),
     ...constraintsOn(cluster, ids),
     // An agent may give a replica its promotion score only with the next monitor.
     reactsWithinMs: 5000 + (isPromotable ? 5000 + longestMonitorMs : 0),
     leftAlone: top.name === 'bundle' ? 'lab does not check bundles' : whyLeftAlone(instancesOf(cluster, ids)),
   };
 }
+
+/** Whether an operation has on-fail=fence. A stop has that by default, and must not fail, so it does not count. */
+const asksForFencing = (root: Element | undefined) =>
+  named(root, 'op').some(({ attributes }) => attributes['on-fail'] === 'fence' && attributes.name !== 'stop') ||
+  named(root, 'nvpair').some(({ attributes: { name, value } }) => name === 'on-fail' && value === 'fence');
 
 function whyLeftAlone(instances: readonly Element[]): string | undefined {
   const disabled = instances.find(({ attributes }) => attributes.target_role?.toLowerCase() === 'stopped');
