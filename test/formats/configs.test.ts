@@ -65,6 +65,12 @@ lab {
 
   test('of two nodes', () => expect(corosyncConf(lolcats)).toBe(expected));
 
+  test('of containers lets corosync start with small socket buffers', () => {
+    expect(corosyncConf({ ...lolcats, sharesKernel: true })).toContain(
+      'system {\n    allow_knet_handle_fallback: yes\n}',
+    );
+  });
+
   test('has two_node for exactly two nodes', () => {
     expect(corosyncConf({ ...lolcats, guests: nodes })).not.toContain('two_node');
     expect(corosyncConf({ ...lolcats, guests: nodes.slice(0, 1) })).not.toContain('two_node');

@@ -30,6 +30,8 @@ interface CorosyncLab {
   readonly name: string;
   readonly guests: readonly CorosyncNode[];
   readonly cluster: Pick<Lab['cluster'], 'token'> & Partial<Lab['cluster']>;
+  /** Whether the nodes are containers. */
+  readonly sharesKernel?: boolean;
 }
 
 /** Settings and blocks by their names. The name of a block that may occur several times has a second word: `node molly`, `interface 0`. */
@@ -50,7 +52,7 @@ const linesOf = (block: Block): readonly string[] =>
  * corosync uses a link after two answers to its pings, and by itself sends a ping in a quarter of the token. With a long token, a node would wait
  * half a minute for its links (knet_ping_interval, knet_pong_count).
  */
-export function corosyncConf({ name, guests, cluster }: CorosyncLab): string {
+export function corosyncConf({ name, guests, cluster, sharesKernel }: CorosyncLab): string {
   const { token, perFurtherNode: token_coefficient = perFurtherNode } = cluster;
   const { consensus, wait_for_all, last_man_standing, auto_tie_breaker } = cluster;
   const nodes = guests.map((node) => {
@@ -73,6 +75,9 @@ export function corosyncConf({ name, guests, cluster }: CorosyncLab): string {
     nodelist: Object.fromEntries(nodes),
     quorum: { provider: 'corosync_votequorum', two_node, ...flags },
     logging: { to_syslog: 'yes', timestamp: 'on' },
+    // Root in a container cannot make socket buffers larger than net.core.rmem_max. With the 208 KiB that Linux 6.12
+    // has by default, corosync starts only with this setting.
+    system: sharesKernel ? { allow_knet_handle_fallback: 'yes' } : undefined,
     // corosync ignores this block. It lists the settings that lab wrote, so that the next run can remove those that lab.yaml no longer has. pcs would
     // lose a comment when it writes the file anew.
     lab: wrote ? { wrote } : undefined,
@@ -82,7 +87,7 @@ export function corosyncConf({ name, guests, cluster }: CorosyncLab): string {
 
 /** The corosync.conf of a lab's nodes, with the mark of formats/seal.ts. */
 export const corosyncConfOf = (lab: Lab): string =>
-  `${markLine(lab.name)}\n${corosyncConf({ ...lab, guests: nodesOf(lab) })}`;
+  `${markLine(lab.name)}\n${corosyncConf({ ...lab, guests: nodesOf(lab), sharesKernel: lab.firstHost.sharesKernel })}`;
 
 /** Reads corosync.conf by its meaning: `two_node: 0` is the default, and `token: 05000` is 5000. */
 function settingsIn(text: string): Block {
