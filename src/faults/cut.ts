@@ -23,7 +23,7 @@ export const cut: Fault = {
     '--network <network>': 'only in one of several networks',
   },
   does: 'two groups of guests do not reach each other: `cut molly,rei frederick`; without a second group, all others',
-  see: 'one group is fenced; with a second network between them, nobody is',
+  see: 'the cluster fences one side, unless it has a second network',
   needs: 'nft on the host',
   reaction: 'one-side-wins',
   needsPorts: true,

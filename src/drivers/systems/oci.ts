@@ -55,6 +55,12 @@ const inTheWay = [
   'sshd-keygen[\\w.@-]*',
 ];
 
+/**
+ * Units that only delay each boot. Three rebuild caches that the image has already. D-Bus starts systemd-logind when a
+ * program needs it, and nothing needs the logd of cluster-glue.
+ */
+const needless = ['(ldconfig|systemd-(hwdb|journal-catalog)-update|systemd-logind|logd)\\.service'];
+
 function ociImage(lab: Lab, source: OciSource, needs: Needs): OciImage {
   const unit = (name: string, text: string) => ({ path: `/etc/systemd/system/${name}`, mode: 0o644, text });
   const files = [
@@ -67,7 +73,11 @@ function ociImage(lab: Lab, source: OciSource, needs: Needs): OciImage {
     { path: '/etc/systemd/system-generators/systemd-ssh-generator', mode: 0o644, text: '' },
     ...needs.files,
   ];
-  return { source, files, off: [...inTheWay, ...needs.offAtBoot.map((name) => name.replaceAll('.', '\\.'))] };
+  return {
+    source,
+    files,
+    off: [...inTheWay, ...needless, ...needs.offAtBoot.map((name) => name.replaceAll('.', '\\.'))],
+  };
 }
 
 /** The network cards of a container are named eth0, eth1 … in the order of the networks (container/connect.sh). */
