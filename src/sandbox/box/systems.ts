@@ -9,6 +9,7 @@ import { sh } from '../../model/sh.ts';
 import type { Step } from '../../model/step.ts';
 import { type Placed, step } from '../../steps/step.ts';
 import { removal, withOwnMounts } from '../namespaces.ts';
+import copySystem from './copy-system.sh';
 import type { BoxPaths } from './paths.ts';
 
 /*
@@ -53,10 +54,9 @@ export function systemCopied(
   return step({ ...placed, cleanUp: [removed(fresh)] }, async ({ host }) => {
     const missing = (await boxesWithout(host, boxes, system)) ?? [];
     if (missing.length === 0) return [];
-    const copied = missing.flatMap((box) => {
+    const copied = missing.map((box) => {
       const to = copyIn(box, system);
-      const copy = sh('cp -a --reflink=auto "$1" "$2" && mv -T "$2" "$3"', from, fresh, to);
-      return [removed(fresh), command(withOwnMounts(machine, copy), { why: `copy ${from} to ${to}` })];
+      return command(withOwnMounts(machine, sh(copySystem, from, fresh, to)), { why: `copy ${from} to ${to}` });
     });
     return [...copied, removed(own)];
   });
