@@ -32,8 +32,8 @@ import { showHosts } from './where.ts';
  */
 
 /**
- * Finds out which images the names in lab.yaml mean now, and checks them. It fetches those that the cache lacks. A dry
- * run fetches nothing, so it checks only the others.
+ * Reads the current digest of each OCI image in lab.yaml, and fetches the images that no cache has. Then checks that each
+ * image has the programs that its guests need. A dry run fetches nothing, so it checks only cached images.
  * @returns the context, with the digests in its lab
  * @throws BadInput if lab cannot read an image, or if an image lacks programs; what `runChapters` throws
  */

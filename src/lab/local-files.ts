@@ -10,7 +10,7 @@ import type { Path, Source } from './source.ts';
 
 /*
  * The files and directories that lab.yaml names. lab reads one only when it needs it, because some commands use the
- * copy of lab.yaml on the host, and the files are not there.
+ * copy of lab.yaml on the host, which does not have these files.
  */
 
 /** Each function takes the place of a name in lab.yaml, and this name. */

@@ -33,7 +33,7 @@ export interface Lacking {
 }
 
 /**
- * Compares an image with what its guests need. Undefined if it has everything.
+ * Finds the programs that guests need, and that an OCI image lacks. The result is undefined if the image lacks none.
  * @param contents the list that adapt-image.pl has written
  * @param packages those of `setup.packages`, for which the image needs its package manager
  */

@@ -63,7 +63,7 @@ export interface GuestImage {
   readonly system: SystemImage | OciImage | undefined;
   /** Files that the host needs to boot guests (HypervisorDriver.bootFiles). */
   readonly bootFiles: readonly (readonly [string, string])[];
-  /** Where the host has the system, if all guests share it. */
+  /** The directories of the system on the host. Set only for containers, because they share their system. */
   readonly shared?: SharedSystem;
 }
 

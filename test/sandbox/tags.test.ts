@@ -1,0 +1,32 @@
+import { mkdirSync, mkdtempSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { readLab } from '../../src/drivers/read-lab.ts';
+import { LabHosts } from '../../src/hosts/lab-hosts.ts';
+import { withDigests } from '../../src/lab/oci.ts';
+import { mustRun } from '../../src/model/must-run.ts';
+import { boxPaths } from '../../src/sandbox/box/paths.ts';
+import { tagsIn, tagsWritten } from '../../src/sandbox/box/systems.ts';
+import { thisMachine } from '../../src/sandbox/machines.ts';
+
+test('a lab notes a new digest of its image once, also without a cache', async () => {
+  const home = mkdtempSync(join(tmpdir(), 'tags-'));
+  const box = boxPaths('own', thisMachine({ XDG_STATE_HOME: home, XDG_CACHE_HOME: join(home, 'gone') }));
+  mkdirSync(box.systems, { recursive: true });
+  const hosts = new LabHosts({ hosts: new Map() });
+  onTestFinished(() => hosts.close());
+  const host = hosts.host('local');
+  const written = readLab('hypervisor: container\nguests: 2\nimage: { oci: "docker://node" }', 'lab.yaml');
+
+  for (const digest of ['a'.repeat(64), 'b'.repeat(64)]) {
+    const digests = new Map([['docker://node', digest]]);
+    const step = tagsWritten({ id: 'tags', title: 'tags', on: 'local', after: [] }, box, withDigests(written, digests));
+    const missing = () => step.check({ host, on: () => host });
+
+    for (const change of await missing()) if (change.is === 'command') await mustRun(host, change.argv);
+
+    expect(await tagsIn(host, box.systems, written)).toEqual(digests);
+    expect(await missing()).toEqual([]);
+  }
+});
