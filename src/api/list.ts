@@ -1,6 +1,7 @@
 import { dirname } from 'node:path';
 import { isAlive } from '../drivers/hypervisors/hypervisor-driver.ts';
 import { driversFor, hypervisors } from '../drivers/index.ts';
+import { assertLibvirtIsSafe } from '../facts/xendomains.ts';
 import { textOf } from '../model/change.ts';
 import { LabError } from '../model/errors.ts';
 import type { Host, Hosts } from '../model/host.ts';
@@ -155,6 +156,7 @@ async function labOnUsersHosts(note: LabNote, session: Session, limit: AbortSign
   const { stateOf } = driversFor(lab).hypervisor;
   const hosts = openBriefly(lab, session, limit);
   return closedAfter(hosts, limit, async () => {
+    await Promise.all(lab.hosts.map(({ name }) => assertLibvirtIsSafe(hosts.host(name))));
     const first = hosts.host(lab.firstHost.name);
     // A guest may have moved to any host.
     const reads = lab.hosts.flatMap(({ name }) => lab.guests.map((guest) => stateOf(hosts.host(name), guest)));

@@ -14,6 +14,7 @@ import type { Node } from '../model/step.ts';
 import { type BoxPaths, boxesOf } from '../sandbox/box/paths.ts';
 import { guestImageBuild } from '../sandbox/box/image-build.ts';
 import { hasSystem, tagsIn } from '../sandbox/box/systems.ts';
+import { installsPackages } from '../sandbox/box/machine.ts';
 import { thisMachine } from '../sandbox/machines.ts';
 import { removal } from '../sandbox/namespaces.ts';
 import { contentsFile, digestOf, ociTools, OtherArchitecture } from '../steps/oci-image/index.ts';
@@ -62,13 +63,14 @@ const hasTools = async ({ hosts }: Context) => (await hosts.host('local').read([
 /** Installs skopeo and umoci. @returns false if a dry run must go without them @throws LabError if only root can install them */
 async function provideTools(context: Context, choices: RunChoices): Promise<boolean> {
   if (await hasTools(context)) return true;
-  const { isRoot } = thisMachine();
-  const type = `type: ${await installCommands(context.hosts.host('local'), ociTools, isRoot ? '' : 'sudo ')}`;
+  const [local, machine] = [context.hosts.host('local'), thisMachine()];
+  const type = `type: ${await installCommands(local, ociTools, machine.isRoot ? '' : 'sudo ')}`;
   if (choices.dryRun) {
     notify(context.session, `lab cannot examine the images without ${ociTools.join(' and ')}; ${type}`);
     return false;
   }
-  if (!isRoot) throw new LabError(`lab needs ${ociTools.join(' and ')} for OCI images`, type);
+  if (!(await installsPackages(local, machine)))
+    throw new LabError(`lab needs ${ociTools.join(' and ')} for OCI images`, type);
   const title = 'Install the tools for OCI images';
   await runFirst(context, choices, title, [
     packages({ id: 'sandbox.oci-tools', title, on: 'local', after: [] }, ociTools),

@@ -12,7 +12,7 @@ export function rpms(placed: Placed, names: readonly Package[]): Step {
     if (code === 127) {
       return {
         says: `${host.name} has no rpm: toolstack xm is for the Red Hat systems of its day`,
-        hint: 'a dom0 with xl needs toolstack libvirt: fence_virtd cannot see guests that xl made, and xl refuses the w! of shared disks',
+        hint: 'use toolstack libvirt, on a dom0 on which libvirtd runs already: fence_virtd cannot see guests of xl',
       };
     }
     const isMissing = (name: string) => stdout.includes(`package ${name} is not installed\n`);

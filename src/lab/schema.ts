@@ -45,7 +45,7 @@ const noneOr = <Shape extends z.ZodRawShape>(shape: Shape) =>
 const flag = z.boolean({ error: 'true or false' });
 
 /** The reason why lab refuses `toolstack: xl`. */
-export const NOT_XL = 'use libvirt, which also runs on a host with xl: fence_virtd cannot see guests that xl made';
+export const NOT_XL = 'fence_virtd cannot see guests that xl made, so lab needs a dom0 on which libvirtd runs already';
 
 const deviceDescription =
   'A block device of the host, instead of a file. lab writes to it only if it is empty, or if lab filled it.';

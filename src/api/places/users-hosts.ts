@@ -14,6 +14,7 @@ import { LabError } from '../../model/errors.ts';
 import type { HostName, Hosts } from '../../model/host.ts';
 import { sudoLab } from '../../sandbox/namespaces.ts';
 import { dom0StateOf } from '../../facts/dom0.ts';
+import { assertLibvirtIsSafe } from '../../facts/xendomains.ts';
 import { userUnlessRoot } from '../../facts/machine.ts';
 import { loginOf, readWhere, showWhere } from '../where.ts';
 import { connectionsOver, type Place } from './place.ts';
@@ -36,6 +37,7 @@ export const usersHosts: Place = {
       if (!found) return [];
       const [state, user] = found;
       if (user !== undefined) throw notRoot(user, labHost);
+      if (state !== 'no dom0') await assertLibvirtIsSafe(host);
       return [hypervisorOf(state !== 'no dom0')];
     };
     const found = (await Promise.all(lab.hosts.map(read)).finally(() => hosts.close())).flat();

@@ -1,3 +1,4 @@
+import { dom0StateOf } from '../../facts/dom0.ts';
 import { processorOf, wrongProcessor } from '../../facts/processor.ts';
 import { guestsMemory, type Lab, type Machine } from '../../lab/lab.ts';
 import { LabError, Refused } from '../../model/errors.ts';
@@ -80,12 +81,16 @@ async function kernel(host: Reader): Promise<Broken | undefined> {
   return { says: `it runs Linux ${release}, and lab needs Linux 5.11`, hint };
 }
 
-/** Names the missing packages. If root runs lab on this machine, lab installs them itself, so nothing is wrong. */
+/** Whether lab installs what the machine of a box lacks. It does so only as root on this machine, and on no dom0. */
+export const installsPackages = async (host: Reader, { isRoot, login }: Machine): Promise<boolean> =>
+  isRoot && !login && (await dom0StateOf(host)) === 'no dom0';
+
+/** Names the missing packages, unless lab installs them itself. */
 async function packagesOf(host: Reader, machine: Machine, tools: readonly string[]): Promise<Broken | undefined> {
-  const { isRoot, login } = machine;
   try {
-    const commands = await installCommands(host, tools, isRoot ? '' : 'sudo ');
-    return commands && (login || !isRoot) ? { says: 'packages are missing', hint: `type: ${commands}` } : undefined;
+    const commands = await installCommands(host, tools, machine.isRoot ? '' : 'sudo ');
+    if (commands === '' || (await installsPackages(host, machine))) return undefined;
+    return { says: 'packages are missing', hint: `type: ${commands}` };
   } catch (error) {
     if (error instanceof Refused) return { says: error.message, hint: error.hint ?? '' };
     throw error;

@@ -2,7 +2,6 @@ import { hostAnswers } from '../../../checks/addresses.ts';
 import { holds } from '../../../checks/check.ts';
 import { processorOf, wrongProcessor } from '../../../facts/processor.ts';
 import { textOf } from '../../../model/change.ts';
-import { packages, packagesThere } from '../../../steps/packages.ts';
 import { type How, requirement } from '../../../steps/step.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
 import { libvirtChecks } from '../libvirt/checks.ts';
@@ -57,7 +56,6 @@ export function kvmWith(special: Pick<LibvirtSpecial, 'cluster' | 'own'> = {}): 
       // libvirt needs these packages for the bridges that lab makes.
       ...(lab.usersHosts ? [] : ['dnsmasq-base', 'iptables']),
     ],
-    tools: (placed, names, { usersHosts }) => (usersHosts ? packagesThere : packages)(placed, names),
     checks: (lab) => [
       hostAnswers(lab, async (host) => holds(`answers as ${(await host.read(['uname', '-n'])).stdout.trim()}`)),
       kvmRunsGuests(lab),

@@ -8,7 +8,7 @@ import { Foreign, NotYet } from '../../../model/errors.ts';
 import type { Argv, Reader } from '../../../model/host.ts';
 import type { Step } from '../../../model/step.ts';
 import { alsoAdopted, foreign } from '../../../steps/marks.ts';
-import { packages } from '../../../steps/packages.ts';
+import { packages, packagesThere } from '../../../steps/packages.ts';
 import { step } from '../../../steps/step.ts';
 import { type DomainTool, domainsBy, refuseClash } from '../domains.ts';
 import { changedHardware, exchangedDisk, givenTo, hardwareOf } from '../hardware.ts';
@@ -68,7 +68,7 @@ export function libvirtDriver(libvirt: Libvirt, special: LibvirtSpecial) {
   const { cluster } = special;
   return {
     ...domainsBy(toolOf(libvirt, special)),
-    tools: packages,
+    tools: (placed, names, { usersHosts }) => (usersHosts ? packagesThere : packages)(placed, names),
     /** libvirt names the cards vnet0, vnet1 … */
     async cards(host) {
       const running = [...(await libvirt.definitions(host, 'running'))];
