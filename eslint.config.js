@@ -68,7 +68,7 @@ export default ts.config(
           object: 'process',
           property,
           message:
-            'Only src/cli prints, asks, exits and changes the process. Emit an event, or throw (api/session.ts).',
+            'Only src/cli prints, asks, exits and changes the process. Emit an event, or throw (context/session.ts).',
         })),
       ],
     },

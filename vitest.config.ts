@@ -58,7 +58,7 @@ export default defineConfig({
           name: 'fuzz',
           tags,
           globalSetup: 'test/scratch.ts',
-          include: ['test/fuzz/**/*.test.ts', 'test/lab/hostile.test.ts'],
+          include: ['test/fuzz/**/*.test.ts', 'test/config/hostile.test.ts'],
           env: { FUZZ: 'full' },
         },
       },

@@ -1,5 +1,5 @@
 import { dryRun } from '../src/engine/up.ts';
-import { openContext } from '../src/api/context.ts';
+import { openContext } from '../src/context/context.ts';
 import type { Argv, FileReader, HostName, Reader } from '../src/model/host.ts';
 import { quote } from '../src/hosts/quote.ts';
 import * as scripts from '../src/hosts/scriptlets.ts';

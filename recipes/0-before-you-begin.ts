@@ -1,5 +1,5 @@
-import { brokenBridge } from '../src/checks/bridge.ts';
-import { asBroken } from '../src/checks/check.ts';
+import { brokenBridge } from '../src/doctor/checks/bridge.ts';
+import { asBroken } from '../src/doctor/checks/check.ts';
 import { driversFor } from '../src/drivers/index.ts';
 import { diskSpace, existingDirectory } from '../src/facts/machine.ts';
 import { endFaults } from '../src/faults/begun.ts';
@@ -7,10 +7,10 @@ import { markLine } from '../src/formats/seal.ts';
 import { type Change, command, file, textOf } from '../src/model/change.ts';
 import { Refused } from '../src/model/errors.ts';
 import type { Chapter, Readers, Node, Step } from '../src/model/step.ts';
-import { hasNewGuests, isDevice, type Lab, type LabOnHost, type Network } from '../src/lab/lab.ts';
-import { linesWith } from '../src/lab/line.ts';
-import { nodesOnly } from '../src/lab/nodes.ts';
-import { hostPaths } from '../src/lab/paths.ts';
+import { hasNewGuests, isDevice, type Lab, type LabOnHost, type Network } from '../src/config/lab.ts';
+import { linesWith } from '../src/config/line.ts';
+import { nodesOnly } from '../src/config/nodes.ts';
+import { hostPaths } from '../src/config/paths.ts';
 import { claimed } from '../src/steps/claims.ts';
 import { linksAttached, sshToOthers } from '../src/steps/hosts-together.ts';
 import { directoryOf } from '../src/steps/marks.ts';
@@ -19,7 +19,7 @@ import type { Package } from '../src/steps/package-names.ts';
 import { type Placed, requirement, step } from '../src/steps/step.ts';
 import { Recipe } from '../src/steps/recipe.ts';
 import { chapterIds, endOfFaults } from './ids.ts';
-import { clusterAtRest } from './more/cluster-at-rest.ts';
+import { clusterAtRest } from './cluster/cluster-at-rest.ts';
 
 /** The packages that each host needs for this lab. */
 export function hostTools(lab: Lab): readonly Package[] {

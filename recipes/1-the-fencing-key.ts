@@ -1,4 +1,4 @@
-import type { Lab } from '../src/lab/lab.ts';
+import type { Lab } from '../src/config/lab.ts';
 import type { Chapter, Node } from '../src/model/step.ts';
 import { randomKey } from '../src/steps/keys.ts';
 import { Recipe } from '../src/steps/recipe.ts';

@@ -1,6 +1,6 @@
 import { driversFor } from '../src/drivers/index.ts';
-import { firstGuest } from '../src/lab/lab.ts';
-import type { LabOfNodes } from '../src/lab/nodes.ts';
+import { firstGuest } from '../src/config/lab.ts';
+import type { LabOfNodes } from '../src/config/nodes.ts';
 import type { Chapter, Node } from '../src/model/step.ts';
 import { Recipe } from '../src/steps/recipe.ts';
 import { chapterIds } from './ids.ts';

@@ -1,5 +1,5 @@
 import type { Chapter, Readers, Node } from '../src/model/step.ts';
-import { type Disk, hostOfDisks, imagesOf, type LabOnHost } from '../src/lab/lab.ts';
+import { type Disk, hostOfDisks, imagesOf, type LabOnHost } from '../src/config/lab.ts';
 import { probeFound, probeWritten } from '../src/steps/hosts-together.ts';
 import { sparseImage } from '../src/steps/images.ts';
 import { isHandedOver } from '../src/steps/installed-image.ts';

@@ -1,7 +1,7 @@
 import { readMark, withSeal } from '../src/formats/seal.ts';
 import { file, textOf } from '../src/model/change.ts';
 import type { Chapter, Node, Step } from '../src/model/step.ts';
-import { type Image, imagesOf, type LabOnHost, type LabHost } from '../src/lab/lab.ts';
+import { type Image, imagesOf, type LabOnHost, type LabHost } from '../src/config/lab.ts';
 import { ownerLine } from '../src/steps/domain-file.ts';
 import { missingDirectories } from '../src/steps/marks.ts';
 import { installedImage } from '../src/steps/installed-image.ts';

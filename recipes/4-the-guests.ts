@@ -1,5 +1,5 @@
 import type { Chapter, Node, Step } from '../src/model/step.ts';
-import { type Guest, hostOfDisks, isDevice, type Lab, type LabOnHost, onHost } from '../src/lab/lab.ts';
+import { type Guest, hostOfDisks, isDevice, type Lab, type LabOnHost, onHost } from '../src/config/lab.ts';
 import { domainFile } from '../src/steps/domain-file.ts';
 import { clonedDisk } from '../src/steps/images.ts';
 import { systemOnDevice } from '../src/steps/system-on-device.ts';
@@ -7,7 +7,7 @@ import { driversFor } from '../src/drivers/index.ts';
 import { Recipe } from '../src/steps/recipe.ts';
 import { defaultDomainFile } from './3-the-default-image.ts';
 import { chapterIds } from './ids.ts';
-import { ociSourcesOf } from '../src/lab/oci.ts';
+import { ociSourcesOf } from '../src/config/oci.ts';
 
 /** Clones a disk for each guest, and writes its domain file. */
 export function theGuests(lab: Lab, after: readonly Node[]): Chapter {

@@ -1,9 +1,9 @@
 import { markLine } from '../src/formats/seal.ts';
 import { NotYet } from '../src/model/errors.ts';
 import type { Chapter, Node, Readers, Step } from '../src/model/step.ts';
-import { type Guest, hostOfDisks, type Lab } from '../src/lab/lab.ts';
-import { nodesOnly } from '../src/lab/nodes.ts';
-import { hostPaths } from '../src/lab/paths.ts';
+import { type Guest, hostOfDisks, type Lab } from '../src/config/lab.ts';
+import { nodesOnly } from '../src/config/nodes.ts';
+import { hostPaths } from '../src/config/paths.ts';
 import { driversFor } from '../src/drivers/index.ts';
 import { described, textOf } from '../src/model/change.ts';
 import { missingOwnFile } from '../src/steps/own-file.ts';

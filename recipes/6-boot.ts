@@ -1,10 +1,10 @@
 import { join } from 'node:path/posix';
 import { BadInput, Foreign, Refused } from '../src/model/errors.ts';
 import type { Chapter, Readers, Node, Step } from '../src/model/step.ts';
-import { type Guest, hostOfDisks, type Lab, onHost } from '../src/lab/lab.ts';
-import { isWithin, whyCopied } from '../src/lab/mounts.ts';
-import { cardsOf } from '../src/lab/networks.ts';
-import { disksOf, nodesOnly } from '../src/lab/nodes.ts';
+import { type Guest, hostOfDisks, type Lab, onHost } from '../src/config/lab.ts';
+import { isWithin, whyCopied } from '../src/config/mounts.ts';
+import { cardsOf } from '../src/config/networks.ts';
+import { disksOf, nodesOnly } from '../src/config/nodes.ts';
 import { type GuestFile, missingInGuest } from '../src/steps/guest-files.ts';
 import { guestSetup } from '../src/steps/guest-setup.ts';
 import { mountsCopied, withoutFormerCopies } from '../src/steps/mounts/copied.ts';

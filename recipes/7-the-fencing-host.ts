@@ -1,5 +1,5 @@
 import { fenceDevicesOf } from '../src/drivers/index.ts';
-import type { LabOnHost } from '../src/lab/lab.ts';
+import type { LabOnHost } from '../src/config/lab.ts';
 import type { Chapter, Node } from '../src/model/step.ts';
 import { Recipe } from '../src/steps/recipe.ts';
 import { chapterIds } from './ids.ts';

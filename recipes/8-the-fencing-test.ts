@@ -1,9 +1,9 @@
-import { asBroken } from '../src/checks/check.ts';
+import { asBroken } from '../src/doctor/checks/check.ts';
 import { pairsOf } from '../src/drivers/fencing/null-test.ts';
 import { definedTwice } from '../src/drivers/hypervisors/guests-run.ts';
 import { driversFor, fenceDevicesOf } from '../src/drivers/index.ts';
-import { onHost } from '../src/lab/lab.ts';
-import type { LabOfNodes } from '../src/lab/nodes.ts';
+import { onHost } from '../src/config/lab.ts';
+import type { LabOfNodes } from '../src/config/nodes.ts';
 import type { Chapter, Node } from '../src/model/step.ts';
 import { Recipe } from '../src/steps/recipe.ts';
 import { requirement } from '../src/steps/step.ts';

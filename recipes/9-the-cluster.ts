@@ -1,12 +1,12 @@
 import type { ResourceSteps, StartSteps } from '../src/drivers/clusters/cluster-steps.ts';
 import { driversFor } from '../src/drivers/index.ts';
-import { firstGuest } from '../src/lab/lab.ts';
-import type { LabOfNodes } from '../src/lab/nodes.ts';
+import { firstGuest } from '../src/config/lab.ts';
+import type { LabOfNodes } from '../src/config/nodes.ts';
 import type { Chapter, Node } from '../src/model/step.ts';
 import { lastOf, Recipe } from '../src/steps/recipe.ts';
 import { step } from '../src/steps/step.ts';
 import { chapterIds } from './ids.ts';
-import { addInGroups } from './more/large-cluster.ts';
+import { addInGroups } from './cluster/large-cluster.ts';
 
 /**
  * Configures and starts the cluster. The cookbook's stack is cman with rgmanager, and today's is corosync with

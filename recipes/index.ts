@@ -1,5 +1,5 @@
-import { type Lab, onHost } from '../src/lab/lab.ts';
-import { nodesOnly } from '../src/lab/nodes.ts';
+import { type Lab, onHost } from '../src/config/lab.ts';
+import { nodesOnly } from '../src/config/nodes.ts';
 import type { Chapter, Node } from '../src/model/step.ts';
 import { beforeYouBegin } from './0-before-you-begin.ts';
 import { theFencingKey } from './1-the-fencing-key.ts';
@@ -12,12 +12,12 @@ import { theFencingHost } from './7-the-fencing-host.ts';
 import { theFencingTest } from './8-the-fencing-test.ts';
 import { theCluster } from './9-the-cluster.ts';
 import { theSharedDisk } from './10-the-shared-disk.ts';
-import { adoption } from './more/adoption.ts';
-import { anotherHost } from './more/another-host.ts';
-import { backHome } from './more/back-home.ts';
-import { theHostCluster } from './more/host-cluster.ts';
-import { leaving } from './more/leaving.ts';
-import { resourceStepsOf, usersResources } from './more/users-resources.ts';
+import { adoption } from './guests/adoption.ts';
+import { anotherHost } from './hosts/another-host.ts';
+import { backHome } from './hosts/back-home.ts';
+import { theHostCluster } from './hosts/host-cluster.ts';
+import { leaving } from './guests/leaving.ts';
+import { resourceStepsOf, usersResources } from './cluster/users-resources.ts';
 
 /**
  * What `lab up` does: the chapters of the cookbook. Chapters that the cookbook lacks are in `more/`.

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { recipes } from '../recipes/index.ts';
 import { driversFor } from '../src/drivers/index.ts';
-import { writtenLab } from '../src/api/lab-file.ts';
+import { writtenLab } from '../src/labs/lab-file.ts';
 
 const files = readdirSync('examples')
   .map((name) => (name.endsWith('.yaml') ? `examples/${name}` : `examples/${name}/lab.yaml`))

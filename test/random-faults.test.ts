@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { whyImpossible } from '../src/api/faults.ts';
+import { whyImpossible } from '../src/api/fault.ts';
 import { readLab } from '../src/drivers/read-lab.ts';
 import { shortened } from '../src/experiment/shorten.ts';
 import { randomFault, randomKinds, type Targets } from '../src/faults/random.ts';

@@ -16,7 +16,7 @@ import type { Event } from '../src/model/event.ts';
 import type { Argv, Host, Hosts } from '../src/model/host.ts';
 import type { Readers, Step } from '../src/model/step.ts';
 import { dom0Image } from '../src/sandbox/dom0/image.ts';
-import { type Lab, onHost } from '../src/lab/lab.ts';
+import { type Lab, onHost } from '../src/config/lab.ts';
 import { randomKey, sshKeyPair } from '../src/steps/keys.ts';
 import { documentLab, freshWorld as freshDocument } from './simulator/red-hat/world.ts';
 import { freshWorld, lab as defaultLab } from './simulator/world.ts';

@@ -1,12 +1,199 @@
-import type { Lab } from '../../src/lab/lab.ts';
-import type { Chapter } from '../../src/model/step.ts';
-import { sandboxDestroyed } from '../../src/sandbox/box/stop.ts';
-import { destroy } from '../more/destroy.ts';
+import { driversFor } from '../../src/drivers/index.ts';
+import { endFaults } from '../../src/faults/begun.ts';
+import { filterAsync, flatMapAsync } from '../../src/model/at-once.ts';
+import { type Change, command, textOf } from '../../src/model/change.ts';
+import type { HostName, Reader } from '../../src/model/host.ts';
+import type { Chapter, Readers, Node, Step } from '../../src/model/step.ts';
+import { isDevice, type Lab, type LabOnHost } from '../../src/config/lab.ts';
+import { hostPaths, labsDirectory } from '../../src/config/paths.ts';
+import { readClaims } from '../../src/steps/claims.ts';
+import { directoriesTo, directoryOf, markOn, unfinished, withoutMarked } from '../../src/steps/marks.ts';
+import { isCopy, withoutOwnFile } from '../../src/steps/own-file.ts';
+import { withoutServices } from '../../src/steps/own-services.ts';
+import { placesOn, step } from '../../src/steps/step.ts';
+import { withoutSystem } from '../../src/steps/system-on-device.ts';
+import { endOfFaults } from '../ids.ts';
+import { withSuffix } from '../hosts/another-host.ts';
+import { byOurInstaller, defaultDomainFile } from '../3-the-default-image.ts';
+import { clusterStopped } from '../cluster/stop-cluster.ts';
 
-/** `lab destroy` on hosts of the user: removes each thing that has the mark of the lab. @param silent the hosts that do not answer */
-export const destroyRun = (lab: Lab, silent: Parameters<typeof destroy>[1]): readonly Chapter[] => [
-  destroy(lab, silent),
-];
+/**
+ * Removes everything with this lab's mark, and restores what was there before lab. Stops the cluster software first, so
+ * that the cluster fences no guest for leaving.
+ * @param silent the hosts that do not answer. Their guests may still run. So lab keeps the shared disks, and its own directory
+ * with the keys on the first host
+ */
+export function destroy(lab: Lab, silent: ReadonlyMap<HostName, unknown> = new Map()): Chapter {
+  const toolstack = driversFor(lab).hypervisor;
+  const views = lab.hosts.filter(({ name }) => !silent.has(name)).map((host): LabOnHost => ({ ...lab, host }));
+  const onEach = (nodesOn: (view: LabOnHost, before: readonly Node[]) => readonly Node[]) => {
+    const nodes: Node[] = [];
+    for (const view of views)
+      nodes.push(...withSuffix(nodesOn(view, [...nodes]), view.host === lab.firstHost ? '' : `@${view.host.name}`));
+    return nodes;
+  };
+  const ended = onEach((view) => [endFaults({ id: endOfFaults, on: view.host.name, after: [] }, view)]);
+  const cluster = clusterStopped(lab, [...lab.guests, ...lab.leaving], ended);
+  // One host after the other, because in a cluster of hosts, each host would remove the same guests.
+  //   $ xm destroy      src/drivers/hypervisors/xen-xm/index.ts
+  //   $ virsh undefine  src/drivers/hypervisors/libvirt/driver.ts
+  const domains = onEach((view, before) => [
+    toolstack.forget({ id: 'destroy.domains', on: view.host.name, after: [...cluster, ...before] }, view),
+  ]);
+  const { hostCluster } = toolstack;
+  const hosts = onEach((view) => {
+    if (!hostCluster) return [];
+    const remove = removerOn(view.host.name);
+    return [remove('host-cluster', 'Stop the cluster of the hosts', domains, (on) => hostCluster.remove(on, view))];
+  });
+  // The hosts may share the disks. So lab removes the domains of all hosts before it removes a disk.
+  const files = onEach((view) => filesGone(view, [...domains, ...hosts], silent.size === 0));
+  return { id: 'destroy', title: 'Destroy the lab', nodes: [...ended, ...cluster, ...domains, ...hosts, ...files] };
+}
 
-/** `lab destroy` in a sandbox: removes the hosts, with everything in them. */
-export const destroySandboxRun = (lab: Lab): readonly Chapter[] => [sandboxDestroyed(lab)];
+/** Removes the files of a lab from its host. The lab's own directory goes last, because lab needs it to find everything else. */
+function filesGone(lab: LabOnHost, domains: readonly Node[], allHostsAnswer: boolean): readonly Node[] {
+  const isFirst = lab.host === lab.firstHost;
+  const removesDisks = !lab.image.shared || (isFirst && allHostsAnswer);
+  const remove = removerOn(lab.host.name);
+  const { fencing } = driversFor(lab);
+  const service = remove('fencing-host', 'Stop the fencing daemon and remove its files', domains, async (readers) => [
+    ...((await fencing.forget?.(readers, lab)) ?? []),
+    ...(await withoutServices(readers.host, lab.name)),
+  ]);
+  /** The paths of the lab's files, also those that only an earlier lab.yaml named. */
+  const pathsOn = async ({ host }: Readers) => {
+    if (!removesDisks) return [lab.fencing.key];
+    const claims = readClaims(textOf(await host.readFile(hostPaths(lab).claims)));
+    return [lab.image.path, lab.fencing.key, ...claims.filter((what) => what.startsWith('/') && !isDevice(what))];
+  };
+  const title = `Remove its ${removesDisks ? 'disks, ' : ''}domain files and keys`;
+  const files = remove('files', title, [...domains, service], async (readers) =>
+    markedFiles(readers, lab, [...new Set((await pathsOn(readers)).map(directoryOf))]),
+  );
+  const bridge = remove('bridge', 'Undo the changes to bridges', domains, ({ host }) => withoutQueriers(host, lab));
+  const directories = remove('directories', 'Remove empty directories that lab made', [files], async (readers) =>
+    unusedDirectories(readers, lab, await pathsOn(readers), [service, files]),
+  );
+  const labDirectory = remove('state', 'Remove its own directory', [bridge, directories], (readers) =>
+    ownDirectory(readers, lab),
+  );
+  return [service, files, bridge, directories, ...(!isFirst || allHostsAnswer ? [labDirectory] : [])];
+}
+
+const removerOn =
+  (on: HostName) =>
+  (name: string, title: string, after: readonly Node[], check: Step['check']): Step =>
+    step(placesOn('destroy', on)(name, title, after), check);
+
+/** Removes the lab's files in these directories, its systems on block devices, and its domain files. */
+async function markedFiles({ host }: Readers, lab: Lab, directories: readonly string[]): Promise<readonly Change[]> {
+  const paths = [...new Set(await flatMapAsync(directories, (path) => pathsIn(host, path)))];
+  const begun = paths.filter((path) => isUnfinished(path, lab));
+  const finished = paths.filter((path) => !begun.includes(path));
+  const defaultFile = defaultDomainFile(lab.firstHost, lab.image);
+  const guestsOnDevices = lab.guests.filter((guest) => guest.host === host.name && isDevice(guest.disk));
+  const [defaultFileBytes, imageOwner, files, users, devices, domainFiles] = await Promise.all([
+    host.readFile(defaultFile),
+    markOn(host, lab.image.path),
+    withoutMarked(host, lab.name, finished),
+    driversFor(lab).hypervisor.othersUsing?.(host, lab, finished),
+    flatMapAsync(guestsOnDevices, ({ disk, uuid }) => withoutSystem(host, disk, uuid)),
+    ownDomainFiles(host, lab),
+  ]);
+  // virt-install writes the default domain file without a mark. The file belongs to this lab if the lab made the image, and the file has the uuid of the image.
+  const isOurs = imageOwner === lab.name && byOurInstaller(textOf(defaultFileBytes) ?? '', lab.image);
+  return [
+    ...(isOurs ? [command(['rm', '-f', defaultFile], { destroys: defaultFile })] : []),
+    ...begun.map((path) => command(['rm', '-rf', '--one-file-system', path])),
+    ...files.map((change) => namingUsers(change, users)),
+    ...devices,
+    ...domainFiles,
+  ];
+}
+
+/** Adds to the loss of a file which domains of others use it, such as a clone of a guest. The user reads this before the question. */
+function namingUsers(change: Change, users?: ReadonlyMap<string, readonly string[]>): Change {
+  if (change.is !== 'command' || change.destroys === undefined) return change;
+  const names = users?.get(change.destroys) ?? [];
+  if (names.length === 0) return change;
+  return { ...change, destroys: `${change.destroys}, also used by ${names.join(' and ')}, which lab leaves` };
+}
+
+/** Whether a killed run of this lab left the file unfinished. */
+const isUnfinished = (path: string, { name }: Lab): boolean =>
+  new RegExp(`\\.${name}-(new|work)(\\.[a-z0-9]+)?$`).test(path);
+
+async function pathsIn(host: Reader, directory: string): Promise<readonly string[]> {
+  return ((await host.list(directory)) ?? []).map((name) => `${directory === '/' ? '' : directory}/${name}`);
+}
+
+/** Removes the domain files, also of guests that are no longer in lab.yaml. Keeps the backups of edited files. */
+async function ownDomainFiles(host: Reader, lab: Lab): Promise<readonly Change[]> {
+  const paths = (await pathsIn(host, lab.firstHost.domainFiles)).filter((path) => !isCopy(path));
+  const stats = await Promise.all(paths.map((path) => host.stat(path)));
+  // lab does not read larger files, because domain files are small.
+  const files = paths.filter((_, n) => stats[n]?.kind === 'file' && stats[n].size < 65_536);
+  return (await Promise.all(files.map((path) => withoutOwnFile(host, lab.name, path)))).flat();
+}
+
+/** Disables the multicast queriers that labs enabled on the bridges of others, unless another lab may use the same bridge. */
+async function withoutQueriers(host: Reader, lab: Lab): Promise<readonly Change[]> {
+  const { querier, run } = hostPaths(lab);
+  const [labs = [], notes = []] = await Promise.all([host.list(labsDirectory), host.list(run)]);
+  if (labs.some((name) => name !== lab.name)) return [];
+  // For each bridge with such a querier, a lab has made a file `querier-BRIDGE`.
+  const bridges = notes.flatMap((name) => /^querier-(.+)$/.exec(name)?.[1] ?? []);
+  return bridges.flatMap((bridge) => [
+    command(['ip', 'link', 'set', 'dev', bridge, 'type', 'bridge', 'mcast_querier', '0']),
+    command(['rm', '-f', querier(bridge)]),
+  ]);
+}
+
+/**
+ * Removes empty directories that a lab made for these files and for its fencing daemon, the deepest first.
+ * @param earlier the steps that remove the files. In a dry run, these files still exist
+ */
+async function unusedDirectories(
+  readers: Readers,
+  lab: Lab,
+  files: readonly string[],
+  earlier: readonly Step[],
+): Promise<readonly Change[]> {
+  const { host } = readers;
+  const directories = [...files, ...driversFor(lab).fencing.files(lab)].map(directoryOf);
+  const paths = [...new Set([lab.firstHost.domainFiles, ...directories].flatMap(directoriesTo))];
+  paths.sort((a, b) => b.length - a.length);
+  // A killed run may have left directories with temporary names.
+  const unfinishedPaths = paths.map((path) => unfinished(path, lab.name));
+  const [marked, names, leftovers] = await Promise.all([
+    filterAsync(paths, async (path) => (await markOn(host, path, 'directory')) !== undefined),
+    Promise.all(paths.map((path) => host.list(path))),
+    filterAsync(unfinishedPaths, (path) => host.stat(path)),
+  ]);
+  const removable = new Set<string>();
+  const hasFiles = (path: string, n: number) => names[n]?.some((name) => !marked.includes(`${path}/${name}`));
+  const hasFilesLeft = paths.some((path, n) => marked.includes(path) && hasFiles(path, n));
+  const earlierChanges = hasFilesLeft ? await flatMapAsync(earlier, (one) => one.check(readers)) : [];
+  const removedFiles = new Set(earlierChanges.flatMap(removedBy));
+  const goes = (path: string) => removable.has(path) || removedFiles.has(path);
+  // A directory also counts as empty if lab removes everything in it. The paths are sorted, so its subdirectories came before.
+  for (const [n, path] of paths.entries())
+    if (marked.includes(path) && names[n]?.every((name) => goes(`${path}/${name}`))) removable.add(path);
+  return [...leftovers, ...removable].map((path) => command(['rmdir', path]));
+}
+
+/** The paths that a change removes with rm(1). */
+const removedBy = (change: Change): readonly string[] =>
+  change.is === 'command' && change.argv[0] === 'rm' ? change.argv.filter((word) => word.startsWith('/')) : [];
+
+/** Removes the lab's own directory, or the directory of all labs if there is no other lab. */
+async function ownDirectory({ host }: Readers, lab: Lab): Promise<readonly Change[]> {
+  const { state } = hostPaths(lab);
+  const labs = await host.list(labsDirectory);
+  const others = labs?.filter((name) => name !== lab.name) ?? [];
+  // lab removes nothing if only other labs have a directory there. lab does remove an empty directory of all labs, because a killed run may have left it.
+  if (labs === undefined || (labs.length > 0 && labs.length === others.length)) return [];
+  const path = others.length === 0 ? labsDirectory : state;
+  return [command(['rm', '-rf', '--one-file-system', path], { destroys: state })];
+}

@@ -1,5 +1,5 @@
 import { driversFor } from '../../src/drivers/index.ts';
-import type { LabOfNodes } from '../../src/lab/nodes.ts';
+import type { LabOfNodes } from '../../src/config/nodes.ts';
 import type { Chapter, Node } from '../../src/model/step.ts';
 import { endOfFaults } from '../ids.ts';
 

@@ -1,8 +1,8 @@
-import type { Lab } from '../../src/lab/lab.ts';
+import type { Lab } from '../../src/config/lab.ts';
 import { badInput } from '../../src/model/errors.ts';
 import type { HostName } from '../../src/model/host.ts';
 import type { Chapter, Step } from '../../src/model/step.ts';
-import { withoutGuests } from '../more/without.ts';
+import { withoutGuests } from './without.ts';
 
 /*
  * `lab up` runs all chapters of ../index.ts. The functions here take that list, and choose from it.

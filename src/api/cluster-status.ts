@@ -2,11 +2,11 @@ import { labMakesCluster } from '../drivers/by-hand.ts';
 import type { ClusterView } from '../drivers/clusters/cluster-driver.ts';
 import { sayBarred } from '../drivers/clusters/places.ts';
 import { driversFor } from '../drivers/index.ts';
-import type { Guest } from '../lab/lab.ts';
-import { nodesOnly } from '../lab/nodes.ts';
+import type { Guest } from '../config/lab.ts';
+import { nodesOnly } from '../config/nodes.ts';
 import { filterAsync } from '../model/at-once.ts';
 import { ifReachable } from '../model/errors.ts';
-import type { Context } from './context.ts';
+import type { Context } from '../context/context.ts';
 
 /** The cluster as one guest sees it. */
 export interface Seen {

@@ -1,22 +1,22 @@
-import { destroyRun } from '../../recipes/runs/destroy.ts';
+import { destroyRun } from '../../recipes/runs/destroy-run.ts';
 import { rm } from 'node:fs/promises';
-import { hostPaths } from '../lab/paths.ts';
+import { hostPaths } from '../config/paths.ts';
 import { textOf } from '../model/change.ts';
 import { BadInput, LabError } from '../model/errors.ts';
 import { directoryOf } from '../steps/marks.ts';
-import { type Context, withContext } from './context.ts';
-import { copyInNote, noteOfName } from './find-lab.ts';
-import { writtenLab } from './lab-file.ts';
-import { tellIfUnknown } from './no-lab.ts';
-import { answersPath } from './outside-files.ts';
-import { endUnusedConnections } from './places/users-hosts.ts';
-import { resumeCommand } from './resume.ts';
-import { type RunChoices, runChapters } from './run.ts';
-import { forgetLab } from './remember.ts';
+import { type Context, withContext } from '../context/context.ts';
+import { copyInNote, noteOfName } from '../labs/find-lab.ts';
+import { writtenLab } from '../labs/lab-file.ts';
+import { tellIfUnknown } from '../context/no-lab.ts';
+import { answersPath } from '../context/outside-files.ts';
+import { endUnusedConnections } from '../context/places/users-hosts.ts';
+import { resumeCommand } from '../context/resume.ts';
+import { type RunChoices, runChapters } from '../context/run.ts';
+import { forgetLab } from '../context/remember.ts';
 import { removeSandbox } from './sandbox.ts';
-import { type ChosenLab, notify, type Session } from './session.ts';
+import { type ChosenLab, notify, type Session } from '../context/session.ts';
 import { sshDirectory } from './ssh-config.ts';
-import { showHosts } from './where.ts';
+import { showHosts } from '../labs/where.ts';
 
 /** Deletes everything that lab made. @throws what `runChapters` throws; LabError if a host does not answer, so that something is left */
 export async function destroyLab(given: Session, choices: RunChoices = {}): Promise<void> {

@@ -1,18 +1,18 @@
 import { chosenChapters } from '../../recipes/runs/up.ts';
-import { type Cause, typedCommand } from '../checks/check.ts';
+import { type Cause, typedCommand } from '../doctor/checks/check.ts';
 import { checksOf, diagnose } from '../doctor/examine.ts';
 import { doctorChapter } from '../doctor/fix.ts';
-import { onHost } from '../lab/lab.ts';
-import { type Context, withContext } from './context.ts';
-import { findingsOf, readersOfDoctor } from './diagnosis.ts';
-import type { Examination } from './examination.ts';
-import { assertExists } from './no-lab.ts';
-import { askForOutsideFiles } from './outside-files.ts';
-import { resumeCommand } from './resume.ts';
-import { runAtWork, showRunAtWork } from './run-at-work.ts';
-import { runChapters } from './run.ts';
-import { emit, notify, type Session } from './session.ts';
-import { showHosts } from './where.ts';
+import { onHost } from '../config/lab.ts';
+import { type Context, withContext } from '../context/context.ts';
+import { findingsOf, readersOfDoctor } from '../context/diagnosis.ts';
+import type { Examination } from '../context/examination.ts';
+import { assertExists } from '../context/no-lab.ts';
+import { askForOutsideFiles } from '../context/outside-files.ts';
+import { resumeCommand } from '../context/resume.ts';
+import { runAtWork, showRunAtWork } from '../context/run-at-work.ts';
+import { runChapters } from '../context/run.ts';
+import { emit, notify, type Session } from '../context/session.ts';
+import { showHosts } from '../labs/where.ts';
 
 /**
  * Checks fencing layer by layer. Without `fix`, it only reads, needs no lock, and fences nobody. Each examination is an event too.

@@ -1,16 +1,16 @@
-import { downRun, hostDownRun, sandboxIsOff } from '../../recipes/runs/down.ts';
-import { hostNamed } from '../lab/named.ts';
+import { downRun, hostDownRun, sandboxIsOff } from '../../recipes/runs/down-run.ts';
+import { hostNamed } from '../config/named.ts';
 import { filterAsync } from '../model/at-once.ts';
 import { badInput, LabError } from '../model/errors.ts';
 import type { HostName } from '../model/host.ts';
 import type { Chapter } from '../model/step.ts';
 import { boxesOf } from '../sandbox/box/paths.ts';
 import { runningPid } from '../sandbox/running-pid.ts';
-import { type Context, withContext } from './context.ts';
-import { tellIfAbsent, tellIfUnknown } from './no-lab.ts';
-import { type RunChoices, runChapters } from './run.ts';
+import { type Context, withContext } from '../context/context.ts';
+import { tellIfAbsent, tellIfUnknown } from '../context/no-lab.ts';
+import { type RunChoices, runChapters } from '../context/run.ts';
 import { tellIfElsewhere } from './sandbox.ts';
-import type { Session } from './session.ts';
+import type { Session } from '../context/session.ts';
 import { guestsWithoutLogin } from './without-login.ts';
 
 /**

@@ -2,17 +2,17 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { killGroup } from '../hosts/shell.ts';
-import { isIn, parseSubnet, type Subnet } from '../lab/addresses.ts';
-import type { Lab } from '../lab/lab.ts';
+import { isIn, parseSubnet, type Subnet } from '../config/addresses.ts';
+import type { Lab } from '../config/lab.ts';
 import { badInput, LabError, messageOf, NotYet, Unreachable } from '../model/errors.ts';
 import type { Argv, HostName } from '../model/host.ts';
 import { asArgument } from '../model/sh.ts';
 import { tidy } from '../model/text.ts';
-import { type Context, openContext } from './context.ts';
-import { writtenLab } from './lab-file.ts';
-import { explainedIfAbsent, noLabHere } from './no-lab.ts';
+import { type Context, openContext } from '../context/context.ts';
+import { writtenLab } from '../labs/lab-file.ts';
+import { explainedIfAbsent, noLabHere } from '../context/no-lab.ts';
 import relayProgram from './relay.pl';
-import { notify, type Session } from './session.ts';
+import { notify, type Session } from '../context/session.ts';
 
 /** A port of this machine that leads into a lab. */
 export interface Forward {

@@ -4,11 +4,11 @@ import { createRequire } from 'node:module';
 import type { Writable } from 'node:stream';
 import type * as Zx from 'zx/core';
 import { quote } from '../hosts/quote.ts';
-import { guestNamed } from '../lab/named.ts';
+import { guestNamed } from '../config/named.ts';
 import { badInput, LabError } from '../model/errors.ts';
 import type { Argv } from '../model/host.ts';
-import { withContext } from './context.ts';
-import type { Session } from './session.ts';
+import { withContext } from '../context/context.ts';
+import type { Session } from '../context/session.ts';
 import { isAlive } from '../drivers/hypervisors/hypervisor-driver.ts';
 import { driversFor } from '../drivers/index.ts';
 

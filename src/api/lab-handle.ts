@@ -1,11 +1,11 @@
 import type { StepEvent } from '../model/event.ts';
 import type { Snapshot } from '../model/snapshots.ts';
 import type { ShownStep } from '../report/changes.ts';
-import type { Examination } from './examination.ts';
-import type { BegunFault, FaultOptions } from './faults.ts';
+import type { Examination } from '../context/examination.ts';
+import type { BegunFault, FaultOptions } from './fault.ts';
 import type { Forward } from './forward.ts';
 import type { GuestShell } from './guest-shell.ts';
-import type { Notice, Question, ResourceFailed, WhichLab } from './session.ts';
+import type { Notice, Question, ResourceFailed, WhichLab } from '../context/session.ts';
 import type { Status } from './status.ts';
 import type { UpChoices } from './up.ts';
 import type { Wanted } from './wait.ts';

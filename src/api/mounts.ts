@@ -1,8 +1,8 @@
 import { mountsRun } from '../../recipes/runs/mounts.ts';
-import type { Context } from './context.ts';
-import { askForOutsideFiles } from './outside-files.ts';
-import { runChapters } from './run.ts';
-import { quietly } from './session.ts';
+import type { Context } from '../context/context.ts';
+import { askForOutsideFiles } from '../context/outside-files.ts';
+import { runChapters } from '../context/run.ts';
+import { quietly } from '../context/session.ts';
 
 /**
  * Gives a running lab the mounted directories as they are now.

@@ -1,13 +1,13 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { move } from '../../recipes/more/move.ts';
+import { move } from '../../recipes/runs/move.ts';
 import { driversFor } from '../drivers/index.ts';
-import { guestNamed, hostNamed } from '../lab/named.ts';
+import { guestNamed, hostNamed } from '../config/named.ts';
 import { LabError } from '../model/errors.ts';
-import { type Context, withContext } from './context.ts';
-import { type RunChoices, runChapters } from './run.ts';
-import type { Session } from './session.ts';
+import { type Context, withContext } from '../context/context.ts';
+import { type RunChoices, runChapters } from '../context/run.ts';
+import type { Session } from '../context/session.ts';
 
 interface Moved {
   /** Whether the guest was on that host before. */

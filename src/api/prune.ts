@@ -3,7 +3,7 @@ import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path/posix';
 import { disconnectIfUnused } from '../hosts/ssh.ts';
 import { quoteWord } from '../hosts/quote.ts';
-import type { Machine } from '../lab/lab.ts';
+import type { Machine } from '../config/lab.ts';
 import { filterAsync } from '../model/at-once.ts';
 import { LabError } from '../model/errors.ts';
 import type { Hosts } from '../model/host.ts';
@@ -13,11 +13,11 @@ import { boxPaths } from '../sandbox/box/paths.ts';
 import { cacheEntriesOf, cacheEntryRemoval } from '../sandbox/cache.ts';
 import { diskUsage, ifReadable, labsWithBox } from '../sandbox/labs.ts';
 import { runningBoxes } from '../sandbox/running-boxes.ts';
-import { distinctMachines, here, isSameMachine, withMachine } from './machines.ts';
-import { labNotes, type MachineNote, machineNotes, pathOfMachineNote } from './notes.ts';
-import { mustAgree } from './questions.ts';
-import { filesAbout, forgetLab, removeIfEmpty } from './remember.ts';
-import { notify, type Session } from './session.ts';
+import { distinctMachines, here, isSameMachine, withMachine } from '../labs/machines.ts';
+import { labNotes, type MachineNote, machineNotes, pathOfMachineNote } from '../labs/notes.ts';
+import { mustAgree } from '../context/questions.ts';
+import { filesAbout, forgetLab, removeIfEmpty } from '../context/remember.ts';
+import { notify, type Session } from '../context/session.ts';
 
 /** An entry of a cache that no lab uses. `lab prune --json` prints it, so its keys must not be renamed. */
 export interface Unused {

@@ -3,8 +3,8 @@ import { partsOnlyForXl, readDisk } from '../formats/disk-spec.ts';
 import { editDomainFile } from '../formats/domain-file.ts';
 import { editDomainXml } from '../formats/domain-xml.ts';
 import { readVif } from '../formats/vif-spec.ts';
-import { mac as macSchema, uuid as uuidSchema } from '../lab/values.ts';
-import { quoted } from '../lab/words.ts';
+import { mac as macSchema, uuid as uuidSchema } from '../config/schema/values.ts';
+import { quoted } from '../config/words.ts';
 import { badInput } from '../model/errors.ts';
 
 export interface RewriteOptions {

@@ -1,5 +1,5 @@
-import { destroySandboxRun } from '../../recipes/runs/destroy.ts';
-import { downRun, sandboxDownRun } from '../../recipes/runs/down.ts';
+import { destroySandboxRun } from '../../recipes/runs/destroy-run.ts';
+import { downRun, sandboxDownRun } from '../../recipes/runs/down-run.ts';
 import { hostsRun } from '../../recipes/runs/up.ts';
 import { badInput, ifReachable } from '../model/errors.ts';
 import { mustRun } from '../model/must-run.ts';
@@ -9,15 +9,15 @@ import type { BoxPaths } from '../sandbox/box/paths.ts';
 import { boxElsewhere } from '../sandbox/running-boxes.ts';
 import { guestsWithoutLogin } from './without-login.ts';
 import { runningPid } from '../sandbox/running-pid.ts';
-import { type Context, type Opening, withContext } from './context.ts';
-import { tellIfAbsent } from './no-lab.ts';
-import { labNotes } from './notes.ts';
-import { withPulledImages } from './oci-images.ts';
-import { askForOutsideFiles } from './outside-files.ts';
-import { forgetLab, rememberLab } from './remember.ts';
-import { type RunChoices, runChapters } from './run.ts';
-import { notify, type Session } from './session.ts';
-import { showHosts } from './where.ts';
+import { type Context, type Opening, withContext } from '../context/context.ts';
+import { tellIfAbsent } from '../context/no-lab.ts';
+import { labNotes } from '../labs/notes.ts';
+import { withPulledImages } from '../context/oci-images.ts';
+import { askForOutsideFiles } from '../context/outside-files.ts';
+import { forgetLab, rememberLab } from '../context/remember.ts';
+import { type RunChoices, runChapters } from '../context/run.ts';
+import { notify, type Session } from '../context/session.ts';
+import { showHosts } from '../labs/where.ts';
 
 /** As `withContext`. @throws BadInput if lab makes no host for this lab */
 export function withSandbox<T>(

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import afterLogin from '../hosts/after-login.sh';
-import type { Lab } from '../lab/lab.ts';
-import { hostPaths } from '../lab/paths.ts';
+import type { Lab } from '../config/lab.ts';
+import { hostPaths } from '../config/paths.ts';
 import { textOf } from '../model/change.ts';
 import { NotYet } from '../model/errors.ts';
-import type { Context } from './context.ts';
+import type { Context } from '../context/context.ts';
 import { guestLogin, type LoginFiles } from '../drivers/guest-login.ts';
 
 /** The directory on this machine that contains what ssh(1) needs for the guests of a lab. */

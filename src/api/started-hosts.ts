@@ -1,12 +1,12 @@
 import { hostsRun } from '../../recipes/runs/up.ts';
-import { type Context, withContext } from './context.ts';
-import { withPulledImages } from './oci-images.ts';
-import { askForOutsideFiles } from './outside-files.ts';
-import { rememberLab } from './remember.ts';
-import { type RunChoices, runChapters } from './run.ts';
+import { type Context, withContext } from '../context/context.ts';
+import { withPulledImages } from '../context/oci-images.ts';
+import { askForOutsideFiles } from '../context/outside-files.ts';
+import { rememberLab } from '../context/remember.ts';
+import { type RunChoices, runChapters } from '../context/run.ts';
 import { tellOfLogout } from './sandbox.ts';
-import type { Session } from './session.ts';
-import { interruptedRestore, restoreIn } from './snapshots.ts';
+import type { Session } from '../context/session.ts';
+import { interruptedRestore, restoreIn } from './snapshot.ts';
 
 /**
  * Opens a lab, and runs `work` on it. Before that, starts hosts that are off, because only they know which guests exist. Also finishes an

@@ -1,9 +1,9 @@
 import { chosenChapters, withoutRun } from '../../recipes/runs/up.ts';
-import type { Lab } from '../lab/lab.ts';
+import type { Lab } from '../config/lab.ts';
 import { badInput } from '../model/errors.ts';
 import type { StepEvent } from '../model/event.ts';
-import { type RunChoices, runChapters } from './run.ts';
-import type { Session } from './session.ts';
+import { type RunChoices, runChapters } from '../context/run.ts';
+import type { Session } from '../context/session.ts';
 import { onStartedHosts } from './started-hosts.ts';
 
 export interface UpChoices extends RunChoices {

@@ -2,13 +2,13 @@ import { setTimeout } from 'node:timers/promises';
 import type { ClusterView } from '../drivers/clusters/cluster-driver.ts';
 import { idsIn } from '../drivers/clusters/places.ts';
 import { driversFor } from '../drivers/index.ts';
-import type { Guest } from '../lab/lab.ts';
-import { nodesOnly } from '../lab/nodes.ts';
+import type { Guest } from '../config/lab.ts';
+import { nodesOnly } from '../config/nodes.ts';
 import { badInput, LabError, messageOf } from '../model/errors.ts';
 import { until } from '../model/until.ts';
 import { runningPid } from '../sandbox/running-pid.ts';
-import type { Context } from './context.ts';
-import { assertGoesOn, emit, notify } from './session.ts';
+import type { Context } from '../context/context.ts';
+import { assertGoesOn, emit, notify } from '../context/session.ts';
 import { labMakesCluster } from '../drivers/by-hand.ts';
 
 /** Says what lab still waits for, as the end of an error message. Undefined if the wait is over. */

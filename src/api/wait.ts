@@ -1,15 +1,15 @@
 import type { ClusterView } from '../drivers/clusters/cluster-driver.ts';
 import { idsIn, placesOf, sayBarred } from '../drivers/clusters/places.ts';
 import { driversFor } from '../drivers/index.ts';
-import { guestNamed } from '../lab/named.ts';
-import { type LabOfNodes, nodesOnly } from '../lab/nodes.ts';
+import { guestNamed } from '../config/named.ts';
+import { type LabOfNodes, nodesOnly } from '../config/nodes.ts';
 import { badInput } from '../model/errors.ts';
-import { type Context, withContext } from './context.ts';
-import { asOptions } from './resume.ts';
-import type { Session } from './session.ts';
+import { type Context, withContext } from '../context/context.ts';
+import { asOptions } from '../context/resume.ts';
+import type { Session } from '../context/session.ts';
 import { assertResource, waitForView } from './wait-for-view.ts';
 import { labMakesCluster } from '../drivers/by-hand.ts';
-import { assertExists } from './no-lab.ts';
+import { assertExists } from '../context/no-lab.ts';
 
 /** What to wait for. */
 export interface Wanted {

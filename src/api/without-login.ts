@@ -4,7 +4,7 @@ import { isAlive } from '../drivers/hypervisors/hypervisor-driver.ts';
 import { filterAsync } from '../model/at-once.ts';
 import { ifReachable } from '../model/errors.ts';
 import type { HostName } from '../model/host.ts';
-import type { Context } from './context.ts';
+import type { Context } from '../context/context.ts';
 
 /** In milliseconds, for the reference machine. ssh itself would wait a minute for a guest that is frozen. */
 const loginTimeoutMs = 4000;

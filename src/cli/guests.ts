@@ -1,12 +1,12 @@
 import { type ChildProcess, spawn, type StdioOptions } from 'node:child_process';
 import { once } from 'node:events';
 import type { Readable } from 'node:stream';
-import { answeringGuests } from '../checks/addresses.ts';
+import { answeringGuests } from '../doctor/checks/addresses.ts';
 import { killGroup } from '../hosts/shell.ts';
-import type { Guest } from '../lab/lab.ts';
+import type { Guest } from '../config/lab.ts';
 import type { Argv, HostName, Hosts } from '../model/host.ts';
 import { typed } from './called.ts';
-import type { Context } from '../api/context.ts';
+import type { Context } from '../context/context.ts';
 import { onSignals } from './exit.ts';
 import { readingLine } from './reading-line.ts';
 

@@ -1,12 +1,12 @@
 import { createRequire } from 'node:module';
 import { Command, Option } from 'commander';
 import { hypervisors } from '../drivers/index.ts';
-import { WHERE_EXPECTED } from '../lab/values.ts';
+import { WHERE_EXPECTED } from '../config/schema/values.ts';
 import { badInput } from '../model/errors.ts';
 import { stateDirectory } from '../sandbox/machines.ts';
-import type { Session } from '../api/session.ts';
-import type { MachineNote } from '../api/notes.ts';
-import { readWhere, showWhere } from '../api/where.ts';
+import type { Session } from '../context/session.ts';
+import type { MachineNote } from '../labs/notes.ts';
+import { readWhere, showWhere } from '../labs/where.ts';
 
 /** The options that commands for labs have in common. */
 export interface LabFlags extends Pick<

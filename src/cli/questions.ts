@@ -1,4 +1,4 @@
-import type { Question } from '../api/session.ts';
+import type { Question } from '../context/session.ts';
 import { badInput, Interrupted } from '../model/errors.ts';
 import { clean } from '../model/text.ts';
 import { withCursor } from './terminal.ts';

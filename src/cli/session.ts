@@ -1,4 +1,4 @@
-import type { Session, SessionEvent } from '../api/session.ts';
+import type { Session, SessionEvent } from '../context/session.ts';
 import { labProgram, typed } from './called.ts';
 import { Interruptions } from './interruptions.ts';
 import { observerOf } from './observer.ts';

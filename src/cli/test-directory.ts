@@ -1,5 +1,5 @@
 import { dirname, join, relative } from 'node:path';
-import { fileOf } from '../api/find-lab.ts';
+import { fileOf } from '../labs/find-lab.ts';
 import type { LabFlags } from './options.ts';
 
 /** The directory test/ of the project. `--file` does not choose another one, because a project may have several. */

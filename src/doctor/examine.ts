@@ -1,11 +1,11 @@
-import { guestsAnswer } from '../checks/addresses.ts';
-import { broken, type Cause, type Check, check, type Finding, holds, unknown } from '../checks/check.ts';
-import { clocksAgree } from '../checks/clocks.ts';
+import { guestsAnswer } from './checks/addresses.ts';
+import { broken, type Cause, type Check, check, type Finding, holds, unknown } from './checks/check.ts';
+import { clocksAgree } from './checks/clocks.ts';
 import { definedOnce } from '../drivers/hypervisors/guests-run.ts';
 import { pairsOf } from '../drivers/fencing/null-test.ts';
 import { driversFor } from '../drivers/index.ts';
-import type { LabOnHost } from '../lab/lab.ts';
-import { nodesOnly } from '../lab/nodes.ts';
+import type { LabOnHost } from '../config/lab.ts';
+import { nodesOnly } from '../config/nodes.ts';
 import type { Host, HostName } from '../model/host.ts';
 import type { Readers } from '../model/step.ts';
 import { labMakesCluster, withRunningNodes } from '../drivers/by-hand.ts';

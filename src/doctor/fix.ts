@@ -1,6 +1,6 @@
 import { wait } from '../model/change.ts';
 import type { Chapter, Step } from '../model/step.ts';
-import type { Cause, Check } from '../checks/check.ts';
+import type { Cause, Check } from './checks/check.ts';
 
 /** A guest may need this long to boot on a machine without KVM. */
 const timeoutMs = 240_000;

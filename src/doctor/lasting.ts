@@ -1,4 +1,4 @@
-import type { Cause, Finding } from '../checks/check.ts';
+import type { Cause, Finding } from './checks/check.ts';
 
 /**
  * The causes that keep `lab up` waiting for ever. Any other cause may go away by itself, as `guest-not-booted` does, or a step of `lab up`

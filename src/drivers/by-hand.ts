@@ -1,6 +1,6 @@
-import { readGuests } from '../checks/check.ts';
-import type { Lab } from '../lab/lab.ts';
-import { nodesOnly } from '../lab/nodes.ts';
+import { readGuests } from '../doctor/checks/check.ts';
+import type { Lab } from '../config/lab.ts';
+import { nodesOnly } from '../config/nodes.ts';
 import type { Readers } from '../model/step.ts';
 import type { ClusterView } from './clusters/cluster-driver.ts';
 import { driversFor } from './index.ts';

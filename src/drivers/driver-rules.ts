@@ -1,7 +1,7 @@
-import type { Mistake } from '../lab/mistakes.ts';
-import { nodesIn } from '../lab/nodes.ts';
-import { firstOciKey } from '../lab/oci.ts';
-import type { DriverNames, Spec, WrittenLab } from '../lab/schema.ts';
+import type { Mistake } from '../config/mistakes.ts';
+import { nodesIn } from '../config/nodes.ts';
+import { firstOciKey } from '../config/oci.ts';
+import type { DriverNames, Spec, WrittenLab } from '../config/schema/index.ts';
 import { clusters, fenceDevices, fenceDevicesOf, hypervisorFor, hypervisors, known, systems } from './index.ts';
 
 /** The names of all drivers, as they are in lab.yaml. */

@@ -1,5 +1,5 @@
-import type { Lab } from '../lab/lab.ts';
-import { hostPaths } from '../lab/paths.ts';
+import type { Lab } from '../config/lab.ts';
+import { hostPaths } from '../config/paths.ts';
 import { driversFor } from './index.ts';
 
 export interface LoginFiles {

@@ -1,4 +1,4 @@
-import type { Guest, Image, Lab } from '../lab/lab.ts';
+import type { Guest, Image, Lab } from '../config/lab.ts';
 import type { ClusterDriver } from './clusters/cluster-driver.ts';
 import { cman } from './clusters/cman/index.ts';
 import { none } from './clusters/none.ts';

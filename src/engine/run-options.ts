@@ -10,7 +10,7 @@ import type { StallOptions } from './stalls.ts';
 
 export interface RunOptions {
   readonly lab: string;
-  /** The places of the hosts, for messages (`showHosts` in api/where.ts). */
+  /** The places of the hosts, for messages (`showHosts` in labs/where.ts). */
   readonly where: string;
   readonly chapters: readonly Chapter[];
   readonly hosts: Hosts;

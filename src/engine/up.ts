@@ -35,7 +35,7 @@ export async function up(options: RunOptions): Promise<SummaryEvent> {
   const { journal, signal, interruption } = options;
   const nodes = nodesOf(options);
   const planned = await plan(nodes, options);
-  // If this throws, the run must end in the journal, where api/run.ts has begun it.
+  // If this throws, the run must end in the journal, where context/run.ts has begun it.
   const blocked = await blockedSteps(planned, options).catch(async (error: unknown) => {
     await journal.add({ is: 'ended' });
     throw error;

@@ -1,7 +1,7 @@
 import { driversFor } from '../drivers/index.ts';
-import { firstGuest } from '../lab/lab.ts';
-import type { Context } from '../api/context.ts';
-import { notify } from '../api/session.ts';
+import { firstGuest } from '../config/lab.ts';
+import type { Context } from '../context/context.ts';
+import { notify } from '../context/session.ts';
 
 /** Tells that a test on emulated guests can pass although the software has a race. */
 export async function warnIfEmulated({ session, lab, hosts }: Context): Promise<void> {

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { createInterface } from 'node:readline';
-import { assertGoesOn } from '../api/session.ts';
+import { assertGoesOn } from '../context/session.ts';
 import { killGroup } from '../hosts/shell.ts';
 import { badInput } from '../model/errors.ts';
 import type { Argv } from '../model/host.ts';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { assertGoesOn } from '../api/session.ts';
+import { assertGoesOn } from '../context/session.ts';
 import { Interrupted, LabError } from '../model/errors.ts';
 import type { AgentAction, Judged, Line } from '../report/data.ts';
 import type { Operation } from './clients/start-clients.ts';

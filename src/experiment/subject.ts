@@ -1,4 +1,4 @@
-import type { Context } from '../api/context.ts';
+import type { Context } from '../context/context.ts';
 import { record } from './recorder/recorder.ts';
 import type { Subject } from './run.ts';
 import { surroundingsOf } from './surroundings.ts';

@@ -8,14 +8,14 @@ import { promisify } from 'node:util';
 import { driversFor } from '../drivers/index.ts';
 import { quote, shellVariables } from '../hosts/quote.ts';
 import { socketOf } from '../hosts/ssh.ts';
-import { addressOfMadeHost, type Lab, onHost } from '../lab/lab.ts';
+import { addressOfMadeHost, type Lab, onHost } from '../config/lab.ts';
 import type { Argv } from '../model/host.ts';
 import { intoBox, leaderOf } from '../sandbox/box/start.ts';
-import type { Context } from '../api/context.ts';
-import { findLab } from '../api/find-lab.ts';
-import { userName } from '../api/maker.ts';
+import type { Context } from '../context/context.ts';
+import { findLab } from '../labs/find-lab.ts';
+import { userName } from '../labs/maker.ts';
 import { writeSshConfig } from '../api/ssh-config.ts';
-import type { Session } from '../api/session.ts';
+import type { Session } from '../context/session.ts';
 import notedCall from './noted-call.sh';
 
 export interface Surroundings {

@@ -1,5 +1,5 @@
-import { isIn, parseSubnet } from '../lab/addresses.ts';
-import type { LabOnHost, Network } from '../lab/lab.ts';
+import { isIn, parseSubnet } from '../config/addresses.ts';
+import type { LabOnHost, Network } from '../config/lab.ts';
 import type { Reader } from '../model/host.ts';
 
 /** The IPv4 addresses of a machine with their prefix lengths, such as 192.168.1.37/24, and the network card of each. */

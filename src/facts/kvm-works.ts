@@ -1,4 +1,4 @@
-import type { Machine } from '../lab/lab.ts';
+import type { Machine } from '../config/lab.ts';
 import { type Change, file, textOf } from '../model/change.ts';
 import { NotYet } from '../model/errors.ts';
 import { type Reader, sayHost } from '../model/host.ts';

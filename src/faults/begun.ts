@@ -1,4 +1,4 @@
-import type { Lab } from '../lab/lab.ts';
+import type { Lab } from '../config/lab.ts';
 import { command } from '../model/change.ts';
 import type { Argv, HostName, Reader } from '../model/host.ts';
 import type { Step } from '../model/step.ts';

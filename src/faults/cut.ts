@@ -1,5 +1,5 @@
-import type { Guest } from '../lab/lab.ts';
-import { guestNamed } from '../lab/named.ts';
+import type { Guest } from '../config/lab.ts';
+import { guestNamed } from '../config/named.ts';
 import { badInput } from '../model/errors.ts';
 import { type Asked, packetLoss, type Fault, macs, withLostPackets } from './fault.ts';
 import { certain } from '../model/certain.ts';

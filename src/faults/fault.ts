@@ -1,10 +1,10 @@
 import type { Administration, Instance } from '../drivers/clusters/cluster-driver.ts';
 import { driversFor } from '../drivers/index.ts';
 import { loginOptions } from '../drivers/guest-login.ts';
-import type { Guest, Lab } from '../lab/lab.ts';
-import { guestNamed } from '../lab/named.ts';
-import { cardsOf } from '../lab/networks.ts';
-import { disksOf } from '../lab/nodes.ts';
+import type { Guest, Lab } from '../config/lab.ts';
+import { guestNamed } from '../config/named.ts';
+import { cardsOf } from '../config/networks.ts';
+import { disksOf } from '../config/nodes.ts';
 import { certain } from '../model/certain.ts';
 import { badInput } from '../model/errors.ts';
 import type { Argv, HostName } from '../model/host.ts';

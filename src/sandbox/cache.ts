@@ -1,5 +1,5 @@
 import { basename, dirname, join } from 'node:path/posix';
-import type { Machine } from '../lab/lab.ts';
+import type { Machine } from '../config/lab.ts';
 import type { Argv, Reader } from '../model/host.ts';
 import type { BoxPaths } from './box/paths.ts';
 import { removal } from './namespaces.ts';

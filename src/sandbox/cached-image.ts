@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { join } from 'node:path/posix';
 import { quote } from '../hosts/quote.ts';
 import { overShared } from '../hosts/ssh.ts';
-import type { Machine } from '../lab/lab.ts';
+import type { Machine } from '../config/lab.ts';
 import { type Change, command, madeOn, sayChange } from '../model/change.ts';
 import { NotYet } from '../model/errors.ts';
 import type { Ran, Reader } from '../model/host.ts';

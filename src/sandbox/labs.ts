@@ -1,5 +1,5 @@
 import { dirname } from 'node:path/posix';
-import type { Machine } from '../lab/lab.ts';
+import type { Machine } from '../config/lab.ts';
 import { filterAsync } from '../model/at-once.ts';
 import { CannotRead } from '../model/errors.ts';
 import type { Argv, Host, Reader } from '../model/host.ts';

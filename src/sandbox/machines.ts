@@ -2,7 +2,7 @@ import { statSync } from 'node:fs';
 import { homedir, machine as localProcessor, userInfo } from 'node:os';
 import { join } from 'node:path/posix';
 import { processorOf, x86 } from '../facts/processor.ts';
-import type { Machine } from '../lab/lab.ts';
+import type { Machine } from '../config/lab.ts';
 import type { Reader } from '../model/host.ts';
 
 /**

@@ -1,5 +1,5 @@
 import { quote } from '../hosts/quote.ts';
-import type { Machine } from '../lab/lab.ts';
+import type { Machine } from '../config/lab.ts';
 import type { Argv } from '../model/host.ts';
 import { sh } from '../model/sh.ts';
 import giveDirectory from './give-directory.sh';

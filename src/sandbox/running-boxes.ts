@@ -1,6 +1,6 @@
 import { dirname } from 'node:path/posix';
 import { quoteWord } from '../hosts/quote.ts';
-import type { Machine } from '../lab/lab.ts';
+import type { Machine } from '../config/lab.ts';
 import { type Reader, sayHost } from '../model/host.ts';
 import { type BoxPaths, boxPaths } from './box/paths.ts';
 import { isRootOfBoxes, sudoLab } from './namespaces.ts';

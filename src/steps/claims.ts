@@ -1,10 +1,10 @@
 import { v5 } from 'uuid';
 import * as z from 'zod';
-import { freeAddresses, parseSubnet, type Subnet } from '../lab/addresses.ts';
-import { imagesOf, type LabOnHost } from '../lab/lab.ts';
-import { linesWith, merged, type Values, valuesOf } from '../lab/line.ts';
-import { cardsOf } from '../lab/networks.ts';
-import { claimsFile, hostPaths, labsDirectory } from '../lab/paths.ts';
+import { freeAddresses, parseSubnet, type Subnet } from '../config/addresses.ts';
+import { imagesOf, type LabOnHost } from '../config/lab.ts';
+import { linesWith, merged, type Values, valuesOf } from '../config/line.ts';
+import { cardsOf } from '../config/networks.ts';
+import { claimsFile, hostPaths, labsDirectory } from '../config/paths.ts';
 import { file, textOf } from '../model/change.ts';
 import { OfAnotherLab } from '../model/errors.ts';
 import type { Step } from '../model/step.ts';

@@ -1,4 +1,4 @@
-import type { Archive } from '../lab/lab.ts';
+import type { Archive } from '../config/lab.ts';
 import { type Change, command, file } from '../model/change.ts';
 
 /** A file that lab writes into an image. */

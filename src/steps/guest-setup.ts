@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
-import type { Setup, SetupCommand } from '../lab/lab.ts';
-import { labInGuest } from '../lab/mounts.ts';
+import type { Setup, SetupCommand } from '../config/lab.ts';
+import { labInGuest } from '../config/mounts.ts';
 import { command, described, file, note, textOf } from '../model/change.ts';
 import type { Step } from '../model/step.ts';
 import { missingPackages } from './packages.ts';

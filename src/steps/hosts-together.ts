@@ -2,7 +2,7 @@ import { filterAsync } from '../model/at-once.ts';
 import { command, described, textOf } from '../model/change.ts';
 import { NotYet } from '../model/errors.ts';
 import type { Node, Step } from '../model/step.ts';
-import { type Lab, type LabOnHost, linkPrefix } from '../lab/lab.ts';
+import { type Lab, type LabOnHost, linkPrefix } from '../config/lab.ts';
 import { directoryOf, newFile } from './marks.ts';
 import { type Placed, requirement, type Slot, step } from './step.ts';
 

@@ -1,4 +1,4 @@
-import type { Guest } from '../lab/lab.ts';
+import type { Guest } from '../config/lab.ts';
 import { type Change, command, textOf } from '../model/change.ts';
 import { Refused } from '../model/errors.ts';
 import type { Readers, Step } from '../model/step.ts';

@@ -3,7 +3,7 @@ import { type Change, command } from '../model/change.ts';
 import { Foreign, Refused } from '../model/errors.ts';
 import type { Stat } from '../model/host.ts';
 import type { Readers, Step } from '../model/step.ts';
-import type { Image } from '../lab/lab.ts';
+import type { Image } from '../config/lab.ts';
 import { fetchFile } from './cloud-image.ts';
 import { buildImage, type SystemImage } from './system-image.ts';
 import { mark, markOn, newFile, type Owner, owned, unfinished } from './marks.ts';

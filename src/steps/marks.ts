@@ -2,8 +2,8 @@ import { filterAsync, flatMapAsync } from '../model/at-once.ts';
 import { type Change, type CommandChange, command } from '../model/change.ts';
 import { Foreign } from '../model/errors.ts';
 import type { Reader } from '../model/host.ts';
-import type { Lab } from '../lab/lab.ts';
-import { labsDirectory } from '../lab/paths.ts';
+import type { Lab } from '../config/lab.ts';
+import { labsDirectory } from '../config/paths.ts';
 
 /**
  * The mark on a file that lab made: an extended attribute with the lab's name (xattr(7)). lab never changes or deletes a

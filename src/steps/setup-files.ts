@@ -1,9 +1,9 @@
 import { hash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { join } from 'node:path/posix';
-import { isSecret, type LocalDirectory, type LocalEntry, type LocalFile, type SetupFile } from '../lab/lab.ts';
-import { labInGuest } from '../lab/mounts.ts';
-import { MiB } from '../lab/sizes.ts';
+import { isSecret, type LocalDirectory, type LocalEntry, type LocalFile, type SetupFile } from '../config/lab.ts';
+import { labInGuest } from '../config/mounts.ts';
+import { MiB } from '../config/sizes.ts';
 import { type Change, digestAfter, file, type FileChange } from '../model/change.ts';
 import { Refused } from '../model/errors.ts';
 import type { Reader } from '../model/host.ts';

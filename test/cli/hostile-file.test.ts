@@ -2,7 +2,7 @@ import { chmodSync, mkdirSync, symlinkSync, truncateSync, writeFileSync } from '
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { describe, expect, test } from 'vitest';
-import { writtenLab } from '../../src/api/lab-file.ts';
+import { writtenLab } from '../../src/labs/lab-file.ts';
 import { Journal } from '../../src/engine/journal.ts';
 import { BadInput } from '../../src/model/errors.ts';
 import { scratch } from './process.ts';

@@ -6,7 +6,7 @@ import { beforeEach, expect, it } from 'vitest';
 import { type InitIo, init, mistakeIn } from '../../src/cli/commands/init.ts';
 import { BadInput, Interrupted } from '../../src/model/errors.ts';
 import { labJsonSchema, readLab } from '../../src/drivers/read-lab.ts';
-import { DEFAULT_ANSWERS, labYaml } from '../../src/lab/template.ts';
+import { DEFAULT_ANSWERS, labYaml } from '../../src/config/template.ts';
 
 let file: string;
 

@@ -5,9 +5,9 @@ import { type AddressInfo, createServer } from 'node:net';
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { findLab } from '../../src/api/find-lab.ts';
-import type { ListedLab } from '../../src/api/list.ts';
-import { type LabNote, pathOfLabNote, writeNote } from '../../src/api/notes.ts';
+import { findLab } from '../../src/labs/find-lab.ts';
+import type { ListedLab } from '../../src/labs/list.ts';
+import { type LabNote, pathOfLabNote, writeNote } from '../../src/labs/notes.ts';
 import { program } from '../../src/cli/main.ts';
 import { environmentIn, lab, scratch } from './process.ts';
 

@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { writtenLab } from '../../src/api/lab-file.ts';
-import { outsideFiles } from '../../src/api/outside-files.ts';
+import { writtenLab } from '../../src/labs/lab-file.ts';
+import { outsideFiles } from '../../src/context/outside-files.ts';
 import { lab, scratch, tree } from './process.ts';
 
 /* lab.yaml, and the files beside it, may come from a stranger. */

@@ -1,8 +1,8 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { expect, test } from 'vitest';
-import { hostPaths } from '../../src/lab/paths.ts';
-import type { Guest } from '../../src/lab/lab.ts';
+import { hostPaths } from '../../src/config/paths.ts';
+import type { Guest } from '../../src/config/lab.ts';
 import { aMoment, freshWorld, lab, labThatIsUp, loseFencer, startWithXl, type TestWorld } from '../simulator/world.ts';
 import { doctor, groups, stateOf, told } from './help.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { onHost } from '../../src/lab/lab.ts';
-import { clocksAgree } from '../../src/checks/clocks.ts';
+import { onHost } from '../../src/config/lab.ts';
+import { clocksAgree } from '../../src/doctor/checks/clocks.ts';
 import type { Reader } from '../../src/model/host.ts';
 import { lab } from '../simulator/world.ts';
 

@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { doctorCommand } from '../../src/cli/commands/doctor.ts';
-import { hostPaths } from '../../src/lab/paths.ts';
+import { hostPaths } from '../../src/config/paths.ts';
 import { freshWorld, lab, labThatIsUp, type TestWorld } from '../simulator/world.ts';
 
 /** `lab doctor …` on a world, in this process. */

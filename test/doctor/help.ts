@@ -1,8 +1,8 @@
-import { findingsOf } from '../../src/api/diagnosis.ts';
-import type { Finding } from '../../src/checks/check.ts';
+import { findingsOf } from '../../src/context/diagnosis.ts';
+import type { Finding } from '../../src/doctor/checks/check.ts';
 import { diagnose } from '../../src/doctor/examine.ts';
 import type { Host, Hosts } from '../../src/model/host.ts';
-import type { Lab } from '../../src/lab/lab.ts';
+import type { Lab } from '../../src/config/lab.ts';
 import { lab as debianLab, type TestWorld } from '../simulator/world.ts';
 
 /** What a host says instead of the simulation: a command line (its beginning) to stdout, or a path to a file's text. */

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { diagnose } from '../../src/doctor/examine.ts';
-import { cardsInGroup } from '../../src/checks/multicast.ts';
+import { cardsInGroup } from '../../src/doctor/checks/multicast.ts';
 import { type Attempt, causeOf } from '../../src/drivers/fencing/causes.ts';
 import { daemon } from '../../src/drivers/fencing/fence-virtd/index.ts';
-import type { Finding } from '../../src/checks/check.ts';
+import type { Finding } from '../../src/doctor/checks/check.ts';
 import { seconds } from '../../src/drivers/clusters/pacemaker/fencing-checks.ts';
-import { type Guest, onHost } from '../../src/lab/lab.ts';
+import { type Guest, onHost } from '../../src/config/lab.ts';
 import { lab } from '../simulator/world.ts';
 import { groups } from './help.ts';
 

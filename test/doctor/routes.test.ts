@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { lostOnHost } from '../../src/checks/routes.ts';
+import { lostOnHost } from '../../src/doctor/checks/routes.ts';
 import type { Reader } from '../../src/model/host.ts';
-import type { Guest, LabOnHost } from '../../src/lab/lab.ts';
+import type { Guest, LabOnHost } from '../../src/config/lab.ts';
 import { lab as labOfTests } from '../simulator/world.ts';
 
 const lab: LabOnHost = { ...labOfTests, host: { ...labOfTests.firstHost, address: '192.168.77.1' } };

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { findingsOf } from '../../src/api/diagnosis.ts';
+import { findingsOf } from '../../src/context/diagnosis.ts';
 import { diagnose } from '../../src/doctor/examine.ts';
 import { NotYet, Unreachable } from '../../src/model/errors.ts';
 import type { Hosts } from '../../src/model/host.ts';

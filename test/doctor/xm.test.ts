@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { withCause } from '../../src/api/diagnosis.ts';
-import { nodesOnly } from '../../src/lab/nodes.ts';
+import { withCause } from '../../src/context/diagnosis.ts';
+import { nodesOnly } from '../../src/config/nodes.ts';
 import { documentLab, freshWorld } from '../simulator/red-hat/world.ts';
 import { lookAt } from '../simulator/world.ts';
 import { theFencingTest } from '../../recipes/8-the-fencing-test.ts';

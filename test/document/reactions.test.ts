@@ -1,8 +1,8 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { onHost } from '../../src/lab/lab.ts';
-import { nodesOnly } from '../../src/lab/nodes.ts';
+import { onHost } from '../../src/config/lab.ts';
+import { nodesOnly } from '../../src/config/nodes.ts';
 import { Journal } from '../../src/engine/journal.ts';
 import { up } from '../../src/engine/up.ts';
 import type { Event, Failure } from '../../src/model/event.ts';

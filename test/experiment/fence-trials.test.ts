@@ -1,14 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { withContext } from '../../src/api/context.ts';
+import { withContext } from '../../src/context/context.ts';
 import type { ClusterView } from '../../src/drivers/clusters/cluster-driver.ts';
 import { labReader } from '../../src/drivers/read-lab.ts';
 import { disturbanceOf, type TrialChoice } from '../../src/experiment/fence-trials/choice.ts';
 import { playTrial } from '../../src/experiment/fence-trials/fence-trial.ts';
 import { Witness } from '../../src/experiment/fence-trials/witness.ts';
-import type { Guest } from '../../src/lab/lab.ts';
-import { nodesOnly } from '../../src/lab/nodes.ts';
+import type { Guest } from '../../src/config/lab.ts';
+import { nodesOnly } from '../../src/config/nodes.ts';
 import type { Host } from '../../src/model/host.ts';
 import { thisMachine } from '../../src/sandbox/machines.ts';
 import { labThatIsUp } from '../cli/process.ts';

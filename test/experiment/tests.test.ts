@@ -4,7 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { NotStarted, snapshotOf } from '../../src/experiment/tests/fresh.ts';
 import { newReport, writeIndex } from '../../src/report/reports.ts';
 import { runProgram } from '../../src/experiment/program.ts';
-import { writtenLab } from '../../src/api/lab-file.ts';
+import { writtenLab } from '../../src/labs/lab-file.ts';
 import { readShard, runsOf, type WhichRuns } from '../../src/experiment/tests/runs.ts';
 import { lab, scratch } from '../cli/process.ts';
 import { testsView } from '../../src/cli/reporters/tests.ts';

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { readLab } from '../../src/drivers/read-lab.ts';
 import { cut } from '../../src/faults/cut.ts';
 import type { Asked } from '../../src/faults/fault.ts';
-import { cardsOf } from '../../src/lab/networks.ts';
+import { cardsOf } from '../../src/config/networks.ts';
 
 const lab = readLab('guests: {a: {}, b: {}, c: {}, d: {}}\nnetworks: {main: {}, ring: {}}', 'lab.yaml');
 

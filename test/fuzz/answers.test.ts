@@ -12,7 +12,7 @@ import type { Event, Failure } from '../../src/model/event.ts';
 import type { Hosts } from '../../src/model/host.ts';
 import type { Step } from '../../src/model/step.ts';
 import * as errors from '../../src/model/errors.ts';
-import { type Lab, onHost } from '../../src/lab/lab.ts';
+import { type Lab, onHost } from '../../src/config/lab.ts';
 import { driversFor } from '../../src/drivers/index.ts';
 import { documentLab, freshWorld as freshDocument } from '../simulator/red-hat/world.ts';
 import { freshWorld, lab as defaultLab, labThatIsUp } from '../simulator/world.ts';

@@ -11,7 +11,7 @@ import { sshError } from '../../src/hosts/ssh-error.ts';
 import { disconnect, type Login, openSsh, openSshBriefly, sharedConnection } from '../../src/hosts/ssh.ts';
 import { NotTrusted, Unreachable } from '../../src/model/errors.ts';
 import { isRunning } from '../processes.ts';
-import { loginOf, readWhere, showWhere } from '../../src/api/where.ts';
+import { loginOf, readWhere, showWhere } from '../../src/labs/where.ts';
 
 /* A real sshd on loopback: which hosts lab trusts. LAB_SSHD: where it is, if not where Debian puts it. */
 

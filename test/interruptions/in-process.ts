@@ -11,8 +11,8 @@ import { hostOf, SimulatedHosts, seedSimulated } from '../simulator/host/index.t
 import type { Event, StepEvent } from '../../src/model/event.ts';
 import type { FileReader } from '../../src/model/host.ts';
 import type { Chapter } from '../../src/model/step.ts';
-import type { Lab } from '../../src/lab/lab.ts';
-import { hostPaths } from '../../src/lab/paths.ts';
+import type { Lab } from '../../src/config/lab.ts';
+import { hostPaths } from '../../src/config/paths.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
 import { type FromNothing, world } from './kill-points.ts';
 

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { destroy } from '../../recipes/more/destroy.ts';
+import { destroy } from '../../recipes/runs/destroy.ts';
 import type { Argv } from '../../src/model/host.ts';
-import type { Lab } from '../../src/lab/lab.ts';
+import type { Lab } from '../../src/config/lab.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
 import { tree } from '../cli/process.ts';
 import { freshDom0, hostsOf, labsInProcess, run } from './in-process.ts';

@@ -2,8 +2,8 @@ import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync,
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, describe, expect, it, vi } from 'vitest';
-import { withContext } from '../../src/api/context.ts';
-import { runChapters } from '../../src/api/run.ts';
+import { withContext } from '../../src/context/context.ts';
+import { runChapters } from '../../src/context/run.ts';
 import {
   directory,
   environment,

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { openContext } from '../../src/api/context.ts';
+import { openContext } from '../../src/context/context.ts';
 import { up as runSteps } from '../../src/engine/up.ts';
 import type { Failure } from '../../src/model/event.ts';
 import { quote } from '../../src/hosts/quote.ts';

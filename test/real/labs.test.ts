@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import type { ListedLab } from '../../src/api/list.ts';
+import type { ListedLab } from '../../src/labs/list.ts';
 import { environment } from './lab.ts';
 import { TouchedLab } from './touched-lab.ts';
 

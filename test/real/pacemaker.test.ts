@@ -7,7 +7,7 @@ import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } fro
 import { cibFile } from '../../src/drivers/clusters/pacemaker/cib.ts';
 import { driversFor } from '../../src/drivers/index.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
-import { nodesOnly } from '../../src/lab/nodes.ts';
+import { nodesOnly } from '../../src/config/nodes.ts';
 import { makeChange } from '../../src/engine/apply.ts';
 import { children, type Element, parseXml } from '../../src/formats/xml.ts';
 import { ShellHost } from '../../src/hosts/shell-host.ts';
@@ -16,7 +16,7 @@ import { sayChange } from '../../src/model/change.ts';
 import type { Argv } from '../../src/model/host.ts';
 import { missingInGuest } from '../../src/steps/guest-files.ts';
 import { theCluster } from '../../recipes/9-the-cluster.ts';
-import { usersResources } from '../../recipes/more/users-resources.ts';
+import { usersResources } from '../../recipes/cluster/users-resources.ts';
 
 /*
  * What lab sends to a cluster, on a real corosync and Pacemaker. Its two nodes are namespaces of this machine, without guests, so they are

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { readLab } from '../../src/drivers/read-lab.ts';
-import type { Machine } from '../../src/lab/lab.ts';
+import type { Machine } from '../../src/config/lab.ts';
 import type { CommandChange } from '../../src/model/change.ts';
 import type { LabError } from '../../src/model/errors.ts';
 import type { Argv, Host, Ran } from '../../src/model/host.ts';

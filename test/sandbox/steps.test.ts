@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs';
 import { execa } from 'execa';
 import { expect, test } from 'vitest';
 import { readLab } from '../../src/drivers/read-lab.ts';
-import { imagesOf } from '../../src/lab/lab.ts';
+import { imagesOf } from '../../src/config/lab.ts';
 import type { Change } from '../../src/model/change.ts';
 import type { Reader } from '../../src/model/host.ts';
 import type { Readers, Step } from '../../src/model/step.ts';

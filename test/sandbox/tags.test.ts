@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { readLab } from '../../src/drivers/read-lab.ts';
 import { LabHosts } from '../../src/hosts/lab-hosts.ts';
-import { withDigests } from '../../src/lab/oci.ts';
+import { withDigests } from '../../src/config/oci.ts';
 import { mustRun } from '../../src/model/must-run.ts';
 import { boxPaths } from '../../src/sandbox/box/paths.ts';
 import { tagsIn, tagsWritten } from '../../src/sandbox/box/systems.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { readLab } from '../../src/drivers/read-lab.ts';
-import { imagesOf } from '../../src/lab/lab.ts';
+import { imagesOf } from '../../src/config/lab.ts';
 import { boxTools } from '../../src/sandbox/box/steps.ts';
 import { thisMachine } from '../../src/sandbox/machines.ts';
 

@@ -1,12 +1,12 @@
 import { writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { recipes } from '../../recipes/index.ts';
-import { down } from '../../recipes/more/down.ts';
+import { down } from '../../recipes/runs/down.ts';
 import { chosenChapters } from '../../recipes/runs/up.ts';
-import type { Context } from '../../src/api/context.ts';
+import type { Context } from '../../src/context/context.ts';
 import { guestsWithoutLogin } from '../../src/api/without-login.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
-import type { Lab } from '../../src/lab/lab.ts';
+import type { Lab } from '../../src/config/lab.ts';
 import type { Host, Hosts } from '../../src/model/host.ts';
 import * as redHat from './red-hat/world.ts';
 import { course } from './trees.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { recipes } from '../../recipes/index.ts';
 import { driversFor } from '../../src/drivers/index.ts';
-import type { Guest } from '../../src/lab/lab.ts';
+import type { Guest } from '../../src/config/lab.ts';
 import { certain } from '../../src/model/certain.ts';
 import { course } from './trees.ts';
 import { lab, labThatIsUp } from './world.ts';

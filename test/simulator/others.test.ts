@@ -1,13 +1,13 @@
 import { chmodSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
-import { destroy } from '../../recipes/more/destroy.ts';
-import { down } from '../../recipes/more/down.ts';
+import { destroy } from '../../recipes/runs/destroy.ts';
+import { down } from '../../recipes/runs/down.ts';
 import { recipes } from '../../recipes/index.ts';
 import { labOfName } from '../../src/api/destroy.ts';
-import { writtenLab } from '../../src/api/lab-file.ts';
+import { writtenLab } from '../../src/labs/lab-file.ts';
 import { readMark, withSeal } from '../../src/formats/seal.ts';
-import type { Guest, Lab } from '../../src/lab/lab.ts';
+import type { Guest, Lab } from '../../src/config/lab.ts';
 import { readDomain } from './host/domain-xml.ts';
 import type { State } from './host/state.ts';
 import { documentLab, freshWorld as oldWorld } from './red-hat/world.ts';

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { destroy } from '../../recipes/more/destroy.ts';
+import { destroy } from '../../recipes/runs/destroy.ts';
 import { recipes } from '../../recipes/index.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
 import { course } from './trees.ts';

@@ -2,11 +2,11 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import type { Host } from '../../src/model/host.ts';
 import type { Step } from '../../src/model/step.ts';
-import type { Storage } from '../../src/lab/lab.ts';
+import type { Storage } from '../../src/config/lab.ts';
 import { storageProof } from '../../src/drivers/clusters/gfs2.ts';
 import { slotOn } from '../recipes/slot.ts';
 import { theCluster } from '../../recipes/9-the-cluster.ts';
-import { nodesOnly } from '../../src/lab/nodes.ts';
+import { nodesOnly } from '../../src/config/nodes.ts';
 import { changingLab } from './coming-and-going.ts';
 import { freshWorld, lab, labThatIsUp, lookAt, type TestWorld, withQuorumDisk } from './world.ts';
 

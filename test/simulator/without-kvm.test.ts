@@ -1,6 +1,6 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { onHost } from '../../src/lab/lab.ts';
+import { onHost } from '../../src/config/lab.ts';
 import { recipes } from '../../recipes/index.ts';
 import { checksOf, diagnose } from '../../src/doctor/examine.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';

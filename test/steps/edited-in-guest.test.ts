@@ -1,7 +1,7 @@
 import { appendFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { down } from '../../recipes/more/down.ts';
+import { down } from '../../recipes/runs/down.ts';
 import { keptByHand } from '../../src/steps/own-file.ts';
 import { recipes } from '../../recipes/index.ts';
 import type { FileChange } from '../../src/model/change.ts';

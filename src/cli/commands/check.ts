@@ -1,6 +1,11 @@
-import { resumeCommand } from '../../api/resume.ts';
-import { runCheck } from '../../experiment/check/check.ts';
-import { agentSituations, clusterSituations, risks, serviceSituations } from '../../experiment/check/situations/all.ts';
+import { resumeCommand } from '../../context/resume.ts';
+import { runCheck } from '../../experiment/conformance/conformance.ts';
+import {
+  agentSituations,
+  clusterSituations,
+  risks,
+  serviceSituations,
+} from '../../experiment/conformance/situations/all.ts';
 import { type ClientOptions, clientWords } from '../../experiment/clients/choices.ts';
 import { quote } from '../../hosts/quote.ts';
 import { typed } from '../called.ts';

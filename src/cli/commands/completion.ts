@@ -1,6 +1,6 @@
 import { Argument, Command, Option } from 'commander';
-import { writtenLab } from '../../api/lab-file.ts';
-import { labNotes } from '../../api/notes.ts';
+import { writtenLab } from '../../labs/lab-file.ts';
+import { labNotes } from '../../labs/notes.ts';
 import { asArgument } from '../../model/sh.ts';
 import bash from './completion.bash';
 import fish from './completion.fish';

@@ -1,7 +1,7 @@
-import { guestNamed } from '../../lab/named.ts';
+import { guestNamed } from '../../config/named.ts';
 import { driversFor } from '../../drivers/index.ts';
 import { LabError } from '../../model/errors.ts';
-import { withContext } from '../../api/context.ts';
+import { withContext } from '../../context/context.ts';
 import { handOver } from '../guests.ts';
 import { labCommand, type LabFlags } from '../options.ts';
 import { sessionFor } from '../session.ts';

@@ -1,7 +1,7 @@
-import { guestNamed } from '../../lab/named.ts';
-import type { Guest, Lab } from '../../lab/lab.ts';
+import { guestNamed } from '../../config/named.ts';
+import type { Guest, Lab } from '../../config/lab.ts';
 import { badInput } from '../../model/errors.ts';
-import { withContext } from '../../api/context.ts';
+import { withContext } from '../../context/context.ts';
 import { handOver, tellIfSilent } from '../guests.ts';
 import { labCommand, type LabFlags } from '../options.ts';
 import { writeSshConfig } from '../../api/ssh-config.ts';

@@ -1,5 +1,5 @@
 import { destroyLab } from '../../api/destroy.ts';
-import type { RunChoices } from '../../api/run.ts';
+import type { RunChoices } from '../../context/run.ts';
 import { json, labCommand, type LabFlags } from '../options.ts';
 import { sessionFor } from '../session.ts';
 

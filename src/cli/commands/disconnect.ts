@@ -1,7 +1,7 @@
-import { writtenLab } from '../../api/lab-file.ts';
+import { writtenLab } from '../../labs/lab-file.ts';
 import { labCommand, type LabFlags } from '../options.ts';
-import { endSharedConnections } from '../../api/places/users-hosts.ts';
-import { showHosts } from '../../api/where.ts';
+import { endSharedConnections } from '../../context/places/users-hosts.ts';
+import { showHosts } from '../../labs/where.ts';
 
 export const command = labCommand().action(async (options: LabFlags) => {
   const lab = writtenLab(options);

@@ -1,8 +1,8 @@
 import { doctor } from '../../api/doctor.ts';
-import type { Examination } from '../../api/examination.ts';
-import { resumeCommand } from '../../api/resume.ts';
-import type { SessionEvent } from '../../api/session.ts';
-import { type Finding, typedCommand } from '../../checks/check.ts';
+import type { Examination } from '../../context/examination.ts';
+import { resumeCommand } from '../../context/resume.ts';
+import type { SessionEvent } from '../../context/session.ts';
+import { type Finding, typedCommand } from '../../doctor/checks/check.ts';
 import type { Change } from '../../model/change.ts';
 import { tidy } from '../../model/text.ts';
 import { changeAsJson } from '../../report/changes.ts';

@@ -1,5 +1,5 @@
 import { bringDown } from '../../api/down.ts';
-import type { RunChoices } from '../../api/run.ts';
+import type { RunChoices } from '../../context/run.ts';
 import { json, labCommand, type LabFlags, splitHost } from '../options.ts';
 import { sessionFor } from '../session.ts';
 

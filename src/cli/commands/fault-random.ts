@@ -1,6 +1,6 @@
-import { resumeCommand } from '../../api/resume.ts';
+import { resumeCommand } from '../../context/resume.ts';
 import { type ClientOptions, clientWords } from '../../experiment/clients/choices.ts';
-import type { FaultWords } from '../../experiment/failover/suffer.ts';
+import type { FaultWords } from '../../experiment/failover/play-fault.ts';
 import type { SeriesVerdict } from '../../experiment/scenarios/random-faults.ts';
 import { quote } from '../../hosts/quote.ts';
 import { counted, elapsed } from '../../model/text.ts';

@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander';
-import { beginFault, endAllFaults, listFaults } from '../../api/faults.ts';
+import { beginFault, endAllFaults, listFaults } from '../../api/fault.ts';
 import { faults } from '../../faults/all.ts';
 import type { Fault } from '../../faults/fault.ts';
 import { labCommand, subcommand, time } from '../options.ts';

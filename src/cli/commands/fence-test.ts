@@ -1,6 +1,6 @@
 import { Option } from 'commander';
 import { fenceTest } from '../../api/fence-test.ts';
-import type { RunChoices } from '../../api/run.ts';
+import type { RunChoices } from '../../context/run.ts';
 import { choosesTrial, type TrialChoice } from '../../experiment/fence-trials/choice.ts';
 import { runFenceTrial, type TrialSummary } from '../../experiment/fence-trials/fence-trial.ts';
 import { crashes } from '../../experiment/scenarios/crash.ts';

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { forwardPort } from '../../api/forward.ts';
-import { assertGoesOn } from '../../api/session.ts';
+import { assertGoesOn } from '../../context/session.ts';
 import { labCommand, type LabFlags } from '../options.ts';
 import { sessionFor } from '../session.ts';
 

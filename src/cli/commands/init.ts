@@ -4,12 +4,12 @@ import { Command } from 'commander';
 import { BadInput, badInput } from '../../model/errors.ts';
 import { readLab } from '../../drivers/read-lab.ts';
 import { quoteWord } from '../../hosts/quote.ts';
-import { MOST_GUESTS, numberedGuests } from '../../lab/numbered-guests.ts';
-import { type InitAnswers, DEFAULT_ANSWERS, labYaml } from '../../lab/template.ts';
+import { MOST_GUESTS, numberedGuests } from '../../config/numbered-guests.ts';
+import { type InitAnswers, DEFAULT_ANSWERS, labYaml } from '../../config/template.ts';
 import { typed } from '../called.ts';
 import { asInterrupted } from '../questions.ts';
 import { withCursor } from '../terminal.ts';
-import { readWhere, showWhere } from '../../api/where.ts';
+import { readWhere, showWhere } from '../../labs/where.ts';
 
 export const command = new Command()
   .option('--yes', 'do not ask; write the defaults')

@@ -1,5 +1,5 @@
 import { quote } from '../../hosts/quote.ts';
-import { withContext } from '../../api/context.ts';
+import { withContext } from '../../context/context.ts';
 import { labCommand, type LabFlags } from '../options.ts';
 import { writeSshConfig } from '../../api/ssh-config.ts';
 import { sessionFor } from '../session.ts';

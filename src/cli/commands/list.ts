@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { Command } from 'commander';
-import { type ListedLab, listLabs } from '../../api/list.ts';
+import { type ListedLab, listLabs } from '../../labs/list.ts';
 import { hypervisors } from '../../drivers/index.ts';
 import { counted, inUnits } from '../../model/text.ts';
 import { howToUse } from '../../sandbox/running-boxes.ts';

@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import type { RunChoices } from '../../api/run.ts';
+import type { RunChoices } from '../../context/run.ts';
 import { sandboxDestroy, sandboxDown, sandboxStatus, sandboxUp, withSandbox } from '../../api/sandbox.ts';
 import { shellOn } from '../guests.ts';
 import { json, type LabFlags, subcommand } from '../options.ts';

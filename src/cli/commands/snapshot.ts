@@ -1,6 +1,6 @@
 import { Command } from 'commander';
-import type { RunChoices } from '../../api/run.ts';
-import { deleteSnapshot, listSnapshots, restoreSnapshot, saveSnapshot } from '../../api/snapshots.ts';
+import type { RunChoices } from '../../context/run.ts';
+import { deleteSnapshot, listSnapshots, restoreSnapshot, saveSnapshot } from '../../api/snapshot.ts';
 import { json, type LabFlags, subcommand } from '../options.ts';
 import { sessionFor } from '../session.ts';
 

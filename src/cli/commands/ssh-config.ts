@@ -1,4 +1,4 @@
-import { withContext } from '../../api/context.ts';
+import { withContext } from '../../context/context.ts';
 import { labCommand, type LabFlags } from '../options.ts';
 import { writeSshConfig } from '../../api/ssh-config.ts';
 import { sessionFor } from '../session.ts';

@@ -1,8 +1,8 @@
-import { guestNamed } from '../../lab/named.ts';
+import { guestNamed } from '../../config/named.ts';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { badInput } from '../../model/errors.ts';
-import { type Context, withContext } from '../../api/context.ts';
+import { type Context, withContext } from '../../context/context.ts';
 import { commandOf, ended, shellOn, startApart, tellIfSilent } from '../guests.ts';
 import { labCommand, type LabFlags } from '../options.ts';
 import { sessionFor } from '../session.ts';

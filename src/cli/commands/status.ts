@@ -1,11 +1,11 @@
-import { resumeCommand } from '../../api/resume.ts';
-import { showRunAtWork } from '../../api/run-at-work.ts';
+import { resumeCommand } from '../../context/resume.ts';
+import { showRunAtWork } from '../../context/run-at-work.ts';
 import { readStatus, type Status } from '../../api/status.ts';
 import { fenceDevicesOf } from '../../drivers/index.ts';
 import type { Unfinished } from '../../engine/journal.ts';
 import { quote } from '../../hosts/quote.ts';
-import type { Lab } from '../../lab/lab.ts';
-import { nodesOnly } from '../../lab/nodes.ts';
+import type { Lab } from '../../config/lab.ts';
+import { nodesOnly } from '../../config/nodes.ts';
 import { typed } from '../called.ts';
 import { json, labCommand, type LabFlags } from '../options.ts';
 import { sessionFor } from '../session.ts';

@@ -1,14 +1,14 @@
 import { createInterface } from 'node:readline';
 import { Option } from 'commander';
-import { writtenLab } from '../../api/lab-file.ts';
-import { resumeCommand } from '../../api/resume.ts';
+import { writtenLab } from '../../labs/lab-file.ts';
+import { resumeCommand } from '../../context/resume.ts';
 import { type ClientOptions, clientWords } from '../../experiment/clients/choices.ts';
 import type { Stage } from '../../experiment/experiment.ts';
 import { recordOutsideTest } from '../../experiment/scenarios/outside-test.ts';
 import { readShard, type TestRun, testsIn, type WhichRuns } from '../../experiment/tests/runs.ts';
 import { agreeToTests, runTests, type TestChoices } from '../../experiment/tests/tests.ts';
 import { quote } from '../../hosts/quote.ts';
-import { firstGuest } from '../../lab/lab.ts';
+import { firstGuest } from '../../config/lab.ts';
 import { typed } from '../called.ts';
 import { count, labCommand, type LabFlags, timeOption, withClientOptions } from '../options.ts';
 import { testsView } from '../reporters/tests.ts';

@@ -1,10 +1,10 @@
 import { Option } from 'commander';
 import { chapterIds } from '../../../recipes/ids.ts';
-import { resumeCommand } from '../../api/resume.ts';
+import { resumeCommand } from '../../context/resume.ts';
 import { bringUp, type UpChoices } from '../../api/up.ts';
-import { readWhere } from '../../api/where.ts';
-import type { Lab } from '../../lab/lab.ts';
-import { nodesOnly } from '../../lab/nodes.ts';
+import { readWhere } from '../../labs/where.ts';
+import type { Lab } from '../../config/lab.ts';
+import { nodesOnly } from '../../config/nodes.ts';
 import { badInput } from '../../model/errors.ts';
 import { typed } from '../called.ts';
 import { json, labCommand, type LabFlags, repeated } from '../options.ts';

@@ -1,5 +1,5 @@
-import type { Checked } from '../../experiment/check/check.ts';
-import type { Listener, SituationResult } from '../../experiment/check/results.ts';
+import type { Checked } from '../../experiment/conformance/conformance.ts';
+import type { Listener, SituationResult } from '../../experiment/conformance/results.ts';
 import { counted, elapsed } from '../../model/text.ts';
 import { readingLine } from '../reading-line.ts';
 import { canOverwrite, showsColours, withColours, withCursor } from '../terminal.ts';

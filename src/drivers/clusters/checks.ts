@@ -1,5 +1,13 @@
-import { broken, chaptersAgain, type Check, check, type Cure, holdsExcept, readGuests } from '../../checks/check.ts';
-import type { LabOnHost } from '../../lab/lab.ts';
+import {
+  broken,
+  chaptersAgain,
+  type Check,
+  check,
+  type Cure,
+  holdsExcept,
+  readGuests,
+} from '../../doctor/checks/check.ts';
+import type { LabOnHost } from '../../config/lab.ts';
 import type { Reader } from '../../model/host.ts';
 import { chapterIds } from '../../../recipes/ids.ts';
 import type { ClusterView } from './cluster-driver.ts';

@@ -1,11 +1,11 @@
-import type { Check } from '../../checks/check.ts';
+import type { Check } from '../../doctor/checks/check.ts';
 import type { FenceAgent } from '../fencing/fencing-driver.ts';
 import type { Argv, Reader } from '../../model/host.ts';
 import type { Readers, Step } from '../../model/step.ts';
-import type { Mistake } from '../../lab/mistakes.ts';
-import type { Spec } from '../../lab/schema.ts';
-import type { Guest, Lab, LabOnHost, Storage } from '../../lab/lab.ts';
-import type { LabOfNodes } from '../../lab/nodes.ts';
+import type { Mistake } from '../../config/mistakes.ts';
+import type { Spec } from '../../config/schema/index.ts';
+import type { Guest, Lab, LabOnHost, Storage } from '../../config/lab.ts';
+import type { LabOfNodes } from '../../config/nodes.ts';
 import type { LaterEdit } from '../../steps/adopted-files.ts';
 import type { GuestFile } from '../../steps/guest-files.ts';
 import type { DebianImage } from '../../steps/debian-image.ts';

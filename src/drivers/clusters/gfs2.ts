@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import { diskSpace } from '../../facts/machine.ts';
-import { KNOWN_DISKS } from '../../lab/decide.ts';
-import type { Mistake } from '../../lab/mistakes.ts';
-import type { Spec } from '../../lab/schema.ts';
-import { hasNewGuests, type Lab, type Storage } from '../../lab/lab.ts';
-import { MiB } from '../../lab/sizes.ts';
+import { KNOWN_DISKS } from '../../config/decide.ts';
+import type { Mistake } from '../../config/mistakes.ts';
+import type { Spec } from '../../config/schema/index.ts';
+import { hasNewGuests, type Lab, type Storage } from '../../config/lab.ts';
+import { MiB } from '../../config/sizes.ts';
 import { command, described, textOf, wait } from '../../model/change.ts';
 import { Refused } from '../../model/errors.ts';
 import type { Reader } from '../../model/host.ts';

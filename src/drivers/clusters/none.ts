@@ -1,14 +1,14 @@
 import type { ClusterDriver } from './cluster-driver.ts';
 import { stopSteps } from './pacemaker/stop.ts';
-import { firstGuest } from '../../lab/lab.ts';
+import { firstGuest } from '../../config/lab.ts';
 import { sameConfiguration } from './checks.ts';
 import { corosyncFiles } from './pacemaker/corosync-conf.ts';
 import { delaysAndTimeOuts, usersFencingRuns } from './pacemaker/fencing-checks.ts';
 import { pacemakerRuns } from './pacemaker/cluster-checks.ts';
 import { observation } from './pacemaker/observation.ts';
 import { driverOfService } from './service/index.ts';
-import type { Mistake } from '../../lab/mistakes.ts';
-import type { Spec } from '../../lab/schema.ts';
+import type { Mistake } from '../../config/mistakes.ts';
+import type { Spec } from '../../config/schema/index.ts';
 
 /** A service needs both of its keys. */
 function halfOfService({ health, units }: Spec['cluster']): readonly Mistake[] {

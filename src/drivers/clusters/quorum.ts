@@ -1,4 +1,4 @@
-import type { Guest, Lab } from '../../lab/lab.ts';
+import type { Guest, Lab } from '../../config/lab.ts';
 import type { Readers } from '../../model/step.ts';
 import type { Broken } from '../../steps/step.ts';
 import type { Running } from './cluster-driver.ts';

@@ -1,9 +1,15 @@
-import { withoutAddress } from '../../checks/addresses.ts';
-import { type Cause, chaptersAgain, type Cure } from '../../checks/check.ts';
-import { type FateOnHost, guestBlocks, guestKeepsIn, hostBlocks, portTaken } from '../../checks/firewall-checks.ts';
-import { keyMissingInGuest, keysDiffer } from '../../checks/keys.ts';
-import { noRoute } from '../../checks/routes.ts';
-import type { Guest, Lab, LabOnHost } from '../../lab/lab.ts';
+import { withoutAddress } from '../../doctor/checks/addresses.ts';
+import { type Cause, chaptersAgain, type Cure } from '../../doctor/checks/check.ts';
+import {
+  type FateOnHost,
+  guestBlocks,
+  guestKeepsIn,
+  hostBlocks,
+  portTaken,
+} from '../../doctor/checks/firewall-checks.ts';
+import { keyMissingInGuest, keysDiffer } from '../../doctor/checks/keys.ts';
+import { noRoute } from '../../doctor/checks/routes.ts';
+import type { Guest, Lab, LabOnHost } from '../../config/lab.ts';
 import { chapterIds } from '../../../recipes/ids.ts';
 import type { Pair } from './fencing-driver.ts';
 

@@ -1,4 +1,4 @@
-import type { Lab } from '../../lab/lab.ts';
+import type { Lab } from '../../config/lab.ts';
 import type { Argv, Host, Ran } from '../../model/host.ts';
 import type { FenceAgent, FencingDriver } from './fencing-driver.ts';
 

@@ -1,12 +1,12 @@
-import type { Cause, Check } from '../../checks/check.ts';
+import type { Cause, Check } from '../../doctor/checks/check.ts';
 import type { Change } from '../../model/change.ts';
 import type { Argv, Host, HostName, Ran } from '../../model/host.ts';
 import type { Readers, Trial } from '../../model/step.ts';
 import type { DaemonClaim } from '../../steps/claims.ts';
-import type { Mistake } from '../../lab/mistakes.ts';
-import type { Guest, Lab, LabOnHost } from '../../lab/lab.ts';
-import type { LabOfNodes } from '../../lab/nodes.ts';
-import type { Spec } from '../../lab/schema.ts';
+import type { Mistake } from '../../config/mistakes.ts';
+import type { Guest, Lab, LabOnHost } from '../../config/lab.ts';
+import type { LabOfNodes } from '../../config/nodes.ts';
+import type { Spec } from '../../config/schema/index.ts';
 import type { Package } from '../../steps/package-names.ts';
 import type { How, Slot } from '../../steps/step.ts';
 import type { Program } from '../systems/system-driver.ts';

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
-import { hintOf } from '../../checks/check.ts';
-import { fateOnHost } from '../../checks/firewall-checks.ts';
-import type { Lab, LabOnHost } from '../../lab/lab.ts';
-import type { LabOfNodes } from '../../lab/nodes.ts';
+import { hintOf } from '../../doctor/checks/check.ts';
+import { fateOnHost } from '../../doctor/checks/firewall-checks.ts';
+import type { Lab, LabOnHost } from '../../config/lab.ts';
+import type { LabOfNodes } from '../../config/nodes.ts';
 import { command } from '../../model/change.ts';
 import type { Argv, Host, HostName, Ran } from '../../model/host.ts';
 import type { Trial } from '../../model/step.ts';

@@ -1,7 +1,7 @@
-import { guestsAnswer, takenAddress } from '../../checks/addresses.ts';
-import { hintOf } from '../../checks/check.ts';
-import { type Guest, type Lab, type LabOnHost, onHost } from '../../lab/lab.ts';
-import { cardsOf } from '../../lab/networks.ts';
+import { guestsAnswer, takenAddress } from '../../doctor/checks/addresses.ts';
+import { hintOf } from '../../doctor/checks/check.ts';
+import { type Guest, type Lab, type LabOnHost, onHost } from '../../config/lab.ts';
+import { cardsOf } from '../../config/networks.ts';
 import { command, wait } from '../../model/change.ts';
 import { Foreign, ifReachable } from '../../model/errors.ts';
 import type { Reader } from '../../model/host.ts';

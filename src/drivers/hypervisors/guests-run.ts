@@ -1,5 +1,5 @@
-import { broken, type Cause, chaptersAgain, type Check, check, commandCure, holds } from '../../checks/check.ts';
-import type { Guest, Lab, LabOnHost } from '../../lab/lab.ts';
+import { broken, type Cause, chaptersAgain, type Check, check, commandCure, holds } from '../../doctor/checks/check.ts';
+import type { Guest, Lab, LabOnHost } from '../../config/lab.ts';
 import type { Reader } from '../../model/host.ts';
 import type { Readers } from '../../model/step.ts';
 import { chapterIds } from '../../../recipes/ids.ts';

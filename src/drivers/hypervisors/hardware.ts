@@ -2,9 +2,9 @@ import { hash } from 'node:crypto';
 import type { DiskSpec } from '../../formats/disk-spec.ts';
 import type { DomainFacts } from '../../formats/domain-facts.ts';
 import type { Hardware } from '../../formats/domain-xml.ts';
-import type { Disk, Guest, Lab } from '../../lab/lab.ts';
-import { cardsOf } from '../../lab/networks.ts';
-import { disksOf } from '../../lab/nodes.ts';
+import type { Disk, Guest, Lab } from '../../config/lab.ts';
+import { cardsOf } from '../../config/networks.ts';
+import { disksOf } from '../../config/nodes.ts';
 import { Foreign } from '../../model/errors.ts';
 
 /** A disk of virtio has a serial number of at most 20 characters (VIRTIO_BLK_ID_BYTES). */

@@ -1,15 +1,15 @@
-import type { Check } from '../../checks/check.ts';
+import type { Check } from '../../doctor/checks/check.ts';
 import type { Change } from '../../model/change.ts';
 import type { Argv, HostName, Reader } from '../../model/host.ts';
 import type { Snapshots } from '../../model/snapshots.ts';
 import type { Readers, Node, Step } from '../../model/step.ts';
-import type { Guest, Image, Install, Lab, LabHost, LabOnHost, Mount, Network } from '../../lab/lab.ts';
-import type { WrittenLab } from '../../lab/schema.ts';
+import type { Guest, Image, Install, Lab, LabHost, LabOnHost, Mount, Network } from '../../config/lab.ts';
+import type { WrittenLab } from '../../config/schema/index.ts';
 import type { SystemDriver } from '../systems/system-driver.ts';
 import type { GuestDisk } from '../../steps/guest-disk.ts';
 import type { How, NamedHow, Placed, Slot } from '../../steps/step.ts';
 import type { Package } from '../../steps/package-names.ts';
-import type { BootReport } from '../../checks/addresses.ts';
+import type { BootReport } from '../../doctor/checks/addresses.ts';
 import type { SharedSystem } from '../../steps/system-image.ts';
 
 /** How QEMU runs the processors of guests: with KVM, or with its much slower emulation. */
@@ -34,7 +34,7 @@ export interface InstallerSteps {
   readonly finished: How;
 }
 
-/** How the hosts become a cluster. recipes/more/host-cluster.ts has the order. */
+/** How the hosts become a cluster. recipes/hosts/host-cluster.ts has the order. */
 export interface HostClusterSteps {
   /** Makes the key of the cluster, on one host. */
   readonly key: How;

@@ -1,8 +1,8 @@
-import { broken, type Cause, chaptersAgain, type Check, hintOf, holds } from '../../checks/check.ts';
-import { hostAnswers } from '../../checks/addresses.ts';
+import { broken, type Cause, chaptersAgain, type Check, hintOf, holds } from '../../doctor/checks/check.ts';
+import { hostAnswers } from '../../doctor/checks/addresses.ts';
 import { capabilitiesFile, dom0StateOf } from '../../facts/dom0.ts';
-import type { LabOnHost } from '../../lab/lab.ts';
-import type { WrittenLab } from '../../lab/schema.ts';
+import type { LabOnHost } from '../../config/lab.ts';
+import type { WrittenLab } from '../../config/schema/index.ts';
 import { LabError, Refused } from '../../model/errors.ts';
 import type { Argv, Reader } from '../../model/host.ts';
 import { command } from '../../model/change.ts';

@@ -1,6 +1,6 @@
-import type { Guest, Image, Lab } from '../../lab/lab.ts';
-import { cardsOf, wayOut } from '../../lab/networks.ts';
-import { hostPaths } from '../../lab/paths.ts';
+import type { Guest, Image, Lab } from '../../config/lab.ts';
+import { cardsOf, wayOut } from '../../config/networks.ts';
+import { hostPaths } from '../../config/paths.ts';
 import { markLine } from '../../formats/seal.ts';
 import type { CloudImage } from '../../steps/cloud-image.ts';
 import type { GuestFile } from '../../steps/guest-files.ts';

@@ -1,8 +1,8 @@
 import { markLine } from '../../formats/seal.ts';
-import type { Guest, Lab } from '../../lab/lab.ts';
-import { cardsOf, wayOut } from '../../lab/networks.ts';
-import type { OciSource } from '../../lab/oci.ts';
-import { hostPaths } from '../../lab/paths.ts';
+import type { Guest, Lab } from '../../config/lab.ts';
+import { cardsOf, wayOut } from '../../config/networks.ts';
+import type { OciSource } from '../../config/oci.ts';
+import { hostPaths } from '../../config/paths.ts';
 import type { GuestFile } from '../../steps/guest-files.ts';
 import type { OciImage } from '../../steps/oci-image/index.ts';
 import { kernelUnits, type Needs, neighboursOf, resolvConf, type SystemDriver, systemdFiles } from './system-driver.ts';

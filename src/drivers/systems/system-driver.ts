@@ -1,15 +1,15 @@
 import { markLine } from '../../formats/seal.ts';
-import { hostPaths } from '../../lab/paths.ts';
+import { hostPaths } from '../../config/paths.ts';
 import type { Reader } from '../../model/host.ts';
-import type { Mistake } from '../../lab/mistakes.ts';
-import type { Guest, Image, Lab } from '../../lab/lab.ts';
-import type { Spec } from '../../lab/schema.ts';
+import type { Mistake } from '../../config/mistakes.ts';
+import type { Guest, Image, Lab } from '../../config/lab.ts';
+import type { Spec } from '../../config/schema/index.ts';
 import type { DebianImage } from '../../steps/debian-image.ts';
 import type { SystemImage } from '../../steps/system-image.ts';
 import type { GuestFile } from '../../steps/guest-files.ts';
 import type { OciImage } from '../../steps/oci-image/index.ts';
-import { cardsOf, wayOut } from '../../lab/networks.ts';
-import { largeAbove } from '../../lab/nodes.ts';
+import { cardsOf, wayOut } from '../../config/networks.ts';
+import { largeAbove } from '../../config/nodes.ts';
 
 /** What the cluster software, the fence agent and the hypervisor need in the guests. */
 export interface Needs {

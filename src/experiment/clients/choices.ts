@@ -1,5 +1,5 @@
-import { asOptions } from '../../api/resume.ts';
-import type { Lab } from '../../lab/lab.ts';
+import { asOptions } from '../../context/resume.ts';
+import type { Lab } from '../../config/lab.ts';
 import { badInput } from '../../model/errors.ts';
 import { assertProgram } from '../program.ts';
 

@@ -1,4 +1,4 @@
-import { assertGoesOn } from '../../api/session.ts';
+import { assertGoesOn } from '../../context/session.ts';
 import type { Service } from '../../drivers/clusters/cluster-driver.ts';
 import { hasContainers } from '../../drivers/index.ts';
 import type { Reaction } from '../../faults/fault.ts';

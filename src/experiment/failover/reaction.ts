@@ -2,7 +2,7 @@ import type { ClusterView } from '../../drivers/clusters/cluster-driver.ts';
 import type { Resource } from '../../drivers/clusters/inspection.ts';
 import type { Reaction } from '../../faults/fault.ts';
 import { elapsed } from '../../model/text.ts';
-import { Calm } from './calm.ts';
+import { Calm } from './transition-timeout.ts';
 import { activeOn, type Scene, type Views } from './scene.ts';
 import { type Lives, stillActive } from './still-active.ts';
 import { driversFor } from '../../drivers/index.ts';

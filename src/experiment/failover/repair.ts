@@ -1,14 +1,14 @@
-import { bootRun } from '../../../recipes/runs/restore.ts';
-import { endFaultsIn } from '../../api/faults.ts';
-import { runChapters } from '../../api/run.ts';
-import { quietly } from '../../api/session.ts';
+import { bootRun } from '../../../recipes/runs/snapshot.ts';
+import { endFaultsIn } from '../../api/fault.ts';
+import { runChapters } from '../../context/run.ts';
+import { quietly } from '../../context/session.ts';
 import type { ClusterView } from '../../drivers/clusters/cluster-driver.ts';
 import type { Resource } from '../../drivers/clusters/inspection.ts';
 import { driversFor } from '../../drivers/index.ts';
 import { LabError } from '../../model/errors.ts';
 import { mustRun } from '../../model/must-run.ts';
 import { sh } from '../../model/sh.ts';
-import { Calm } from './calm.ts';
+import { Calm } from './transition-timeout.ts';
 import { settleService } from './of-service.ts';
 import { activeOn, type Scene, type Views } from './scene.ts';
 

@@ -1,11 +1,11 @@
-import { restoreRun } from '../../../recipes/runs/restore.ts';
-import { endFaultsIn } from '../../api/faults.ts';
-import { runChapters } from '../../api/run.ts';
-import { notify, quietly } from '../../api/session.ts';
-import { canSave, deleteSnapshot, saveSnapshot, snapshotsIn, snapshotsOf } from '../../api/snapshots.ts';
+import { restoreRun } from '../../../recipes/runs/snapshot.ts';
+import { endFaultsIn } from '../../api/fault.ts';
+import { runChapters } from '../../context/run.ts';
+import { notify, quietly } from '../../context/session.ts';
+import { canSave, deleteSnapshot, saveSnapshot, snapshotsIn, snapshotsOf } from '../../api/snapshot.ts';
 import { settle, startNodes } from './repair.ts';
 import type { Scene } from './scene.ts';
-import type { Context } from '../../api/context.ts';
+import type { Context } from '../../context/context.ts';
 
 /** A lab as it was before lab disturbed it. */
 export interface Saved {

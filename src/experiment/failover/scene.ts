@@ -1,13 +1,13 @@
 import { setTimeout } from 'node:timers/promises';
-import type { Context } from '../../api/context.ts';
-import { assertGoesOn } from '../../api/session.ts';
+import type { Context } from '../../context/context.ts';
+import { assertGoesOn } from '../../context/session.ts';
 import { NoCluster, quorateView, waitForView } from '../../api/wait-for-view.ts';
 import type { ClusterView, Service } from '../../drivers/clusters/cluster-driver.ts';
 import type { Inspection, Resource } from '../../drivers/clusters/inspection.ts';
 import { placesOf } from '../../drivers/clusters/places.ts';
 import { driversFor } from '../../drivers/index.ts';
-import type { Lab } from '../../lab/lab.ts';
-import { nodesOnly } from '../../lab/nodes.ts';
+import type { Lab } from '../../config/lab.ts';
+import { nodesOnly } from '../../config/nodes.ts';
 import { badInput, Interrupted, LabError } from '../../model/errors.ts';
 
 /** The cluster as each node sees it, by the name of the node. Nodes that do not answer are missing. */

@@ -1,7 +1,7 @@
 import { type Resource, ocf } from '../../drivers/clusters/inspection.ts';
 import { driversFor } from '../../drivers/index.ts';
-import { guestNamed } from '../../lab/named.ts';
-import { Keeper } from '../keeper.ts';
+import { guestNamed } from '../../config/named.ts';
+import { Keeper } from '../subreaper.ts';
 import { activeOn, type Scene, unlessLost } from './scene.ts';
 
 /** Tells whether guests have lived on since a fault began. It asks the hypervisor, because the cluster may claim a fencing that never happened. */

@@ -1,5 +1,5 @@
-import { hostNamed } from '../../lab/named.ts';
-import type { LabOfNodes } from '../../lab/nodes.ts';
+import { hostNamed } from '../../config/named.ts';
+import type { LabOfNodes } from '../../config/nodes.ts';
 import { crash, type crashes } from '../scenarios/crash.ts';
 import { cutLink } from '../scenarios/cut-link.ts';
 import { hostPower, splitHosts } from '../scenarios/lost-host.ts';

@@ -1,13 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import { dirname, join, resolve } from 'node:path';
-import { type Context, withContext } from '../../api/context.ts';
-import { confirm } from '../../api/questions.ts';
-import { assertOurs, type RunChoices, runChapters } from '../../api/run.ts';
-import type { Session } from '../../api/session.ts';
+import { type Context, withContext } from '../../context/context.ts';
+import { confirm } from '../../context/questions.ts';
+import { assertOurs, type RunChoices, runChapters } from '../../context/run.ts';
+import type { Session } from '../../context/session.ts';
 import { onStartedHosts } from '../../api/started-hosts.ts';
 import { plan } from '../../engine/plan.ts';
 import { endOfFaults } from '../../faults/begun.ts';
-import { type LabOfNodes, nodesOnly } from '../../lab/nodes.ts';
+import { type LabOfNodes, nodesOnly } from '../../config/nodes.ts';
 import { command } from '../../model/change.ts';
 import { Interrupted, LabError } from '../../model/errors.ts';
 import type { Chapter, Evidence, Readers, Trial } from '../../model/step.ts';
@@ -23,9 +23,9 @@ import { clusterTimeoutMs, Witness } from './witness.ts';
 import { testsFencing } from '../../../recipes/runs/fence-test.ts';
 import { copiesMounts } from '../../../recipes/runs/mounts.ts';
 import { rejoinRun } from '../../../recipes/runs/rejoin.ts';
-import { readersOfDoctor } from '../../api/diagnosis.ts';
+import { readersOfDoctor } from '../../context/diagnosis.ts';
 import { isMadeByHand, withRunningNodes } from '../../drivers/by-hand.ts';
-import type { Lab } from '../../lab/lab.ts';
+import type { Lab } from '../../config/lab.ts';
 import { until } from '../../model/until.ts';
 
 /** How a fence trial has ended. `lab fence-test --json` prints it, so its keys must not be renamed. */

@@ -1,4 +1,4 @@
-import type { Guest } from '../../lab/lab.ts';
+import type { Guest } from '../../config/lab.ts';
 import { until } from '../../model/until.ts';
 import { Misbehaved, type Stage } from '../experiment.ts';
 import { clusterTimeoutMs, mustHappen, type Witness } from './witness.ts';

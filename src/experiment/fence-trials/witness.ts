@@ -1,7 +1,7 @@
 import { driversFor } from '../../drivers/index.ts';
 import type { Command } from '../../faults/begun.ts';
-import type { Guest } from '../../lab/lab.ts';
-import type { LabOfNodes } from '../../lab/nodes.ts';
+import type { Guest } from '../../config/lab.ts';
+import type { LabOfNodes } from '../../config/nodes.ts';
 import { brief, ifReachable } from '../../model/errors.ts';
 import type { Host, HostName, Ran } from '../../model/host.ts';
 import { type Nothing, until } from '../../model/until.ts';

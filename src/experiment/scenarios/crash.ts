@@ -1,6 +1,6 @@
 import { faults } from '../../faults/all.ts';
 import type { Command } from '../../faults/begun.ts';
-import type { Lab } from '../../lab/lab.ts';
+import type { Lab } from '../../config/lab.ts';
 import { type Disturbance, rolesIn } from '../fence-trials/disturbance.ts';
 import { isFenced } from '../fence-trials/reactions.ts';
 

@@ -1,6 +1,6 @@
 import { driversFor } from '../../drivers/index.ts';
-import type { Lab } from '../../lab/lab.ts';
-import { tokenOf } from '../../lab/token.ts';
+import type { Lab } from '../../config/lab.ts';
+import { tokenOf } from '../../config/token.ts';
 import { until } from '../../model/until.ts';
 import { Misbehaved } from '../experiment.ts';
 import { badTrial, cutBetween, type Disturbance, rolesIn } from '../fence-trials/disturbance.ts';

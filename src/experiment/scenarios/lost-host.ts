@@ -1,6 +1,6 @@
 import { faults } from '../../faults/all.ts';
 import type { Command } from '../../faults/begun.ts';
-import { type Guest, type Lab, type LabHost, linkPrefix } from '../../lab/lab.ts';
+import { type Guest, type Lab, type LabHost, linkPrefix } from '../../config/lab.ts';
 import type { Stage } from '../experiment.ts';
 import { badTrial, type Disturbance } from '../fence-trials/disturbance.ts';
 import { goesDown, goesOn, knowsOfFencing, noticingLoss } from '../fence-trials/reactions.ts';

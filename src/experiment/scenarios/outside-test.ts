@@ -1,4 +1,4 @@
-import type { Session } from '../../api/session.ts';
+import type { Session } from '../../context/session.ts';
 import { badInput } from '../../model/errors.ts';
 import { prepareReports } from '../../report/reports.ts';
 import type { Stage } from '../experiment.ts';

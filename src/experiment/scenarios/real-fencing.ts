@@ -1,5 +1,5 @@
 import { driversFor } from '../../drivers/index.ts';
-import type { Guest, Lab } from '../../lab/lab.ts';
+import type { Guest, Lab } from '../../config/lab.ts';
 import { brief } from '../../model/errors.ts';
 import { mustRun } from '../../model/must-run.ts';
 import { until } from '../../model/until.ts';

@@ -1,4 +1,4 @@
-import type { Lab } from '../../lab/lab.ts';
+import type { Lab } from '../../config/lab.ts';
 import { assertPossible, badTrial, cutBetween, type Disturbance, rolesIn } from '../fence-trials/disturbance.ts';
 import { goesDown, goesOn, knowsOfFencing, noticingLoss } from '../fence-trials/reactions.ts';
 

@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
-import { withContext } from '../../api/context.ts';
-import { assertGoesOn, type Session } from '../../api/session.ts';
+import { withContext } from '../../context/context.ts';
+import { assertGoesOn, type Session } from '../../context/session.ts';
 import { quorateView } from '../../api/wait-for-view.ts';
 import { LabError } from '../../model/errors.ts';
 import type { TimedEvent } from '../../report/events.ts';
@@ -8,7 +8,7 @@ import { chosenClients, type ClientOptions } from '../clients/choices.ts';
 import type { Stage } from '../experiment.ts';
 import { runExperiment } from '../run.ts';
 import { subjectOf } from '../subject.ts';
-import { assertExists } from '../../api/no-lab.ts';
+import { assertExists } from '../../context/no-lab.ts';
 
 export interface Watcher {
   /** Gets the directory of the report when its first picture is there. */

@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto';
-import { type Context, openContext, withContext } from '../../api/context.ts';
-import { writtenLab } from '../../api/lab-file.ts';
+import { type Context, openContext, withContext } from '../../context/context.ts';
+import { writtenLab } from '../../labs/lab-file.ts';
 import { renewMounts } from '../../api/mounts.ts';
-import { notify, quietly, type Session } from '../../api/session.ts';
+import { notify, quietly, type Session } from '../../context/session.ts';
 import {
   deleteSnapshot,
   listSnapshots,
@@ -10,15 +10,15 @@ import {
   restoreSnapshot,
   saveSnapshot,
   snapshotsIn,
-} from '../../api/snapshots.ts';
+} from '../../api/snapshot.ts';
 import { bringUp } from '../../api/up.ts';
-import type { Lab } from '../../lab/lab.ts';
+import type { Lab } from '../../config/lab.ts';
 import { BadInput, Declined, Interrupted, LabError, RunFailed } from '../../model/errors.ts';
 import { record } from '../recorder/recorder.ts';
 import type { Subject } from '../run.ts';
 import { sharedConnections, surroundingsOf } from '../surroundings.ts';
-import { currentDigests } from '../../api/oci-images.ts';
-import { type Digests, ociSourcesOf, withDigests } from '../../lab/oci.ts';
+import { currentDigests } from '../../context/oci-images.ts';
+import { type Digests, ociSourcesOf, withDigests } from '../../config/oci.ts';
 
 /** The cluster did not start, so the test did not run. `cause` tells why. */
 export class NotStarted extends LabError {

@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
-import { withContext } from '../../api/context.ts';
-import { writtenLab } from '../../api/lab-file.ts';
-import { askForOutsideFiles, outsideFiles } from '../../api/outside-files.ts';
-import { confirm } from '../../api/questions.ts';
-import { notify, type Session } from '../../api/session.ts';
+import { withContext } from '../../context/context.ts';
+import { writtenLab } from '../../labs/lab-file.ts';
+import { askForOutsideFiles, outsideFiles } from '../../context/outside-files.ts';
+import { confirm } from '../../context/questions.ts';
+import { notify, type Session } from '../../context/session.ts';
 import { junit, type NotRun, type TestResult } from '../../report/junit.ts';
 import { prepareOutput } from '../../report/output-file.ts';
 import { prepareReports } from '../../report/reports.ts';

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import { realpathSync } from 'node:fs';
 import { basename } from 'node:path';
 import { quoteWord } from '../../hosts/quote.ts';
-import type { Machine } from '../../lab/lab.ts';
+import type { Machine } from '../../config/lab.ts';
 import { textOf } from '../../model/change.ts';
 import type { Reader } from '../../model/host.ts';
 

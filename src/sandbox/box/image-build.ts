@@ -1,5 +1,5 @@
 import { basename, join } from 'node:path/posix';
-import type { Lab, Machine } from '../../lab/lab.ts';
+import type { Lab, Machine } from '../../config/lab.ts';
 import type { Reader } from '../../model/host.ts';
 import type { Step } from '../../model/step.ts';
 import { placesOn } from '../../steps/step.ts';

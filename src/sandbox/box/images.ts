@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { dirname } from 'node:path';
-import type { Archive, Image } from '../../lab/lab.ts';
+import type { Archive, Image } from '../../config/lab.ts';
 import { command } from '../../model/change.ts';
 import { type DebianImage, installDebian } from '../../steps/debian-image.ts';
 import { fetched, type OciImage, ociKey, unpacked } from '../../steps/oci-image/index.ts';

@@ -1,4 +1,4 @@
-import type { Machine } from '../../lab/lab.ts';
+import type { Machine } from '../../config/lab.ts';
 import { type Reader, sayHost } from '../../model/host.ts';
 
 const userOn = async (host: Reader) => (await host.read(['id', '-un'])).stdout.trim();

@@ -1,5 +1,5 @@
 import { processorOf, wrongProcessor } from '../../facts/processor.ts';
-import { guestsMemory, type Lab, type Machine } from '../../lab/lab.ts';
+import { guestsMemory, type Lab, type Machine } from '../../config/lab.ts';
 import { LabError, Refused } from '../../model/errors.ts';
 import { type Argv, type Host, type Reader, sayHost } from '../../model/host.ts';
 import { textOf } from '../../model/change.ts';

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { basename, dirname, join } from 'node:path/posix';
-import type { Lab, Machine } from '../../lab/lab.ts';
+import type { Lab, Machine } from '../../config/lab.ts';
 import type { HostName, Reader } from '../../model/host.ts';
 import { thisMachine } from '../machines.ts';
 
@@ -49,7 +49,7 @@ function pathsIn(unit: string, state: string, machine: Machine) {
     pid: join(state, 'pid'),
     /** The beginning of the names that the units of the lab have in the systemd of the machine. */
     unit,
-    /** Why the box has ended (fate.ts). */
+    /** Why the box has ended (exit-reason.ts). */
     fate: join(state, 'fate'),
     serial: join(state, 'console.log'),
     /** The log of slirp4netns(1). */

@@ -1,6 +1,6 @@
 import ipaddr from 'ipaddr.js';
-import { isAddress, metadataServers, privateRanges } from '../../lab/addresses.ts';
-import type { Lab } from '../../lab/lab.ts';
+import { isAddress, metadataServers, privateRanges } from '../../config/addresses.ts';
+import type { Lab } from '../../config/lab.ts';
 import { type Change, command } from '../../model/change.ts';
 import type { Argv, Reader } from '../../model/host.ts';
 import { mustRead } from '../../model/must-run.ts';

@@ -1,4 +1,4 @@
-import { type Lab, type LabHost, linkPrefix } from '../../lab/lab.ts';
+import { type Lab, type LabHost, linkPrefix } from '../../config/lab.ts';
 import { type Change, command, described, file, note, wait } from '../../model/change.ts';
 import { NotYet } from '../../model/errors.ts';
 import { type Argv, sayHost } from '../../model/host.ts';

@@ -1,4 +1,4 @@
-import type { Mount } from '../../lab/lab.ts';
+import type { Mount } from '../../config/lab.ts';
 import { type Change, command, described, file, madeOn, textOf } from '../../model/change.ts';
 import { NotYet } from '../../model/errors.ts';
 import type { Argv, Ran } from '../../model/host.ts';

@@ -7,7 +7,7 @@ import { asArgument, sh } from '../../model/sh.ts';
 import type { Readers, Step } from '../../model/step.ts';
 import { bootInNamespaces, gather, leaveMachine } from '../../steps/boot-in-namespaces/index.ts';
 import type { Placed } from '../../steps/step.ts';
-import type { Machine } from '../../lab/lab.ts';
+import type { Machine } from '../../config/lab.ts';
 import { inUserNamespace, withDirectoryGiven } from '../namespaces.ts';
 import { readProc, runningPid } from '../running-pid.ts';
 import copyFile from './copy-file.sh';

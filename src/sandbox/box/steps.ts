@@ -1,6 +1,6 @@
 import { dirname, join } from 'node:path/posix';
-import type { Image, Lab, Machine } from '../../lab/lab.ts';
-import { whyCopied } from '../../lab/mounts.ts';
+import type { Image, Lab, Machine } from '../../config/lab.ts';
+import { whyCopied } from '../../config/mounts.ts';
 import { command } from '../../model/change.ts';
 import type { Chapter, Step } from '../../model/step.ts';
 import { packages } from '../../steps/packages.ts';
@@ -16,7 +16,7 @@ import { boxesMade, connected, imagesCopied, linked, serversOpened } from './run
 import { directoriesShared } from './shares.ts';
 import { boxStarted } from './start.ts';
 import { systemCopied, tagsWritten } from './systems.ts';
-import { ociSourcesOf } from '../../lab/oci.ts';
+import { ociSourcesOf } from '../../config/oci.ts';
 import { ociTools } from '../../steps/oci-image/index.ts';
 import { guestImageBuild, imageBuild, isUsedAs, titleOfImage } from './image-build.ts';
 

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { Lab, Machine } from '../../lab/lab.ts';
+import type { Lab, Machine } from '../../config/lab.ts';
 import { filterAsync } from '../../model/at-once.ts';
 import { command } from '../../model/change.ts';
 import type { Ran } from '../../model/host.ts';

@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto';
 import { basename, join } from 'node:path/posix';
 import type { SharedSystem } from '../../steps/system-image.ts';
-import type { Lab } from '../../lab/lab.ts';
-import { type Digests, forSkopeo, type OciSource, ociSourcesOf } from '../../lab/oci.ts';
+import type { Lab } from '../../config/lab.ts';
+import { type Digests, forSkopeo, type OciSource, ociSourcesOf } from '../../config/oci.ts';
 import { command } from '../../model/change.ts';
 import type { Reader } from '../../model/host.ts';
 import { sh } from '../../model/sh.ts';

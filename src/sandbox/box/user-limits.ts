@@ -1,4 +1,4 @@
-import type { Guest, Lab } from '../../lab/lab.ts';
+import type { Guest, Lab } from '../../config/lab.ts';
 import { filterAsync } from '../../model/at-once.ts';
 import { ifReachable, LabError } from '../../model/errors.ts';
 import { type Argv, type Hosts, type Reader, sayHost } from '../../model/host.ts';

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Usage: watch-box.sh PID
 # Runs in the directory and the cgroup of the box with this process id. Ends the box at SIGTERM, which its systemd would
-# ignore. Writes the fate of the box and the id of the machine's boot into the file `fate` (fate.ts).
+# ignore. Writes the fate of the box and the id of the machine's boot into the file `fate` (exit-reason.ts).
 # If lab ends the box, end_box kills this script too.
 box=$1
 boot=$(cat /proc/sys/kernel/random/boot_id)

@@ -1,5 +1,5 @@
 import { dirname } from 'node:path';
-import { type Guest, guestsMemory, type Lab } from '../../lab/lab.ts';
+import { type Guest, guestsMemory, type Lab } from '../../config/lab.ts';
 import { boxAddress } from './image.ts';
 
 /** The memory of dom0, in MiB. */

@@ -1,5 +1,5 @@
 import { basename, join } from 'node:path';
-import type { Archive, Disk, Machine } from '../../lab/lab.ts';
+import type { Archive, Disk, Machine } from '../../config/lab.ts';
 import { command } from '../../model/change.ts';
 import { type DebianImage, sshdReadsOnce } from '../../steps/debian-image.ts';
 import { buildImage, ext4Of, imageKey } from '../../steps/system-image.ts';

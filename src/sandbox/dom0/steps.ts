@@ -1,6 +1,6 @@
 import { dirname, join } from 'node:path';
 import { guestAlive } from '../../hosts/ssh.ts';
-import { addressOfMadeHost, type Lab, onHost } from '../../lab/lab.ts';
+import { addressOfMadeHost, type Lab, onHost } from '../../config/lab.ts';
 import { certain } from '../../model/certain.ts';
 import { command, described, file, textOf, wait } from '../../model/change.ts';
 import { NotYet } from '../../model/errors.ts';

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { dirname, join } from 'node:path/posix';
-import type { Mount } from '../../lab/lab.ts';
-import { labInGuest } from '../../lab/mounts.ts';
+import type { Mount } from '../../config/lab.ts';
+import { labInGuest } from '../../config/mounts.ts';
 import { type Change, command, described, file, textOf } from '../../model/change.ts';
 import { Refused } from '../../model/errors.ts';
 import type { Reader } from '../../model/host.ts';

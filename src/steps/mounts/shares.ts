@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { statSync } from 'node:fs';
-import type { Mount } from '../../lab/lab.ts';
+import type { Mount } from '../../config/lab.ts';
 
 /*
  * Containers on this machine see a directory itself. The sandbox mounts it in the box (sandbox/box/shares.ts), and each

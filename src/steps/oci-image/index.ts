@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { dirname } from 'node:path/posix';
-import { forSkopeo, type OciSource } from '../../lab/oci.ts';
+import { forSkopeo, type OciSource } from '../../config/oci.ts';
 import { type Change, command, file } from '../../model/change.ts';
 import { LabError } from '../../model/errors.ts';
 import type { Argv, Host } from '../../model/host.ts';

@@ -1,5 +1,5 @@
 import { join } from 'node:path/posix';
-import type { LocalEntry } from '../../lab/lab.ts';
+import type { LocalEntry } from '../../config/lab.ts';
 import { CannotRead } from '../../model/errors.ts';
 import type { Reader } from '../../model/host.ts';
 import { mustRead } from '../../model/must-run.ts';

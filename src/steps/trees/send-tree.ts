@@ -1,7 +1,7 @@
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { tarEnd, tarHeader, tarPadding } from '../../formats/tar.ts';
-import type { LocalEntry } from '../../lab/lab.ts';
+import type { LocalEntry } from '../../config/lab.ts';
 import { type Change, command } from '../../model/change.ts';
 import { LabError, messageOf } from '../../model/errors.ts';
 import type { Ran } from '../../model/host.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { missingQuorum } from '../../../src/drivers/clusters/pacemaker/quorum.ts';
 import { quorumKept } from '../../../src/drivers/clusters/quorum.ts';
-import type { Lab } from '../../../src/lab/lab.ts';
+import type { Lab } from '../../../src/config/lab.ts';
 import type { Reader } from '../../../src/model/host.ts';
 import type { Readers } from '../../../src/model/step.ts';
 

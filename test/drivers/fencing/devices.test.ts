@@ -3,7 +3,7 @@ import { wantedFencing } from '../../../src/drivers/clusters/pacemaker/wanted-re
 import { deviceCause } from '../../../src/drivers/fencing/fencing-driver.ts';
 import { driversFor, fenceDevicesOf } from '../../../src/drivers/index.ts';
 import { labReader, readLab } from '../../../src/drivers/read-lab.ts';
-import type { Guest } from '../../../src/lab/lab.ts';
+import type { Guest } from '../../../src/config/lab.ts';
 import { thisMachine } from '../../../src/sandbox/machines.ts';
 
 const guests = 'guests: {molly: {}, frederick: {}}\n';

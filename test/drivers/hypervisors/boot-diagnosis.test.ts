@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { driversFor } from '../../../src/drivers/index.ts';
 import { labReader } from '../../../src/drivers/read-lab.ts';
-import type { Guest } from '../../../src/lab/lab.ts';
+import type { Guest } from '../../../src/config/lab.ts';
 import type { Argv, Reader } from '../../../src/model/host.ts';
 import { slotOn } from '../../recipes/slot.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { driversFor } from '../../../src/drivers/index.ts';
 import { type DomainTool, domainsBy } from '../../../src/drivers/hypervisors/domains.ts';
-import type { Guest } from '../../../src/lab/lab.ts';
+import type { Guest } from '../../../src/config/lab.ts';
 import { messageOf } from '../../../src/model/errors.ts';
 import type { Reader } from '../../../src/model/host.ts';
 import type { Readers, Step } from '../../../src/model/step.ts';

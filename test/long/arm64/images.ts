@@ -4,7 +4,7 @@ import { dirname, join, resolve } from 'node:path';
 import { execa } from 'execa';
 import { hostTools } from '../../../recipes/0-before-you-begin.ts';
 import { guestSystem } from '../../../src/drivers/index.ts';
-import type { Lab } from '../../../src/lab/lab.ts';
+import type { Lab } from '../../../src/config/lab.ts';
 import { boxImage } from '../../../src/sandbox/box/images.ts';
 import { thisMachine } from '../../../src/sandbox/machines.ts';
 import { type DebianImage, installDebian } from '../../../src/steps/debian-image.ts';

@@ -1,11 +1,11 @@
-import { addressOfMadeHost, type Lab, onHost } from '../../../src/lab/lab.ts';
-import { hostPaths } from '../../../src/lab/paths.ts';
+import { addressOfMadeHost, type Lab, onHost } from '../../../src/config/lab.ts';
+import { hostPaths } from '../../../src/config/paths.ts';
 import type { Observer } from '../../../src/hosts/shell-host.ts';
 import { SimulatedHosts } from './hosts.ts';
 import { refuseLinksIn } from './no-links.ts';
 import { observed } from './observed.ts';
 import { type SeedOptions, seedSimulated } from './seed.ts';
-import type { Connections } from '../../../src/api/places/place.ts';
+import type { Connections } from '../../../src/context/places/place.ts';
 
 /** Opens the simulated host of a lab. Makes the host if the directory has none. */
 export async function openSimulated(directory: string, lab: Lab, observe?: Observer): Promise<Connections> {

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import type { Disk } from '../../../src/lab/lab.ts';
+import type { Disk } from '../../../src/config/lab.ts';
 import type { SeedOptions } from '../host/index.ts';
 import { versionTold } from '../../../src/drivers/clusters/cman/configuration.ts';
 import { makeQdisk, quorumVotes } from '../../../src/drivers/clusters/cman/quorum-disk.ts';

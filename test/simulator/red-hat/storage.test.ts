@@ -2,9 +2,9 @@ import { closeSync, openSync, readFileSync, rmSync, truncateSync, writeFileSync,
 import { expect, test } from 'vitest';
 import type { Change } from '../../../src/model/change.ts';
 import type { Gfs2, State } from '../host/state.ts';
-import { nodesOnly } from '../../../src/lab/nodes.ts';
+import { nodesOnly } from '../../../src/config/nodes.ts';
 import { theSharedDisk } from '../../../recipes/10-the-shared-disk.ts';
-import { down } from '../../../recipes/more/down.ts';
+import { down } from '../../../recipes/runs/down.ts';
 import { aMoment, documentLab, labThatIsUp, type TestWorld } from './world.ts';
 
 const lab = documentLab();

@@ -1,13 +1,13 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { destroy } from '../../../recipes/more/destroy.ts';
-import { down } from '../../../recipes/more/down.ts';
+import { destroy } from '../../../recipes/runs/destroy.ts';
+import { down } from '../../../recipes/runs/down.ts';
 import { tree } from '../../cli/process.ts';
 import { course, dom0Tree } from '../trees.ts';
-import { readLabFile } from '../../../src/api/lab-file.ts';
+import { readLabFile } from '../../../src/labs/lab-file.ts';
 import { recipes } from '../../../recipes/index.ts';
 import { readLab } from '../../../src/drivers/read-lab.ts';
-import type { Lab } from '../../../src/lab/lab.ts';
+import type { Lab } from '../../../src/config/lab.ts';
 import { documentLab, freshWorld, guestsThatRun, install, labThatIsUp, type TestWorld } from './world.ts';
 
 // http://ayanami.example/rhel5/os is test/document's and storage.test.ts's.

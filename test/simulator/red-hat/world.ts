@@ -11,8 +11,8 @@ import { chkconfigIn } from '../host/red-hat/chkconfig.ts';
 import { Tree } from '../host/tree.ts';
 import type { Event, StepEvent, SummaryEvent } from '../../../src/model/event.ts';
 import type { Argv } from '../../../src/model/host.ts';
-import type { Lab } from '../../../src/lab/lab.ts';
-import { hostPaths } from '../../../src/lab/paths.ts';
+import type { Lab } from '../../../src/config/lab.ts';
+import { hostPaths } from '../../../src/config/paths.ts';
 import { readLab } from '../../../src/drivers/read-lab.ts';
 import { copyModel } from '../../models.ts';
 

@@ -5,7 +5,7 @@ import {
   nextClusterConf,
   readClusterConf,
 } from '../../../formats/cluster-conf.ts';
-import type { Lab } from '../../../lab/lab.ts';
+import type { Lab } from '../../../config/lab.ts';
 import { command, file, textOf } from '../../../model/change.ts';
 import { ifReachable } from '../../../model/errors.ts';
 import type { Readers, Step } from '../../../model/step.ts';

@@ -1,5 +1,5 @@
 import { readClusterConf } from '../../../formats/cluster-conf.ts';
-import type { Lab } from '../../../lab/lab.ts';
+import type { Lab } from '../../../config/lab.ts';
 import type { Step } from '../../../model/step.ts';
 import { textOf } from '../../../model/change.ts';
 import { awaited, type How, type NamedHow, type Slot } from '../../../steps/step.ts';

@@ -2,7 +2,7 @@ import { command } from '../../../model/change.ts';
 import { Refused } from '../../../model/errors.ts';
 import type { Reader } from '../../../model/host.ts';
 import type { Step } from '../../../model/step.ts';
-import type { Disk, Lab } from '../../../lab/lab.ts';
+import type { Disk, Lab } from '../../../config/lab.ts';
 import { awaited, type Slot, step } from '../../../steps/step.ts';
 import { assertBlank } from '../assert-blank.ts';
 import { cmanStatus } from './cman-tool.ts';

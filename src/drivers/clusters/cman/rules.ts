@@ -1,6 +1,6 @@
-import type { Mistake } from '../../../lab/mistakes.ts';
-import type { Spec } from '../../../lab/schema.ts';
-import { MiB } from '../../../lab/sizes.ts';
+import type { Mistake } from '../../../config/mistakes.ts';
+import type { Spec } from '../../../config/schema/index.ts';
+import { MiB } from '../../../config/sizes.ts';
 import { gfs2Rules } from '../gfs2.ts';
 
 /** The quorum disk for two nodes (qdisk(5)). A node writes to it every `interval` seconds, and counts as dead after `tko` missed writes. */

@@ -1,4 +1,4 @@
-import type { Lab, Storage } from '../../../lab/lab.ts';
+import type { Lab, Storage } from '../../../config/lab.ts';
 import { command, described, file, textOf } from '../../../model/change.ts';
 import { Refused } from '../../../model/errors.ts';
 import type { Reader } from '../../../model/host.ts';

@@ -1,4 +1,4 @@
-import { type Cause, commandCure, type Cure } from '../../../checks/check.ts';
+import { type Cause, commandCure, type Cure } from '../../../doctor/checks/check.ts';
 import { element } from '../../../formats/xml.ts';
 import { quote } from '../../../hosts/quote.ts';
 import type { Reader } from '../../../model/host.ts';

@@ -1,5 +1,5 @@
-import { type Cause, type Check, namesOf, readGuests } from '../../../checks/check.ts';
-import type { Guest, LabOnHost } from '../../../lab/lab.ts';
+import { type Cause, type Check, namesOf, readGuests } from '../../../doctor/checks/check.ts';
+import type { Guest, LabOnHost } from '../../../config/lab.ts';
 import type { Reader } from '../../../model/host.ts';
 import { clusterRuns, sameConfiguration } from '../checks.ts';
 import { crmMon } from './crm-mon.ts';

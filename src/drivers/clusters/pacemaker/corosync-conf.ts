@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { markLine } from '../../../formats/seal.ts';
-import type { Lab } from '../../../lab/lab.ts';
-import { cardsOf } from '../../../lab/networks.ts';
-import { perFurtherNode } from '../../../lab/token.ts';
+import type { Lab } from '../../../config/lab.ts';
+import { cardsOf } from '../../../config/networks.ts';
+import { perFurtherNode } from '../../../config/token.ts';
 import { certain } from '../../../model/certain.ts';
 
 /** The files of corosync in a guest. */

@@ -1,4 +1,4 @@
-import type { Lab } from '../../../lab/lab.ts';
+import type { Lab } from '../../../config/lab.ts';
 import { ifReachable } from '../../../model/errors.ts';
 import type { Reader } from '../../../model/host.ts';
 import type { Readers } from '../../../model/step.ts';

@@ -1,5 +1,5 @@
-import { hintOf } from '../../../checks/check.ts';
-import type { Guest, Lab } from '../../../lab/lab.ts';
+import { hintOf } from '../../../doctor/checks/check.ts';
+import type { Guest, Lab } from '../../../config/lab.ts';
 import { type Change, note, wait } from '../../../model/change.ts';
 import { Refused } from '../../../model/errors.ts';
 import type { Readers, Step } from '../../../model/step.ts';

@@ -1,4 +1,4 @@
-import type { Lab } from '../../../lab/lab.ts';
+import type { Lab } from '../../../config/lab.ts';
 import { command, textOf } from '../../../model/change.ts';
 import { sh } from '../../../model/sh.ts';
 import type { Step } from '../../../model/step.ts';

@@ -1,5 +1,5 @@
-import { hostPaths } from '../../../lab/paths.ts';
-import { MiB } from '../../../lab/sizes.ts';
+import { hostPaths } from '../../../config/paths.ts';
+import { MiB } from '../../../config/sizes.ts';
 import { textOf } from '../../../model/change.ts';
 import { randomKey } from '../../../steps/keys.ts';
 import type { ClusterDriver } from '../cluster-driver.ts';

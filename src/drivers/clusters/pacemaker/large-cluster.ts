@@ -1,5 +1,5 @@
-import { firstGuest, type Lab } from '../../../lab/lab.ts';
-import { largeAbove } from '../../../lab/nodes.ts';
+import { firstGuest, type Lab } from '../../../config/lab.ts';
+import { largeAbove } from '../../../config/nodes.ts';
 import { command, textOf } from '../../../model/change.ts';
 import type { Step } from '../../../model/step.ts';
 import { type Slot, step } from '../../../steps/step.ts';

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { withSeal } from '../../../formats/seal.ts';
-import type { Lab } from '../../../lab/lab.ts';
+import type { Lab } from '../../../config/lab.ts';
 import { type Change, command, file, textOf } from '../../../model/change.ts';
 import type { Readers, Step } from '../../../model/step.ts';
 import { type Slot, step } from '../../../steps/step.ts';

@@ -1,7 +1,7 @@
 import { unitState } from '../../../facts/unit-state.ts';
 import { markLine } from '../../../formats/seal.ts';
-import type { Disk, Lab } from '../../../lab/lab.ts';
-import { tokenOf } from '../../../lab/token.ts';
+import type { Disk, Lab } from '../../../config/lab.ts';
+import { tokenOf } from '../../../config/token.ts';
 import { command, wait } from '../../../model/change.ts';
 import { Refused } from '../../../model/errors.ts';
 import type { Step } from '../../../model/step.ts';

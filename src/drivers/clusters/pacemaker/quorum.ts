@@ -1,4 +1,4 @@
-import type { Lab } from '../../../lab/lab.ts';
+import type { Lab } from '../../../config/lab.ts';
 import type { Readers } from '../../../model/step.ts';
 
 /** Tells that the cluster has no quorum, or that votes of guests are missing. Undefined if all guests vote. */

@@ -1,5 +1,5 @@
 import { unitState } from '../../../facts/unit-state.ts';
-import type { Guest, Lab } from '../../../lab/lab.ts';
+import type { Guest, Lab } from '../../../config/lab.ts';
 import { command, textOf } from '../../../model/change.ts';
 import type { Reader } from '../../../model/host.ts';
 import type { Step } from '../../../model/step.ts';

@@ -1,4 +1,4 @@
-import type { Guest, Lab } from '../../../lab/lab.ts';
+import type { Guest, Lab } from '../../../config/lab.ts';
 import { command } from '../../../model/change.ts';
 import type { Step } from '../../../model/step.ts';
 import { awaited, type Slot, step } from '../../../steps/step.ts';

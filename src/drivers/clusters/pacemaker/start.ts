@@ -1,5 +1,5 @@
 import { unitState } from '../../../facts/unit-state.ts';
-import type { Lab } from '../../../lab/lab.ts';
+import type { Lab } from '../../../config/lab.ts';
 import type { Step } from '../../../model/step.ts';
 import { awaited, type Slot } from '../../../steps/step.ts';
 import type { FenceAgent } from '../../fencing/fencing-driver.ts';

@@ -1,4 +1,4 @@
-import { type Guest, hasNewGuests, type Lab, type Storage } from '../../../lab/lab.ts';
+import { type Guest, hasNewGuests, type Lab, type Storage } from '../../../config/lab.ts';
 import type { Step } from '../../../model/step.ts';
 import { type Slot, step } from '../../../steps/step.ts';
 import { fileSystemMade, journalsFor, storageProof } from '../gfs2.ts';

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { basename } from 'node:path';
 import { children, type Element, element, parseXml } from '../../../formats/xml.ts';
-import { firstGuest, type Lab } from '../../../lab/lab.ts';
+import { firstGuest, type Lab } from '../../../config/lab.ts';
 import { type Change, textOf } from '../../../model/change.ts';
 import { BadInput, badInput, CommandFailed, placeAt, Refused } from '../../../model/errors.ts';
 import type { Argv, Host, Ran, Reader } from '../../../model/host.ts';

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { children, type Element, XmlElement } from '../../../formats/xml.ts';
-import type { Guest, Lab } from '../../../lab/lab.ts';
-import { addressIn, isInLab, type Option } from '../../../lab/outside.ts';
+import type { Guest, Lab } from '../../../config/lab.ts';
+import { addressIn, isInLab, type Option } from '../../../config/outside.ts';
 import type { AgentOptions, FenceAgent } from '../../fencing/fencing-driver.ts';
 import { primitive, within } from './cib.ts';
 import { timeoutsOf } from './wanted-resources.ts';

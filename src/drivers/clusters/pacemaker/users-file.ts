@@ -1,5 +1,5 @@
 import { children, type Element, element, parseXml } from '../../../formats/xml.ts';
-import type { Lab } from '../../../lab/lab.ts';
+import type { Lab } from '../../../config/lab.ts';
 import { certain } from '../../../model/certain.ts';
 import { textOf } from '../../../model/change.ts';
 import { BadInput, type Complaint, placeAt } from '../../../model/errors.ts';

@@ -1,6 +1,6 @@
 import { children, element, parseXml } from '../../../formats/xml.ts';
 import { quote } from '../../../hosts/quote.ts';
-import { isSecret, type Lab } from '../../../lab/lab.ts';
+import { isSecret, type Lab } from '../../../config/lab.ts';
 import { certain } from '../../../model/certain.ts';
 import { type Change, command, described, madeOn, note, textOf, wait } from '../../../model/change.ts';
 import { NotYet, Refused } from '../../../model/errors.ts';

@@ -1,5 +1,5 @@
 import { element } from '../../../formats/xml.ts';
-import type { Lab, Storage } from '../../../lab/lab.ts';
+import type { Lab, Storage } from '../../../config/lab.ts';
 import type { FenceAgent } from '../../fencing/fencing-driver.ts';
 import { configuration, combinedConfiguration, pairs, primitive, property, valuesIn } from './cib.ts';
 import { isLarge } from './large-cluster.ts';

@@ -1,5 +1,5 @@
-import type { Guest } from '../../../lab/lab.ts';
-import { healthProgram } from '../../../lab/paths.ts';
+import type { Guest } from '../../../config/lab.ts';
+import { healthProgram } from '../../../config/paths.ts';
 import { Interrupted, LabError } from '../../../model/errors.ts';
 import type { Ran, Reader } from '../../../model/host.ts';
 import { tidy } from '../../../model/text.ts';

@@ -1,6 +1,6 @@
 import { quote } from '../../../hosts/quote.ts';
-import type { Lab } from '../../../lab/lab.ts';
-import { nodesOnly } from '../../../lab/nodes.ts';
+import type { Lab } from '../../../config/lab.ts';
+import { nodesOnly } from '../../../config/nodes.ts';
 import { ifReachable } from '../../../model/errors.ts';
 import { sh } from '../../../model/sh.ts';
 import { type HypervisorDriver, isAlive } from '../../hypervisors/hypervisor-driver.ts';

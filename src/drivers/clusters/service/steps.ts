@@ -1,6 +1,6 @@
 import { unitState } from '../../../facts/unit-state.ts';
-import type { LabOfNodes } from '../../../lab/nodes.ts';
-import { healthProgram } from '../../../lab/paths.ts';
+import type { LabOfNodes } from '../../../config/nodes.ts';
+import { healthProgram } from '../../../config/paths.ts';
 import { type Change, command } from '../../../model/change.ts';
 import { Refused } from '../../../model/errors.ts';
 import type { Reader } from '../../../model/host.ts';

@@ -1,7 +1,7 @@
-import { broken, type Cause, type Check, check, holds } from '../../../checks/check.ts';
-import { keyMissingOnHost } from '../../../checks/keys.ts';
-import { multicastPath } from '../../../checks/multicast.ts';
-import { type LabOnHost, unknownAddress } from '../../../lab/lab.ts';
+import { broken, type Cause, type Check, check, holds } from '../../../doctor/checks/check.ts';
+import { keyMissingOnHost } from '../../../doctor/checks/keys.ts';
+import { multicastPath } from '../../../doctor/checks/multicast.ts';
+import { type LabOnHost, unknownAddress } from '../../../config/lab.ts';
 import { textOf } from '../../../model/change.ts';
 import { unitState } from '../../../facts/unit-state.ts';
 import { configuredAgain } from '../causes.ts';

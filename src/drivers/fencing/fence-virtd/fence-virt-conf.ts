@@ -1,4 +1,4 @@
-import { type LabOnHost, libvirtFromOthers } from '../../../lab/lab.ts';
+import { type LabOnHost, libvirtFromOthers } from '../../../config/lab.ts';
 import { usual } from '../fence-xvm.ts';
 
 /**

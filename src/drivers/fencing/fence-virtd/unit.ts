@@ -1,5 +1,5 @@
-import { commandCure, type Cure } from '../../../checks/check.ts';
-import type { Lab, LabOnHost } from '../../../lab/lab.ts';
+import { commandCure, type Cure } from '../../../doctor/checks/check.ts';
+import type { Lab, LabOnHost } from '../../../config/lab.ts';
 import type { Reader } from '../../../model/host.ts';
 import { mustRead } from '../../../model/must-run.ts';
 import { textOf } from '../../../model/change.ts';

@@ -1,6 +1,6 @@
-import { broken, chaptersAgain, type Check, check, holds } from '../../../checks/check.ts';
-import { multicastPath } from '../../../checks/multicast.ts';
-import type { LabOnHost } from '../../../lab/lab.ts';
+import { broken, chaptersAgain, type Check, check, holds } from '../../../doctor/checks/check.ts';
+import { multicastPath } from '../../../doctor/checks/multicast.ts';
+import type { LabOnHost } from '../../../config/lab.ts';
 import { chapterIds } from '../../../../recipes/ids.ts';
 import { daemonOn } from './process.ts';
 

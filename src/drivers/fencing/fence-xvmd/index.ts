@@ -1,6 +1,6 @@
 import { clusterConf, readClusterConf } from '../../../formats/cluster-conf.ts';
 import { markWords, withoutSeal } from '../../../formats/seal.ts';
-import type { Lab, LabOnHost } from '../../../lab/lab.ts';
+import type { Lab, LabOnHost } from '../../../config/lab.ts';
 import { type Change, command, textOf } from '../../../model/change.ts';
 import { Refused } from '../../../model/errors.ts';
 import type { Readers, Step, Trial } from '../../../model/step.ts';

@@ -1,5 +1,5 @@
-import { firstGuest, type Lab } from '../../../lab/lab.ts';
-import { hostPaths } from '../../../lab/paths.ts';
+import { firstGuest, type Lab } from '../../../config/lab.ts';
+import { hostPaths } from '../../../config/paths.ts';
 import { type Change, command, described, textOf } from '../../../model/change.ts';
 import { CommandFailed, NotYet } from '../../../model/errors.ts';
 import type { Argv, Host, Reader } from '../../../model/host.ts';
@@ -119,7 +119,7 @@ export async function inForeground<T>(
   try {
     await stop(dom0);
     const argv = await daemonArgv(dom0, lab, '-fdddd');
-    // The words need no quotes, because lab.yaml allows no special characters in paths, bridges and addresses (lab/values.ts).
+    // The words need no quotes, because lab.yaml allows no special characters in paths, bridges and addresses (config/schema/values.ts).
     // script(1) writes all output to the file too. Its own output must be closed, or the command would not return.
     const line = `nohup script -qfc '${argv.join(' ')}' ${outputPath} > /dev/null 2>&1 < /dev/null &`;
     await mustRun(dom0, ['sh', '-c', line]);

@@ -1,5 +1,5 @@
-import type { Lab } from '../../../lab/lab.ts';
-import { tokenOf } from '../../../lab/token.ts';
+import type { Lab } from '../../../config/lab.ts';
+import { tokenOf } from '../../../config/token.ts';
 import { certain } from '../../../model/certain.ts';
 import { sbdTimes } from '../../clusters/pacemaker/quorum-disk.ts';
 import { byAgent, deviceCause, type FenceAgent, type FencingDriver } from '../fencing-driver.ts';

@@ -1,6 +1,6 @@
-import type { BootReport } from '../../../checks/addresses.ts';
+import type { BootReport } from '../../../doctor/checks/addresses.ts';
 import { loadOf, timeOn } from '../../../facts/machine.ts';
-import type { Guest } from '../../../lab/lab.ts';
+import type { Guest } from '../../../config/lab.ts';
 import type { Reader } from '../../../model/host.ts';
 import { unitOf } from './programs.ts';
 

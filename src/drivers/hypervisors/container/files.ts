@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { quote } from '../../../hosts/quote.ts';
-import { MiB } from '../../../lab/sizes.ts';
+import { MiB } from '../../../config/sizes.ts';
 import { command } from '../../../model/change.ts';
 import { CannotRead } from '../../../model/errors.ts';
 import type { Argv, FileReader, Reader, Stat } from '../../../model/host.ts';

@@ -1,4 +1,4 @@
-import type { Guest, Mount } from '../../../lab/lab.ts';
+import type { Guest, Mount } from '../../../config/lab.ts';
 import { type Change, command, textOf } from '../../../model/change.ts';
 import type { Readers } from '../../../model/step.ts';
 import { identityOf } from '../../../steps/mounts/identity.ts';

@@ -1,5 +1,5 @@
 import { shellVariables } from '../../../hosts/quote.ts';
-import type { Lab } from '../../../lab/lab.ts';
+import type { Lab } from '../../../config/lab.ts';
 import { bootInNamespaces, gather, leaveMachine } from '../../../steps/boot-in-namespaces/index.ts';
 import { listOfShares } from '../../../steps/mounts/shares.ts';
 import bootContainer from './boot-container.sh';

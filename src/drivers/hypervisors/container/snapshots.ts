@@ -1,6 +1,6 @@
 import { restoreNote } from '../../../facts/unfinished-restore.ts';
-import type { Lab } from '../../../lab/lab.ts';
-import { hostPaths } from '../../../lab/paths.ts';
+import type { Lab } from '../../../config/lab.ts';
+import { hostPaths } from '../../../config/paths.ts';
 import { command } from '../../../model/change.ts';
 import type { Ran } from '../../../model/host.ts';
 import { sh } from '../../../model/sh.ts';

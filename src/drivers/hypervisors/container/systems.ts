@@ -1,7 +1,7 @@
 import { basename } from 'node:path/posix';
-import { beside } from '../../../lab/decide.ts';
-import type { Guest, Image, Lab } from '../../../lab/lab.ts';
-import { hostPaths } from '../../../lab/paths.ts';
+import { beside } from '../../../config/decide.ts';
+import type { Guest, Image, Lab } from '../../../config/lab.ts';
+import { hostPaths } from '../../../config/paths.ts';
 import { command } from '../../../model/change.ts';
 import type { Reader } from '../../../model/host.ts';
 import { sh } from '../../../model/sh.ts';

@@ -1,5 +1,5 @@
 import { v5 } from 'uuid';
-import { addressOfMadeHost } from '../../../lab/lab.ts';
+import { addressOfMadeHost } from '../../../config/lab.ts';
 import { command } from '../../../model/change.ts';
 import { Refused } from '../../../model/errors.ts';
 import { step } from '../../../steps/step.ts';

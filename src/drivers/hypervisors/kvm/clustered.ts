@@ -41,7 +41,7 @@ async function homes(host: Reader) {
 /**
  * The token of the guests' cluster, in milliseconds. When a host is lost, it must be fenced before the other guests believe that its guests
  * are dead. They believe so after their token and their consensus of 1.2 tokens (corosync.conf(5)), together 11 s. Fencing the host takes 7 s: the
- * token and consensus of the hosts (host-cluster.ts), and half a second. With more than two hosts, both tokens grow (lab/decide.ts).
+ * token and consensus of the hosts (host-cluster.ts), and half a second. With more than two hosts, both tokens grow (config/decide.ts).
  */
 const guestsToken = 5000;
 

@@ -1,4 +1,4 @@
-import type { Image } from '../../../lab/lab.ts';
+import type { Image } from '../../../config/lab.ts';
 import { offersKvm } from '../../../facts/kvm-works.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
 import { emulate } from './emulation.ts';

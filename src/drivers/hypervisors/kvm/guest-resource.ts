@@ -1,6 +1,6 @@
 import { children, element } from '../../../formats/xml.ts';
-import { beside } from '../../../lab/decide.ts';
-import type { Guest } from '../../../lab/lab.ts';
+import { beside } from '../../../config/decide.ts';
+import type { Guest } from '../../../config/lab.ts';
 import type { Argv, HostName } from '../../../model/host.ts';
 import { sh } from '../../../model/sh.ts';
 import { configuration, configurationOf, primitive } from '../../clusters/pacemaker/cib.ts';

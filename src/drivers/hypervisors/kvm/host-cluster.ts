@@ -1,5 +1,5 @@
 import { markedScript, markLine } from '../../../formats/seal.ts';
-import type { Lab, LabHost } from '../../../lab/lab.ts';
+import type { Lab, LabHost } from '../../../config/lab.ts';
 import { filterAsync } from '../../../model/at-once.ts';
 import { type Change, command } from '../../../model/change.ts';
 import type { Readers, Step } from '../../../model/step.ts';

@@ -1,5 +1,5 @@
-import { hostAnswers } from '../../../checks/addresses.ts';
-import { holds } from '../../../checks/check.ts';
+import { hostAnswers } from '../../../doctor/checks/addresses.ts';
+import { holds } from '../../../doctor/checks/check.ts';
 import { processorOf, wrongProcessor } from '../../../facts/processor.ts';
 import { textOf } from '../../../model/change.ts';
 import { packages, packagesThere } from '../../../steps/packages.ts';

@@ -1,5 +1,5 @@
-import { libvirtFromOthers } from '../../../lab/lab.ts';
-import { tokenOf } from '../../../lab/token.ts';
+import { libvirtFromOthers } from '../../../config/lab.ts';
+import { tokenOf } from '../../../config/token.ts';
 import { command } from '../../../model/change.ts';
 import { sh } from '../../../model/sh.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';

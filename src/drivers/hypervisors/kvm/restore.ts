@@ -1,6 +1,6 @@
 import { restoreNote } from '../../../facts/unfinished-restore.ts';
-import type { Lab } from '../../../lab/lab.ts';
-import { hostPaths } from '../../../lab/paths.ts';
+import type { Lab } from '../../../config/lab.ts';
+import { hostPaths } from '../../../config/paths.ts';
 import { type CommandChange, command } from '../../../model/change.ts';
 import { asArgument, sh } from '../../../model/sh.ts';
 import { directoryOf } from '../../../steps/marks.ts';

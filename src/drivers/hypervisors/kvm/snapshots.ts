@@ -1,7 +1,7 @@
 import { diskSpace } from '../../../facts/machine.ts';
 import { refuseHalfRestored, unfinishedRestore } from '../../../facts/unfinished-restore.ts';
-import { isDevice, type Lab } from '../../../lab/lab.ts';
-import { hostPaths } from '../../../lab/paths.ts';
+import { isDevice, type Lab } from '../../../config/lab.ts';
+import { hostPaths } from '../../../config/paths.ts';
 import { command } from '../../../model/change.ts';
 import { Refused } from '../../../model/errors.ts';
 import type { Reader } from '../../../model/host.ts';

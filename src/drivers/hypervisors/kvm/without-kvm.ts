@@ -1,7 +1,7 @@
-import { broken, type Check, check, holds, namesOf } from '../../../checks/check.ts';
+import { broken, type Check, check, holds, namesOf } from '../../../doctor/checks/check.ts';
 import { whyNoKvm } from '../../../facts/kvm-works.ts';
 import { readMark, withSeal } from '../../../formats/seal.ts';
-import type { LabOnHost } from '../../../lab/lab.ts';
+import type { LabOnHost } from '../../../config/lab.ts';
 import { filterAsync } from '../../../model/at-once.ts';
 import { type Change, command, file, textOf } from '../../../model/change.ts';
 import type { Readers, Step } from '../../../model/step.ts';

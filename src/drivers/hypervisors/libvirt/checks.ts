@@ -1,6 +1,15 @@
-import { bridgeThere } from '../../../checks/bridge.ts';
-import { broken, type Check, check, commandCure, firstLine, holds, namesOf, unknown } from '../../../checks/check.ts';
-import type { Guest, LabOnHost } from '../../../lab/lab.ts';
+import { bridgeThere } from '../../../doctor/checks/bridge.ts';
+import {
+  broken,
+  type Check,
+  check,
+  commandCure,
+  firstLine,
+  holds,
+  namesOf,
+  unknown,
+} from '../../../doctor/checks/check.ts';
+import type { Guest, LabOnHost } from '../../../config/lab.ts';
 import type { Reader } from '../../../model/host.ts';
 import { guestsRun } from '../guests-run.ts';
 import { type HypervisorDriver, isStopped } from '../hypervisor-driver.ts';

@@ -1,8 +1,8 @@
 import { refuseHalfRestored } from '../../../facts/unfinished-restore.ts';
 import { readDomainXml } from '../../../formats/domain-facts.ts';
 import { editDomainXml, withLabMark } from '../../../formats/domain-xml.ts';
-import { type Guest, imagesOf, type Install, type Lab } from '../../../lab/lab.ts';
-import { hostPaths, labsDirectory } from '../../../lab/paths.ts';
+import { type Guest, imagesOf, type Install, type Lab } from '../../../config/lab.ts';
+import { hostPaths, labsDirectory } from '../../../config/paths.ts';
 import { type Change, command, file, textOf } from '../../../model/change.ts';
 import { Foreign, NotYet } from '../../../model/errors.ts';
 import type { Argv, Reader } from '../../../model/host.ts';

@@ -1,8 +1,8 @@
-import { bridgeThere } from '../../../checks/bridge.ts';
+import { bridgeThere } from '../../../doctor/checks/bridge.ts';
 import type { DiskSpec } from '../../../formats/disk-spec.ts';
 import { editDomainFile } from '../../../formats/domain-file.ts';
 import { writeVif } from '../../../formats/vif-spec.ts';
-import type { Guest } from '../../../lab/lab.ts';
+import type { Guest } from '../../../config/lab.ts';
 import { filterAsync } from '../../../model/at-once.ts';
 import { command } from '../../../model/change.ts';
 import { step } from '../../../steps/step.ts';

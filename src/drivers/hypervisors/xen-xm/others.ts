@@ -1,4 +1,4 @@
-import type { Guest, Lab } from '../../../lab/lab.ts';
+import type { Guest, Lab } from '../../../config/lab.ts';
 import { filterAsync, flatMapAsync } from '../../../model/at-once.ts';
 import type { Reader } from '../../../model/host.ts';
 import { textOf } from '../../../model/change.ts';

@@ -1,4 +1,4 @@
-import type { Image, Lab } from '../../../lab/lab.ts';
+import type { Image, Lab } from '../../../config/lab.ts';
 import { asArgument } from '../../../model/sh.ts';
 import { type DebianImage, sshdReadsOnce } from '../../../steps/debian-image.ts';
 import { imageKey } from '../../../steps/system-image.ts';

@@ -1,7 +1,7 @@
 import { guestImage } from './guest-image.ts';
 import { markLine } from '../../../formats/seal.ts';
-import type { Guest, Lab } from '../../../lab/lab.ts';
-import { cardsOf, wayOut } from '../../../lab/networks.ts';
+import type { Guest, Lab } from '../../../config/lab.ts';
+import { cardsOf, wayOut } from '../../../config/networks.ts';
 import { bootState } from '../../../facts/machine.ts';
 import { cloudIdentity, cloudImage, type Distribution } from '../cloud.ts';
 import { neighboursOf, resolvConf, type SystemDriver, systemdFiles } from '../system-driver.ts';

@@ -1,7 +1,7 @@
 import ipaddr from 'ipaddr.js';
 import { markLine } from '../../../formats/seal.ts';
-import { wayOut } from '../../../lab/networks.ts';
-import type { Spec } from '../../../lab/schema.ts';
+import { wayOut } from '../../../config/networks.ts';
+import type { Spec } from '../../../config/schema/index.ts';
 import { installsIn, loginFiles, type SystemDriver } from '../system-driver.ts';
 
 const noMounts = {

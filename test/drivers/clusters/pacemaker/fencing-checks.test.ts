@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { element } from '../../../../src/formats/xml.ts';
-import { onHost } from '../../../../src/lab/lab.ts';
-import { nodesOnly } from '../../../../src/lab/nodes.ts';
+import { onHost } from '../../../../src/config/lab.ts';
+import { nodesOnly } from '../../../../src/config/nodes.ts';
 import type { Argv, Host } from '../../../../src/model/host.ts';
 import { wantedFencing } from '../../../../src/drivers/clusters/pacemaker/wanted-resources.ts';
 import { driversFor } from '../../../../src/drivers/index.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { readLab } from '../../../../src/drivers/read-lab.ts';
 import { theCluster } from '../../../../recipes/9-the-cluster.ts';
-import { nodesOnly } from '../../../../src/lab/nodes.ts';
+import { nodesOnly } from '../../../../src/config/nodes.ts';
 
 /** For each wait, how many nodes start pacemaker after it. */
 function groupsOf(nodes: number) {

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { readLab } from '../../../../src/drivers/read-lab.ts';
-import { nodesOnly } from '../../../../src/lab/nodes.ts';
+import { nodesOnly } from '../../../../src/config/nodes.ts';
 import { textOf } from '../../../../src/model/change.ts';
 import type { Step } from '../../../../src/model/step.ts';
-import { usersResources } from '../../../../recipes/more/users-resources.ts';
+import { usersResources } from '../../../../recipes/cluster/users-resources.ts';
 
 const exported = readFileSync(new URL('export.xml', import.meta.url), 'utf8');
 

@@ -5,13 +5,13 @@ import { recipes } from '../../../../recipes/index.ts';
 import { changeAsJson, changeAsText } from '../../../../src/report/changes.ts';
 import { formOf } from '../../../../src/drivers/clusters/pacemaker/users-commands.ts';
 import { readLab } from '../../../../src/drivers/read-lab.ts';
-import { nodesOnly } from '../../../../src/lab/nodes.ts';
+import { nodesOnly } from '../../../../src/config/nodes.ts';
 import { sayChange } from '../../../../src/model/change.ts';
 import type { Argv, Host } from '../../../../src/model/host.ts';
 import { scratch } from '../../../cli/process.ts';
 import { course } from '../../../simulator/trees.ts';
 import { lab, labThatIsUp, openWorld } from '../../../simulator/world.ts';
-import { usersResources } from '../../../../recipes/more/users-resources.ts';
+import { usersResources } from '../../../../recipes/cluster/users-resources.ts';
 
 const address = (ip: string) =>
   `<configuration><resources><!-- a comment --><primitive id="address" class="ocf" provider="heartbeat" type="IPaddr2">

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { containerSnapshots } from '../../../../src/drivers/hypervisors/container/snapshots.ts';
 import { readLab } from '../../../../src/drivers/read-lab.ts';
-import { hostPaths } from '../../../../src/lab/paths.ts';
+import { hostPaths } from '../../../../src/config/paths.ts';
 import type { Readers, Step } from '../../../../src/model/step.ts';
 import { directoryOf } from '../../../../src/steps/marks.ts';
 import { fakeHost, succeeded } from '../fake-host.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { onHost } from '../../../../src/lab/lab.ts';
+import { onHost } from '../../../../src/config/lab.ts';
 import { driversFor } from '../../../../src/drivers/index.ts';
 import { readLab } from '../../../../src/drivers/read-lab.ts';
 import type { CommandChange } from '../../../../src/model/change.ts';

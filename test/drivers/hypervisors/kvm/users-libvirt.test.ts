@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { onHost } from '../../../../src/lab/lab.ts';
+import { onHost } from '../../../../src/config/lab.ts';
 import { beforeYouBegin } from '../../../../recipes/0-before-you-begin.ts';
 import { labReader } from '../../../../src/drivers/read-lab.ts';
 import type { Argv, Reader } from '../../../../src/model/host.ts';

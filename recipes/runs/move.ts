@@ -1,0 +1,42 @@
+import { driversFor } from '../../src/drivers/index.ts';
+import { type HypervisorDriver, isAlive } from '../../src/drivers/hypervisors/hypervisor-driver.ts';
+import type { Guest, Lab, LabHost } from '../../src/config/lab.ts';
+import { command } from '../../src/model/change.ts';
+import { Refused } from '../../src/model/errors.ts';
+import type { Chapter } from '../../src/model/step.ts';
+import { withoutOwnFile } from '../../src/steps/own-file.ts';
+import { editedDomainFile } from '../4-the-guests.ts';
+import { placesOn, step } from '../../src/steps/step.ts';
+
+/**
+ * Moves a guest to another host of the lab. A running guest stops only for a moment, which its cluster does not notice. The
+ * definition of the guest moves too. If two hosts had it, fence_virtd could report a guest as fenced that still runs.
+ */
+export function move(lab: Lab, moves: NonNullable<HypervisorDriver['moves']>, guest: Guest, to: LabHost): Chapter {
+  const { hypervisor } = driversFor(lab);
+  const homes = hypervisor.hostCluster?.homes;
+  const file = editedDomainFile(lab, { ...guest, host: to.name }, []);
+  const place = placesOn('move', guest.host);
+  const placed = place(guest.name, `Move ${guest.name} to ${to.name}`, homes ? [] : [file]);
+  const migrated = step(placed, async (readers) => {
+    const { host } = readers;
+    const [state, homeHosts] = await Promise.all([hypervisor.stateOf(host, guest), homes?.(host)]);
+    // If the hosts are a cluster, its configuration must name the new host too. Otherwise there is nothing to compare.
+    const homeIsRight = homeHosts === undefined || homeHosts.get(guest.name) === to.name;
+    // The old host no longer knows the guest, so the move is complete.
+    if (homeIsRight && state === undefined) return [];
+    if (homeIsRight && !isAlive(state)) {
+      if (await hypervisor.isOff(readers, lab, guest)) return [command(moves.off(guest))];
+      const says = `${guest.name} is off, and its memory is saved, or its disk is not that of lab`;
+      throw new Refused(says, 'start it first: lab up');
+    }
+    // In a cluster of hosts, this also gives a guest that is off its new home.
+    const accelerator = await hypervisor.accelerator?.(host, lab);
+    return [moves.running(lab, guest, to, accelerator)];
+  });
+  const forgotten = step(place(`file-${guest.name}`, `Remove ${guest.domainFile}`, [migrated]), ({ host }) =>
+    withoutOwnFile(host, lab.name, guest.domainFile),
+  );
+  // If the hosts are a cluster, they share the domain files, so the file does not move.
+  return { id: 'move', title: `Move ${guest.name}`, nodes: homes ? [migrated] : [file, migrated, forgotten] };
+}

@@ -1,0 +1,154 @@
+import type { Instance } from '../drivers/clusters/cluster-driver.ts';
+import { activeInstances } from '../drivers/clusters/places.ts';
+import { driversFor, hasContainers, machinesInstead } from '../drivers/index.ts';
+import { faultNamed } from '../faults/all.ts';
+import { commandsOf, faultsOn } from '../faults/begun.ts';
+import { type Asked, type Fault, takesResource } from '../faults/fault.ts';
+import { badInput, CommandFailed, ifReachable, LabError } from '../model/errors.ts';
+import { mustRun } from '../model/must-run.ts';
+import { type Context, withContext } from '../context/context.ts';
+import { assertOurs } from '../context/run.ts';
+import type { Session } from '../context/session.ts';
+import { assertResource, quorateView } from './wait-for-view.ts';
+import { assertExists } from '../context/no-lab.ts';
+import type { Lab } from '../config/lab.ts';
+
+export interface FaultOptions {
+  /** How long the fault lasts, in milliseconds. Default: 10 minutes. The host ends it then, also if this process has ended. */
+  readonly forMs?: number;
+  /** The other options of `lab fault NAME`: `oneWay: true` for `--one-way`, `network: 'ring'` for `--network ring`. */
+  readonly [option: string]: string | number | boolean | undefined;
+}
+
+/** A fault that has begun. */
+export interface BegunFault {
+  /** `pause frederick, until 14:03:10` */
+  readonly says: string;
+  /** What the cluster should do now. Undefined if the fault hits a guest outside the cluster, or a service without Pacemaker. */
+  readonly see?: string;
+  /** Set if lab looked at the effect of the fault, and saw none. It tells what lab saw. */
+  readonly noEffect?: string;
+}
+
+const defaultDurationMs = 600_000;
+
+/** Begins a fault. @param words its arguments @throws BadInput; LabError if the fault did not begin */
+export async function beginFault(session: Session, name: string, words: readonly string[], given: FaultOptions = {}) {
+  faultFor(name, words, given);
+  return withContext(session, async (context) => {
+    await assertOurs(context);
+    return beginFaultIn(context, name, words, given);
+  });
+}
+
+/** The same in a lab that is open. */
+export async function beginFaultIn(
+  context: Context,
+  name: string,
+  words: readonly string[],
+  given: FaultOptions = {},
+): Promise<BegunFault> {
+  const { lab } = context;
+  const { forMs, ...others } = given;
+  const fault = faultFor(name, words, given);
+  // The same values as on the command line: a word, or true for an option without one.
+  const asTyped = (value: FaultOptions[string]) =>
+    typeof value === 'number' ? String(value) : value === false ? undefined : value;
+  const options = Object.fromEntries(Object.entries(others).map(([key, value]) => [key, asTyped(value)]));
+  // A unit name cannot contain a comma. So for molly,frederick the id has only molly.
+  const id = [name, ...words.slice(0, 1)].join('-').replace(/,.*/, '');
+  const instance = takesResource(fault) ? await instanceOf(context, words[0] ?? '') : undefined;
+  if (fault.ofMachines && hasContainers(lab))
+    throw badInput(`lab fault ${name}`, 'found containers, which have neither a kernel nor disks', machinesInstead);
+  const ports = fault.needsPorts && (await portsIn(context));
+  const begun = await inflict(context, name, fault, { lab, id, words, options, instance, ports }, forMs);
+  const isOutside = lab.guests.some((guest) => !guest.cluster && words.includes(guest.name));
+  // `see` tells what Pacemaker does.
+  return { ...begun, see: isOutside || driversFor(lab).cluster.service ? undefined : fault.see };
+}
+
+/** Why `lab check` and `lab fault random` cannot use a fault in this lab. Undefined if they can. */
+export function whyImpossible(lab: Lab, fault: Fault): string | undefined {
+  if (fault.ofMachines && hasContainers(lab)) return 'needs machines';
+  const needsPacemaker = fault.needs === 'Pacemaker' || fault.atRandom?.includes('corosync');
+  return needsPacemaker && driversFor(lab).cluster.service ? 'needs Pacemaker' : undefined;
+}
+
+/** The fault with this name. @throws BadInput if there is none, or if it does not take these arguments and options */
+function faultFor(name: string, words: readonly string[], options: object): Fault {
+  const fault = faultNamed(name);
+  const takes = fault.takes.split(' ').filter(Boolean);
+  if (words.length > takes.length || words.length < takes.filter((one) => one.startsWith('<')).length)
+    throw badInput(`lab fault ${name}`, `found "${words.join(' ')}", expected ${fault.takes || 'no argument'}`);
+  // `--one-way` has the key oneWay.
+  const known = Object.keys(fault.options ?? {}).map((flags) =>
+    flags.replace(/^--| .*/g, '').replace(/-(.)/g, (_, letter: string) => letter.toUpperCase()),
+  );
+  const unknown = Object.keys(options).find((key) => key !== 'forMs' && !known.includes(key));
+  if (unknown === undefined) return fault;
+  throw badInput(`lab fault ${name}`, `found the option ${unknown}, expected ${['forMs', ...known].join(', ')}`);
+}
+
+/** Runs the commands that begin a fault. */
+async function inflict({ hosts }: Context, name: string, fault: Fault, asked: Asked, forMs?: number) {
+  const { words, instance } = asked;
+  const harm = fault.harm(asked);
+  if (forMs !== undefined && !harm.end) throw badInput('--for', `found it with ${name}, which only lab up can repair`);
+  const durationMs = forMs ?? defaultDurationMs;
+  const until = harm.end ? `, until ${new Date(Date.now() + durationMs).toLocaleTimeString('en-GB')}` : '';
+  const says = [name, ...words, ...(instance ? ['on', instance.guest] : [])].join(' ') + until;
+  const commands = commandsOf(asked, harm, durationMs / 1000, says);
+  try {
+    for (const [host, argv] of commands.begin) await mustRun(hosts.host(host), argv);
+    const { proof } = harm;
+    const hasFailed = proof && (await hosts.host(proof.on).run(proof.argv)).code !== 0;
+    return { says, noEffect: hasFailed ? proof.otherwise : undefined };
+  } catch (error) {
+    // The fault may have begun on some of the hosts. On the others, these commands fail, so their exit codes tell nothing.
+    for (const [host, argv] of commands.end) await hosts.host(host).run(argv);
+    if (!(error instanceof CommandFailed)) throw error;
+    const why = error.stderr.trim() || `exit code ${error.code}`;
+    throw new LabError(`${name} did not begin on ${error.host}: ${why}`, fault.needs && `it needs ${fault.needs}`);
+  }
+}
+
+/** Undefined for a lab with several hosts, because all hosts get the same rules, and their ports have the same names. */
+async function portsIn({ lab, hosts }: Context): Promise<Asked['ports']> {
+  return lab.hosts.length === 1 ? driversFor(lab).hypervisor.cards(hosts.host(lab.firstHost.name)) : undefined;
+}
+
+/** Where a resource is promoted, or else runs. @throws BadInput if there is no such resource; LabError if it does not run */
+async function instanceOf(context: Context, resource: string): Promise<Instance> {
+  const view = await quorateView(context);
+  assertResource(view, resource);
+  const [instance] = activeInstances(view, resource);
+  if (instance) return instance;
+  throw new LabError(`${resource} runs on no guest`, `to wait for it: lab wait ${resource}`);
+}
+
+/** The descriptions of the present faults that end by themselves. A fault on several hosts counts once. */
+export const listFaults = (session: Session): Promise<readonly string[]> =>
+  withContext(session, async (context) => [...new Set((await presentFaults(context)).map(({ says }) => says))]);
+
+/** Ends all faults. @returns their descriptions, once for each host @throws CommandFailed */
+export const endAllFaults = (session: Session): Promise<readonly string[]> =>
+  withContext(session, async (context) => {
+    await assertExists(context);
+    return endFaultsIn(context);
+  });
+
+/** The same in a lab that is open. */
+export async function endFaultsIn(context: Context): Promise<readonly string[]> {
+  const present = await presentFaults(context);
+  for (const { host, unit } of present) await mustRun(host, ['systemctl', 'stop', unit]);
+  return present.map(({ says }) => says);
+}
+
+/** The present faults on all hosts that answer. */
+async function presentFaults({ lab, hosts }: Context) {
+  const reads = lab.hosts.map(async ({ name }) => {
+    const host = hosts.host(name);
+    return ((await ifReachable(() => faultsOn(host, lab))) ?? []).map((fault) => ({ host, ...fault }));
+  });
+  return (await Promise.all(reads)).flat();
+}

@@ -1,0 +1,106 @@
+import { bootRun, deleteRun, restoreRun, saveRun } from '../../recipes/runs/snapshot.ts';
+import { driversFor } from '../drivers/index.ts';
+import { unfinishedRestore } from '../facts/unfinished-restore.ts';
+import type { Lab } from '../config/lab.ts';
+import { whyCopied } from '../config/mounts.ts';
+import { badInput, ifReachable } from '../model/errors.ts';
+import type { Snapshot, Snapshots } from '../model/snapshots.ts';
+import { type Context, withContext } from '../context/context.ts';
+import { askForOutsideFiles } from '../context/outside-files.ts';
+import { labOfBoxes } from '../context/places/sandbox.ts';
+import { confirm } from '../context/questions.ts';
+import { assertOurs, type RunChoices, runChapters } from '../context/run.ts';
+import type { Session } from '../context/session.ts';
+
+const bad = (message: string, hint: string) => badInput('lab snapshot', message, hint);
+
+/** The lab whose guests are in a snapshot. With Xen in a sandbox, its only guest is the dom0, which contains all guests of the user. */
+const savedLab = ({ lab, sandbox }: Context): Lab => (sandbox ? labOfBoxes(lab) : lab);
+
+/** Whether lab can save this lab at one point in time. */
+export const canSave = (context: Context): boolean =>
+  context.lab.hosts.length === 1 && driversFor(savedLab(context)).hypervisor.snapshots !== undefined;
+
+/** @throws BadInput if lab cannot save this lab */
+export function snapshotsOf(context: Context): Snapshots {
+  if (context.lab.hosts.length > 1)
+    throw bad('found a lab with several hosts: lab cannot save them at one point in time', 'use a lab with one host');
+  const lab = savedLab(context);
+  const snapshots = driversFor(lab).hypervisor.snapshots?.(lab);
+  if (snapshots) return snapshots;
+  throw bad(
+    'found a Xen host that is not a sandbox: memory, domains and disks cannot be saved at one point in time there',
+    'lab down, and then copy the disks of all guests and the shared ones together; or work in a sandbox: --host sandbox',
+  );
+}
+
+/** Checks the name of a snapshot. QEMU would read a number as an id, and split a name at spaces. @throws BadInput */
+function assertName(name: unknown): void {
+  if (typeof name === 'string' && /^[A-Za-z][\w.-]{0,39}$/.test(name)) return;
+  const found = JSON.stringify(String(name).slice(0, 60));
+  throw bad(`found ${found}, expected a letter, then letters, digits, _ . - (40 at most)`, 'e.g. clean');
+}
+
+/** The snapshots of a lab, the oldest first. @throws BadInput if lab cannot save this lab */
+export const snapshotsIn = (context: Context): Promise<readonly Snapshot[]> =>
+  snapshotsOf(context).list((host) => context.hosts.host(host));
+
+export const listSnapshots = (session: Session): Promise<readonly Snapshot[]> => withContext(session, snapshotsIn);
+
+/** @throws BadInput if the lab has no such snapshot */
+async function assertExists(context: Context, name: string): Promise<void> {
+  const names = (await snapshotsIn(context)).map((one) => one.name);
+  if (names.includes(name)) return;
+  throw bad(`there is no snapshot ${name}`, `the snapshots are: ${names.join(', ') || 'none; lab snapshot save NAME'}`);
+}
+
+/** Saves memory and disks of all guests. @throws what `runChapters` throws */
+export async function saveSnapshot(session: Session, name: string): Promise<void> {
+  assertName(name);
+  await withContext(session, async (context) => {
+    if ((await snapshotsIn(context)).some((one) => one.name === name))
+      throw bad(`there is a snapshot ${name} already`, `delete it first: lab snapshot delete ${name}`);
+    const chapters = saveRun(context.lab, snapshotsOf(context), name);
+    await runChapters(context, chapters, { command: `lab snapshot save ${name}` });
+  });
+}
+
+/** @throws what `runChapters` throws */
+export async function deleteSnapshot(session: Session, name: string): Promise<void> {
+  assertName(name);
+  await withContext(session, async (context) => {
+    await assertExists(context, name);
+    const command = `lab snapshot delete ${name}`;
+    await runChapters(context, deleteRun(snapshotsOf(context), name), { yes: true, command });
+  });
+}
+
+/** Asks, and then takes the lab back to a snapshot. @throws what `runChapters` throws */
+export async function restoreSnapshot(session: Session, name: string, choices: RunChoices): Promise<void> {
+  assertName(name);
+  await withContext(session, async (context) => {
+    await assertExists(context, name);
+    await assertOurs(context);
+    const question = `This takes the lab back to ${name}; what happened since is lost. Go on?`;
+    if (!choices.dryRun && !choices.yes) await confirm(session, 'lab snapshot', question);
+    // Containers on a server get copies of the mounted directories while they boot. `yes` agrees only to the restore.
+    const getsCopies =
+      context.lab.mounts.length > 0 && snapshotsOf(context).boots && whyCopied(context.lab) !== undefined;
+    if (getsCopies) await askForOutsideFiles(context, { dryRun: choices.dryRun });
+    await restoreIn(context, name, choices);
+  });
+}
+
+/** Takes an open lab back to a snapshot, without a question. @throws what `runChapters` throws */
+export async function restoreIn(context: Context, name: string, choices: RunChoices = {}): Promise<void> {
+  const snapshots = snapshotsOf(context);
+  const run = { ...choices, yes: true, command: `lab snapshot restore ${name}` };
+  await runChapters(context, restoreRun(context.lab, snapshots, name), run);
+  if (snapshots.boots && !run.dryRun) await runChapters(context, bootRun(context.chapters()), { ...run, brief: true });
+}
+
+/** The name of the snapshot whose restore was interrupted. */
+export function interruptedRestore(context: Context): Promise<string | undefined> {
+  const lab = savedLab(context);
+  return ifReachable(() => unfinishedRestore(context.hosts.host(lab.firstHost.name), lab));
+}

@@ -1,0 +1,61 @@
+import { freeAddresses, isIn } from './addresses.ts';
+import { takenAddresses } from './networks.ts';
+import type { Spec } from './schema/index.ts';
+
+/** Identifies a guest on the network and in the cluster. lab writes it into the first line of the guest's domain file. */
+export interface GuestIdentity {
+  readonly nodeId: number;
+  readonly address: string;
+  readonly mac: string;
+  readonly cluster: boolean;
+}
+
+export type ExistingGuests = ReadonlyMap<string, GuestIdentity>;
+
+/**
+ * Gives each guest the node id and the address of lab.yaml, or those that it has already, or the next free ones. The values of a
+ * guest that `lab up` will remove are not free yet. If the subnet is full, some guests get no address.
+ */
+export function withIdentities(spec: Spec, existing: ExistingGuests): Spec {
+  const { subnet } = spec.network;
+  const known = Object.entries(spec.guests).map(([name, guest]) => {
+    const identity = existing.get(name);
+    const address = guest.address ?? (identity && isIn(subnet, identity.address) ? identity.address : undefined);
+    return { name, guest, nodeId: guest.nodeId ?? identity?.nodeId, address };
+  });
+  const inUse = [...existing.values(), ...known];
+  const ids = new Set(inUse.map(({ nodeId }) => nodeId));
+  const freeIds = Array.from({ length: inUse.length + 1 }, (_, n) => n + 1).filter((id) => !ids.has(id));
+  const taken = [...inUse.flatMap(({ address }) => address ?? []), ...spec.hostAddresses, ...takenAddresses(spec)];
+  const free = freeAddresses(subnet, taken, known.length);
+  const guests = known.map(({ name, guest, nodeId = freeIds.shift(), address = free.shift() }) => {
+    return [name, { ...guest, nodeId, address }] as const;
+  });
+  return { ...spec, guests: Object.fromEntries(guests) };
+}
+
+/** The most MACs that a lab uses at the same time: those of 256 guests, and of 256 former guests that `lab up` replaces by them. */
+const mostMacs = 512;
+
+/** The MAC address `n` after `base`. Counts only in the last three bytes, because the first three identify the vendor. */
+function nthMac(base: string, n: number): string {
+  const bytes = base.split(':');
+  const lastBytes = (Number.parseInt(bytes.slice(3).join(''), 16) + n).toString(16).padStart(6, '0');
+  return [...bytes.slice(0, 3), ...(lastBytes.match(/../g) ?? [])].join(':');
+}
+
+/** Gives each guest the MAC that it has already, if that was counted up from `base`, or the next free one. */
+export function decideMacs(names: readonly string[], base: string, existing: ExistingGuests): readonly string[] {
+  const numberOf = (mac: string) => Number.parseInt(mac.replaceAll(':', ''), 16);
+  const taken = new Set([...existing.values()].map(({ mac }) => mac));
+  let lastOffset = 0;
+  const next = (): string => {
+    const mac = nthMac(base, ++lastOffset);
+    return taken.has(mac) ? next() : mac;
+  };
+  return names.map((name) => {
+    const existingMac = existing.get(name)?.mac;
+    const offset = existingMac === undefined ? 0 : numberOf(existingMac) - numberOf(base);
+    return existingMac !== undefined && offset > 0 && offset <= mostMacs ? existingMac : next();
+  });
+}

@@ -1,0 +1,63 @@
+import type { Mistake } from './mistakes.ts';
+import type { LabHost } from './lab.ts';
+import type { Spec } from './schema/index.ts';
+
+/** The rules about the hosts of a lab. @param hosts empty if lab does not know them yet */
+export function* hostRules(spec: Spec, hosts: readonly LabHost[]): Generator<Mistake> {
+  const names = hosts.map(({ name }) => name);
+  yield* places(spec, names);
+  yield* usersHosts(spec, names);
+  if (spec.hostCluster !== 'none') yield* clusterOfHosts(spec, names);
+  if (names.length > 1 && !spec.image.shared) yield* localImages(spec);
+}
+
+const twoHosts = 'for two hosts on this machine: lab up --hosts 2';
+
+/** A guest runs on a host of the lab, and has another name than the hosts. */
+function* places({ guests }: Spec, hosts: readonly string[]): Generator<Mistake> {
+  const hint = hosts.length === 1 ? twoHosts : undefined;
+  for (const [name, { host }] of Object.entries(guests)) {
+    if (hosts.includes(name))
+      yield { path: ['guests', name], at: 'key', found: name, expected: 'another name than a host has' };
+    else if (host !== undefined && hosts.length > 0 && !hosts.includes(host))
+      yield { path: ['guests', name, 'host'], expected: `a host of the lab: ${hosts.join(', ')}`, hint };
+  }
+}
+
+/** lab.yaml has `host` or `hosts`, not both. Several hosts have one common network, in which each host has its own address. */
+function* usersHosts({ host, hosts, network, otherNetworks }: Spec, names: readonly string[]): Generator<Mistake> {
+  const at = 'key';
+  if (host !== undefined && hosts !== undefined)
+    yield { path: ['host'], at, found: 'host and hosts', expected: 'one of them' };
+  if (names.length < 2) return;
+  if (otherNetworks.length > 0)
+    yield { path: ['networks'], at, found: 'several networks', expected: 'one, if the lab has several hosts' };
+  if (network.address !== undefined)
+    yield { path: [...network.path, 'address'], expected: 'it with one host only, because each host has its own' };
+}
+
+/** If the hosts are a cluster, there are several, and each of the user's own hosts has a fence agent. */
+function* clusterOfHosts({ hosts = {} }: Spec, names: readonly string[]): Generator<Mistake> {
+  for (const [name, { at, fence }] of Object.entries(hosts)) {
+    if (fence) continue;
+    const expected = 'one, because the hosts fence a lost host';
+    const hint = `for example {at: ${at}, fence: {agent: fence_ipmilan, ip: ADDRESS, username: USER, password_script: PATH}}`;
+    yield { path: ['hosts', name], found: 'no fence agent', expected, hint };
+  }
+  if (names.length === 1) yield { path: ['hostCluster'], expected: 'none, or several hosts', hint: twoHosts };
+}
+
+/** With `image.shared: false`, a host cannot read the images of another host. So guests on different hosts cannot use the same image. */
+function* localImages({ disks, hostCluster }: Spec): Generator<Mistake> {
+  const path = ['image', 'shared'];
+  const files = Object.keys(disks).filter((name) => disks[name]?.device === undefined);
+  if (files.length > 0) {
+    const found = `false with the shared disks ${files.join(' and ')}`;
+    const expected = 'true, because the guests of all hosts use these files';
+    yield { path, found, expected, hint: 'to have no shared disks: disks: {}' };
+  }
+  if (hostCluster !== 'none') {
+    const expected = 'true, because the guests of a lost host start on another one';
+    yield { path, found: `false with hostCluster: ${hostCluster}`, expected };
+  }
+}

@@ -1,0 +1,79 @@
+import type * as z from 'zod';
+import { BadInput, mostComplaints } from '../model/errors.ts';
+import { NOT_XL } from './schema/index.ts';
+import type { Path, Source } from './source.ts';
+import { didYouMean, listed, pathWords, quoted } from './words.ts';
+
+export interface Mistake {
+  readonly path: Path;
+  /** Set if the key is wrong, not its value. */
+  readonly at?: 'key';
+  /** The wrong text for the message. Default: the value in lab.yaml. */
+  readonly found?: string;
+  readonly expected: string;
+  readonly hint?: string;
+}
+
+/** Makes an error with one line for each mistake: `lab.yaml:4:20: guests.molly.memory: found "10GG", expected a size …`. */
+export function asBadInput(source: Source, mistakes: readonly Mistake[]): BadInput {
+  const complaints = mistakes
+    .slice(0, mostComplaints)
+    .map(({ path, at, found = source.found(path), expected, hint }) => {
+      const where = pathWords(at === 'key' ? path.slice(0, -1) : path);
+      const message = `${where}${where && ': '}found ${found}, expected ${expected}`;
+      return { place: source.place(path, at ?? 'value'), message, hint };
+    });
+  return new BadInput(complaints, mistakes.length);
+}
+
+/**
+ * Converts the issues of the schema into mistakes. The message of an issue says what the schema expects (values.ts).
+ * @param within the path in lab.yaml at which the paths of the issues begin
+ */
+export function mistakesOf(issues: readonly z.core.$ZodIssue[], within: Path = []): Mistake[] {
+  return issues.flatMap((issue): Mistake[] => {
+    const path = [...within, ...(issue.path as Path)];
+    const { message: expected, input } = issue;
+    switch (issue.code) {
+      case 'unrecognized_keys': {
+        // For a mapping, the message is the list of the allowed keys (schema.ts).
+        const known = expected.split(' ');
+        return issue.keys.map((key) => ({
+          path: [...path, key],
+          at: 'key',
+          found: `the unknown key ${quoted(key)}`,
+          expected: listed(known),
+          hint: didYouMean(key, known),
+        }));
+      }
+      case 'invalid_key': {
+        const found = `the name ${quoted(String(path.at(-1)))}`;
+        return mistakesOf(issue.issues).map((mistake) => ({ ...mistake, path, at: 'key', found }));
+      }
+      case 'invalid_union': {
+        // The value may have one of several forms. Report only the mistakes in the form that the user probably meant:
+        // the value has the right type for it, and it knows most of the keys.
+        const isUnknownKey = ({ code }: z.core.$ZodIssue) => code === 'unrecognized_keys';
+        const [meant] = issue.errors
+          .filter((branch) => branch.every((it) => it.path.length > 0 || isUnknownKey(it)))
+          .toSorted((a, b) => a.filter(isUnknownKey).length - b.filter(isUnknownKey).length);
+        return meant ? mistakesOf(meant, path) : [{ path, expected }];
+      }
+      case 'invalid_value': {
+        const values = issue.values.map(String);
+        const hint = input === 'xl' ? NOT_XL : typeof input === 'string' ? didYouMean(input, values) : undefined;
+        return [{ path, expected: listed(values), hint }];
+      }
+      case 'invalid_type':
+        if (issue.expected !== 'object') return [{ path, expected }];
+        // As above, the message for a mapping is the list of the allowed keys.
+        return [{ path, expected: `a mapping with ${listed(expected.split(' '))}` }];
+      case 'custom': {
+        const { found, hint }: Pick<Mistake, 'found' | 'hint'> = issue.params ?? {};
+        return [{ path, expected, found, hint }];
+      }
+      default:
+        return [{ path, expected }];
+    }
+  });
+}

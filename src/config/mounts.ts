@@ -1,0 +1,50 @@
+import type { Lab, Mount } from './lab.ts';
+import type { LocalFiles } from './local-files.ts';
+import type { Mistake } from './mistakes.ts';
+import type { Spec } from './schema/index.ts';
+import type { Source } from './source.ts';
+
+/** The directory in a guest for lab's own records and copies. */
+export const labInGuest = '/var/lib/cluster-lab';
+
+/** A guest does not boot, or lab cannot work in it, if a mount hides one of these. */
+const needed = [
+  ...['/bin', '/boot', '/lib', '/lib64', '/sbin', '/usr/bin', '/usr/lib64', '/usr/libexec', '/usr/sbin', '/usr/share'],
+  ...['/etc/ssh', '/etc/systemd/system', '/lib/systemd/system', '/usr/lib/systemd/system', '/root/.ssh'],
+  ...['/tmp', '/var/log', '/var/run', labInGuest],
+];
+
+/** Whether a path is this directory, or below it. */
+export const isWithin = (path: string, directory: string): boolean => `${path}/`.startsWith(`${directory}/`);
+
+/** The mistakes in `mounts` that lab.yaml alone shows. */
+export function* mountRules({ mounts }: Spec, { sharedDirectory }: Pick<Lab, 'sharedDirectory'>): Generator<Mistake> {
+  for (const [n, { to }] of mounts.entries()) {
+    const path = ['mounts', n, 'to'];
+    const hidden = needed.find((one) => isWithin(one, to));
+    // lab would have to make the inner directory in the user's own, or in one that all guests share.
+    const others = [...mounts.slice(0, n).map((other) => other.to), ...(sharedDirectory ? [sharedDirectory] : [])];
+    const overlaps = [...others, labInGuest].find((other) => isWithin(to, other) || isWithin(other, to));
+    if (hidden !== undefined)
+      yield { path, expected: 'a directory of its own, such as /src', hint: `the guests need what is in ${hidden}` };
+    else if (overlaps !== undefined) yield { path, expected: `a directory that is neither in nor above ${overlaps}` };
+  }
+}
+
+/** The mounts of lab.yaml. */
+export const mountsOf = ({ mounts }: Spec, source: Source, local: LocalFiles): readonly Mount[] =>
+  mounts.map(({ from, to, writable }, n) => ({
+    from: local.directory(['mounts', n, 'from'], from),
+    to,
+    writable,
+    place: source.place(['mounts', n, writable ? 'writable' : 'to'], 'value'),
+  }));
+
+/**
+ * Why the guests get copies of the mounted directories. Undefined if they see the directories themselves, which only
+ * containers on this machine can.
+ */
+export function whyCopied({ firstHost, machine }: Pick<Lab, 'firstHost' | 'machine'>): string | undefined {
+  if (!firstHost.sharesKernel) return 'the guests are machines';
+  return machine && !machine.login ? undefined : 'the guests run on another machine';
+}

@@ -1,0 +1,109 @@
+import { isIn, overlap, parseSubnet, showSubnet, type Subnet, toAddress, toNumber, usualSubnet } from './addresses.ts';
+import type { Mistake } from './mistakes.ts';
+import { addressOfMadeHost, type Guest, type Lab, type Network, onHost } from './lab.ts';
+import type { Spec, SpecNetwork, WrittenLab } from './schema/index.ts';
+
+/** The networks of lab.yaml with their defaults. `network: X` is short for `networks: {lan: X}`. */
+export function networksIn({ guests, network, networks }: WrittenLab): [SpecNetwork, ...SpecNetwork[]] {
+  const written = Object.entries(networks ?? { lan: network ?? {} });
+  const isClusterChosen = written.some(([, { cluster }]) => cluster);
+  let nextSubnet = usualSubnet(Object.keys(guests).length);
+  const all = written.map(([name, values], n): SpecNetwork => {
+    const subnet = values.subnet ?? nextSubnet;
+    nextSubnet = after(subnet);
+    const { mac = '00:16:3e:00:cf:fd', internet = n === 0, cluster = n === 0 && !isClusterChosen } = values;
+    return { ...values, name, path: networks ? ['networks', name] : ['network'], subnet, mac, internet, cluster };
+  });
+  return all as [SpecNetwork, ...SpecNetwork[]];
+}
+
+/** The next subnet of the same size: 192.168.77.0/24 → 192.168.78.0/24. */
+const after = ({ network, broadcast, prefix }: Subnet): Subnet => {
+  return { network: broadcast + 1, broadcast: 2 * broadcast + 1 - network, prefix };
+};
+
+/** The address with the same host number in another subnet: 192.168.77.11 → 192.168.78.11. */
+const sameHostIn = (to: Pick<Subnet, 'network'>, from: Pick<Subnet, 'network'>, address: string): string =>
+  toAddress(to.network + toNumber(address) - from.network);
+
+/**
+ * The addresses in the first network that no guest can have: the gateway, and those whose host number is taken in another network. Guests
+ * have the same host number in all networks. So if the host is 192.168.78.20 in the second one, no guest can be 192.168.77.20.
+ */
+export function takenAddresses({ network, otherNetworks }: Pick<Spec, 'network' | 'otherNetworks'>): readonly string[] {
+  const others = otherNetworks.flatMap(({ subnet, address, gateway }) =>
+    [address ?? toAddress(subnet.network + 1), gateway]
+      .filter((one) => one !== undefined && isIn(subnet, one))
+      .map((one) => sameHostIn(network.subnet, subnet, one as string)),
+  );
+  return network.gateway === undefined ? others : [network.gateway, ...others];
+}
+
+export function* networkRules({ network, otherNetworks, networks }: Spec): Generator<Mistake> {
+  const all = [network, ...otherNetworks];
+  const oneLink = 'true for at least one network, because the cluster needs a link';
+  if (!all.some(({ cluster }) => cluster)) yield { path: [...network.path, 'cluster'], expected: oneLink };
+  for (const [n, { name, subnet, bridge, gateway, address, lan, internet, path: networkPath }] of all.entries()) {
+    const pathOf = (key: string) => [...networkPath, key];
+    const earlier = all.slice(0, n);
+    for (const [key, value] of Object.entries({ gateway, address }))
+      if (value !== undefined && !isIn(subnet, value))
+        yield { path: pathOf(key), expected: `an address of ${showSubnet(subnet)}` };
+    if (lan && !internet)
+      yield {
+        path: pathOf('lan'),
+        expected: 'it in a network with internet: true, because guests have no other way out',
+      };
+    if (n === 0) continue; // The rules below compare a network with the earlier ones.
+    const clash = earlier.find((other) => overlap(other.subnet, subnet));
+    if (clash) {
+      const found = `${showSubnet(subnet)}, which overlaps with that of ${clash.name}`;
+      yield { path: pathOf('subnet'), found, expected: 'a subnet of its own' };
+    }
+    if (subnet.prefix > network.subnet.prefix) {
+      const expected = `a subnet as large as that of ${network.name}, because guests have the same host number in both`;
+      yield { path: pathOf('subnet'), found: showSubnet(subnet), expected };
+    }
+    if (bridge !== undefined && earlier.some((other) => other.bridge === bridge))
+      yield { path: pathOf('bridge'), expected: 'a bridge of its own' };
+    if (gateway !== undefined && earlier.some((other) => other.gateway !== undefined))
+      yield { path: pathOf('gateway'), expected: 'only one network with a gateway' };
+    if (networks?.[name]?.mac !== undefined)
+      yield { path: pathOf('mac'), expected: `it in the first network only, ${network.name}` };
+  }
+}
+
+/** The rule for the user's own hosts: lab cannot keep guests away from the LAN there, because it changes neither routes nor firewall. */
+export const lanOfUsersHosts = ({ network, otherNetworks }: Spec): readonly Mistake[] =>
+  [network, ...otherNetworks]
+    .filter(({ lan }) => lan === false)
+    .map(({ path }) => ({
+      path: [...path, 'lan'],
+      expected: 'it in a sandbox only, because on your own hosts your bridge and firewall decide what guests reach',
+      hint: 'remove this key',
+    }));
+
+/** The network cards of a guest, in the order of the networks. Their MACs differ only in the first byte. */
+export function cardsOf({ networks }: Pick<Lab, 'networks'>, guest: Pick<Guest, 'mac' | 'address'>) {
+  const subnetOf = ({ subnet }: Network) => parseSubnet(subnet) as Subnet;
+  return networks.map((network, n) => {
+    if (n === 0) return { network, mac: guest.mac, address: guest.address };
+    // The bit with the value 2 marks a MAC that no vendor assigned. The next higher bits are different in each network.
+    const byte = (Number.parseInt(guest.mac.slice(0, 2), 16) ^ (4 * n)) | 2;
+    const mac = `${byte.toString(16).padStart(2, '0')}${guest.mac.slice(2)}`;
+    return { network, mac, address: sameHostIn(subnetOf(network), subnetOf(networks[0]), guest.address) };
+  });
+}
+
+/** The default gateway and the DNS servers of the guests. In a network that lab makes, the host is both. Without a way out, `gateway` is missing. */
+export function wayOut(lab: Lab) {
+  const { networks } = lab;
+  const dnsServers = networks.flatMap(({ dns = [] }) => dns);
+  const withGateway = networks.find(({ gateway }) => gateway !== undefined);
+  if (withGateway?.gateway !== undefined)
+    return { gateway: { network: withGateway, address: withGateway.gateway }, dns: dnsServers };
+  const network = networks.find(({ made }) => made?.internet);
+  if (!network) return { dns: dnsServers };
+  const host = addressOfMadeHost(onHost(lab), network);
+  return { gateway: { network, address: host }, dns: dnsServers.length > 0 ? dnsServers : [host] };
+}

@@ -1,0 +1,159 @@
+import { freeAddresses, isIn, showSubnet } from './addresses.ts';
+import type { LabHost } from './lab.ts';
+import { beside, KNOWN_DISKS, letterOf, ownDisk, QUORUM } from './decide.ts';
+import type { Mistake } from './mistakes.ts';
+import { hostRules } from './host-rules.ts';
+import type { Spec } from './schema/index.ts';
+import { networkRules, takenAddresses } from './networks.ts';
+import { nodesIn } from './nodes.ts';
+import { MiB } from './sizes.ts';
+
+/* Rules that compare several values of lab.yaml. Rules for single values are in values.ts. */
+
+type Findings = Generator<Mistake>;
+
+/** The rules that apply to every lab. The drivers have further rules. @param hosts the hosts, if lab knows them already */
+export function* brokenRules(spec: Spec, hosts: readonly LabHost[] = []): Findings {
+  yield* hostRules(spec, hosts);
+  if (Object.keys(nodesIn(spec).guests).length === 0)
+    yield { path: ['guests'], at: 'key', found: 'only guests outside the cluster', expected: 'a node at least' };
+  if (spec.hasQuorumDisk) yield* quorumDisk(nodesIn(spec));
+  for (const key of ['uuid', 'nodeId'] as const) yield* takenTwice(ofGuests(spec, key), 'one of its own');
+  for (const rule of [names, disks, networkRules, addresses, macs, files]) yield* rule(spec);
+}
+
+/** A value of lab.yaml that only one owner may have, such as the address of a guest. */
+interface Owned {
+  readonly owner: string;
+  readonly path: readonly string[];
+  readonly value: string | number | undefined;
+  /** The value in messages. Default: `value`. */
+  readonly shown?: string;
+}
+
+/** Finds values that two owners have. @param expected what the second owner should have instead */
+function* takenTwice(all: readonly Owned[], expected: string): Findings {
+  const owners = new Map<Owned['value'], string>();
+  for (const { owner, path, value, shown } of all) {
+    if (value === undefined) continue;
+    const other = owners.get(value);
+    if (other !== undefined) yield { path, found: `${shown ?? value}, which ${other} has already`, expected };
+    owners.set(value, owner);
+  }
+}
+
+/** For qdiskd: "The minimum size of the block device is 10 Megabytes" (Red Hat Cluster Suite). sbd needs only a tenth. */
+const leastQuorum = 10 * MiB;
+
+/**
+ * Only for labs whose tie breaker or fence device uses the quorum disk: the disk must exist, and have no other use. A tie breaker also needs
+ * an even number of guests.
+ */
+function* quorumDisk({ disks, guests, storage, cluster, fencing }: Spec): Findings {
+  const path = ['cluster', 'tieBreaker'];
+  const count = Object.keys(guests).length;
+  if (cluster.tieBreaker !== 'none' && count % 2 === 1) {
+    const found = `quorum-disk with ${count} ${count === 1 ? 'guest' : 'guests'}`;
+    const hint = 'an odd number of guests has no two equal halves: leave tieBreaker out';
+    yield { path, found, expected: 'an even number of guests', hint };
+  }
+  if (!Object.hasOwn(disks, QUORUM)) {
+    const hint = `disks: {${QUORUM}: {size: 10M}}`;
+    const expected = `a shared disk called ${QUORUM}`;
+    const isTieBreaker = cluster.tieBreaker !== 'none';
+    const found = `${isTieBreaker ? 'quorum-disk' : fencing.device.join(', ')} without disks.${QUORUM}`;
+    yield { path: isTieBreaker ? path : ['fencing', 'device'], found, expected, hint };
+  } else if ((disks[QUORUM]?.size ?? leastQuorum) < leastQuorum)
+    yield { path: ['disks', QUORUM, 'size'], expected: `at least ${leastQuorum / MiB}M, for a quorum disk` };
+  if (storage !== undefined && storage !== 'none' && storage.disk === QUORUM)
+    yield { path: ['storage', 'disk'], expected: 'another disk than the quorum disk' };
+}
+
+const ofGuests = ({ guests }: Spec, key: 'uuid' | 'nodeId' | 'address'): readonly Owned[] =>
+  Object.entries(guests).map(([owner, guest]) => ({ owner, path: ['guests', owner, key], value: guest[key] }));
+
+/** Host names that differ only in capitals are the same name. So the names of the guests and of the cluster must differ in more. */
+function* names({ name, guests }: Spec): Findings {
+  const seen = new Map<string, string>();
+  for (const guest of Object.keys(guests)) {
+    const other = seen.get(guest.toLowerCase());
+    if (other !== undefined) {
+      const found = `the names ${other} and ${guest}`;
+      yield { path: ['guests', guest], at: 'key', found, expected: 'names that differ in more than capitals' };
+    }
+    seen.set(guest.toLowerCase(), guest);
+  }
+  if (seen.has(name.toLowerCase())) yield { path: ['name'], expected: 'a name that no guest has' };
+}
+
+/** Each disk has a size or is a block device, and there are enough letters for all devices. */
+function* disks({ disks: shared, guests }: Spec): Findings {
+  const devices = Object.entries(shared).map(([owner, { target }]) => {
+    return { owner, path: ['disks', owner, 'target'], value: target && letterOf(target), shown: target };
+  });
+  yield* takenTwice(devices, 'a device of its own');
+  for (const [name, disk] of Object.entries(shared))
+    yield* diskSize(['disks', name, 'size'], disk, KNOWN_DISKS.get(name)?.bytes);
+  for (const [guest, { disks: own }] of Object.entries(guests)) {
+    const path = ['guests', guest, 'disks'];
+    const count = devices.length + Object.keys(own).length;
+    if (count > 25) yield { path, found: `${count} disks with the shared ones`, expected: 'at most 25' };
+    for (const [name, disk] of Object.entries(own)) yield* diskSize([...path, name, 'size'], disk);
+  }
+}
+
+function* diskSize(path: readonly string[], { size, device }: Spec['disks'][string], usual?: number): Findings {
+  if (size !== undefined && device !== undefined) yield { path, expected: 'no size, because the device has one' };
+  if ((size ?? device ?? usual) === undefined) yield { path, expected: 'a size, such as 10G' };
+}
+
+/** Each address is in the subnet and has only one owner, and the subnet has room for all guests. */
+function* addresses(spec: Spec): Findings {
+  const { guests, hostAddresses } = spec;
+  const { subnet, path: networkPath } = spec.network;
+  // The host itself may be the gateway, so its address does not count twice.
+  const others = takenAddresses(spec).filter((address) => !hostAddresses.includes(address));
+  const owned: readonly Owned[] = [
+    ...hostAddresses.map((value) => ({ owner: 'the host', path: [...networkPath, 'address'], value })),
+    ...ofGuests(spec, 'address'),
+  ];
+  for (const { path, value } of owned)
+    if (value !== undefined && !isIn(subnet, String(value)))
+      yield { path, expected: `an address for a host of ${showSubnet(subnet)}` };
+  const ofOthers = others.map((value) => ({ owner: 'a gateway or another network’s host', path: networkPath, value }));
+  yield* takenTwice([...ofOthers, ...owned], 'an address of its own');
+  const count = Object.keys(guests).length;
+  const room = freeAddresses(subnet, [...hostAddresses, ...others], count).length;
+  if (room < count) {
+    const found = `${showSubnet(subnet)}, which has room for the host and ${room}`;
+    yield { path: [...networkPath, 'subnet'], found, expected: `room for ${count} guests` };
+  }
+}
+
+/** MACs are counted up in the last three bytes, because the first three identify the vendor. */
+function* macs({ guests, network: { mac, path } }: Spec): Findings {
+  const count = Object.keys(guests).length;
+  if (Number.parseInt(mac.replaceAll(':', '').slice(6), 16) + count > 0xffffff)
+    yield { path: [...path, 'mac'], expected: `room to count up ${count} in its last three bytes` };
+}
+
+/** Two things of the lab must not be in the same file or on the same device. */
+function* files({ guests, disks, image, fencing }: Spec): Findings {
+  const owned = (owner: string, value: string, ...path: readonly string[]) => ({ owner, value, path });
+  const all = [
+    owned('the default image', image.path, 'image', 'path'),
+    ...Object.entries(guests).flatMap(([name, { disk, disks: own }]) => [
+      owned(`the image of ${name}`, disk?.device ?? beside(image.path, `${name}.img`), 'guests', name),
+      // The path with xm. With other toolstacks, the domain files have a directory of their own.
+      owned(`the domain file of ${name}`, `/etc/xen/${name}`, 'guests', name),
+      ...Object.entries(own).map(([disk, { device = ownDisk(image.path, name, disk) }]) =>
+        owned(`the disk ${disk} of ${name}`, device, 'guests', name, 'disks', disk),
+      ),
+    ]),
+    ...Object.entries(disks).map(([name, { device = beside(image.path, `${name}.dsk`) }]) =>
+      owned(`the shared disk ${name}`, device, 'disks', name),
+    ),
+    owned('the fencing key', fencing.key, 'fencing', 'key'),
+  ];
+  yield* takenTwice(all, 'a file or device of its own');
+}

@@ -1,0 +1,206 @@
+import * as z from 'zod';
+import { isAddress, isMulticast, parseSubnet, showSubnet } from '../addresses.ts';
+import { MiB, parseSize, SIZE, SIZE_EXPECTED, showSize } from '../sizes.ts';
+
+/*
+ * The single values of lab.yaml. They become parts of file names, commands and configuration files on a host, so each
+ * schema accepts only safe characters. The error message of a schema says what it expects.
+ */
+
+const GiB = 1024 ** 3;
+const TiB = 1024 ** 4;
+
+function text(pattern: RegExp, expected: string): z.ZodString {
+  return z.string({ error: expected }).regex(pattern, { error: expected, abort: true });
+}
+
+function whole(least: number, most: number, unit = ''): z.ZodInt {
+  const error = `a whole number from ${least} to ${most}${unit}`;
+  return z.int({ error, abort: true }).min(least, { error }).max(most, { error });
+}
+
+/** A size such as 10G. Both limits and the result are in bytes. */
+function size(least: number, most: number) {
+  return text(SIZE, SIZE_EXPECTED)
+    .transform((written) => parseSize(written) ?? Number.POSITIVE_INFINITY)
+    .refine((bytes) => bytes >= least && bytes <= most, {
+      error: `a size from ${showSize(least)} to ${showSize(most)}`,
+      abort: true,
+    });
+}
+
+export const imageSize = size(GiB, 16 * TiB);
+export const diskSize = size(MiB, 16 * TiB);
+/** The memory of a guest, in MiB. */
+export const memorySize = size(128 * MiB, TiB)
+  .refine((bytes) => bytes % MiB === 0, { error: 'whole mebibytes, such as 512M' })
+  .transform((bytes) => bytes / MiB);
+
+/** cluster.conf allows at most 16 characters. */
+export const clusterName = text(/^[A-Za-z0-9_-]{1,16}$/, 'a text of 1 to 16 of A-Z a-z 0-9 _ -');
+
+/** The name of a machine, as `uname -n` prints it there: molly or molly.example.com. fence_xvm cuts names after 63 characters. */
+export const hostName = text(
+  /^(?=.{1,63}$)[A-Za-z](?:[A-Za-z0-9-]*[A-Za-z0-9])?(?:\.[A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?)*$/,
+  'a host name such as molly or molly.example.com: letters, digits, - and dots, from a letter to a letter or digit, at most 63',
+);
+
+/** The name of a service. rgmanager allows more characters, but these are safe everywhere. */
+export const serviceName = text(/^[A-Za-z][A-Za-z0-9_-]{0,62}$/, 'a name: letters, digits, _ and -, at most 63');
+
+/** The name of a unit of systemd (systemd.unit(5)). systemctl would take a leading `-` for an option. */
+export const unit = text(/^[A-Za-z0-9][\w:.@-]{0,254}$/, 'the name of a unit of systemd, such as etcd');
+
+/** Names that a guest cannot have, because they mean the host, or because /etc/xen has files with these names. */
+const RESERVED = ['dom0', 'domain-0', 'host', 'local', 'localhost', 'default', 'auto', 'scripts'];
+
+export const guestName = hostName.refine((name) => !RESERVED.includes(name.toLowerCase()), {
+  error: `another name than ${RESERVED.join(', ')}`,
+});
+
+/** The name of a disk or a network. File names contain it, so it has no slash and no space. */
+export const fileName = text(
+  /^[a-z](?:[a-z0-9-]{0,61}[a-z0-9])?$/,
+  'a name that can be a file’s: lower-case letters, digits and -, at most 63',
+);
+
+/** The device of a disk in the guests. The letter `a` is missing, because xvda or vda is the guest's own disk. */
+export const target = text(
+  /^x?vd[b-z]$/,
+  'a device from xvdb to xvdz, or from vdb to vdz with KVM (xvda and vda are the guest’s own disk)',
+);
+
+/** An absolute path. Only a few characters are allowed, because Xen's disk lines cannot quote. */
+const PATH = String.raw`(?:/(?!\.{1,2}(?:/|$))[A-Za-z0-9._-]{1,255}){1,16}`;
+const PATH_EXPECTED = 'an absolute path of letters, digits, . _ - and /, without . and .. parts';
+/** The path of a file that must survive a reboot. Files in /dev, /proc, /run and /sys do not, because these are in memory. */
+export const path = text(
+  new RegExp(`^(?!/(?:dev|proc|run|sys)(?:/|$))${PATH}$`),
+  `${PATH_EXPECTED}, not below /dev, /proc, /run or /sys`,
+);
+
+export const device = text(new RegExp(`^/dev${PATH}$`), 'a block device of the host, such as /dev/vg0/molly');
+
+const URL = 'https?://[A-Za-z0-9][!-~]{0,2000}';
+/** A mirror or a proxy of packages. It appears in argv and in the plan, so it must contain no password. */
+export const packageServer = text(
+  /^https?:\/\/[A-Za-z0-9][A-Za-z0-9.:/_~-]{0,2000}$/,
+  'an http or https URL without a password, such as http://10.0.0.1:3142',
+);
+export const pathOrUrl = text(new RegExp(`^(?:${URL}|${PATH})$`), `an http or https URL, or ${PATH_EXPECTED}`);
+
+const OCI_EXPECTED =
+  'the name of an image that begins with docker://, oci-archive:, docker-archive:, oci:, containers-storage: or docker-daemon:';
+const IMAGE_NAME = String.raw`(?:\[[0-9a-f:]+\]|\w)[\w.:/-]{0,500}(?:@sha256:[0-9a-f]{64})?`;
+const IMAGE_FILE = String.raw`[^\p{C}:]{1,1000}(?::[\w.:/@-]{1,500})?`;
+/**
+ * The name of an image (containers-transports(5)). containers-storage takes no [DRIVER@ROOT:OPTIONS] here, because its
+ * options can start a program.
+ */
+export const ociName = z
+  .string({ error: OCI_EXPECTED })
+  .refine((name) => !/^docker:\/\/[^/]*@(?!sha256:)/.test(name), {
+    error: 'a name without it, because lab.yaml is not secret',
+    params: { found: 'a login', hint: 'log in once: skopeo login REGISTRY' },
+    abort: true,
+  })
+  .regex(
+    new RegExp(
+      `^(?:(?:docker://|containers-storage:|docker-daemon:)${IMAGE_NAME}|(?:oci|oci-archive|docker-archive):${IMAGE_FILE})$`,
+      'u',
+    ),
+    { error: OCI_EXPECTED },
+  );
+
+export const sha256 = text(/^[0-9a-fA-F]{64}$/, 'a SHA-256 of 64 hex digits').transform((digits) =>
+  digits.toLowerCase(),
+);
+
+/** The name of a Debian package (deb-control(5)), or the path of a package file. */
+export const packageOrFile = text(
+  /^(?:[a-z0-9][a-z0-9+.-]+|[^\p{C}]{1,1000}\.deb)$/u,
+  'the name of a package, or a local file such as foo_2.0_all.deb',
+);
+
+export const localFile = text(/^[^\p{C}]{1,1000}$/u, 'the path of a local file');
+
+export const localDirectory = text(/^[^\p{C}]{1,1000}$/u, 'the path of a local directory');
+
+const MODE_EXPECTED = 'permission bits such as 0644';
+/** Permission bits. YAML reads 0644 as the decimal number 644, so lab turns it back into digits and reads these as octal. */
+export const mode = z
+  .union([z.string(), z.number()], { error: MODE_EXPECTED })
+  .transform(String)
+  .pipe(text(/^0?[4-7][0-7]{2}$/, MODE_EXPECTED))
+  .transform((digits) => Number.parseInt(digits, 8));
+
+export const shellCommand = text(/^[^\0]*\S[^\0]*$/, 'a command for sh, such as "systemctl enable --now nginx"');
+
+/** An argument for the kernel command line of the installer (virt-install --extra-args). */
+export const kernelArgument = text(/^[!-~]{1,1000}$/, 'printable characters without spaces');
+
+/** A user, a host, or an alias from ~/.ssh/config. It must not begin with `-`, because ssh would read it as an option. */
+const SSH_NAME = String.raw`(?!-)[^\s\p{C}:/@[\]]+`;
+const LOGIN = String.raw`((?:${SSH_NAME}@)?(?:${SSH_NAME}|\[[0-9a-fA-F:]+\]))(?::(\d{1,5}))?`;
+/** Matches `ssh://[user@]host[:port]`. The groups are the destination and the port. */
+export const sshUrl = new RegExp(`^ssh://${LOGIN}/?$`, 'u');
+/** Matches libvirt's own addresses: `qemu:///system`, or `qemu+ssh://[user@]host[:port]/system` with the same groups. */
+export const libvirtUrl = new RegExp(String.raw`^qemu(?:\+ssh://${LOGIN}|://)/system$`, 'u');
+const REAL_HOSTS = 'local, sandbox, ssh://[user@]host[:port], qemu:///system, qemu+ssh://[user@]host[:port]/system';
+/** The values of `--host`. */
+export const WHERE_EXPECTED = `${REAL_HOSTS} or simulated:DIR`;
+export const HOST_EXPECTED = `${REAL_HOSTS}; simulated:DIR works only with --host`;
+/** The value of `host` in lab.yaml. A simulated host writes to its directory even in a dry run, and lab.yaml may come from a stranger. */
+export const where = text(new RegExp(`^(?:local|sandbox)$|${sshUrl.source}|${libvirtUrl.source}`, 'u'), HOST_EXPECTED);
+
+export const usersHost = text(
+  new RegExp(`^local$|${sshUrl.source}|${libvirtUrl.source}`, 'u'),
+  'how lab reaches the host: qemu+ssh://[user@]host[:port]/system, qemu:///system, ssh://[user@]host[:port] or local',
+);
+
+export const fenceAgent = text(/^fence_[a-z0-9_]+$/, 'the name of a fence agent, such as fence_ipmilan');
+
+export const usersAgent = text(
+  /^([^\p{C}]{0,900}\/)?fence_[a-z0-9_]{1,50}$/u,
+  'the path of a fence agent, whose name begins with fence_',
+);
+
+/** Linux allows 15 characters. */
+export const bridge = text(
+  /^[A-Za-z][A-Za-z0-9._-]{0,14}$/,
+  'the name of a bridge: letters, digits, . _ and -, from a letter, at most 15',
+);
+
+const ipv4 = (fits: (written: string) => boolean, error: string) =>
+  z.string({ error }).refine(fits, { error }).meta({ format: 'ipv4' });
+
+export const address = ipv4(isAddress, 'an IPv4 address such as 192.168.77.11');
+export const multicast = ipv4(isMulticast, 'an IPv4 multicast address (224.0.0.0 to 239.255.255.255)');
+
+const SUBNET_EXPECTED = 'an IPv4 subnet such as 192.168.77.0/24, of a prefix from 8 to 30';
+export const subnet = z.string({ error: SUBNET_EXPECTED }).transform((written, context) => {
+  const parsed = parseSubnet(written);
+  if (parsed && showSubnet(parsed) === written) return parsed;
+  const hint = parsed && `did you mean ${showSubnet(parsed)}?`;
+  context.addIssue({ code: 'custom', message: SUBNET_EXPECTED, params: { hint } });
+  return z.NEVER;
+});
+
+/** A unicast MAC address: the lowest bit of the first byte is 0. */
+export const mac = text(
+  /^[0-9a-fA-F][02468aceACE](?::[0-9a-fA-F]{2}){5}$/,
+  'a unicast MAC such as "00:16:3e:00:cf:fd" (the second digit even)',
+).transform((written) => written.toLowerCase());
+
+export const uuid = text(
+  /^[0-9a-fA-F]{8}(?:-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}$/,
+  'a uuid such as 8d1a8210-69de-4c55-8cf8-deb2356fc7b2',
+).transform((written) => written.toLowerCase());
+
+export const port = whole(1, 65535);
+export const nodeId = whole(1, 255);
+/** config_version in cluster.conf(5): a positive integer. */
+export const configVersion = whole(1, 1_000_000);
+export const vcpus = whole(1, 32);
+/** The token timeout. With less than a second, guests on a busy host would fence each other. */
+export const token = whole(1000, 300_000, ' milliseconds');

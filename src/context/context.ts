@@ -1,0 +1,217 @@
+import { hostname, userInfo } from 'node:os';
+import { join } from 'node:path';
+import { withNoteOfMaker } from '../../recipes/runs/up.ts';
+import { hasContainers } from '../drivers/index.ts';
+import { Journal } from '../engine/journal.ts';
+import { loadOf } from '../facts/machine.ts';
+import { imagesOf, type Lab, type LabHost } from '../config/lab.ts';
+import { hostPaths } from '../config/paths.ts';
+import { ifReachable, LabError, NotYet } from '../model/errors.ts';
+import type { HostName, Hosts, Lock, Reader } from '../model/host.ts';
+import type { Chapter } from '../model/step.ts';
+import { boxesLackKvm } from '../sandbox/box/kvm.ts';
+import { assertMachine, assertProcessor } from '../sandbox/box/machine.ts';
+import { type BoxPaths, boxesOf, isHalfDeleted } from '../sandbox/box/paths.ts';
+import { boxTools } from '../sandbox/box/steps.ts';
+import { assertUserLimits } from '../sandbox/box/user-limits.ts';
+import { stateDirectory } from '../sandbox/machines.ts';
+import { runningPid } from '../sandbox/running-pid.ts';
+import { findLab } from '../labs/find-lab.ts';
+import { readLabFile } from '../labs/lab-file.ts';
+import { Maker } from '../labs/maker.ts';
+import { explainedIfAbsent } from './no-lab.ts';
+import { journalPath } from '../labs/notes.ts';
+import { assertPlace, choosePlace } from './places/choose.ts';
+import type { Place, Silent } from './places/place.ts';
+import { labOfBoxes } from './places/sandbox.ts';
+import { readHosts } from './read-hosts.ts';
+import { assertGoesOn, notify, type Session } from './session.ts';
+import { showWhere, type Where } from '../labs/where.ts';
+import { resumeCommand } from './resume.ts';
+import { withDigests } from '../config/oci.ts';
+import { tagsIn } from '../sandbox/box/systems.ts';
+
+/** A lab as it is now, with open connections to its hosts. */
+export interface Context {
+  readonly session: Session;
+  readonly lab: Lab;
+  readonly place: Place;
+  readonly isSimulated: boolean;
+  /** The hosts that do not answer, and why. Commands leave them out. Empty if no host answers, because a command cannot leave out all. */
+  readonly silent: Silent;
+  /** The files of the first box. Undefined if the lab is not in a sandbox. */
+  readonly sandbox: BoxPaths | undefined;
+  /** Whether a host that lab made is off. For a lab with one host, lab checks this only if the command builds the sandbox. */
+  readonly isOff: boolean;
+  readonly hosts: Hosts;
+  readonly journal: Journal;
+  /** The directory on this machine for the journal and the ssh configuration. */
+  readonly state: string;
+  readonly maker: Maker;
+  /** The chapters of `lab up`. @throws BadInput */
+  readonly chapters: () => readonly Chapter[];
+  /** How many times longer than usual lab waits (engine/run-options.ts). */
+  readonly slowness: () => Promise<number>;
+  /** In milliseconds. The shortest pause between two reads while lab waits for something. */
+  readonly pause: number;
+  /** The path of the lock file. */
+  readonly lock: string;
+  /** Takes the lock of the lab. Until it is released, later calls return the same lock. @throws Held if another run has it */
+  readonly takeLock: () => Promise<Lock>;
+}
+
+export interface Opening {
+  /** Whether to take the lock before reading the host, so that no other run changes the guests in between. */
+  readonly locked?: boolean;
+  /** Whether the command builds the sandbox if there is none. */
+  readonly builds?: boolean;
+  /** Whether the command destroys the lab. Only then may the user name another hypervisor than the lab has. */
+  readonly destroys?: boolean;
+}
+
+/** Opens a context, runs `work`, and closes the connections. This also releases the lock. @throws BadInput */
+export async function withContext<T>(
+  session: Session,
+  work: (context: Context) => Promise<T>,
+  opening?: Opening,
+): Promise<T> {
+  const context = await openContext(session, opening);
+  try {
+    return await work(context);
+  } catch (error) {
+    throw opening?.builds ? error : await explainedIfAbsent(context, error);
+  } finally {
+    await context.hosts.close();
+  }
+}
+
+/**
+ * Connects to the hosts, and decides what lab.yaml leaves open. Each stage needs the one before. The caller must close `hosts`.
+ * @throws BadInput
+ */
+export async function openContext(given: Session, opening: Opening = {}): Promise<Context> {
+  assertGoesOn(given);
+  // 1. lab.yaml, the options and the notes tell where the lab is.
+  const session = { ...given, chosen: findLab(given) };
+  const decide = readLabFile(session);
+  const written = decide();
+  const { where, place } = await choosePlace(written, session);
+
+  // 2. The place tells which hypervisor it has, and how many hosts.
+  const atPlace = await place.find(written, session);
+  const placed = decide(atPlace);
+  assertPlace(placed, atPlace, session, opening.destroys === true);
+  const { hosts, setGuests } = await place.open(placed, session);
+  try {
+    const reached = await reachHosts(session, placed, hosts, atPlace.silent, opening);
+
+    // 3. The hosts tell which guests exist. These keep their addresses, so only now can lab log in to them.
+    const answering = placed.hosts.filter(({ name }) => !reached.silent.has(name));
+    const { sandbox } = reached;
+    const [found, tags] = await Promise.all([
+      readHosts(hosts, placed, answering),
+      sandbox ? tagsIn(hosts.host(sandbox.machine.name), sandbox.systems, placed) : new Map<string, string>(),
+    ]);
+    const lab = withDigests(decide({ ...atPlace, ...found }), tags);
+    setGuests([...lab.guests, ...lab.leaving]);
+    const containers = hasContainers(lab) ? lab.guests : [];
+    if (opening.builds && sandbox) await assertUserLimits(hosts, labOfBoxes(lab), containers);
+    return contextOf({ ...reached, session, lab, place, hosts }, where);
+  } catch (error) {
+    await hosts.close();
+    throw error;
+  }
+}
+
+type Reached = Pick<Context, 'sandbox' | 'silent' | 'isOff' | 'lock' | 'takeLock'>;
+
+/** Finds out which hosts answer, and takes the lock if `opening` asks for it. @throws Held; LabError if this machine can have no sandbox */
+async function reachHosts(session: Session, lab: Lab, hosts: Hosts, unreachable: Silent, opening: Opening) {
+  const sandbox = lab.machine && boxesOf(lab)[0];
+  const machine = hosts.host(sandbox?.machine.name ?? 'local');
+  if (opening.builds && sandbox && (await runningPid(machine, sandbox)) === undefined) {
+    if (await isHalfDeleted(machine, sandbox))
+      throw new LabError(
+        `somebody has deleted files of the lab ${lab.name} in ${sandbox.state}`,
+        `remove the rest: ${resumeCommand('lab destroy', { file: session.file, name: session.name, host: session.host })}`,
+      );
+    const asContainers = resumeCommand('lab up', { ...session, hypervisor: 'container' });
+    await assertProcessor(machine, hasContainers(lab) ? undefined : asContainers);
+    const noKvm = hasContainers(lab) ? undefined : await boxesLackKvm(machine);
+    const instead = 'or use containers: lab up --hypervisor container';
+    if (noKvm) notify(session, `${noKvm.says}, so the guests will be slow\n  ${noKvm.hint}\n  ${instead}`);
+    await assertMachine(machine, boxTools(sandbox.machine, imagesOf(lab)), labOfBoxes(lab));
+  }
+  // The directory `changes` exists if lab has built the sandbox.
+  const mayBeOff =
+    sandbox && (opening.builds === true || lab.hosts.length > 1) && (await machine.stat(sandbox.changes));
+  const off = mayBeOff ? await hostsThatAreOff(hosts, lab) : unreachable;
+  const silent = off.size < lab.hosts.length ? off : new Map<HostName, LabError>();
+  const lock = sandbox ? `${sandbox.state}.lock` : hostPaths(lab).lock;
+  // The lock of a sandbox is on its machine, because the sandbox may not exist yet.
+  const locked = sandbox ? [machine.name] : lab.hosts.map(({ name }) => name).filter((name) => !silent.has(name));
+  let taken: Promise<Lock> | undefined;
+  const takeLock = () => (taken ??= lockOn(session, hosts, locked, lock, () => (taken = undefined)));
+  if (opening.locked) await takeLock();
+  return { sandbox, silent, isOff: sandbox !== undefined && off.size > 0, lock, takeLock } satisfies Reached;
+}
+
+function contextOf(known: Reached & Pick<Context, 'session' | 'lab' | 'place' | 'hosts'>, where: Where): Context {
+  const { session, lab, place, hosts, sandbox } = known;
+  const isSimulated = where.is === 'simulated';
+  const load = loadEvery5s(() => hosts.host(sandbox ? sandbox.machine.name : lab.firstHost.name));
+  const maker = new Maker(lab, sandbox, findLab(session).file);
+  const state = isSimulated ? where.directory : stateDirectory(lab.name, session.env);
+  const journal = isSimulated ? join(state, 'journal.jsonl') : journalPath(state, showWhere(where));
+  return {
+    ...known,
+    isSimulated,
+    journal: new Journal(journal, (says) => notify(session, says)),
+    state,
+    maker,
+    chapters: () => withNoteOfMaker(place.chapters(lab), maker),
+    // A sandbox gets more time, because it often has no KVM.
+    slowness: async () => (isSimulated ? 1 : Math.max(sandbox ? 3 : 1, await load())),
+    // The time of a simulated host advances with each read, so long pauses are not needed.
+    pause: isSimulated ? 1 : 50,
+  };
+}
+
+/** The same context, for a more complete lab. */
+export const withLab = (context: Context, lab: Lab): Context => ({
+  ...context,
+  lab,
+  chapters: () => withNoteOfMaker(context.place.chapters(lab), context.maker),
+});
+
+async function hostsThatAreOff(hosts: Hosts, lab: Lab): Promise<Silent> {
+  const off = new Map<HostName, LabError>();
+  const read = async ({ name }: LabHost) => {
+    const root = await ifReachable(() => hosts.host(name).stat('/'));
+    if (!root) off.set(name, new NotYet(name, `${name} is off`, 'to start it: lab up'));
+  };
+  await Promise.all(lab.hosts.map(read));
+  return off;
+}
+
+async function lockOn(session: Session, hosts: Hosts, names: readonly HostName[], path: string, onRelease: () => void) {
+  const who = `${userInfo().username}@${hostname()}, pid ${process.pid}, since ${new Date().toISOString()}`;
+  const onWait = (says: string) => notify(session, says);
+  const locks = await Promise.all(names.map((name) => hosts.lock(name, path, who, onWait)));
+  return {
+    onLost: (lost) => locks.forEach((lock) => lock.onLost(lost)),
+    async release(gone) {
+      onRelease();
+      await Promise.all(locks.map((lock) => lock.release(gone)));
+    },
+  } satisfies Lock;
+}
+
+/** Returns a function that tells the load of a host. The function reuses its answer for 5 s, because Linux updates /proc/loadavg only that often. */
+function loadEvery5s(host: () => Reader): () => Promise<number> {
+  let last = { load: 1, at: -Infinity };
+  return async () => {
+    if (performance.now() - last.at > 5000) last = { load: await loadOf(host()), at: performance.now() };
+    return last.load;
+  };
+}

@@ -1,0 +1,76 @@
+import { answeringGuests } from '../doctor/checks/addresses.ts';
+import { type Finding, hintOf } from '../doctor/checks/check.ts';
+import { checksOf, checksOfPath, diagnose, examine } from '../doctor/examine.ts';
+import { readersFor, withRetries } from '../engine/readers.ts';
+import { type LabError, NotYet, Refused, Unreachable } from '../model/errors.ts';
+import type { Evidence, Readers, Node } from '../model/step.ts';
+import { onHost } from '../config/lab.ts';
+import { driversFor, hasContainers } from '../drivers/index.ts';
+import type { Context } from './context.ts';
+import { lastingCauseIn } from '../doctor/lasting.ts';
+import type { StallOptions } from '../engine/stalls.ts';
+import type { HostName } from '../model/host.ts';
+
+/** Readers for the checks. They do not contact silent guests, because each ssh would wait for a minute. */
+export function readersOfDoctor({ lab, hosts }: Pick<Context, 'lab' | 'hosts'>): Readers {
+  // This step is incomplete, because the readers need only its host.
+  const node = { id: 'doctor', on: lab.firstHost.name } as Node;
+  const readers: Readers = readersFor(node, {
+    hosts,
+    answers: new Map(),
+    // Called before each read. Hosts always pass.
+    async gate(name) {
+      const guest = lab.guests.find((one) => one.name === name);
+      if (!guest) return;
+      if (!(await driversFor(lab).hypervisor.isRunning(readers, guest))) throw new NotYet(name, `${name} does not run`);
+      if (!(await answeringGuests(readers.host, lab)).has(guest.address))
+        throw new Unreachable(name, `${guest.address} does not answer`);
+    },
+  });
+  return readers;
+}
+
+/** Runs all checks, and tries the path of a fencing request. */
+export const findingsOf = (context: Pick<Context, 'lab' | 'hosts'>): Promise<readonly Finding[]> =>
+  examine(onHost(context.lab), readersOfDoctor(context), (name) => withRetries(context.hosts.host(name)));
+
+/** How a run asks the doctor about a wait that sees no progress. */
+export function stallsOf(context: Context, mends: boolean): StallOptions {
+  const { lab } = context;
+  const isGuest = (host: HostName) => lab.guests.some(({ name }) => name === host);
+  async function search(): Promise<LabError | undefined> {
+    const readers = readersOfDoctor(context);
+    const checks = await checksOf(onHost(lab), readers);
+    const cause = lastingCauseIn(await Promise.all(checks.map((check) => check.run(readers))));
+    return cause && new Refused(`${cause.says} (${cause.name})`, hintOf(cause.cure));
+  }
+  // Steps that wait at the same time share one search.
+  let current: Promise<LabError | undefined> | undefined;
+  return {
+    mends,
+    // Containers boot within seconds, and lab can ask them whether they have booted. A search takes longer with more guests.
+    patienceMs: hasContainers(lab) ? Math.min(60_000, Math.max(10_000, 2000 * lab.guests.length)) : 60_000,
+    async lastingCause({ on, provides = [] }) {
+      // The doctor knows nothing about other waits, such as that for an installer.
+      if (![on, provides].flat().some(isGuest)) return undefined;
+      return (current ??= search().finally(() => (current = undefined)));
+    },
+  };
+}
+
+/**
+ * Adds the cause and its cure to the result of a failed fencing test, as lab doctor would find them. Only the checks of the fencing path
+ * run. The doctor's own test would repeat the failure, which takes half a minute.
+ */
+export async function withCause(context: Pick<Context, 'lab' | 'hosts'>, evidence: Evidence): Promise<Evidence> {
+  const readers = readersOfDoctor(context);
+  const checks = checksOfPath(onHost(context.lab));
+  const { cause, layer } = diagnose(await Promise.all(checks.map((check) => check.run(readers))));
+  if (!cause || layer === undefined) return evidence;
+  return {
+    ...evidence,
+    layer,
+    says: `${cause.says} (${cause.name}); the test said: ${evidence.says}`,
+    hint: hintOf(cause.cure) + (cause.cure.change ? '\nor let lab do it: lab doctor --fix' : ''),
+  };
+}

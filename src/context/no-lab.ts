@@ -1,0 +1,91 @@
+import { hostPaths } from '../config/paths.ts';
+import { ifReachable, Interrupted, LabError, NotYet, RunFailed, Unreachable } from '../model/errors.ts';
+import type { Lab } from '../config/lab.ts';
+import type { Hosts } from '../model/host.ts';
+import type { BoxPaths } from '../sandbox/box/paths.ts';
+import { sudoLab } from '../sandbox/namespaces.ts';
+import { howToUse, runningBoxes } from '../sandbox/running-boxes.ts';
+import { type ListedLab, listLabs } from '../labs/list.ts';
+import { labNotes } from '../labs/notes.ts';
+import { resumeCommand } from './resume.ts';
+import { notify, type Session } from './session.ts';
+import { showHosts } from '../labs/where.ts';
+
+/** The part of a context that tells where a lab would be. */
+interface Searched {
+  readonly session: Session;
+  readonly lab: Lab;
+  readonly hosts: Hosts;
+  readonly sandbox: BoxPaths | undefined;
+}
+
+/**
+ * Whether a sandbox has neither files nor a process. Always false on the user's own hosts, because guests that somebody
+ * made there by hand are a lab too.
+ */
+export async function isAbsent({ hosts, sandbox }: Searched): Promise<boolean> {
+  if (!sandbox) return false;
+  const host = hosts.host(sandbox.machine.name);
+  if (await host.stat(sandbox.state)) return false;
+  return !(await runningBoxes(host, sandbox.machine)).some(({ paths }) => paths.state === sandbox.state);
+}
+
+/** The lab does not exist. The hint names the labs that do. */
+class NoLab extends NotYet {}
+
+/** The error for a lab that does not exist. @param offersUp whether its hint names `lab up` */
+export async function noLabHere({ session, lab }: Searched, offersUp = session.name === undefined): Promise<LabError> {
+  const { labs, others } = await listLabs(session);
+  const own = labs.filter(({ owner }) => owner === undefined);
+  const hint = [
+    ...(own.length > 0 ? ['these labs exist; to use one, add --name NAME:', ...own.map(showLab)] : []),
+    ...others
+      .filter(({ name, owner }) => name === lab.name || owner === 'root')
+      .map((box) => howToUse(box, box.name === lab.name ? sudoLab() : undefined)),
+    ...(offersUp ? [`${lab.name} would be a new lab; to start it: ${resumeCommand('lab up', session)}`] : []),
+  ];
+  return new NoLab(lab.name, `no lab here: ${showHosts(lab)} has no lab ${lab.name}`, hint.join('\n  '));
+}
+
+function showLab({ name, state, host, directory }: ListedLab): string {
+  const place = host === 'here' ? '' : ` on ${host}`;
+  return `  ${name}: ${state}${place}${directory === undefined ? '' : `, made in ${directory}`}`;
+}
+
+/**
+ * The error that the user gets instead of `error`. "The sandbox does not run" becomes "no lab here". Before other
+ * errors, lab names the user's labs, because the command may have been meant for one of them.
+ */
+export async function explainedIfAbsent(context: Searched, error: unknown): Promise<unknown> {
+  const needsNoMore = [NoLab, Unreachable, Interrupted, RunFailed].some((kind) => error instanceof kind);
+  if (!(error instanceof LabError) || needsNoMore || !(await isAbsent(context))) return error;
+  if (error instanceof NotYet) return noLabHere(context);
+  if (labNotes(context.session.env).length > 0) await tellIfAbsent(context);
+  return error;
+}
+
+/**
+ * On the user's own hosts, says if lab has made nothing there for this lab. It does so only if the user has other labs,
+ * because one of those may be meant.
+ */
+export async function tellIfUnknown(context: Searched): Promise<void> {
+  const { session, lab, hosts, sandbox } = context;
+  if (sandbox || labNotes(session.env).length === 0) return;
+  const isNew = await ifReachable(async () => !(await hosts.host(lab.firstHost.name).stat(hostPaths(lab).state)));
+  if (isNew) notify(session, (await noLabHere(context, false)).explain(String));
+}
+
+/** @throws LabError if the lab does not exist */
+export async function assertExists(context: Searched): Promise<void> {
+  if (await isAbsent(context)) throw await noLabHere(context);
+}
+
+/**
+ * Like `assertExists`, for commands that go on without a lab. Scripts clean up with them.
+ * @returns whether the lab is absent
+ */
+export async function tellIfAbsent(context: Searched): Promise<boolean> {
+  if (!(await isAbsent(context))) return false;
+  if (context.session.onEvent) notify(context.session, (await noLabHere(context, false)).explain(String));
+  return true;
+}

@@ -1,0 +1,181 @@
+import { dirname, join } from 'node:path/posix';
+import { neededPrograms } from '../drivers/index.ts';
+import { lackingIn } from '../drivers/systems/lacks.ts';
+import type { Guest, Lab } from '../config/lab.ts';
+import { asBadInput, type Mistake } from '../config/mistakes.ts';
+import { type Digests, ociKeyOf, type OciSource, ociSourcesOf, withDigests } from '../config/oci.ts';
+import { readSource } from '../config/source.ts';
+import { printable } from '../config/words.ts';
+import { certain } from '../model/certain.ts';
+import { textOf } from '../model/change.ts';
+import { LabError } from '../model/errors.ts';
+import { mustRun } from '../model/must-run.ts';
+import type { Node } from '../model/step.ts';
+import { type BoxPaths, boxesOf } from '../sandbox/box/paths.ts';
+import { guestImageBuild } from '../sandbox/box/image-build.ts';
+import { hasSystem, tagsIn } from '../sandbox/box/systems.ts';
+import { thisMachine } from '../sandbox/machines.ts';
+import { removal } from '../sandbox/namespaces.ts';
+import { contentsFile, digestOf, ociTools, OtherArchitecture } from '../steps/oci-image/index.ts';
+import { installCommands, packages } from '../steps/packages.ts';
+import { type Context, withLab } from './context.ts';
+import { fileOf } from '../labs/find-lab.ts';
+import { labNotes } from '../labs/notes.ts';
+import { guestImageOf } from './places/sandbox.ts';
+import { forgetLab, removeIfEmpty } from './remember.ts';
+import { type RunChoices, runChapters } from './run.ts';
+import { notify } from './session.ts';
+import { showHosts } from '../labs/where.ts';
+
+/*
+ * lab fetches and examines the OCI images of a lab before the run, so that it can refuse one before it makes anything.
+ */
+
+/**
+ * Reads the current digest of each OCI image in lab.yaml, and fetches the images that no cache has. Then checks that each
+ * image has the programs that its guests need. A dry run fetches nothing, so it checks only cached images.
+ * @returns the context, with the digests in its lab
+ * @throws BadInput if lab cannot read an image, or if an image lacks programs; what `runChapters` throws
+ */
+export async function withPulledImages(given: Context, choices: RunChoices): Promise<Context> {
+  const { sandbox } = given;
+  if (!sandbox || ociSourcesOf(given.lab).length === 0) return given;
+  try {
+    if (!(await provideTools(given, choices))) return given;
+    const context = withLab(given, withDigests(given.lab, await currentDigests(given)));
+    const images = await Promise.all(imagesIn(context.lab).map((image) => examined(context, image)));
+    const missing = images.filter(({ isMissing }) => isMissing);
+    if (missing.length > 0 && !choices.dryRun) await fetch(context, choices, missing);
+    await assertComplete(context, images, choices.dryRun ? [] : missing);
+    return context;
+  } catch (error) {
+    if (!choices.dryRun) await leaveNothing(given, sandbox);
+    throw error;
+  }
+}
+
+const runFirst = (context: Context, choices: RunChoices, title: string, nodes: readonly Node[]) =>
+  runChapters(context, [{ id: 'sandbox', title, nodes }], { ...choices, command: 'lab up', mayBeAbsent: true });
+
+const hasTools = async ({ hosts }: Context) => (await hosts.host('local').read(['which', ...ociTools])).code === 0;
+
+/** Installs skopeo and umoci. @returns false if a dry run must go without them @throws LabError if only root can install them */
+async function provideTools(context: Context, choices: RunChoices): Promise<boolean> {
+  if (await hasTools(context)) return true;
+  const { isRoot } = thisMachine();
+  const type = `type: ${await installCommands(context.hosts.host('local'), ociTools, isRoot ? '' : 'sudo ')}`;
+  if (choices.dryRun) {
+    notify(context.session, `lab cannot examine the images without ${ociTools.join(' and ')}; ${type}`);
+    return false;
+  }
+  if (!isRoot) throw new LabError(`lab needs ${ociTools.join(' and ')} for OCI images`, type);
+  const title = 'Install the tools for OCI images';
+  await runFirst(context, choices, title, [
+    packages({ id: 'sandbox.oci-tools', title, on: 'local', after: [] }, ociTools),
+  ]);
+  return true;
+}
+
+const guestsWith = ({ guests }: Lab, { from }: OciSource) =>
+  guests.filter(({ image: { install } }) => install.by === 'oci' && install.from === from);
+
+const keyOf = (guests: readonly Guest[]) => ociKeyOf(certain(guests[0], 'a guest with this image'));
+
+const refusal = ({ lab, session }: Context, mistakes: readonly Mistake[]) =>
+  asBadInput(readSource(lab.source, fileOf(session)), mistakes);
+
+/**
+ * Reads the digests that the names of the images have now. If lab cannot read an image, it says so, and takes the digest
+ * from the last time. A new lab does that only for a registry, because a missing archive means that its build failed.
+ * @throws BadInput
+ */
+export async function currentDigests(context: Context): Promise<Digests> {
+  const { lab, hosts, session, sandbox } = context;
+  if (!sandbox || !(await hasTools(context))) return new Map();
+  const mistakes: Mistake[] = [];
+  const digests = new Map<string, string>();
+  for (const source of ociSourcesOf(lab)) {
+    const { from } = source;
+    try {
+      digests.set(from, await digestOf(hosts.host('local'), source, sandbox.machine.processor));
+    } catch (error) {
+      if (!(error instanceof LabError)) throw error;
+      const why = printable(error.message, 500);
+      const cached = await tagsIn(hosts.host(sandbox.machine.name), sandbox.cache, lab);
+      const last = source.digest ?? (from.startsWith('docker://') ? cached.get(from) : undefined);
+      if (last === undefined || error instanceof OtherArchitecture) {
+        mistakes.push({ path: keyOf(guestsWith(lab, source)), expected: 'an image that lab can use', hint: why });
+        continue;
+      }
+      notify(session, `cannot read ${from}, so the guests get the image that it was last time: ${why}`);
+      digests.set(from, last);
+    }
+  }
+  if (mistakes.length > 0) throw refusal(context, mistakes);
+  return digests;
+}
+
+/** Each OCI image of a lab, with its guests, and the step that fetches it. */
+function imagesIn(lab: Lab) {
+  return ociSourcesOf(lab).map((source) => {
+    const guests = guestsWith(lab, source);
+    const image = guestImageOf(lab, certain(guests[0], 'a guest with this image').image);
+    return { guests, system: certain(image.shared, 'the system of containers'), ...guestImageBuild(lab, image, []) };
+  });
+}
+
+type LabImage = ReturnType<typeof imagesIn>[number];
+
+/** Reads the list of the programs in an image, from any of its copies. Undefined if there is no copy. */
+async function contentsOf({ hosts }: Context, { places, system }: LabImage): Promise<string | undefined> {
+  const reads = places.flatMap(({ machine, own, cached }) =>
+    [own, cached].map((copy) => hosts.host(machine.name).readFile(join(copy, 'root', system.directory, contentsFile))),
+  );
+  return textOf((await Promise.all(reads)).find(Boolean));
+}
+
+async function examined(context: Context, image: LabImage) {
+  const boxes = boxesOf(context.lab);
+  const [contents, isInUse] = await Promise.all([
+    contentsOf(context, image),
+    hasSystem(context.hosts.host(boxes[0].machine.name), boxes, image.system),
+  ]);
+  return { ...image, isMissing: contents === undefined && !isInUse };
+}
+
+async function fetch(context: Context, choices: RunChoices, images: readonly LabImage[]): Promise<void> {
+  // Two names may mean the same image.
+  const steps = new Map(images.map(({ system, build }) => [system.directory, build]));
+  await runFirst(context, choices, 'Your images', [...steps.values()]);
+}
+
+/**
+ * @param fetched the images that lab has just fetched. After a refusal, only the cache keeps them
+ * @throws BadInput with all that the images lack
+ */
+async function assertComplete(context: Context, images: readonly LabImage[], fetched: readonly LabImage[]) {
+  const { lab, hosts } = context;
+  const mistakes: Mistake[] = [];
+  for (const image of images) {
+    const { guests } = image;
+    const contents = await contentsOf(context, image);
+    const wanted = guests.flatMap(({ setup }) => setup?.packages ?? []);
+    const lacking = contents === undefined ? undefined : lackingIn(contents, neededPrograms(lab, guests), wanted);
+    if (!lacking) continue;
+    const found = `an image without ${new Intl.ListFormat('en-GB').format(lacking.names)}`;
+    mistakes.push({ path: keyOf(guests), found, expected: 'all that a guest needs', hint: lacking.hint });
+  }
+  if (mistakes.length === 0) return;
+  for (const { machine, own } of fetched.flatMap(({ places }) => places))
+    await mustRun(hosts.host(machine.name), removal(machine, own));
+  throw refusal(context, mistakes);
+}
+
+/** Removes the journal, the lock and the empty directories of a lab that lab has not begun to make. */
+async function leaveNothing({ lab, hosts, session, takeLock }: Context, box: BoxPaths): Promise<void> {
+  if (labNotes(session.env).some(({ name, where }) => name === lab.name && where === showHosts(lab))) return;
+  if (await hosts.host(box.machine.name).stat(box.changes)) return;
+  await (await takeLock()).release(true);
+  if (!box.machine.login) for (const path of [box.systems, box.state, dirname(box.state)]) await removeIfEmpty(path);
+  await forgetLab({ name: lab.name, where: showHosts(lab) }, session.env);
+}

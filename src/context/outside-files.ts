@@ -1,0 +1,99 @@
+import { existsSync, realpathSync } from 'node:fs';
+import { appendFile, readFile } from 'node:fs/promises';
+import { dirname, relative, sep } from 'node:path';
+import { imagesOf, isDevice, type Lab } from '../config/lab.ts';
+import { makeDirectory } from '../model/make-directory.ts';
+import type { Context } from './context.ts';
+import { fileOf } from '../labs/find-lab.ts';
+import { loginOf, readWhere, showHosts } from '../labs/where.ts';
+import { mustAgree } from './questions.ts';
+import { resumeCommand } from './resume.ts';
+import { emit, type Question, type Choice } from './session.ts';
+import { ociSourcesOf } from '../config/oci.ts';
+
+/*
+ * lab.yaml may come from a stranger, and a command in a guest can send away everything that the guest has. So a file outside the project
+ * goes into a guest only after a question. The project is the directory of lab.yaml.
+ */
+
+/** The directory of lab.yaml. With `--name`, it may be gone. */
+function projectOf(which: Choice): string {
+  const directory = dirname(fileOf(which));
+  return realPath(directory)[0] ?? directory;
+}
+
+/** The paths of the files on this machine whose content goes into the guests. */
+function localPaths({ guests, resources, mounts }: Lab): readonly string[] {
+  const files = guests.flatMap(({ setup }) =>
+    setup ? [...setup.packageFiles, ...setup.files.map(({ from }) => from)] : [],
+  );
+  const named = [...files, ...mounts.map(({ from }) => from), ...(resources ? [resources] : [])];
+  const archives = ociSourcesOf({ guests }).flatMap(({ archive }) => archive ?? []);
+  return [...named.map(({ path }) => path), ...archives];
+}
+
+/** The paths of the images, installation trees and block devices on the host whose content goes into the guests. */
+function pathsOnHost(lab: Lab): readonly string[] {
+  const sources = imagesOf(lab).flatMap(({ install, path }) => {
+    if (install.by === 'none') return [path];
+    if ('location' in install) return [install.location];
+    return 'from' in install ? [install.from] : [];
+  });
+  const disks = [...lab.disks, ...lab.guests.flatMap((guest) => guest.disks)].map(({ path }) => path);
+  const devices = [...disks, ...lab.guests.map(({ disk }) => disk)].filter(isDevice);
+  return [...sources.filter((source) => source.startsWith('/')), ...devices];
+}
+
+/** Follows the links of a path. Empty if the file does not exist, because the step that needs the file reports this. */
+function realPath(path: string): readonly string[] {
+  try {
+    return [realpathSync(path)];
+  } catch (error) {
+    // If only the user may not look at the path, root on the host still reads the file.
+    return (error as NodeJS.ErrnoException).code === 'ENOENT' ? [] : [path];
+  }
+}
+
+/** The files outside the project that lab.yaml gives to the guests: real paths on this machine, or `PATH on HOST`. */
+export function outsideFiles(lab: Lab, which: Choice): readonly string[] {
+  const places = lab.hosts.map(({ at, name }) => readWhere(at, name));
+  const onHost = places.some(({ is }) => is === 'simulated') ? [] : pathsOnHost(lab);
+  const isRemote = places.some((where) => loginOf(where) !== undefined);
+  const here = [...localPaths(lab), ...(isRemote ? [] : onHost)].flatMap(realPath);
+  const outside = here.filter((path) => relative(projectOf(which), path).split(sep)[0] === '..');
+  return [...new Set([...outside, ...(isRemote ? onHost.map((path) => `${path} on ${showHosts(lab)}`) : [])])];
+}
+
+/** The file on this machine with the user's answers: a line `[project, file]` in JSON for each. `lab destroy` removes it. @param journal its path */
+export const answersPath = (journal: string): string => `${journal}.agreed`;
+
+/**
+ * Asks whether files outside the project may go into the guests, and remembers the answer. A dry run only names the files.
+ * @param choices `yes` answers the question
+ * @throws Declined; BadInput if nobody can answer
+ */
+export async function askForOutsideFiles(
+  context: Pick<Context, 'session' | 'lab' | 'journal'>,
+  { yes = false, dryRun = false }: { readonly yes?: boolean; readonly dryRun?: boolean },
+): Promise<void> {
+  const { session, lab } = context;
+  const path = answersPath(context.journal.path);
+  const lineOf = (file: string) => JSON.stringify([projectOf(session), file]);
+  const answers = existsSync(path) ? (await readFile(path, 'utf8')).split('\n') : [];
+  const files = outsideFiles(lab, session).filter((file) => !answers.includes(lineOf(file)));
+  if (files.length === 0) return;
+  const cause = fileOf(session);
+  const question: Question = {
+    about: 'outside-files',
+    details: [`${cause} gives the guests files from outside its directory:`, ...files.map((file) => `  ${file}`)],
+    text: 'May the guests have these files?',
+    cause,
+    // Not every command has --yes, so this names one that has.
+    beforehand: resumeCommand('lab up --yes', session),
+  };
+  if (yes || dryRun) emit(session, { event: 'unasked', question });
+  else await mustAgree(session, question);
+  if (dryRun) return;
+  makeDirectory(dirname(path), 0o700);
+  await appendFile(path, files.map((file) => `${lineOf(file)}\n`).join(''), { mode: 0o600 });
+}

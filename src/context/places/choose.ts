@@ -1,0 +1,50 @@
+import { driversFor, hasContainers } from '../../drivers/index.ts';
+import type { Lab } from '../../config/lab.ts';
+import { badInput } from '../../model/errors.ts';
+import { fileOf } from '../../labs/find-lab.ts';
+import type { Session } from '../session.ts';
+import { readWhere, type Where } from '../../labs/where.ts';
+import type { FoundPlace, Place } from './place.ts';
+import { otherHypervisor, sandbox } from './sandbox.ts';
+import { simulated } from './simulated.ts';
+import { isDom0, usersHosts } from './users-hosts.ts';
+
+/** Where the hosts of a lab are. With `ssh://`, lab uses a Xen dom0 as the host. On any other machine, it makes a sandbox. */
+export async function choosePlace(lab: Lab, session: Session): Promise<{ where: Where; place: Place }> {
+  const where = readWhere(lab.firstHost.at, session.host === undefined ? fileOf(session) : '--host');
+  if (where.is === 'ssh') return { where, place: (await isDom0(lab, session)) ? usersHosts : sandbox };
+  return { where, place: { local: usersHosts, libvirt: usersHosts, sandbox, simulated }[where.is] };
+}
+
+/**
+ * Checks that the place can have this lab.
+ * @param destroys whether the lab will be destroyed. It may have another hypervisor then
+ * @throws BadInput
+ */
+export function assertPlace(lab: Lab, found: FoundPlace, session: Session, destroys: boolean): void {
+  const { hypervisor = lab.hypervisor, isHypervisorFixed } = found;
+  if (isHypervisorFixed && hypervisor !== lab.hypervisor && !destroys) throw otherHypervisor(lab, hypervisor, session);
+  const isSandbox = lab.machine !== undefined;
+  // `box`: the host is a box, in namespaces of its own. `machine`: the host is a virtual machine in a box, for Xen.
+  const kind = driversFor(lab).hypervisor.sandbox;
+  if (isSandbox && !kind)
+    throw badInput(
+      fileOf(session),
+      `found toolstack ${lab.toolstack} with host sandbox, expected libvirt: the sandbox is a Debian host`,
+      `use a host that has ${lab.toolstack}: --host ssh://root@HOST; or a simulated one: --host simulated:DIR`,
+    );
+  if (!isSandbox && hasContainers(lab))
+    throw badInput(
+      '--hypervisor',
+      'found container, and lab makes containers only on a host of its own',
+      'leave out --host, or use --host ssh://HOST',
+    );
+  if (kind === 'machine' && lab.machine?.login)
+    throw badInput(
+      '--hypervisor',
+      'found xen, and lab makes Xen hosts only on the machine that runs lab',
+      'run lab there',
+    );
+  if (session.hosts !== undefined && !(isSandbox && kind === 'box'))
+    throw badInput('--hosts', 'expected KVM hosts in the sandbox', 'leave out --host and --hypervisor');
+}

@@ -1,0 +1,233 @@
+import { dirname } from 'node:path/posix';
+import { hostTools } from '../../../recipes/0-before-you-begin.ts';
+import { recipes } from '../../../recipes/index.ts';
+import { driversFor, guestSystem, hasContainers, hypervisorOf } from '../../drivers/index.ts';
+import { readLab } from '../../drivers/read-lab.ts';
+import type { Foresight } from '../../engine/plan.ts';
+import type { Channel } from '../../hosts/channel.ts';
+import { LabHosts, type Opener } from '../../hosts/lab-hosts.ts';
+import { withWorkLock } from '../../hosts/lock.ts';
+import { commandThrough, openSsh, proxyThrough, sharedConnection } from '../../hosts/ssh.ts';
+import { type Image, imagesOf, type Lab, type Machine } from '../../config/lab.ts';
+import { asBadInput } from '../../config/mistakes.ts';
+import { readSource } from '../../config/source.ts';
+import { type BadInput, badInput, CannotRead, LabError } from '../../model/errors.ts';
+import { type FileReader, type Host, type HostName, type Reader, type Stat } from '../../model/host.ts';
+import { boxCount, boxesOf, type BoxPaths, boxPaths, isHalfDeleted } from '../../sandbox/box/paths.ts';
+import { boxChannel, proxyIntoBox } from '../../sandbox/box/reach.ts';
+import { boxChapter } from '../../sandbox/box/steps.ts';
+import { machineMemory } from '../../sandbox/dom0/domain.ts';
+import { dom0Login } from '../../sandbox/dom0/steps.ts';
+import { otherMachine, thisMachine, withDirectory } from '../../sandbox/machines.ts';
+import { imageMark } from '../../steps/installed-image.ts';
+import { debianName } from '../../steps/package-names.ts';
+import { fileOf, findLab } from '../../labs/find-lab.ts';
+import { destroyCommand, labNotes } from '../../labs/notes.ts';
+import { loginOf, readWhere, showHosts, showWhere } from '../../labs/where.ts';
+import { connectionsOver, type Place } from './place.ts';
+import { resumeCommand } from '../resume.ts';
+import type { Session } from '../session.ts';
+import { boxElsewhere } from '../../sandbox/running-boxes.ts';
+import { certain } from '../../model/certain.ts';
+import type { GuestImage } from '../../sandbox/box/images.ts';
+
+/**
+ * The hosts that lab makes on a machine. Usually each host is a box, in namespaces of its own. With Xen, the host is a dom0, in a virtual
+ * machine that runs in the only box.
+ */
+export const sandbox: Place = {
+  async find(lab, session) {
+    assertSameDirectory(lab, session);
+    const login = loginOfMachine(lab);
+    const hosts = new LabHosts({ hosts: machineOpeners(login, session) }, session.observe);
+    try {
+      const host = hosts.host(login?.destination ?? 'local');
+      const usual = login ? await otherMachine(host, hosts.host('local'), login) : thisMachine(session.env);
+      const machine = withDirectory(usual, lab.directory);
+      const box = boxPaths(lab.name, machine);
+      const reads = [hypervisorOfBox(host, box), boxCount(host, box), isHalfDeleted(host, box)] as const;
+      const [made, count, isRest] = await Promise.all(reads).catch(async (error: unknown) => {
+        // After `sudo` with the same XDG_STATE_HOME, the files belong to root.
+        const ofOther = error instanceof CannotRead ? await boxElsewhere(host, box) : undefined;
+        throw ofOther === undefined ? error : new LabError(`no lab here: ${box.state} is not yours`, ofOther);
+      });
+      const { madeWith = hypervisorOf(false) } = findLab(session);
+      // The rest of a lab does not tell its hypervisor.
+      if (isRest) return { machine, hosts: count, hypervisor: madeWith, silent: new Map() };
+      // If a run ended before it copied the images, the boxes can still get KVM or Xen. They can no longer get layers.
+      const isHypervisorFixed = made !== undefined || (count !== undefined && hasContainers(lab));
+      const hypervisor = made ?? (isHypervisorFixed ? hypervisorOf(false) : madeWith);
+      return { machine, hosts: countBoxes(lab, session, count), hypervisor, isHypervisorFixed, silent: new Map() };
+    } finally {
+      await hosts.close();
+    }
+  },
+  open(lab, session) {
+    const outer = labOfBoxes(lab);
+    const boxes = boxesOf(outer);
+    const { name: machine, login } = boxes[0].machine;
+    const hosts = machineOpeners(login, session);
+    for (const box of boxes) hosts.set(box.name, async (all) => boxChannel(all.host(machine), box));
+    const { name } = lab.firstHost;
+    // With Xen, the host of the lab is the dom0 in the only box.
+    if (outer !== lab) hosts.set(name, async (all) => dom0Channel(all.host(machine), boxes[0], name));
+    // With Xen, lab logs in to the guests from the dom0, not from the box.
+    const through = lab.hosts.map((host) => host.name);
+    return connectionsOver({ hosts, machine, through }, lab, session);
+  },
+  async proxy(lab, host, local, filter) {
+    const boxes = boxesOf(lab);
+    const box = boxes[lab.hosts.indexOf(host)] ?? boxes[0];
+    if (labOfBoxes(lab) !== lab) return proxyThrough(await dom0Login(local, box));
+    const { login } = box.machine;
+    return login ? commandThrough(login, proxyIntoBox(box), filter) : proxyIntoBox(box);
+  },
+  chapters(lab) {
+    const outer = labOfBoxes(lab);
+    const guestImages = guestImagesOf(lab);
+    const dom0 = outer === lab ? undefined : { lab, packages: hostTools(lab).map(debianName) };
+    const chapter = boxChapter({ lab: outer, hostPackages: hostTools(outer).map(debianName), guestImages, dom0 });
+    return [chapter, ...recipes(lab, chapter.nodes)];
+  },
+};
+
+/** An image of a lab, with the system in it. */
+export const guestImageOf = (lab: Lab, image: Image): GuestImage => ({ image, ...guestSystem(lab, image) });
+
+/** The images that a sandbox needs. For containers, these are only the systems that a guest has, each of them once. */
+function guestImagesOf(lab: Lab): readonly GuestImage[] {
+  if (!hasContainers(lab)) return imagesOf(lab).map((image) => guestImageOf(lab, image));
+  const used = imagesOf({ ...lab, image: certain(lab.guests[0], 'the first guest').image });
+  const all = used.map((image) => guestImageOf(lab, image));
+  return [...new Map(all.map((one) => [one.shared?.directory, one])).values()];
+}
+
+/** @throws BadInput if `directory` has changed since `lab up`. lab would look in the wrong place, and find no lab */
+function assertSameDirectory(lab: Lab, session: Session): void {
+  const note = labNotes(session.env).find(({ name, where }) => name === lab.name && where === showHosts(lab));
+  if (!note?.isSandbox || note.directory === lab.directory) return;
+  const shown = (directory?: string) => (directory === undefined ? 'no directory' : `directory: ${directory}`);
+  throw badInput(
+    fileOf(session),
+    `found ${shown(lab.directory)}, expected ${shown(note.directory)}: the lab ${lab.name} was made so`,
+    `to change this, destroy the lab first: ${destroyCommand(note)}`,
+  );
+}
+
+/** The hypervisor that a sandbox was made with. Undefined if it has no images yet. @param box the first box */
+export async function hypervisorOfBox(host: Reader, box: BoxPaths): Promise<string | undefined> {
+  const [images, layers = []] = await Promise.all([host.list(box.images), host.list(box.layers)]);
+  // Only a sandbox with Xen has xen.img, and only one with containers has layers.
+  if (images === undefined && layers.length === 0) return undefined;
+  return hypervisorOf(images?.includes('xen.img') === true, layers.length > 0);
+}
+
+/** How lab reaches the machine of the boxes. Undefined for this machine. @throws BadInput if lab.yaml has several machines */
+function loginOfMachine(lab: Lab): Machine['login'] {
+  const where = readWhere(lab.firstHost.at, lab.firstHost.name);
+  const login = loginOf(where);
+  if (lab.hosts.length > 1)
+    throw badInput(
+      'hosts',
+      'found several machines, and the boxes that lab makes there cannot reach each other',
+      'use their own libvirt: at: qemu+ssh://root@HOST/system; or several boxes on one machine: lab up --hosts 2',
+    );
+  return login && { ...login, at: showWhere(where), shared: sharedConnection(login) };
+}
+
+/** How to connect to the machine of the boxes. Empty for this machine, because LabHosts always knows it as `local`. */
+const machineOpeners = (login: Machine['login'], { terminal }: Session) =>
+  new Map<HostName, Opener>(
+    login && [[login.destination, () => openSsh(login, login.destination, login.shared, terminal)]],
+  );
+
+/**
+ * Connects to the dom0 in the sandbox. Commands there hold the work lock on this machine, as commands in a box do, so that the next run
+ * waits for those of a killed run.
+ */
+async function dom0Channel(local: Reader, box: BoxPaths, name: HostName): Promise<Channel> {
+  const channel = await openSsh(await dom0Login(local, box), name);
+  const wrap: Channel['wrap'] = (argv, tty, lock) =>
+    lock === undefined ? channel.wrap(argv, tty) : withWorkLock(lock, channel.wrap(argv, tty));
+  return { ...channel, wrap };
+}
+
+/** The number of hosts, from `--hosts` or from the existing boxes. @throws BadInput if they differ */
+function countBoxes({ name }: Lab, session: Session, existing: number | undefined): number {
+  const { hosts } = session;
+  if (existing === undefined || hosts === undefined || hosts === existing) return hosts ?? existing ?? 1;
+  throw badInput(
+    '--hosts',
+    `found ${hosts}, expected ${existing}: the lab ${name} already has ${existing === 1 ? 'one host' : `${existing} hosts`}`,
+    destroyFirst(session),
+  );
+}
+
+/** The error for a lab that exists with another hypervisor. @param lab as the user asks for it now */
+export function otherHypervisor(lab: Lab, existing: string, session: Session): BadInput {
+  const expected = `${existing}: the lab ${lab.name} was made with it`;
+  const hint = destroyFirst(session);
+  if (session.hypervisor) return badInput('--hypervisor', `found ${lab.hypervisor}, expected ${expected}`, hint);
+  return asBadInput(readSource(lab.source, fileOf(session)), [{ path: ['hypervisor'], expected, hint }]);
+}
+
+const destroyFirst = ({ file, name, host }: Session) =>
+  `to change this, destroy the lab first: ${resumeCommand('lab destroy', { file, name, host })}`;
+
+/** The lab whose hosts are the boxes of a sandbox. With Xen, this is a second lab, whose only guest is the dom0. Else it is `lab`. */
+export function labOfBoxes(lab: Lab): Lab {
+  if (driversFor(lab).hypervisor.sandbox !== 'machine') return lab;
+  const text = `name: ${lab.name}
+hypervisor: kvm
+guests: { xen: { memory: ${machineMemory(lab)}M, vcpus: 2 } }
+disks: { guests: { size: 200G } }
+network: { internet: false }
+cluster: { stack: none }
+`;
+  const outer = readLab(text, 'the lab of dom0');
+  // The guest gets the name of the host only here, because a lab.yaml cannot give a guest the name of a host.
+  const guests = outer.guests.map((guest) => ({ ...guest, name: lab.firstHost.name }));
+  // `existing` has the dom0, because kvm/snapshots.ts refuses a lab in which a guest is missing.
+  return { ...outer, guests, machine: lab.machine, archive: lab.archive, existing: [lab.firstHost.name] };
+}
+
+/** Simulates a box as it will be after its first boot, so that a dry run shows what lab will do there. */
+export function newBox(lab: Lab, hasKvm: boolean): Foresight {
+  // The images of virt-install, and the empty ones of containers, are made in the box after its first boot.
+  const built = (hasContainers(lab) ? [] : imagesOf(lab)).filter(({ install }) => install.by !== 'virtInstall');
+  const images = new Map(built.map(({ path, bytes }) => [path, bytes]));
+  const { domainFiles } = lab.firstHost;
+  const directories = ['/etc', '/etc/systemd', '/etc/systemd/system', domainFiles, dirname(lab.image.path)];
+  const stat = async (path: string): Promise<Stat | undefined> => {
+    const bytes = images.get(path);
+    const isKernel = path.endsWith('.kernel') || path.endsWith('/vmlinuz');
+    const isKvm = path === '/dev/kvm' && hasKvm;
+    const isThere = bytes !== undefined || directories.includes(path) || isKernel || isKvm;
+    if (!isThere) return undefined;
+    const kind = bytes === undefined ? 'directory' : 'file';
+    return { kind, size: bytes ?? 0, allocated: 1, mode: 0o755, modified: 0 };
+  };
+  const readsNothing = async () => undefined;
+  const emptyFiles: FileReader = { readFile: readsNothing, stat, digest: readsNothing, list: readsNothing };
+  // Each image has the mark of a complete image, so that lab does not plan to make it again.
+  const builtImage: FileReader = {
+    ...emptyFiles,
+    readFile: async (path) => (path === imageMark ? new Uint8Array() : undefined),
+  };
+  const box: Reader = {
+    ...emptyFiles,
+    name: lab.firstHost.name,
+    disk: (image) => (images.has(image) ? builtImage : emptyFiles),
+    // Every command succeeds without output. Only the test of KVM needs some output (facts/kvm-works.ts).
+    read: async (argv) => ({
+      argv,
+      code: 0,
+      stdout: argv.includes('-accel') ? 'SeaBIOS, Linux version' : '',
+      stderr: '',
+    }),
+  };
+  const boxes = { host: (name: HostName) => ({ ...box, name }) as Host };
+  // With 256 guests on 16 hosts, the changes of all hosts would fill 166,000 lines, and take twice the time.
+  const shown = lab.guests.length > 32 ? [lab.firstHost] : lab.hosts;
+  return (name) => (shown.some((host) => host.name === name) ? boxes : undefined);
+}

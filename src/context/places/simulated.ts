@@ -1,0 +1,29 @@
+import { recipes } from '../../../recipes/index.ts';
+import { hypervisorOf } from '../../drivers/index.ts';
+import { dom0StateIn } from '../../facts/dom0.ts';
+import type { Lab } from '../../config/lab.ts';
+import { LabError } from '../../model/errors.ts';
+import { readWhere } from '../../labs/where.ts';
+import type { Place } from './place.ts';
+
+/** Loads the simulator only when a lab needs it, because it is large. */
+const simulator = () => import('#simulator');
+
+/** The directory DIR of `--host simulated:DIR`. Never empty, because lab uses this file only for such hosts. */
+function directoryOf({ firstHost: host }: Lab): string {
+  const where = readWhere(host.at, host.name);
+  return where.is === 'simulated' ? where.directory : '';
+}
+
+/** A simulated host in a directory: `--host simulated:DIR`. */
+export const simulated: Place = {
+  async find(lab) {
+    const { capabilitiesOf } = await simulator();
+    return { hypervisor: hypervisorOf(dom0StateIn(capabilitiesOf(directoryOf(lab))) !== 'no dom0'), silent: new Map() };
+  },
+  open: async (lab, { observe }) => (await simulator()).openSimulated(directoryOf(lab), lab, observe),
+  proxy() {
+    throw new LabError('the guests are simulated, so ssh cannot reach them');
+  },
+  chapters: (lab) => recipes(lab),
+};

@@ -1,0 +1,114 @@
+import { recipes } from '../../../recipes/index.ts';
+import { hypervisorOf } from '../../drivers/index.ts';
+import { type Channel, localChannel } from '../../hosts/channel.ts';
+import {
+  disconnect,
+  disconnectIfUnused,
+  openSsh,
+  openSshBriefly,
+  proxyThrough,
+  sharedConnection,
+} from '../../hosts/ssh.ts';
+import type { Lab, LabHost } from '../../config/lab.ts';
+import { LabError } from '../../model/errors.ts';
+import type { HostName, Hosts } from '../../model/host.ts';
+import { sudoLab } from '../../sandbox/namespaces.ts';
+import { dom0StateOf } from '../../facts/dom0.ts';
+import { userUnlessRoot } from '../../facts/machine.ts';
+import { loginOf, readWhere, showWhere } from '../../labs/where.ts';
+import { connectionsOver, type Place } from './place.ts';
+import type { Session } from '../session.ts';
+
+const whereIs = ({ at, name }: LabHost) => readWhere(at, name);
+
+/** The user's own hosts: this machine, and hosts that lab reaches with ssh. */
+export const usersHosts: Place = {
+  async find(lab, session) {
+    const { hosts } = await usersHosts.open(lab, session);
+    const silent = new Map<HostName, LabError>();
+    const read = async (labHost: LabHost) => {
+      const host = hosts.host(labHost.name);
+      const reads = [dom0StateOf(host), userUnlessRoot(host)] as const;
+      const found = await Promise.all(reads).catch((error: unknown) => {
+        if (!(error instanceof LabError)) throw error;
+        silent.set(host.name, error);
+      });
+      if (!found) return [];
+      const [state, user] = found;
+      if (user !== undefined) throw notRoot(user, labHost);
+      return [hypervisorOf(state !== 'no dom0')];
+    };
+    const found = (await Promise.all(lab.hosts.map(read)).finally(() => hosts.close())).flat();
+    // If no host answered, throw now, because all later reads would fail too.
+    const [error] = silent.values();
+    if (error && found.length === 0) throw error;
+    return { usersHosts: true, hypervisor: found[0], silent };
+  },
+  open(lab, session) {
+    const hosts = new Map(lab.hosts.map((host) => [host.name, () => open(host, session)]));
+    return connectionsOver({ hosts }, lab, session);
+  },
+  proxy(_, host) {
+    const login = loginOf(whereIs(host));
+    return login && proxyThrough(login);
+  },
+  chapters: (lab) => recipes(lab),
+};
+
+/** Whether the hosts of a lab are Xen hosts. Uses the first answer. @throws LabError if none answers */
+export async function isDom0(lab: Lab, session: Session): Promise<boolean> {
+  const { hosts } = await usersHosts.open(lab, session);
+  const read = ({ name }: LabHost) => dom0StateOf(hosts.host(name));
+  try {
+    return (await Promise.any(lab.hosts.map(read))) !== 'no dom0';
+  } catch (error) {
+    throw (error as AggregateError).errors[0];
+  } finally {
+    await hosts.close();
+  }
+}
+
+async function open(host: LabHost, { terminal }: Session): Promise<Channel> {
+  const login = loginOf(whereIs(host));
+  return login ? openSsh(login, host.name, sharedConnection(login), terminal) : localChannel;
+}
+
+/** Connections for a short read, which end after `limit`. ssh asks no question. */
+export function openBriefly(lab: Lab, session: Session, limit: AbortSignal): Hosts {
+  const opener = async (host: LabHost) => {
+    const login = loginOf(whereIs(host));
+    return login ? openSshBriefly(login, host.name, limit) : localChannel;
+  };
+  const hosts = new Map(lab.hosts.map((host) => [host.name, () => opener(host)]));
+  return connectionsOver({ hosts }, lab, session).hosts;
+}
+
+function notRoot(user: string, labHost: LabHost): LabError {
+  const where = whereIs(labHost);
+  const login = loginOf(where);
+  if (!login)
+    return new LabError(
+      `${user} is not root on this machine, and lab needs root to manage its guests`,
+      `type: ${sudoLab()}`,
+    );
+  const host = login.destination.replace(/^.*@/, '');
+  // `ssh://ada@ayanami` and `ssh://ayanami` become `ssh://root@ayanami`.
+  const asRoot = showWhere(where).replace(/\/\/(.*@)?/, '//root@');
+  return new LabError(
+    `${user} is not root on ${host}, and lab needs root there`,
+    `use --host ${asRoot}; if ${host} does not let root in by ssh, run lab on ${host} itself, with sudo`,
+  );
+}
+
+const connectionsOf = ({ hosts }: Lab) => hosts.flatMap((host) => loginOf(whereIs(host)) ?? []).map(sharedConnection);
+
+/** Closes the shared connections to the hosts. @returns whether there was one */
+export async function endSharedConnections(lab: Lab): Promise<boolean> {
+  const ended = await Promise.all(connectionsOf(lab).map((name) => disconnect(name)));
+  return ended.includes(true);
+}
+
+/** Closes those shared connections to the hosts that no other program uses. */
+export async function endUnusedConnections(lab: Lab): Promise<void> {
+  await Promise.all(connectionsOf(lab).map(disconnectIfUnused));
+}

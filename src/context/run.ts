@@ -1,0 +1,140 @@
+import { testsFencing } from '../../recipes/runs/fence-test.ts';
+import { readInterruption } from '../engine/apply.ts';
+import type { RunOptions } from '../engine/run-options.ts';
+import { dryRun, up } from '../engine/up.ts';
+import { lockLost } from '../hosts/lock.ts';
+import { badInput, NotYet, RunFailed } from '../model/errors.ts';
+import type { StepEvent } from '../model/event.ts';
+import type { Lock } from '../model/host.ts';
+import type { Chapter } from '../model/step.ts';
+import { boxesGetKvm } from '../sandbox/box/kvm.ts';
+import { runningPid } from '../sandbox/running-pid.ts';
+import type { Context } from './context.ts';
+import { stallsOf, withCause } from './diagnosis.ts';
+import { fileOf } from '../labs/find-lab.ts';
+import { assertExists } from './no-lab.ts';
+import { newBox } from './places/sandbox.ts';
+import { askToLose, mayOverwrite } from './questions.ts';
+import { resumeCommand } from './resume.ts';
+import { assertGoesOn, emit, notify } from './session.ts';
+import { showHosts } from '../labs/where.ts';
+
+/** What the user chooses for any run. */
+export interface RunChoices {
+  /** Whether lab only plans, and changes nothing. */
+  readonly dryRun?: boolean;
+  /** Agrees beforehand to each question of this call. */
+  readonly yes?: boolean;
+  /** Whether only the steps that change something matter (`RunBegan`). */
+  readonly brief?: boolean;
+}
+
+interface Run extends RunChoices {
+  /** The command that resumes the run, without the options that choose the lab. */
+  readonly command: string;
+  /** The heading of the list of what the run destroys. Without a heading, lab does not ask about losses. */
+  readonly losses?: string;
+  /** Set if the run deletes the lab. lab then also deletes the lock files. */
+  readonly last?: boolean;
+  /** Set if the run makes or removes the lab, so that the lab need not exist. */
+  readonly mayBeAbsent?: boolean;
+  /** Whether to run trials again that have already succeeded. */
+  readonly again?: boolean;
+  /** Whether a wait without progress repeats earlier steps. Set this only if no step of the run undoes another one. */
+  readonly mends?: boolean;
+}
+
+function failureOf(failed: readonly StepEvent[]): RunFailed {
+  const lines = failed.map(({ title, id, failure }) => `${title} (${id}): ${failure?.message ?? 'failed'}`);
+  return new RunFailed(lines.join('\n'), failed[0]?.failure?.hint);
+}
+
+/**
+ * Runs chapters with the lock of the lab, or plans them for a dry run.
+ * @returns the steps, in the order in which they ended
+ * @throws RunFailed, Held, Declined, Interrupted, BadInput
+ */
+export async function runChapters(context: Context, chapters: readonly Chapter[], run: Run) {
+  const { session, hosts, journal, silent } = context;
+  const { dryRun: isDry = false, brief: isBrief = false } = run;
+  assertGoesOn(session);
+  if (!run.mayBeAbsent) await assertExists(context);
+  await assertOurs(context);
+  // If a host does not answer, lab does not know all guests and addresses, so it can only plan or destroy. A host that is off (NotYet)
+  // is no problem, because no guest runs there.
+  if (!isDry && !run.last) for (const error of silent.values()) if (!(error instanceof NotYet)) throw error;
+  const steps: StepEvent[] = [];
+  const options = await engineOptions(context, chapters, run, steps);
+  const lock = isDry ? undefined : await context.takeLock();
+  const resume = resumeCommand(run.command, session);
+  const kill = () => hosts.kill();
+  session.broken?.addEventListener('abort', kill);
+  let isLabDeleted = false;
+  try {
+    emit(session, { event: 'run-began', resume, dryRun: isDry, isBrief });
+    if (!isDry) await journal.begin(resume);
+    await (isDry ? dryRun : up)({ ...options, signal: stopSignal(context, lock) });
+    const failed = steps.filter(({ verdict }) => verdict === 'failed');
+    if (failed.length > 0) throw failureOf(failed);
+    isLabDeleted = run.last === true;
+    return steps as readonly StepEvent[];
+  } finally {
+    session.broken?.removeEventListener('abort', kill);
+    await session.onEvent?.({ event: 'run-ended' });
+    await lock?.release(isLabDeleted);
+  }
+}
+
+/** @param steps gets each step that ends */
+async function engineOptions(context: Context, chapters: readonly Chapter[], run: Run, steps: StepEvent[]) {
+  const { session, lab, hosts, journal, sandbox } = context;
+  const { yes = false, losses: heading } = run;
+  const machine = run.dryRun && sandbox && hosts.host(sandbox.machine.name);
+  const isBoxOff = machine && (await runningPid(machine, sandbox)) === undefined;
+  return {
+    lab: lab.name,
+    where: showHosts(lab),
+    chapters,
+    hosts,
+    journal,
+    proofs: run.again ? { evidence: () => Promise.resolve(undefined) } : journal,
+    emit(event) {
+      if (event.event === 'step') steps.push(event);
+      emit(session, event);
+    },
+    // A dry run shows what lab will do in a sandbox that does not run yet.
+    foresee: isBoxOff ? newBox(lab, await boxesGetKvm(machine)) : undefined,
+    slowness: context.slowness,
+    pause: context.pause,
+    // For tests of lab: LAB_INTERRUPT=HOW:N makes the N-th change of a run fail.
+    interruption: readInterruption(process.env.LAB_INTERRUPT),
+    broken: session.broken,
+    stalls: stallsOf(context, run.mends ?? false),
+    yes,
+    agree: heading === undefined || yes ? undefined : (losses) => askToLose(session, run.command, heading, losses),
+    explain: async (trial, evidence) => (testsFencing(trial) ? withCause(context, evidence) : evidence),
+    consent: (edited) => mayOverwrite(session, edited, yes),
+  } satisfies RunOptions;
+}
+
+/** After this signal, no new step starts. It fires if the user interrupts the run, or if lab loses the lock. */
+function stopSignal({ session }: Context, lock: Lock | undefined): AbortSignal {
+  const lost = new AbortController();
+  lock?.onLost(() => {
+    notify(session, 'the connection that held the lock of the lab is lost');
+    lost.abort(lockLost());
+  });
+  return session.signal ? AbortSignal.any([session.signal, lost.signal]) : lost.signal;
+}
+
+/** @throws BadInput if somebody else made the lab, and `--adopt` does not name it */
+export async function assertOurs({ session, lab, hosts, maker }: Context): Promise<void> {
+  const other = session.adopt?.includes(lab.name) ? undefined : await maker.other(hosts);
+  if (other === undefined) return;
+  const adopt = resumeCommand(`lab up --adopt ${lab.name}`, session);
+  throw badInput(
+    fileOf(session),
+    `the lab ${lab.name} on ${showHosts(lab)} was made by ${other}`,
+    `if yours is another lab, give it another name in lab.yaml; to take this one over: ${adopt}`,
+  );
+}

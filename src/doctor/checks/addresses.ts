@@ -1,0 +1,218 @@
+import { CommandHangs, LabError } from '../../model/errors.ts';
+import type { Reader } from '../../model/host.ts';
+import type { Readers } from '../../model/step.ts';
+import type { Guest, Lab, LabOnHost } from '../../config/lab.ts';
+import { hostPaths } from '../../config/paths.ts';
+import { hasAddress } from '../../facts/host-address.ts';
+import type { Broken } from '../../steps/step.ts';
+import { chapterIds } from '../../../recipes/ids.ts';
+import {
+  broken,
+  type Cause,
+  chaptersAgain,
+  check,
+  type Cure,
+  firstLine,
+  holds,
+  orFailure,
+  type Result,
+  unknown,
+} from './check.ts';
+import { lostOnHost } from './routes.ts';
+import { loadOf, timeOn } from '../../facts/machine.ts';
+
+type IsRunning = (readers: Readers, guest: Guest) => Promise<boolean>;
+
+/** What the system of a guest tells about its boot. */
+export interface BootReport {
+  /** Whether it is no use to wait for a boot that has not finished. */
+  readonly hasFailed: boolean;
+  /** Such as the failed units. Undefined if the system tells nothing. */
+  readonly says: string | undefined;
+}
+
+/** What the hypervisor knows of a guest without a login. */
+interface Guests {
+  readonly isRunning: IsRunning;
+  /** Whether the system of a running guest has finished its boot. Default: lab reads the log of its console. */
+  readonly hasBooted?: (host: Reader, guest: Guest) => Promise<boolean>;
+  readonly bootReport?: (host: Reader, guest: Guest) => Promise<BootReport>;
+}
+
+/** Checks that lab reaches the host. @param judge checks what kind of host it is */
+export const hostAnswers = (lab: LabOnHost, judge: (host: Reader) => Promise<Result>) =>
+  check(lab.host.name, lab, async ({ host }) => {
+    const result = await orFailure(() => judge(host));
+    if (!(result instanceof LabError)) return result;
+    const says = firstLine(result.message);
+    return broken(says, { name: 'host-unreachable', says, cure: howToReach(lab.host.name, result) });
+  });
+
+/** What to do if the host does not answer. `lab up` makes a missing sandbox. For any other host, the error contains the command to try. */
+function howToReach(host: string, error: LabError): Cure {
+  const attempt = /^try: (.*)$/.exec(error.hint ?? '')?.[1];
+  if (attempt !== undefined) return { says: `start ${host}, or name another with --host; then try`, command: attempt };
+  return { says: error.hint ?? `start ${host}, or name another with --host`, command: 'lab up' };
+}
+
+/** Checks that host and guests reach each other, because the fencing daemon calls the guest back. */
+export const guestsAnswer = (lab: LabOnHost, guests: Guests) =>
+  check('addresses', lab, async (readers) => {
+    const seen = await Promise.all(lab.guests.map((guest) => checkAddress(readers, lab, guest, guests)));
+    const saw = seen.map((one) => one.saw).join(', ');
+    const cause = seen.find((one) => one.cause)?.cause;
+    if (cause) return broken(saw, cause);
+    if (seen.every(({ off }) => off)) return unknown('no guest runs');
+    return holds(saw, `${lab.host.name} and guests reach each other`);
+  });
+
+/** The addresses of the guests whose sshd answers the host within 10 s. */
+export async function answeringGuests(host: Reader, lab: Lab, guests = lab.guests): Promise<ReadonlySet<string>> {
+  const addresses = guests.map(({ address }) => address);
+  const { stdout } = await host.read(['ssh-keyscan', '-T', '10', '-t', hostPaths(lab).keyType, ...addresses]);
+  return new Set(stdout.split('\n').map((line) => line.split(' ')[0] ?? ''));
+}
+
+/** The MAC of the machine that uses an address, or `HOST itself`, and the state of this entry in the host's ARP table (ip-neighbour(8)). */
+async function neighbour(host: Reader, address: string) {
+  const [isOwn, { stdout }] = await Promise.all([
+    hasAddress(host, address),
+    host.read(['ip', 'neigh', 'show', 'to', address]),
+  ]);
+  if (isOwn) return { mac: `${host.name} itself`, state: 'REACHABLE' };
+  const [, mac, state] = / lladdr (\S+) .*?([A-Z]+) *$/m.exec(stdout) ?? [];
+  return { mac, state };
+}
+
+/**
+ * Finds a guest that is off, and whose address another machine uses. Checks only a network that lab did not make, because other people
+ * choose addresses there too.
+ */
+export async function takenAddress(readers: Readers, lab: Lab, isRunning: IsRunning): Promise<Broken | undefined> {
+  const { host } = readers;
+  if (lab.network.made) return undefined;
+  const running = await Promise.all(lab.guests.map((guest) => isRunning(readers, guest)));
+  const off = lab.guests.filter((_, n) => !running[n]);
+  // Fills the host's ARP table for all addresses at the same time. It also finds machines that do not answer ping.
+  if (off.length > 0) await host.read(['ssh-keyscan', '-T', '1', ...off.map(({ address }) => address)]);
+  for (const { name, address, mac } of off) {
+    const other = await neighbour(host, address);
+    // The ARP entry may be old, or have the guest's own MAC. Then only an answer to ping proves that a machine uses the address.
+    const isTaken =
+      (other.state === 'REACHABLE' && other.mac !== mac.toLowerCase()) ||
+      (other.mac !== undefined && (await host.read(['ping', '-c', '1', '-W', '1', address])).code === 0);
+    if (!isTaken) continue;
+    return {
+      says: `${name} is off, but its address ${address} is in use by ${other.mac ?? 'another machine'}`,
+      hint: `choose a free address of ${lab.network.subnet} in lab.yaml: guests: {${name}: {address: ADDRESS}}`,
+    };
+  }
+  return undefined;
+}
+
+/** Checks whether the host reaches a guest at its address. If not, finds the cause. `saw` says what lab found. */
+async function checkAddress(
+  readers: Readers,
+  lab: LabOnHost,
+  guest: Guest,
+  { isRunning, hasBooted, bootReport }: Guests,
+): Promise<{ saw: string; cause?: Cause; off?: true }> {
+  const { name, address } = guest;
+  const { host } = readers;
+  if (!(await isRunning(readers, guest))) return { saw: `${name} is off`, off: true };
+  const isAnswering = (await answeringGuests(host, lab)).has(address);
+  // Log in only if sshd answers. Otherwise each ssh would wait for a minute.
+  const answer = isAnswering ? await orFailure(() => hasAddress(readers.on(name), address)) : undefined;
+  if (answer === true) return { saw: `${name} has ${address}` };
+  if (answer === false) return { saw: `${name} answers without ${address}`, cause: withoutAddress(guest) };
+  const log = `${lab.host.consoles}/guest-${name}.log`;
+  const [wrongRoute, ping, booted] = await Promise.all([
+    lostOnHost(host, lab, guest),
+    host.read(['ping', '-c', '1', '-W', '2', address]),
+    hasBooted ? hasBooted(readers.on(guest.host), guest) : showsLogin(readers.on(guest.host), log),
+  ]);
+  if (wrongRoute) return wrongRoute;
+  const { mac } = ping.code === 0 ? await neighbour(host, address) : {};
+  if (mac !== undefined && mac !== guest.mac.toLowerCase())
+    return { saw: `${address} has the MAC ${mac}, not that of ${name}`, cause: taken(guest, mac) };
+  if (ping.code === 0 && answer instanceof LabError)
+    return { saw: firstLine(answer.message), cause: noLogin(guest, answer) };
+  const report = await bootReport?.(readers.on(guest.host), guest);
+  if (!booted && report?.hasFailed) return { saw: `${name} does not boot`, cause: failedBoot(guest, report) };
+  if (ping.code === 0) {
+    // A slow machine shows its login before sshd answers.
+    const isLate = booted && (hasBooted !== undefined || (await isOld(readers.on(guest.host), log)));
+    return { saw: `${name} answers ping, but not on TCP 22`, cause: isLate ? noSshd(guest, report) : booting(guest) };
+  }
+  const although = hasBooted ? '; it has booted' : '; its console shows the login';
+  return {
+    saw: `${name} runs, but ${address} does not answer${booted ? although : ''}`,
+    cause: booted ? withoutAddress(guest) : booting(guest),
+  };
+}
+
+/** Matches console lines that show how far a boot is. Only the last match counts, because the log also has earlier boots. */
+const milestones =
+  'Loading Linux |Loading initial ramdisk|Linux version [0-9]|INIT: version |[^[:space:]]+ login:|reboot: [A-Z]';
+
+async function showsLogin(host: Reader, log: string): Promise<boolean> {
+  return (await host.read(['grep', '-aoE', milestones, log])).stdout.trimEnd().endsWith(' login:');
+}
+
+/** Whether a file has not changed for a minute. On a busy host, the minute is longer. */
+async function isOld(host: Reader, path: string): Promise<boolean> {
+  const [found, now, load] = await Promise.all([host.stat(path), timeOn(host), loadOf(host)]);
+  return found !== undefined && now - found.modified > 60 * load;
+}
+
+const noSshd = ({ name }: Guest, report?: BootReport): Cause => ({
+  name: 'guest-without-sshd',
+  says: `${name} has booted, but its sshd does not answer${report?.says ? `; ${report.says}` : ''}`,
+  cure: {
+    says: `restart it; if somebody has disabled sshd, enable it first in lab console ${name}`,
+    command: 'lab down && lab up',
+  },
+});
+
+export const withoutAddress = ({ name, address }: Guest): Cause => ({
+  name: 'guest-without-address',
+  says: `${name} does not have the address ${address}`,
+  cure: {
+    says: `write the address into the disk while ${name} is off; lab console ${name} shows what it has now`,
+    command: 'lab down && lab up',
+  },
+});
+
+const taken = ({ name, address }: Guest, mac: string): Cause => ({
+  name: 'address-taken',
+  says: `the address of ${name}, ${address}, is in use by ${mac}`,
+  cure: { says: `give ${name} a free address in lab.yaml (guests.${name}.address)`, command: 'lab down && lab up' },
+});
+
+const booting = ({ name }: Guest): Cause => ({
+  name: 'guest-not-booted',
+  says: `${name} has not finished booting`,
+  cure: chaptersAgain(`wait for it; watch it with lab console ${name}`, chapterIds.boot),
+});
+
+const failedBoot = ({ name }: Guest, { says = 'its systemd names no failed unit' }: BootReport): Cause => ({
+  name: 'boot-failed',
+  says: `${name} does not boot: ${says}`,
+  cure: {
+    says: 'start it again; lab then checks the limits that all containers of a user share, such as inotify',
+    command: 'lab down && lab up',
+  },
+});
+
+const noLogin = ({ name }: Guest, refused: LabError): Cause =>
+  refused instanceof CommandHangs
+    ? {
+        name: 'command-hangs',
+        says: `lab can log in to ${name}, but a command there hangs: ${firstLine(refused.message)}`,
+        cure: { says: 'see what the command waits for', command: `lab ssh ${name} -- ps axf` },
+      }
+    : {
+        name: 'guest-without-login',
+        says: `lab cannot log in to ${name}: ${firstLine(refused.message)}`,
+        cure: { says: 'write the ssh keys into its disk while it is off', command: 'lab down && lab up' },
+      };

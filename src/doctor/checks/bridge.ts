@@ -1,0 +1,64 @@
+import type { Reader } from '../../model/host.ts';
+import { parseSubnet, showSubnet } from '../../config/addresses.ts';
+import { DEFAULT_LAB, hostAddressIn, type LabOnHost, type Network } from '../../config/lab.ts';
+import { linesWith, valuesOf } from '../../config/line.ts';
+import { addressesIn, cardsWithAddress } from '../../facts/host-address.ts';
+import { chapterIds } from '../../../recipes/ids.ts';
+import { broken, type Cause, chaptersAgain, type Cure, holds, type Check, check } from './check.ts';
+import { guestsApart } from './firewall-checks.ts';
+
+/** Checks that the bridge exists, that the host has an address on it, and that the guests reach each other over it. */
+export const bridgeThere = (lab: LabOnHost): Check =>
+  check('bridge', lab, async ({ host }) => {
+    const { bridge } = lab.network;
+    const [cause, [address], ports] = await Promise.all([
+      brokenBridge(host, lab, lab.network),
+      addressesIn(host, lab, lab.network),
+      host.list(`/sys/class/net/${bridge}/brif`),
+    ]);
+    if (cause) return broken(cause.says, cause);
+    const attached = ports === undefined ? '' : `, ${ports.length} ports`;
+    return holds(`${bridge} has ${address ?? 'no address'}${attached}`, 'guests and host share a network');
+  });
+
+/** What is wrong with the bridge of a network. lab repairs only a bridge that it makes itself. */
+export async function brokenBridge(host: Reader, lab: LabOnHost, network: Network): Promise<Cause | undefined> {
+  const { bridge, subnet, made } = network;
+  const wanted = hostAddressIn(lab, network);
+  const [hasBridge, addresses, firewallCause] = await Promise.all([
+    host.stat(`/sys/class/net/${bridge}/bridge`),
+    addressesIn(host, lab, network),
+    guestsApart(host, bridge),
+  ]);
+  // In further networks, the host needs an address only if lab.yaml names one.
+  const hasAddress =
+    wanted === undefined ? addresses.length > 0 || network !== lab.network : addresses.includes(wanted);
+  if (hasBridge && hasAddress) return firewallCause;
+  const cure =
+    made && !lab.usersHosts
+      ? chaptersAgain('make the bridge again', chapterIds.beforeYouBegin)
+      : await otherBridge(host, lab, network);
+  if (hasBridge) {
+    const says = `${bridge} has no address ${wanted ?? `in ${subnet}`}, so ${host.name} cannot call guests back`;
+    return { name: 'bridge-without-address', says, cure };
+  }
+  // `made` is set if lab.yaml names no bridge. But lab makes none on the hosts of the user.
+  const isNamed = !(made && lab.usersHosts);
+  const none = `lab.yaml names no bridge of ${host.name}, and lab makes none there`;
+  return { name: 'bridge-missing', says: isNamed ? `${host.name} has no Linux bridge ${bridge}` : none, cure };
+}
+
+/** Suggests the bridges of the host. lab does not choose one, because only the user knows which bridge the guests may use. */
+async function otherBridge(host: Reader, lab: LabOnHost, network: Network): Promise<Cure> {
+  const cards = await cardsWithAddress(host);
+  const bridges = await Promise.all(cards.map(({ card }) => host.stat(`/sys/class/net/${card}/bridge`)));
+  const lines = cards.flatMap(({ card, address }, n) => {
+    const subnet = bridges[n] && parseSubnet(address);
+    return subnet ? linesWith(lab, valuesOf(lab, network, { bridge: card, subnet: showSubnet(subnet) })) : [];
+  });
+  // Without a lab.yaml, lab uses the text of its default lab.
+  const file = lab.source === DEFAULT_LAB[0] ? 'lab.yaml (lab init writes that file)' : 'lab.yaml';
+  if (lines.length > 0) return { says: `choose one with this line of ${file}`, command: lines.join('\n  or: ') };
+  const command = `virsh -c ${lab.host.libvirt} net-start default`;
+  return { says: `${host.name} has no bridge with an address; start that of libvirt`, command, where: host.name };
+}

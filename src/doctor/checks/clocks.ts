@@ -1,0 +1,34 @@
+import { timeOn } from '../../facts/machine.ts';
+import type { LabOnHost } from '../../config/lab.ts';
+import { readGuests, broken, commandCure, holds, type Check, check, unknown } from './check.ts';
+
+/** The largest difference between two clocks that lab accepts, in seconds. */
+const tolerance = 30;
+
+/**
+ * Compares the clocks of the guests with that of the host. lab reads the host's clock before and after, because a busy guest may answer
+ * after a minute.
+ */
+export const clocksAgree = (lab: LabOnHost): Check =>
+  check('clocks', lab, async (readers) => {
+    const { host } = readers;
+    const before = await timeOn(host);
+    const { answers } = await readGuests(lab, readers, timeOn);
+    const now = await timeOn(host);
+    const withTime = answers.filter(({ answer }) => answer > 0);
+    if (!before || !now || withTime.length === 0) return unknown('no clock could be read');
+    const differences = withTime.map(({ guest, answer }) => ({
+      guest,
+      // 0 if the guest's time is between the two times of the host.
+      by: Math.min(answer - before, 0) + Math.max(answer - now, 0),
+    }));
+    const saw = differences.map(({ guest, by }) => `${guest.name} ${by < 0 ? '' : '+'}${by} s`).join(', ');
+    const worst = differences.find(({ by }) => Math.abs(by) > tolerance);
+    if (!worst) return holds(`compared to ${lab.host.name}: ${saw}`, 'their logs can be compared');
+    const { name } = worst.guest;
+    return broken(`compared to ${lab.host.name}: ${saw}`, {
+      name: 'clocks-apart',
+      says: `the clock of ${name} is ${Math.abs(worst.by)} s ${worst.by < 0 ? 'behind' : 'ahead of'} ${lab.host.name}`,
+      cure: commandCure('set it', name, ['date', '-u', '-s', `@${now}`]),
+    });
+  });

@@ -1,0 +1,106 @@
+import type { HostName, Reader } from '../../model/host.ts';
+import type { Lab, LabOnHost } from '../../config/lab.ts';
+import { textOf } from '../../model/change.ts';
+import { readGuests, broken, type Cause, type Cure, holdsExcept, namesOf, type Check, check } from './check.ts';
+
+/**
+ * Finds a firewall that separates the guests from each other. Docker makes the host drop all forwarded packets that no rule accepts. With
+ * the module br_netfilter, which Docker and Kubernetes load, this includes packets between two ports of a bridge.
+ */
+export async function guestsApart(host: Reader, bridge: string): Promise<Cause | undefined> {
+  const [bridgeFilter, { stdout: rules }] = await Promise.all([
+    host.readFile('/proc/sys/net/bridge/bridge-nf-call-iptables'),
+    host.read(['iptables-save']),
+  ]);
+  const accept = `-i ${bridge} -o ${bridge} -j ACCEPT`;
+  if (textOf(bridgeFilter) !== '1\n' || !/^:FORWARD DROP/m.test(rules) || rules.includes(accept)) return undefined;
+  const says = `the firewall of ${host.name} drops what the guests send each other over ${bridge}: the policy of FORWARD is DROP`;
+  const cure = { says: 'let it through', command: `iptables -I FORWARD ${accept}`, where: host.name };
+  return { name: 'guests-apart', says, cure };
+}
+
+/**
+ * What happened on the host to a request that the fencing daemon did not log. `waits`: the daemon has not read it. `firewall`: the host's
+ * firewall may have dropped it. `lost`: the host shows no trace of it.
+ */
+export type FateOnHost = 'waits' | 'firewall' | 'lost';
+
+/**
+ * Matches lines that cannot explain a lost request: rules whose counters are 0, and policies for forwarded packets. libvirt adds such
+ * rules for each network.
+ */
+const harmless = /^\[0:0\]|packets 0 |hook forward|^:FORWARD/;
+
+export async function fateOnHost(host: Reader, { fencing: { port } }: Lab): Promise<FateOnHost> {
+  const [sockets, ...rules] = await Promise.all([
+    host.read(['ss', '-lun']),
+    host.read(['nft', 'list', 'ruleset']),
+    host.read(['iptables-save', '-c']),
+  ]);
+  // The second column has the bytes that the daemon has not read.
+  if (new RegExp(`^UNCONN +[1-9].*?:${port} `, 'm').test(sockets.stdout)) return 'waits';
+  const lines = rules.flatMap(({ stdout }) => stdout.split('\n'));
+  return lines.some((line) => /\b(drop|reject)\b/i.test(line) && !harmless.test(line)) ? 'firewall' : 'lost';
+}
+
+/**
+ * The cure for a firewall that drops a packet. `--fix` changes no firewall, because the rules may be there on purpose.
+ * @param packet the chain, and the options of iptables(8) that match the packet
+ */
+const letThrough = (where: HostName, packet: string): Cure => ({
+  says: 'let it through (with firewalld, ufw or nft: in their words)',
+  command: `iptables -I ${packet} -j ACCEPT`,
+  where,
+});
+
+export const hostBlocks = ({ host, fencing: { port }, network: { bridge } }: LabOnHost): Cause => ({
+  name: 'host-firewall',
+  says: `requests of the guests (UDP ${port} on ${bridge}) do not get through the firewall of ${host.name}`,
+  cure: letThrough(host.name, `INPUT -i ${bridge} -p udp --dport ${port}`),
+});
+
+export const guestBlocks = ({ host, fencing: { port } }: LabOnHost, name: string): Cause => ({
+  name: 'guest-firewall',
+  says: `${name} does not let ${host.name} call back (TCP ${port})`,
+  cure: letThrough(name, `INPUT -p tcp --dport ${port}`),
+});
+
+export const guestKeepsIn = ({ fencing: { port } }: Lab, name: string): Cause => ({
+  name: 'guest-firewall-out',
+  says: `${name} does not let its own requests out (UDP ${port})`,
+  cure: letThrough(name, `OUTPUT -p udp --dport ${port}`),
+});
+
+/** Checks that no other program in a guest uses the port on which fence_xvm waits for the host's answer. */
+export const portsFree = (lab: LabOnHost): Check =>
+  check('guest ports', lab, async (readers) => {
+    const { port } = lab.fencing;
+    const { answers, silent } = await readGuests(lab, readers, (guest) => guest.read(['ss', '-ltnp']));
+    for (const { guest, answer } of answers) {
+      const line = answer.stdout.split('\n').find((text) => new RegExp(`^LISTEN\\s.*?[:\\]]${port}\\s`).test(text));
+      const [, program, pid] = /users:\(\("([^"]+)",pid=(\d+)/.exec(line ?? '') ?? [];
+      // fence_xvm itself may use the port, because the cluster runs it once a minute for some seconds.
+      if (program === undefined || program === 'fence_xvm') continue;
+      return broken(`${guest.name}: TCP ${port} is taken by ${program}`, portTaken(lab, guest.name, program, pid));
+    }
+    return holdsExcept(
+      silent,
+      `TCP ${port} is free in ${namesOf(lab.guests)}`,
+      'fence_xvm can wait there for the call back',
+    );
+  });
+
+export const portTaken = (
+  { host, fencing: { port } }: LabOnHost,
+  guest: string,
+  program?: string,
+  pid?: string,
+): Cause => ({
+  name: 'guest-port-taken',
+  says: `TCP ${port} of ${guest} is taken by ${program ?? 'another program'}, so the answer of ${host.name} does not reach fence_xvm`,
+  cure: {
+    says: 'stop it; with Pacemaker, you can also give fencing another port in lab.yaml (fencing.port)',
+    command: pid === undefined ? `ss -ltnp` : `kill ${pid}`,
+    where: guest,
+  },
+});

@@ -1,0 +1,66 @@
+import { unitState } from '../../facts/unit-state.ts';
+import type { Guest, Lab, LabOnHost } from '../../config/lab.ts';
+import { chapterIds } from '../../../recipes/ids.ts';
+import { broken, type Cause, chaptersAgain, check, type Cure, holds, namesOf, readGuests, unknown } from './check.ts';
+
+const short = (digest: string | undefined) => digest?.slice(0, 12) ?? 'no key';
+
+/**
+ * "fence_xvm.key [must be] exactly the same on the domUs and dom0". lab compares only digests and never reads a key.
+ * @param daemon the systemd unit of the fencing daemon, and the cure that restarts it. The daemon reads the key only when it starts.
+ * Undefined for fence_xvmd. Then lab does not check whether the daemon still uses an older key.
+ */
+export const keysAreEqual = (lab: LabOnHost, daemon?: { readonly unit: string; readonly again: Cure }) =>
+  check('keys', lab, async (readers) => {
+    const { host } = readers;
+    const path = lab.fencing.key;
+    const [hostDigest, guests, keyTime, state] = await Promise.all([
+      host.digest(path),
+      readGuests(lab, readers, (guest) => guest.digest(path)),
+      host.read(['stat', '-c', '%Y', path]),
+      daemon && unitState(host, daemon.unit),
+    ]);
+    if (hostDigest === undefined) return broken(`${lab.host.name} has no ${path}`, keyMissingOnHost(lab));
+    const inGuests = guests.answers.map(({ guest, answer }) => `${guest.name} ${short(answer)}`);
+    const said = [`sha256 ${lab.host.name} ${short(hostDigest)}`, ...inGuests].join(', ');
+    const withoutKey = guests.answers.find(({ answer }) => answer === undefined);
+    if (withoutKey) return broken(said, keyMissingInGuest(lab, withoutKey.guest));
+    const withOtherKey = guests.answers.find(({ answer }) => answer !== hostDigest);
+    if (withOtherKey) return broken(said, keysDiffer(lab, withOtherKey.guest));
+    if (daemon && state?.started && Number(keyTime.stdout) > state.started) {
+      return broken(`${said}; written after the daemon was started`, {
+        name: 'daemon-stale',
+        says: `the daemon still uses an older key, because ${path} was written after it started`,
+        cure: daemon.again,
+      });
+    }
+    if (guests.silent.length > 0) return unknown(`${said}; ${namesOf(guests.silent)} did not answer`);
+    return holds(said, 'the same key everywhere');
+  });
+
+export const keyMissingOnHost = (lab: LabOnHost): Cause => ({
+  name: 'key-missing-on-dom0',
+  says: `${lab.host.name} has no fencing key ${lab.fencing.key}`,
+  cure: chaptersAgain(
+    'make a key and start the daemon again; then copy the key into the guests with lab down && lab up',
+    chapterIds.fencingKey,
+    chapterIds.fencingHost,
+  ),
+});
+
+const intoGuests: Cure = {
+  says: 'write the key into the disks while the guests are off',
+  command: 'lab down && lab up',
+};
+
+export const keyMissingInGuest = ({ fencing: { key } }: Lab, { name }: Guest): Cause => ({
+  name: 'key-missing-in-guest',
+  says: `${name} has no fencing key ${key}`,
+  cure: intoGuests,
+});
+
+export const keysDiffer = ({ host }: LabOnHost, { name }: Guest): Cause => ({
+  name: 'keys-differ',
+  says: `${name} and ${host.name} have different fencing keys`,
+  cure: intoGuests,
+});

@@ -1,0 +1,142 @@
+import { beginFaultIn, endFaultsIn } from '../../api/fault.ts';
+import type { Primitive, Resource } from '../../drivers/clusters/inspection.ts';
+import { driversFor } from '../../drivers/index.ts';
+import { quote } from '../../hosts/quote.ts';
+import { nodesOnly } from '../../config/nodes.ts';
+import { certain } from '../../model/certain.ts';
+import { mustRun } from '../../model/must-run.ts';
+import { sh } from '../../model/sh.ts';
+import { sayEvent } from '../../report/events.ts';
+import type { Stage } from '../experiment.ts';
+import { settle } from '../failover/repair.ts';
+import type { Scene } from '../failover/scene.ts';
+import { Keeper } from '../subreaper.ts';
+import { isFailure } from '../tests/fresh.ts';
+import { AgentUnderTest, CannotGoOn, BrokenRule } from './agent.ts';
+
+/** The situations of all agents of one resource end within this time. */
+const longestMs = 4 * 3_600_000;
+
+/**
+ * A resource that the cluster keeps stopped, and the guest on which lab calls its agents. If there is a choice, the resource has not
+ * run on that guest, so that nothing of it is there before its first start.
+ */
+export class Rig {
+  readonly #scene: Scene;
+  readonly #stage: Stage;
+  readonly #resource: Resource;
+  /** The agents that lab has called, in the order of the resource. The earlier ones run. */
+  readonly #agents: AgentUnderTest[] = [];
+  #guest = '';
+  /** Whether the cluster has stopped the resource. */
+  isReady = false;
+  /** Lets the cluster start the resource again, also if lab is killed. */
+  #holder: Keeper | undefined;
+
+  constructor(scene: Scene, stage: Stage, resource: Resource) {
+    this.#scene = scene;
+    this.#stage = stage;
+    this.#resource = resource;
+  }
+
+  /** Has the cluster stop the resource. @throws BrokenRule if its stop fails; CannotGoOn */
+  async holdBack(): Promise<void> {
+    const [scene, resource] = [this.#scene, this.#resource];
+    const { hosts, lab } = scene.context;
+    const before = await scene.view();
+    const placesIn = ({ runs }: typeof before) => resource.primitives.flatMap(({ id }) => runs?.get(id) ?? []);
+    const allowed = nodesOnly(lab).guests.flatMap(({ name }) => (resource.banned.includes(name) ? [] : name));
+    // A primary may leave a lock behind, so a replica is the second choice.
+    const rank = (guest: string) =>
+      Number(placesIn(before).includes(guest)) +
+      Number(resource.primitives.some(({ id }) => before.promoted?.get(id)?.includes(guest)));
+    const [guest = ''] = [
+      ...allowed.filter((one) => before.nodes?.includes(one)).toSorted((a, b) => rank(a) - rank(b)),
+      ...placesIn(before),
+    ];
+    if (guest === '') throw new CannotGoOn('it may run on no guest');
+    this.#guest = guest;
+
+    const node = scene.nodes.includes(guest) ? guest : certain(scene.nodes[0], 'a node');
+    const [hold, release] = certain(scene.inspection.holdBack, 'a way to stop a resource')(resource);
+    this.#holder = await Keeper.on(hosts, node);
+    await this.#holder.undoLater(`${Keeper.afterTheOthers} ${quote(sh(release))}`);
+    const at = Date.now();
+    this.#stage.tellRepair(`lab has the cluster stop ${resource.id}`);
+    await mustRun(hosts.host(node), sh(hold));
+    // The resources that it needs at its side must come to this guest.
+    for (const other of resource.isColocated && node === guest ? scene.nodes : [])
+      if (other !== guest) await beginFaultIn(scene.context, 'standby', [other], { forMs: longestMs });
+    await this.#settle(at);
+    if (placesIn(await scene.view()).length > 0) throw new CannotGoOn('the cluster does not stop it');
+    if (placesIn(before).includes(guest)) await this.#killLeftovers();
+    this.isReady = true;
+  }
+
+  /**
+   * The agent of a primitive.
+   * @param isAlone whether the earlier primitives of its group stay stopped
+   * @throws BrokenRule or CannotGoOn if an earlier one does not start
+   */
+  async agentOf(primitive: Primitive, isAlone: boolean): Promise<AgentUnderTest> {
+    const { primitives } = this.#resource;
+    const wanted = isAlone ? [primitive] : primitives.slice(0, primitives.indexOf(primitive) + 1);
+    while (this.#agents.some(({ id }, n) => id !== wanted[n]?.id)) await this.#endLast();
+    for (const { id, agent } of wanted.slice(this.#agents.length)) {
+      if (typeof agent !== 'object') throw new CannotGoOn(`lab cannot start ${id}: ${agent ?? 'it has no agent'}`);
+      const earlier = this.#agents.at(-1);
+      await earlier?.running().catch((error: unknown) => {
+        if (!(error instanceof BrokenRule || error instanceof CannotGoOn)) throw error;
+        throw new CannotGoOn(`${earlier.id} must run first, but ${error.message}`);
+      });
+      const keeper = await Keeper.on(this.#scene.context.hosts, this.#guest);
+      const mounted = this.#scene.context.lab.mounts.map(({ to }) => to);
+      const next = new AgentUnderTest(id, this.#guest, agent, keeper, this.#stage, mounted);
+      this.#agents.push(next);
+      const before = primitives.slice(
+        0,
+        primitives.findIndex((one) => one.id === id),
+      );
+      await next.begin(before.flatMap((one) => (typeof one.agent === 'object' ? one.agent : [])));
+    }
+    return certain(this.#agents.at(-1), 'the agent');
+  }
+
+  /** Stops what lab has started, and gives the resource back to the cluster. @param isLost whether a restore follows, so that nothing must end well */
+  async close(isLost: boolean): Promise<void> {
+    while (this.#agents.length > 0) await this.#endLast(isLost);
+    await this.#holder?.close(isLost ? 0 : longestMs);
+    this.#holder = undefined;
+    if (this.#resource.isColocated) await endFaultsIn(this.#scene.context);
+  }
+
+  async #endLast(isLost = false): Promise<void> {
+    await this.#agents.pop()?.keeper.close(isLost ? 0 : longestMs);
+  }
+
+  /** @param at when the cluster was told to stop the resource */
+  async #settle(at: number): Promise<void> {
+    const error = await settle(this.#scene, []).then(
+      () => undefined,
+      (thrown: unknown) => {
+        if (isFailure(thrown)) return thrown;
+        throw thrown;
+      },
+    );
+    const isOurs = (id?: string) => this.#resource.primitives.some((one) => one.id === id);
+    const failed = this.#stage.events().find((one) => one.at >= at && one.failure && isOurs(one.resource));
+    if (failed) throw new BrokenRule(`when the cluster stopped it: ${sayEvent(failed)}`);
+    if (error) throw error;
+  }
+
+  /** A stop may have left processes behind. They would be in the way, and the situation `start-stop` finds that mistake. */
+  async #killLeftovers(): Promise<void> {
+    const { lab, hosts } = this.#scene.context;
+    for (const { id } of this.#resource.primitives) {
+      const instance = { resource: id, outermost: this.#resource.id, guest: this.#guest, isPromoted: false };
+      const [kill] = driversFor(lab).cluster.administration?.kill(instance) ?? [];
+      // The script fails if it finds no process, which is the usual case.
+      if (kill !== undefined) await hosts.host(this.#guest).run(sh(kill));
+    }
+  }
+}

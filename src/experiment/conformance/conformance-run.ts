@@ -1,0 +1,80 @@
+import type { Resource } from '../../drivers/clusters/inspection.ts';
+import { quote } from '../../hosts/quote.ts';
+import type { ClientChoices } from '../clients/choices.ts';
+import type { Stage } from '../experiment.ts';
+import { repair } from '../failover/repair.ts';
+import type { Saved } from '../failover/saved.ts';
+import type { Scene } from '../failover/scene.ts';
+import { bringUp } from '../../api/up.ts';
+import { quietly } from '../../context/session.ts';
+import type { LeftOut, Listener, SituationResult } from './results.ts';
+
+/** A resource that the user has chosen, and the primitives in it whose agents lab checks. */
+export interface Chosen {
+  readonly resource: Resource;
+  readonly primitives: readonly string[];
+}
+
+/** What the user has chosen for one run of `lab check`. */
+export interface CheckOptions extends Listener {
+  /** The names of situations. Undefined: all. */
+  readonly only?: readonly string[];
+  readonly clients?: ClientChoices;
+  /** Writes a command of lab as the user must type it. */
+  readonly typed: (command: string) => string;
+}
+
+/** One run of `lab check`: its results, and the state of its lab. */
+export class CheckRun {
+  readonly scene: Scene;
+  readonly stage: Stage;
+  readonly options: CheckOptions;
+  readonly results: SituationResult[] = [];
+  readonly leftOut: LeftOut[] = [];
+  /** Set if a situation has left the cluster in a state on which the next one must not build. */
+  isSpoiled = false;
+  readonly #saved: Saved | undefined;
+
+  constructor(scene: Scene, stage: Stage, saved: Saved | undefined, options: CheckOptions) {
+    this.scene = scene;
+    this.stage = stage;
+    this.options = options;
+    this.#saved = saved;
+  }
+
+  /** Whether lab can undo whatever happens to the guests. */
+  get canRestore(): boolean {
+    return this.#saved !== undefined;
+  }
+
+  wants(situation: string): boolean {
+    return this.options.only?.includes(situation) ?? true;
+  }
+
+  /** Notes a verdict. @param from when the situation began, in milliseconds since 1970 */
+  add(found: Omit<SituationResult, 'event' | 'ms' | 'again'>, from: number, to = Date.now()): void {
+    const { resource, situation, verdict, says } = found;
+    const command = quote(['lab', 'check', resource, '--only', situation]);
+    const again = verdict === 'ok' ? undefined : this.options.typed(command);
+    const result: SituationResult = { event: 'situation', ...found, ms: to - from, again };
+    this.results.push(result);
+    const named = says.includes(resource) ? says : `${resource}: ${says}`;
+    this.stage.tellJudged({ from, to, verdict, says: again === undefined ? named : `${named}\nagain: ${again}` });
+    this.options.onResult(result);
+  }
+
+  leaveOut(what: string, why: string): void {
+    if (!this.leftOut.some((one) => one.what === what && one.why === why)) this.leftOut.push({ what, why });
+  }
+
+  /** Makes a spoiled cluster as it was at the beginning. Without a snapshot, lab can only repair it. @throws LabError */
+  async freshen(): Promise<void> {
+    if (!this.isSpoiled) return;
+    this.options.onDoing('lab puts the cluster back');
+    this.stage.tellRepair(this.#saved ? 'lab snapshot restore' : 'lab up');
+    if (this.#saved) await this.#saved.restore();
+    else if ((await repair(this.scene)).length > 0 || (await this.scene.view()).barred?.length)
+      await bringUp(quietly(this.scene.context.session));
+    this.isSpoiled = false;
+  }
+}

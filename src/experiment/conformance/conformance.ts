@@ -1,0 +1,233 @@
+import { writeFileSync } from 'node:fs';
+import { type Context, withContext } from '../../context/context.ts';
+import { writtenLab } from '../../labs/lab-file.ts';
+import { confirm } from '../../context/questions.ts';
+import type { Session } from '../../context/session.ts';
+import { bringUp } from '../../api/up.ts';
+import type { Resource } from '../../drivers/clusters/inspection.ts';
+import { certain } from '../../model/certain.ts';
+import { badInput, LabError, RunFailed } from '../../model/errors.ts';
+import { junit } from '../../report/junit.ts';
+import { prepareOutput } from '../../report/output-file.ts';
+import { prepareReports } from '../../report/reports.ts';
+import { chosenClients, type ClientOptions } from '../clients/choices.ts';
+import { warnIfEmulated } from '../emulated.ts';
+import type { Stage } from '../experiment.ts';
+import { isSavable, type Saved, saveSandbox } from '../failover/saved.ts';
+import { inspectionOf, Scene } from '../failover/scene.ts';
+import { runExperiment } from '../run.ts';
+import { subjectOf } from '../subject.ts';
+import { testAlone } from '../tests/alone.ts';
+import { isFailure, NotStarted } from '../tests/fresh.ts';
+import { checkAgents } from './agent-situations.ts';
+import { CheckRun, type Chosen, type CheckOptions } from './conformance-run.ts';
+import { ClusterSituations } from './cluster-situations.ts';
+import type { LeftOut, SituationResult } from './results.ts';
+import { agentSituations, clusterSituations, risks, situationNames } from './situations/all.ts';
+
+export interface CheckChoices extends ClientOptions, Omit<CheckOptions, 'clients'> {
+  /** The ids of groups, clones and primitives. Empty: all resources of the user. */
+  readonly resources: readonly string[];
+  /** The path of a file for the results, as JUnit XML. */
+  readonly junit?: string;
+  /** Agrees to the questions of `lab up`, and to a check on hosts where lab cannot put everything back. */
+  readonly yes?: boolean;
+  /** The command that repeats the run, for its report. */
+  readonly command: string;
+}
+
+/** How `lab check` has ended. */
+export interface Checked {
+  readonly results: readonly SituationResult[];
+  readonly leftOut: readonly LeftOut[];
+  /** Why lab could not play all situations. Undefined if it could. */
+  readonly error?: string;
+  /** The path of report.html. */
+  readonly report: string;
+}
+
+const command = 'lab check';
+
+/** `lab check`: takes resources through all situations. @throws BadInput before any situation; NotStarted, Held, Declined, Interrupted */
+export async function runCheck(session: Session, choices: CheckChoices): Promise<Checked> {
+  const lab = writtenLab(session);
+  const unknown = choices.only?.find((name) => !situationNames(lab).includes(name));
+  if (unknown !== undefined)
+    throw badInput('--only', `found "${unknown}", expected one of ${situationNames(lab).join(', ')}`);
+  inspectionOf(lab, command);
+  chosenClients(lab, choices);
+  prepareReports();
+  const results: SituationResult[] = [];
+  const writeJunit = (leftOut: readonly LeftOut[], error?: string) => {
+    if (choices.junit !== undefined) writeFileSync(choices.junit, junitOf(results, leftOut, error));
+  };
+  const onResult = (result: SituationResult) => {
+    results.push(result);
+    writeJunit([], unfinished);
+    choices.onResult(result);
+  };
+  if (choices.junit !== undefined) prepareOutput('--junit', choices.junit);
+  writeJunit([], unfinished);
+  const release = await testAlone(session);
+  try {
+    await agree(session, choices);
+    const notWhole = await start(session, choices);
+    const checked = await withContext(session, (context) => checkIn(context, { ...choices, onResult }, notWhole));
+    writeJunit(checked.leftOut, checked.error);
+    return checked;
+  } finally {
+    release();
+  }
+}
+
+const unfinished = 'lab check ended before it had all results';
+
+function junitOf(results: readonly SituationResult[], leftOut: readonly LeftOut[], error?: string): string {
+  const cases = results.map(({ resource, situation, verdict, says, ms }) => ({
+    name: `${resource} ${situation}`,
+    ms,
+    failure: verdict === 'failed' ? says : undefined,
+    output: verdict === 'warning' ? `warning: ${says}` : undefined,
+  }));
+  const skipped = leftOut.map(({ what, why }) => ({ names: [what], why, isSkipped: true }));
+  return junit(cases, [...skipped, ...(error === undefined ? [] : [{ names: [command], why: error }])], command);
+}
+
+/** Asks before lab disturbs guests that it cannot put back. @throws Declined, BadInput */
+function agree(session: Session, { yes }: CheckChoices): Promise<void> {
+  return withContext(session, async (context) => {
+    if (context.isSimulated)
+      throw badInput(command, 'found a simulated host, which runs no agents', 'leave out --host');
+    if (yes || isSavable(context)) return;
+    const harm = 'lab check cuts the power of guests, kills servers, and moves their files away for a moment.';
+    await confirm(session, command, `${harm} lab cannot put the guests of ${context.lab.name} back afterwards. Go on?`);
+  });
+}
+
+/** Brings the lab up. @returns the failure of `lab up`, which may be the mistake of an agent @throws NotStarted */
+async function start(session: Session, { yes }: CheckChoices): Promise<RunFailed | undefined> {
+  try {
+    await bringUp(session, { brief: true, yes });
+    return undefined;
+  } catch (error) {
+    if (error instanceof RunFailed) return error;
+    if (!isFailure(error) || error.exitCode !== 1) throw error;
+    throw new NotStarted(error.message, error.hint);
+  }
+}
+
+/** @throws NotStarted if `lab up` has failed, and no resource is the cause */
+async function sceneAfter(context: Context, notWhole: RunFailed | undefined): Promise<Scene> {
+  if (!notWhole) return Scene.of(context, command);
+  const notStarted = new NotStarted('the cluster did not start, so lab checked nothing');
+  const scene = await Scene.of(context, command, 5000).catch((error: unknown) => {
+    throw isFailure(error) ? notStarted : error;
+  });
+  const { failed = [], barred = [] } = await scene.view();
+  const isCause = ({ id }: { readonly id: string }) =>
+    notWhole.message.includes(id) &&
+    (failed.some((text) => text.startsWith(id)) || barred.length > 0 || scene.nodes.length < context.lab.guests.length);
+  if (scene.resources.some(({ primitives }) => primitives.some(isCause))) return scene;
+  throw notStarted;
+}
+
+/** @throws BadInput if the cluster has no such resource, or none at all */
+export function chosenOf(resources: readonly Resource[], ids: readonly string[]): readonly Chosen[] {
+  const known = [...new Set(resources.flatMap((one) => [one, ...one.primitives].map(({ id }) => id)))];
+  if (known.length === 0) {
+    const hint =
+      'add yours with cluster.resources in lab.yaml (docs/guides/resources.md); to test only the fencing: lab fence-test';
+    throw badInput(command, 'found no resource of yours in the cluster', hint);
+  }
+  const unknown = ids.find((id) => !known.includes(id));
+  if (unknown !== undefined)
+    throw badInput('RESOURCE', `found "${unknown}", expected a resource of the cluster: ${known.join(', ')}`);
+  return resources.flatMap((resource) => {
+    const isWhole = ids.length === 0 || ids.includes(resource.id);
+    const primitives = resource.primitives.flatMap(({ id }) => (isWhole || ids.includes(id) ? id : []));
+    return isWhole || primitives.length > 0 ? { resource, primitives } : [];
+  });
+}
+
+async function checkIn(context: Context, choices: CheckChoices, notWhole: RunFailed | undefined): Promise<Checked> {
+  const scene = await sceneAfter(context, notWhole);
+  const chosen = chosenOf(scene.resources, choices.resources);
+  await assertActs(scene);
+  await warnIfEmulated(context);
+  choices.onDoing('lab saves the cluster');
+  const saved = await saveSandbox(scene, 'check');
+  let run: CheckRun | undefined;
+  const scenario = async (stage: Stage) => {
+    run = new CheckRun(scene, stage, saved, { ...choices, clients: chosenClients(context.lab, choices) });
+    await checkAll(run, chosen, notWhole);
+  };
+  const failures = () => (run?.results ?? []).flatMap(({ verdict, says }) => (verdict === 'failed' ? says : []));
+  const leftover = saved ? undefined : 'the last fault may still go on; to end it: lab up';
+  try {
+    const experiment = { name: 'check', command: choices.command, leftover, scenario, checkers: [{ atEnd: failures }] };
+    const { wrong, report } = await runExperiment(subjectOf(context), experiment);
+    const { results = [], leftOut = [] } = run ?? {};
+    const error = wrong.find((text) => !failures().includes(text));
+    if (!saved) await certain(run, 'the run').freshen();
+    return { results, leftOut, error, report };
+  } finally {
+    await putBack(saved, choices, notWhole);
+  }
+}
+
+/** @throws LabError if the cluster starts nothing. Its resources would not even come back after the guests have booted */
+async function assertActs(scene: Scene): Promise<void> {
+  const off = (await scene.view()).switchedOff?.find(({ name }) => name !== 'stonith-enabled');
+  if (off) throw new LabError(`nothing can fail over: ${off.says}`, `lab ssh ${scene.nodes[0] ?? ''} -- ${off.undo}`);
+}
+
+async function putBack(saved: Saved | undefined, { onDoing }: CheckChoices, notWhole: RunFailed | undefined) {
+  onDoing('lab puts the cluster back');
+  await saved?.putBack().catch((error: unknown) => {
+    // A cluster that was not whole before cannot become whole now. `lab up` has told why.
+    if (!notWhole || !isFailure(error)) throw error;
+  });
+  await saved?.remove();
+}
+
+async function checkAll(run: CheckRun, all: readonly Chosen[], notWhole: RunFailed | undefined): Promise<void> {
+  const { scene, options } = run;
+  const cluster = new ClusterSituations(run);
+  const node = scene.context.hosts.host(certain(scene.nodes[0], 'a node'));
+  const ofCluster = [...((await scene.inspection.risks?.(node)) ?? [])];
+  for (const [n, chosen] of all.entries()) {
+    const { resource } = chosen;
+    const { id, primitives, forbidden, leftAlone } = resource;
+    if (leftAlone !== undefined) {
+      run.leaveOut(id, leftAlone);
+      continue;
+    }
+    const contains = primitives.flatMap((one) => (one.id === id ? [] : one.id));
+    options.onResource({ event: 'resource', resource: id, contains, forbidden });
+    const found = { resource: id, source: 'Pacemaker Explained' };
+    const isRunning = scene.running.includes(resource);
+    if (notWhole && (n === 0 || !isRunning)) {
+      const says = `the cluster is not whole before any fault: ${notWhole.message}`;
+      run.add({ ...found, situation: 'never-ran', verdict: 'failed', says }, Date.now());
+    } else if (!isRunning) {
+      const says = [`${id} is active on no guest before any fault`, ...forbidden.map((text) => `it ${text}`)].join(
+        '; ',
+      );
+      run.add({ ...found, situation: 'standby', verdict: 'failed', says }, Date.now());
+    }
+    const unwatched = primitives.filter(({ agent, monitorMs }) => agent !== undefined && monitorMs === undefined);
+    const ofResource = unwatched.map((one) => `${one.id} has no monitor, so the cluster does not notice when it fails`);
+    const warnings = run.wants(risks) ? [...ofCluster.splice(0), ...ofResource] : [];
+    for (const says of warnings) run.add({ ...found, situation: risks, verdict: 'warning', says }, Date.now());
+    if (run.wants(risks) && scene.inspection.risks && warnings.length === 0)
+      run.add({ ...found, situation: risks, verdict: 'ok', says: 'its configuration has no known risk' }, Date.now());
+
+    // Agents begin on guests that know nothing of the earlier faults.
+    if (cluster.hasPlayed() && run.canRestore && Object.keys(agentSituations).some((name) => run.wants(name)))
+      run.isSpoiled = true;
+    await checkAgents(run, chosen);
+    if (isRunning && !notWhole) await cluster.check(resource);
+    else if (Object.keys(clusterSituations).some((name) => run.wants(name)))
+      run.leaveOut(`the failover of ${id}`, 'the cluster must be whole first');
+  }
+}

@@ -1,0 +1,90 @@
+import { driversFor } from '../../../drivers/index.ts';
+import type { Lab } from '../../../config/lab.ts';
+import type { AgentSituation, ClusterSituation } from '../situation.ts';
+import { describesItself } from './agent/describes-itself.ts';
+import { filesGone } from './agent/files-gone.ts';
+import { hangs } from './agent/hangs.ts';
+import { killedUnnoticed } from './agent/killed-unnoticed.ts';
+import { killed } from './agent/killed.ts';
+import { mainProcessDies } from './agent/main-process-dies.ts';
+import { mountBusy } from './agent/mount-busy.ts';
+import { neverRan } from './agent/never-ran.ts';
+import { pidReused } from './agent/pid-reused.ts';
+import { portInUse } from './agent/port-taken.ts';
+import { promoteDemote } from './agent/promote-demote.ts';
+import { promotedDies } from './agent/promoted-dies.ts';
+import { removedByHand } from './agent/removed-by-hand.ts';
+import { startStop } from './agent/start-stop.ts';
+import { startTwice } from './agent/start-twice.ts';
+import { stopPromoted } from './agent/stop-promoted.ts';
+import { stopTwice } from './agent/stop-twice.ts';
+import { workerDies } from './agent/worker-dies.ts';
+import { corosyncDies } from './cluster/corosync-dies.ts';
+import { failingDisk } from './cluster/disk-errors.ts';
+import { movedByHand } from './cluster/move.ts';
+import { paused } from './cluster/pause.ts';
+import { powerLost } from './cluster/power.ts';
+import { networkSplits } from './cluster/split.ts';
+import { inStandby } from './cluster/standby.ts';
+import { clusterStops } from './cluster/stop-cluster.ts';
+import { wayBack } from './cluster/way-back.ts';
+import { unitsKilled } from './service/killed.ts';
+import { leaderPaused } from './service/pause.ts';
+import { leaderLosesPower } from './service/power.ts';
+import { leaderCutOff } from './service/split.ts';
+import { unitsStop } from './service/stop-cluster.ts';
+import { leaderComesBack } from './service/way-back.ts';
+
+/** The situations of an agent, in their order, by the names that `--only` takes. To add one, add its file and a line here. */
+export const agentSituations: Readonly<Record<string, AgentSituation>> = {
+  'describes-itself': describesItself,
+  'never-ran': neverRan,
+  'start-stop': startStop,
+  'stop-twice': stopTwice,
+  'start-twice': startTwice,
+  killed,
+  'killed-unnoticed': killedUnnoticed,
+  'main-process-dies': mainProcessDies,
+  'worker-dies': workerDies,
+  'removed-by-hand': removedByHand,
+  'mount-busy': mountBusy,
+  'files-gone': filesGone,
+  'pid-reused': pidReused,
+  'port-taken': portInUse,
+  hangs,
+  'promote-demote': promoteDemote,
+  'stop-promoted': stopPromoted,
+  'promoted-dies': promotedDies,
+};
+
+/** The situations of the cluster, likewise. In this order, each of two nodes is fenced at least once. */
+export const clusterSituations: Readonly<Record<string, ClusterSituation>> = {
+  standby: inStandby,
+  move: movedByHand,
+  power: powerLost,
+  'way-back': wayBack,
+  pause: paused,
+  'corosync-dies': corosyncDies,
+  'stop-cluster': clusterStops,
+  split: networkSplits,
+  'disk-errors': failingDisk,
+};
+
+/** The situations of a service without Pacemaker, likewise. */
+export const serviceSituations: Readonly<Record<string, ClusterSituation>> = {
+  'stop-cluster': unitsStop,
+  killed: unitsKilled,
+  power: leaderLosesPower,
+  'way-back': leaderComesBack,
+  pause: leaderPaused,
+  split: leaderCutOff,
+};
+
+/** The name under which lab warns of risks in the configuration. */
+export const risks = 'risks';
+
+/** The names that `--only` takes in this lab. */
+export const situationNames = (lab: Lab): readonly string[] =>
+  driversFor(lab).cluster.service
+    ? Object.keys(serviceSituations)
+    : [...Object.keys(agentSituations), ...Object.keys(clusterSituations), risks];

@@ -1,0 +1,167 @@
+import { dirname } from 'node:path';
+import { isAlive } from '../drivers/hypervisors/hypervisor-driver.ts';
+import { driversFor, hypervisors } from '../drivers/index.ts';
+import { textOf } from '../model/change.ts';
+import { LabError } from '../model/errors.ts';
+import type { Host, Hosts } from '../model/host.ts';
+import type { Machine } from '../config/lab.ts';
+import { hostPaths } from '../config/paths.ts';
+import { boxPaths } from '../sandbox/box/paths.ts';
+import { diskOfLabs, diskUsage, domainsOf, ifReadable, labsWithBox } from '../sandbox/labs.ts';
+import { howToUse, type RunningBox, runningBoxes } from '../sandbox/running-boxes.ts';
+import { copyInNote } from './find-lab.ts';
+import { writtenLab } from './lab-file.ts';
+import { closedAfter, distinctMachines, here, isSameMachine, withMachine } from './machines.ts';
+import { directoryOfMaker, makerOfBox } from './maker.ts';
+import { type LabNote, labNotes, type MachineNote, machineNotes } from './notes.ts';
+import { hypervisorOfBox } from '../context/places/sandbox.ts';
+import { openBriefly } from '../context/places/users-hosts.ts';
+import type { Session } from '../context/session.ts';
+
+/** A line of `lab list`. `lab list --json` prints it, so its keys must not be renamed. */
+export interface ListedLab {
+  readonly name: string;
+  /** `running`: at least one guest runs. `unknown`: the host did not answer in time. */
+  readonly state: 'running' | 'off' | 'unknown';
+  /** How many guests the lab has. */
+  readonly guests?: number;
+  readonly hypervisor?: string;
+  /** `here`, or the value of `--host`. */
+  readonly host: string;
+  /** The directory of lab.yaml. It may be gone. Undefined for the default lab. */
+  readonly directory?: string;
+  /** In bytes, without the images that labs share. */
+  readonly disk?: number;
+  /** Set if the lab belongs to another user. */
+  readonly owner?: string;
+  /** Why the state is unknown. */
+  readonly why?: string;
+}
+
+export interface Labs {
+  /** Sorted by name. */
+  readonly labs: readonly ListedLab[];
+  /** The boxes of root, of other users, and those with other directories. */
+  readonly others: readonly RunningBox[];
+}
+
+/** In milliseconds. `lab list` must end within 3 s, and Node needs some of this time to start. */
+const answerWithinMs = 2200;
+
+/**
+ * Finds the user's labs, and reads their states. All hosts are read at the same time, and ssh asks no question.
+ * @param servers further servers to look at
+ */
+export async function listLabs(session: Session, servers: readonly MachineNote[] = []): Promise<Labs> {
+  const notes = labNotes(session.env);
+  const inSandbox = notes.filter(({ isSandbox }) => isSandbox);
+  const directories = machineNotes(session.env).filter(({ where }) => where === here.where);
+  const machines = distinctMachines([here, ...directories, ...inSandbox, ...servers]);
+  const limit = AbortSignal.timeout(answerWithinMs);
+  const notesOf = (place: MachineNote) => inSandbox.filter((note) => isSameMachine(note, place));
+  const onMachine = (place: MachineNote) =>
+    withMachine(place, session, (hosts, machine) => labsOn(hosts, machine, notesOf(place)), limit).catch(
+      (error: unknown) => {
+        if (notesOf(place).length === 0) throw error;
+        return { labs: unknown(notesOf(place), error, limit), others: [], state: undefined };
+      },
+    );
+  const onHosts = (note: LabNote) =>
+    labOnUsersHosts(note, session, limit).catch((error: unknown) => unknown([note], error, limit));
+  const [found, ofUsersHosts] = await Promise.all([
+    Promise.all(machines.map(onMachine)),
+    Promise.all(notes.filter(({ isSandbox }) => !isSandbox).map(onHosts)),
+  ]);
+  // Each directory of a machine sees the boxes of the other directories too.
+  const isListed = ({ paths, owner }: RunningBox) => !owner && found.some(({ state }) => state === paths.machine.state);
+  const boxes = found.flatMap(({ others }) => others).filter((box) => !isListed(box));
+  const others = [...new Map(boxes.map((box) => [howToUse(box), box])).values()];
+  const ofRoot = others.filter(({ owner }) => owner === 'root').map(asLabOfRoot);
+  const labs = [...found.flatMap((one) => one.labs), ...ofUsersHosts.flat(), ...ofRoot];
+  return { labs: labs.toSorted((a, b) => a.name.localeCompare(b.name)), others };
+}
+
+const hostOf = ({ login }: Machine) => login?.at ?? 'here';
+
+/** Only root can tell whether its guests run. Its box does. */
+const asLabOfRoot = ({ name, paths }: RunningBox): ListedLab => ({
+  name,
+  state: 'running',
+  host: hostOf(paths.machine),
+  owner: 'root',
+});
+
+/** What a note tells of a lab. */
+function asNoted({ name, guests, hypervisor, where, file }: LabNote): ListedLab {
+  const host = ['sandbox', 'local'].includes(where) ? 'here' : where;
+  return { name, state: 'unknown', guests, hypervisor, host, directory: file && dirname(file) };
+}
+
+function unknown(notes: readonly LabNote[], error: unknown, limit: AbortSignal): readonly ListedLab[] {
+  if (!(error instanceof LabError)) throw error;
+  const why = (where: string) => (limit.aborted ? `${where} did not answer in time` : error.message);
+  return notes.map((note) => ({ ...asNoted(note), why: why(note.where) }));
+}
+
+/** The sandboxes in the user's directory on a machine, and the boxes that run there besides. */
+async function labsOn(hosts: Hosts, machine: Machine, notes: readonly LabNote[]) {
+  const host = hosts.host(machine.name);
+  const [names, running] = await Promise.all([labsWithBox(host, machine), runningBoxes(host, machine)]);
+  const own = running.filter(({ paths, owner }) => !owner && paths.machine.state === machine.state);
+  const boxes = names.map((name) => boxPaths(name, machine));
+  const read = (name: string) =>
+    labInBox(
+      host,
+      name,
+      machine,
+      notes.find((note) => note.name === name),
+    );
+  const [labs, disks] = await Promise.all([
+    Promise.all(names.map(read)),
+    // A slow disk must not hide the states.
+    diskOfLabs(host, machine, boxes).catch((error: unknown) => {
+      if (!(error instanceof LabError)) throw error;
+    }),
+  ]);
+  // Somebody has deleted the directories of these boxes.
+  const withoutFiles = own
+    .filter(({ name }) => !names.includes(name))
+    .map(({ name }): ListedLab => ({ name, state: 'running', host: hostOf(machine) }));
+  return {
+    labs: [...labs.map((lab, n) => ({ ...lab, disk: disks?.[n] })), ...withoutFiles],
+    others: running.filter((box) => !own.includes(box)),
+    state: machine.state,
+  };
+}
+
+async function labInBox(host: Host, name: string, machine: Machine, note: LabNote | undefined): Promise<ListedLab> {
+  const box = boxPaths(name, machine);
+  const [domains, hypervisor = note?.hypervisor, maker] = await Promise.all([
+    ifReadable(domainsOf(host, box)),
+    ifReadable(hypervisorOfBox(host, box)),
+    ifReadable(host.readFile(makerOfBox(box))),
+  ]);
+  const directory = note ? asNoted(note).directory : directoryOfMaker(textOf(maker) ?? '');
+  const found = { name, hypervisor, host: hostOf(machine), directory };
+  if (!domains) return { ...found, state: 'unknown', why: `${box.state} belongs to another user` };
+  // With Xen, the only domain of the box is the dom0.
+  const guests = hypervisors[hypervisor ?? '']?.libvirt?.sandbox === 'machine' ? note?.guests : domains.count;
+  return { ...found, state: domains.runs ? 'running' : 'off', guests };
+}
+
+/** Empty if the hosts do not have the lab. @throws LabError if a host does not answer */
+async function labOnUsersHosts(note: LabNote, session: Session, limit: AbortSignal): Promise<readonly ListedLab[]> {
+  const lab = writtenLab({ chosen: copyInNote(note) });
+  const { stateOf } = driversFor(lab).hypervisor;
+  const hosts = openBriefly(lab, session, limit);
+  return closedAfter(hosts, limit, async () => {
+    const first = hosts.host(lab.firstHost.name);
+    // A guest may have moved to any host.
+    const reads = lab.hosts.flatMap(({ name }) => lab.guests.map((guest) => stateOf(hosts.host(name), guest)));
+    const files = [hostPaths(lab).state, ...lab.guests.map(({ disk }) => disk), ...lab.disks.map(({ path }) => path)];
+    const [states, sizes] = await Promise.all([Promise.all(reads), diskUsage(first, { isRoot: true }, files)]);
+    if (!(await first.stat(hostPaths(lab).state))) return [];
+    const disk = [...sizes.values()].reduce((sum, size) => sum + size, 0);
+    return [{ ...asNoted(note), state: states.some(isAlive) ? 'running' : 'off', disk }];
+  });
+}

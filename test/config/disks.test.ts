@@ -1,0 +1,102 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { writtenLab } from '../../src/labs/lab-file.ts';
+import { readLab } from '../../src/drivers/read-lab.ts';
+import { scratch } from '../cli/process.ts';
+import { hardwareOf } from '../../src/drivers/hypervisors/hardware.ts';
+import { editDomainXml } from '../../src/formats/domain-xml.ts';
+import { certain } from '../../src/model/certain.ts';
+
+test('a guest has its own disks after the shared ones, as files or as block devices of the host', () => {
+  const lab = readLab(
+    'hypervisor: kvm\nguests: {molly: {disks: {data: 2G, log: {device: /dev/vg0/molly}}}, frederick: {}}\ndisks: {shared: {device: /dev/drbd0}}\n',
+    'lab.yaml',
+  );
+  expect(lab.disks).toEqual([{ name: 'shared', path: '/dev/drbd0', device: 'vdb' }]);
+  expect(lab.guests.map(({ disks }) => disks)).toEqual([
+    [
+      { name: 'data', path: '/guests/data@molly.dsk', bytes: 2 * 1024 ** 3, device: 'vdc' },
+      { name: 'log', path: '/dev/vg0/molly', device: 'vdd' },
+    ],
+    [],
+  ]);
+});
+
+test('KVM guests name their disks without gaps, in the order of lab.yaml’s targets', () => {
+  const devices = (hypervisor: string) =>
+    readLab(
+      `hypervisor: ${hypervisor}\nguests: {a: {}}\ndisks: {data: {size: 1G, target: xvdf}, shared: {size: 1G}}\n`,
+      'lab.yaml',
+    ).disks.map(({ name, device }) => `${name} ${device}`);
+  expect(devices('kvm')).toEqual(['shared vdb', 'data vdc']);
+  expect(devices('xen')).toEqual(['shared xvdc', 'data xvdf']);
+});
+
+test('the system of a guest may be on a block device', () => {
+  const { guests } = readLab('hypervisor: kvm\nguests: {a: {disk: {device: /dev/vg0/a}}, b: }\n', 'lab.yaml');
+  expect(guests.map(({ disk }) => disk)).toEqual(['/dev/vg0/a', '/guests/b.img']);
+});
+
+test.each([
+  ['{data: 2}', 'guests.a.disks.data: found the number 2, expected a size such as 2G, or a mapping'],
+  ['{data: {}}', 'guests.a.disks.data.size: found nothing, expected a size, such as 10G'],
+  ['{data: {size: 1G, device: /dev/sdb}}', 'guests.a.disks.data.size: found "1G", expected no size'],
+  ['{data: {device: /guests/x}}', 'found "/guests/x", expected a block device of the host, such as /dev/vg0/molly'],
+  ['{a: {device: /dev/sdb}, b: {device: /dev/sdb}}', 'expected a file or device of its own'],
+])('refuses disks: %s', (disks, says) => {
+  const read = () => readLab(`hypervisor: kvm\nguests: {a: {disks: ${disks}}}\n`, 'lab.yaml');
+  expect(read).toThrow(says);
+});
+
+test.each([
+  'guests: {a: {disk: {device: /dev/sdb}}}',
+  'guests: {a: {disks: {data: 1G}}}',
+  'guests: {a: {}}\ndisks: {shared: {device: /dev/sdb}}',
+])('Xen refuses %s', (text) =>
+  expect(() => readLab(`${text}\nhypervisor: xen`, 'lab.yaml')).toThrow(
+    'with hypervisor xen, expected hypervisor: kvm',
+  ),
+);
+
+test.each([
+  ['disks: {data: 1G}', '/guests/data@a.dsk'],
+  [`image: {install: {copy: /srv/a.img, sha256: ${'a'.repeat(64)}}}`, '/guests/default_aaaaaaaa.img'],
+])('--adopt takes the file of a guest with %s, because a hint may name it', (setting, path) => {
+  const file = join(scratch(), 'lab.yaml');
+  writeFileSync(file, `hypervisor: kvm\nguests: {a: {${setting}}}`);
+
+  for (const name of [path, 'all']) expect(writtenLab({ file, adopt: [name] }).adopt).toContain(path);
+});
+
+const hardwareIn = (yaml: string) => {
+  const lab = readLab(yaml, 'lab.yaml');
+  return hardwareOf(lab, certain(lab.guests[0], 'the guest'));
+};
+
+test('each disk of a KVM guest has a serial number of its own, with at most 20 characters', () => {
+  const own = '{data: 1G, system: 1G, twenty-one-letters-01: 1G, twenty-one-letters-02: 1G}';
+
+  const { disks } = hardwareIn(`hypervisor: kvm\nguests: {a: {disks: ${own}}}\ndisks: {data: {size: 1G}}`);
+
+  const serials = disks.map(({ serial = '' }) => serial);
+  expect(serials.join(' ')).toMatch(/^system_disk data data_\w{6} system( twenty-one-le_\w{6}){2}$/);
+  expect(new Set(serials).size).toBe(disks.length);
+});
+
+test('the disks of Xen have no serial numbers', () => {
+  expect(hardwareIn('hypervisor: xen\nguests: {a: {}}').disks.filter(({ serial }) => serial)).toEqual([]);
+});
+
+test('a serial number that somebody chose stays as long as its disk does', () => {
+  const disk = "<disk type='file' device='disk'><source file='/a'/><target dev='vdb'/><serial>mine</serial></disk>";
+  const edited = (path: string) =>
+    editDomainXml(
+      `<domain><devices>${disk}</devices></domain>`,
+      { disks: [{ path, device: 'vdb', serial: 'new' }] },
+      '',
+    );
+
+  expect(edited('/a')).toContain('<serial>mine</serial>');
+  expect(edited('/b')).toContain('<serial>new</serial>');
+});

@@ -1,0 +1,78 @@
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { recipes } from '../../recipes/index.ts';
+import { outsideFiles } from '../../src/context/outside-files.ts';
+import { labReader } from '../../src/drivers/read-lab.ts';
+import { snapshotOf } from '../../src/experiment/tests/fresh.ts';
+import type { Machine } from '../../src/config/lab.ts';
+import { thisMachine } from '../../src/sandbox/machines.ts';
+
+/** A project with the directory `code`, the file `code/agent`, and lab's own directory `state`. */
+function given() {
+  const directory = mkdtempSync(join(tmpdir(), 'lab-mounts-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  for (const name of ['code', 'state']) mkdirSync(join(directory, name));
+  writeFileSync(join(directory, 'code/agent'), 'one');
+  const file = join(directory, 'lab.yaml');
+  const labOf = (yaml: string, machine: Machine = thisMachine()) =>
+    labReader(`guests: {molly: {}}\n${yaml}`, file, undefined, [join(directory, 'state')])({ machine });
+  return { directory, file, labOf };
+}
+
+test.for([
+  ['mounts: {from: ., to: /src}', /:2:9: mounts: .* expected a list of directories/],
+  ['mounts: [{from: ., to: src}]', /:2:24: mounts.0.to: .* expected an absolute path/],
+  ['mounts: [{from: ., to: /}]', /expected an absolute path/],
+  ['mounts: [{from: ., to: /proc/x}]', /not below \/dev, \/proc/],
+  ['mounts: [{from: ., to: /usr/lib}]', /expected a directory of its own.*\n.*\/usr\/lib\/systemd/],
+  ['mounts: [{from: ., to: /src, writeable: true}]', /did you mean .?writable/],
+  ['mounts: [{from: ., to: /src}, {from: code, to: /src/code}]', /mounts.1.to: .* neither in nor above \/src/],
+  ['mounts: [{from: ., to: /shared/code}]', /neither in nor above \/shared/],
+  ['mounts: [{from: cod, to: /src}]', /:2:17: .* expected a directory that lab can read\n.*cod does not exist/],
+  ['mounts: [{from: code/agent, to: /src}]', /agent is not a directory/],
+  ['mounts: [{from: code, to: /etc/corosync}]', /hides \/etc\/corosync\/\S+, which lab writes/],
+  ['mounts: [{from: code, to: /opt/x}]\nsetup: {files: [{from: code/agent, to: /opt/x/a}]}', /hides \/opt\/x\/a,/],
+  ['mounts: [{from: code, to: /opt/code}]\nsetup: {files: [{from: ., to: /opt}]}', /hides \/opt\/code,/],
+  ['mounts: [{from: code, to: /src, writable: true}]', /:2:43: found a writable mount.* the guests are machines/],
+] as const)('refuses %s', ([yaml, message]) => {
+  expect(() => recipes(given().labOf(yaml))).toThrow(message);
+});
+
+test('only containers on this machine may write, and need no copy', () => {
+  const { labOf } = given();
+  const yaml = 'hypervisor: container\nmounts: [{from: code, to: /src, writable: true}]';
+  const server = { ...thisMachine(), login: { destination: 'server', at: 'ssh://server', shared: '' } };
+
+  expect(recipes(labOf(yaml)).flatMap(({ nodes }) => nodes.map(({ id }) => id))).not.toContain('6.mounts-molly');
+  expect(() => recipes(labOf(yaml, server))).toThrow('the guests run on another machine');
+});
+
+test('a copy leaves out the directories of lab', () => {
+  const [mount] = given().labOf('mounts: [{from: ., to: /src}]').mounts;
+
+  expect(mount?.from.entries().map(({ name }) => name)).toEqual(['.', 'code', 'code/agent']);
+});
+
+test('lab asks for a directory outside the project, also behind a link', () => {
+  const [{ directory, file, labOf }, other] = [given(), given()];
+  symlinkSync(other.directory, join(directory, 'link'));
+  const lab = labOf('mounts: [{from: ., to: /src}, {from: link, to: /other}]');
+  writeFileSync(file, lab.source);
+
+  expect(outsideFiles(lab, { file })).toEqual([other.directory]);
+});
+
+test('an edit needs a new cluster for tests if setup copies the directory, but not if it is mounted', () => {
+  const { directory, labOf } = given();
+  const names = () =>
+    ['mounts: [{from: code, to: /src}]', 'setup: {files: [{from: code, to: /src}]}'].map((one) =>
+      snapshotOf(labOf(one)),
+    );
+  const before = names();
+
+  writeFileSync(join(directory, 'code/agent'), 'other');
+
+  expect(names().map((name, n) => name === before[n])).toEqual([true, false]);
+});

@@ -1,0 +1,82 @@
+import { describe, expect, test } from 'vitest';
+import { driversFor } from '../../src/drivers/index.ts';
+import { readLab } from '../../src/drivers/read-lab.ts';
+import { cardsOf, wayOut } from '../../src/config/networks.ts';
+import type { Lab } from '../../src/config/lab.ts';
+import { nodesOnly } from '../../src/config/nodes.ts';
+import { certain } from '../../src/model/certain.ts';
+
+const lab = (networks: string, guests = '{molly: {}, frederick: {}}') =>
+  readLab(`hypervisor: kvm\nguests: ${guests}\nnetworks: ${networks}\n`, 'lab.yaml');
+const fileOf = (of: Lab, path: string) => {
+  const { cluster, system } = driversFor(of);
+  const files = [
+    ...system.identity(of, of.guests[0] as Lab['guests'][number]),
+    ...certain(cluster.guestFiles?.(nodesOnly(of)), 'the files'),
+  ];
+  const found = files.find((file) => file.path === path);
+  return found && 'text' in found ? found.text : undefined;
+};
+
+describe('a lab with two networks', () => {
+  const two = lab('{lan: {cluster: true}, ring: {cluster: true}}');
+
+  test('gives each guest a card in each of them, with the same host number', () => {
+    const cards = two.guests.map((guest) =>
+      cardsOf(two, guest).map(({ network, mac, address }) => `${network.bridge} ${mac} ${address}`),
+    );
+    expect(cards).toEqual([
+      ['lab-c0a84d00 00:16:3e:00:cf:fe 192.168.77.11', 'lab-c0a84e00 06:16:3e:00:cf:fe 192.168.78.11'],
+      ['lab-c0a84d00 00:16:3e:00:cf:ff 192.168.77.12', 'lab-c0a84e00 06:16:3e:00:cf:ff 192.168.78.12'],
+    ]);
+  });
+
+  test('has two links in corosync.conf', () => {
+    const conf = fileOf(two, '/etc/corosync/corosync.conf');
+    expect(conf).toMatch(/ring0_addr: 192.168.77.11\n +ring1_addr: 192.168.78.11\n/);
+    expect(conf).toContain('linknumber: 1');
+  });
+
+  test('leaves the first network to the outside', () => {
+    expect(wayOut(two)).toMatchObject({ gateway: { network: { name: 'lan' }, address: '192.168.77.1' } });
+    expect(fileOf(two, '/etc/systemd/network/10-cluster-lab-ring.network')).not.toContain('Gateway');
+  });
+});
+
+test('gateway and DNS servers are those of lab.yaml', () => {
+  const own = lab('{lan: {}, san: {subnet: 10.1.0.0/16, gateway: 10.1.0.254, dns: [10.1.0.3, 9.9.9.9]}}');
+  expect(wayOut(own)).toMatchObject({ gateway: { address: '10.1.0.254' }, dns: ['10.1.0.3', '9.9.9.9'] });
+  expect(fileOf(own, '/etc/systemd/network/10-cluster-lab-san.network')).toContain('Gateway=10.1.0.254\n');
+  expect(fileOf(own, '/etc/resolv.conf')).toContain('nameserver 10.1.0.3\nnameserver 9.9.9.9\n');
+});
+
+test('no guest gets a host number that a further network uses', () => {
+  const [molly] = lab('{lan: {}, san: {address: 192.168.78.11}}').guests;
+  expect(molly?.address).toBe('192.168.77.12');
+});
+
+test.each([
+  ['{}', 'lab.yaml:3:11: networks: found an empty mapping, expected 1 to 8 networks'],
+  ['{a: {cluster: false}}', 'lab.yaml:3:25: networks.a.cluster: found false, expected true for at least one network'],
+  [
+    '{a: {}, b: {subnet: 192.168.0.0/16}}',
+    'lab.yaml:3:31: networks.b.subnet: found 192.168.0.0/16, which overlaps with that of a',
+  ],
+  [
+    '{a: {}, b: {subnet: 10.0.0.0/28}}',
+    'networks.b.subnet: found 10.0.0.0/28, expected a subnet as large as that of a',
+  ],
+  ['{a: {bridge: br0}, b: {bridge: br0}}', 'networks.b.bridge: found "br0", expected a bridge of its own'],
+  ['{a: {gateway: 10.0.0.1}}', 'networks.a.gateway: found "10.0.0.1", expected an address of 192.168.77.0/24'],
+  ['{a: {gateway: 192.168.77.9}, b: {gateway: 192.168.78.9}}', 'expected only one network with a gateway'],
+  [
+    '{a: {}, b: {mac: "00:16:3e:00:00:00"}}',
+    'networks.b.mac: found "00:16:3e:00:00:00", expected it in the first network only, a',
+  ],
+  ['{a: {}}\nnetwork: {}', 'lab.yaml:4:1: found network and networks, expected one of them'],
+  ['{a: {}, b: {}}\nhypervisor: xen', 'found networks with hypervisor xen, expected hypervisor: kvm'],
+])('refuses networks: %s', (networks, says) => {
+  const text = `guests: {molly: {}}\nname: x\nnetworks: ${networks}\n`;
+  const read = () => readLab(networks.includes('hypervisor') ? text : `${text}hypervisor: kvm\n`, 'lab.yaml');
+  expect(read).toThrow(says);
+});

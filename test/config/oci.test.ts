@@ -1,0 +1,85 @@
+import { expect, test } from 'vitest';
+import { neededPrograms } from '../../src/drivers/index.ts';
+import { readLab } from '../../src/drivers/read-lab.ts';
+import { lackingIn } from '../../src/drivers/systems/lacks.ts';
+import { forSkopeo, ociSourcesOf } from '../../src/config/oci.ts';
+
+const labWith = (rest: string, file = 'lab.yaml') => readLab(`hypervisor: container\nguests: 2\n${rest}`, file);
+const withImage = (name: string, file?: string) => labWith(`image: { oci: ${JSON.stringify(name)} }`, file);
+
+test.each([
+  'docker://registry.example/ha-node:9',
+  'docker://[::1]:5000/node',
+  `docker://registry.example/node@sha256:${'a'.repeat(64)}`,
+  'containers-storage:localhost/node',
+  'docker-daemon:node:latest',
+])('skopeo gets the name %s as it is', (name) => {
+  expect(ociSourcesOf(withImage(name)).map(forSkopeo)).toEqual([{ directory: '/', name }]);
+});
+
+test('an archive is beside lab.yaml, also in a directory with a colon', () => {
+  const lab = withImage('oci-archive:build/node.tar:9', '/home/ada/10:30/lab.yaml');
+
+  expect(ociSourcesOf(lab).map(forSkopeo)).toEqual([
+    { directory: '/home/ada/10:30/build', name: 'oci-archive:node.tar:9' },
+  ]);
+});
+
+test.each([
+  'rockylinux:9',
+  '--help',
+  'docker://',
+  'containers-storage:[overlay@/tmp:overlay.mount_program=/bin/evil]node',
+])('the name %s is refused with its place', (name) => {
+  expect(() => withImage(name)).toThrow(
+    /lab\.yaml:3:15: image\.oci: .* expected the name of an image that begins with docker:/,
+  );
+});
+
+test('a password in the name is refused, and not repeated', () => {
+  const read = () => withImage('docker://ada:engine@registry.example/node');
+
+  expect(read).toThrow('skopeo login');
+  expect(read).not.toThrow('engine');
+});
+
+test('an image has either install or oci', () => {
+  expect(() => labWith('image: { oci: "docker://node", install: { debian: trixie } }')).toThrow(
+    'found install and oci',
+  );
+});
+
+test.each(['kvm', 'xen'])('%s refuses an OCI image, and names containers', (hypervisor) => {
+  const text = `hypervisor: ${hypervisor}\nguests: { molly: { image: { oci: "docker://node" } } }`;
+
+  expect(() => readLab(text, 'lab.yaml')).toThrow(/lab\.yaml:2:29: .*expected hypervisor: container/);
+});
+
+const basics = ['systemd(1)', 'systemctl', 'sshd', 'ip', 'sh', 'stat', 'sha256sum'];
+
+function lacking(rest: string, ids: string, found: readonly string[], packages: readonly string[] = []) {
+  const lab = labWith(rest);
+  return lackingIn([ids, ...found].join('\n'), neededPrograms(lab, lab.guests), packages);
+}
+
+test('without a cluster, an image needs only the basics and the fence agent', () => {
+  expect(lacking('cluster: { stack: none }', 'debian', [...basics, 'fence_xvm'])).toBeUndefined();
+});
+
+test('an image needs the agent of its fence device, and what that calls', () => {
+  const found = lacking('cluster: { stack: none }\nfencing: { device: ipmi }', 'opensuse-leap suse', basics);
+
+  expect(found?.names).toEqual(['fence_ipmilan', 'ipmitool']);
+  expect(found?.hint).toContain('RUN zypper --non-interactive install fence-agents ipmitool');
+});
+
+test('an unknown distribution gets a line for each family', () => {
+  expect(lacking('', 'example', basics)?.hint.match(/RUN \S+/g)).toEqual(['RUN apt-get', 'RUN dnf', 'RUN zypper']);
+});
+
+test('setup.packages needs a package manager in the image', () => {
+  const found = lacking('cluster: { stack: none }', 'debian', [...basics, 'fence_xvm'], ['nginx']);
+
+  expect(found?.names).toEqual(['a package manager']);
+  expect(found?.hint).toMatch(/take setup\.packages out of lab\.yaml[^]* nginx$/);
+});

@@ -1,0 +1,146 @@
+import { expect, test } from 'vitest';
+import { onHost } from '../../src/config/lab.ts';
+import { destroy } from '../../recipes/runs/destroy.ts';
+import { recipes } from '../../recipes/index.ts';
+import { difference } from '../../src/drivers/fencing/fence-virtd/checks.ts';
+import { fenceVirtConf } from '../../src/drivers/fencing/fence-virtd/fence-virt-conf.ts';
+import { hostsToken } from '../../src/drivers/hypervisors/kvm/host-cluster.ts';
+import { labReader } from '../../src/drivers/read-lab.ts';
+import { realToken, tokenOf } from '../../src/config/token.ts';
+import { thisMachine } from '../../src/sandbox/machines.ts';
+
+const own = `hosts: {ayanami: qemu+ssh://root@ayanami/system, rei: qemu:///system}
+network: {bridge: br0}
+guests: `;
+const usersHosts = (text: string) => labReader(text, 'lab.yaml', 'kvm');
+
+test('hosts in lab.yaml have their names, and the addresses that lab finds there', () => {
+  const addresses = new Map([
+    ['ayanami', '192.168.77.11'],
+    ['rei', '192.168.77.3'],
+  ]);
+  const { hosts, guests } = usersHosts(`${own}{a: {}, b: {}, c: {host: ayanami}}`)({ addresses });
+  expect(hosts).toMatchObject([
+    { name: 'ayanami', at: 'qemu+ssh://root@ayanami/system', address: '192.168.77.11' },
+    { name: 'rei', at: 'qemu:///system', address: '192.168.77.3' },
+  ]);
+  expect(guests.map(({ host, address }) => [host, address])).toEqual([
+    ['ayanami', '192.168.77.12'],
+    ['rei', '192.168.77.13'],
+    ['ayanami', '192.168.77.14'],
+  ]);
+});
+
+test.each([
+  [`host: local\n${own}{a: {}}`, 'lab.yaml:1:1: found host and hosts, expected one of them'],
+  [`${own}{a: {host: asuka}}`, 'guests.a.host: found "asuka", expected a host of the lab: ayanami, rei'],
+  [`${own}{rei: {}}`, 'guests: found rei, expected another name than a host has'],
+  [
+    `hostCluster: pacemaker\n${own}{a: {}}`,
+    'hosts.ayanami: found no fence agent, expected one, because the hosts fence a lost host',
+  ],
+  ['hosts: {a1: {fence: {agent: fence_box}}}\nguests: {a: {}}', 'hosts.a1.at: found nothing'],
+  ['hosts: {a1: {at: local, fence: {agent: ipmilan}}}\nguests: {a: {}}', 'expected the name of a fence agent'],
+  [
+    'hosts: {a1: {at: local, fence: {agent: fence_ipmilan, password: secret}}}\nguests: {a: {}}',
+    'hosts.a1.fence.password: found a password, expected password_script',
+  ],
+  ['hosts: {}\nguests: {a: {}}', 'hosts: found an empty mapping, expected your hosts, such as {ayanami: '],
+  ['hosts: {a1: sandbox}\nguests: {a: {}}', 'hosts.a1: found "sandbox", expected an address such as qemu+ssh://'],
+  [
+    'hosts: {a1: local, a2: ssh://a2}\nguests: {a: {}}\nnetwork: {bridge: br0, address: 192.168.77.1}',
+    'network.address: found "192.168.77.1", expected it with one host only',
+  ],
+  [
+    `${own}{a: {}}\nimage: {shared: false}`,
+    'lab.yaml:4:17: image.shared: found false with the shared disks quorum and shared, expected true, because the guests of all hosts use these files',
+  ],
+])('%s is refused', (text, says) => {
+  expect(() => usersHosts(text)()).toThrow(says);
+});
+
+test.each(['hosts: {a1: local, a2: ssh://a2}\nnetwork: {bridge: br0}', 'hostCluster: pacemaker'])(
+  '%s needs KVM, and lab assumes KVM until it has read the hosts',
+  (text) => {
+    const read = (hypervisor?: string) => labReader(`${text}\nguests: {a: {}}`, 'lab.yaml', hypervisor)();
+    expect(read().hypervisor).toBe('kvm');
+    expect(() => read('xen')).toThrow('with hypervisor xen, expected hypervisor: kvm');
+  },
+);
+
+test('while a host does not answer, lab destroy keeps the disks, and the keys on the first host', () => {
+  const lab = usersHosts(`${own}{a: {}, b: {}}`)();
+  const titles = (...silent: readonly string[]) =>
+    destroy(lab, new Map(silent.map((name) => [name, undefined]))).nodes.map(({ title, on }) => `${on}: ${title}`);
+  const [disks, keys] = ['ayanami: Remove its disks, domain files and keys', 'ayanami: Remove its own directory'];
+  expect(titles()).toEqual(expect.arrayContaining([disks, keys, 'rei: Remove its own directory']));
+  expect(titles('rei').filter((title) => [disks, keys].includes(title) || title.startsWith('rei'))).toEqual([]);
+});
+
+test('lab destroy removes the domains of one host after the other, because all hosts of a cluster know the same guests', () => {
+  const { nodes } = destroy(usersHosts(`${own}{a: {}, b: {}}`)());
+  const second = nodes.find(({ id }) => id === 'destroy.domains@rei');
+  expect(second?.after.map(({ id }) => id)).toContain('destroy.domains');
+});
+
+const local = 'image: {shared: false}\ndisks: {}\n';
+
+test('hosts that share no images make their own, and have the disks and keys of their guests', () => {
+  const lab = usersHosts(`${local}${own}{a: {}, b: {disks: {data: 1G}}}`)();
+  const steps = recipes(lab).flatMap(({ nodes }) => nodes.map(({ id, on }) => `${on}: ${id}`));
+  const wanted = ['2.default@rei', '3.install@rei', '2.data@b@rei', '4.clone-b', '5.keys@rei', '5.disk-b'];
+  expect(steps).toEqual(expect.arrayContaining(['ayanami: 4.clone-a', ...wanted.map((id) => `rei: ${id}`)]));
+  expect(steps.filter((step) => /2\.shared|ayanami: 2\.data/.test(step))).toEqual([]);
+});
+
+test('lab destroy removes the disks on the hosts that answer, if they share none', () => {
+  const { nodes } = destroy(usersHosts(`${local}${own}{a: {}, b: {}}`)(), new Map([['ayanami', undefined]]));
+  const files = nodes.filter(({ title }) => title === 'Remove its disks, domain files and keys');
+  expect(files.map(({ on }) => on)).toEqual(['rei']);
+});
+
+const onTwo = (guests: string) =>
+  labReader(`guests: {${guests}}`, 'lab.yaml', 'kvm')({ hosts: 2, machine: thisMachine() });
+
+test('guests are spread over the hosts, unless lab.yaml names a host', () => {
+  const { guests, hosts } = onTwo('a: {}, b: {}, c: {}, d: {host: host1}');
+  expect(hosts.map(({ name, address }) => [name, address])).toEqual([
+    ['host1', '192.168.77.1'],
+    ['host2', '192.168.77.2'],
+  ]);
+  expect(guests.map(({ host }) => host)).toEqual(['host1', 'host2', 'host1', 'host1']);
+});
+
+test('a guest that moved stays where it is', () => {
+  const read = labReader('guests: {a: {host: host1}}', 'lab.yaml', 'kvm');
+  const { guests } = read({ hosts: 2, machine: thisMachine(), places: new Map([['a', 'host2']]) });
+  expect(guests[0]?.host).toBe('host2');
+});
+
+test.each([
+  ['a: {host: host3}', 'lab.yaml:1:20: guests.a.host: found "host3", expected a host of the lab: host1, host2'],
+  ['host2: {}', 'lab.yaml:1:10: guests: found host2, expected another name than a host has'],
+])('{%s} is refused', (guests, says) => {
+  expect(() => onTwo(guests)).toThrow(says);
+});
+
+test.each([
+  [/^ *uri1 = .*\n/m, '', 'other-host-missing'],
+  [/backend = "libvirt"/, 'backend = "cpg"', 'other-backend'],
+])('the doctor finds a fence_virtd that reports false successes: %s', (right, wrong, cause) => {
+  const lab = onTwo('a: {}, b: {}');
+  const conf = fenceVirtConf(onHost(lab));
+  expect(difference(onHost(lab), conf)).toBeUndefined();
+  expect(difference(onHost(lab), conf.replace(right, wrong))?.name).toBe(cause);
+});
+
+test.each([2, 3, 8])('a cluster of %i hosts fences a lost host before the guests do', (hosts) => {
+  const lab = labReader(
+    'hostCluster: pacemaker\nguests: {a: {}, b: {}}',
+    'lab.yaml',
+    'kvm',
+  )({ hosts, machine: thisMachine() });
+  // A node is lost after its token and the consensus, which is 1.2 tokens.
+  const lostAfter = (token: number) => 2.2 * token;
+  expect(lostAfter(realToken(hostsToken, hosts)) + 500).toBeLessThan(lostAfter(tokenOf(lab)));
+});

@@ -1,0 +1,26 @@
+import { expect, test } from 'vitest';
+import { commandCure } from '../../../src/doctor/checks/check.ts';
+import { rpms } from '../../../src/drivers/rpms.ts';
+import { sshError } from '../../../src/hosts/ssh-error.ts';
+import type { Readers } from '../../../src/model/step.ts';
+
+/* Users type the commands in hints. A guest can print anything, so none of its words may become a command. */
+
+const word = 'x;reboot';
+
+test('a cure quotes its words', () => {
+  expect(commandCure('end it', 'molly', ['kill', word]).command).toBe("kill 'x;reboot'");
+});
+
+test('lab names only missing packages that it asked for', async () => {
+  const stdout = `package cman is not installed\npackage ${word} is not installed\n`;
+  const host = { name: 'molly', read: async () => ({ code: 2, stdout, stderr: '' }) };
+  const work = { id: '9.packages-molly', title: 'See the packages', on: 'molly', after: [] };
+  const checked = rpms(work, ['cman', 'openais']).check({ host } as unknown as Readers);
+  await expect(checked).rejects.toMatchObject({ hint: 'type there: yum install cman' });
+});
+
+test('lab names no host that only ssh’s output names', () => {
+  const stderr = `No ED25519 host key is known for ${word} and you have requested strict checking.\n`;
+  expect(sshError('molly', stderr, 255).hint).toBeUndefined();
+});

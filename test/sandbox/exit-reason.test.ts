@@ -1,0 +1,43 @@
+import { expect, test } from 'vitest';
+import type { Reader } from '../../src/model/host.ts';
+import { whyBoxEnded } from '../../src/sandbox/box/exit-reason.ts';
+import { killsAtLogout } from '../../src/sandbox/box/logout.ts';
+import { boxPaths } from '../../src/sandbox/box/paths.ts';
+
+const box = boxPaths('ended');
+
+function machineWith(given: Readonly<Record<string, string>>): Reader {
+  const files: Record<string, string> = { '/proc/sys/kernel/random/boot_id': 'today\n', ...given };
+  const host: Partial<Reader> = {
+    name: 'server',
+    readFile: async (path) => (path in files ? Buffer.from(files[path] ?? '') : undefined),
+    stat: async (path) => (path in files ? { kind: 'file', size: 1, allocated: 1, mode: 0, modified: 0 } : undefined),
+    read: async (argv) => ({ argv, code: 0, stdout: 'ada\n', stderr: '' }),
+  };
+  return host as Reader;
+}
+
+test.each([
+  ['logout today', /last logout\n.*: loginctl enable-linger ada\n/],
+  ['shutdown yesterday', /server was shut down or rebooted/],
+  ['memory today', /lack of memory\n.*lab.yaml/],
+  ['running yesterday', /server has crashed or lost its power/],
+  ['running today', /all its processes were killed/],
+])('a box with the fate "%s" has ended', async (fate, says) => {
+  expect(await whyBoxEnded(machineWith({ [box.fate]: `${fate}\n`, [box.pid]: '7\n' }), box)).toMatch(says);
+});
+
+test('a box that runs, or never ran, has not ended', async () => {
+  const running = { [box.fate]: 'running today\n', [box.pid]: '7\n', '/proc/7/cmdline': `${box.state}/` };
+  for (const files of [running, {}]) expect(await whyBoxEnded(machineWith(files), box)).toBeUndefined();
+});
+
+test.each([
+  ['KillUserProcesses=no', false],
+  ['KillUserProcesses=yes', true],
+  ['KillExcludeUsers=root ada\nKillUserProcesses=yes', false],
+  ['KillOnlyUsers=ada\nKillUserProcesses=no', true],
+  ['KillOnlyUsers=bob\nKillUserProcesses=yes', false],
+])('with %j, logind kills at logout: %s', (settings, kills) => {
+  expect(killsAtLogout(settings, 'ada')).toBe(kills);
+});
