@@ -75,7 +75,10 @@ export default defineConfig({
         },
       },
       // Each file has its own lab, and two labs run at once.
-      { plugins, test: { name: 'real', include: ['test/real/**/*.test.ts'], ...real } },
+      {
+        plugins,
+        test: { name: 'real', include: ['test/real/**/*.test.ts'], exclude: ['test/real/xen.test.ts'], ...real },
+      },
       {
         // The journeys run two labs at once themselves.
         plugins,
@@ -91,10 +94,10 @@ export default defineConfig({
       },
       {
         plugins,
-        test: { name: 'long', include: ['test/long/**/*.test.ts'], exclude: ['test/long/xen.test.ts'], ...real },
+        test: { name: 'long', include: ['test/long/**/*.test.ts'], ...real },
       },
       // Xen's guests are emulated twice. Beside other labs, libxl gives up before their network cards are ready.
-      { plugins, test: { name: 'xen', include: ['test/long/xen.test.ts'], ...real, sequence: { groupOrder: 1 } } },
+      { plugins, test: { name: 'xen', include: ['test/real/xen.test.ts'], ...real, sequence: { groupOrder: 1 } } },
     ],
   },
 });

@@ -64,6 +64,10 @@ export function beforeYouBegin(lab: LabOnHost, sandbox: readonly Node[]): Chapte
   return recipe.chapter;
 }
 
+/** Whether a step of this chapter makes the network of a sandbox with one host. */
+export const makesNetwork = (lab: Lab, { id }: Node): boolean =>
+  lab.machine !== undefined && lab.hosts.length === 1 && /^0\.(bridge|multicast)/.test(id);
+
 /** Adds the steps for lab's own directory on the host. @returns the step that reserves what the lab occupies */
 function addLabDirectory(recipe: Recipe, lab: LabOnHost, ready: Step): Step {
   const on = lab.host.name;

@@ -80,14 +80,14 @@ function addStart(recipe: Recipe, lab: LabOfNodes, how: StartSteps, after: reado
   const { membership, quorum, watchdog, quorumDaemon, manager, inGroups } = how;
   const first = firstGuest(lab).name;
 
+  // Give new containers the cluster properties (src/drivers/clusters/pacemaker/first-cib.ts).
+  const prepared = recipe.addOnEach(lab.guests, '9.first-cib', after, how.firstConfiguration);
+
   // "Start the cluster software in the Xen guests."
   // All nodes start at the same time, because the cluster would fence a guest that joins late: 9.cman, 9.corosync.
   //   $ service cman start    src/drivers/clusters/cman/init-service.ts
   //   $ systemctl start UNIT  src/steps/service.ts
-  const joined = recipe.addOnEach(lab.guests, `9.${membership.name}`, after, membership.how);
-
-  // Meanwhile, give new containers the cluster properties (src/drivers/clusters/pacemaker/first-cib.ts).
-  const prepared = recipe.addOnEach(lab.guests, '9.first-cib', after, how.firstConfiguration);
+  const joined = recipe.addOnEach(lab.guests, `9.${membership.name}`, [...after, ...prepared], membership.how);
 
   // Wait until all nodes are members, and have quorum: 9.members, 9.quorate.
   const quorate = recipe.addOn(first, `9.${quorum.name}`, joined, quorum.how);
@@ -100,7 +100,7 @@ function addStart(recipe: Recipe, lab: LabOfNodes, how: StartSteps, after: reado
   // Start the resource manager: 9.rgmanager, 9.pacemaker. cman needs none if lab.yaml has no services.
   //   $ service NAME start    src/drivers/clusters/cman/init-service.ts
   //   $ systemctl start UNIT  src/steps/service.ts
-  const ready = [...prepared, ...quorate, ...watched, ...votes];
+  const ready = [...quorate, ...watched, ...votes];
   if (!manager) return ready;
   if (inGroups) return addInGroups(recipe, lab, manager, inGroups, ready);
   return recipe.addOnEach(lab.guests, `9.${manager.name}`, ready, manager.how);

@@ -1,7 +1,7 @@
 import { type Lab, onHost } from '../src/config/lab.ts';
 import { nodesOnly } from '../src/config/nodes.ts';
 import type { Chapter, Node } from '../src/model/step.ts';
-import { beforeYouBegin } from './0-before-you-begin.ts';
+import { beforeYouBegin, makesNetwork } from './0-before-you-begin.ts';
 import { theFencingKey } from './1-the-fencing-key.ts';
 import { images } from './2-images.ts';
 import { theDefaultImage } from './3-the-default-image.ts';
@@ -34,7 +34,8 @@ export function recipes(lab: Lab, sandbox: readonly Node[] = []): readonly Chapt
   };
 
   const ready = add(beforeYouBegin(onHost(lab), sandbox));
-  const checked = [...ready, ...add(adoption(lab, ready))];
+  // Keys and images need no network. So lab makes them while it makes the bridge.
+  const checked = [...ready.filter((step) => !makesNetwork(lab, step)), ...add(adoption(lab, ready))];
   const removed = add(leaving(lab, checked));
   const key = add(theFencingKey(lab, [...checked, ...removed]));
   const emptyImages = add(images(onHost(lab), [...checked, ...removed]));
@@ -43,8 +44,8 @@ export function recipes(lab: Lab, sandbox: readonly Node[] = []): readonly Chapt
   const guests = add(theGuests(lab, [...image, ...otherHosts]));
   const inside = add(insideEachGuest(lab, [...key, ...guests]));
   const hostCluster = add(theHostCluster(lab, inside));
-  const booted = add(boot(lab, [...guests, ...inside, ...hostCluster]));
-  const daemon = add(theFencingHost(onHost(lab), key));
+  const booted = add(boot(lab, [...ready, ...guests, ...inside, ...hostCluster]));
+  const daemon = add(theFencingHost(onHost(lab), [...ready, ...key]));
   const tested = add(theFencingTest(nodesOnly(lab), [...daemon, ...booted]));
   const resourceSteps = resourceStepsOf(nodesOnly(lab));
   const cluster = add(theCluster(nodesOnly(lab), [...booted, ...tested], resourceSteps));

@@ -128,8 +128,6 @@ export interface LabHost {
   readonly token: number;
   /** In milliseconds. Each guest after the second adds this to the token. Undefined for the default (token.ts). */
   readonly perFurtherNode?: number;
-  /** In seconds. How long the second of two guests waits before it fences the first. Undefined for the default of the cluster driver. */
-  readonly fenceDelay?: number;
   /** The fence agent that cuts the power of this host, and the options of the agent. */
   readonly fence?: { readonly agent: string; readonly [option: string]: string | number | boolean };
 }

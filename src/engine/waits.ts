@@ -43,6 +43,8 @@ export async function untilMet(
   let began = performance.now();
   let repeats = settle?.repeats ?? 0;
   const watch = stalls && stallWatch(step, stalls, repeatEarlier && (() => repeatEarlier(step, says)));
+  const sleep = (ms: number) => setTimeout(ms, undefined, { signal }).catch(() => signal?.throwIfAborted());
+  if (settle?.startsSlowly) await sleep(20 * shortestPause);
   for (;;) {
     const checkBegan = performance.now();
     const judged = await judgeNow();
@@ -76,9 +78,8 @@ export async function untilMet(
     const checkMs = performance.now() - checkBegan;
     if (await watch?.(state ?? '')) began = performance.now();
     // The pause grows with the time of the last check and with the time waited, because checks slow down the work that lab waits for.
-    const wanted = Math.max(shortestPause, checkMs, elapsed / 10);
-    const pause = Math.min(wanted, 20 * shortestPause * slowness);
-    await setTimeout(pause, undefined, { signal }).catch(() => signal?.throwIfAborted());
+    const wanted = Math.max(shortestPause, Math.min(checkMs, elapsed / 5), elapsed / 10);
+    await sleep(Math.min(wanted, 20 * shortestPause * slowness));
   }
 }
 

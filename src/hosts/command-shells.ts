@@ -25,8 +25,11 @@ const programs = new Set([
 /** In bytes. A shell reads its input slowly, so a command with a longer input gets its own process. */
 const longestInput = 65_536;
 
-/** In milliseconds. lab closes a shell that is idle for this long, because the shell holds the work lock (lock.ts). */
-const idleMs = 300;
+/**
+ * In milliseconds. lab closes a shell that is idle for this long. A shell on a host must end soon, because it holds the
+ * work lock (lock.ts). A shell in a guest holds none, and a new one costs a login.
+ */
+const idleMs = { withLock: 300, withoutLock: 5000 };
 
 /** Whether a command may run in a shell that other commands use too. */
 export const fitsShell = (argv: Argv, { input = '', stream }: CommandOptions): boolean =>
@@ -46,9 +49,16 @@ export class CommandShells {
     this.#host = host;
   }
 
-  /** @param open the local command that starts a new shell on the host @throws Unreachable if the shell ends */
-  async run(open: Argv, argv: Argv, { input = '', timeoutMs = 2 ** 31 - 1 }: CommandOptions): Promise<Ran> {
-    const shell = [...this.#idle.keys()].find(({ ended }) => !ended) ?? new Shell(open, this.#host, 'wait');
+  /**
+   * @param open the local command that starts a new shell on the host, and whether this shell holds the work lock
+   * @throws Unreachable if the shell ends
+   */
+  async run(
+    open: { readonly argv: Argv; readonly holdsLock: boolean },
+    argv: Argv,
+    { input = '', timeoutMs = 2 ** 31 - 1 }: CommandOptions,
+  ): Promise<Ran> {
+    const shell = [...this.#idle.keys()].find(({ ended }) => !ended) ?? new Shell(open.argv, this.#host, 'wait');
     clearTimeout(this.#idle.get(shell));
     this.#idle.delete(shell);
     this.#busy.add(shell);
@@ -65,10 +75,13 @@ export class CommandShells {
     } finally {
       this.#busy.delete(shell);
     }
-    const timer = setTimeout(() => {
-      this.#idle.delete(shell);
-      shell.close();
-    }, idleMs);
+    const timer = setTimeout(
+      () => {
+        this.#idle.delete(shell);
+        shell.close();
+      },
+      open.holdsLock ? idleMs.withLock : idleMs.withoutLock,
+    );
     this.#idle.set(shell, timer.unref());
     const { code, stdout, stderr } = certain(answers[0], 'the answer of the shell');
     return { argv, code, stdout: stdout.toString(), stderr };

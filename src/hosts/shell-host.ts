@@ -145,7 +145,10 @@ export class ShellHost implements Host {
       channel.wrap(this.lockFile === undefined ? inner : withWorkLock(this.lockFile, inner), false, this.#lockBelow());
     // LAB_INTERRUPT uses `midway` to kill lab during a command. After 30 ms, a short command may have ended already.
     if (midway) setTimeout(midway, 30);
-    if (channel.sharesShells && fitsShell(argv, options)) return this.#commandShells.run(locked(['sh']), argv, options);
+    if (channel.sharesShells && fitsShell(argv, options)) {
+      const holdsLock = (this.lockFile ?? this.#lockBelow()) !== undefined;
+      return this.#commandShells.run({ argv: locked(['sh']), holdsLock }, argv, options);
+    }
     const failures: unknown[] = [];
     const input = stream ? Readable.from(untilError(stream, failures), { objectMode: false }) : options.input;
     // Programs must print English, because lab looks for words in their output.
@@ -251,6 +254,8 @@ export class ShellHost implements Host {
         return;
       } catch (error) {
         this.#shell = undefined;
+        // The idle shells have the same lost connection.
+        this.#commandShells.close();
         this.#failed = this.#channel;
         this.#assertUsable();
         if (attempt === 2 || !shell.mayRetry) throw error;

@@ -16,6 +16,8 @@ export type RunIsolated = (argv: Argv, input: string) => Promise<Ran>;
 
 /** How to wait until the changes of a step take effect. */
 export interface Settle {
+  /** Whether the effect takes more than a second. lab then leaves the processors to it during that second. */
+  readonly startsSlowly?: true;
   /** In milliseconds, for the reference machine. A slower machine gets more time. */
   readonly timeoutMs: number;
   /** How often lab may make the changes again if the check still finds them missing. Default: 0. */

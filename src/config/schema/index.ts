@@ -301,7 +301,9 @@ const cluster = (stacks: readonly string[]) =>
       .enum(['none', 'quorum-disk'])
       .default('none')
       .describe('What decides between two halves. quorum-disk: disks.quorum, by qdiskd (cman) or sbd (pacemaker).'),
-    consensus: is.token.optional().describe('corosync.conf(5), in milliseconds. At least 1.2 × token, the default.'),
+    consensus: is.token
+      .optional()
+      .describe('corosync.conf(5), in milliseconds. Default: 1.2 × token; a third of it with two containers.'),
     wait_for_all: flag.optional().describe('corosync.conf(5). Default: true with two guests.'),
     last_man_standing: flag.optional().describe('corosync.conf(5): expect fewer votes after nodes were lost.'),
     auto_tie_breaker: flag.optional().describe('corosync.conf(5): the half with the lowest node id stays quorate.'),

@@ -219,6 +219,8 @@ export interface ClusterDriver extends Observation {
   changeable?(readers: Readers, lab: LabOfNodes, guests: Running): Promise<Broken | undefined>;
   /** What `lab doctor` checks of the cluster, in causal order. */
   checks(lab: LabOnHost & LabOfNodes, agents: readonly FenceAgent[]): readonly Check[];
+  /** In seconds. How long lab's device with this agent waits before it fences a node. Missing if none waits. */
+  readonly fenceDelay?: (lab: LabOfNodes, agent: FenceAgent, node: Guest) => number;
   /** How the cluster starts. Missing if people make the cluster, or there is none. */
   start?(lab: LabOfNodes, agents: readonly FenceAgent[]): StartSteps;
   /** How an existing cluster starts on these guests only. All others are off. */

@@ -71,6 +71,7 @@ export function emulated(device: EmulatedDevice): FencingDriver {
       ...(device.calls ? [device.calls] : []),
     ],
     timeout: 180,
+    usualSeconds: 10,
     slowStart: true,
     options: (lab, guest) => ({ ip: deviceOf(device, lab, guest), ...device.options(lab, guest) }),
   };

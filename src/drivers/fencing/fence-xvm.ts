@@ -30,6 +30,10 @@ export const xvmAgent: FenceAgent = {
   packages: ['fence-virt'],
   programs: [{ name: 'fence_xvm', packages: ['fence-virt', 'fence-virt', 'fence-agents'] }],
   timeout: 120,
+  usualSeconds: 2,
+  // For 10 s, fence_virtd drops each request with the operation, guest and microsecond of an earlier one
+  // (agents/virt/server/mcast.c). Without a guest, the monitors of two resources can be such a pair.
+  guestOption: 'port',
   options: ({ fencing: { key, address, port } }) => ({
     key_file: key,
     multicast_address: address,

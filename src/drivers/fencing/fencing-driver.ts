@@ -21,6 +21,10 @@ export interface FenceAgent {
   readonly programs?: readonly Program[];
   /** The longest time of one fencing in an emulated guest, in seconds. */
   readonly timeout: number;
+  /** In seconds. Between containers, a node has powered another one off this long after it has lost it. */
+  readonly usualSeconds: number;
+  /** The option that names the guest in each request of a resource that fences only this guest. */
+  readonly guestOption?: string;
   /** Whether an emulated guest needs more than Pacemaker's usual 20 s to start the agent and get an answer. */
   readonly slowStart?: true;
   /** What the agent needs to fence a guest, by the names of its options in the cluster's configuration. */

@@ -24,11 +24,8 @@ export function sharedDisk({ directory, guests, host, survivor, timeoutMs, onWor
   return {
     layer: 'shared disk',
     async prepare() {
-      for (const name of guests) {
-        await host(name).writeFile(fileOf(name), word, 0o600);
-        // Without sync, the file could be lost when the guest loses its power.
-        await mustRun(host(name), ['sync']);
-      }
+      // writeFile syncs the file and its directory, so a power cut must not lose the file.
+      await Promise.all(guests.map((name) => host(name).writeFile(fileOf(name), word, 0o600)));
     },
     async meanwhile() {
       const reader = host(survivor());

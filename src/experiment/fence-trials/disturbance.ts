@@ -4,6 +4,7 @@ import { cut } from '../../faults/cut.ts';
 import type { Asked } from '../../faults/fault.ts';
 import type { Guest, Lab } from '../../config/lab.ts';
 import { guestNamed } from '../../config/named.ts';
+import type { LabOfNodes } from '../../config/nodes.ts';
 import { type BadInput, badInput } from '../../model/errors.ts';
 import type { Stage } from '../experiment.ts';
 import type { Witness } from './witness.ts';
@@ -37,6 +38,16 @@ export function rolesIn(lab: Lab, wanted = lab.guests[0]?.name): { victim: Guest
   const survivor = lab.guests.find((guest) => guest !== victim);
   if (survivor) return { victim, survivor };
   throw badTrial('there is nobody to fence the only guest', 'a lab of two guests at least');
+}
+
+/** Tells the user that the fence device of the victim waits. Undefined if it does not, or if any guest may lose. */
+export function sayDelay(lab: LabOfNodes, { victim, loses }: Disturbance): string | undefined {
+  const { cluster, fencing } = driversFor(lab);
+  const [agent] = fencing.agents(lab);
+  if (!agent || !victim || loses !== victim.name) return undefined;
+  const seconds = cluster.fenceDelay?.(lab, agent, victim) ?? 0;
+  if (seconds === 0) return undefined;
+  return `${victim.name}'s device waits ${seconds} s on purpose, so that ${victim.name} wins a split`;
 }
 
 /** @throws BadInput if the cluster software cannot do this trial */

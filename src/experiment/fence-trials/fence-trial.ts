@@ -3,7 +3,7 @@ import { dirname, join, resolve } from 'node:path';
 import { type Context, withContext } from '../../context/context.ts';
 import { confirm } from '../../context/questions.ts';
 import { assertOurs, type RunChoices, runChapters } from '../../context/run.ts';
-import type { Session } from '../../context/session.ts';
+import { notify, type Session } from '../../context/session.ts';
 import { onStartedHosts } from '../../api/started-hosts.ts';
 import { plan } from '../../engine/plan.ts';
 import { endOfFaults } from '../../faults/begun.ts';
@@ -18,7 +18,7 @@ import { type Checker, Misbehaved, type Stage } from '../experiment.ts';
 import { runExperiment } from '../run.ts';
 import { subjectOf } from '../subject.ts';
 import { disturbanceOf, type TrialChoice } from './choice.ts';
-import type { Disturbance } from './disturbance.ts';
+import { type Disturbance, sayDelay } from './disturbance.ts';
 import { clusterTimeoutMs, Witness } from './witness.ts';
 import { testsFencing } from '../../../recipes/runs/fence-test.ts';
 import { copiesMounts } from '../../../recipes/runs/mounts.ts';
@@ -87,6 +87,8 @@ export function runFenceTrial(session: Session, choices: TrialChoices): Promise<
     await context.takeLock();
     if (!isByHand) await assertComplete(context);
     prepareReports();
+    const delay = isByHand || choices.direct ? undefined : sayDelay(lab, disturbance);
+    if (delay) notify(session, delay);
     return playTrial(context, witness, { ...disturbance, isByHand }, choices.command);
   });
 }

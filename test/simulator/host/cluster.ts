@@ -187,7 +187,7 @@ export function losersOfSplit(world: World, machines: readonly Machine[]): reado
     const device = cluster.cib
       .all('primitive')
       .find((at) => hostsOf(cluster, at.attributes.id ?? '').includes(cluster.nameOf(cluster.here)));
-    return Number.parseInt((device && parametersOf(device).pcmk_delay_base) ?? '0', 10);
+    return Number.parseInt((device && parametersOf(device).pcmk_delay_base?.replace(/.*:/, '')) ?? '0', 10);
   };
   const longest = Math.max(...clusters.map(wait));
   const losers = clusters.filter(

@@ -54,14 +54,17 @@ const linesOf = (block: Block): readonly string[] =>
  */
 export function corosyncConf({ name, guests, cluster, sharesKernel }: CorosyncLab): string {
   const { token, perFurtherNode: token_coefficient = perFurtherNode } = cluster;
-  const { consensus, wait_for_all, last_man_standing, auto_tie_breaker } = cluster;
+  const { wait_for_all, last_man_standing, auto_tie_breaker } = cluster;
+  const isPairOfContainers = sharesKernel === true && guests.length === 2;
+  // With two nodes, a consensus below the token is safe (corosync.conf(5)). Emulated guests pause too long for that.
+  const consensus = cluster.consensus ?? (isPairOfContainers ? Math.floor(token / 3) : undefined);
   const nodes = guests.map((node) => {
     const addresses = [node.address, ...(node.others ?? [])].map(
       (address, link) => [`ring${link}_addr`, address] as const,
     );
     return [`node ${node.name}`, { ...Object.fromEntries(addresses), name: node.name, nodeid: node.nodeId }] as const;
   });
-  const knet_ping_interval = Math.min(Math.floor(token / 4), 1000);
+  const knet_ping_interval = Math.min(Math.floor(token / 4), isPairOfContainers ? 200 : 1000);
   const numbers = [0, ...(guests[0]?.others ?? []).map((_, n) => n + 1)];
   const links = numbers.map((linknumber) => [`interface ${linknumber}`, { linknumber, knet_ping_interval }] as const);
   const crypto = { crypto_cipher: 'aes256', crypto_hash: 'sha256' };
@@ -112,14 +115,27 @@ function settingsIn(text: string): Block {
 
 const blockIn = (at: Block, name: string): Block => (typeof at[name] === 'object' ? at[name] : {});
 
-/** Whether corosync can reload the file while it runs. Only two_node may differ, and nodes that come or go (corosync-cfgtool(8) -R). */
+/** Leaves out the times that are shorter for two containers, and the note in which lab lists them. */
+function withoutTimesOfPair(all: Block): Block {
+  const totem = Object.entries(blockIn(all, 'totem')).map(
+    ([name, value]) => [name, typeof value === 'object' ? { ...value, knet_ping_interval: '' } : value] as const,
+  );
+  return { ...all, lab: {}, totem: { ...Object.fromEntries(totem), consensus: '' } };
+}
+
+/**
+ * Whether corosync can reload the file while it runs (corosync-cfgtool(8) -R). Only nodes that come or go may differ,
+ * and the settings of a cluster of two.
+ */
 export function isReloadable(found: string, next: string): boolean {
   const [now, then] = [settingsIn(found), settingsIn(next)];
   const [before, after] = [blockIn(now, 'nodelist'), blockIn(then, 'nodelist')];
   // All settings that corosync cannot reload.
   const rest = (all: Block) => ({ ...all, nodelist: {}, quorum: { ...blockIn(all, 'quorum'), two_node: '' } });
+  const isPairChanged = blockIn(now, 'quorum').two_node !== blockIn(then, 'quorum').two_node;
+  const [old, wanted] = [now, then].map((all) => rest(isPairChanged ? withoutTimesOfPair(all) : all));
   const stay = Object.keys(before).filter((name) => name in after);
-  return isDeepStrictEqual(rest(now), rest(then)) && stay.every((name) => isDeepStrictEqual(before[name], after[name]));
+  return isDeepStrictEqual(old, wanted) && stay.every((name) => isDeepStrictEqual(before[name], after[name]));
 }
 
 /** Applies settings by the rule of `kubectl apply`: those that only `lastWrote` names go, and those that people added stay. */

@@ -246,7 +246,8 @@ export const allOnline = (
   nodes: readonly { readonly name: string }[],
   shell = `lab ssh ${slot.on} --`,
 ): Step => {
-  const settle = { timeoutMs: 180_000, hint: `look at: ${shell} crm_mon -1` };
+  // If Pacemaker's controller finds no CIB manager at its second try, it sleeps for another second.
+  const settle = { timeoutMs: 180_000, startsSlowly: true, hint: `look at: ${shell} crm_mon -1` } as const;
   return step({ ...slot, title: 'Wait for all nodes to be online', settle }, async ({ host }) => {
     const { online = [], standby = [] } = (await crmMon(host)) ?? {};
     const absent = nodes.filter(({ name }) => !online.includes(name));

@@ -20,6 +20,7 @@ import type { FenceAgent } from '../../fencing/fencing-driver.ts';
 import { chapterIds } from '../../../../recipes/ids.ts';
 import { configurationOf, missingFromCib, property, valuesIn } from './cib.ts';
 import { type ClusterState, crmMon } from './crm-mon.ts';
+import { withoutNodes } from './fence-delay.ts';
 import { fencerIsLost, restart } from './fencer.ts';
 import { devicesOutside } from './users-devices.ts';
 import { fencingResources, wantedFencing } from './wanted-resources.ts';
@@ -174,7 +175,7 @@ export function seconds(text = ''): number {
 
 /** lab does not know how long the devices of people take, or which of them the cluster tries first. So it only looks for any delay. */
 function usersDelays({ guests }: Lab, cib: string): Result {
-  const hasDelay = /name="(pcmk_delay_(base|max)|delay|priority-fencing-delay)" value="(?!0s?")/.test(cib);
+  const hasDelay = /name="(pcmk_delay_(base|max)|delay|priority-fencing-delay)" value="(?!([^"]*:)?0s?")/.test(cib);
   const risk = '; none has a delay (pcmk_delay_base), so both nodes may fence each other in a split';
   return unknown(`lab does not judge the times of your fence devices${guests.length === 2 && !hasDelay ? risk : ''}`);
 }
@@ -189,7 +190,7 @@ export const delaysAndTimeOuts = (lab: LabOnHost, agents: readonly FenceAgent[])
     if (ofLab.length === 0) return usersDelays(lab, cib);
     const values = valuesIn(cib);
     const delays = ofLab.map(({ id, level }) => {
-      const delay = seconds(values.get(`${id}-instance_attributes-pcmk_delay_base`));
+      const delay = seconds(withoutNodes(values.get(`${id}-instance_attributes-pcmk_delay_base`)));
       return { id, level, delay };
     });
     const saw = `delays ${delays.map(({ id, delay }) => `${id} ${delay} s`).join(', ')}`;

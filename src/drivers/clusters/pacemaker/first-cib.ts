@@ -1,6 +1,5 @@
 import type { Lab } from '../../../config/lab.ts';
 import { command, textOf } from '../../../model/change.ts';
-import { sh } from '../../../model/sh.ts';
 import type { Step } from '../../../model/step.ts';
 import { type Slot, step } from '../../../steps/step.ts';
 import type { FenceAgent } from '../../fencing/fencing-driver.ts';
@@ -13,8 +12,8 @@ import { wantedFencing } from './wanted-resources.ts';
  */
 export function firstCib(slot: Slot, lab: Lab, agents: readonly FenceAgent[]): Step {
   const input = `${withPropertiesOf('fencing', wantedFencing(lab, agents))}\n`;
-  // cat(1) keeps the owner of the file, which Pacemaker demands.
-  const write = command(sh('cat > "$1"', cibFile.path), { input, why: `write ${cibFile.path}` });
+  // dd(1) keeps the owner of the file, which Pacemaker demands.
+  const write = command(['dd', `of=${cibFile.path}`], { input, why: `write ${cibFile.path}` });
   const title = `Give ${slot.on} the cluster properties for fencing`;
   return step({ ...slot, title, foreseen: [write] }, async ({ host }) =>
     textOf(await host.readFile(cibFile.path))?.trim() === cibFile.text ? [write] : [],

@@ -7,6 +7,7 @@ import { quorumKept } from '../quorum.ts';
 import { gfs2Rules } from '../gfs2.ts';
 import { cibFile } from './cib.ts';
 import { corosyncConfOf, corosyncFiles, isReloadable, withOwnSettings } from './corosync-conf.ts';
+import { fenceDelay } from './fence-delay.ts';
 import { delaysAndTimeOuts, fencingRuns } from './fencing-checks.ts';
 import { resourceSteps } from './users-resources.ts';
 import { sbdFiles } from './quorum-disk.ts';
@@ -112,6 +113,7 @@ export const pacemaker: ClusterDriver = {
     delaysAndTimeOuts(lab, agents),
   ],
 
+  fenceDelay,
   start: startSteps,
   startWithout: startWithoutSteps,
   storage: pacemakerStorage,

@@ -6,6 +6,7 @@ import type { Inspection, Resource } from '../inspection.ts';
 import { agentOf, attributesOf, type Configured, durationIn, operationsOf } from './agent-calls.ts';
 import { isFalse, within } from './cib.ts';
 import { isIdle } from './crm-mon.ts';
+import { withoutNodes } from './fence-delay.ts';
 import { storageIds } from './wanted-resources.ts';
 
 /** The configuration of a cluster, and what Pacemaker makes of it. */
@@ -152,8 +153,7 @@ export function risksIn(cluster: Cluster): readonly string[] {
   const nodes = nodesOf(cluster).length;
   const hasDelay = named(cluster.cib, 'nvpair').some(
     ({ attributes: { name = '', value = '' } }) =>
-      /^(pcmk_delay_(base|max)|delay|priority-fencing-delay)$/.test(name) &&
-      /[1-9]/.test(value.replace(/[^:;]*:/g, '')),
+      /^(pcmk_delay_(base|max)|delay|priority-fencing-delay)$/.test(name) && /[1-9]/.test(withoutNodes(value)),
   );
   if (options['stonith-enabled'] === 'false') return ['stonith-enabled is false, so the cluster fences nobody'];
   if (nodes === 2 && !hasDelay)

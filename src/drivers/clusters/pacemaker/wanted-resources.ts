@@ -2,14 +2,9 @@ import { element } from '../../../formats/xml.ts';
 import type { Lab, Storage } from '../../../config/lab.ts';
 import type { FenceAgent } from '../../fencing/fencing-driver.ts';
 import { configuration, combinedConfiguration, pairs, primitive, property, valuesIn } from './cib.ts';
+import { delayOption, fenceDelay } from './fence-delay.ts';
 import { isLarge } from './large-cluster.ts';
 import { sealOf, sealProperty } from './fencing-seal.ts';
-
-/**
- * How many seconds the second guest waits before it fences the first. If both fence each other, the first guest survives. 10 s are
- * usual, but too short in emulated guests, where pacemaker itself takes half a minute to request a fencing.
- */
-const usualDelay = 40;
 
 /**
  * The fencing resources of the cluster: for each agent, one per guest. Their ids are `fence-GUEST` for the first agent, `fence-GUEST_2` for the
@@ -48,23 +43,22 @@ function neverProbed(ids: readonly string[]): string {
  * @param fenced the guests that get fence devices
  */
 export function wantedFencing(lab: Lab, agents: readonly FenceAgent[], cib = '<cib/>', fenced = lab.guests): string {
-  const { guests } = lab;
   const existing = valuesIn(cib);
-  const delay = lab.firstHost.fenceDelay ?? usualDelay;
-  const isPair = guests.length === 2;
+  const delays = fencingResources(lab, agents).reduce((sum, one) => sum + fenceDelay(lab, one.agent, one.guest), 0);
   const longest = agents.reduce((sum, { timeout }) => sum + timeout, 0);
   const properties = {
     'stonith-enabled': 'true',
     'no-quorum-policy': 'freeze',
-    // The timeout must be longer than the delay and the time of all agents together.
-    'stonith-timeout': `${4 * longest + (isPair ? delay : 0)}s`,
+    // The timeout must be longer than the delays and the time of all agents together.
+    'stonith-timeout': `${4 * longest + delays}s`,
   };
   const resources = fencingResources({ ...lab, guests: fenced }, agents);
   const devices = resources.map(({ id, guest, agent, level }) => {
     const options = {
       pcmk_host_map: `${guest.name}:${guest.name}`,
       // Set 0s for the other guests too. If an old delay stayed there, both nodes would wait equally long.
-      pcmk_delay_base: isPair && guest === guests[0] ? `${delay}s` : '0s',
+      pcmk_delay_base: delayOption(guest.name, fenceDelay(lab, agent, guest)),
+      ...(agent.guestOption && { [agent.guestOption]: guest.name }),
       ...agent.options(lab, guest),
     };
     const notOnItself = { id: `${id}-not-on-${guest.name}`, rsc: id, node: guest.name, score: '-INFINITY' };

@@ -12,6 +12,7 @@ function agentOf(lab: Lab): FenceAgent {
     name: 'fence_sbd',
     packages: ['fence-agents'],
     timeout: longest,
+    usualSeconds: 10,
     slowStart: true,
     options: ({ cluster: { tieBreaker } }, { name }) => ({
       devices: `/dev/${certain(tieBreaker, 'the quorum disk').device}`,

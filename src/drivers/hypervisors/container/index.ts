@@ -74,7 +74,6 @@ export const container: HypervisorDriver = {
     ...kvm.host(spec),
     token: 3000,
     perFurtherNode: 200,
-    fenceDelay: 10,
     sharesKernel: true,
   }),
   ready: { ...kvm.ready, how: hostCanRunGuests(undefined) },

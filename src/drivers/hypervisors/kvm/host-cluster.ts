@@ -21,6 +21,7 @@ import { allOnline } from '../../clusters/pacemaker/crm-mon.ts';
 import { stepIds } from '../../../../recipes/ids.ts';
 import type { HostClusterSteps } from '../hypervisor-driver.ts';
 import { agentPath } from './guest-resource.ts';
+import { delayOption } from '../../clusters/pacemaker/fence-delay.ts';
 import agentScript from './virtual-domain.sh';
 
 const authkey = '/etc/corosync/authkey';
@@ -102,7 +103,7 @@ function hostFencing({ hosts }: Lab): string {
         pcmk_host_list: host.name,
         pcmk_host_check: 'static-list',
         // Fencing the first host begins 2 s later. So if two hosts fence each other, the first one survives.
-        ...(hosts.length === 2 && { pcmk_delay_base: n === 0 ? '2s' : '0s' }),
+        ...(hosts.length === 2 && { pcmk_delay_base: delayOption(host.name, n === 0 ? 2 : 0) }),
       },
     );
   });

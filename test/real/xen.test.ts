@@ -19,7 +19,7 @@ import {
   onHost,
   told,
   virsh,
-} from '../real/lab.ts';
+} from './lab.ts';
 
 vi.hoisted(() => {
   process.env.LAB_REAL_HYPERVISOR = 'xen';
@@ -40,6 +40,12 @@ function withDom0(): NodeJS.ProcessEnv {
   return { PATH: `${join(directory, 'bin')}:${process.env.PATH}` };
 }
 
+/** Starts a guest that is not lab's. It stays paused, so that it takes no processor time. */
+const startMail = `xl create -p /dev/null 'name="mail"' memory=128 'kernel="/boot/vmlinuz"'`;
+
+/** Prints the id of that guest if it exists, and the states of xendomains and libvirtd. */
+const stateOfXl = 'xl domid mail; systemctl is-active xendomains libvirtd || true';
+
 const up = ['up', '--yes', '--file', file];
 
 afterAll(async () => {
@@ -57,6 +63,26 @@ describe.skipIf(isGiven)('a lab on a real Xen dom0', () => {
     expectDone(run);
     told('sandbox up', run);
     expect(await onHost('cat /proc/xen/capabilities')).toContain('control_d');
+  });
+
+  it('refuses while xendomains is active, and the guest of xl runs on', async () => {
+    await onHost(`systemctl start xendomains && ${startMail}`);
+    const before = await onHost(stateOfXl);
+    expect(before).toMatch(/^\d+\nactive\ninactive\n$/);
+
+    for (const command of ['up --dry-run', 'up --yes', 'status', 'doctor', 'destroy --yes']) {
+      const run = await lab([...command.split(' '), '--file', file, '--host', 'ssh://root@dom0'], withDom0());
+      expect(run.stderr, command).toContain('xendomains is active on dom0, and libvirtd is not');
+    }
+
+    expect(await onHost(stateOfXl)).toBe(before);
+  });
+
+  it('has a reason for that: one virsh takes the guest of xl down', async () => {
+    await onHost(`${virsh} list`);
+
+    await vi.waitFor(async () => expect(await onHost(stateOfXl)).toBe('inactive\nactive\n'), 600_000);
+    await onHost('rm -f /var/lib/xen/save/mail');
     untouched = await hostTree();
   });
 
