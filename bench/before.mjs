@@ -1,16 +1,16 @@
-// This build against the build of another clone. Both do the same things in turn, with the images of the user's cache.
+// This build against that of an earlier commit. Both do the same things in turn, with the images of the user's cache.
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath, URL } from 'node:url';
 import { $ } from 'zx';
 import { inBox } from './box.mjs';
-import { inTurn, lab, row, run, sh } from './measure.mjs';
+import { inTurn, lab, programOf, run, sh } from './measure.mjs';
+import { sideBySide } from './waits.mjs';
 
-export async function before({ directory, runs, clone, hypervisor }) {
-  if (clone === undefined) throw new Error('before needs --clone=DIR');
-  const programs = { before: resolve(clone, 'dist/lab.js'), now: lab };
+export async function before({ directory, runs, commit, hypervisor }) {
+  const programs = { before: await programOf(commit, directory), now: lab };
   /** For each thing that is measured, the seconds of each program. */
   const seconds = {};
   const note = (what, which, time) => (seconds[what] ??= { before: [], now: [] })[which].push(time);
@@ -28,12 +28,7 @@ export async function before({ directory, runs, clone, hypervisor }) {
     for (const [which, program] of Object.entries(programs))
       for (const time of await betweenFaults(join(directory, which), program)) note('between two faults', which, time);
 
-  return Object.entries(seconds).map(([what, results]) => ({
-    what,
-    before: row('', 'before', results).seconds,
-    now: row('', 'now', results).seconds,
-    ratio: row('', 'now', results, { against: 'before' }).ratio,
-  }));
+  return sideBySide(seconds);
 }
 
 /** The commands that start no guests. Each is a function from the name of a program to its arguments. */

@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import { mkdtempSync } from 'node:fs';
+import { existsSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -7,6 +7,18 @@ import { fileURLToPath, URL } from 'node:url';
 import { $ } from 'zx';
 
 export const lab = fileURLToPath(new URL('../dist/lab.js', import.meta.url));
+
+/** Builds an earlier commit below `directory`, once. @returns the path of its program */
+export async function programOf(commit, directory) {
+  if (commit === undefined) throw new Error('name the commit to compare with: --commit=REVISION');
+  const clone = join(directory, 'earlier');
+  if (!existsSync(clone)) {
+    const revision = sh('git', 'rev-parse', `${commit}^{commit}`).trim();
+    await $`git clone --quiet . ${clone}`;
+    await $({ cwd: clone, quiet: true })`git checkout --quiet ${revision} && npm ci && npm run build`;
+  }
+  return join(clone, 'dist/lab.js');
+}
 
 /** @returns what the command printed @throws if it fails */
 export function sh(program, ...args) {

@@ -10,6 +10,7 @@ import { noop } from './noop.mjs';
 import { ownImage } from './own-image.mjs';
 import { plan } from './plan.mjs';
 import { startUp } from './start-up.mjs';
+import { waits } from './waits.mjs';
 
 const help = `npm run build && npm run bench [NAME…] [-- OPTIONS]
 
@@ -27,10 +28,12 @@ const help = `npm run build && npm run bench [NAME…] [-- OPTIONS]
              needs skopeo and umoci
   list       lab list with ten labs of two containers each, against node -e 0; takes 4 minutes
   check      lab check of a simple resource and of PostgreSQL; takes 8 minutes for each run
-  before     this build against that of another clone (--clone): start-up, plan, the life of a lab,
+  waits      this build against an earlier commit: lab up with 2 and 16 containers, and a real
+             fencing; takes 3 minutes for each run
+  before     this build against an earlier commit: start-up, plan, the life of a lab,
              and the time between two faults of lab fault random; takes 20 minutes
 
-  --clone=DIR     before: the other clone, with its dist/
+  --commit=REV    waits, before: the earlier commit
   --hypervisor=kvm  before: what runs the guests; default: container
   --image=NAME    own-image: your image instead, such as docker-archive:/tmp/node.tar
   --runs=7        how often each command runs
@@ -42,14 +45,14 @@ Commands that are compared run in turn, because the speed of a machine changes.
 Compare ratios, not seconds.
 `;
 
-const benches = { 'start-up': startUp, noop, plan, box, hosts, containers, 'own-image': ownImage, list, check, before };
+const benches = { 'start-up': startUp, noop, plan, box, hosts, containers, 'own-image': ownImage, list, check, waits, before };
 
 const {
   _: positionals,
   runs = 7,
   guests = '2,16',
   from,
-  clone,
+  commit,
   image,
   hypervisor = 'container',
   json,
@@ -60,7 +63,7 @@ const names = positionals.length > 0 ? positionals : ['start-up', 'noop'];
 if (wantsHelp || names.some((name) => !Object.hasOwn(benches, name))) {
   console.log(help);
 } else {
-  const options = { runs, guests: String(guests).split(',').map(Number), from, clone, image, hypervisor };
+  const options = { runs, guests: String(guests).split(',').map(Number), from, commit, image, hypervisor };
   const rows = await inScratch(async (directory) => {
     const all = [];
     for (const name of names) all.push(...(await benches[name]({ ...options, directory })));

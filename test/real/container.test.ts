@@ -2,6 +2,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { soakSize } from '../soak.ts';
 import { directory as parent, environment } from './lab.ts';
 
 const directory = join(parent, 'container');
@@ -58,8 +59,24 @@ describe('a lab with containers', () => {
     expect((await typed('"$0" ssh molly -- yes | head -n 1')).stdout).toBe('y');
   });
 
-  it('fences a guest, which comes back with what it has written', async () => {
-    await lab('fence-test', '--yes', '--real', 'frederick');
+  it('fences a guest, which comes back with what it has written, and says why that waits', async () => {
+    const { stdout, stderr } = await typed('"$0" fence-test --yes --real molly');
+
+    expect(stdout + stderr).toContain("molly's device waits 2 s on purpose, so that molly wins a split");
+    expect(await lab('ssh', 'frederick', '--', 'journalctl -u pacemaker')).toMatch(/Delaying 'reboot' .* for 2s/);
+  });
+
+  it('has logged no error of the fencer', async () => {
+    expect(await lab('ssh', '--all', '--', 'journalctl -t pacemaker-fenced')).not.toContain('error:');
+  });
+
+  it('lets the first node survive each split, and only that node', async () => {
+    for (let round = 1; round <= soakSize(1, 20); round++) {
+      const said = await lab('fence-test', '--yes', '--split');
+
+      expect(said, `round ${round}`).toContain('molly has not rebooted');
+      expect(said, `round ${round}`).toContain('frederick has rebooted');
+    }
   });
 
   it('fences a guest that hangs, and one that reboots itself', async () => {
@@ -108,6 +125,18 @@ lab ssh molly -- ls /root/used
     await lab('down');
     expect(await lab('status')).toMatch(/molly +192\.168\.77\.11 +shut off/);
     await lab('up');
+  });
+
+  it('takes a third node while it runs, and has the usual consensus then', async () => {
+    const file = join(directory, 'lab.yaml');
+    const consensus = () => lab('ssh', 'molly', '--', 'corosync-cmapctl -g runtime.config.totem.consensus');
+    expect(await consensus()).toMatch(/= 1000$/);
+    writeFileSync(file, readFileSync(file, 'utf8').replace(/\}\n$/, ', kathy: {}}\n'));
+
+    await lab('up');
+
+    expect((await lab('status')).match(/running +\w+ +online/g)).toHaveLength(3);
+    expect(await consensus()).toMatch(/= 3840$/);
   });
 
   it('is one cluster with nine nodes too, which start in another way', async () => {

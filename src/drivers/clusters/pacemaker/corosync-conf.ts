@@ -64,6 +64,7 @@ export function corosyncConf({ name, guests, cluster, sharesKernel }: CorosyncLa
     );
     return [`node ${node.name}`, { ...Object.fromEntries(addresses), name: node.name, nodeid: node.nodeId }] as const;
   });
+  // A pair must find its link again within its short consensus, for example after `lab snapshot save`.
   const knet_ping_interval = Math.min(Math.floor(token / 4), isPairOfContainers ? 200 : 1000);
   const numbers = [0, ...(guests[0]?.others ?? []).map((_, n) => n + 1)];
   const links = numbers.map((linknumber) => [`interface ${linknumber}`, { linknumber, knet_ping_interval }] as const);

@@ -103,3 +103,28 @@ test('brackets without a partner, and signs of JavaScript, do not stop lab', () 
   const found = text.replace('token: 4000', () => 'token: 1000\n    interface_name: $&');
   expect(withOwnSettings(found, text)).toContain('interface_name: $&\n');
 });
+
+const ofContainers = (count: number, consensus?: number) =>
+  corosyncConf({
+    name: 'lolcats',
+    guests: ['a', 'b', 'c'].slice(0, count).map((name, n) => ({ name, nodeId: n + 1, address: `10.0.0.${n + 1}` })),
+    cluster: { token: 3000, consensus },
+    sharesKernel: true,
+  });
+
+test('only two containers have a short consensus, and lab.yaml can name another', () => {
+  expect(ofContainers(2)).toContain('consensus: 1000\n');
+  expect(ofContainers(2, 3600)).toContain('consensus: 3600\n');
+  expect(ofContainers(3) + conf('a', 'b')).not.toContain('consensus');
+});
+
+test('a third container joins a running pair, and ends its short consensus', () => {
+  const next = withOwnSettings(ofContainers(2), ofContainers(3));
+
+  expect(next).not.toContain('consensus');
+  expect(isReloadable(ofContainers(2), next)).toBe(true);
+});
+
+test('another consensus in lab.yaml needs a restart', () => {
+  expect(isReloadable(ofContainers(2), ofContainers(2, 3600))).toBe(false);
+});

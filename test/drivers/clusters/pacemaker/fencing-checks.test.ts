@@ -69,7 +69,7 @@ test('a fencing resource that no node may run is no mistake', async () => {
 
 test.each([
   ['stonith-timeout is missing', /<nvpair id="[^"]*stonith-timeout"[^>]*>/, '', 'time-out-too-short', /waits 60 s/],
-  ['the second devices wait equally long', /(molly_2-[^"]*delay_base" [^>]*value=)"40s"/, '$1"0s"', 'no-delay', /two/],
+  ['the second devices wait equally long', /(molly_2-[^"]*delay_base" [^>]*value=)"molly:\d+s"/, '$1"molly:0s"', 'no-delay', /two/],
 ])('lab doctor notices that %s', async (_, from, to, name, says) => {
   const cib = wanted.replace(from, to);
   expect(cib).not.toBe(wanted);

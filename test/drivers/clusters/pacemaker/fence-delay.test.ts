@@ -1,0 +1,39 @@
+import { expect, test } from 'vitest';
+import { nodesOnly } from '../../../../src/config/nodes.ts';
+import { wantedFencing } from '../../../../src/drivers/clusters/pacemaker/wanted-resources.ts';
+import { driversFor } from '../../../../src/drivers/index.ts';
+import { readLab } from '../../../../src/drivers/read-lab.ts';
+import { disturbanceOf } from '../../../../src/experiment/fence-trials/choice.ts';
+import { sayDelay } from '../../../../src/experiment/fence-trials/disturbance.ts';
+
+const labWith = (yaml: string) => nodesOnly(readLab(`host: sandbox\n${yaml}`, 'lab.yaml'));
+
+function optionsOf(yaml: string, option: string): readonly (string | undefined)[] {
+  const lab = labWith(yaml);
+  const cib = wantedFencing(lab, driversFor(lab).fencing.agents(lab));
+  return [...cib.matchAll(new RegExp(` name="${option}" value="([^"]*)"`, 'g'))].map(([, value]) => value);
+}
+
+test.each([
+  ['hypervisor: container\nguests: [a, b]', ['a:2s', 'b:0s']],
+  ['hypervisor: kvm\nguests: [a, b]', ['a:10s', 'b:0s']],
+  ['hypervisor: container\nguests: [a, b]\nfencing: { device: [xvm, ipmi] }', ['a:2s', 'b:0s', 'a:10s', 'b:0s']],
+  ['hypervisor: container\nguests: [a, b, c]', ['a:0s', 'b:0s', 'c:0s']],
+])('only the first of two nodes has a delay, and each delay names its node: %j', (yaml, delays) => {
+  expect(optionsOf(yaml, 'pcmk_delay_base')).toEqual(delays);
+});
+
+test('the requests of two fence_xvm resources differ, so that fence_virtd drops none', () => {
+  expect(optionsOf('hypervisor: container\nguests: [a, b]', 'port')).toEqual(['a', 'b']);
+});
+
+test.each([
+  [{ real: 'a' }, "a's device waits 2 s on purpose, so that a wins a split"],
+  [{ crash: 'a', by: 'pause' }, "a's device waits 2 s on purpose, so that a wins a split"],
+  [{ real: 'b' }, undefined],
+  [{ split: true }, undefined],
+] as const)('the trial %j tells of a delay only if it waits for one', (choice, says) => {
+  const lab = labWith('hypervisor: container\nguests: [a, b]');
+
+  expect(sayDelay(lab, disturbanceOf(lab, choice))).toBe(says);
+});
