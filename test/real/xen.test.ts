@@ -70,7 +70,8 @@ describe.skipIf(isGiven)('a lab on a real Xen dom0', () => {
     const before = await onHost(stateOfXl);
     expect(before).toMatch(/^\d+\nactive\ninactive\n$/);
 
-    for (const command of ['up --dry-run', 'up --yes', 'status', 'doctor', 'destroy --yes']) {
+    // dom0-with-xl.test.ts goes through all commands.
+    for (const command of ['up --dry-run', 'up --yes']) {
       const run = await lab([...command.split(' '), '--file', file, '--host', 'ssh://root@dom0'], withDom0());
       expect(run.stderr, command).toContain('xendomains is active on dom0, and libvirtd is not');
     }
@@ -78,11 +79,13 @@ describe.skipIf(isGiven)('a lab on a real Xen dom0', () => {
     expect(await onHost(stateOfXl)).toBe(before);
   });
 
-  it('has a reason for that: one virsh takes the guest of xl down', async () => {
+  it('has a reason for that: one virsh stops xendomains', async () => {
+    // xendomains would wait five minutes for a paused guest.
+    await onHost('xl destroy mail');
+
     await onHost(`${virsh} list`);
 
-    await vi.waitFor(async () => expect(await onHost(stateOfXl)).toBe('inactive\nactive\n'), 600_000);
-    await onHost('rm -f /var/lib/xen/save/mail');
+    expect(await onHost(stateOfXl)).toBe('inactive\nactive\n');
     untouched = await hostTree();
   });
 
