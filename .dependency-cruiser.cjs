@@ -17,11 +17,13 @@ const rooms = {
 };
 // A run may also start and stop the hosts of a sandbox.
 rooms['recipes/runs'] = [...rooms.recipes, 'recipes', 'src/sandbox'];
-// The three floors on top. Each imports all that stands below it. Nothing imports src/cli.
-rooms['src/api'] = Object.keys(rooms);
-rooms['src/experiment'] = Object.keys(rooms);
+// The floors on top. Each imports all that stands below it. Nothing imports src/cli.
+for (const floor of ['src/labs', 'src/context', 'src/api', 'src/experiment']) rooms[floor] = Object.keys(rooms);
 
 const inside = (room) => `^${room}/`;
+
+/** The folders inside a room that are rooms themselves, such as recipes/runs. */
+const withOwnRule = (room) => Object.keys(rooms).filter((other) => other.startsWith(`${room}/`)).map(inside);
 
 /** Everybody may quote commands, because hints have words of guests. Everybody may name a chapter in a hint. */
 const forAll = '^(src/hosts/quote|recipes/ids)\\.ts$';
@@ -31,7 +33,7 @@ module.exports = {
     ...Object.entries(rooms).map(([room, allowed]) => ({
       name: `${room} imports only what stands below it`,
       severity: 'error',
-      from: { path: inside(room), ...(room === 'recipes' && { pathNot: inside('recipes/runs') }) },
+      from: { path: inside(room), pathNot: withOwnRule(room) },
       to: { path: '^(src|recipes|test)/', pathNot: [forAll, ...[room, ...allowed].map(inside)] },
     })),
     {

@@ -165,8 +165,8 @@ function withRepairs(lab: LabOnHost, bridge: Step): Step {
     ...bridge,
     // Each check returns only one repair. So lab repeats it, for each guest and for the daemon.
     settle: { timeoutMs: 0, repeats: lab.guests.length + 1, hint },
-    async check(readers) {
-      const missing = await bridge.check(readers);
+    async missing(readers) {
+      const missing = await bridge.missing(readers);
       if (missing.length > 0) return missing;
       // `cards` finds guests without a connection to the bridge. `listener` finds a daemon that has left its multicast group.
       for (const { run } of checks.filter(({ layer }) => ['cards', 'listener'].includes(layer))) {

@@ -128,8 +128,8 @@ function refusingSavedMemory(lab: Lab, guest: Guest, step: Step): Step {
   if (!guest.cluster || cluster.start === undefined) return step;
   return {
     ...step,
-    async check(readers) {
-      if ((await hypervisor.stateOf(readers.host, guest)) !== 'saved') return step.check(readers);
+    async missing(readers) {
+      if ((await hypervisor.stateOf(readers.host, guest)) !== 'saved') return step.missing(readers);
       throw new Foreign(
         `${guest.name} is saved, and must not come back into its cluster with its old memory`,
         `start it without this memory, as if its power was cut: virsh -c ${lab.firstHost.libvirt} start --force-boot ${guest.name}`,

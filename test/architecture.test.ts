@@ -33,11 +33,13 @@ test('each chapter of the cookbook has a file in recipes/', () => {
 
 const chapterFiles = readdirSync('recipes').filter((name) => /^\d/.test(name));
 
-test('beside the chapters, recipes/ has only its table of contents, its ids and the folders more and runs', () => {
+test('beside the chapters, recipes/ has only its table of contents, its ids and folders', () => {
   expect(readdirSync('recipes').filter((name) => !chapterFiles.includes(name))).toEqual([
+    'cluster',
+    'guests',
+    'hosts',
     'ids.ts',
     'index.ts',
-    'more',
     'runs',
   ]);
 });

@@ -90,7 +90,7 @@ const nowhere: Step = {
   title: '',
   on: 'dom0',
   after: [],
-  check: async () => [],
+  missing: async () => [],
 };
 
 async function overhear(lab: Lab, { directory, hosts: real }: { directory: string; hosts: Hosts }): Promise<Run> {
@@ -183,7 +183,7 @@ describe('keys made for real, by somebody whose umask is 0', { tags: 'system' },
     };
     const timer = setInterval(watch, 1);
     onTestFinished(() => clearInterval(timer));
-    for (const change of await step(path).check(readers)) {
+    for (const change of await step(path).missing(readers)) {
       // Not every temporary directory takes extended attributes.
       if (change.is !== 'command' || change.argv[0] === 'setfattr') continue;
       expect(await host.run(change.argv)).toMatchObject({ code: 0 });

@@ -16,7 +16,7 @@ export function clusterAtRest(lab: LabOnHost): How | undefined {
   const { view, settled } = driversFor(lab).cluster;
   const existing = nodesOnly(lab).guests.filter(({ name }) => lab.existing.includes(name));
   if (!settled || existing.length < 2) return undefined;
-  const check: Step['check'] = async ({ on }) => {
+  const missing: Step['missing'] = async ({ on }) => {
     const views = existing.map(async (guest) => ({ guest, view: await ifReachable(() => view(on(guest.name))) }));
     // A guest that is still in the cluster, and knows that the cluster must fence another one.
     const witness = (await Promise.all(views)).find(({ guest, view }) =>
@@ -31,5 +31,5 @@ export function clusterAtRest(lab: LabOnHost): How | undefined {
     return [command(['sh', '-c', 'timeout 120 "$@"; true', 'sh', ...ssh], { why, timeoutMs: 180_000 })];
   };
   const title = 'Wait until the cluster has fenced lost guests';
-  return (slot) => step({ ...slot, title, once: true, unsettles: true }, check);
+  return (slot) => step({ ...slot, title, once: true, unsettles: true }, missing);
 }

@@ -11,8 +11,8 @@ type AnyGuest = Pick<Guest, 'name' | 'host' | 'cluster'>;
 /** Makes a step skip a guest that is off, or that does not answer. The hypervisor stops such a guest. */
 export function whileItAnswers(lab: Lab, guest: AnyGuest, step: Step): Step {
   const { isRunning } = driversFor(lab).hypervisor;
-  const check: Step['check'] = async (readers) => ((await isRunning(readers, guest)) ? step.check(readers) : []);
-  return { ...step, check: async (readers) => (await ifReachable(() => check(readers))) ?? [] };
+  const missing: Step['missing'] = async (readers) => ((await isRunning(readers, guest)) ? step.missing(readers) : []);
+  return { ...step, missing: async (readers) => (await ifReachable(() => missing(readers))) ?? [] };
 }
 
 /**

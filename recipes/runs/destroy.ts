@@ -83,8 +83,8 @@ function filesGone(lab: LabOnHost, domains: readonly Node[], allHostsAnswer: boo
 
 const removerOn =
   (on: HostName) =>
-  (name: string, title: string, after: readonly Node[], check: Step['check']): Step =>
-    step(placesOn('destroy', on)(name, title, after), check);
+  (name: string, title: string, after: readonly Node[], missing: Step['missing']): Step =>
+    step(placesOn('destroy', on)(name, title, after), missing);
 
 /** Removes the lab's files in these directories, its systems on block devices, and its domain files. */
 async function markedFiles({ host }: Readers, lab: Lab, directories: readonly string[]): Promise<readonly Change[]> {
@@ -174,7 +174,7 @@ async function unusedDirectories(
   const removable = new Set<string>();
   const hasFiles = (path: string, n: number) => names[n]?.some((name) => !marked.includes(`${path}/${name}`));
   const hasFilesLeft = paths.some((path, n) => marked.includes(path) && hasFiles(path, n));
-  const earlierChanges = hasFilesLeft ? await flatMapAsync(earlier, (one) => one.check(readers)) : [];
+  const earlierChanges = hasFilesLeft ? await flatMapAsync(earlier, (one) => one.missing(readers)) : [];
   const removedFiles = new Set(earlierChanges.flatMap(removedBy));
   const goes = (path: string) => removable.has(path) || removedFiles.has(path);
   // A directory also counts as empty if lab removes everything in it. The paths are sorted, so its subdirectories came before.

@@ -54,7 +54,7 @@ function poweredOffIfLost(lab: Lab, name: string, witness: string | undefined, s
   const powerOff = stop.settle?.lastResort;
   if (!powerOff || witness === undefined) return stop;
   return step(stop, async (readers) => {
-    const changes = await stop.check(readers);
+    const changes = await stop.missing(readers);
     const seen = changes.length === 0 ? undefined : await ifReachable(() => view(readers.on(witness)));
     if (!seen?.unclean?.includes(name)) return changes;
     return [{ ...powerOff, tells: `the cluster had lost ${name}, so lab powered it off` }];

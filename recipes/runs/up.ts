@@ -9,7 +9,10 @@ import { withoutGuests } from './without.ts';
  */
 
 /** Adds the step that notes who made the lab. It is the last step of chapter 0, because this chapter makes the directory for the note. */
-export function withNoteOfMaker(chapters: readonly Chapter[], maker: { readonly on: HostName } & Pick<Step, 'check'>) {
+export function withNoteOfMaker(
+  chapters: readonly Chapter[],
+  maker: { readonly on: HostName } & Pick<Step, 'missing'>,
+) {
   return chapters.map((chapter): Chapter => {
     if (chapter.id !== '0') return chapter;
     const { nodes } = chapter;
@@ -18,7 +21,7 @@ export function withNoteOfMaker(chapters: readonly Chapter[], maker: { readonly 
       title: 'Note who made the lab',
       on: maker.on,
       after: nodes,
-      check: (readers) => maker.check(readers),
+      missing: (readers) => maker.missing(readers),
     };
     return { ...chapter, nodes: [...nodes, noted] };
   });

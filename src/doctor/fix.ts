@@ -19,7 +19,7 @@ export function doctorChapter(checks: readonly Check[], layer: string, cause: Ca
     // The layer `path` has no check, because lab tests it by sending a fencing request.
     once: check ? undefined : true,
     settle: { timeoutMs, hint: `by hand, on ${where}: ${command}` },
-    async check(readers) {
+    async missing(readers) {
       const now = await check?.run(readers);
       if (!now) return [change];
       // Use the new change, because it may differ from the earlier one: it may set a clock to a later time.

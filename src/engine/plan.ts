@@ -80,12 +80,12 @@ async function planInOrder(nodes: readonly Node[], firstPlan: Plan, planning: Pl
 export async function judge(node: Node, viewpoint: Viewpoint): Promise<Assessed> {
   try {
     const readers = readersFor(node, viewpoint);
-    // Only trials have `run`. Steps have `check`.
+    // Only trials have `run`. Steps have `missing`.
     if ('run' in node) {
       const evidence = await viewpoint.proofs.evidence(node.id, await node.basis(readers));
       return evidence?.passed ? { is: 'met', changes: [] } : { is: 'change', changes: node.changes };
     }
-    const changes = await node.check(readers);
+    const changes = await node.missing(readers);
     // A `wait` with `tells` is only a note (`note` in model/change.ts).
     const isMet = changes.every((change) => change.is === 'wait' && change.tells !== undefined);
     return { is: isMet ? 'met' : 'change', changes };

@@ -12,7 +12,7 @@ const timeoutMs = 600_000;
 
 /** Adds the `preview` of a step to the changes that its check has found. Returns an error instead of throwing it. */
 export async function withPreview(node: Node, judged: Assessed, hosts: Pick<Hosts, 'host'>): Promise<Assessed> {
-  if (judged.is !== 'change' || !('check' in node) || !node.preview) return judged;
+  if (judged.is !== 'change' || !('missing' in node) || !node.preview) return judged;
   const run: RunIsolated = (argv, input) =>
     hosts.host(node.on).run(['unshare', ...namespaces, ...sh(isolated, ...argv)], { input, timeoutMs });
   try {

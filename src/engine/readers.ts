@@ -104,7 +104,7 @@ const digestOf = (change: FileChange | undefined) => change && digestAfter(chang
 
 /** For each host, the step that starts it. */
 export function providersOf(nodes: readonly Node[]): ReadonlyMap<HostName, Step> {
-  const steps = nodes.filter((node) => 'check' in node);
+  const steps = nodes.filter((node) => 'missing' in node);
   return new Map(steps.flatMap((step) => [step.provides ?? []].flat().map((host) => [host, step] as const)));
 }
 

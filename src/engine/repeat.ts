@@ -20,7 +20,7 @@ export function repeaterOf(run: CurrentRun, planned: Plan): (step: Step, says: S
     async function repeat(node: Node): Promise<void> {
       await Promise.all(node.after.map(repeatOnce));
       // With `--only`, a step may not be in the plan. No check tells whether the effect of a step with `once` is gone.
-      if (!planned.has(node) || ('check' in node && node.once)) return;
+      if (!planned.has(node) || ('missing' in node && node.once)) return;
       run.signal?.throwIfAborted();
       // The events name the waiting step, because the earlier one has ended already.
       const { verdict } = await work(run, node, [], (text) => says(`once more: ${node.title}: ${text}`));

@@ -126,7 +126,7 @@ function runnerOf(planned: Plan, options: RunOptions, report: ReturnType<typeof 
           ? { verdict: 'met', changes: judged.changes }
           : await work(run, node, judged?.is === 'change' ? judged.changes : []);
       ended.set(node, result.verdict);
-      if (result.verdict === 'change' && 'check' in node && node.unsettles) isUnsettled = true;
+      if (result.verdict === 'change' && 'missing' in node && node.unsettles) isUnsettled = true;
       tell(result);
     } catch (error) {
       // After Ctrl-C, the error is no failure of the step.
@@ -164,7 +164,7 @@ function beginReport({ lab, where, chapters, emit }: RunOptions, dryRun: boolean
 
 /** Whether two steps wait for each other, so that both must run at the same time. */
 const areTogether = (a: Node, b: Node) =>
-  'check' in a && 'check' in b && a.together !== undefined && a.together === b.together;
+  'missing' in a && 'missing' in b && a.together !== undefined && a.together === b.together;
 
 function failureOf(error: unknown): Failure {
   if (!(error instanceof Error)) return { name: 'Error', message: String(error) };

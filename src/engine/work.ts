@@ -47,7 +47,7 @@ async function workOnce(run: CurrentRun, node: Node, planned: readonly Change[],
   let { changes } = judged;
   await run.journal.add({ is: 'started', id: node.id });
   const evidence = 'run' in node ? await runTrial(run, node, says) : undefined;
-  if ('check' in node) {
+  if ('missing' in node) {
     await assertAgreed(run, node, changes, planned);
     changes = await makeChangesOrLastResort(run, node, changes, says).catch(async (error: unknown) => {
       await cleanUp(run, node, error, says);

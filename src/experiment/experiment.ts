@@ -42,8 +42,8 @@ export interface Stage {
   readonly events: () => readonly TimedEvent[];
   /** Writes the report as it is now. @param isLive whether the page loads itself again */
   readonly draw: (isLive?: true) => void;
-  /** Has the checkers judge now, for example before lab repairs the cluster. @throws Misbehaved, which the scenario must pass on */
-  readonly check: () => Promise<void>;
+  /** Has the checkers judge now, for example before lab repairs the cluster. @throws Anomaly, which the scenario must pass on */
+  readonly judge: () => Promise<void>;
   /** Whether a checker has found a mistake. */
   readonly hasFailed: () => boolean;
   /** Starts clients for a part of the scenario, which must judge and halt them itself. @throws LabError if they get no first answer */
@@ -59,7 +59,7 @@ export interface Checker {
   readonly layer?: string;
   /** Runs before the scenario. @throws LabError */
   readonly prepare?: () => Promise<void>;
-  /** Judges each time that the scenario calls `check`. */
+  /** Judges each time that the scenario calls `judge`. */
   readonly meanwhile?: Judge;
   /** Judges after the scenario, also after one that has failed. */
   readonly atEnd?: Judge;
@@ -69,7 +69,7 @@ export interface Checker {
 export const always = (judge: Judge): Checker => ({ meanwhile: judge, atEnd: judge });
 
 /** The cluster, or the software in it, did not react as it must. */
-export class Misbehaved extends LabError {
+export class Anomaly extends LabError {
   readonly layer: string | undefined;
   constructor(layer: string | undefined, message: string) {
     super(message);

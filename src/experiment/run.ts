@@ -5,7 +5,7 @@ import type { AgentAction, Judged, Line } from '../report/data.ts';
 import type { Operation } from './clients/start-clients.ts';
 import { ClientRuns } from './clients/client-runs.ts';
 import type { RunningClients } from './clients/running-clients.ts';
-import { type Checker, type Experiment, Misbehaved, type Stage, type Verdict } from './experiment.ts';
+import { type Checker, type Experiment, Anomaly, type Stage, type Verdict } from './experiment.ts';
 import type { Recording } from './recorder/recorder.ts';
 import type { Surroundings } from './surroundings.ts';
 
@@ -44,7 +44,7 @@ export async function runExperiment(subject: Subject, experiment: Experiment): P
     tellJudged: (one) => void judged.push(one),
     events: recording.events,
     draw: (isLive) => recording.draw({ ...known(), isLive }),
-    check: async () => findings.meanwhile((await clients?.readAll()) ?? []),
+    judge: async () => findings.meanwhile((await clients?.readAll()) ?? []),
     hasFailed: () => findings.wrong.length > 0,
     startClients: (choices) => allClients.start(choices),
   };
@@ -79,7 +79,7 @@ class Findings {
   /** The last mistakes that each checker has found. */
   readonly #mistakes = new Map<Checker, readonly string[]>();
   /** The error with which `meanwhile` has ended the scenario. Its mistake is in `#mistakes` already. */
-  #thrown: Misbehaved | undefined;
+  #thrown: Anomaly | undefined;
 
   constructor(checkers: readonly Checker[]) {
     this.#checkers = checkers;
@@ -98,17 +98,17 @@ class Findings {
     } catch (error) {
       // Bad input, a held lock and Ctrl-C have other exit codes.
       if (!(error instanceof LabError) || error.exitCode !== 1) throw error;
-      const layer = error instanceof Misbehaved ? error.layer : undefined;
+      const layer = error instanceof Anomaly ? error.layer : undefined;
       if (error !== this.#thrown) this.#errors.push(inLayer(layer, error.message));
       return false;
     }
   }
 
-  /** @throws Misbehaved at the first mistake */
+  /** @throws Anomaly at the first mistake */
   async meanwhile(operations: readonly Operation[]): Promise<void> {
     for (const checker of this.#checkers) {
       const [first] = this.#note(checker, await checker.meanwhile?.(operations));
-      if (first !== undefined) throw (this.#thrown = new Misbehaved(checker.layer, first));
+      if (first !== undefined) throw (this.#thrown = new Anomaly(checker.layer, first));
     }
   }
 

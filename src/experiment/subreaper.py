@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # Runs programs in a guest, and keeps track of all processes that descend from them.
 # Each line of stdin is a request in JSON, and gets one line on stdout. subreaper.ts describes the requests.
-# When stdin ends, the keeper undoes what it did. That also happens if lab is killed.
+# When stdin ends, the subreaper undoes what it did. That also happens if lab is killed.
 import ctypes
 import fcntl
 import json
@@ -134,7 +134,7 @@ def undo():
 
 def at_end(calls):
     last_calls[:] = calls
-    # Keeper.afterTheOthers waits for this lock.
+    # Subreaper.afterTheOthers waits for this lock.
     fcntl.flock(os.open('/run/lab-keeper.lock', os.O_CREAT, 0o600), fcntl.LOCK_SH)
 
 

@@ -7,7 +7,7 @@ import { killGroup } from '../hosts/shell.ts';
 import { LabError, Unreachable } from '../model/errors.ts';
 import type { HostName, Hosts } from '../model/host.ts';
 import { asArgument } from '../model/sh.ts';
-import keeper from './subreaper.py';
+import subreaper from './subreaper.py';
 
 const processSchema = z.object({ pid: z.int(), parent: z.int(), name: z.string(), state: z.string() });
 
@@ -15,27 +15,27 @@ const processSchema = z.object({ pid: z.int(), parent: z.int(), name: z.string()
 export type GuestProcess = z.infer<typeof processSchema>;
 
 const endedSchema = z.object({
-  /** Missing if the keeper killed the program: after its timeout, or because of `signals`. */
+  /** Missing if the subreaper killed the program: after its timeout, or because of `signals`. */
   code: z.int().optional(),
   ms: z.number(),
   /** The last 64 KiB of stdout and stderr. */
   output: z.string(),
-  /** The signals that the keeper itself got meanwhile. */
+  /** The signals that the subreaper itself got meanwhile. */
   signals: z.array(z.string()),
 });
 
 /** How a program has ended. */
 export type Ended = z.infer<typeof endedSchema>;
 
-/** In milliseconds. The keeper counts as dead if it answers this much later than the timeout of a request. */
+/** In milliseconds. The subreaper counts as dead if it answers this much later than the timeout of a request. */
 const marginMs = 60_000;
 
 /**
  * A process in a guest that runs programs, and knows all processes that descend from them (subreaper.py).
- * Send one request at a time. Each method throws `Unreachable` if the keeper has died.
+ * Send one request at a time. Each method throws `Unreachable` if the subreaper has died.
  */
-export class Keeper {
-  /** The words before a command that must wait until the keepers with `atEnd` on its guest have ended. */
+export class Subreaper {
+  /** The words before a command that must wait until the subreapers with `atEnd` on its guest have ended. */
   static readonly afterTheOthers = 'flock /run/lab-keeper.lock';
   readonly #guest: HostName;
   readonly #child: ChildProcessWithoutNullStreams;
@@ -52,10 +52,10 @@ export class Keeper {
     child.stdin.on('error', () => {}); // The next answer is missing then.
   }
 
-  static async on(hosts: Pick<Hosts, 'argv'>, guest: HostName): Promise<Keeper> {
-    const [program, ...args] = await hosts.argv(guest, ['python3', '-c', asArgument(keeper)], false);
-    // In a group of its own, the connection survives Ctrl-C, so that lab can wait until the keeper has cleaned up.
-    return new Keeper(guest, spawn(program, args, { detached: true }));
+  static async on(hosts: Pick<Hosts, 'argv'>, guest: HostName): Promise<Subreaper> {
+    const [program, ...args] = await hosts.argv(guest, ['python3', '-c', asArgument(subreaper)], false);
+    // In a group of its own, the connection survives Ctrl-C, so that lab can wait until the subreaper has cleaned up.
+    return new Subreaper(guest, spawn(program, args, { detached: true }));
   }
 
   /** Runs a program, and kills it after its timeout. */
@@ -87,17 +87,17 @@ export class Keeper {
     await this.#ask('undo_later', { script });
   }
 
-  /** Ends the strangers, frees the ports, and runs the scripts of `undoLater`. The end of the keeper does that too. */
+  /** Ends the strangers, frees the ports, and runs the scripts of `undoLater`. The end of the subreaper does that too. */
   async undo(): Promise<void> {
     await this.#ask('undo', {});
   }
 
-  /** Notes what the keeper calls when it ends. It then kills all processes that are left. */
+  /** Notes what the subreaper calls when it ends. It then kills all processes that are left. */
   async atEnd(calls: readonly AgentCall[]): Promise<void> {
     await this.#ask('at_end', { calls });
   }
 
-  /** Ends the keeper. @param waitMs how long it may clean up */
+  /** Ends the subreaper. @param waitMs how long it may clean up */
   async close(waitMs = 2000): Promise<void> {
     this.#child.stdin.end();
     await Promise.race([this.#closed, setTimeout(waitMs, undefined, { ref: false })]);

@@ -46,6 +46,6 @@ export const endFaults = (slot: Pick<Step, 'id' | 'on' | 'after'>, lab: Lab): St
   ...slot,
   title: 'End the faults',
   unsettles: true,
-  check: async ({ host }) =>
+  missing: async ({ host }) =>
     (await faultsOn(host, lab)).map(({ unit, says }) => command(['systemctl', 'stop', unit], { why: `end: ${says}` })),
 });

@@ -52,7 +52,7 @@ export class Maker {
   }
 
   /** The check of the step that writes the note. */
-  async check({ host }: Readers): Promise<readonly Change[]> {
+  async missing({ host }: Readers): Promise<readonly Change[]> {
     const before = await host.readFile(this.path);
     const text = `${this.#self}\n`;
     return textOf(before) === text ? [] : [file(this.path, 0o644, text, before)];

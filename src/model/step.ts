@@ -44,7 +44,7 @@ interface Work {
 /** Something that must be true on a host, and how to make it true. */
 export interface Step extends Work {
   /** Returns the missing changes, or [] if the step is up to date. The result must depend only on what the check reads. */
-  check(readers: Readers): Promise<readonly Change[]>;
+  missing(readers: Readers): Promise<readonly Change[]>;
   readonly settle?: Settle;
   /**
    * The changes that a dry run shows if `check` cannot read yet, for example because the guest does not run. Set this

@@ -10,7 +10,7 @@ import { step } from './step.ts';
  * in the future, because somebody set the clock back, lab first sets it to the current time.
  */
 export function service(
-  work: Omit<Step, 'check'>,
+  work: Omit<Step, 'missing'>,
   { unit, running, staleAfter = [] }: { unit: string; running: boolean; staleAfter?: readonly string[] },
 ): Step {
   const start = command(['systemctl', 'start', unit]);

@@ -18,7 +18,7 @@ export interface NamedHow {
   readonly how: How;
 }
 
-export const step = (work: Omit<Step, 'check'>, check: Step['check']): Step => ({ ...work, check });
+export const step = (work: Omit<Step, 'missing'>, missing: Step['missing']): Step => ({ ...work, missing });
 
 /**
  * Returns a function that places steps on a host: in the chapter `sandbox`, `place('run', …)` has the id `sandbox.run`.

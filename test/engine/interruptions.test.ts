@@ -19,7 +19,7 @@ const directory = mkdtempSync(join(tmpdir(), 'lab-interruptions-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 const placed = { id: '1.x', title: 'X', on: 'dom0', after: [] };
-const step: Step = { ...placed, check: async () => [] };
+const step: Step = { ...placed, missing: async () => [] };
 
 /** A host that answers each command line as it is told. */
 function answering(answers: Record<string, () => Partial<Ran>>): Host {
@@ -37,7 +37,7 @@ const looking = (host: Host) => readersFor(step, { hosts: { host: () => host }, 
 
 /** Waits as lab does after the changes of a step. The check of this step is `look`. */
 function waited(
-  look: Step['check'],
+  look: Step['missing'],
   says: (text: string) => void,
   more: { timeoutMs?: number; signal?: AbortSignal } = {},
 ) {
@@ -48,7 +48,7 @@ function waited(
     proofs: { evidence: async () => undefined },
   };
   const run = { slowness: async () => 1, pause: 1, ...options, viewpoint, providers: new Map() };
-  return untilMet(run, { ...placed, check: look, settle: { timeoutMs, hint: 'look' } }, says, async () => {});
+  return untilMet(run, { ...placed, missing: look, settle: { timeoutMs, hint: 'look' } }, says, async () => {});
 }
 
 test.each([
@@ -158,7 +158,7 @@ async function changesFor(modified: number, now: string) {
     'date +%s': () => ({ stdout: `${now}\n` }),
   });
   const stat = async () => ({ kind: 'file', size: 1, allocated: 1, mode: 0o600, modified }) as const;
-  const changes = await service(placed, { unit: 'fence_virtd', running: true, staleAfter: ['/etc/x'] }).check(
+  const changes = await service(placed, { unit: 'fence_virtd', running: true, staleAfter: ['/etc/x'] }).missing(
     looking({ ...host, stat }),
   );
   return changes.map((change) => (change.is === 'command' ? change.argv.join(' ') : change.is));

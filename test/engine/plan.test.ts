@@ -112,7 +112,7 @@ describe('on a host that does not exist yet', () => {
   const foreseen = [command(['install'])];
 
   /** Plans a step on the new host `box`. The simulation of `box` has the files `installed`. */
-  async function planned(check: Step['check'], installed?: readonly string[]) {
+  async function planned(check: Step['missing'], installed?: readonly string[]) {
     const nodes = [
       acting('start box', [], undefined, { provides: 'box' }),
       acting('boot molly', [], undefined, { provides: 'molly' }),
@@ -125,7 +125,8 @@ describe('on a host that does not exist yet', () => {
     return steps.at(-1);
   }
 
-  const needsConfig: Step['check'] = async ({ host }) => ((await host.stat('config')) ? [] : [command(['configure'])]);
+  const needsConfig: Step['missing'] = async ({ host }) =>
+    (await host.stat('config')) ? [] : [command(['configure'])];
 
   test('the plan shows the changes that a simulation of the host needs', async () => {
     expect(await planned(needsConfig, [])).toMatchObject({ verdict: 'later', changes: [command(['configure'])] });
@@ -140,7 +141,7 @@ describe('on a host that does not exist yet', () => {
     ['dom0', [command(['configure'])]],
     ['molly', foreseen],
   ])('a check in the simulation can read only hosts that run: %s', async (other, changes) => {
-    const check: Step['check'] = async (readers) => {
+    const check: Step['missing'] = async (readers) => {
       await readers.on(other).stat('anything');
       return needsConfig(readers);
     };

@@ -75,12 +75,12 @@ export function rig(nodes: readonly Node[], files = new Map<string, string>()) {
   return { options, files, writes, steps, events, journal };
 }
 
-export const step = (id: string, after: readonly Node[], check: Step['check'], more: Partial<Step> = {}): Step => ({
+export const step = (id: string, after: readonly Node[], check: Step['missing'], more: Partial<Step> = {}): Step => ({
   id,
   title: id,
   on: 'dom0',
   after,
-  check,
+  missing: check,
   ...more,
 });
 

@@ -6,7 +6,7 @@ import { chosenOf } from '../../src/experiment/conformance/conformance.ts';
 import { mainProcess } from '../../src/experiment/conformance/processes.ts';
 import { agentSituations, clusterSituations } from '../../src/experiment/conformance/situations/all.ts';
 import { isAgentsMistake } from '../../src/experiment/failover/play-fault.ts';
-import { Keeper } from '../../src/experiment/subreaper.ts';
+import { Subreaper } from '../../src/experiment/subreaper.ts';
 import { faults } from '../../src/faults/all.ts';
 import { certain } from '../../src/model/certain.ts';
 import { sh } from '../../src/model/sh.ts';
@@ -138,32 +138,32 @@ test('each situation is one file', () => {
   expect(names.filter((name) => !files.includes(`${name}.ts`))).toEqual([]);
 });
 
-describe('the keeper', { tags: 'system' }, () => {
-  async function keeperHere() {
-    const keeper = await Keeper.on({ argv: (_, argv) => Promise.resolve(argv) }, 'local');
-    onTestFinished(() => keeper.close());
-    const run = (script: string, timeoutMs = 60_000) => keeper.call({ argv: sh(script), env: {}, timeoutMs });
-    return { keeper, run };
+describe('the subreaper', { tags: 'system' }, () => {
+  async function subreaperHere() {
+    const subreaper = await Subreaper.on({ argv: (_, argv) => Promise.resolve(argv) }, 'local');
+    onTestFinished(() => subreaper.close());
+    const run = (script: string, timeoutMs = 60_000) => subreaper.call({ argv: sh(script), env: {}, timeoutMs });
+    return { subreaper, run };
   }
 
   test('knows a server that has left its session and its environment, and ends it at its own end', async () => {
-    const { keeper, run } = await keeperHere();
-    await keeper.stranger();
+    const { subreaper, run } = await subreaperHere();
+    await subreaper.stranger();
 
     expect(await run('env -i setsid tail -f /dev/null & echo started; exit 7')).toMatchObject({
       code: 7,
       output: 'started\n',
     });
 
-    const [server, ...others] = await keeper.processes();
+    const [server, ...others] = await subreaper.processes();
     expect(others).toEqual([]);
-    await keeper.close(60_000);
+    await subreaper.close(60_000);
     const stateOf = async () => (await execa({ reject: false })`ps -o state= -p ${String(server?.pid)}`).stdout;
     await expect.poll(stateOf).toMatch(/^Z?$/);
   });
 
   test('kills a program that is late, and tells of a signal to itself', async () => {
-    const { run } = await keeperHere();
+    const { run } = await subreaperHere();
 
     expect(await run('sleep 600', 100)).not.toHaveProperty('code');
     expect(await run('kill -TERM $PPID; sleep 600')).toMatchObject({ signals: ['SIGTERM'] });

@@ -47,7 +47,9 @@ async function played(choice: TrialChoice, { code = 0, domains = {}, view }: Rea
   let result = 'the checkers were not called';
   const check = () => Promise.resolve(void (result = 'checked'));
   await witness.begin();
-  const playing = disturbance.play(witness, { check }).catch((error: unknown) => (result = (error as Error).message));
+  const playing = disturbance
+    .play(witness, { judge: check })
+    .catch((error: unknown) => (result = (error as Error).message));
   await vi.runAllTimersAsync();
   await playing;
   return result;

@@ -38,7 +38,7 @@ describe('the runner', () => {
   test('keeps a mistake that is gone at the end', async () => {
     const mistakes = ['lost'];
     const checkers = [always(() => mistakes.splice(0))];
-    const { wrong } = await runExperiment(recorded().subject, { ...calm, checkers, scenario: ({ check }) => check() });
+    const { wrong } = await runExperiment(recorded().subject, { ...calm, checkers, scenario: ({ judge }) => judge() });
     expect(wrong).toEqual(['lost']);
   });
 

@@ -44,7 +44,7 @@ const nowhere: Step = {
   title: '',
   on: 'dom0',
   after: [],
-  check: async () => [],
+  missing: async () => [],
 };
 
 async function everyLook({ lab }: Recorded, hosts: Hosts) {

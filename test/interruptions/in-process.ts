@@ -60,7 +60,7 @@ export async function run(
 ): Promise<Outcome> {
   for (const { nodes } of chapters)
     for (const node of nodes)
-      if ('check' in node && node.settle)
+      if ('missing' in node && node.settle)
         Object.assign(node, { settle: { ...node.settle, timeoutMs: node.settle.timeoutMs / 100 } });
   const counts = { commands: 0, looks: 0 };
   const struckHost = hostInterruption(text);

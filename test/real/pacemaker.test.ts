@@ -111,9 +111,9 @@ async function up(text = ''): Promise<number> {
   const steps = [...theCluster(wanted, []).nodes, ...usersResources(wanted, []).nodes];
   let changes = 0;
   for (const step of steps) {
-    if (!('check' in step) || !/^(9\.(online|former|fencing)|resources)/.test(step.id)) continue;
+    if (!('missing' in step) || !/^(9\.(online|former|fencing)|resources)/.test(step.id)) continue;
     const check = async () => {
-      const changes = await step.check({ host: host(step.on), on: host });
+      const changes = await step.missing({ host: host(step.on), on: host });
       for (const change of changes) if ('tells' in change && change.tells) told.add(change.tells);
       return changes.filter((change) => !('tells' in change));
     };

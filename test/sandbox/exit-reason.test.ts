@@ -24,11 +24,11 @@ test.each([
   ['running yesterday', /server has crashed or lost its power/],
   ['running today', /all its processes were killed/],
 ])('a box with the fate "%s" has ended', async (fate, says) => {
-  expect(await whyBoxEnded(machineWith({ [box.fate]: `${fate}\n`, [box.pid]: '7\n' }), box)).toMatch(says);
+  expect(await whyBoxEnded(machineWith({ [box.exitReason]: `${fate}\n`, [box.pid]: '7\n' }), box)).toMatch(says);
 });
 
 test('a box that runs, or never ran, has not ended', async () => {
-  const running = { [box.fate]: 'running today\n', [box.pid]: '7\n', '/proc/7/cmdline': `${box.state}/` };
+  const running = { [box.exitReason]: 'running today\n', [box.pid]: '7\n', '/proc/7/cmdline': `${box.state}/` };
   for (const files of [running, {}]) expect(await whyBoxEnded(machineWith(files), box)).toBeUndefined();
 });
 

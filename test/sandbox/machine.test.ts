@@ -113,7 +113,7 @@ test('lab destroy names the same cures as lab up, except root, who has other lab
   const host = machineWhere(refused, {}, ubuntu);
   const removal = sandboxDestroyed(labOn(ofAda)).nodes.at(-1) as Step;
 
-  const [remove] = (await removal.check({ host, on: () => host })) as CommandChange[];
+  const [remove] = (await removal.missing({ host, on: () => host })) as CommandChange[];
   const hint = remove?.explain?.({ stderr: "rm: cannot remove 'changes/etc': Permission denied\n" } as Ran) ?? 'none';
 
   expect(await check(host)).toContain(hint.replace(/^/gm, '    '));
@@ -137,7 +137,7 @@ test('lab destroy leaves the unfinished image of a lab with the same name in ano
   const host = { ...machineWhere(''), list: async () => [own, other] } as Host;
   const removal = sandboxDestroyed(labOn(ofAda)).nodes.at(-1) as Step;
 
-  const changes = (await removal.check({ host, on: () => host })) as CommandChange[];
+  const changes = (await removal.missing({ host, on: () => host })) as CommandChange[];
 
   expect(changes.map(({ why }) => why).filter((why) => why?.includes('cache'))).toEqual([`rm -rf /ada/cache/${own}`]);
 });

@@ -35,7 +35,7 @@ async function powerSwitch() {
     writeFileSync(pid, '99999999\n');
   }
   const step = powerSwitched({ id: 'power', title: '', on: 'local', after: [] }, boxes);
-  const [start] = await step.check({ host: { readFile: async () => undefined } } as unknown as Readers);
+  const [start] = await step.missing({ host: { readFile: async () => undefined } } as unknown as Readers);
   if (start?.is !== 'command') throw new Error('the switch does not start');
   const [program, ...args] = start.argv;
   await execa(program, args, { stdio: 'ignore' });

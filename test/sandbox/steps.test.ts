@@ -47,7 +47,7 @@ async function changes(
     }),
   };
   const step = nodes.find((one) => one.id === `sandbox.${id}`);
-  return ((await step?.check({ host, on: () => host } as Readers)) ?? []).map(inFull);
+  return ((await step?.missing({ host, on: () => host } as Readers)) ?? []).map(inFull);
 }
 
 test.each(['host-image', 'guests-image', 'dom0-image'])('%s is built in the directory of the lab', async (id) => {

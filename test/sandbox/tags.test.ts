@@ -22,7 +22,7 @@ test('a lab notes a new digest of its image once, also without a cache', async (
   for (const digest of ['a'.repeat(64), 'b'.repeat(64)]) {
     const digests = new Map([['docker://node', digest]]);
     const step = tagsWritten({ id: 'tags', title: 'tags', on: 'local', after: [] }, box, withDigests(written, digests));
-    const missing = () => step.check({ host, on: () => host });
+    const missing = () => step.missing({ host, on: () => host });
 
     for (const change of await missing()) if (change.is === 'command') await mustRun(host, change.argv);
 

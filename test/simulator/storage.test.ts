@@ -102,7 +102,7 @@ test('sbd that is not configured keeps pacemaker from starting', async () => {
 const steps = () => theCluster(nodesOnly(tied), []).nodes as readonly Step[];
 const check = async ({ hosts }: TestWorld, id: string) => {
   const step = steps().find((one) => one.id === id) as Step;
-  return step.check(lookAt(hosts, step.on));
+  return step.missing(lookAt(hosts, step.on));
 };
 
 test('a guest without sbd', async () => {

@@ -58,9 +58,9 @@ const stepFor = (image: string, files = wanted) =>
   );
 
 async function write(image: string, files = wanted) {
-  const changes = await stepFor(image, files).check(readers);
+  const changes = await stepFor(image, files).missing(readers);
   for (const change of changes) await makeChange(change, host, () => {});
-  expect(await stepFor(image, files).check(readers)).toEqual([]);
+  expect(await stepFor(image, files).missing(readers)).toEqual([]);
   expect(fs.existsSync(join(directory, 'staging'))).toBe(false);
   fsck(image);
 }
@@ -97,7 +97,7 @@ test.each([
 
   const says = 'on the disk of molly, /root/.ssh is not a directory';
   const refused = await stepFor(image)
-    .check(readers)
+    .missing(readers)
     .catch((error: unknown) => error as Error & { hint: string });
 
   expect(refused).toMatchObject({ message: says });
@@ -122,7 +122,7 @@ test('the file system is clean after each write that only replaces files', async
 
 test('a run that was killed is completed by the next one', async () => {
   const image = imageWith(() => {});
-  const changes = await stepFor(image).check(readers);
+  const changes = await stepFor(image).missing(readers);
   for (const change of changes.slice(0, -1)) await makeChange(change, host, () => {});
   fs.writeFileSync(join(directory, 'staging/etc/stale'), '');
   // debugfs was killed before it marked the inode of /etc as used.

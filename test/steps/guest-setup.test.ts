@@ -35,7 +35,7 @@ function setupOfMolly(yaml: string) {
 
 /** Makes the missing changes, as `lab up` does. @returns what they say */
 async function up(yaml: string): Promise<readonly string[]> {
-  const changes = await setupOfMolly(yaml).check(lookAt(world.hosts, 'molly'));
+  const changes = await setupOfMolly(yaml).missing(lookAt(world.hosts, 'molly'));
   for (const change of changes) await make(change);
   return changes.map(sayChange).filter((says) => says !== 'write /var/lib/cluster-lab/setup');
 }
@@ -93,14 +93,14 @@ it('keeps a version of a file that lab did not write, and asks before it overwri
   expect(await up(yaml)).toEqual([expect.stringMatching(/^keep \/etc\/motd as it is/), 'write /etc/motd']);
 
   await world.hosts.host('molly').writeFile('/etc/motd', Buffer.from('edited\n'), 0o644);
-  const changes = await setupOfMolly(yaml).check(lookAt(world.hosts, 'molly'));
+  const changes = await setupOfMolly(yaml).missing(lookAt(world.hosts, 'molly'));
   expect(changes.at(-1)).toMatchObject({ byHand: { file: 'molly:/etc/motd' } });
 });
 
 it('shows no diff of a file that only root may read', async () => {
   await given();
   const step = setupOfMolly('setup: {files: [{from: motd, to: /etc/secret, mode: 0600}]}');
-  expect(await step.check(lookAt(world.hosts, 'molly'))).toContainEqual(expect.objectContaining({ secret: true }));
+  expect(await step.missing(lookAt(world.hosts, 'molly'))).toContainEqual(expect.objectContaining({ secret: true }));
 });
 
 it.each([
@@ -115,7 +115,7 @@ it.each([
     write(name, 'PRIVATE');
     chmodSync(join(directory, name), local);
   }
-  const changes = await setupOfMolly(yaml).check(lookAt(world.hosts, 'molly'));
+  const changes = await setupOfMolly(yaml).missing(lookAt(world.hosts, 'molly'));
   const secrets = changes.filter((change) => change.is === 'file' && change.secret);
   expect(secrets).toMatchObject([{ mode }]);
   expect(changes.map(changeAsText).join('\n')).not.toContain('PRIVATE');
@@ -124,7 +124,7 @@ it.each([
 it('a fence agent that everybody may read is a program for everybody', async () => {
   await given();
   write('fence_mine', '#!/bin/sh\n');
-  const changes = await setupOfMolly('fencing: {agent: ./fence_mine}').check(lookAt(world.hosts, 'molly'));
+  const changes = await setupOfMolly('fencing: {agent: ./fence_mine}').missing(lookAt(world.hosts, 'molly'));
   expect(changes).toContainEqual(expect.objectContaining({ path: '/usr/sbin/fence_mine', mode: 0o755 }));
 });
 

@@ -15,7 +15,7 @@ function changesFor(found: string): Promise<readonly unknown[]> {
     },
   } as unknown as Reader;
   const step = systemOnDevice({ id: 'clone', title: 'Clone', on: 'host', after: [] }, { from, device, uuid });
-  return step.check({ host, on: () => host });
+  return step.missing({ host, on: () => host });
 }
 
 test.each([

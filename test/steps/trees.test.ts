@@ -51,7 +51,7 @@ function given(yaml: string) {
     const { guests, mounts } = readLab(`guests: {molly: {}}\n${yaml}`, path('here/lab.yaml'));
     return mounts.length > 0 ? mountsCopied(slot, mounts) : guestSetup(slot, certain(guests[0]?.setup, 'the setup'));
   }
-  const plan = () => stepNow().check({ host, on: () => host });
+  const plan = () => stepNow().missing({ host, on: () => host });
   return {
     path,
     plan,

@@ -1,5 +1,5 @@
 import { resumeCommand } from '../../context/resume.ts';
-import { runCheck } from '../../experiment/conformance/conformance.ts';
+import { testConformance } from '../../experiment/conformance/conformance.ts';
 import {
   agentSituations,
   clusterSituations,
@@ -59,7 +59,7 @@ Exit codes: 0 no situation failed, although some may warn; 1 a situation failed;
     const again = asTyped(quote(['lab', 'check', ...resources, ...only]));
     const view = options.json ? jsonCheckView() : checkView();
     const choices = { ...options, ...view, resources, typed: asTyped, command: again };
-    const checked = await session.interruptibly(() => runCheck(session, choices)).finally(view.close);
+    const checked = await session.interruptibly(() => testConformance(session, choices)).finally(view.close);
     view.onEnd(checked);
     const { results, error } = checked;
     // A run without any situation has proven nothing.

@@ -23,7 +23,7 @@ export async function guestsApart(host: Reader, bridge: string): Promise<Cause |
  * What happened on the host to a request that the fencing daemon did not log. `waits`: the daemon has not read it. `firewall`: the host's
  * firewall may have dropped it. `lost`: the host shows no trace of it.
  */
-export type FateOnHost = 'waits' | 'firewall' | 'lost';
+export type RequestOnHost = 'waits' | 'firewall' | 'lost';
 
 /**
  * Matches lines that cannot explain a lost request: rules whose counters are 0, and policies for forwarded packets. libvirt adds such
@@ -31,7 +31,7 @@ export type FateOnHost = 'waits' | 'firewall' | 'lost';
  */
 const harmless = /^\[0:0\]|packets 0 |hook forward|^:FORWARD/;
 
-export async function fateOnHost(host: Reader, { fencing: { port } }: Lab): Promise<FateOnHost> {
+export async function requestOnHost(host: Reader, { fencing: { port } }: Lab): Promise<RequestOnHost> {
   const [sockets, ...rules] = await Promise.all([
     host.read(['ss', '-lun']),
     host.read(['nft', 'list', 'ruleset']),

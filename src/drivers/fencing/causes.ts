@@ -1,7 +1,7 @@
 import { withoutAddress } from '../../doctor/checks/addresses.ts';
 import { type Cause, chaptersAgain, type Cure } from '../../doctor/checks/check.ts';
 import {
-  type FateOnHost,
+  type RequestOnHost,
   guestBlocks,
   guestKeepsIn,
   hostBlocks,
@@ -21,7 +21,7 @@ export interface Attempt extends Pair {
   /** What the daemon logged during the request. Undefined if it does not log requests. */
   readonly log?: string;
   /** What became of the request on the host. Only known if no answer reached the guest. */
-  readonly onHost?: FateOnHost;
+  readonly onHost?: RequestOnHost;
 }
 
 /** What lab must know about a fencing daemon to explain why a request failed. */

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { hintOf } from '../../doctor/checks/check.ts';
-import { fateOnHost } from '../../doctor/checks/firewall-checks.ts';
+import { requestOnHost } from '../../doctor/checks/firewall-checks.ts';
 import type { Lab, LabOnHost } from '../../config/lab.ts';
 import type { LabOfNodes } from '../../config/nodes.ts';
 import { command } from '../../model/change.ts';
@@ -40,7 +40,7 @@ export async function nullTest(
   const log = await readLog?.();
   const output = `${ran.stdout}${ran.stderr}`;
   const isUnanswered = output.includes('Timed out waiting for response');
-  const onHost = isUnanswered ? await fateOnHost(on(lab.host.name), lab) : undefined;
+  const onHost = isUnanswered ? await requestOnHost(on(lab.host.name), lab) : undefined;
   const attempt = { ...pair, output, code: ran.code, log: log?.join('\n'), onHost };
   return {
     cause: causeOf(daemon, lab, attempt),

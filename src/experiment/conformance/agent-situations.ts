@@ -3,8 +3,8 @@ import { Unreachable } from '../../model/errors.ts';
 import { settle } from '../failover/repair.ts';
 import { isFailure } from '../tests/fresh.ts';
 import { type AgentUnderTest, CannotGoOn, DoesNotApply, BrokenRule } from './agent.ts';
-import type { CheckRun, Chosen } from './conformance-run.ts';
-import { Rig } from './banned-resource.ts';
+import type { ConformanceRun, Chosen } from './conformance-run.ts';
+import { BannedResource } from './banned-resource.ts';
 import type { AgentSituation } from './situation.ts';
 import { agentSituations } from './situations/all.ts';
 
@@ -16,7 +16,7 @@ interface Turn {
 }
 
 /** The situations in which nothing of a group runs come first. Then lab works through the group from its beginning. */
-function turnsOf(run: CheckRun, { resource, primitives }: Chosen): readonly Turn[] {
+function turnsOf(run: ConformanceRun, { resource, primitives }: Chosen): readonly Turn[] {
   const wanted = Object.entries(agentSituations).filter(
     ([name, { needs }]) => run.wants(name) && (needs !== 'promotion' || resource.isPromotable),
   );
@@ -34,12 +34,12 @@ function turnsOf(run: CheckRun, { resource, primitives }: Chosen): readonly Turn
 }
 
 /** Takes the agents of a resource through their situations. The cluster has the resource back afterwards. */
-export async function checkAgents(run: CheckRun, chosen: Chosen): Promise<void> {
+export async function testAgents(run: ConformanceRun, chosen: Chosen): Promise<void> {
   const ended = new Set<Primitive>();
-  let rig: Rig | undefined;
+  let banned: BannedResource | undefined;
   const close = async () => {
-    await rig?.close(run.isSpoiled && run.canRestore);
-    rig = undefined;
+    await banned?.close(run.isSpoiled && run.canRestore);
+    banned = undefined;
   };
   const turns = turnsOf(run, chosen);
   try {
@@ -49,10 +49,10 @@ export async function checkAgents(run: CheckRun, chosen: Chosen): Promise<void> 
       if (run.isSpoiled) await close();
       await run.freshen();
       const agent = async () => {
-        if (!rig) await (rig = new Rig(run.scene, run.stage, chosen.resource)).holdBack();
-        return rig.agentOf(primitive, situation.isAlone ?? false);
+        if (!banned) await (banned = new BannedResource(run.scene, run.stage, chosen.resource)).holdBack();
+        return banned.agentOf(primitive, situation.isAlone ?? false);
       };
-      const why = await take(run, turn, agent, () => rig?.isReady ?? false);
+      const why = await take(run, turn, agent, () => banned?.isReady ?? false);
       if (why === undefined) continue;
       ended.add(primitive);
       if (turns.findLast((one) => one.primitive === primitive) !== turn)
@@ -68,7 +68,7 @@ export async function checkAgents(run: CheckRun, chosen: Chosen): Promise<void> 
 }
 
 /** Plays one situation, and notes its result. @returns why the other situations of this primitive make no sense */
-async function take(run: CheckRun, turn: Turn, agentOf: () => Promise<AgentUnderTest>, isRigReady: () => boolean) {
+async function take(run: ConformanceRun, turn: Turn, agentOf: () => Promise<AgentUnderTest>, isBanned: () => boolean) {
   const { primitive, name, situation } = turn;
   const subject = `${primitive.id}: ${situation.says}`;
   const from = Date.now();
@@ -102,7 +102,7 @@ async function take(run: CheckRun, turn: Turn, agentOf: () => Promise<AgentUnder
     if (error instanceof BrokenRule) add(error.verdict, error.message);
     else if (error instanceof Unreachable) add('failed', `lab lost the guest meanwhile: ${error.message}`);
     else run.leaveOut(`${situation.title} of ${primitive.id}`, error.message);
-    if (situation.isBasic === true || !isRigReady()) return 'start and stop must work first';
+    if (situation.isBasic === true || !isBanned()) return 'start and stop must work first';
     if (error instanceof BrokenRule && !situation.isAlone && (await agent?.recovers())) run.isSpoiled = false;
     return undefined;
   }

@@ -7,7 +7,7 @@ import { sh } from '../../model/sh.ts';
 import { elapsed } from '../../model/text.ts';
 import { sayPrinted } from '../../report/events.ts';
 import type { Stage } from '../experiment.ts';
-import type { Ended, GuestProcess, Keeper } from '../subreaper.ts';
+import type { Ended, GuestProcess, Subreaper } from '../subreaper.ts';
 import guestState from './guest-state.sh';
 import { isPause, sayLeft } from './processes.ts';
 import { withoutSecrets } from '../../report/without-secrets.ts';
@@ -78,7 +78,7 @@ export class AgentUnderTest {
   readonly id: string;
   readonly guest: string;
   readonly agent: ResourceAgent;
-  readonly keeper: Keeper;
+  readonly subreaper: Subreaper;
   /** The paths in the guest of the user's own directories. lab must not change them. */
   readonly mounted: readonly string[];
   /** The warnings of the present situation. */
@@ -99,14 +99,14 @@ export class AgentUnderTest {
     id: string,
     guest: string,
     agent: ResourceAgent,
-    keeper: Keeper,
+    subreaper: Subreaper,
     stage: Pick<Stage, 'tellAction' | 'signal'>,
     mounted: readonly string[],
   ) {
     this.id = id;
     this.guest = guest;
     this.agent = agent;
-    this.keeper = keeper;
+    this.subreaper = subreaper;
     this.#stage = stage;
     this.mounted = mounted;
   }
@@ -115,7 +115,7 @@ export class AgentUnderTest {
   async begin(earlier: readonly ResourceAgent[]): Promise<void> {
     this.#earlier = earlier;
     this.#before = await this.#state();
-    await this.keeper.atEnd([this.agent.call('stop', this.guest, 10_000)]);
+    await this.subreaper.atEnd([this.agent.call('stop', this.guest, 10_000)]);
   }
 
   /** Calls an action. @param good the exit codes that the report shows as no failure @throws BrokenRule if the agent signals strangers */
@@ -130,7 +130,7 @@ export class AgentUnderTest {
     const timeoutMs = Math.min(waitMs, configuredMs);
     const at = Date.now();
     if (action === 'stop') this.#runs = false;
-    const ended = await this.keeper.call({ ...call, timeoutMs });
+    const ended = await this.subreaper.call({ ...call, timeoutMs });
     const { code, ms, output, signals } = ended;
     const isWrong = signals.length > 0 || (good !== undefined && (code === undefined || !good.includes(code)));
     this.#stage.tellAction({ at, ms, guest: this.guest, resource: this.id, action, code, isFailure: isWrong, output });
@@ -233,7 +233,7 @@ export class AgentUnderTest {
     if (this.#hasHarmed) return false;
     try {
       await this.kill();
-      await this.keeper.undo();
+      await this.subreaper.undo();
       await this.stop();
       await this.start();
       return true;
@@ -245,7 +245,7 @@ export class AgentUnderTest {
 
   /** Stops the earlier primitives of the group, in Pacemaker's order. Their own situations judge these stops. */
   async stopEarlier(): Promise<void> {
-    for (const agent of this.#earlier.toReversed()) await this.keeper.call(agent.call('stop', this.guest));
+    for (const agent of this.#earlier.toReversed()) await this.subreaper.call(agent.call('stop', this.guest));
   }
 
   /** Call this after a stop that returned 0. @throws BrokenRule if the guest is not as before */
@@ -274,7 +274,7 @@ export class AgentUnderTest {
   }
 
   processes(): Promise<readonly GuestProcess[]> {
-    return this.keeper.processes(this.agent.unit);
+    return this.subreaper.processes(this.agent.unit);
   }
 
   /** Kills processes of the resource, and sees them go. @param victims default: all @throws LabError if they stay */
@@ -286,8 +286,8 @@ export class AgentUnderTest {
     for (const end = Date.now() + 30_000; Date.now() < end;) {
       const left = (await this.processes()).filter(isVictim);
       if (left.length === 0) return;
-      await this.keeper.kill(left, 'SIGSTOP');
-      await this.keeper.kill(left, 'SIGKILL');
+      await this.subreaper.kill(left, 'SIGSTOP');
+      await this.subreaper.kill(left, 'SIGKILL');
       await setTimeout(20);
     }
     throw new LabError(`the processes of ${this.id} do not end after SIGKILL`);
@@ -318,12 +318,12 @@ export class AgentUnderTest {
 
   /** Runs a program of lab in the guest. @returns what it printed */
   async run(argv: Argv): Promise<string> {
-    return (await this.keeper.call({ argv, env: {}, timeoutMs: 120_000 })).output;
+    return (await this.subreaper.call({ argv, env: {}, timeoutMs: 120_000 })).output;
   }
 
   /** Runs a program that must succeed. @returns what it printed @throws LabError */
   async mustRun(argv: Argv): Promise<string> {
-    const { code, output } = await this.keeper.call({ argv, env: {}, timeoutMs: 600_000 });
+    const { code, output } = await this.subreaper.call({ argv, env: {}, timeoutMs: 600_000 });
     if (code !== 0) throw new LabError(`${argv[0]} failed on ${this.guest}: ${output.trim()}`);
     return output;
   }

@@ -10,7 +10,7 @@ import { sayEvent } from '../../report/events.ts';
 import type { Stage } from '../experiment.ts';
 import { settle } from '../failover/repair.ts';
 import type { Scene } from '../failover/scene.ts';
-import { Keeper } from '../subreaper.ts';
+import { Subreaper } from '../subreaper.ts';
 import { isFailure } from '../tests/fresh.ts';
 import { AgentUnderTest, CannotGoOn, BrokenRule } from './agent.ts';
 
@@ -21,7 +21,7 @@ const longestMs = 4 * 3_600_000;
  * A resource that the cluster keeps stopped, and the guest on which lab calls its agents. If there is a choice, the resource has not
  * run on that guest, so that nothing of it is there before its first start.
  */
-export class Rig {
+export class BannedResource {
   readonly #scene: Scene;
   readonly #stage: Stage;
   readonly #resource: Resource;
@@ -31,7 +31,7 @@ export class Rig {
   /** Whether the cluster has stopped the resource. */
   isReady = false;
   /** Lets the cluster start the resource again, also if lab is killed. */
-  #holder: Keeper | undefined;
+  #holder: Subreaper | undefined;
 
   constructor(scene: Scene, stage: Stage, resource: Resource) {
     this.#scene = scene;
@@ -59,8 +59,8 @@ export class Rig {
 
     const node = scene.nodes.includes(guest) ? guest : certain(scene.nodes[0], 'a node');
     const [hold, release] = certain(scene.inspection.holdBack, 'a way to stop a resource')(resource);
-    this.#holder = await Keeper.on(hosts, node);
-    await this.#holder.undoLater(`${Keeper.afterTheOthers} ${quote(sh(release))}`);
+    this.#holder = await Subreaper.on(hosts, node);
+    await this.#holder.undoLater(`${Subreaper.afterTheOthers} ${quote(sh(release))}`);
     const at = Date.now();
     this.#stage.tellRepair(`lab has the cluster stop ${resource.id}`);
     await mustRun(hosts.host(node), sh(hold));
@@ -89,9 +89,9 @@ export class Rig {
         if (!(error instanceof BrokenRule || error instanceof CannotGoOn)) throw error;
         throw new CannotGoOn(`${earlier.id} must run first, but ${error.message}`);
       });
-      const keeper = await Keeper.on(this.#scene.context.hosts, this.#guest);
+      const subreaper = await Subreaper.on(this.#scene.context.hosts, this.#guest);
       const mounted = this.#scene.context.lab.mounts.map(({ to }) => to);
-      const next = new AgentUnderTest(id, this.#guest, agent, keeper, this.#stage, mounted);
+      const next = new AgentUnderTest(id, this.#guest, agent, subreaper, this.#stage, mounted);
       this.#agents.push(next);
       const before = primitives.slice(
         0,
@@ -111,7 +111,7 @@ export class Rig {
   }
 
   async #endLast(isLost = false): Promise<void> {
-    await this.#agents.pop()?.keeper.close(isLost ? 0 : longestMs);
+    await this.#agents.pop()?.subreaper.close(isLost ? 0 : longestMs);
   }
 
   /** @param at when the cluster was told to stop the resource */

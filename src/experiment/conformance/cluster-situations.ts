@@ -4,12 +4,12 @@ import { faultNamed } from '../../faults/all.ts';
 import { until } from '../../model/until.ts';
 import { checkersOf } from '../checkers/of-clients.ts';
 import type { RunningClients } from '../clients/running-clients.ts';
-import { Misbehaved } from '../experiment.ts';
+import { Anomaly } from '../experiment.ts';
 import type { Outcome } from '../failover/reaction.ts';
 import { activeOn } from '../failover/scene.ts';
-import { type FaultWords, NotTried, suffer, type Suffered } from '../failover/play-fault.ts';
+import { type FaultWords, NotTried, playFault, type FaultResult } from '../failover/play-fault.ts';
 import { isFailure } from '../tests/fresh.ts';
-import type { CheckRun } from './conformance-run.ts';
+import type { ConformanceRun } from './conformance-run.ts';
 import type { ClusterSituation } from './situation.ts';
 import { clusterSituations, serviceSituations } from './situations/all.ts';
 
@@ -22,14 +22,14 @@ interface Seen extends Partial<Outcome> {
 
 /** Takes resources through the situations of the cluster. One fault counts for all resources that it has hit. */
 export class ClusterSituations {
-  readonly #run: CheckRun;
+  readonly #run: ConformanceRun;
   /** By the name of the situation and the id of the resource. */
   readonly #seen = new Map<string, Seen>();
   /** The last fault that the cluster has survived, with the resources that it has hit. */
   #last: { readonly words: FaultWords; readonly resources: readonly Resource[] } | undefined;
   #hasPlayed = false;
 
-  constructor(run: CheckRun) {
+  constructor(run: ConformanceRun) {
     this.#run = run;
   }
 
@@ -40,7 +40,7 @@ export class ClusterSituations {
     return answer;
   }
 
-  async check(resource: Resource): Promise<void> {
+  async test(resource: Resource): Promise<void> {
     const run = this.#run;
     this.#last = undefined;
     for (const [name, situation] of Object.entries(run.scene.service ? serviceSituations : clusterSituations)) {
@@ -81,46 +81,46 @@ export class ClusterSituations {
     }
     run.options.onDoing(`${resource.id}: ${situation.says(victim, resource.isSingle ? 'moves' : 'runs on')}`);
 
-    let suffered = isPrepared ? undefined : await this.#suffer([situation.fault(victim, resource)]);
+    let result = isPrepared ? undefined : await this.#playFault([situation.fault(victim, resource)]);
     const then = run.isSpoiled
       ? []
       : (situation.afterwards?.(victim, scene.nodes, activeOn(await scene.view(), resource)) ?? []);
-    if (then.length > 0) suffered = await this.#suffer(then);
+    if (then.length > 0) result = await this.#playFault(then);
     run.isSpoiled ||= situation.spoils === true;
 
     const time = { victim, from, to: Date.now() };
     // Other resources count only if this very fault has hit them, and all went well for the cluster.
-    if (!situation.afterwards && suffered?.wrong === undefined)
-      for (const [other, outcome] of suffered?.outcomes ?? [])
+    if (!situation.afterwards && result?.wrong === undefined)
+      for (const [other, outcome] of result?.outcomes ?? [])
         if (outcome.guest !== undefined && !outcome.wrong)
           this.#seen.set(`${name} ${other.id}`, { ...time, ...outcome });
-    const own = suffered?.outcomes.get(resource);
-    return { ...time, ms: own?.ms, wrong: own?.wrong ?? suffered?.wrong };
+    const own = result?.outcomes.get(resource);
+    return { ...time, ms: own?.ms, wrong: own?.wrong ?? result?.wrong };
   }
 
   /** Plays faults while the clients write and read. */
-  async #suffer(faults: readonly FaultWords[]): Promise<Suffered> {
+  async #playFault(faults: readonly FaultWords[]): Promise<FaultResult> {
     const run = this.#run;
     const { clients: choices } = run.options;
     this.#last = undefined;
     this.#hasPlayed = true;
     let clients: RunningClients | undefined;
-    const check = async () => {
+    const judge = async () => {
       const operations = (await clients?.readAll()) ?? [];
       for (const checker of checkersOf(choices)) {
         const [mistake] = (await checker.meanwhile?.(operations)) ?? [];
-        if (mistake !== undefined) throw new Misbehaved(undefined, `the clients saw: ${mistake}`);
+        if (mistake !== undefined) throw new Anomaly(undefined, `the clients saw: ${mistake}`);
       }
     };
     try {
       // A server may need a moment after the last repair.
       const start = () => (choices ? run.stage.startClients(choices) : Promise.resolve(undefined));
       clients = choices && ((await until(start, 15_000, run.stage.signal)) ?? (await start()));
-      const suffered = await suffer(run.scene, run.stage, faults, check);
-      run.isSpoiled = suffered.wrong !== undefined || [...suffered.outcomes.values()].some(({ wrong }) => wrong);
+      const result = await playFault(run.scene, run.stage, faults, judge);
+      run.isSpoiled = result.wrong !== undefined || [...result.outcomes.values()].some(({ wrong }) => wrong);
       const [words] = faults;
-      if (words && !run.isSpoiled) this.#last = { words, resources: [...suffered.outcomes.keys()] };
-      return suffered;
+      if (words && !run.isSpoiled) this.#last = { words, resources: [...result.outcomes.keys()] };
+      return result;
     } catch (error) {
       if (!isFailure(error) || error instanceof NotTried || error.exitCode !== 1) throw error;
       run.isSpoiled = true;

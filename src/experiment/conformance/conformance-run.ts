@@ -16,7 +16,7 @@ export interface Chosen {
 }
 
 /** What the user has chosen for one run of `lab check`. */
-export interface CheckOptions extends Listener {
+export interface ConformanceOptions extends Listener {
   /** The names of situations. Undefined: all. */
   readonly only?: readonly string[];
   readonly clients?: ClientChoices;
@@ -25,17 +25,17 @@ export interface CheckOptions extends Listener {
 }
 
 /** One run of `lab check`: its results, and the state of its lab. */
-export class CheckRun {
+export class ConformanceRun {
   readonly scene: Scene;
   readonly stage: Stage;
-  readonly options: CheckOptions;
+  readonly options: ConformanceOptions;
   readonly results: SituationResult[] = [];
   readonly leftOut: LeftOut[] = [];
   /** Set if a situation has left the cluster in a state on which the next one must not build. */
   isSpoiled = false;
   readonly #saved: Saved | undefined;
 
-  constructor(scene: Scene, stage: Stage, saved: Saved | undefined, options: CheckOptions) {
+  constructor(scene: Scene, stage: Stage, saved: Saved | undefined, options: ConformanceOptions) {
     this.scene = scene;
     this.stage = stage;
     this.options = options;

@@ -19,13 +19,13 @@ import { runExperiment } from '../run.ts';
 import { subjectOf } from '../subject.ts';
 import { testAlone } from '../tests/alone.ts';
 import { isFailure, NotStarted } from '../tests/fresh.ts';
-import { checkAgents } from './agent-situations.ts';
-import { CheckRun, type Chosen, type CheckOptions } from './conformance-run.ts';
+import { testAgents } from './agent-situations.ts';
+import { ConformanceRun, type Chosen, type ConformanceOptions } from './conformance-run.ts';
 import { ClusterSituations } from './cluster-situations.ts';
 import type { LeftOut, SituationResult } from './results.ts';
 import { agentSituations, clusterSituations, risks, situationNames } from './situations/all.ts';
 
-export interface CheckChoices extends ClientOptions, Omit<CheckOptions, 'clients'> {
+export interface ConformanceChoices extends ClientOptions, Omit<ConformanceOptions, 'clients'> {
   /** The ids of groups, clones and primitives. Empty: all resources of the user. */
   readonly resources: readonly string[];
   /** The path of a file for the results, as JUnit XML. */
@@ -49,7 +49,7 @@ export interface Checked {
 const command = 'lab check';
 
 /** `lab check`: takes resources through all situations. @throws BadInput before any situation; NotStarted, Held, Declined, Interrupted */
-export async function runCheck(session: Session, choices: CheckChoices): Promise<Checked> {
+export async function testConformance(session: Session, choices: ConformanceChoices): Promise<Checked> {
   const lab = writtenLab(session);
   const unknown = choices.only?.find((name) => !situationNames(lab).includes(name));
   if (unknown !== undefined)
@@ -72,7 +72,7 @@ export async function runCheck(session: Session, choices: CheckChoices): Promise
   try {
     await agree(session, choices);
     const notWhole = await start(session, choices);
-    const checked = await withContext(session, (context) => checkIn(context, { ...choices, onResult }, notWhole));
+    const checked = await withContext(session, (context) => testIn(context, { ...choices, onResult }, notWhole));
     writeJunit(checked.leftOut, checked.error);
     return checked;
   } finally {
@@ -94,7 +94,7 @@ function junitOf(results: readonly SituationResult[], leftOut: readonly LeftOut[
 }
 
 /** Asks before lab disturbs guests that it cannot put back. @throws Declined, BadInput */
-function agree(session: Session, { yes }: CheckChoices): Promise<void> {
+function agree(session: Session, { yes }: ConformanceChoices): Promise<void> {
   return withContext(session, async (context) => {
     if (context.isSimulated)
       throw badInput(command, 'found a simulated host, which runs no agents', 'leave out --host');
@@ -105,7 +105,7 @@ function agree(session: Session, { yes }: CheckChoices): Promise<void> {
 }
 
 /** Brings the lab up. @returns the failure of `lab up`, which may be the mistake of an agent @throws NotStarted */
-async function start(session: Session, { yes }: CheckChoices): Promise<RunFailed | undefined> {
+async function start(session: Session, { yes }: ConformanceChoices): Promise<RunFailed | undefined> {
   try {
     await bringUp(session, { brief: true, yes });
     return undefined;
@@ -149,17 +149,21 @@ export function chosenOf(resources: readonly Resource[], ids: readonly string[])
   });
 }
 
-async function checkIn(context: Context, choices: CheckChoices, notWhole: RunFailed | undefined): Promise<Checked> {
+async function testIn(
+  context: Context,
+  choices: ConformanceChoices,
+  notWhole: RunFailed | undefined,
+): Promise<Checked> {
   const scene = await sceneAfter(context, notWhole);
   const chosen = chosenOf(scene.resources, choices.resources);
   await assertActs(scene);
   await warnIfEmulated(context);
   choices.onDoing('lab saves the cluster');
   const saved = await saveSandbox(scene, 'check');
-  let run: CheckRun | undefined;
+  let run: ConformanceRun | undefined;
   const scenario = async (stage: Stage) => {
-    run = new CheckRun(scene, stage, saved, { ...choices, clients: chosenClients(context.lab, choices) });
-    await checkAll(run, chosen, notWhole);
+    run = new ConformanceRun(scene, stage, saved, { ...choices, clients: chosenClients(context.lab, choices) });
+    await testAll(run, chosen, notWhole);
   };
   const failures = () => (run?.results ?? []).flatMap(({ verdict, says }) => (verdict === 'failed' ? says : []));
   const leftover = saved ? undefined : 'the last fault may still go on; to end it: lab up';
@@ -181,7 +185,7 @@ async function assertActs(scene: Scene): Promise<void> {
   if (off) throw new LabError(`nothing can fail over: ${off.says}`, `lab ssh ${scene.nodes[0] ?? ''} -- ${off.undo}`);
 }
 
-async function putBack(saved: Saved | undefined, { onDoing }: CheckChoices, notWhole: RunFailed | undefined) {
+async function putBack(saved: Saved | undefined, { onDoing }: ConformanceChoices, notWhole: RunFailed | undefined) {
   onDoing('lab puts the cluster back');
   await saved?.putBack().catch((error: unknown) => {
     // A cluster that was not whole before cannot become whole now. `lab up` has told why.
@@ -190,7 +194,7 @@ async function putBack(saved: Saved | undefined, { onDoing }: CheckChoices, notW
   await saved?.remove();
 }
 
-async function checkAll(run: CheckRun, all: readonly Chosen[], notWhole: RunFailed | undefined): Promise<void> {
+async function testAll(run: ConformanceRun, all: readonly Chosen[], notWhole: RunFailed | undefined): Promise<void> {
   const { scene, options } = run;
   const cluster = new ClusterSituations(run);
   const node = scene.context.hosts.host(certain(scene.nodes[0], 'a node'));
@@ -225,8 +229,8 @@ async function checkAll(run: CheckRun, all: readonly Chosen[], notWhole: RunFail
     // Agents begin on guests that know nothing of the earlier faults.
     if (cluster.hasPlayed() && run.canRestore && Object.keys(agentSituations).some((name) => run.wants(name)))
       run.isSpoiled = true;
-    await checkAgents(run, chosen);
-    if (isRunning && !notWhole) await cluster.check(resource);
+    await testAgents(run, chosen);
+    if (isRunning && !notWhole) await cluster.test(resource);
     else if (Object.keys(clusterSituations).some((name) => run.wants(name)))
       run.leaveOut(`the failover of ${id}`, 'the cluster must be whole first');
   }

@@ -7,13 +7,13 @@ import { faultNamed } from '../../faults/all.ts';
 import { type Fault, takesResource } from '../../faults/fault.ts';
 import { LabError } from '../../model/errors.ts';
 import { sayEvent, type TimedEvent } from '../../report/events.ts';
-import { Misbehaved, type Stage } from '../experiment.ts';
+import { Anomaly, type Stage } from '../experiment.ts';
 import { isFailure } from '../tests/fresh.ts';
 import { reactionOfService } from './of-service.ts';
 import { type Outcome, reactionTo } from './reaction.ts';
 import { repair } from './repair.ts';
 import { activeOn, type Scene } from './scene.ts';
-import { Lives } from './still-active.ts';
+import { PowerObserver } from './still-active.ts';
 import { filterAsync } from '../../model/at-once.ts';
 
 /** The words that follow `lab fault`: the name of a fault, its guest or resource, and further arguments. */
@@ -23,7 +23,7 @@ export type FaultWords = readonly [name: string, target: string, ...others: stri
 export class NotTried extends LabError {}
 
 /** What a fault has done to a cluster. */
-export interface Suffered {
+export interface FaultResult {
   /** For each resource that the fault has hit, and for each other one that has failed. */
   readonly outcomes: ReadonlyMap<Resource, Outcome>;
   /** What went wrong with the clients, or with the cluster as a whole. */
@@ -36,13 +36,13 @@ const mayMoveMs = 15_000;
 /**
  * The rules of a failover. lab begins faults of one kind, judges the resources and the clients, and only then repairs the cluster.
  * After a mistake, lab repairs nothing.
- * @param check judges the clients, and throws Misbehaved
+ * @param judge judges the clients, and throws Anomaly
  * @throws NotTried, Interrupted
  */
-export async function suffer(scene: Scene, stage: Stage, all: readonly FaultWords[], check: () => Promise<void>) {
+export async function playFault(scene: Scene, stage: Stage, all: readonly FaultWords[], judge: () => Promise<void>) {
   const fault = faultNamed(all[0]?.[0] ?? '');
   const before = await scene.view();
-  const lives = await new Lives(scene).begin();
+  const power = await new PowerObserver(scene).begin();
   const { victims, resources } = targetsOf(scene, fault, all, before);
   const at = await begin(scene, stage, all);
   const { reaction = 'may-move', isGentle = false } = fault;
@@ -54,10 +54,10 @@ export async function suffer(scene: Scene, stage: Stage, all: readonly FaultWord
     const { signal } = stage;
     await setTimeout(mayMoveMs, undefined, { signal }).catch(() => assertGoesOn({ signal }));
   } else {
-    const hit = { reaction, victims, resources, before, lives, at, isTold: isGentle };
+    const hit = { reaction, victims, resources, before, power, at, isTold: isGentle };
     for (const [resource, outcome] of await reactionTo(scene, hit)) outcomes.set(resource, outcome);
   }
-  if (isGentle && !scene.service) await addFencing(outcomes, fault, scene, lives);
+  if (isGentle && !scene.service) await addFencing(outcomes, fault, scene, power);
 
   /** Adds the failed actions of agents to the outcomes. @returns whether all is well */
   function isWell(missing: readonly Resource[] = []): boolean {
@@ -75,17 +75,17 @@ export async function suffer(scene: Scene, stage: Stage, all: readonly FaultWord
 
   try {
     // A client may get no answer while packets are lost, although nothing is wrong.
-    if (isWell() && reaction !== 'may-move') await check();
-    if (!isWell()) return { outcomes } satisfies Suffered;
+    if (isWell() && reaction !== 'may-move') await judge();
+    if (!isWell()) return { outcomes } satisfies FaultResult;
     stage.tellRepair('lab fault end');
     // The cluster may still lose a node after the fault, because corosync first waits for token and consensus.
     const steadyMs = reaction === 'may-move' ? 2.5 * scene.context.lab.cluster.token : 0;
-    if (isWell(await repair(scene, steadyMs))) await check();
-    return { outcomes } satisfies Suffered;
+    if (isWell(await repair(scene, steadyMs))) await judge();
+    return { outcomes } satisfies FaultResult;
   } catch (error) {
     if (!isFailure(error) || error.exitCode !== 1) throw error;
-    const wrong = error instanceof Misbehaved ? error.message : `the cluster does not become whole: ${error.message}`;
-    return (isWell() ? { outcomes, wrong } : { outcomes }) satisfies Suffered;
+    const wrong = error instanceof Anomaly ? error.message : `the cluster does not become whole: ${error.message}`;
+    return (isWell() ? { outcomes, wrong } : { outcomes }) satisfies FaultResult;
   }
 }
 
@@ -93,9 +93,14 @@ export async function suffer(scene: Scene, stage: Stage, all: readonly FaultWord
  * Marks the outcomes of a gentle fault as wrong if a guest was fenced. The logs may not tell of the failed stop behind
  * it, because the guest loses its last lines with its power.
  */
-async function addFencing(outcomes: Map<Resource, Outcome>, { breaksResource }: Fault, scene: Scene, lives: Lives) {
+async function addFencing(
+  outcomes: Map<Resource, Outcome>,
+  { breaksResource }: Fault,
+  scene: Scene,
+  power: PowerObserver,
+) {
   if (breaksResource && [...outcomes.keys()].some(({ fencesOnFailure }) => fencesOnFailure)) return;
-  const fenced = await filterAsync(scene.nodes, (node) => lives.hasEnded(node));
+  const fenced = await filterAsync(scene.nodes, (node) => power.hasEnded(node));
   if (fenced.length === 0) return;
   const wrong = `the cluster fenced ${fenced.join(' and ')}, which it need not do; usually a stop failed there`;
   for (const [resource, outcome] of outcomes) outcomes.set(resource, { ...outcome, wrong: outcome.wrong ?? wrong });

@@ -2,9 +2,9 @@ import type { ClusterView } from '../../drivers/clusters/cluster-driver.ts';
 import type { Resource } from '../../drivers/clusters/inspection.ts';
 import type { Reaction } from '../../faults/fault.ts';
 import { elapsed } from '../../model/text.ts';
-import { Calm } from './transition-timeout.ts';
+import { IdleTimer } from './idle-timer.ts';
 import { activeOn, type Scene, type Views } from './scene.ts';
-import { type Lives, stillActive } from './still-active.ts';
+import { type PowerObserver, stillActive } from './still-active.ts';
 import { driversFor } from '../../drivers/index.ts';
 
 /** What has become of a resource that a fault has hit. */
@@ -26,7 +26,7 @@ export interface Hit {
   readonly resources: readonly Resource[];
   /** The cluster before the fault. */
   readonly before: ClusterView;
-  readonly lives: Lives;
+  readonly power: PowerObserver;
   /** Whether the cluster learns of the fault at once, and not from a lost token or a monitor. */
   readonly isTold: boolean;
   /** In milliseconds since 1970. */
@@ -38,7 +38,7 @@ export async function reactionTo(scene: Scene, hit: Hit): Promise<ReadonlyMap<Re
   const { victims, reaction } = hit;
   const witnesses = reaction === 'moves' ? scene.nodes.filter((node) => !victims.includes(node)) : scene.nodes;
   const outcomes = new Map<Resource, Outcome>();
-  const calm = new Calm(scene);
+  const idle = new IdleTimer(scene);
   // corosync needs little more than two tokens.
   const noticedWithinMs = 60_000 + 10 * scene.context.lab.cluster.token;
   for (let isNoticed = false; ;) {
@@ -46,8 +46,8 @@ export async function reactionTo(scene: Scene, hit: Hit): Promise<ReadonlyMap<Re
     isNoticed ||= hasNoticed(views, hit);
     const isHandled = isNoticed && [...views.values()].every(({ unclean = [] }) => unclean.length === 0);
     // Only a monitor notices a dead server, so that wait counts from the fault on.
-    if (!isNoticed && reaction !== 'restarts' && Date.now() - hit.at < noticedWithinMs) calm.restart();
-    const calmMs = witnesses.length === 0 ? Infinity : await calm.ms(views);
+    if (!isNoticed && reaction !== 'restarts' && Date.now() - hit.at < noticedWithinMs) idle.restart();
+    const idleMs = witnesses.length === 0 ? Infinity : await idle.ms(views);
     for (const resource of hit.resources.filter((one) => !outcomes.has(one))) {
       const ms = Date.now() - hit.at;
       // A clone runs elsewhere anyway. It has survived only if it still does when the cluster has dealt with the fault.
@@ -55,10 +55,10 @@ export async function reactionTo(scene: Scene, hit: Hit): Promise<ReadonlyMap<Re
       const survived = mayJudge ? await survival(scene, hit, resource, views) : undefined;
       const monitorMs = reaction === 'restarts' ? Math.max(...resource.primitives.map((p) => p.monitorMs ?? 0)) : 0;
       if (survived) outcomes.set(resource, { ms, ...survived });
-      else if (calmMs > resource.reactsWithinMs + monitorMs)
+      else if (idleMs > resource.reactsWithinMs + monitorMs)
         outcomes.set(resource, { ms, wrong: whyNot(resource, hit, views, isNoticed) });
     }
-    if (outcomes.size === hit.resources.length && (isHandled || calmMs > 5000)) return outcomes;
+    if (outcomes.size === hit.resources.length && (isHandled || idleMs > 5000)) return outcomes;
     await scene.pause();
   }
 }
@@ -76,14 +76,14 @@ function hasNoticed(views: Views, { reaction, victims, before, isTold }: Hit): b
 
 /** Undefined as long as the resource is not where it must be. */
 async function survival(scene: Scene, hit: Hit, resource: Resource, views: Views) {
-  const { reaction, victims, before, lives } = hit;
+  const { reaction, victims, before, power } = hit;
   // Each guest knows best what runs on it.
   const holders = [...views].flatMap(([node, view]) => (activeOn(view, resource).includes(node) ? node : []));
   const heir = holders.find((node) => !victims.includes(node));
   if (heir !== undefined) {
     const former = resource.isSingle ? activeOn(before, resource).filter((node) => node !== heir) : [];
     for (const node of former) {
-      const proof = await stillActive(scene, lives, resource, node);
+      const proof = await stillActive(scene, power, resource, node);
       const state = resource.isPromotable ? 'is promoted' : 'runs';
       if (proof) return { guest: heir, wrong: `${resource.id} ${state} on ${heir}, and still on ${node}: ${proof}` };
     }
@@ -94,7 +94,7 @@ async function survival(scene: Scene, hit: Hit, resource: Resource, views: Views
   if (reaction === 'restarts') return (await scene.isIdle(holder)) ? { guest: holder } : undefined;
   // The guest has won the split if all others have lost their power.
   const others = scene.nodes.filter((node) => node !== holder);
-  const haveEnded = await Promise.all(others.map((node) => lives.hasEnded(node)));
+  const haveEnded = await Promise.all(others.map((node) => power.hasEnded(node)));
   const isAlone = others.every((node) => views.get(holder)?.off?.includes(node));
   // A guest that fences itself keeps its domain.
   const { keepsDomain = false } = driversFor(scene.context.lab).fencing;

@@ -8,7 +8,7 @@ import { driversFor } from '../../drivers/index.ts';
 import { LabError } from '../../model/errors.ts';
 import { mustRun } from '../../model/must-run.ts';
 import { sh } from '../../model/sh.ts';
-import { Calm } from './transition-timeout.ts';
+import { IdleTimer } from './idle-timer.ts';
 import { settleService } from './of-service.ts';
 import { activeOn, type Scene, type Views } from './scene.ts';
 
@@ -64,12 +64,12 @@ export async function repair(scene: Scene, steadyMs = 0): Promise<readonly Resou
 
 /** Waits until the nodes that answer agree on who is in the cluster, and have nobody left to fence. */
 async function afterFencing(scene: Scene): Promise<Views> {
-  const calm = new Calm(scene);
+  const idle = new IdleTimer(scene);
   for (;;) {
     const views = await scene.look();
     const memberships = new Set([...views.values()].map(({ online }) => String(online.toSorted())));
     const isClean = [...views.values()].every(({ unclean = [] }) => unclean.length === 0);
-    if ((memberships.size <= 1 && isClean) || (await calm.ms(views)) > 5000) return views;
+    if ((memberships.size <= 1 && isClean) || (await idle.ms(views)) > 5000) return views;
     await scene.pause();
   }
 }
@@ -82,7 +82,7 @@ async function afterFencing(scene: Scene): Promise<Views> {
  */
 export async function settle(scene: Scene, wanted = scene.running, steadyMs = 0): Promise<readonly Resource[]> {
   if (scene.service) return settleService(scene, scene.service).then(() => []);
-  const calm = new Calm(scene);
+  const idle = new IdleTimer(scene);
   const absentIn = (view?: ClusterView) => scene.nodes.filter((node) => !view?.online.includes(node));
   const patienceMs = Math.max(10_000, ...wanted.map(({ reactsWithinMs }) => reactsWithinMs));
   for (let wholeSince: number | undefined; ;) {
@@ -95,7 +95,7 @@ export async function settle(scene: Scene, wanted = scene.running, steadyMs = 0)
     if (isWhole && wholeSince !== undefined && Date.now() - wholeSince >= steadyMs) return [];
     wholeSince = isWhole ? (wholeSince ?? Date.now()) : undefined;
     await scene.pause();
-    if (isWhole || (await calm.ms(views)) < patienceMs) continue;
+    if (isWhole || (await idle.ms(views)) < patienceMs) continue;
     if (absent.length === 0) return missing;
     throw new NodeMissing([`the cluster lacks ${absent.join(' and ')}`, ...(view?.failed ?? [])].join('; '));
   }

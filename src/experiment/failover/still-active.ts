@@ -1,11 +1,11 @@
 import { type Resource, ocf } from '../../drivers/clusters/inspection.ts';
 import { driversFor } from '../../drivers/index.ts';
 import { guestNamed } from '../../config/named.ts';
-import { Keeper } from '../subreaper.ts';
+import { Subreaper } from '../subreaper.ts';
 import { activeOn, type Scene, unlessLost } from './scene.ts';
 
 /** Tells whether guests have lived on since a fault began. It asks the hypervisor, because the cluster may claim a fencing that never happened. */
-export class Lives {
+export class PowerObserver {
   readonly #scene: Scene;
   readonly #domains = new Map<string, string | undefined>();
 
@@ -42,23 +42,23 @@ export class Lives {
  * may be dead while its servers run on.
  * @returns how lab knows it. Undefined if the resource is not active there
  */
-export async function stillActive(scene: Scene, lives: Lives, resource: Resource, node: string) {
-  if (await lives.hasEnded(node)) return undefined;
+export async function stillActive(scene: Scene, power: PowerObserver, resource: Resource, node: string) {
+  if (await power.hasEnded(node)) return undefined;
   const agents = resource.primitives.flatMap(({ id, agent }) => (typeof agent === 'object' ? { id, agent } : []));
-  if (await lives.isPaused(node)) return `${node} is only paused, and nobody has fenced it`;
+  if (await power.isPaused(node)) return `${node} is only paused, and nobody has fenced it`;
   if (agents.length === 0) {
     const view = (await scene.look([node])).get(node);
     return view && activeOn(view, resource).includes(node) ? `${node} says so itself` : undefined;
   }
   const active = resource.isPromotable ? [ocf.promoted, ocf.promotedDegraded] : [ocf.success, ocf.degraded];
-  const keeper = await Keeper.on(scene.context.hosts, node);
+  const subreaper = await Subreaper.on(scene.context.hosts, node);
   try {
     for (const { id, agent } of agents) {
-      const ended = await unlessLost(keeper.call(agent.call('monitor', node)));
+      const ended = await unlessLost(subreaper.call(agent.call('monitor', node)));
       if (ended?.code !== undefined && active.includes(ended.code)) return `the monitor of ${id} says so`;
     }
     return undefined;
   } finally {
-    await keeper.close();
+    await subreaper.close();
   }
 }

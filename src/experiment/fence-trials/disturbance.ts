@@ -25,8 +25,8 @@ export interface Disturbance {
   readonly isByHand?: boolean;
   /** The commands that begin the fault, for the dry run. */
   readonly begin: readonly Command[];
-  /** Makes the fault happen, and returns when the cluster has coped with it. @throws Misbehaved */
-  readonly play: (witness: Witness, stage: Pick<Stage, 'check'>) => Promise<void>;
+  /** Makes the fault happen, and returns when the cluster has coped with it. @throws Anomaly */
+  readonly play: (witness: Witness, stage: Pick<Stage, 'judge'>) => Promise<void>;
 }
 
 export const badTrial = (message: string, hint: string): BadInput => badInput('lab fence-test', message, hint);

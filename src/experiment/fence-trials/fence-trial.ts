@@ -14,7 +14,7 @@ import type { Chapter, Evidence, Readers, Trial } from '../../model/step.ts';
 import { prepareReports } from '../../report/reports.ts';
 import { rightVictim } from '../checkers/right-victim.ts';
 import { sharedDisk } from '../checkers/shared-disk.ts';
-import { type Checker, Misbehaved, type Stage } from '../experiment.ts';
+import { type Checker, Anomaly, type Stage } from '../experiment.ts';
 import { runExperiment } from '../run.ts';
 import { subjectOf } from '../subject.ts';
 import { disturbanceOf, type TrialChoice } from './choice.ts';
@@ -181,7 +181,7 @@ async function bothHalves(
     (work) => secondHalf(context.session, witness, disturbance, lacksFencing ? undefined : work),
   );
   if (first) throw first;
-  if (second instanceof Misbehaved) throw second;
+  if (second instanceof Anomaly) throw second;
   if (second) throw new LabError(`not all guests are back in the cluster: ${second.message}`);
 }
 
@@ -253,7 +253,7 @@ function asTrial(witness: Witness, id: string, title: string, work: Work): Trial
       try {
         return { passed: true, says: await work(), measured, transcript };
       } catch (error) {
-        if (!(error instanceof Misbehaved)) throw error;
+        if (!(error instanceof Anomaly)) throw error;
         const { layer, message: says } = error;
         return { passed: false, layer, says, hint: 'lab up brings all guests back', measured, transcript };
       }
@@ -264,7 +264,7 @@ function asTrial(witness: Witness, id: string, title: string, work: Work): Trial
 /** In milliseconds. So long may a node take from the start of its Pacemaker until it is online. */
 const rejoinMs = 180_000;
 
-/** Checks that all guests are in the cluster, and reads their boot ids for the checker `rightVictim`. @throws Misbehaved */
+/** Checks that all guests are in the cluster, and reads their boot ids for the checker `rightVictim`. @throws Anomaly */
 async function rejoined(witness: Witness, { isByHand }: Disturbance): Promise<string> {
   // Nothing has waited for the nodes of a cluster that people made.
   await until(async () => (await witness.absent()).length === 0, isByHand ? rejoinMs : 0);

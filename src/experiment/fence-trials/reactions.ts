@@ -1,6 +1,6 @@
 import type { Guest } from '../../config/lab.ts';
 import { until } from '../../model/until.ts';
-import { Misbehaved, type Stage } from '../experiment.ts';
+import { Anomaly, type Stage } from '../experiment.ts';
 import { clusterTimeoutMs, mustHappen, type Witness } from './witness.ts';
 
 /*
@@ -27,23 +27,20 @@ export async function noticingLoss<T>(witness: Witness, guests: readonly Guest[]
 /**
  * Waits until the domain of a guest has restarted or is off. This is no fencing yet, because a guest also restarts after a panic.
  * @param victims the guests that may go down
- * @throws Misbehaved if it is another guest
+ * @throws Anomaly if it is another guest
  */
 export async function goesDown(witness: Witness, victims: readonly Guest[]): Promise<Guest> {
   const late = `nobody was fenced within ${clusterTimeoutMs / 1000} s`;
   const loser = await mustHappen('fencing', late, () => witness.restarted());
   witness.mark('domainGoneMs', `the domain of ${loser.name} has restarted or is off`);
   if (!victims.includes(loser))
-    throw new Misbehaved(
-      'fencing',
-      `${loser.name} was fenced, and not ${victims.map(({ name }) => name).join(' or ')}`,
-    );
+    throw new Anomaly('fencing', `${loser.name} was fenced, and not ${victims.map(({ name }) => name).join(' or ')}`);
   witness.measured.fenced = loser.name;
   witness.losers = [loser.name];
   return loser;
 }
 
-/** Waits until the survivor sees a guest offline, and not unclean. @throws Misbehaved */
+/** Waits until the survivor sees a guest offline, and not unclean. @throws Anomaly */
 export async function knowsOfFencing(witness: Witness, loser: Guest): Promise<void> {
   const { survivor } = witness;
   await mustHappen('fencing', `${survivor.name} does not know that ${loser.name} was fenced`, async () => {
@@ -55,16 +52,16 @@ export async function knowsOfFencing(witness: Witness, loser: Guest): Promise<vo
   witness.mark('fencedMs', `${survivor.name} knows that ${loser.name} was fenced; its domain is ${domain}`);
 }
 
-/** Waits until the survivor is quorate, and has the checkers judge before lab repairs anything. @throws Misbehaved */
-export async function goesOn(witness: Witness, { check }: Pick<Stage, 'check'>): Promise<void> {
+/** Waits until the survivor is quorate, and has the checkers judge before lab repairs anything. @throws Anomaly */
+export async function goesOn(witness: Witness, { judge }: Pick<Stage, 'judge'>): Promise<void> {
   const { survivor } = witness;
   await mustHappen('quorum', `${survivor.name} lost its quorum`, async () => (await witness.viewOf(survivor))?.quorate);
   witness.mark('quorateMs', `${survivor.name} is quorate`);
-  await check();
+  await judge();
 }
 
-/** All three reactions, if the victim is known. @throws Misbehaved */
-export function isFenced(witness: Witness, stage: Pick<Stage, 'check'>, victim: Guest): Promise<void> {
+/** All three reactions, if the victim is known. @throws Anomaly */
+export function isFenced(witness: Witness, stage: Pick<Stage, 'judge'>, victim: Guest): Promise<void> {
   const others = witness.lab.guests.filter((guest) => guest !== victim);
   return noticingLoss(witness, others, async () => {
     await knowsOfFencing(witness, await goesDown(witness, [victim]));

@@ -6,15 +6,15 @@ import { brief, ifReachable } from '../../model/errors.ts';
 import type { Host, HostName, Ran } from '../../model/host.ts';
 import { type Nothing, until } from '../../model/until.ts';
 import type { Boots } from '../checkers/right-victim.ts';
-import { Misbehaved } from '../experiment.ts';
+import { Anomaly } from '../experiment.ts';
 
 /** In milliseconds. The cluster has this long to act, also on a slow machine. */
 export const clusterTimeoutMs = 900_000;
 
-/** Calls `read` until it returns a value. @param late the message after the timeout @throws Misbehaved */
+/** Calls `read` until it returns a value. @param late the message after the timeout @throws Anomaly */
 export async function mustHappen<T>(layer: string, late: string, read: () => Promise<T | Nothing>): Promise<T> {
   const found = await until(read, clusterTimeoutMs);
-  if (found === undefined) throw new Misbehaved(layer, late);
+  if (found === undefined) throw new Anomaly(layer, late);
   return found;
 }
 
@@ -48,7 +48,7 @@ export class Witness implements Boots {
     this.host = host;
   }
 
-  /** Remembers the guests as they are before the fault. All times count from now. @throws Misbehaved if a guest is not in the cluster */
+  /** Remembers the guests as they are before the fault. All times count from now. @throws Anomaly if a guest is not in the cluster */
   async begin(): Promise<void> {
     await this.assertAllOnline('not online before it began');
     for (const guest of this.lab.guests) this.#domainsBefore.set(guest, await this.domainOf(guest));
@@ -74,11 +74,11 @@ export class Witness implements Boots {
     this.tell(what);
   }
 
-  /** Runs the commands that begin a fault. @throws Misbehaved if one fails */
+  /** Runs the commands that begin a fault. @throws Anomaly if one fails */
   async run(commands: readonly Command[]): Promise<void> {
     for (const [name, argv] of commands) {
       const ran = await this.host(name).run(argv, { timeoutMs: clusterTimeoutMs });
-      if (ran.code !== 0) throw new Misbehaved('beginning', `${brief(argv.join(' '))} ${answerOf(ran)}`);
+      if (ran.code !== 0) throw new Anomaly('beginning', `${brief(argv.join(' '))} ${answerOf(ran)}`);
     }
   }
 
@@ -136,9 +136,9 @@ export class Witness implements Boots {
     return this.lab.guests.map(({ name }) => name).filter((name) => !view?.online.includes(name));
   }
 
-  /** @throws Misbehaved if a guest is not in the cluster */
+  /** @throws Anomaly if a guest is not in the cluster */
   async assertAllOnline(problem: string): Promise<void> {
     const absent = await this.absent();
-    if (absent.length > 0) throw new Misbehaved('cluster', `${problem}: ${absent.join(', ')}`);
+    if (absent.length > 0) throw new Anomaly('cluster', `${problem}: ${absent.join(', ')}`);
   }
 }

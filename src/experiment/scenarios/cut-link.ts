@@ -2,7 +2,7 @@ import { driversFor } from '../../drivers/index.ts';
 import type { Lab } from '../../config/lab.ts';
 import { tokenOf } from '../../config/token.ts';
 import { until } from '../../model/until.ts';
-import { Misbehaved } from '../experiment.ts';
+import { Anomaly } from '../experiment.ts';
 import { badTrial, cutBetween, type Disturbance, rolesIn } from '../fence-trials/disturbance.ts';
 import { goesOn } from '../fence-trials/reactions.ts';
 import { mustHappen, type Witness } from '../fence-trials/witness.ts';
@@ -31,7 +31,7 @@ export function cutLink(lab: Lab, network: string): Disturbance {
   };
 }
 
-/** @throws Misbehaved */
+/** @throws Anomaly */
 async function nobodyIsFenced(witness: Witness): Promise<void> {
   const { lab, survivor } = witness;
   const { lostLinks } = driversFor(lab).cluster;
@@ -42,7 +42,7 @@ async function nobodyIsFenced(witness: Witness): Promise<void> {
   const fenced = await until(() => witness.restarted(), 3 * tokenOf(lab));
   if (fenced) {
     witness.measured.fenced = fenced.name;
-    throw new Misbehaved('fencing', `${fenced.name} was fenced, although only one link was cut`);
+    throw new Anomaly('fencing', `${fenced.name} was fenced, although only one link was cut`);
   }
   await witness.assertAllOnline('not online');
   witness.mark('quietMs', 'all guests are still in the cluster, and no domain has restarted');

@@ -63,8 +63,8 @@ function rolesOn(lab: Lab, { name }: LabHost) {
   return { victims, victim: victims[0], survivor, loses: victims.map((guest) => guest.name).join(' and ') };
 }
 
-/** The guests of the lost host go down, start on another host, and are fenced. @throws Misbehaved */
-function startElsewhere(witness: Witness, stage: Pick<Stage, 'check'>, victims: readonly Guest[]): Promise<void> {
+/** The guests of the lost host go down, start on another host, and are fenced. @throws Anomaly */
+function startElsewhere(witness: Witness, stage: Pick<Stage, 'judge'>, victims: readonly Guest[]): Promise<void> {
   const others = witness.lab.guests.filter((guest) => !victims.includes(guest));
   return noticingLoss(witness, others, async () => {
     const loser = await goesDown(witness, victims);

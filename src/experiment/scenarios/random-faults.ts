@@ -11,10 +11,10 @@ import { badInput, LabError } from '../../model/errors.ts';
 import { checkersOf } from '../checkers/of-clients.ts';
 import { chosenClients, type ClientChoices, type ClientOptions, clientWords } from '../clients/choices.ts';
 import { warnIfEmulated } from '../emulated.ts';
-import { type Experiment, Misbehaved, type Stage, type Verdict } from '../experiment.ts';
+import { type Experiment, Anomaly, type Stage, type Verdict } from '../experiment.ts';
 import { type Saved, saveSandbox } from '../failover/saved.ts';
 import { activeOn, Scene } from '../failover/scene.ts';
-import { type FaultWords, NotTried, suffer } from '../failover/play-fault.ts';
+import { type FaultWords, NotTried, playFault } from '../failover/play-fault.ts';
 import { runExperiment } from '../run.ts';
 import { shortened } from '../shorten.ts';
 import { subjectOf } from '../subject.ts';
@@ -153,14 +153,14 @@ async function play(scene: Scene, { next, onLine, ...experiment }: Series): Prom
       const from = Date.now();
       const says = `lab fault ${aimed.join(' ')}`;
       try {
-        const { outcomes, wrong } = await suffer(scene, stage, [aimed], stage.check);
+        const { outcomes, wrong } = await playFault(scene, stage, [aimed], stage.judge);
         happened.push(words);
         const mistake = [...outcomes.values()].find((one) => one.wrong)?.wrong ?? wrong;
         const verdict = mistake === undefined ? 'ok' : 'failed';
         stage.tellJudged({ from, to: Date.now(), verdict, says: mistake === undefined ? says : `${says}: ${mistake}` });
         // The checkers of the clients have noted their mistake themselves.
         if (mistake !== undefined && mistake === wrong && stage.hasFailed()) return;
-        if (mistake !== undefined) throw new Misbehaved(undefined, `${mistake}, after ${says}`);
+        if (mistake !== undefined) throw new Anomaly(undefined, `${mistake}, after ${says}`);
       } catch (error) {
         if (!(error instanceof NotTried)) throw error;
         notTried.set(words[0], error.message);

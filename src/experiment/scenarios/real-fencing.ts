@@ -3,7 +3,7 @@ import type { Guest, Lab } from '../../config/lab.ts';
 import { brief } from '../../model/errors.ts';
 import { mustRun } from '../../model/must-run.ts';
 import { until } from '../../model/until.ts';
-import { Misbehaved } from '../experiment.ts';
+import { Anomaly } from '../experiment.ts';
 import { assertPossible, type Disturbance, rolesIn } from '../fence-trials/disturbance.ts';
 import { isFenced } from '../fence-trials/reactions.ts';
 import { answerOf, clusterTimeoutMs, type Witness } from '../fence-trials/witness.ts';
@@ -35,12 +35,12 @@ export function realFencing(lab: Lab, guest: string, request: FenceRequest): Dis
       const asker = witness.host(survivor.name);
       const ran = await (direct ? fencing.run(asker, argv) : asker.run(argv, { timeoutMs: clusterTimeoutMs }));
       witness.mark('answeredMs', `${argv[0]} ${answerOf(ran)}`);
-      if (ran.code !== 0) throw new Misbehaved('fencing', `${brief(argv.join(' '))} ${answerOf(ran)}`);
+      if (ran.code !== 0) throw new Anomaly('fencing', `${brief(argv.join(' '))} ${answerOf(ran)}`);
       // Some fence devices keep the domain. lab then sees the fencing only when the guest answers again, which can take longer.
       if (!fencing.keepsDomain) await assertRestarted(witness, victim, deviceTimeoutMs);
       await isFenced(witness, stage, victim);
       if (operation !== 'off') return;
-      if ((await witness.domainOf(victim)) !== '') throw new Misbehaved('fencing', `${guest} is not off`);
+      if ((await witness.domainOf(victim)) !== '') throw new Anomaly('fencing', `${guest} is not off`);
       // A guest that the cluster powered off stays off until `lab up` starts it.
       if (direct && fencing.powersOn) await powerOn(witness, victim);
     },
@@ -49,22 +49,22 @@ export function realFencing(lab: Lab, guest: string, request: FenceRequest): Dis
 
 /**
  * Waits until the fence device has restarted the victim.
- * @throws Misbehaved if it does not. lab first powers the victim off, because the victim could still write to the shared disk
+ * @throws Anomaly if it does not. lab first powers the victim off, because the victim could still write to the shared disk
  */
 async function assertRestarted(witness: Witness, victim: Guest, timeoutMs: number): Promise<void> {
   if (await until(() => witness.restarted(), timeoutMs)) return;
   await mustRun(witness.host(victim.host), driversFor(witness.lab).hypervisor.argv('destroy', victim));
   witness.tell(`lab cut the power of ${victim.name}`);
-  throw new Misbehaved('fencing', `the fence device says that it fenced ${victim.name}, but the guest ran on`);
+  throw new Anomaly('fencing', `the fence device says that it fenced ${victim.name}, but the guest ran on`);
 }
 
-/** Checks that the survivor can have the victim powered on. @throws Misbehaved */
+/** Checks that the survivor can have the victim powered on. @throws Anomaly */
 async function powerOn(witness: Witness, victim: Guest): Promise<void> {
   const { fencing } = driversFor(witness.lab);
   const argv = fencing.request(witness.lab, victim, 'on');
   const ran = await fencing.run(witness.host(witness.survivor.name), argv);
   const domain = await witness.domainOf(victim);
   const request = `${argv[0]} -o on`;
-  if (ran.code !== 0 || domain === '') throw new Misbehaved('fencing', `${request} ${answerOf(ran)}`);
+  if (ran.code !== 0 || domain === '') throw new Anomaly('fencing', `${request} ${answerOf(ran)}`);
   witness.mark('onMs', `${request}: the domain of ${victim.name} is ${domain} now`);
 }

@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import { sayEvent, type TimedEvent } from '../../report/events.ts';
 import { checkersOf } from '../checkers/of-clients.ts';
 import type { ClientChoices } from '../clients/choices.ts';
-import { type Experiment, Misbehaved } from '../experiment.ts';
+import { type Experiment, Anomaly } from '../experiment.ts';
 import { runProgram } from '../program.ts';
 import type { Surroundings } from '../surroundings.ts';
 import type { TestRun } from '../tests/runs.ts';
@@ -32,6 +32,6 @@ export const usersProgram = (
     const { failure } = await runProgram(wrap([resolve(path)]), seeded, within, signal, tell);
     if (failure === undefined) return;
     const cause = events().find(isTellingFailure);
-    throw new Misbehaved(undefined, cause ? `${failure}; before that, ${sayEvent(cause)}` : failure);
+    throw new Anomaly(undefined, cause ? `${failure}; before that, ${sayEvent(cause)}` : failure);
   },
 });

@@ -14,12 +14,12 @@ export async function whyBoxEnded(host: Reader, box: BoxPaths): Promise<string |
   const [running, pidFile, bytes, bootNow] = await Promise.all([
     runningPid(host, box),
     host.stat(box.pid),
-    host.readFile(box.fate),
+    host.readFile(box.exitReason),
     readProc(host, 'sys/kernel/random/boot_id'),
   ]);
   if (running !== undefined || bytes === undefined) return undefined;
-  const [fate = '', boot] = textOf(bytes).trim().split(' ');
-  if (fate !== 'running') return sayFate(host, box.machine, fate);
+  const [reason = '', boot] = textOf(bytes).trim().split(' ');
+  if (reason !== 'running') return sayExitReason(host, box.machine, reason);
   // watch-box.sh has ended together with the box. Only end-box.sh removes the pid file.
   if (!pidFile) return 'lab switched it off, for lab sandbox down, a fault or a fencing';
   if (boot !== bootNow.trim()) return `${sayHost(host.name)} has crashed or lost its power`;
@@ -27,13 +27,13 @@ export async function whyBoxEnded(host: Reader, box: BoxPaths): Promise<string |
 }
 
 /** @returns undefined for a damaged file */
-async function sayFate(host: Reader, machine: Machine, fate: string): Promise<string | undefined> {
-  if (fate === 'logout') return `it ended with your last logout\n${await howToLinger(host, machine)}`;
+async function sayExitReason(host: Reader, machine: Machine, reason: string): Promise<string | undefined> {
+  if (reason === 'logout') return `it ended with your last logout\n${await howToLinger(host, machine)}`;
   const less = 'give the guests less in lab.yaml: guests: { NAME: { memory: 384M } }';
   return new Map([
     ['shutdown', `${sayHost(host.name)} was shut down or rebooted`],
     ['stopped', 'somebody stopped it with systemctl or SIGTERM'],
     ['killed', 'somebody killed it, or shut it down from inside'],
     ['memory', `it was killed, and Linux had ended some of its processes for lack of memory\n${less}`],
-  ]).get(fate);
+  ]).get(reason);
 }

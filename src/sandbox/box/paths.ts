@@ -50,7 +50,7 @@ function pathsIn(unit: string, state: string, machine: Machine) {
     /** The beginning of the names that the units of the lab have in the systemd of the machine. */
     unit,
     /** Why the box has ended (exit-reason.ts). */
-    fate: join(state, 'fate'),
+    exitReason: join(state, 'fate'),
     serial: join(state, 'console.log'),
     /** The log of slirp4netns(1). */
     network: join(state, 'network.log'),

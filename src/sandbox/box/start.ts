@@ -97,7 +97,7 @@ export function boxStarted(placed: Placed, box: Box, { images, copied, others }:
       diagnose: async ({ host: local }) =>
         (await local.read(['tail', '-n', '15', box.serial])).stdout.trimEnd().split('\n'),
     },
-    async check(readers): Promise<readonly Change[]> {
+    async missing(readers): Promise<readonly Change[]> {
       const { host: local } = readers;
       if ((await runningPid(local, box)) === undefined) {
         const [copies, leaders] = await Promise.all([

@@ -81,7 +81,7 @@ export function dom0Steps(lab: Lab, outer: Lab, after: readonly Node[]): readonl
       state: async ({ host }) => (await lastLines(host, 1))[0]?.trim().slice(0, 80) ?? '',
       diagnose: async ({ host }) => ['last lines of its console:', ...(await lastLines(host, 15))],
     },
-    async check(readers) {
+    async missing(readers) {
       if (await isOff(readers.host, outer)) {
         const noKvm = await whyNoKvm(readers, outer.machine, join(dirname(guest.disk), 'vmlinuz'));
         const input = domain(outer, guest, console, noKvm === undefined);

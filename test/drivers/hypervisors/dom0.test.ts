@@ -24,7 +24,7 @@ async function changesOn(files: Readonly<Record<string, string>>) {
   const read = async (path: string) => (path in files ? Buffer.from(files[path] ?? '') : undefined);
   const host = { name: 'dom0', readFile: read, stat: read } as unknown as Reader;
   const step = xenDriver('xl').ready.how(slotOn('dom0'));
-  return (await step.check({ host, on: () => host })).map(sayChange);
+  return (await step.missing({ host, on: () => host })).map(sayChange);
 }
 
 const features = '/sys/hypervisor/properties/features';

@@ -21,7 +21,7 @@ const inState = (state: string | undefined) =>
   } as unknown as DomainTool);
 
 async function changes(step: Step | undefined): Promise<string> {
-  const missing = await Promise.resolve(step?.check(readers)).catch(messageOf);
+  const missing = await Promise.resolve(step?.missing(readers)).catch(messageOf);
   if (typeof missing === 'string') return missing;
   if (!missing) return '';
   return missing.map((change) => (change.is === 'command' ? change.argv.join(' ') : change.is)).join(', ');

@@ -105,7 +105,7 @@ test.each([
   const { sh, at } = world;
   expect(await sh('molly', command)).toMatchObject({ code: 1 });
   for (const name of ['molly', 'frederick']) writeFileSync(at(name, conf), lolcats(42));
-  expect(await versionTold(slotOn('molly')).check(lookAt(world.hosts, 'molly'))).toMatchObject([
+  expect(await versionTold(slotOn('molly')).missing(lookAt(world.hosts, 'molly'))).toMatchObject([
     { argv: command.split(' ') },
   ]);
   // cman 2 exits with 0 and does nothing.
@@ -261,7 +261,7 @@ test('fence_node takes the device of cluster.conf', async () => {
 const tied = withQuorumDisk(documentLab());
 
 const check = ({ hosts }: TestWorld) =>
-  makeQdisk(slotOn('molly'), tied, tied.cluster.tieBreaker as Disk).check(lookAt(hosts, 'molly'));
+  makeQdisk(slotOn('molly'), tied, tied.cluster.tieBreaker as Disk).missing(lookAt(hosts, 'molly'));
 
 /** Two guests made by hand, which share a blank disk. */
 async function withDisk(seed: SeedOptions = {}): Promise<TestWorld> {
@@ -322,7 +322,7 @@ test.each(['old', 'new'] as const)(
     await world.sh('molly', 'mkqdisk -c /dev/xvdb -l lolcats', 'y\n');
     await Promise.all(guests.map((name) => world.sh(name, 'service cman start')));
     const vote = quorumVotes(slotOn('molly'), tied);
-    const missing = () => vote.check(lookAt(world.hosts, 'molly'));
+    const missing = () => vote.missing(lookAt(world.hosts, 'molly'));
     expect(await missing()).toMatchObject([{ says: 'wait: the quorum disk has 0 votes, not 1' }]);
     for (const name of guests) expect(await world.sh(name, 'service qdiskd start')).toMatchObject({ code: 0 });
     await aMoment(3);

@@ -21,9 +21,9 @@ function change({ at }: TestWorld, how: (state: Draft) => void): void {
 /** What a step of chapter 10, or of `lab down`, still misses. */
 async function missing({ hosts }: TestWorld, id: string): Promise<readonly Change[]> {
   const step = [...theSharedDisk(nodesOnly(lab), []).nodes, ...down(lab).nodes].find((node) => node.id === id);
-  if (!step || !('check' in step)) throw new Error(`there is no step ${id}`);
+  if (!step || !('missing' in step)) throw new Error(`there is no step ${id}`);
   const on = (name: string) => hosts.host(name);
-  return step.check({ host: on(step.on), on });
+  return step.missing({ host: on(step.on), on });
 }
 
 const argv = (changes: readonly Change[]) => changes.map((one) => ('argv' in one ? one.argv.join(' ') : one.is));

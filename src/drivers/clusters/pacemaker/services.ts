@@ -10,7 +10,7 @@ export const unitStarted = (unit: string): NamedHow => ({
     const settle = { timeoutMs: 120_000, hint: `look at: lab ssh ${slot.on} -- journalctl -u ${unit}` };
     const started = service({ ...slot, title: `Start ${unit} on ${slot.on}`, settle }, { unit, running: true });
     return step(started, async (readers) => {
-      const [changes, { isMasked }] = await Promise.all([started.check(readers), unitState(readers.host, unit)]);
+      const [changes, { isMasked }] = await Promise.all([started.missing(readers), unitState(readers.host, unit)]);
       if (changes.length === 0 || !isMasked) return changes;
       throw new Refused(
         `somebody masked ${unit} on ${slot.on}`,

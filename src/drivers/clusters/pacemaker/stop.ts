@@ -14,7 +14,7 @@ function managerStopped(slot: Slot): Step {
     why: 'kill Pacemaker, because the stop of a resource has failed here',
   });
   return step(usual, async (readers) => {
-    const changes = await usual.check(readers);
+    const changes = await usual.missing(readers);
     const state = changes.length > 0 ? await crmMon(readers.host) : undefined;
     const isStuck = state?.failed.some((text) => text.includes(`_stop_0 on ${slot.on}:`));
     return isStuck ? [kill, ...changes] : changes;

@@ -96,7 +96,7 @@ export const container: HypervisorDriver = {
     step(placed, async (readers) => {
       const files = [...programsFor(lab), firmware];
       const [missing, unlimited, ...found] = await Promise.all([
-        packages(placed, names).check(readers),
+        packages(placed, names).missing(readers),
         missingLimits(readers.host),
         ...files.map(({ path }) => readers.host.readFile(path)),
       ]);
@@ -132,9 +132,9 @@ export const container: HypervisorDriver = {
     );
     return {
       ...domains,
-      async check(readers) {
+      async missing(readers) {
         const [changes, ...found] = await Promise.all([
-          domains.check(readers),
+          domains.missing(readers),
           ...directories.map((path) => readers.host.stat(path)),
         ]);
         const left = directories.filter((_, n) => found[n]);

@@ -63,7 +63,7 @@ export const clusteredKvm: HypervisorDriver = {
   },
   forget: (slot, lab, only) => ({
     ...plain.forget(slot, lab, only),
-    async check({ host }) {
+    async missing({ host }) {
       // Read the configuration from Pacemaker if it runs. Another host may have removed a guest just now, and Pacemaker writes its file only later.
       const cib = await host.read(['cibadmin', '-Q']);
       const guests = [...(cib.code === 0 ? homesIn(cib.stdout) : await homes(host)).keys()];

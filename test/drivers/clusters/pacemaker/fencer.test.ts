@@ -16,7 +16,7 @@ async function next(log: string, isOnline: boolean) {
     }),
   } as unknown as Reader;
   const step = fencerKnows(slotOn('molly'));
-  return (await step.check({ host, on: () => host })).map((change) =>
+  return (await step.missing({ host, on: () => host })).map((change) =>
     change.is === 'command' ? change.argv.join(' ') : change.is,
   );
 }

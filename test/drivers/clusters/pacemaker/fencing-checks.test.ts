@@ -46,8 +46,8 @@ const finding = (layer: string, guest: Host) =>
 /** The changes with which `lab up` waits for the fencing resources. */
 async function waits(guest: Host) {
   const step = theCluster(lab, []).nodes.find(({ id }) => id === '9.fencing-started');
-  if (!step || !('check' in step)) throw new Error('no such step');
-  return step.check({ host: guest, on: () => guest });
+  if (!step || !('missing' in step)) throw new Error('no such step');
+  return step.missing({ host: guest, on: () => guest });
 }
 
 test('lab up and lab doctor report each fence device that does not run, also the second one of a guest', async () => {

@@ -17,7 +17,7 @@ test('a node that has only the settings of lab gets the lines that the user gave
   const ofUser = ofLab.replace('logging {', 'logging {\n    debug: on');
   const step = nodesTold({ id: 'nodes', on: 'berta', after: [] }, lab);
 
-  const changes = await step.check({ host: guestWith('berta', ofLab), on: (name) => guestWith(name, ofUser) });
+  const changes = await step.missing({ host: guestWith('berta', ofLab), on: (name) => guestWith(name, ofUser) });
 
   expect(changes).toMatchObject([{ path: '/etc/corosync/corosync.conf', after: Buffer.from(ofUser) }]);
 });

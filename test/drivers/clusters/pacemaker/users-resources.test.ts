@@ -74,8 +74,8 @@ async function waits(resources: string, failures = '', state = 'S_IDLE') {
     crm_mon: `<pacemaker-result><nodes>${nodes}</nodes><resources>${resources}</resources><failures>${failures}</failures></pacemaker-result>`,
   };
   const host = { read: async (argv: Argv) => ({ argv, code: 0, stdout: answers[argv[0]] ?? '', stderr: '' }) } as Host;
-  if (!started || !('check' in started)) throw new Error('no such step');
-  return (await started.check({ host, on: () => host })).map(sayChange);
+  if (!started || !('missing' in started)) throw new Error('no such step');
+  return (await started.missing({ host, on: () => host })).map(sayChange);
 }
 
 test.each(['Starting', 'Stopped'])('lab up waits for a resource that is %s while the cluster is busy', async (role) => {

@@ -16,7 +16,7 @@ async function told(v2: string, v1: readonly string[], installed: ReturnType<typ
     read: async () => ({ code: 0, stdout: '', stderr: '' }),
   };
   const step = container.tools({ id: 'tools', title: 'Install', on: 'host', after: [] }, [], lab);
-  const changes = await step.check({ host } as unknown as Readers);
+  const changes = await step.missing({ host } as unknown as Readers);
   return changes.flatMap((change) => ('tells' in change ? (change.tells ?? []) : []));
 }
 

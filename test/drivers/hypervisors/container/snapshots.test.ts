@@ -28,7 +28,7 @@ function hostWithContainers() {
     },
     readAll: (name: string) => owners.map((owner) => host.read(`${files}/${owner}/changes/${name}`)),
     perform: async (step: Step) => {
-      const changes = await step.check(readers as unknown as Readers);
+      const changes = await step.missing(readers as unknown as Readers);
       for (const change of changes) if (change.is === 'command') expect(host.run(change.argv)).toEqual(succeeded);
     },
   };

@@ -15,7 +15,7 @@ async function commandsOn(ports: readonly string[] | undefined, network = works)
   const lab = readLab('hypervisor: kvm\nguests: {molly: {}}\n', 'lab.yaml');
   const host = { list: async () => ports, read: async () => ({ stdout: network }) } as unknown as Reader;
   const step = driversFor(lab).hypervisor.makeBridge?.(slotOn('host'), onHost(lab), lab.network) as Step;
-  const changes = await step.check({ host } as Readers);
+  const changes = await step.missing({ host } as Readers);
   return changes.map((change) => /net-\w+/.exec((change as CommandChange).argv.join(' '))?.[0] ?? '');
 }
 

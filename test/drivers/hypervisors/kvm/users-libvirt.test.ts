@@ -30,7 +30,7 @@ function check(yaml: string, id: string, { addresses = bridges, free = 1e12, isW
     },
   } as unknown as Reader;
   const step = beforeYouBegin(onHost(lab), []).nodes.find((node) => node.id === id) as Step;
-  return step.check({ host, on: () => host });
+  return step.missing({ host, on: () => host });
 }
 
 test.each([

@@ -36,7 +36,7 @@ export const filesGone: AgentSituation = {
       hasApplied = true;
       const away = `${path}.lab-check`;
       // A server may make the path again meanwhile.
-      await agent.keeper.undoLater(
+      await agent.subreaper.undoLater(
         `[ ! -e ${quote([away])} ] || { ${quote(['rm', '-rf', path])} && ${quote(['mv', '-T', away, path])}; }`,
       );
       await agent.mustRun(['mv', '-T', path, away]);
@@ -56,6 +56,6 @@ async function stopWithout(agent: AgentUnderTest, without: string): Promise<void
   if (monitor.code === ocf.notRunning && runs)
     agent.warnings.push(`${without}, monitor says "not running" while the server runs`);
   await agent.kill();
-  await agent.keeper.undo();
+  await agent.subreaper.undo();
   await agent.call('stop');
 }

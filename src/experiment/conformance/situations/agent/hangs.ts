@@ -22,7 +22,7 @@ export const hangs: AgentSituation = {
     const hasPorts = (await agent.awaitedPorts()).length > 0;
     const processes = await agent.processes();
     const main = mainProcess(processes);
-    await agent.keeper.kill(processes, 'SIGSTOP');
+    await agent.subreaper.kill(processes, 'SIGSTOP');
     const isMain = ({ pid }: { readonly pid: number }) => pid === main?.pid;
     const standsStill = async () => (await agent.processes()).find(isMain)?.state === 'T';
     if (!(await until(standsStill, 10_000))) throw new LabError('the server did not stand still after SIGSTOP');
@@ -46,7 +46,7 @@ export const hangs: AgentSituation = {
       throw new BrokenRule(`${says}, although the server is gone; the cluster would fence the guest`);
     if (stuck.length > 0) throw new BrokenRule(`stop returned 0, but ${sayLeft(await agent.processes())}`);
     // The other processes get their chance to see that the server is gone.
-    await agent.keeper.kill(await agent.processes(), 'SIGCONT');
+    await agent.subreaper.kill(await agent.processes(), 'SIGCONT');
     await agent.lingering(3000);
     await agent.assertGone();
   },

@@ -11,7 +11,7 @@ export const mountBusy: AgentSituation = {
     const mounts = (await agent.added()).flatMap((line) => /^mount (.*)/.exec(line)?.[1] ?? []);
     if (mounts.length === 0) throw new DoesNotApply();
     // /proc/self/mounts writes a space as \040.
-    for (const mount of mounts) await agent.keeper.stranger(mount.replaceAll(String.raw`\040`, ' '));
+    for (const mount of mounts) await agent.subreaper.stranger(mount.replaceAll(String.raw`\040`, ' '));
     await agent.stop();
   },
 };

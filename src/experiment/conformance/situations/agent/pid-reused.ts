@@ -18,7 +18,7 @@ export const pidReused: AgentSituation = {
     const files = found.split('\n').filter((line) => line.startsWith('/'));
     if (files.length === 0) throw new DoesNotApply();
     await agent.kill();
-    const stranger = await agent.keeper.stranger();
+    const stranger = await agent.subreaper.stranger();
     for (const file of files) await agent.mustRun(sh('echo "$1" > "$2"', String(stranger), file));
     const { code } = await agent.call('monitor', undefined, { waitMs: 5000 });
     await agent.call('stop', undefined, { waitMs: 5000, toldMs: 10_000 });
@@ -28,7 +28,7 @@ export const pidReused: AgentSituation = {
       ...(lives ? [] : ['stop kills that process']),
     ];
     if (mistakes.length > 0) agent.warnings.push(`it trusts ${files.join(' and ')}: ${mistakes.join(', and ')}`);
-    await agent.keeper.undo();
+    await agent.subreaper.undo();
     await agent.mustRun(['rm', '-f', ...files]);
     await agent.call('stop');
   },

@@ -17,7 +17,7 @@ export const portInUse: AgentSituation = {
     const ports = await agent.awaitedPorts();
     if (ports.length === 0) throw new DoesNotApply();
     await agent.stop();
-    await agent.keeper.holdPorts(ports);
+    await agent.subreaper.holdPorts(ports);
     const { code } = await agent.call('start', undefined, { waitMs: startMs });
     // The server must have found its port taken. Otherwise the stop would race with a start that lab has cut short.
     if (code !== undefined) await setTimeout(1000);
@@ -28,7 +28,7 @@ export const portInUse: AgentSituation = {
         throw new BrokenRule('start and monitor returned 0, although no process of it runs');
       agent.warnings.push('start returned 0, although the server has ended at once');
     }
-    await agent.keeper.undo();
+    await agent.subreaper.undo();
     await agent.stop();
   },
 };

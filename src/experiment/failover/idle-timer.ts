@@ -4,7 +4,7 @@ import type { Scene, Views } from './scene.ts';
 const longestWorkMs = 300_000;
 
 /** Tells when a wait for the cluster is in vain. A cluster that is busy is waited for, and one that is idle is not. */
-export class Calm {
+export class IdleTimer {
   readonly #scene: Scene;
   readonly #began = Date.now();
   #since = Date.now();
