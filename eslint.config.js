@@ -3,7 +3,10 @@ import js from '@eslint/js';
 import ts from 'typescript-eslint';
 import { noProgramInString } from './tools/no-program-in-string.js';
 
-/** The names of drivers follow from their folders: xen-libvirt is `libvirt` in lab.yaml, and fence-virtd is also fence_virtd. */
+/**
+ * The names of drivers follow from their folders: xen-libvirt is `libvirt` in lab.yaml,
+ * and fence-virtd is also fence_virtd.
+ */
 const folders = ['hypervisors', 'fencing', 'systems', 'clusters'].flatMap((kind) =>
   readdirSync(`${import.meta.dirname}/src/drivers/${kind}`, { withFileTypes: true }),
 );
@@ -38,6 +41,8 @@ export default ts.config(
       '@typescript-eslint/no-confusing-void-expression': ['error', { ignoreArrowShorthand: true }],
       // A check is `async` also if it reads nothing, so that its errors become rejections like those of all others.
       '@typescript-eslint/require-await': 'off',
+      // Prettier wraps code at this width, but no comments, strings or patterns.
+      'max-len': ['error', 120],
       eqeqeq: 'error',
       'prefer-const': 'error',
       'no-console': 'error',

@@ -23,7 +23,10 @@ function commit(): string {
   return status === 0 ? stdout.trim() : '';
 }
 
-/** Writes the list of the sources, so that lab can tell when its build is old. package-lock.json stands for the libraries. */
+/**
+ * Writes the list of the sources, so that lab can tell when its build is old.
+ * package-lock.json stands for the libraries.
+ */
 function listSources(modules: readonly string[]): void {
   const own = [...modules, ...scriptsRead, ...pageFilesRead]
     .filter((id) => existsSync(id))
@@ -39,7 +42,8 @@ function listSources(modules: readonly string[]): void {
 }
 
 export default defineConfig([
-  // The libraries are bundled, because Node takes twice as long to load them from node_modules. tsdown does that with devDependencies.
+  // The libraries are bundled, because Node takes twice as long to load them from node_modules.
+  // tsdown does that with devDependencies.
   // `ansi-styles` and `overrides` in package.json are there so that dist contains each library once.
   {
     ...common,

@@ -4,8 +4,16 @@ import { pageImports } from './tools/page-imports.ts';
 import { scriptImports } from './tools/script-imports.ts';
 
 /** The slow files. They start first, so that the workers end at about the same time. */
-const long =
-  /test\/(interruptions|hosts\/ssh(-login)?|cli\/(lab|interrupted|pty|fence-test)|document\/document|doctor\/(causes|fix)|lab\/hostile|real\/box)\.test\.ts$/;
+const longFiles = [
+  'interruptions',
+  'hosts/ssh(-login)?',
+  'cli/(lab|interrupted|pty|fence-test)',
+  'document/document',
+  'doctor/(causes|fix)',
+  'lab/hostile',
+  'real/box',
+];
+const long = new RegExp(`test/(${longFiles.join('|')})\\.test\\.ts$`);
 
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {

@@ -66,7 +66,10 @@ function lifeOfLab(directory, program, hypervisor, note) {
   return inBox(directory, cache, work, { hypervisor, program });
 }
 
-/** Runs `lab fault random` on examples/promotable. @returns the seconds from `lab fault end` to the next fault, for the first five faults */
+/**
+ * Runs `lab fault random` on examples/promotable.
+ * @returns the seconds from `lab fault end` to the next fault, for the first five faults
+ */
 async function betweenFaults(cwd, program) {
   mkdirSync(cwd);
   cpSync(fileURLToPath(new URL('../examples/promotable', import.meta.url)), cwd, { recursive: true });

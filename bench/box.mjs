@@ -41,7 +41,10 @@ export async function box({ directory, runs, from }) {
   });
 }
 
-/** Gives `work` a new lab, and removes it afterwards. `options` are further options of `lab up`, `program` is its lab.js, and `more` are further lines of lab.yaml. */
+/**
+ * Gives `work` a new lab, and removes it afterwards.
+ * `options` are further options of `lab up`, `program` is its lab.js, and `more` are further lines of lab.yaml.
+ */
 export async function inBox(
   directory,
   cache,
@@ -73,7 +76,11 @@ export async function inBox(
   }
 }
 
-/** @param onStep gets each step of `--json`, and the seconds since the start @returns how many seconds `lab` took @throws if it fails */
+/**
+ * @param onStep gets each step of `--json`, and the seconds since the start
+ * @returns how many seconds `lab` took
+ * @throws if it fails
+ */
 async function timed(args, where, onStep) {
   const began = performance.now();
   const now = () => (performance.now() - began) / 1000;

@@ -10,7 +10,10 @@ const resources = [
   { name: 'pgsql', goal: 360, packages: ['postgresql'], run: ['systemctl disable --now postgresql'] },
 ];
 
-/** `lab check` of one resource on two containers, against `lab down` and `lab up` of the same lab. It uses the user's cache. */
+/**
+ * `lab check` of one resource on two containers, against `lab down` and `lab up` of the same lab.
+ * It uses the user's cache.
+ */
 export async function check({ directory, runs }) {
   const rows = [];
   for (const { name, goal, ...setup } of resources) {

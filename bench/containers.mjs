@@ -16,7 +16,10 @@ const goals = {
   'from images to a cluster of 32': 120,
 };
 
-/** Labs with containers as guests. It first builds the images, which does not count. The 100 tests and the early demote run once. */
+/**
+ * Labs with containers as guests. It first builds the images, which does not count.
+ * The 100 tests and the early demote run once.
+ */
 export async function containers({ directory, runs }) {
   const cache = join(directory, 'cache');
   const [first, again, destroyed, fresh, found, ...large] = Object.keys(goals);
@@ -59,7 +62,10 @@ export async function containers({ directory, runs }) {
   });
 }
 
-/** The time of all processors since the boot, and the part of it that a hypervisor gave to other machines (steal in proc(5)). */
+/**
+ * The time of all processors since the boot, and the part of it that a hypervisor gave to other machines
+ * (steal in proc(5)).
+ */
 function processorTimes() {
   const times = readFileSync('/proc/stat', 'utf8').split(/\s+/).slice(1, 9).map(Number);
   return { all: times.reduce((sum, time) => sum + time), stolen: times[7] };
@@ -71,7 +77,10 @@ function usedMemory() {
   return [...lines].reduce((sum, [, kiB]) => sum + kiB / 1024, 0);
 }
 
-/** @returns how many seconds `lab test` needs from images to its verdict on examples/promotable with a mistake @throws if it finds none */
+/**
+ * @returns how many seconds `lab test` needs from images to its verdict on examples/promotable with a mistake
+ * @throws if it finds none
+ */
 async function earlyDemote(directory, cache) {
   const cwd = join(directory, 'promotable');
   cpSync(fileURLToPath(new URL('../examples/promotable', import.meta.url)), cwd, { recursive: true });

@@ -1,4 +1,5 @@
-// A `lab up` that changes nothing, over real ssh, against plain ssh commands that read the same. A lab is made on the simulated host.
+// A `lab up` that changes nothing, over real ssh, against plain ssh commands that read the same.
+// A lab is made on the simulated host.
 // record.ts lists what lab reads there, and ssh-world.mjs gives each host an sshd that returns the same answers.
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';

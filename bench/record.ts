@@ -5,8 +5,8 @@ import { quote } from '../src/hosts/quote.ts';
 import * as scripts from '../src/hosts/scriptlets.ts';
 
 /*
- * What a run that changes nothing looks at, host by host, and what the simulated world answers. The benchmark of the no-op run
- * lets real sshd's give the same answers.
+ * What a run that changes nothing looks at, host by host, and what the simulated world answers.
+ * The benchmark of the no-op run lets real sshd's give the same answers.
  * Usage: record LAB.YAML DIRECTORY
  */
 

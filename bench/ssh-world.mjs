@@ -1,6 +1,8 @@
-// Real sshd's for a simulated world. Each host of a lab gets a root of its own: this machine's, with the host's files laid over
-// it, and programs that print what the simulated ones did. The addresses are those of lab.yaml, in a network of our own.
-// Runs in namespaces of its own (noop.mjs starts it so): when they end, mounts, addresses and daemons are gone with them.
+// Real sshd's for a simulated world. Each host of a lab gets a root of its own:
+// this machine's, with the host's files laid over it, and programs that print what the simulated ones did.
+// The addresses are those of lab.yaml, in a network of our own.
+// Runs in namespaces of its own (noop.mjs starts it so): when they end, mounts,
+// addresses and daemons are gone with them.
 import { Buffer } from 'node:buffer';
 import { execFileSync, spawn } from 'node:child_process';
 import { appendFileSync, chmodSync, copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
@@ -64,7 +66,10 @@ function makeRoot(scratch, world, name, { commands, files, images }) {
   return root;
 }
 
-/** Who is let into dom0, and whom this machine trusts, for ssh(1) as the user has it; the user's own files are out of sight. */
+/**
+ * Who is let into dom0, and whom this machine trusts, for ssh(1) as the user has it;
+ * the user's own files are out of sight.
+ */
 function ownSsh(scratch, dom0Root, address) {
   const home = join(homedir(), '.ssh');
   mkdirSync(home, { recursive: true });

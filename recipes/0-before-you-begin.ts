@@ -141,7 +141,9 @@ async function missingDevices({ host }: Readers, paths: readonly string[]) {
 async function mixedCluster({ host }: Readers, lab: Lab) {
   if ((await driversFor(lab).cluster.clusterOf?.(host)) !== lab.name) return undefined;
   return {
-    says: `${host.name} is a node of a cluster ${lab.name} itself. "Never mix domU and dom0 nodes in the same cluster. Doing so leads to ugly quorum problems."`,
+    says:
+      `${host.name} is a node of a cluster ${lab.name} itself. ` +
+      '"Never mix domU and dom0 nodes in the same cluster. Doing so leads to ugly quorum problems."',
     hint: 'give the lab another name in lab.yaml, or take the host out of that cluster',
   };
 }
@@ -154,8 +156,8 @@ function devicesOn({ disks, guests, host }: LabOnHost): readonly string[] {
 }
 
 /**
- * Makes the step of the bridge also repair what a restart of the bridge breaks: running guests lose their connection to it, and the fencing
- * daemon no longer receives requests.
+ * Makes the step of the bridge also repair what a restart of the bridge breaks:
+ * running guests lose their connection to it, and the fencing daemon no longer receives requests.
  */
 function withRepairs(lab: LabOnHost, bridge: Step): Step {
   const { hypervisor, fencing } = driversFor(lab);
@@ -168,7 +170,8 @@ function withRepairs(lab: LabOnHost, bridge: Step): Step {
     async missing(readers) {
       const missing = await bridge.missing(readers);
       if (missing.length > 0) return missing;
-      // `cards` finds guests without a connection to the bridge. `listener` finds a daemon that has left its multicast group.
+      // `cards` finds guests without a connection to the bridge.
+      // `listener` finds a daemon that has left its multicast group.
       for (const { run } of checks.filter(({ layer }) => ['cards', 'listener'].includes(layer))) {
         const { state, cause } = await run(readers);
         if (state !== 'holds') return cause?.cure.change ? [cause.cure.change] : [];
@@ -223,7 +226,9 @@ async function overBudget(readers: Readers, lab: Lab) {
   if (neededMiB > freeMiB)
     return {
       says: `the guests need ${neededMiB} MiB of memory, and ${host.name} has ${freeMiB} MiB free for them`,
-      hint: 'give them less in lab.yaml (guests.NAME.memory); a Xen dom0 can have less too (dom0_mem= on the boot line of Xen)',
+      hint:
+        'give them less in lab.yaml (guests.NAME.memory); ' +
+        'a Xen dom0 can have less too (dom0_mem= on the boot line of Xen)',
     };
   if (writable.code !== 0)
     return {
@@ -236,7 +241,9 @@ async function overBudget(readers: Readers, lab: Lab) {
   // `space.free` is NaN if df(1) failed. Then lab continues.
   if (!(needed > space.free)) return undefined;
   return {
-    says: `the images will take ${Math.ceil(needed / mib)} MiB in ${directory}, and ${Math.floor(space.free / mib)} MiB are free`,
+    says:
+      `the images will take ${Math.ceil(needed / mib)} MiB in ${directory}, ` +
+      `and ${Math.floor(space.free / mib)} MiB are free`,
     hint: `make room, or choose another directory, with this line of lab.yaml: ${exampleLine}`,
   };
 }

@@ -46,7 +46,9 @@ export function theDefaultImage(lab: LabOnHost, after: readonly Node[]): Chapter
   return recipe.chapter;
 }
 
-/** Writes the default domain file if there is none. If lab's virt-install wrote it, this step adds the mark of the lab. */
+/**
+ * Writes the default domain file if there is none. If lab's virt-install wrote it, this step adds the mark of the lab.
+ */
 export function defaultDomain(lab: LabOnHost, image: Image, after: readonly Node[]): Step {
   const { hypervisor } = driversFor(lab);
   // The path is the same on each host.
@@ -64,7 +66,10 @@ export function defaultDomain(lab: LabOnHost, image: Image, after: readonly Node
   });
 }
 
-/** Whether lab's virt-install wrote this domain file. Such a file contains the uuid of the default image, and no mark yet. */
+/**
+ * Whether lab's virt-install wrote this domain file.
+ * Such a file contains the uuid of the default image, and no mark yet.
+ */
 export function byOurInstaller(text: string, image: Image): boolean {
   return image.install.by === 'virtInstall' && readMark(text) === undefined && text.includes(image.uuid);
 }

@@ -15,7 +15,10 @@ import { type Slot, step } from '../src/steps/step.ts';
 import { Recipe } from '../src/steps/recipe.ts';
 import { chapterIds, stepIds } from './ids.ts';
 
-/** Writes files into the guests' disks while the guests are off: the settings of each guest, and the secrets that all guests share. */
+/**
+ * Writes files into the guests' disks while the guests are off: the settings of each guest,
+ * and the secrets that all guests share.
+ */
 export function insideEachGuest(lab: Lab, after: readonly Node[]): Chapter {
   const { authkey } = driversFor(lab).cluster;
   const paths = hostPaths(lab);
@@ -72,7 +75,10 @@ function filesWritten(slot: Slot, lab: Lab, guest: Guest, files: readonly GuestF
   return filesOnGuestDisk(placed, { guest: guest.name, disk, files, isOff, staging: hostPaths(lab).staging(guest) });
 }
 
-/** Copies keys to another host: the one that logs in to the guests, and those that lab writes into the guests' disks on that host. */
+/**
+ * Copies keys to another host: the one that logs in to the guests, and those that lab writes into the guests'
+ * disks on that host.
+ */
 function keysCopied(lab: Lab, on: string, login: Node, after: readonly Node[]): Step {
   const files = lab.guests.filter((guest) => hostOfDisks(lab, guest) === on).flatMap(guestFiles(lab));
   const paths = new Set([hostPaths(lab).loginKey, ...files.flatMap((wanted) => ('from' in wanted ? wanted.from : []))]);
@@ -98,7 +104,9 @@ function knownHostsOn(lab: Lab, on: string, after: readonly Node[]): Step {
   });
 }
 
-/** The files that lab writes into a guest: its own settings, and the cluster's files, which are the same in all nodes. */
+/**
+ * The files that lab writes into a guest: its own settings, and the cluster's files, which are the same in all nodes.
+ */
 export function guestFiles(lab: Lab): (guest: Guest) => readonly GuestFile[] {
   const { system, cluster } = driversFor(lab);
   const shared = cluster.guestFiles?.(nodesOnly(lab)) ?? [];

@@ -15,7 +15,10 @@ import { lastOf, Recipe } from '../src/steps/recipe.ts';
 import { guestDiskOf, guestFiles } from './5-inside-each-guest.ts';
 import { chapterIds } from './ids.ts';
 
-/** Boots each guest, checks that its MAC, host name, address and files are right, and adds what lab.yaml has under `setup`. */
+/**
+ * Boots each guest, checks that its MAC, host name, address and files are right,
+ * and adds what lab.yaml has under `setup`.
+ */
 export function boot(lab: Lab, after: readonly Node[]): Chapter {
   const { hypervisor, system } = driversFor(lab);
   const { emulated, define } = hypervisor;
@@ -82,11 +85,13 @@ function verified(slot: Slot, lab: Lab, guest: Guest, files: readonly GuestFile[
     if (wrong.length === 0) return [...mounts, ...changes];
     const isReplaced = await driversFor(lab).cluster.isReplaced?.(readers, nodesOnly(lab));
     const keep = isReplaced
-      ? '\nor keep the cluster that you made, with only this under the key cluster in lab.yaml: cluster: { stack: none }'
+      ? '\nor keep the cluster that you made, with only this under the key cluster in lab.yaml: ' +
+        'cluster: { stack: none }'
       : '';
     throw new Refused(
       `${guest.name} runs, and is not as lab.yaml says: ${wrong.join('; ')}`,
-      `lab writes these only to a guest that is off and has no snapshot of libvirt, and asks before it overwrites an edit: lab down && lab up${keep}`,
+      'lab writes these only to a guest that is off and has no snapshot of libvirt, ' +
+        `and asks before it overwrites an edit: lab down && lab up${keep}`,
     );
   });
 }
@@ -120,8 +125,8 @@ function refuseClashingFiles({ mounts }: Lab, { setup }: Guest, ownFiles: readon
 }
 
 /**
- * Refuses to start a cluster node from its saved memory. The other nodes have fenced it in the meantime, so it would come back with old
- * locks (seen: its GFS2 hangs).
+ * Refuses to start a cluster node from its saved memory.
+ * The other nodes have fenced it in the meantime, so it would come back with old locks (seen: its GFS2 hangs).
  */
 function refusingSavedMemory(lab: Lab, guest: Guest, step: Step): Step {
   const { hypervisor, cluster } = driversFor(lab);
@@ -132,7 +137,8 @@ function refusingSavedMemory(lab: Lab, guest: Guest, step: Step): Step {
       if ((await hypervisor.stateOf(readers.host, guest)) !== 'saved') return step.missing(readers);
       throw new Foreign(
         `${guest.name} is saved, and must not come back into its cluster with its old memory`,
-        `start it without this memory, as if its power was cut: virsh -c ${lab.firstHost.libvirt} start --force-boot ${guest.name}`,
+        'start it without this memory, as if its power was cut: ' +
+          `virsh -c ${lab.firstHost.libvirt} start --force-boot ${guest.name}`,
       );
     },
   };
@@ -144,7 +150,9 @@ function hintingAtWithout(lab: Lab, { name }: Guest, step: Step): Step {
   const others = nodesOnly(lab).guests.filter((other) => other.name !== name);
   // `--without` needs other nodes, and a cluster that can start without one.
   if (!settle || others.length === 0 || !driversFor(lab).cluster.startWithout) return step;
-  const way = `to start the cluster without ${name} meanwhile: lab up --without ${name}. It cuts the power of ${name}, and ends corosync’s wait for all nodes (wait_for_all)`;
+  const way =
+    `to start the cluster without ${name} meanwhile: lab up --without ${name}. ` +
+    `It cuts the power of ${name}, and ends corosync’s wait for all nodes (wait_for_all)`;
   return { ...step, settle: { ...settle, hint: `${settle.hint}; ${way}` } };
 }
 

@@ -69,7 +69,8 @@ const code = ['src', 'recipes', 'test'].flatMap(filesIn);
 
 test.each(pages)('the examples and source files that %s names exist', (page) => {
   const examples = found(page, /(?<![\w/.])examples\/[\w/.-]*\w/g);
-  // Pages leave out the first folders of a source file. A word in capitals, as in commands/NAME.ts, stands for any name.
+  // Pages leave out the first folders of a source file.
+  // A word in capitals, as in commands/NAME.ts, stands for any name.
   const sources = found(page, /(?<=`)[a-z\d][a-z\d/.-]*\.ts(?=`)/g);
 
   expect(examples.filter((path) => !existsSync(path))).toEqual([]);
@@ -84,7 +85,8 @@ const optionsOf = ({ options, commands }: Command): readonly (string | undefined
 ];
 
 test.each(pages)('lab has the commands and options that %s names', async (page) => {
-  // A page writes a command of lab at the start of a line, or after a backtick. The words after `--` are for another program.
+  // A page writes a command of lab at the start of a line, or after a backtick.
+  // The words after `--` are for another program.
   const lines = found(page, /(?<=(?:`|^\$ |^)(?:\.\/)?lab )[a-z][^`#|&;\n]*/gm).map((line) =>
     line.replace(/ -- .*/, ''),
   );

@@ -8,8 +8,8 @@ import { execa } from 'execa';
 const models = join(tmpdir(), 'models');
 
 /**
- * Copies a model, such as a simulated lab that is up, into a directory. The first test of a run that needs the model makes it. Tests of
- * other workers wait for it.
+ * Copies a model, such as a simulated lab that is up, into a directory.
+ * The first test of a run that needs the model makes it. Tests of other workers wait for it.
  * @param name tells the models apart
  * @param make fills an empty directory
  */

@@ -99,7 +99,9 @@ test.each(['18.20.4', '20.18.3'])('lab and npm run build say in one line that No
     expect(run).toMatchObject({
       exitCode: 2,
       stdout: '',
-      stderr: `lab needs Node ${needed} or newer, but ${process.execPath} is ${version}; get it from https://nodejs.org/en/download`,
+      stderr:
+        `lab needs Node ${needed} or newer, but ${process.execPath} is ${version}; ` +
+        'get it from https://nodejs.org/en/download',
     });
   }
 });

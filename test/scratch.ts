@@ -5,7 +5,10 @@ import { join, resolve } from 'node:path';
 
 const memory = '/dev/shm';
 
-/** Simulated worlds are thousands of small files, soon removed: ext4 then takes longer for a new inode than the test for its work. */
+/**
+ * Simulated worlds are thousands of small files, soon removed:
+ * ext4 then takes longer for a new inode than the test for its work.
+ */
 function roomInMemory(): boolean {
   try {
     const { bavail, bsize } = statfsSync(memory);
@@ -18,13 +21,14 @@ function roomInMemory(): boolean {
 }
 
 /**
- * All temporary files of a run lie in one directory, which goes with it: a worker of vitest is killed, so what it would remove at its
- * end stays. The name is short, as a socket's path has at most 107 bytes.
+ * All temporary files of a run lie in one directory, which goes with it: a worker of vitest is killed,
+ * so what it would remove at its end stays. The name is short, as a socket's path has at most 107 bytes.
  */
 export default function scratch(): () => void {
   const directory = mkdtempSync(join(roomInMemory() ? memory : tmpdir(), 'lab-'));
   process.env.TMPDIR = directory;
-  // Node reads them at each of its hundreds of starts, which then take half as long again; nothing here has use for them.
+  // Node reads them at each of its hundreds of starts, which then take half as long again;
+  // nothing here has use for them.
   delete process.env.NODE_EXTRA_CA_CERTS;
   // Tests call lab as users do who have it in PATH. Debian leaves debugfs(8) out of the PATH of ordinary users.
   process.env.PATH = `${resolve('.')}:${process.env.PATH}:/usr/sbin:/sbin`;

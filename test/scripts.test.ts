@@ -90,6 +90,8 @@ describe('check-scripts.sh', () => {
     ['agent', '#!/bin/bash\nrm $1\n', 'SC2086'],
     ['wrong.pl', '#!/usr/bin/perl\nif (1 {\n', 'syntax error'],
     ['wrong.py', '#!/usr/bin/env python3\nif True\n', 'SyntaxError'],
+    ['long.sh', `#!/bin/sh\n${'#'.repeat(121)}\n`, 'long.sh:2: longer than 120 columns'],
+    ['long.py', `#!/usr/bin/env python3\n${'#'.repeat(121)}\n`, 'long.py:2: longer than 120 columns'],
   ])('finds the mistake in %s', { tags: 'system' }, async (name, text, says) => {
     const ran = await execa('bash', ['tools/check-scripts.sh', written(name, text)], { reject: false, all: true });
 

@@ -42,7 +42,10 @@ function piecesOf(path: string): readonly string[] {
 
 interface Run {
   readonly directory: string;
-  /** All that a person, a log or `ps` could see: argv, stdin that is shown, events, diffs, the journal, the debug log, what the doctor saw. */
+  /**
+   * All that a person, a log or `ps` could see: argv, stdin that is shown, events, diffs, the journal, the debug log,
+   * what the doctor saw.
+   */
   readonly seen: string;
 }
 
@@ -137,7 +140,7 @@ const worlds = [
 ] as const;
 
 describe.each(worlds)('%s', (_, lab, fresh, atLeast) => {
-  test('no key is seen in argv, input, events, diffs, journal, debug log or by the doctor, and each is root’s alone', async () => {
+  test('no key is in argv, input, events, diffs, journal, debug log or doctor, and each is root’s alone', async () => {
     const { directory, seen } = await overhear(lab, await fresh());
     expect(seen.length).toBeGreaterThan(50_000);
     const keys = keysIn(directory);

@@ -1,6 +1,7 @@
 #!/bin/bash
 # Usage: check-scripts.sh [FILE…]
 # Checks scripts: those for a shell with shellcheck, and the syntax of those in Perl and Python.
+# No line of a script may be longer than 120 columns.
 # Without arguments, it checks all files that git does not ignore.
 set -u
 
@@ -18,6 +19,11 @@ else
   mapfile -t files <<< "$listed"
 fi
 
+# Perl counts characters in every locale, while grep and awk may count bytes.
+check_width() {
+  perl -CSD -lne 'if (length > 120) { warn "$ARGV:$.: longer than 120 columns\n"; $long = 1 } END { exit !!$long }' "$1"
+}
+
 failed=0
 shell_scripts=()
 for file in "${files[@]}"; do
@@ -32,7 +38,10 @@ for file in "${files[@]}"; do
       output=$(perl -c "$file" 2>&1) || { echo "$output" >&2; failed=1; } ;;
     *.py:* | *:'#!'*python*) python3 -m ast "$file" > /dev/null || failed=1 ;;
     *.sh:* | *:'#!'*/sh* | *:'#!'*bash*) shell_scripts+=("$file") ;;
+    # Without a #! line, any other file is no script.
+    *:) continue ;;
   esac
+  check_width "$file" || failed=1
 done
 [ ${#shell_scripts[@]} = 0 ] || shellcheck "${shell_scripts[@]}" || failed=1
 exit $failed

@@ -32,7 +32,10 @@ export function importedText(path: string): string {
   return [interpreter, `# ${basename(path)}`, ...codeOf(path), ''].join('\n');
 }
 
-/** The plugin for tsdown and vitest that lets TypeScript import a script (docs/internals/contributing.md, "Add a script"). */
+/**
+ * The plugin for tsdown and vitest that lets TypeScript import a script (docs/internals/contributing.md,
+ * "Add a script").
+ */
 export const scriptImports = {
   name: 'script-imports',
   load: {

@@ -3,7 +3,8 @@
 set -e
 where() { lab ssh molly -- crm_resource --quiet --locate --resource web-address; }
 ask() {
-  lab ssh molly -- "python3 -c 'import urllib.request as web; print(web.urlopen(\"http://192.168.77.100/hello\").read())'"
+  url=http://192.168.77.100/hello
+  lab ssh molly -- "python3 -c 'import urllib.request as web; print(web.urlopen(\"$url\").read())'"
 }
 
 # Both guests write to the directory that the server shows.

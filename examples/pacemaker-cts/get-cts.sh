@@ -7,8 +7,10 @@ rm -rf pacemaker
 mkdir pacemaker
 
 # The version must be the one in the guests, because CTS searches the logs for exact messages.
-curl -fsSL -o pacemaker/source.tar.gz "${1:-http://deb.debian.org/debian}/pool/main/p/pacemaker/pacemaker_2.1.5.orig.tar.gz"
-echo '7654b78f08d4994b9fd31b8592addbd7f4b173e2cbf30336722419f1ce45e185  pacemaker/source.tar.gz' | sha256sum --check --quiet
+url=${1:-http://deb.debian.org/debian}/pool/main/p/pacemaker/pacemaker_2.1.5.orig.tar.gz
+digest=7654b78f08d4994b9fd31b8592addbd7f4b173e2cbf30336722419f1ce45e185
+curl -fsSL -o pacemaker/source.tar.gz "$url"
+echo "$digest  pacemaker/source.tar.gz" | sha256sum --check --quiet
 tar -xf pacemaker/source.tar.gz -C pacemaker --strip-components=1 --no-same-owner \
   --wildcards '*/cts/lab' '*/cts/support' '*/include' '*/cts-exec-helper.c'
 rm pacemaker/source.tar.gz

@@ -6,9 +6,11 @@ mkdir -p /usr/share/pacemaker/tests
 cp -r cts/support /usr/share/pacemaker/tests/cts
 install cts/support/cts-support cts/cts/cts-log-watcher /usr/lib/pacemaker
 
-# ResourceRecover calls this program to find where a resource really runs. The -D options skip two headers that need ./configure.
+# ResourceRecover calls this program to find where a resource really runs.
+# The -D options skip two headers that need ./configure.
 # shellcheck disable=SC2046 # pkg-config prints several options.
-gcc -o /usr/lib/pacemaker/cts-exec-helper daemons/execd/cts-exec-helper.c -Iinclude -D_GNU_SOURCE -DPCMK__CONFIG_H -DPCMK__PORTABILITY__H \
+gcc -o /usr/lib/pacemaker/cts-exec-helper daemons/execd/cts-exec-helper.c \
+  -Iinclude -D_GNU_SOURCE -DPCMK__CONFIG_H -DPCMK__PORTABILITY__H \
   $(pkg-config --cflags --libs pacemaker-cib pacemaker-lrmd pacemaker-pe_status pacemaker-service glib-2.0 libxml-2.0)
 
 # lab enables pacemaker for this boot only. CTS would conclude that a fenced guest joins the cluster by itself.

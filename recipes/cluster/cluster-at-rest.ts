@@ -8,8 +8,9 @@ import type { Step } from '../../src/model/step.ts';
 import { type How, step } from '../../src/steps/step.ts';
 
 /**
- * Waits until the cluster has fenced the guests that it lost. Until then, such a guest may answer again, and then lose its power while lab
- * works on it. If the fencing itself is broken, lab continues after two minutes, because a later step may repair it.
+ * Waits until the cluster has fenced the guests that it lost.
+ * Until then, such a guest may answer again, and then lose its power while lab works on it.
+ * If the fencing itself is broken, lab continues after two minutes, because a later step may repair it.
  * @returns undefined if the lab has no running cluster that could fence
  */
 export function clusterAtRest(lab: LabOnHost): How | undefined {

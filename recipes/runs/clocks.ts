@@ -4,7 +4,10 @@ import type { Lab } from '../../src/config/lab.ts';
 import { driversFor } from '../../src/drivers/index.ts';
 import { placesOn, step } from '../../src/steps/step.ts';
 
-/** Sets the clocks that stopped during a snapshot: those of the running guests, and that of the host if it was stopped too. */
+/**
+ * Sets the clocks that stopped during a snapshot: those of the running guests,
+ * and that of the host if it was stopped too.
+ */
 export function clocksSet(lab: Lab, snapshot: Step): readonly Step[] {
   // A step `provides` the hosts that it starts again.
   const isHostStopped = [snapshot.provides].flat().includes(lab.firstHost.name);
@@ -16,8 +19,8 @@ export function clocksSet(lab: Lab, snapshot: Step): readonly Step[] {
 }
 
 /**
- * Sets the clock from the hardware clock, which QEMU keeps right. The time that lab sends ($0) is up to a minute old, because a busy guest
- * needs that long for a login. Only Xen guests use it, because they have no hardware clock.
+ * Sets the clock from the hardware clock, which QEMU keeps right. The time that lab sends ($0) is up to a minute old,
+ * because a busy guest needs that long for a login. Only Xen guests use it, because they have no hardware clock.
  */
 const setClock = 'date -u -s "@$(cat /sys/class/rtc/rtc0/since_epoch || echo "$0")"';
 

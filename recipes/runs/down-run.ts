@@ -14,7 +14,10 @@ export function sandboxIsOff({ machine }: BoxPaths): readonly Chapter[] {
   return [{ id: 'down', title: 'Stop the guests', nodes: [step(placed, () => Promise.resolve([]))] }];
 }
 
-/** `lab down --host`: moves the guests of one host to the others, and stops its cluster software. Then switches it off, if lab made it. */
+/**
+ * `lab down --host`: moves the guests of one host to the others, and stops its cluster software.
+ * Then switches it off, if lab made it.
+ */
 export function hostDownRun(lab: Lab, host: LabHost, isOff: boolean): readonly Chapter[] {
   const free = hostDown(host);
   const box = lab.machine && boxesOf(lab)[lab.hosts.indexOf(host)];

@@ -62,8 +62,8 @@ function poweredOffIfLost(lab: Lab, name: string, witness: string | undefined, s
 }
 
 /**
- * Frees a host for maintenance. When Pacemaker stops on this host, the cluster of the hosts moves its guests to other hosts. `lab up`
- * brings them back.
+ * Frees a host for maintenance. When Pacemaker stops on this host, the cluster of the hosts moves its guests to other
+ * hosts. `lab up` brings them back.
  */
 export function hostDown(host: LabHost): Chapter {
   const place = placesOn('down', host.name);

@@ -9,8 +9,9 @@ import { editedDomainFile } from '../4-the-guests.ts';
 import { placesOn, step } from '../../src/steps/step.ts';
 
 /**
- * Moves a guest to another host of the lab. A running guest stops only for a moment, which its cluster does not notice. The
- * definition of the guest moves too. If two hosts had it, fence_virtd could report a guest as fenced that still runs.
+ * Moves a guest to another host of the lab.
+ * A running guest stops only for a moment, which its cluster does not notice. The definition of the guest moves too.
+ * If two hosts had it, fence_virtd could report a guest as fenced that still runs.
  */
 export function move(lab: Lab, moves: NonNullable<HypervisorDriver['moves']>, guest: Guest, to: LabHost): Chapter {
   const { hypervisor } = driversFor(lab);

@@ -4,8 +4,8 @@ import type { Chapter, Node } from '../../src/model/step.ts';
 import { endOfFaults } from '../ids.ts';
 
 /**
- * The steps that bring fenced guests back into a cluster that people made. The other steps of `lab up` are left out, because they would put
- * lab's own cluster in its place.
+ * The steps that bring fenced guests back into a cluster that people made.
+ * The other steps of `lab up` are left out, because they would put lab's own cluster in its place.
  */
 export function rejoinRun(lab: LabOfNodes, chapters: readonly Chapter[]): readonly Node[] {
   const starts = ({ id }: Node) => id === endOfFaults || /^(sandbox\.|6\.boot-|7\.)/.test(id);

@@ -8,7 +8,10 @@ import { withoutGuests } from './without.ts';
  * `lab up` runs all chapters of ../index.ts. The functions here take that list, and choose from it.
  */
 
-/** Adds the step that notes who made the lab. It is the last step of chapter 0, because this chapter makes the directory for the note. */
+/**
+ * Adds the step that notes who made the lab.
+ * It is the last step of chapter 0, because this chapter makes the directory for the note.
+ */
 export function withNoteOfMaker(
   chapters: readonly Chapter[],
   maker: { readonly on: HostName } & Pick<Step, 'missing'>,
@@ -32,7 +35,8 @@ export function chosenChapters(chapters: readonly Chapter[], only?: readonly str
   if (!only) return chapters;
   const ids = chapters.map(({ id }) => id);
   const unknown = only.find((id) => !ids.includes(id));
-  // Chapter 5 copies the fencing key into the guests. So lab also runs the chapters that check that this lab owns the key.
+  // Chapter 5 copies the fencing key into the guests.
+  // So lab also runs the chapters that check that this lab owns the key.
   const ownsKey = ({ nodes }: Chapter) => only.includes('5') && nodes.some((node) => node.id.startsWith('1.key'));
   // Chapters 4 and 6 give a guest the marks of the lab. After that, lab would neither stop it nor keep copies.
   const adopts = ({ id }: Chapter) => id === 'adopt' && (only.includes('4') || only.includes('6'));

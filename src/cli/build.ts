@@ -20,7 +20,10 @@ export function sourceIn(clone: string, path: string): Source {
   return { path, mtimeMs: statSync(file).mtimeMs, sha256: hash('sha256', readFileSync(file)) };
 }
 
-/** The path of a source that has changed since the build, for example by `git pull`. Undefined if none has, or if there is no clone. */
+/**
+ * The path of a source that has changed since the build, for example by `git pull`.
+ * Undefined if none has, or if there is no clone.
+ */
 function changedSource(clone: string): string | undefined {
   if (!existsSync(join(clone, sourcesFile)) || !existsSync(join(clone, 'src'))) return undefined;
   const sources = JSON.parse(readFileSync(join(clone, sourcesFile), 'utf8')) as readonly Source[];

@@ -3,14 +3,15 @@ import { basename, relative, resolve } from 'node:path';
 import { quote } from '../hosts/quote.ts';
 
 const commandNames =
-  'up|status|list|prune|check|fence-test|fault|wait|watch|doctor|test|ssh|copy|forward|ssh-config|inventory|console|move|down|destroy|disconnect|sandbox|snapshot|rewrite|init|schema';
+  'up|status|list|prune|check|fence-test|fault|wait|watch|doctor|test|ssh|copy|forward|ssh-config|' +
+  'inventory|console|move|down|destroy|disconnect|sandbox|snapshot|rewrite|init|schema';
 
 /** A command of lab in a hint: `lab ssh molly`, `sudo lab up`, and `lab [options]` in a help text. */
 const commands = new RegExp(`(?<![\\w./-]|npx )(sudo )?lab (?=(?:${commandNames})(?![\\w-])|\\[)`, 'g');
 
 /**
- * Writes the commands in a hint as people must type them, because not every shell finds `lab`: `./lab ssh molly`. Never use this for JSON,
- * or for texts of other programs.
+ * Writes the commands in a hint as people must type them, because not every shell finds `lab`: `./lab ssh molly`.
+ * Never use this for JSON, or for texts of other programs.
  */
 export const typed = (hint: string): string =>
   hint.replace(commands, (_, sudo: string | undefined, at: number) =>
@@ -55,7 +56,10 @@ const carried = /^(XDG_(STATE|CACHE)_HOME|LAB_\w+|\w+_proxy)$/i;
 /** A URL with a password: http://user:password@proxy. */
 const hasPassword = /\/\/[^/]*:[^/]*@/;
 
-/** The command that starts lab as root, with the same variables. It has the full paths of Node and lab, because sudo uses another PATH. */
+/**
+ * The command that starts lab as root, with the same variables.
+ * It has the full paths of Node and lab, because sudo uses another PATH.
+ */
 function asRoot(): string {
   const variables = Object.entries(process.env).filter(([name, value]) => carried.test(name) && value);
   // sudo takes a proxy's password from the environment, because other users can read the arguments of a process.

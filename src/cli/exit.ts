@@ -11,13 +11,20 @@ export function onSignals(signals: readonly NodeJS.Signals[], handle: (signal: N
 
 let isTerminalGone = false;
 
-/** Handles an error of stdout or stderr. lab goes on if the pipe (EPIPE: `lab up | head`) or the terminal (EIO) was closed. @throws other errors */
+/**
+ * Handles an error of stdout or stderr.
+ * lab goes on if the pipe (EPIPE: `lab up | head`) or the terminal (EIO) was closed.
+ * @throws other errors
+ */
 export function outputFailed(error: NodeJS.ErrnoException): void {
   if (error.code === 'EIO') terminalIsGone();
   else if (error.code !== 'EPIPE') throw error;
 }
 
-/** Closes stdin, stdout and stderr at exit. Otherwise Node tries to reset the closed terminal, and aborts (node.cc, ResetStdio). */
+/**
+ * Closes stdin, stdout and stderr at exit.
+ * Otherwise Node tries to reset the closed terminal, and aborts (node.cc, ResetStdio).
+ */
 export function terminalIsGone(): void {
   if (isTerminalGone) return;
   isTerminalGone = true;

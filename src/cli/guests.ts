@@ -11,8 +11,9 @@ import { onSignals } from './exit.ts';
 import { readingLine } from './reading-line.ts';
 
 /**
- * The command for the words after `--` in `lab ssh molly -- ls`. As with ssh(1), a single word can be a whole command line. Without words, the
- * command is a login shell. sh(1) also runs several words, so that its builtins work: `lab ssh molly -- ulimit -n`.
+ * The command for the words after `--` in `lab ssh molly -- ls`.
+ * As with ssh(1), a single word can be a whole command line. Without words, the command is a login shell.
+ * sh(1) also runs several words, so that its builtins work: `lab ssh molly -- ulimit -n`.
  */
 export function commandOf(words: readonly string[]): Argv {
   const [line = 'exec "$SHELL" -l', ...more] = words;
@@ -26,7 +27,8 @@ export async function shellOn(hosts: Hosts, host: HostName, words: readonly stri
   // The line `reading host …` would mix with the output of the program.
   readingLine.hide(true);
   if (tty) return handOver(argv);
-  // lab copies input and output. If the program got the user's own files, root in a box could open them again in another mode (/proc/self/fd).
+  // lab copies input and output.
+  // If the program got the user's own files, root in a box could open them again in another mode (/proc/self/fd).
   const child = startApart(argv, 'pipe');
   child.stdin?.on('error', () => {}); // The program has closed its stdin.
   if (child.stdin) process.stdin.pipe(child.stdin);
@@ -36,15 +38,19 @@ export async function shellOn(hosts: Hosts, host: HostName, words: readonly stri
   return ended(child).finally(() => process.stdin.destroy());
 }
 
-/** Copies the output of a program. If the reader goes away, the program's pipe breaks too, so that `lab ssh molly -- yes | head` ends. */
+/**
+ * Copies the output of a program.
+ * If the reader goes away, the program's pipe breaks too, so that `lab ssh molly -- yes | head` ends.
+ */
 function copyOutput(from: Readable | null, to: NodeJS.WriteStream): void {
   from?.pipe(to, { end: false });
   to.once('error', () => from?.destroy());
 }
 
 /**
- * Starts a program without access to the user's terminal. A program in a box runs on this machine. With the terminal, root in the box could type
- * commands for the user's shell (TIOCSTI). Passes on Ctrl-C, and SIGHUP when the terminal is closed.
+ * Starts a program without access to the user's terminal. A program in a box runs on this machine.
+ * With the terminal, root in the box could type commands for the user's shell (TIOCSTI).
+ * Passes on Ctrl-C, and SIGHUP when the terminal is closed.
  */
 export function startApart([program, ...args]: Argv, stdio: StdioOptions): ChildProcess {
   const child = spawn(program, args, { stdio, detached: true });
@@ -53,8 +59,8 @@ export function startApart([program, ...args]: Argv, stdio: StdioOptions): Child
 }
 
 /**
- * Tells the user if a guest does not answer, while ssh tries to connect to it. Otherwise the terminal would stay empty for a minute,
- * because ssh prints nothing until its timeout.
+ * Tells the user if a guest does not answer, while ssh tries to connect to it.
+ * Otherwise the terminal would stay empty for a minute, because ssh prints nothing until its timeout.
  */
 export async function tellIfSilent({ hosts, lab }: Context, guest: Guest): Promise<void> {
   // If this read fails, lab says nothing, because ssh reports its own error.
@@ -64,8 +70,9 @@ export async function tellIfSilent({ hosts, lab }: Context, guest: Guest): Promi
 }
 
 /**
- * Runs a program that uses lab's stdin, stdout and stderr. lab ignores Ctrl-C meanwhile, because the program gets it too. The program must
- * not pass these files on to a box. A command from `Hosts.argv` with a terminal is safe, because the box gets a new terminal.
+ * Runs a program that uses lab's stdin, stdout and stderr.
+ * lab ignores Ctrl-C meanwhile, because the program gets it too. The program must not pass these files on to a box.
+ * A command from `Hosts.argv` with a terminal is safe, because the box gets a new terminal.
  * @returns the exit code
  */
 export function handOver([program, ...args]: Argv): Promise<number> {

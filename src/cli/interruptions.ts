@@ -3,8 +3,9 @@ import { Interrupted } from '../model/errors.ts';
 import { endingSignals, onSignals, terminalIsGone } from './exit.ts';
 
 /**
- * Turns signals into the two AbortSignals of a session. After the first Ctrl-C, running steps finish and no new one starts. The second
- * one interrupts the running steps, and trials undo their changes. The third one ends lab at once. SIGTERM and SIGHUP count as Ctrl-C.
+ * Turns signals into the two AbortSignals of a session.
+ * After the first Ctrl-C, running steps finish and no new one starts. The second one interrupts the running steps,
+ * and trials undo their changes. The third one ends lab at once. SIGTERM and SIGHUP count as Ctrl-C.
  * Outside of a run, the second one ends lab. While nobody listens, the first one does.
  */
 export class Interruptions {

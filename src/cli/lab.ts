@@ -6,7 +6,8 @@ import './node-version.js';
 // function.
 (module as { enableCompileCache?(): void }).enableCompileCache?.();
 
-// lab only warns about an old build, because the user of somebody else's clone cannot build it, and must still be able to stop a lab.
+// lab only warns about an old build, because the user of somebody else's clone cannot build it,
+// and must still be able to stop a lab.
 const { warnIfBuildIsOld } = await import('./build.ts');
 warnIfBuildIsOld(new URL('..', import.meta.url));
 

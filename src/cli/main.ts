@@ -10,7 +10,9 @@ import { version } from '../report/version.ts';
 
 type Entry = readonly [description: string, load: () => Promise<{ readonly command: Command }>];
 
-/** All commands, in the groups of `lab --help`. lab loads the file of a command only when somebody calls the command. */
+/**
+ * All commands, in the groups of `lab --help`. lab loads the file of a command only when somebody calls the command.
+ */
 const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> = {
   'Make a lab': {
     up: ['create the lab, or what is missing of it', () => import('./commands/up.ts')],
@@ -67,7 +69,10 @@ Exit codes:
   1  a step or a test failed; no lab    4  another run holds the lab
   2  bad input; nothing was changed   130  interrupted; the next run resumes`;
 
-/** The command `lab`. @param isNeeded whether to load the file of a command. The others have only a name and a description */
+/**
+ * The command `lab`.
+ * @param isNeeded whether to load the file of a command. The others have only a name and a description
+ */
 export async function program(isNeeded: (name: string) => boolean): Promise<Command> {
   const lab = new Command('lab')
     .usage('[command]')
@@ -143,7 +148,8 @@ function isWritable(directory: string): boolean {
 }
 
 /**
- * Adds `--debug` to each command. Makes Commander throw instead of exit, because its exit code for wrong usage would be 1 and lab's is 2.
+ * Adds `--debug` to each command.
+ * Makes Commander throw instead of exit, because its exit code for wrong usage would be 1 and lab's is 2.
  */
 function prepare(command: Command): void {
   command.exitOverride().configureOutput({

@@ -25,7 +25,10 @@ function chooseCookbook(command: Command): void {
   command.setOptionValue('host', `simulated:${stateDirectory('cookbook.simulated')}`);
 }
 
-/** Makes a command with the options that all commands for labs have. @param help the text after the options in `--help` */
+/**
+ * Makes a command with the options that all commands for labs have.
+ * @param help the text after the options in `--help`
+ */
 export function labCommand(help = ''): Command {
   const file =
     'the lab; default: lab.yaml here or in a directory above, else a lab with two guests, molly and frederick';
@@ -59,7 +62,9 @@ export function subcommand(parent: Command, name: string, description: string): 
   return command;
 }
 
-/** Separates the two meanings of `--host`: a host of the lab (`host2`), or the place of the lab (`ssh://root@ayanami`). */
+/**
+ * Separates the two meanings of `--host`: a host of the lab (`host2`), or the place of the lab (`ssh://root@ayanami`).
+ */
 export function splitHost<T extends LabFlags>(options: T): { readonly which: T; readonly hostName?: string } {
   const { host, ...rest } = options;
   if (host === undefined || ['local', 'sandbox'].includes(host) || host.includes(':')) return { which: options };
@@ -115,6 +120,7 @@ export const withClientOptions = (command: Command): Command =>
     )
     .option(
       '--read <program>',
-      'a client: prints all stored numbers, or alone: ends with 0 if the software answers; default of both: clients in lab.yaml',
+      'a client: prints all stored numbers, or alone: ends with 0 if the software answers; ' +
+        'default of both: clients in lab.yaml',
     )
     .addOption(timeOption('--back-within <time>', 'how long the clients may get no answer', '60s'));

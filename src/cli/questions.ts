@@ -8,7 +8,10 @@ export function showDetails({ details }: Question): void {
   for (const line of details) process.stderr.write(`${line}\n`);
 }
 
-/** Asks the user. Without a terminal, lab does not overwrite edits. @throws BadInput for other questions if there is no terminal */
+/**
+ * Asks the user. Without a terminal, lab does not overwrite edits.
+ * @throws BadInput for other questions if there is no terminal
+ */
 export async function answer(question: Question): Promise<boolean> {
   const { about, text, cause, beforehand } = question;
   showDetails(question);

@@ -65,7 +65,10 @@ export const readingLine = {
       if (reads.length === 0) erase();
     };
   },
-  /** Erases the line before each write to a stream. Otherwise a short text would leave the end of the line on the screen. */
+  /**
+   * Erases the line before each write to a stream.
+   * Otherwise a short text would leave the end of the line on the screen.
+   */
   giveWayTo(stream: NodeJS.WriteStream): void {
     const write = stream.write.bind(stream) as (...args: readonly unknown[]) => boolean;
     stream.write = (...args: readonly unknown[]) => {
@@ -91,8 +94,8 @@ const isInForeground = group === foreground;
 let lastLogin: Promise<unknown> = Promise.resolve();
 
 /**
- * Lets ssh ask for a password on the terminal, for one host after the other. While lab shows the steps of a run there, ssh must not ask. The
- * argument of `logIn` tells whether ssh may ask.
+ * Lets ssh ask for a password on the terminal, for one host after the other.
+ * While lab shows the steps of a run there, ssh must not ask. The argument of `logIn` tells whether ssh may ask.
  */
 export const leaveTerminal: Terminal = (destination, logIn) => {
   if (!isInForeground) return logIn(false);

@@ -21,7 +21,10 @@ interface Display {
   readonly onEvent?: (event: SessionEvent) => void;
 }
 
-/** Connects the library with the terminal: prints its events, asks its questions, and passes Ctrl-C on. @throws BadInput */
+/**
+ * Connects the library with the terminal: prints its events, asks its questions, and passes Ctrl-C on.
+ * @throws BadInput
+ */
 export function sessionFor(flags: LabFlags, { steps = process.stdout, onEvent }: Display = {}): TerminalSession {
   const { file, name, host, hypervisor, hosts, adopt, cookbook, json = false, debug = false } = flags;
   /** The run that lab shows now. */
@@ -30,7 +33,8 @@ export function sessionFor(flags: LabFlags, { steps = process.stdout, onEvent }:
   const interruptions = new Interruptions(note, () => run !== undefined);
 
   function begin({ resume, dryRun, isBrief }: Extract<SessionEvent, { event: 'run-began' }>): void {
-    // Do not overwrite lines in a dry run, because people scroll and search its output. With --debug, log lines would break the display.
+    // Do not overwrite lines in a dry run, because people scroll and search its output.
+    // With --debug, log lines would break the display.
     const tty = canOverwrite(steps) && !dryRun && !debug;
     const streams = { stdout: withColours(steps), stderr: withColours(process.stderr) };
     const reporter = reporterFor({ ...streams, json, tty, colours: showsColours(steps), brief: isBrief, resume });
@@ -47,7 +51,8 @@ export function sessionFor(flags: LabFlags, { steps = process.stdout, onEvent }:
   function show(event: SessionEvent): Promise<void> | undefined {
     onEvent?.(event);
     if (event.event === 'run-ended') return end();
-    // Hide `reading HOST …`, because the reporter now shows what lab is doing. With --json, it shows only steps that have ended.
+    // Hide `reading HOST …`, because the reporter now shows what lab is doing.
+    // With --json, it shows only steps that have ended.
     if (event.event === 'outline' && !event.dryRun && !json) readingLine.hide(true);
     if (event.event === 'run-began') begin(event);
     else if (event.event === 'notice') note(typed(event.says));

@@ -17,8 +17,9 @@ export const canOverwrite = (stream: NodeJS.WriteStream) => isSmart(stream) && !
 const cursorSwitches = ['\x1b[?25l', '\x1b[?25h'];
 
 /**
- * Removes escape sequences from each text that lab writes to a stream. Otherwise texts of guests and hosts could move the cursor, and
- * overwrite what lab says. Bytes pass unchanged: the output of `lab ssh --all`, and all output of `withColours` and `withCursor`.
+ * Removes escape sequences from each text that lab writes to a stream.
+ * Otherwise texts of guests and hosts could move the cursor, and overwrite what lab says.
+ * Bytes pass unchanged: the output of `lab ssh --all`, and all output of `withColours` and `withCursor`.
  */
 export function cleanAll(stream: NodeJS.WriteStream): void {
   const write = stream.write.bind(stream) as (chunk: string | Uint8Array, ...more: unknown[]) => boolean;
@@ -43,7 +44,9 @@ export function withColours(stream: NodeJS.WriteStream): NodeJS.WriteStream {
 /** The same stream, for text that moves the cursor. The caller must clean all text of guests and hosts. */
 export const withCursor = (stream: NodeJS.WriteStream) => through(stream, (text) => text);
 
-/** Writes texts as bytes, so that `cleanAll` does not change them. Keeps its `write` when listr2 tries to replace it. */
+/**
+ * Writes texts as bytes, so that `cleanAll` does not change them. Keeps its `write` when listr2 tries to replace it.
+ */
 const through = (stream: NodeJS.WriteStream, change: (text: string) => string): NodeJS.WriteStream =>
   new Proxy(stream, {
     get(target, key) {

@@ -2,8 +2,8 @@ import { stripVTControlCharacters } from 'node:util';
 import wrapAnsi from 'wrap-ansi';
 
 /**
- * Writes `text` after `prefix`. On a terminal, the text breaks between words, and its further lines begin below its first one. In a pipe it stays one
- * line. Never use this for a command, because people copy commands.
+ * Writes `text` after `prefix`. On a terminal, the text breaks between words, and its further lines begin below its
+ * first one. In a pipe it stays one line. Never use this for a command, because people copy commands.
  * @param margin how many columns stay free on the right
  */
 export function wrapped(prefix: string, text: string, margin = 0): string {

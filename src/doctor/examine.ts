@@ -33,7 +33,9 @@ function onEachHost<L extends LabOnHost>(lab: L, checksOf: (view: L) => readonly
   return [...checksOf(lab), ...further];
 }
 
-/** The checks of the cluster software and of the clocks. If people make the cluster, it decides which guests are nodes. */
+/**
+ * The checks of the cluster software and of the clocks. If people make the cluster, it decides which guests are nodes.
+ */
 async function checksOfCluster(lab: LabOnHost, readers: Readers): Promise<readonly Check[]> {
   const { cluster, fencing } = driversFor(lab);
   const found = labMakesCluster(lab) ? lab : await withRunningNodes(lab, readers);

@@ -1,8 +1,8 @@
 import type { Cause, Finding } from './checks/check.ts';
 
 /**
- * The causes that keep `lab up` waiting for ever. Any other cause may go away by itself, as `guest-not-booted` does, or a step of `lab up`
- * removes it, or it hinders no wait.
+ * The causes that keep `lab up` waiting for ever. Any other cause may go away by itself, as `guest-not-booted` does,
+ * or a step of `lab up` removes it, or it hinders no wait.
  */
 const lasting = new Set([
   'guests-apart',

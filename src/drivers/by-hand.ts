@@ -16,7 +16,10 @@ export function withNodesOf<L extends Lab>(lab: L, views: readonly (ClusterView 
   return { ...lab, guests: lab.guests.map((guest) => (isNode(guest.name) ? guest : { ...guest, cluster: false })) };
 }
 
-/** Whether people have made the cluster: lab.yaml has `stack: none`, or they have put their own cluster in the place of lab's. */
+/**
+ * Whether people have made the cluster: lab.yaml has `stack: none`, or they have put their own cluster in
+ * the place of lab's.
+ */
 export async function isMadeByHand(lab: Lab, readers: Readers): Promise<boolean> {
   const { isReplaced } = driversFor(lab).cluster;
   return !labMakesCluster(lab) || (isReplaced !== undefined && isReplaced(readers, nodesOnly(lab)));

@@ -17,7 +17,10 @@ export const names: DriverNames = {
 
 const systemsWith = (stack: string) => names.systems.filter((name) => systems[name]?.stacks.includes(stack));
 
-/** Chooses the drivers that lab.yaml does not name. @param hypervisor default: the first one that supports all keys of lab.yaml */
+/**
+ * Chooses the drivers that lab.yaml does not name.
+ * @param hypervisor default: the first one that supports all keys of lab.yaml
+ */
 export function withDrivers(written: WrittenLab, hypervisor = usualHypervisor(written)) {
   const count = Object.keys(nodesIn(written).guests).length;
   const { stack = known(names.stacks.find((name) => known(clusters[name]).mostNodes >= count)) } = written.cluster;
@@ -26,7 +29,8 @@ export function withDrivers(written: WrittenLab, hypervisor = usualHypervisor(wr
   const hasQuorumDisk =
     written.cluster.tieBreaker === 'quorum-disk' ||
     fenceDevicesOf(written).some(({ usesQuorumDisk }) => usesQuorumDisk);
-  // Containers use no disks, so they get none of the default disks. Disks with settings stay, and driverRules reports them.
+  // Containers use no disks, so they get none of the default disks.
+  // Disks with settings stay, and driverRules reports them.
   const isDefault = Object.values(written.disks).every((disk) => Object.keys(disk).length === 0);
   const disks = hypervisorFor({ ...written, hypervisor })?.isContainer && isDefault ? {} : written.disks;
   return { ...written, hypervisor, system, storage, disks, hasQuorumDisk, cluster: { ...written.cluster, stack } };
@@ -82,7 +86,9 @@ export function driverRules(spec: Spec, network: WrittenLab['network']): readonl
     const pairs = Object.entries(device).flatMap(([tool, { stacks }]) =>
       stacks.map((other) => `${tool} with ${other}`),
     );
-    const hint = `${toolstack} goes with ${device[toolstack]?.name ?? 'no such fence device'}, which cannot fence guests with ${stack}`;
+    const hint =
+      `${toolstack} goes with ${device[toolstack]?.name ?? 'no such fence device'}, ` +
+      `which cannot fence guests with ${stack}`;
     return [{ path, found: `${toolstack} with ${stack}`, expected: pairs.join(' or '), hint }];
   }
   if (!known(systems[system]).stacks.includes(stack))

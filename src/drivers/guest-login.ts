@@ -20,7 +20,10 @@ export const guestLogin = (lab: Lab, { key, knownHosts }: LoginFiles): Readonly<
   StrictHostKeyChecking: 'yes',
 });
 
-/** The options of ssh(1) with which a host of the lab logs in to a guest. @param more further settings of ssh_config(5) */
+/**
+ * The options of ssh(1) with which a host of the lab logs in to a guest.
+ * @param more further settings of ssh_config(5)
+ */
 export function loginOptions(lab: Lab, more: Readonly<Record<string, string>> = {}): readonly string[] {
   const { loginKey: key, knownHosts } = hostPaths(lab);
   const settings = { ...guestLogin(lab, { key, knownHosts }), ...more };

@@ -25,8 +25,8 @@ import { withOciImages } from './systems/oci.ts';
 import type { Program, SystemDriver } from './systems/system-driver.ts';
 
 /*
- * Every driver, by its name in lab.yaml. To add a driver, add its folder and a line here (docs/internals/contributing.md). No other file
- * needs a change, because no other code checks for a certain name.
+ * Every driver, by its name in lab.yaml. To add a driver, add its folder and a line here
+ * (docs/internals/contributing.md). No other file needs a change, because no other code checks for a certain name.
  */
 
 type Named<T> = Readonly<Record<string, T>>;
@@ -42,7 +42,8 @@ export const hypervisors: Named<Named<HypervisorDriver>> = {
 export const machinesInstead = 'use machines: lab destroy, then lab up --hypervisor kvm';
 
 /**
- * The drivers for the key `fencing.device` of lab.yaml (outer names), for each toolstack that the device works with (inner names).
+ * The drivers for the key `fencing.device` of lab.yaml (outer names), for each toolstack that the device works
+ * with (inner names).
  * With xm, fence_xvmd replaces fence_virtd, because fence_virtd sees only domains that libvirt knows.
  */
 export const fenceDevices: Named<Named<FencingDriver>> = {
@@ -63,7 +64,10 @@ export function hypervisorOf(isDom0: boolean, hasContainers = false): string {
   return hasContainers ? 'container' : 'kvm';
 }
 
-/** The drivers for the key `cluster.stack` of lab.yaml. The default is the first stack here that supports as many nodes as there are guests. */
+/**
+ * The drivers for the key `cluster.stack` of lab.yaml.
+ * The default is the first stack here that supports as many nodes as there are guests.
+ */
 export const clusters: Named<ClusterDriver> = { pacemaker, cman, none };
 
 /** The drivers for the key `system` of lab.yaml. */

@@ -16,12 +16,13 @@ import { driverRules, names, withDrivers } from './driver-rules.ts';
 import { fenceDevicesOf, hypervisorFor, known } from './index.ts';
 
 /**
- * Reads lab.yaml in two parts. This function checks the text. The function that it returns makes the lab. In between, some callers read the
- * host, because the lab also depends on what is there.
+ * Reads lab.yaml in two parts. This function checks the text. The function that it returns makes the lab.
+ * In between, some callers read the host, because the lab also depends on what is there.
  * @param file the name of lab.yaml in messages
  * @param chosen the hypervisor from `--hypervisor`, which replaces that of lab.yaml
  * @param ownDirectories where lab keeps its labs and images on this machine, unless lab.yaml has `directory`
- * @returns a function that makes the lab from what the caller found on the host. It throws BadInput if a rule is broken.
+ * @returns a function that makes the lab from what the caller found on the host.
+ *   It throws BadInput if a rule is broken.
  * @throws BadInput with all YAML mistakes, or, if there are none, with all wrong values
  */
 export function labReader(

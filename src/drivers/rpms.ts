@@ -3,7 +3,8 @@ import { type Placed, requirement } from '../steps/step.ts';
 import { debianName, type Package } from '../steps/package-names.ts';
 
 /**
- * Checks that RPM packages are installed. lab does not install them on these old systems. It tells the user which command to type.
+ * Checks that RPM packages are installed. lab does not install them on these old systems.
+ * It tells the user which command to type.
  * @param names on these systems, `Package` has the names of RPMs, so `debianName` returns them as they are
  */
 export function rpms(placed: Placed, names: readonly Package[]): Step {

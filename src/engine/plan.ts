@@ -6,7 +6,8 @@ import { gateOf, type Overlay, type Proofs, providersOf, readersFor, type Viewpo
 
 /** The state of a step or trial in the plan. */
 export type Assessed = { readonly changes: readonly Change[] } & (
-  | { readonly is: 'met' } // The step is up to date. `changes` contains only notes for the user (`note` in model/change.ts).
+  // The step is up to date. `changes` contains only notes for the user (`note` in model/change.ts).
+  | { readonly is: 'met' }
   | { readonly is: 'change' }
   // lab cannot check the step before `waitsFor` is done. `changes` are the changes that are certain already.
   | { readonly is: 'later'; readonly waitsFor: string; readonly says: string; readonly hint?: string }
@@ -25,8 +26,9 @@ interface PlanOptions {
 }
 
 /**
- * Decides for each step whether it has something to do. First checks all steps at the same time, so that their reads are sent together. If a step has
- * something to do, checks the later steps again in order, because they may read files that earlier steps will write.
+ * Decides for each step whether it has something to do.
+ * First checks all steps at the same time, so that their reads are sent together. If a step has something to do,
+ * checks the later steps again in order, because they may read files that earlier steps will write.
  * @param nodes steps and trials, in an order in which each comes after those in its `after`
  */
 export async function plan(nodes: readonly Node[], options: PlanOptions): Promise<Plan> {
@@ -41,7 +43,8 @@ type Planning = PlanOptions & Pick<Viewpoint, 'answers'>;
 async function planAtOnce(nodes: readonly Node[], { hosts, proofs, answers }: Planning): Promise<Plan> {
   const gate = gateOf(providersOf(nodes), async (step): Promise<boolean> => (await verdicts.get(step))?.is === 'met');
   const viewpoint = { hosts, proofs, answers, gate };
-  // `Promise.resolve().then` delays each check until `verdicts` exists, because `gate` looks there for the step that starts a host.
+  // `Promise.resolve().then` delays each check until `verdicts` exists, because `gate` looks there for the step
+  // that starts a host.
   const verdicts = new Map(nodes.map((node) => [node, Promise.resolve().then(() => judge(node, viewpoint))]));
   return new Map(await Promise.all([...verdicts].map(async ([node, judged]) => [node, await judged] as const)));
 }

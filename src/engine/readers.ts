@@ -28,7 +28,8 @@ export function readersFor(node: Node, viewpoint: Omit<Viewpoint, 'proofs'>): Re
 
 /**
  * Returns an object with only the methods of a Reader, so that a check cannot write even by mistake.
- * A read returns the planned file from `overlay`, if there is one. Otherwise it waits for `gate`, and reads only what `answers` lacks.
+ * A read returns the planned file from `overlay`, if there is one.
+ * Otherwise it waits for `gate`, and reads only what `answers` lacks.
  */
 function readerOf(name: HostName, node: Node, { hosts, gate, overlay, answers }: Omit<Viewpoint, 'proofs'>): Reader {
   const readOnce = async <T>(keyParts: readonly string[], read: (host: Reader) => Promise<T>): Promise<T> => {
@@ -55,7 +56,10 @@ function readerOf(name: HostName, node: Node, { hosts, gate, overlay, answers }:
   };
 }
 
-/** Wraps a host so that it repeats a read if a signal killed the command. @param before is called before each use of the host */
+/**
+ * Wraps a host so that it repeats a read if a signal killed the command.
+ * @param before is called before each use of the host
+ */
 export function withRetries(host: Host, before = () => {}): Host {
   return new Proxy(host, {
     get(target, key) {
@@ -80,9 +84,13 @@ export function breakable(host: (name: HostName) => Host, signal: AbortSignal | 
   return (name) => withRetries(host(name), throwOnce);
 }
 
-/** Repeats a read if a signal killed the command, because its output may be incomplete. @throws LabError if this happens twice */
+/**
+ * Repeats a read if a signal killed the command, because its output may be incomplete.
+ * @throws LabError if this happens twice
+ */
 async function readTwice(host: Reader, argv: Argv): Promise<Ran> {
-  // If a signal kills a command, sh(1) returns 128 plus the number of the signal. Programs themselves return smaller codes or 255.
+  // If a signal kills a command, sh(1) returns 128 plus the number of the signal.
+  // Programs themselves return smaller codes or 255.
   const isKilled = ({ code }: Ran) => code > 128 && code <= 192;
   const first = await host.read(argv);
   const ran = isKilled(first) ? await host.read(argv) : first;

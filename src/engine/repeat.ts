@@ -4,8 +4,9 @@ import type { Says } from './waits.ts';
 import { type CurrentRun, work } from './work.ts';
 
 /**
- * Makes a function that checks all steps before a waiting step again, and repeats those whose effect is gone. For example, the cluster may
- * fence a guest just after lab has started corosync there. The function returns whether it changed something, and throws what a step throws.
+ * Makes a function that checks all steps before a waiting step again, and repeats those whose effect is gone.
+ * For example, the cluster may fence a guest just after lab has started corosync there.
+ * The function returns whether it changed something, and throws what a step throws.
  * @param run has no `repeatEarlier`, so that the waits of repeated steps repeat nothing themselves
  */
 export function repeaterOf(run: CurrentRun, planned: Plan): (step: Step, says: Says) => Promise<boolean> {

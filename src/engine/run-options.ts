@@ -18,7 +18,10 @@ export interface RunOptions {
   /** Finds the results of earlier trials. If it finds none, all trials run again. */
   readonly proofs: Proofs;
   readonly emit: Emit;
-  /** Returns how many times slower this machine is than the reference machine. lab multiplies its timeouts by this factor. */
+  /**
+   * Returns how many times slower this machine is than the reference machine.
+   * lab multiplies its timeouts by this factor.
+   */
   readonly slowness: () => Promise<number>;
   /** In milliseconds, default 50. The shortest pause between two checks during a wait. */
   readonly pause?: number;
@@ -34,7 +37,10 @@ export interface RunOptions {
   readonly explain?: (trial: Trial, evidence: Evidence) => Promise<Evidence>;
   /** Asks whether to overwrite files that somebody edited, before lab reports the first event. Default: no. */
   readonly consent?: (edited: readonly FileChange[]) => Promise<boolean>;
-  /** Asks whether to destroy what the plan shows. Throws if the user does not agree. Missing: the user has agreed already. */
+  /**
+   * Asks whether to destroy what the plan shows. Throws if the user does not agree.
+   * Missing: the user has agreed already.
+   */
   readonly agree?: (losses: readonly string[]) => Promise<void>;
   /** Whether the user agrees to changes that destroy something, also if the plan did not show them. */
   readonly yes?: boolean;

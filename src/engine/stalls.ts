@@ -11,12 +11,16 @@ export interface StallOptions {
   readonly mends: boolean;
 }
 
-/** How often one wait repeats the earlier steps. A third time would only hide that something undoes them again and again. */
+/**
+ * How often one wait repeats the earlier steps.
+ * A third time would only hide that something undoes them again and again.
+ */
 const mostRepairs = 2;
 
 /**
- * Watches one wait. After `patienceMs` with the same state, lab first repeats the earlier steps whose effect is gone. If there are none, it asks
- * for a lasting cause. The wait ends only if two searches in a row find the same cause, because a slow guest can look broken for a moment.
+ * Watches one wait. After `patienceMs` with the same state, lab first repeats the earlier steps whose effect is gone.
+ * If there are none, it asks for a lasting cause.
+ * The wait ends only if two searches in a row find the same cause, because a slow guest can look broken for a moment.
  * @param repeatEarlier returns whether it changed something. Undefined if lab must not repeat steps
  * @returns a function to call with each state of the wait. It returns true after a repair, and throws the lasting cause
  */
@@ -36,7 +40,8 @@ export function stallWatch(step: Step, options: StallOptions, repeatEarlier?: ()
 
   return async (state: string): Promise<boolean> => {
     if (state !== lastState) beginAnew(state);
-    // A second search for a cause comes soon. Searches that find nothing become rarer, because they slow down a busy machine.
+    // A second search for a cause comes soon.
+    // Searches that find nothing become rarer, because they slow down a busy machine.
     const pauseMs = options.patienceMs * (suspect === undefined ? searches + 1 : 0.5);
     if (performance.now() - since < pauseMs) return false;
     if (repairs < mostRepairs && (await repeatEarlier?.())) {

@@ -68,8 +68,8 @@ export async function up(options: RunOptions): Promise<SummaryEvent> {
 }
 
 /**
- * The steps that stop the run before it changes anything, with their errors. Either lab refuses something that no earlier step will change,
- * or an edited file must stay. Asks the user about losses and edited files.
+ * The steps that stop the run before it changes anything, with their errors. Either lab refuses something that no
+ * earlier step will change, or an edited file must stay. Asks the user about losses and edited files.
  * @throws if the user does not agree to the losses
  */
 async function blockedSteps(planned: Plan, { agree, consent }: RunOptions): Promise<ReadonlyMap<Node, unknown>> {
@@ -102,7 +102,10 @@ function runnerOf(planned: Plan, options: RunOptions, report: ReturnType<typeof 
   let isUnsettled = false;
 
   const knownEarlier = new Map<Node, readonly Node[]>();
-  /** The steps that must end before a step. With `--only`, a step in `after` may not be in the plan. Then the steps before that one count. */
+  /**
+   * The steps that must end before a step. With `--only`, a step in `after` may not be in the plan.
+   * Then the steps before that one count.
+   */
   function earlier(node: Node): readonly Node[] {
     const found = knownEarlier.get(node) ?? [
       ...new Set(node.after.flatMap((one) => (planned.has(one) ? one : earlier(one)))),

@@ -9,7 +9,8 @@ import type { RunOptions } from './run-options.ts';
 import { stallWatch } from './stalls.ts';
 
 /**
- * The longest time that a guest's domain is off during fencing, in milliseconds. fence_virtd destroys the domain and creates it again.
+ * The longest time that a guest's domain is off during fencing, in milliseconds.
+ * fence_virtd destroys the domain and creates it again.
  * If the domain is off for longer, lab assumes that it stays off.
  */
 const restartMs = 30_000;
@@ -26,7 +27,12 @@ export interface Waiting extends Pick<RunOptions, 'slowness' | 'pause' | 'signal
   readonly repeatEarlier?: (step: Step, says: Says) => Promise<boolean>;
 }
 
-/** Waits until the check of a step finds no missing change. @param again repeats the changes @param judgeNow checks the step @throws DidNotSettle, also early (stalls.ts) */
+/**
+ * Waits until the check of a step finds no missing change.
+ * @param again repeats the changes
+ * @param judgeNow checks the step
+ * @throws DidNotSettle, also early (stalls.ts)
+ */
 export async function untilMet(
   run: Waiting,
   step: Step,
@@ -75,7 +81,8 @@ export async function untilMet(
     says(`waiting, ${seconds} s of ${Math.round(timeoutMs / 1000)} s${state ? `: ${state}` : ''}`);
     const checkMs = performance.now() - checkBegan;
     if (await watch?.(state ?? '')) began = performance.now();
-    // The pause grows with the time of the last check and with the time waited, because checks slow down the work that lab waits for.
+    // The pause grows with the time of the last check and with the time waited,
+    // because checks slow down the work that lab waits for.
     const wanted = Math.max(shortestPause, checkMs, elapsed / 10);
     const pause = Math.min(wanted, 20 * shortestPause * slowness);
     await setTimeout(pause, undefined, { signal }).catch(() => signal?.throwIfAborted());
@@ -105,24 +112,29 @@ export async function untilBack(run: Waiting, host: HostName, asker: Node, says:
 }
 
 /**
- * Returns an error if a host will not come back, because lab started the machine for it, and that machine is off. Undefined if the host may
- * come back.
+ * Returns an error if a host will not come back, because lab started the machine for it, and that machine is off.
+ * Undefined if the host may come back.
  * @param what the name of the host, or the id of the step that starts it
  */
 async function errorIfGone(run: Waiting, what: string): Promise<LabError | undefined> {
   const [host, provider] = [...run.providers].find(([name, { id }]) => name === what || id === what) ?? [];
   if (!host || !provider) return undefined;
   const now = await judge(provider, run.viewpoint);
-  // The box or virtual machine of `host` may itself run on another host. If that outer host does not answer either, check whether it is gone.
+  // The box or virtual machine of `host` may itself run on another host.
+  // If that outer host does not answer either, check whether it is gone.
   const unreachableHost = unreachableIn(now);
   if (unreachableHost !== undefined)
     return unreachableHost === host || unreachableHost === provider.id ? undefined : errorIfGone(run, unreachableHost);
-  // Steps that start a box or a dom0 set `settle.lasts`. Steps that start a guest do not, because the cluster or a fence device may start it again.
+  // Steps that start a box or a dom0 set `settle.lasts`.
+  // Steps that start a guest do not, because the cluster or a fence device may start it again.
   if (!provider.settle?.lasts || !hasChanges(now)) return undefined;
   return new LabError(`${host} is gone: the machine under it does not run any more`, 'lab up starts it again');
 }
 
-/** Whether lab must make a change, and not only wait. If the step that starts a machine has such a change, the machine is off. */
+/**
+ * Whether lab must make a change, and not only wait.
+ * If the step that starts a machine has such a change, the machine is off.
+ */
 const hasChanges = (now: Assessed) => now.is === 'change' && now.changes.some((change) => change.is !== 'wait');
 
 /** The unreachable host that prevented a check, or the id of the step that starts it. */
@@ -147,7 +159,10 @@ function lateMessage(judged: Assessed, seconds: number, hasEnded = false): strin
   return `still missing ${seconds} s after the changes were made: ${missing}`;
 }
 
-/** What a step finds out after it has failed. An error in this search becomes a line of the result, so that it does not hide the failure. */
+/**
+ * What a step finds out after it has failed.
+ * An error in this search becomes a line of the result, so that it does not hide the failure.
+ */
 export async function diagnosisOf(
   settle: Settle | undefined,
   readers: Readers,

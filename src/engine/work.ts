@@ -102,8 +102,9 @@ async function makeChanges(run: CurrentRun, step: Step, changes: readonly Change
 
 /**
  * Makes a change of a step.
- * A command that fails may still have done its work, for example if its daemon crashed afterwards. So lab checks the step again, and repeats the
- * command only if its change is still missing. This works only for steps with a single change and a `settle`.
+ * A command that fails may still have done its work, for example if its daemon crashed afterwards.
+ * So lab checks the step again, and repeats the command only if its change is still missing.
+ * This works only for steps with a single change and a `settle`.
  */
 async function applyChange(
   run: CurrentRun,
@@ -154,7 +155,9 @@ async function runTrial(run: CurrentRun, trial: Trial, says: Says): Promise<Evid
   throw Object.assign(error, { detail: transcript.slice(-20) });
 }
 
-/** @throws LabError if a change would destroy something or overwrite an edited file, and the user has not agreed to this */
+/**
+ * @throws LabError if a change would destroy something or overwrite an edited file, and the user has not agreed to this
+ */
 async function assertAgreed(run: CurrentRun, step: Step, changes: readonly Change[], planned: readonly Change[]) {
   // The name of a backup contains a digest of the edited file. So another edit after the plan needs a new agreement.
   const agreed = editedFiles(planned).map((change) => change.byHand.backup);

@@ -14,7 +14,10 @@ export interface Experiment {
   readonly seed?: number;
   /** The programs of the user that write and read while the scenario plays. */
   readonly clients?: ClientChoices;
-  /** Does something to the cluster. @throws LabError if the cluster does not react as it must. The experiment has failed then */
+  /**
+   * Does something to the cluster.
+   * @throws LabError if the cluster does not react as it must. The experiment has failed then
+   */
   readonly scenario: (stage: Stage) => Promise<void>;
   /** Tells what the scenario may leave behind if it is interrupted, and how to repair that. */
   readonly leftover?: string;
@@ -34,7 +37,9 @@ export interface Stage {
   readonly tell: (text: string, at?: number) => void;
   /** Writes into the report what lab does to repair the cluster after a fault. */
   readonly tellRepair: (text: string) => void;
-  /** Writes into the report a call of an agent that did not come from the cluster. Times are in milliseconds since 1970. */
+  /**
+   * Writes into the report a call of an agent that did not come from the cluster. Times are in milliseconds since 1970.
+   */
   readonly tellAction: (action: AgentAction) => void;
   /** Writes a verdict into the report. Times are in milliseconds since 1970. */
   readonly tellJudged: (judged: Judged) => void;
@@ -42,11 +47,17 @@ export interface Stage {
   readonly events: () => readonly TimedEvent[];
   /** Writes the report as it is now. @param isLive whether the page loads itself again */
   readonly draw: (isLive?: true) => void;
-  /** Has the checkers judge now, for example before lab repairs the cluster. @throws Anomaly, which the scenario must pass on */
+  /**
+   * Has the checkers judge now, for example before lab repairs the cluster.
+   * @throws Anomaly, which the scenario must pass on
+   */
   readonly judge: () => Promise<void>;
   /** Whether a checker has found a mistake. */
   readonly hasFailed: () => boolean;
-  /** Starts clients for a part of the scenario, which must judge and halt them itself. @throws LabError if they get no first answer */
+  /**
+   * Starts clients for a part of the scenario, which must judge and halt them itself.
+   * @throws LabError if they get no first answer
+   */
   readonly startClients: (choices: ClientChoices) => Promise<RunningClients>;
 }
 

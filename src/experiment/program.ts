@@ -46,7 +46,8 @@ export async function runProgram(
   let late: NodeJS.Timeout | undefined;
   child.once('exit', () => {
     kill();
-    // A process outside the group may keep the output open. The shared connection of ssh does so until its remote command ends.
+    // A process outside the group may keep the output open.
+    // The shared connection of ssh does so until its remote command ends.
     late = setTimeout(() => child.stdio.forEach((stream) => stream?.destroy()), lastOutputMs);
   });
   const [code] = (await once(child, 'close').catch((error: unknown) => {

@@ -90,7 +90,11 @@ class Findings {
     return [...this.#errors, ...mistakes];
   }
 
-  /** Runs `work`, and notes its failure. @returns whether it has succeeded @throws errors that say nothing about the cluster */
+  /**
+   * Runs `work`, and notes its failure.
+   * @returns whether it has succeeded
+   * @throws errors that say nothing about the cluster
+   */
   async attempt(work: () => Promise<void>): Promise<boolean> {
     try {
       await work();

@@ -1,6 +1,7 @@
 /**
- * Finds a short series that still fails, by leaving out ever smaller parts (Zeller and Hildebrandt, "Simplifying and Isolating
- * Failure-Inducing Input", 2002). No single item of the result can be left out, except for the last one, at which the failure shows.
+ * Finds a short series that still fails, by leaving out ever smaller parts (Zeller and Hildebrandt,
+ * "Simplifying and Isolating Failure-Inducing Input", 2002).
+ * No single item of the result can be left out, except for the last one, at which the failure shows.
  * @param series fails at its last item
  * @param failsAfter tries a series, and tells after how many items it has failed. Undefined if it has passed
  */

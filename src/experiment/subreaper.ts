@@ -87,7 +87,9 @@ export class Subreaper {
     await this.#ask('undo_later', { script });
   }
 
-  /** Ends the strangers, frees the ports, and runs the scripts of `undoLater`. The end of the subreaper does that too. */
+  /**
+   * Ends the strangers, frees the ports, and runs the scripts of `undoLater`. The end of the subreaper does that too.
+   */
   async undo(): Promise<void> {
     await this.#ask('undo', {});
   }

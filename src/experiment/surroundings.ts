@@ -21,7 +21,10 @@ import notedCall from './noted-call.sh';
 export interface Surroundings {
   /** The environment variables of a test. */
   readonly env: NodeJS.ProcessEnv;
-  /** Wraps the command of a test, so that it reaches the guests. If the guests are in a box here, the test runs in the box's network. */
+  /**
+   * Wraps the command of a test, so that it reaches the guests.
+   * If the guests are in a box here, the test runs in the box's network.
+   */
   readonly wrap: (argv: Argv) => Argv;
   /** A file for the calls of `lab`, `ssh` and `scp`. They are written if the variable LAB_CALLS names the file. */
   readonly calls: string;
@@ -31,8 +34,9 @@ export interface Surroundings {
 const withNames = 'mount --bind "$0" /etc/hosts && exec "$@"';
 
 /**
- * Options of ssh(1) with which all calls of a test share one connection per guest, because a new one takes seconds on an emulated guest. Each test gets
- * connections of its own, because lab resets the guests between two tests. The connection to a fenced guest ends within 15 s.
+ * Options of ssh(1) with which all calls of a test share one connection per guest, because a new one takes seconds
+ * on an emulated guest. Each test gets connections of its own, because lab resets the guests between two tests.
+ * The connection to a fenced guest ends within 15 s.
  */
 export async function sharedConnections(): Promise<readonly string[]> {
   // The machine may have no ssh. Tests can use `lab ssh` then.
@@ -45,7 +49,8 @@ export async function sharedConnections(): Promise<readonly string[]> {
 }
 
 /**
- * The text of /etc/hosts for tests in the network of a box. The first line with a name counts. So this machine has the address at which guests reach the test.
+ * The text of /etc/hosts for tests in the network of a box. The first line with a name counts.
+ * So this machine has the address at which guests reach the test.
  * @param own the user's /etc/hosts
  * @param machine the name of this machine
  */
@@ -55,7 +60,8 @@ export function hostsFile(lab: Lab, own: string, machine = hostname()): string {
 }
 
 /**
- * Prepares what tests need: `lab`, `ssh` and `scp` in PATH, variables with the names and addresses of the guests, and the network of the box.
+ * Prepares what tests need: `lab`, `ssh` and `scp` in PATH, variables with the names and addresses of the guests,
+ * and the network of the box.
  * @param sshOptions further options for `ssh` and `scp`
  */
 export async function surroundingsOf(context: Context, sshOptions: readonly string[] = []): Promise<Surroundings> {

@@ -10,7 +10,10 @@ export interface UseLabOptions extends LabOptions {
 
 /** A lab whose cluster is fresh, and which lab records. */
 export interface RecordedLab extends LabHandle {
-  /** Ends the recording, and completes the report with the last lines of the logs, the CIB and the consoles. The cluster runs on. */
+  /**
+   * Ends the recording, and completes the report with the last lines of the logs, the CIB and the consoles.
+   * The cluster runs on.
+   */
   readonly endRecording: () => Promise<void>;
 }
 
@@ -18,11 +21,11 @@ export interface RecordedLab extends LabHandle {
 let endLast: (() => Promise<void>) | undefined;
 
 /**
- * Returns the same object as `openLab`, on a fresh cluster. The first call starts the cluster. Each further call resets the guests within
- * seconds, so that all changes in them are lost. Two tests must therefore not run at the same time.
+ * Returns the same object as `openLab`, on a fresh cluster. The first call starts the cluster. Each further call resets
+ * the guests within seconds, so that all changes in them are lost. Two tests must therefore not run at the same time.
  *
- * lab writes `lab-report/NAME/report.html` after each call of the test. It completes the report at the next `useLab`, or when this
- * process ends by itself. vitest kills its processes, so call `endRecording` there for the last test.
+ * lab writes `lab-report/NAME/report.html` after each call of the test. It completes the report at the next `useLab`,
+ * or when this process ends by itself. vitest kills its processes, so call `endRecording` there for the last test.
  * @throws NotStarted if the cluster does not start; BadInput; Held if another process tests this lab
  * @example
  * test('both guests see the shared disk', { timeout: 600_000 }, async () => {

@@ -13,8 +13,8 @@ export const hasAddress = async (host: Reader, address: string): Promise<boolean
   (await cardsWithAddress(host)).some((own) => own.address.startsWith(`${address}/`));
 
 /**
- * The addresses of the host in the subnet of a network, without prefix lengths. With `addressOnBridge`, only the addresses of the network's
- * bridge count.
+ * The addresses of the host in the subnet of a network, without prefix lengths.
+ * With `addressOnBridge`, only the addresses of the network's bridge count.
  */
 export async function addressesIn(host: Reader, { host: { addressOnBridge } }: LabOnHost, { bridge, subnet }: Network) {
   const wantedSubnet = parseSubnet(subnet);

@@ -2,9 +2,10 @@ import { Refused } from '../model/errors.ts';
 import type { FileReader, Reader } from '../model/host.ts';
 
 /**
- * The offset of the root file system in a raw image, in bytes. It is 0 if the whole image is a file system. With LVM, the root is a logical
- * volume. Otherwise it is the largest Linux partition. lab reads LVM's metadata itself, and does not activate the volume group, because the
- * groups of all clones have the same name and uuid, and a group of the host may have them too.
+ * The offset of the root file system in a raw image, in bytes.
+ * It is 0 if the whole image is a file system. With LVM, the root is a logical volume.
+ * Otherwise it is the largest Linux partition. lab reads LVM's metadata itself, and does not activate the volume group,
+ * because the groups of all clones have the same name and uuid, and a group of the host may have them too.
  * @throws Refused if there is no such file system
  */
 export async function rootOffset(host: Reader, image: string): Promise<number> {
@@ -39,7 +40,10 @@ export function filesIn(host: Reader, image: string): FileReader {
   };
 }
 
-/** Whether an ext2, ext3 or ext4 file system begins at this offset. They have the magic number 0xEF53 after 1080 bytes (s_magic), low byte first. */
+/**
+ * Whether an ext2, ext3 or ext4 file system begins at this offset.
+ * They have the magic number 0xEF53 after 1080 bytes (s_magic), low byte first.
+ */
 async function holdsExt(host: Reader, image: string, offset: number): Promise<boolean> {
   const { stdout } = await host.read(['od', '-A', 'n', '-t', 'x1', '-j', String(offset + 1080), '-N', '2', image]);
   return stdout.trim() === '53 ef';
@@ -66,7 +70,8 @@ const ROW = /: start=\s*(\d+), size=\s*(\d+), (?:Id=\s*|type=)([0-9a-f-]+)/i;
 
 /**
  * Reads the output of `sfdisk -d IMAGE`. util-linux 2.13 prints `Id=83`, newer versions `type=83`.
- * @returns offset and size of each partition in bytes, and its type: '83' for Linux, '8e' for LVM. For other GPT partitions, the type is a GUID
+ * @returns offset and size of each partition in bytes, and its type: '83' for Linux, '8e' for LVM.
+ *   For other GPT partitions, the type is a GUID
  */
 export function partitionsOf(sfdiskDump: string) {
   const sectorSize = Number(/^sector-size: (\d+)\s*$/m.exec(sfdiskDump)?.[1] ?? 512);
@@ -78,11 +83,15 @@ export function partitionsOf(sfdiskDump: string) {
   });
 }
 
-/** The first extent of a volume `NAME { … segment1 { … } }`. Undefined if it has several segments, or a segment on several devices. */
+/**
+ * The first extent of a volume `NAME { … segment1 { … } }`.
+ * Undefined if it has several segments, or a segment on several devices.
+ */
 function firstExtent(volume: string): string | undefined {
   const end = volume.indexOf('}');
   const segment = volume.slice(0, end);
-  // Guests can write any text here. A single expression for everything could take very long, but each of these takes linear time.
+  // Guests can write any text here.
+  // A single expression for everything could take very long, but each of these takes linear time.
   // With one segment, there are two opening braces, `NAME {` and `segment1 {`, and both blocks end together.
   const isLinear = segment.split('{').length === 3 && /\bstripe_count = 1\s/.test(segment);
   if (!isLinear || !/^\}\s*\}/.test(volume.slice(end))) return undefined;
@@ -91,7 +100,8 @@ function firstExtent(volume: string): string | undefined {
 
 /**
  * Finds the root volume in LVM2's text metadata.
- * @returns bytes from the start of the physical volume. Undefined if the root volume has several segments, or if the volume group has several disks
+ * @returns bytes from the start of the physical volume.
+ *   Undefined if the root volume has several segments, or if the volume group has several disks
  */
 export function rootVolumeStart(metadata: string): number | undefined {
   // LVM writes a new copy of the metadata for each change. The copy with the highest seqno is valid.

@@ -20,14 +20,17 @@ interface NoKvm {
 }
 
 /**
- * Reads the note that the KVM of a machine starts no kernel. All labs of the user share it, because the trial takes 10 s on such a
- * machine. The note contains the id of the boot (random(4)), so it counts only until the machine boots again.
+ * Reads the note that the KVM of a machine starts no kernel.
+ * All labs of the user share it, because the trial takes 10 s on such a machine.
+ * The note contains the id of the boot (random(4)), so it counts only until the machine boots again.
  * @returns `why` if the note counts, and the change that writes the note
  */
 export async function kvmNote(reader: Reader, { name, cache }: Machine) {
   const path = `${cache}/kvm-starts-no-kernel`;
   const [noted, boot] = await Promise.all([reader.readFile(path), reader.readFile('/proc/sys/kernel/random/boot_id')]);
-  const why = `KVM started no kernel in an earlier trial; lab tries again after a reboot of ${sayHost(name)}, or if you remove ${path}`;
+  const why =
+    'KVM started no kernel in an earlier trial; ' +
+    `lab tries again after a reboot of ${sayHost(name)}, or if you remove ${path}`;
   return {
     why: boot && textOf(noted) === textOf(boot) ? why : undefined,
     write: boot ? [{ ...file(path, 0o644, boot, noted), on: name }] : [],
@@ -37,9 +40,10 @@ export async function kvmNote(reader: Reader, { name, cache }: Machine) {
 /**
  * Why guests cannot use KVM on a host. Undefined if KVM works.
  *
- * KVM may not work although /dev/kvm exists. Some machines have a KVM (kvm_pvm) that runs the BIOS, but only kernels that were made for it.
- * So lab starts the guests' kernel in QEMU, without disks and network, and looks for the kernel's first line. Even with emulation, this
- * line comes after 1 to 6 s. Then the kernel finds no disk, and QEMU ends.
+ * KVM may not work although /dev/kvm exists.
+ * Some machines have a KVM (kvm_pvm) that runs the BIOS, but only kernels that were made for it.
+ * So lab starts the guests' kernel in QEMU, without disks and network, and looks for the kernel's first line.
+ * Even with emulation, this line comes after 1 to 6 s. Then the kernel finds no disk, and QEMU ends.
  * @param machine the machine of the host, if the host is a box
  * @param kernel the path of the guests' kernel on the host. Without it, lab waits only for the BIOS
  * @throws NotYet if the kernel is not there

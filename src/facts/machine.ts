@@ -34,7 +34,9 @@ export async function loadOf(host: Reader): Promise<number> {
   return Math.max(1, Number.parseFloat(load) / processors || 1);
 }
 
-/** Whether a machine with systemd has booted, and its state in systemd's words. `degraded` means that a unit has failed. */
+/**
+ * Whether a machine with systemd has booted, and its state in systemd's words. `degraded` means that a unit has failed.
+ */
 export async function bootState(host: Reader) {
   const says = (await host.read(['systemctl', 'is-system-running'])).stdout.trim();
   return { done: says === 'running' || says === 'degraded', says };

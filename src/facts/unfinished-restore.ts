@@ -5,8 +5,8 @@ import { Refused } from '../model/errors.ts';
 import type { Reader } from '../model/host.ts';
 
 /**
- * The file that names the snapshot while `lab snapshot restore` overwrites the disks. As long as it exists, the disks are partly as saved
- * and partly as before, and only a restore makes them whole.
+ * The file that names the snapshot while `lab snapshot restore` overwrites the disks.
+ * As long as it exists, the disks are partly as saved and partly as before, and only a restore makes them whole.
  */
 export const restoreNote = (lab: Lab): string => `${hostPaths(lab).snapshots}/.restoring`;
 

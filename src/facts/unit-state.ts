@@ -13,7 +13,10 @@ export async function unitState(host: Reader, unit: string) {
     exists: value('LoadState') !== 'not-found',
     isOff: ['inactive', 'failed', ''].includes(active),
     isMasked: value('UnitFileState').startsWith('masked'),
-    /** Whether systemd has the unit in memory. If not, systemd reads the unit's files when it next starts the unit (systemd.unit(5), CollectMode). */
+    /**
+     * Whether systemd has the unit in memory.
+     * If not, systemd reads the unit's files when it next starts the unit (systemd.unit(5), CollectMode).
+     */
     // An enabled unit stays in memory, because the target that starts it refers to it.
     inMemory: active !== 'inactive' || value('UnitFileState') === 'enabled',
     /** Whether the unit's files have changed since systemd read them. Then `daemon-reload` is necessary. */

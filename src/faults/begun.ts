@@ -7,20 +7,23 @@ import type { Asked, Harm } from './fault.ts';
 /** A command, and the machine on which it runs. */
 export type Command = readonly [HostName, Argv];
 
-/** The systemd unit of a fault. Names of labs contain no dot, so `lab-fault-NAME.*` matches only the faults of this lab. */
+/**
+ * The systemd unit of a fault. Names of labs contain no dot, so `lab-fault-NAME.*` matches only the faults of this lab.
+ */
 const unitOf = ({ name }: Lab, id: string) => `lab-fault-${name}.${id}`;
 
 /**
- * The commands that begin a fault, and those that end it. Before the fault begins, systemd on the host starts a unit. When this unit stops,
- * it ends the fault. The unit stops after `seconds`, when somebody stops it, or when the host shuts down. A new fault replaces an existing
- * one with the same id. A fault without `end` gets no unit.
+ * The commands that begin a fault, and those that end it. Before the fault begins, systemd on the host starts a unit.
+ * When this unit stops, it ends the fault. The unit stops after `seconds`, when somebody stops it, or when the host
+ * shuts down. A new fault replaces an existing one with the same id. A fault without `end` gets no unit.
  * @param says describes the fault in lists
  */
 export function commandsOf({ lab, id }: Asked, harm: Harm, seconds: number, says: string) {
   const unit = unitOf(lab, id);
   // With `*`, systemctl does not fail if the unit does not exist.
   const stop: Argv = ['systemctl', 'stop', `${unit}.service*`];
-  // JSON and systemd quote words in the same way. The colon keeps systemd from replacing variables (systemd.service(5)).
+  // JSON and systemd quote words in the same way.
+  // The colon keeps systemd from replacing variables (systemd.service(5)).
   const undo = `ExecStopPost=:/usr/bin/env ${(harm.end ?? []).map((word) => JSON.stringify(word)).join(' ')}`;
   const properties = [`--unit=${unit}`, `--description=${says}`, `--property=${undo}`];
   const during = ['timeout', String(seconds), ...(harm.meanwhile ?? ['sleep', 'infinity'])];

@@ -10,7 +10,8 @@ export const clock: Fault = {
     const seconds = checkedWord(asked.words[1], /^\d+$/, 'a number of seconds');
     const [jumpSign, undoSign] = asked.options.back ? ['-', ''] : ['', '-'];
     const jump = (sign = '') => `date -s "${sign}${seconds} seconds"`;
-    // A restart corrects the clock and empties /run. Then `rm` fails, so the end of the fault does not change the clock again.
+    // A restart corrects the clock and empties /run.
+    // Then `rm` fails, so the end of the fault does not change the clock again.
     const noteFile = '/run/lab-clock';
     return inGuest(asked, `touch ${noteFile} && ${jump(jumpSign)}`, `rm ${noteFile} && ${jump(undoSign)}`);
   },

@@ -1,8 +1,12 @@
 import { checkedWord, type Fault, inGuest } from './fault.ts';
 
-/** Runs a command of tc(8) for each network card. The cards of a container have no `device` in /sys, so their names tell. */
+/**
+ * Runs a command of tc(8) for each network card.
+ * The cards of a container have no `device` in /sys, so their names tell.
+ */
 const onCards = (verb: string, discipline = '') =>
-  `cd /sys/class/net; for card in *; do case $card in eth* | en*) tc qdisc ${verb} dev $card root ${discipline} || exit ;; esac; done`;
+  'cd /sys/class/net; for card in *; do ' +
+  `case $card in eth* | en*) tc qdisc ${verb} dev $card root ${discipline} || exit ;; esac; done`;
 
 export const delay: Fault = {
   takes: '<guest> <time>',

@@ -11,9 +11,15 @@ import type { Argv, HostName } from '../model/host.ts';
 import { sh } from '../model/sh.ts';
 import dropsPackets from './drops-packets.sh';
 
-/** Something that goes wrong on purpose. `lab fault`, its help and docs/reference/faults.md show the texts in this object. */
+/**
+ * Something that goes wrong on purpose.
+ * `lab fault`, its help and docs/reference/faults.md show the texts in this object.
+ */
 export interface Fault {
-  /** The arguments of the fault, in the syntax of the package commander: `<guest> <time>`. `<resource>` gives the fault an `instance`. */
+  /**
+   * The arguments of the fault, in the syntax of the package commander: `<guest> <time>`.
+   * `<resource>` gives the fault an `instance`.
+   */
   readonly takes: string;
   /** Further options, each with its description. */
   readonly options?: Readonly<Record<string, string>>;
@@ -33,7 +39,10 @@ export interface Fault {
   readonly breaksResource?: true;
   /** What must become of the resources that it hits. Default: `may-move`. */
   readonly reaction?: Reaction;
-  /** The arguments after the guest or resource if `lab fault random` chooses this fault. Undefined if it never chooses this fault. */
+  /**
+   * The arguments after the guest or resource if `lab fault random` chooses this fault.
+   * Undefined if it never chooses this fault.
+   */
   readonly atRandom?: readonly string[];
   /** @throws BadInput */
   harm(asked: Asked): Harm;
@@ -91,8 +100,9 @@ export interface Harm {
   /** Runs as long as the fault lasts. */
   readonly meanwhile?: Argv;
   /**
-   * Ends the fault. It runs once, even if the guest has restarted since the beginning. If the guest is off, it fails and does not run
-   * again. So a restart of the guest must end a fault in the guest too. Missing if only `lab up` repairs what the fault broke.
+   * Ends the fault. It runs once, even if the guest has restarted since the beginning.
+   * If the guest is off, it fails and does not run again. So a restart of the guest must end a fault in the guest too.
+   * Missing if only `lab up` repairs what the fault broke.
    */
   readonly end?: Argv;
   /** Runs on a host after `begin`, and fails if the fault had no effect. Missing if `begin` fails then. */
@@ -107,11 +117,17 @@ export function checkedWord(word: string | true | undefined, pattern: RegExp, ex
   throw bad(`found "${String(word)}", expected ${expected}`);
 }
 
-/** The name of a process that the user typed after the guest. The kernel knows only 15 characters of a name. @throws BadInput */
+/**
+ * The name of a process that the user typed after the guest. The kernel knows only 15 characters of a name.
+ * @throws BadInput
+ */
 export const processNamed = ({ words }: Asked): string =>
   checkedWord(words[1], /^\w[\w.-]*$/, 'the name of a process').slice(0, 15);
 
-/** Runs commands for sh(1) in a guest. The host logs in to the guest, so that it can end the fault even if lab does not run any more. */
+/**
+ * Runs commands for sh(1) in a guest.
+ * The host logs in to the guest, so that it can end the fault even if lab does not run any more.
+ */
 export function inGuest(
   asked: Asked,
   begin: string,
@@ -149,7 +165,8 @@ export function macs(lab: Lab, guests: readonly Guest[], network?: string | true
   if (network !== undefined && !names.includes(String(network)))
     throw bad(`found "${String(network)}", expected a network of ${lab.name}: ${names.join(', ')}`);
   const cards = guests.flatMap((guest) => cardsOf(lab, guest));
-  return `{ ${cards.flatMap((card) => (network === undefined || card.network.name === network ? card.mac : [])).join(', ')} }`;
+  const chosen = cards.filter((card) => network === undefined || card.network.name === network);
+  return `{ ${chosen.map(({ mac }) => mac).join(', ')} }`;
 }
 
 /**
@@ -184,7 +201,10 @@ export function packetLossAround(asked: Asked, condition: string): Harm {
   return packetLoss(asked, 'bridge forward', rules);
 }
 
-/** The command that prints the process id of the fencing daemon. @throws BadInput if the lab has another fence device */
+/**
+ * The command that prints the process id of the fencing daemon.
+ * @throws BadInput if the lab has another fence device
+ */
 export function fencingDaemon(lab: Lab): string {
   const pid = driversFor(lab).fencing.daemonPid?.(lab);
   if (pid !== undefined) return pid;
@@ -208,7 +228,11 @@ export const stutter = (on: readonly HostName[], pid: string, stopped: number, r
   end: ['sh', '-c', `kill -CONT $(${pid})`],
 });
 
-/** The device in the guest of the disk that the user named, such as vdb. Without a name, that of the disk with the system. @throws BadInput */
+/**
+ * The device in the guest of the disk that the user named, such as vdb.
+ * Without a name, that of the disk with the system.
+ * @throws BadInput
+ */
 export function diskDeviceOf(asked: Asked): string {
   const { lab, words } = asked;
   const name = words[1];

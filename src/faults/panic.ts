@@ -9,7 +9,8 @@ export const panic: Fault = {
   see: 'the guest does not answer, and the cluster fences it; a Xen host restarts it even before',
   reaction: 'moves',
   atRandom: [],
-  // The kernel panics after three seconds, so that ssh can return before. ssh would also wait for output that is not closed.
+  // The kernel panics after three seconds, so that ssh can return before.
+  // ssh would also wait for output that is not closed.
   harm(asked) {
     const { host, address } = guestOf(asked);
     const proof = { on: host, argv: sh(goesSilent, address), otherwise: 'the guest still answers' };

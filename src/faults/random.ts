@@ -21,8 +21,8 @@ export function randomKinds({ resources, whyNot }: Targets): ReadonlyMap<string,
 }
 
 /**
- * Chooses the N-th fault of a run, from 0 on. A run has rounds, and each kind comes once in each round. The first round hits only guests
- * on which a resource is active. Later rounds hit any node in one of three cases.
+ * Chooses the N-th fault of a run, from 0 on. A run has rounds, and each kind comes once in each round.
+ * The first round hits only guests on which a resource is active. Later rounds hit any node in one of three cases.
  * @returns the words that follow `lab fault`. `@web` stands for the guest on which web is active then
  */
 export function randomFault(targets: Targets, seed: number, n: number): readonly [string, string, ...string[]] {

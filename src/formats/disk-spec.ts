@@ -41,8 +41,8 @@ function partsOf(text: string) {
 }
 
 /**
- * Reads one string of a `disk = [ … ]`: xm's `tap:aio:/guests/molly.img,xvda,w!`, or xl's `/guests/molly.img,raw,xvda,rw` and
- * `vdev=xvda, target=/guests/molly.img`.
+ * Reads one string of a `disk = [ … ]`: xm's `tap:aio:/guests/molly.img,xvda,w!`,
+ * or xl's `/guests/molly.img,raw,xvda,rw` and `vdev=xvda, target=/guests/molly.img`.
  * @param where the option that contains the string, for messages
  * @throws BadInput if the device is missing, or a part has a wrong value
  */
@@ -75,7 +75,10 @@ export function readDisk(text: string, where: string): DiskSpec {
 
 const isFormat = (part: string | undefined) => part !== undefined && ['', 'empty', ...FORMATS].includes(part);
 
-/** The names of the parts of a disk that `readDisk` leaves out, because they mean something only to xl: `backendtype`, `discard` … */
+/**
+ * The names of the parts of a disk that `readDisk` leaves out, because they mean something only to xl:
+ * `backendtype`, `discard` …
+ */
 export function partsOnlyForXl(text: string): readonly string[] {
   const known = ['target', 'format', 'vdev', 'access', 'devtype', 'cdrom'];
   return [...partsOf(text).named.keys()].filter((key) => !known.includes(key));

@@ -8,7 +8,9 @@ export interface LabMark {
   /** The name and the uuid of the domain that lab marked. */
   readonly guest: string;
   readonly uuid: string;
-  /** The memory, processors, cards and disks that lab gave the domain (`givenTo` in drivers/hypervisors/hardware.ts). */
+  /**
+   * The memory, processors, cards and disks that lab gave the domain (`givenTo` in drivers/hypervisors/hardware.ts).
+   */
   readonly given: string;
 }
 
@@ -24,7 +26,10 @@ function diskFacts(disk: Element) {
   return { path: source?.file ?? source?.dev ?? '', device: target?.dev ?? '' };
 }
 
-/** The mark of lab, if it was made for this domain. `virt-clone` copies the mark, but gives the copy another name and uuid. */
+/**
+ * The mark of lab, if it was made for this domain.
+ * `virt-clone` copies the mark, but gives the copy another name and uuid.
+ */
 function markOf(domain: Element, own: { readonly name: string; readonly uuid: string }): LabMark | undefined {
   const marks = children(descend(domain, 'metadata'), 'lab:guest').map(({ attributes }) => attributes);
   const { lab, guest, uuid, given } = marks.find((mark) => mark['xmlns:lab'] === LAB_NAMESPACE) ?? {};
@@ -34,7 +39,10 @@ function markOf(domain: Element, own: { readonly name: string; readonly uuid: st
 
 export type DomainFacts = ReturnType<typeof readDomainXml>;
 
-/** Reads the XML of a domain, from `virsh dumpxml --inactive` or from lab (domain-xml.ts). @throws BadInput if the text is no `<domain>` */
+/**
+ * Reads the XML of a domain, from `virsh dumpxml --inactive` or from lab (domain-xml.ts).
+ * @throws BadInput if the text is no `<domain>`
+ */
 export function readDomainXml(xml: string) {
   const domain = parseXml(xml, 'domain', 'domain XML');
   // Blanks are part of a name: for libvirt, `ann ` is another domain than `ann`.

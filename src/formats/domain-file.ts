@@ -2,8 +2,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { badInput, BadInput, type Complaint, placeAt } from '../model/errors.ts';
 
 /*
- * Xen domain files. xm runs them as Python; xl has its own parser. lab reads and edits only lines that mean the same to
- * both: `key = value`, where the value is a string, a whole number, or a list of strings. lab never changes anything else.
+ * Xen domain files. xm runs them as Python; xl has its own parser.
+ * lab reads and edits only lines that mean the same to both: `key = value`, where the value is a string,
+ * a whole number, or a list of strings. lab never changes anything else.
  */
 
 const STRING = String.raw`"[^"\\\n]*(?:\\[^\n][^"\\\n]*)*"|'[^'\\\n]*(?:\\[^\n][^'\\\n]*)*'`;
@@ -17,8 +18,9 @@ const LIST = String.raw`\[${GAP}(?:(?:${STRING})${GAP},${GAP})*(?:(?:${STRING})$
 const VALUE = String.raw`${STRING}|0[0-7]*|0[xX][\da-fA-F]+|[1-9]\d*|${LIST}`;
 
 /**
- * Matches `key = value` up to the end of the line. A byte order mark (\uFEFF) may be before the first line. The expression does not use the
- * flag `m`, because with it, JavaScript also ends lines at characters that do not end a line in Python.
+ * Matches `key = value` up to the end of the line.
+ * A byte order mark (\uFEFF) may be before the first line. The expression does not use the flag `m`, because with it,
+ * JavaScript also ends lines at characters that do not end a line in Python.
  */
 const ASSIGNMENT = [
   String.raw`(?<before>(?<=^\uFEFF?|\n)(?<indent>[ \t]*)(?<key>[A-Za-z_]\w*)${SPACE}=${SPACE})`,
@@ -35,7 +37,10 @@ const PARTS = new RegExp([ASSIGNMENT, COMMENT, LONG_STRING, STRING, NAME].join('
 const SETS_ANY = /^(?:execfile|exec|globals|locals|vars)\b|^import\s*\*/;
 const STRINGS_AND_COMMENTS = new RegExp(`${STRING}|${COMMENT}`, 'g');
 
-/** Matches Python code with blocks. In a file with blocks, an indented assignment may not run, so lab does not know its value. */
+/**
+ * Matches Python code with blocks.
+ * In a file with blocks, an indented assignment may not run, so lab does not know its value.
+ */
 const BLOCK = /^[ \t]*(?:if|for|while|def|try|with)\b/m;
 
 export type Value = string | number | readonly string[];
@@ -100,7 +105,8 @@ export interface EditOptions {
 
 /**
  * Edits a domain file of xm or xl. Changes only the lines whose values are wrong.
- * @throws BadInput if Python code sets one of the keys, if a string has control characters, or if the file has another format
+ * @throws BadInput if Python code sets one of the keys, if a string has control characters,
+ *   or if the file has another format
  */
 export function editDomainFile(text: string, edits: DomainEdits, { file, annotate, notes = {} }: EditOptions): string {
   const entries = readDomainFile(text, file);
@@ -116,7 +122,8 @@ export function editDomainFile(text: string, edits: DomainEdits, { file, annotat
       added.push(...remarks, `${key} = ${sourceOf(value, file)}`);
     } else if (entry.value === undefined) {
       const message = `\`${key}\` is not a plain string, number or list`;
-      const hint = `Write it as \`${key} = …\` with its final value, below all Python code, which lab does not execute.`;
+      const where = 'below all Python code, which lab does not execute';
+      const hint = `Write it as \`${key} = …\` with its final value, ${where}.`;
       complaints.push({ place: placeAt(text, entry.start, file), message, hint });
     } else {
       const { start, whole, before, source } = entry;
@@ -146,7 +153,10 @@ function commentsIn(source: string): readonly string[] {
   return parts.filter((part) => part.startsWith('#')).map((comment) => comment.trimEnd());
 }
 
-/** Writes a value as Python. @param oldSource the old value. If it was a list with several lines, the new list gets one line for each item */
+/**
+ * Writes a value as Python.
+ * @param oldSource the old value. If it was a list with several lines, the new list gets one line for each item
+ */
 function sourceOf(value: Value, file: string, oldSource = ''): string {
   if (typeof value === 'number') return String(value);
   if (typeof value !== 'string') {

@@ -16,8 +16,8 @@ export interface Hardware {
   readonly disks?: readonly DiskSpec[];
   readonly vifs?: readonly Vif[];
   /**
-   * The devices of the disks to remove, and how many network cards to remove after those in `vifs`. Default: all disks and cards that are
-   * not in `disks` and `vifs`.
+   * The devices of the disks to remove, and how many network cards to remove after those in `vifs`.
+   * Default: all disks and cards that are not in `disks` and `vifs`.
    */
   readonly surplus?: { readonly disks: readonly string[]; readonly cards: number };
 }
@@ -27,7 +27,8 @@ export interface Hardware {
  * - Disks are found by their device. Disks that are not wanted are removed. CD and floppy drives stay.
  * - Network cards are found by their order. Surplus ones are removed. A new one is like the last one.
  * - With another name or uuid, the domain is a copy. It does not share what only one domain can have (`separateCopy`).
- * @throws BadInput for malformed XML, for another root element than `<domain>`, and for a disk that is a CD or floppy drive now
+ * @throws BadInput for malformed XML, for another root element than `<domain>`,
+ *   and for a disk that is a CD or floppy drive now
  */
 export function editDomainXml(text: string, wanted: Hardware, file: string): string {
   const xml = new XmlEditor(text, 'domain', file);
@@ -65,7 +66,9 @@ export function editDomainXml(text: string, wanted: Hardware, file: string): str
 /** libvirt takes a uuid in either case, and with or without hyphens. */
 const digitsOf = (uuid: string) => uuid.replace(/[\s-]/g, '').toLowerCase();
 
-/** Changes the uuid that the guest reads from its firmware, because libvirt refuses a domain in which the two differ. */
+/**
+ * Changes the uuid that the guest reads from its firmware, because libvirt refuses a domain in which the two differ.
+ */
 function setSmbiosUuid(xml: XmlEditor, oldUuid: string, uuid: string): void {
   const entries = children(xml.root, 'sysinfo').flatMap((info) => children(descend(info, 'system'), 'entry'));
   for (const entry of entries)
@@ -73,8 +76,9 @@ function setSmbiosUuid(xml: XmlEditor, oldUuid: string, uuid: string): void {
 }
 
 /**
- * Changes what a copy must not share with the original domain: UEFI variables, the generation id, ports of displays, sockets, logs and
- * lab's mark. If <nvram> or <genid> is empty, libvirt makes a new one (https://libvirt.org/formatdomain.html).
+ * Changes what a copy must not share with the original domain: UEFI variables, the generation id,
+ * ports of displays, sockets, logs and lab's mark.
+ * If <nvram> or <genid> is empty, libvirt makes a new one (https://libvirt.org/formatdomain.html).
  * @param suffix for the paths of the copy
  */
 function separateCopy(xml: XmlEditor, suffix: string): void {
@@ -171,7 +175,10 @@ function setDisk(xml: XmlEditor, disk: Element, { path, format = 'raw', readOnly
   }
 }
 
-/** Sets the type and the source of a disk or an interface. If the type changes, this removes everything that the old source contained. */
+/**
+ * Sets the type and the source of a disk or an interface.
+ * If the type changes, this removes everything that the old source contained.
+ */
 function setSource(xml: XmlEditor, device: Element, type: string, attributes: Readonly<Record<string, string>>): void {
   const source = xml.put(device, 'source');
   if (device.attributes.type !== type) {
@@ -182,7 +189,9 @@ function setSource(xml: XmlEditor, device: Element, type: string, attributes: Re
   xml.set(source, attributes);
 }
 
-/** Elements of an <interface> that a copy must not have, because each interface needs its own. libvirt adds new ones. */
+/**
+ * Elements of an <interface> that a copy must not have, because each interface needs its own. libvirt adds new ones.
+ */
 const UNIQUE = ['mac', 'alias', 'target', 'address', 'boot'];
 
 function setInterfaces(xml: XmlEditor, devices: Element, vifs: readonly Vif[], surplus = Infinity): void {

@@ -6,7 +6,8 @@ export interface Vif {
 }
 
 /**
- * Reads one string of a `vif = [ … ]`, such as `mac=00:16:3e:00:cf:fe,bridge=xenbr0`. An empty string is a card with default values.
+ * Reads one string of a `vif = [ … ]`, such as `mac=00:16:3e:00:cf:fe,bridge=xenbr0`.
+ * An empty string is a card with default values.
  * @param where the option that contains the string, for messages
  * @throws BadInput if a part is not KEY=VALUE
  */

@@ -11,7 +11,9 @@ export class XmlEditor {
   readonly root: Element;
   readonly #text: string;
   readonly #quote: string;
-  /** Elements whose attributes have changed. Their start tags are written anew, and all others are copied from the text. */
+  /**
+   * Elements whose attributes have changed. Their start tags are written anew, and all others are copied from the text.
+   */
   readonly #changed = new Set<Element>();
 
   /**

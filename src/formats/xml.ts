@@ -16,7 +16,8 @@ const ENTITIES: Readonly<Record<string, string>> = {
 
 /**
  * Escapes a text for XML.
- * @throws BadInput for characters that XML does not allow, and for tabs and line breaks, because no value that lab writes has any
+ * @throws BadInput for characters that XML does not allow, and for tabs and line breaks,
+ *   because no value that lab writes has any
  */
 export function escapedXml(text: string): string {
   if (/[\p{Cc}\p{Cs}\uFFFE\uFFFF]/u.test(text))
@@ -65,7 +66,9 @@ export function parseXml(text: string, root: string | readonly string[], file: s
   throw new BadInput([{ place: placeAt(text, parsed.start, file), message }]);
 }
 
-/** The parser's error message without the line, the column and the excerpt at its end. BadInput shows the place already. */
+/**
+ * The parser's error message without the line, the column and the excerpt at its end. BadInput shows the place already.
+ */
 function whyOf(error: unknown): string {
   // The XML parser is recursive, so deeply nested elements overflow the stack.
   if (error instanceof RangeError) return 'too many elements, one within another';

@@ -33,7 +33,8 @@ export const fitsShell = (argv: Argv, { input = '', stream }: CommandOptions): b
   !stream && (programs.has(argv[0]) || argv[2] === asArgument(writeScript)) && input.length <= longestInput;
 
 /**
- * Runs commands in open shells, one command at a time in each shell. Entering a box or its guests takes longer than most of the commands that lab runs there.
+ * Runs commands in open shells, one command at a time in each shell.
+ * Entering a box or its guests takes longer than most of the commands that lab runs there.
  * If lab is killed, a running command goes on to its end, as a command with its own process does.
  */
 export class CommandShells {

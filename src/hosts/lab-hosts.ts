@@ -18,7 +18,10 @@ export interface Routes {
   readonly hosts: ReadonlyMap<HostName, Opener>;
   /** The machine on which lab makes the hosts of a sandbox. The lab's lock file is on this machine. */
   readonly machine?: HostName;
-  /** The hosts from which lab logs in to the guests. lab uses the first host that answers. Undefined: all except `machine`. */
+  /**
+   * The hosts from which lab logs in to the guests. lab uses the first host that answers.
+   * Undefined: all except `machine`.
+   */
   readonly through?: readonly HostName[];
 }
 
@@ -46,7 +49,8 @@ export class LabHosts implements Hosts {
     let host = this.#hosts.get(name);
     if (!host) {
       const { hosts, machine } = this.#routes;
-      // If lab is killed, a command in a sandbox may go on. So it holds a lock on the sandbox's machine, and the next run waits for it.
+      // If lab is killed, a command in a sandbox may go on.
+      // So it holds a lock on the sandbox's machine, and the next run waits for it.
       const lockBelow = () =>
         machine !== undefined && machine !== name && hosts.has(name) ? this.host(machine).lockFile : undefined;
       host = new ShellHost(name, () => this.#open(name), this.#observe, lockBelow);
@@ -68,7 +72,9 @@ export class LabHosts implements Hosts {
     return throughHost(await this.#firstThatAnswers(through), guest);
   }
 
-  /** The channel to the first of these hosts that answers. Without any host, the channel to the machine that runs lab. */
+  /**
+   * The channel to the first of these hosts that answers. Without any host, the channel to the machine that runs lab.
+   */
   async #firstThatAnswers([name = 'local', ...others]: readonly HostName[]): Promise<Channel> {
     try {
       return await this.host(name).channel();

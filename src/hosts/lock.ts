@@ -16,7 +16,9 @@ import lockScript from './lock.sh';
 /** The file of the work lock (lock.sh) has the name of the lab's lock file with this suffix. */
 const workSuffix = '.work';
 
-/** In seconds. If an earlier run was killed, and one of its commands still runs, lab waits this long for the command. */
+/**
+ * In seconds. If an earlier run was killed, and one of its commands still runs, lab waits this long for the command.
+ */
 const leftoverTimeoutSeconds = 900;
 
 /** In seconds. A host ends the lock after this long without a sign of life. */
@@ -37,8 +39,9 @@ export interface LockRequest {
 }
 
 /**
- * A shell script that runs the command $@, and shares the work lock on the file $0 until the command has ended. The command does not
- * inherit the lock's descriptor, because a daemon that it starts would keep the lock. After SIGTERM, the shell still waits for the command.
+ * A shell script that runs the command $@, and shares the work lock on the file $0 until the command has ended.
+ * The command does not inherit the lock's descriptor, because a daemon that it starts would keep the lock.
+ * After SIGTERM, the shell still waits for the command.
  * `exit` keeps the shell from replacing itself with the command, which would end the lock.
  */
 const workLockScript = 'exec 8>> "$0" && flock -s 8 || exit; trap : TERM; "$@" 8>&-; exit';

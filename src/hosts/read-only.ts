@@ -30,12 +30,14 @@ const harmless = [
 /** Commands of virsh that change nothing. */
 const virshReads = 'list|domstate|domstats|dumpxml|domid|net-dumpxml';
 
-/** The arguments with which QEMU starts a machine that can change no file: without disks and network. Used to test KVM. */
+/**
+ * The arguments with which QEMU starts a machine that can change no file: without disks and network. Used to test KVM.
+ */
 const bareMachine = /^(?!.*(^| )-(drive|hd|blockdev|netdev|nic|serial|chardev|pidfile|daemonize)).*-monitor none/;
 
 /**
- * For each other program, the arguments with which it changes nothing. A Reader refuses all other commands, so that a dry run cannot
- * change a host by mistake. Before you add a command, make sure that it only reads.
+ * For each other program, the arguments with which it changes nothing. A Reader refuses all other commands,
+ * so that a dry run cannot change a host by mistake. Before you add a command, make sure that it only reads.
  */
 const readOnly: Readonly<Record<string, RegExp>> = {
   // Without `-c /dev/null`, the blkid of 2007 writes a cache file.

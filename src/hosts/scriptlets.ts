@@ -28,8 +28,8 @@ const isMissing = (stderr: string) => /No such file or directory|Not a directory
 const reason = (stderr: string) => stderr.trim().split(': ').at(-1) ?? '';
 
 /**
- * In MiB. lab refuses files that are longer, because a guest could keep lab busy with a huge file. The longest file that lab needs is
- * /proc/cpuinfo, which has 4 MiB with 2000 processors.
+ * In MiB. lab refuses files that are longer, because a guest could keep lab busy with a huge file.
+ * The longest file that lab needs is /proc/cpuinfo, which has 4 MiB with 2000 processors.
  */
 const longestFile = 8;
 /** One byte more than allowed, so that lab notices if a file is too long. */
@@ -95,15 +95,21 @@ const kinds: Readonly<Record<string, Stat['kind']>> = {
   'block special file': 'block',
 };
 
-/** The exit code of a scriptlet if its image does not exist or cannot be read. The stderr of stat(1) tells which of them. */
+/**
+ * The exit code of a scriptlet if its image does not exist or cannot be read.
+ * The stderr of stat(1) tells which of them.
+ */
 const noImage = 44;
 
-/** The scriptlet prints this if a signal ended debugfs. The exit code cannot tell, because a pipe returns that of its last program. */
+/**
+ * The scriptlet prints this if a signal ended debugfs.
+ * The exit code cannot tell, because a pipe returns that of its last program.
+ */
 const wasKilled = 'debugfs was killed';
 
 /**
- * Reads a file in an unmounted ext image with debugfs(8), which exits with 0 even if it cannot open the image. `then` is added to the pipe
- * that prints the output of debugfs.
+ * Reads a file in an unmounted ext image with debugfs(8), which exits with 0 even if it cannot open the image.
+ * `then` is added to the pipe that prints the output of debugfs.
  */
 function readInImage<T>(
   image: string,
@@ -127,7 +133,8 @@ function readInImage<T>(
       const [, why] = /(?:^|: )([^:\n]+) while (?:trying to open|opening filesystem)/m.exec(stderr) ?? [];
       if (why !== undefined) throw new CannotRead(host, image, why);
       const isComplete = !stderr.includes(wasKilled) && !/ while (opening|reading|writing) /.test(stderr);
-      // e2fsck comes first, because after a power cut the next mount replays the journal, which could bring the deleted file back.
+      // e2fsck comes first, because after a power cut the next mount replays the journal,
+      // which could bring the deleted file back.
       const remove = `e2fsck -fp ${quoteWord(image)}; debugfs -w -R ${quoteWord(`rm ${path}`)} ${quoteWord(image)}`;
       return parsed(isComplete ? parse : () => undefined, answer, host, `${path} in ${image}`, remove);
     },
@@ -138,8 +145,8 @@ export const diskFileScript = (image: string, path: string) =>
   readInImage(image, path, { request: 'cat', parse: bytesIn });
 
 /**
- * The digest of a file in an image. The host computes it, because the file may be a secret. It covers only the first `bytesRead` bytes. That is
- * enough for the files that lab compares: keys and short settings.
+ * The digest of a file in an image. The host computes it, because the file may be a secret.
+ * It covers only the first `bytesRead` bytes. That is enough for the files that lab compares: keys and short settings.
  */
 export const diskDigestScript = (image: string, path: string) =>
   readInImage(image, path, { request: 'cat', then: ' | sha256sum', parse: digestIn });
@@ -147,7 +154,10 @@ export const diskDigestScript = (image: string, path: string) =>
 export const diskStatScript = (image: string, path: string) =>
   readInImage(image, path, { request: 'stat', parse: diskStatIn });
 
-/** Reads the output of `ls -p` in debugfs. Each line is /INODE/MODE/USER/GROUP/NAME/SIZE/: `/171/100644/0/0/hosts/220/`. Also lists `.` and `..`. */
+/**
+ * Reads the output of `ls -p` in debugfs. Each line is /INODE/MODE/USER/GROUP/NAME/SIZE/: `/171/100644/0/0/hosts/220/`.
+ * Also lists `.` and `..`.
+ */
 const diskNamesIn: Parser<readonly string[]> = (stdout) =>
   [...stdout.toString().matchAll(/^\/\d+\/\d+\/\d+\/\d+\/([^/]+)\//gm)].map(([, name = '']) => name).sort();
 

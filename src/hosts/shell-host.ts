@@ -19,8 +19,8 @@ interface Outcome {
 }
 
 /**
- * lab calls this function when a read or a command begins, and the function that it returns when the read or command ends. Neither gets
- * stdin or files, and the type `Outcome` hides stdout, because they may be secret.
+ * lab calls this function when a read or a command begins, and the function that it returns when the read or command
+ * ends. Neither gets stdin or files, and the type `Outcome` hides stdout, because they may be secret.
  */
 export type Observer = (host: HostName, what: string) => (outcome: Outcome) => void;
 
@@ -34,7 +34,10 @@ interface Pending {
 /** In milliseconds. If a batch of reads takes longer, lab treats the connection as lost. */
 const batchTimeoutMs = 180_000;
 
-/** Runs a program with a pipe as stdin. Node would give it a socket, and no program can open /dev/stdin if that is a socket. */
+/**
+ * Runs a program with a pipe as stdin.
+ * Node would give it a socket, and no program can open /dev/stdin if that is a socket.
+ */
 const piped = ['sh', '-c', 'cat | "$@"', 'sh'];
 
 /** Ends at an error of the stream, and adds the error to `failures`. Its reader may not notice the early end. */
@@ -51,7 +54,10 @@ async function* untilError(stream: LargeContent['stream'], failures: unknown[]):
   }
 }
 
-/** lab sends reads in batches to one open shell on the host. Commands run in other processes, so that reads do not wait for them. */
+/**
+ * lab sends reads in batches to one open shell on the host.
+ * Commands run in other processes, so that reads do not wait for them.
+ */
 export class ShellHost implements Host {
   readonly name: string;
   /** The number of batches and commands that were sent to the host. */
@@ -65,7 +71,10 @@ export class ShellHost implements Host {
   readonly #observe: Observer;
   readonly #lockBelow: () => string | undefined;
   #channel: Promise<Channel> | undefined;
-  /** The channel over which a read failed. The next read or command opens a new one. Until then, `close` must still close this one. */
+  /**
+   * The channel over which a read failed. The next read or command opens a new one.
+   * Until then, `close` must still close this one.
+   */
   #failed: Promise<Channel> | undefined;
   /** After this error, lab must not use the host any more. */
   #refusal: Error | undefined;
@@ -73,10 +82,16 @@ export class ShellHost implements Host {
   readonly #pending: Pending[] = [];
   /** The answers to the pending reads, by the text of the scriptlet. So the same read runs only once in a batch. */
   readonly #answers = new Map<string, Promise<scripts.Answer>>();
-  /** Resolves when the current batch has ended. The next batch waits for it, because all answers arrive on the same stream. */
+  /**
+   * Resolves when the current batch has ended.
+   * The next batch waits for it, because all answers arrive on the same stream.
+   */
   #batch: Promise<void> = Promise.resolve();
 
-  /** @param lockBelow only for a host in a sandbox: returns the lab's lock file on the sandbox's machine, if this run has that lock */
+  /**
+   * @param lockBelow only for a host in a sandbox: returns the lab's lock file on the sandbox's machine,
+   *   if this run has that lock
+   */
   constructor(
     name: string,
     open: () => Promise<Channel>,
@@ -240,7 +255,10 @@ export class ShellHost implements Host {
     });
   }
 
-  /** Sends a batch. If the connection worked before and now breaks, sends the batch once more. This is safe, because it only reads. */
+  /**
+   * Sends a batch. If the connection worked before and now breaks, sends the batch once more.
+   * This is safe, because it only reads.
+   */
   async #send(batch: readonly Pending[]): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       const shell = await this.#openShell();

@@ -9,22 +9,24 @@ import type { Answer } from './scriptlets.ts';
 import { sshError } from './ssh-error.ts';
 
 /**
- * The first line that lab sends to the shell. The shell survives TERM, because lab and `kill 0` signal its whole process group.
+ * The first line that lab sends to the shell.
+ * The shell survives TERM, because lab and `kill 0` signal its whole process group.
  * Programs must print English, because lab looks for words in their output.
  */
 const prologue = 'export LC_ALL=C; trap : TERM HUP\n';
 
 /**
- * When lab closes the stdin of a shell, the shell exits. Before that, it ends its running programs (`end`), or waits for them (`wait`).
+ * When lab closes the stdin of a shell, the shell exits.
+ * Before that, it ends its running programs (`end`), or waits for them (`wait`).
  * Nobody reads the errors of kill any more.
  */
 const atExit = { end: `trap 'kill -TERM 0 2> /dev/null' EXIT`, wait: 'trap wait EXIT' };
 
 /**
- * A script that runs scriptlets and prints their results. For each scriptlet, it prints its output, a line with the random word and the scriptlet's
- * number, then its exit code and stderr, and the line again. The scriptlets run in the background, so that the shell notices at once if lab closes
- * its stdin. `e` is the stderr of a scriptlet. Its stdout bypasses `e` through descriptor 4. The last batch has ended, so `wait` only removes it from
- * the process table.
+ * A script that runs scriptlets and prints their results. For each scriptlet, it prints its output, a line with the
+ * random word and the scriptlet's number, then its exit code and stderr, and the line again. The scriptlets run in the
+ * background, so that the shell notices at once if lab closes its stdin. `e` is the stderr of a scriptlet. Its stdout
+ * bypasses `e` through descriptor 4. The last batch has ended, so `wait` only removes it from the process table.
  */
 function batchScript(scriptlets: readonly string[], word: string): string {
   const ended = `ended() { printf '\\n%s.%d\\n%d\\n%s\\n%s.%d\\n' ${word} "$1" "$2" "$3" ${word} "$1"; }\n`;
@@ -33,12 +35,15 @@ function batchScript(scriptlets: readonly string[], word: string): string {
   return `wait\n${ended}{\n${each.join('')}} 4>&1 < /dev/null &\n`;
 }
 
-/** In milliseconds. lab waits this long for the stderr of ssh to end after ssh has exited. A daemon that ssh started may keep it open. */
+/**
+ * In milliseconds. lab waits this long for the stderr of ssh to end after ssh has exited.
+ * A daemon that ssh started may keep it open.
+ */
 const closeTimeoutMs = 1000;
 
 /**
- * In MB. If an answer is longer, lab closes the shell, because a guest may send without end. The longest answers that lab needs are the
- * logs for the report of a failed test.
+ * In MB. If an answer is longer, lab closes the shell, because a guest may send without end.
+ * The longest answers that lab needs are the logs for the report of a failed test.
  */
 const longestAnswer = 100;
 

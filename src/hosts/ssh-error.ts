@@ -2,8 +2,8 @@ import { type LabError, NotTrusted, Unreachable } from '../model/errors.ts';
 import { quoteWord } from './quote.ts';
 
 /**
- * What ssh says about an old server, and the lines of ~/.ssh/config that allow this server. The first row is for RHEL 5 and 6. All versions
- * of ssh know PubkeyAcceptedKeyTypes, the old name of PubkeyAcceptedAlgorithms.
+ * What ssh says about an old server, and the lines of ~/.ssh/config that allow this server. The first row is for RHEL
+ * 5 and 6. All versions of ssh know PubkeyAcceptedKeyTypes, the old name of PubkeyAcceptedAlgorithms.
  */
 const oldServers: readonly (readonly [RegExp, ...string[]])[] = [
   [
@@ -23,14 +23,18 @@ const oldServers: readonly (readonly [RegExp, ...string[]])[] = [
  * @param login what the user types after `ssh` to connect by hand. Empty: the hints leave it out
  */
 export function sshError(host: string, stderr: string, exitCode: number | undefined, login = ''): LabError {
-  // Programs on the host can write to stderr too. So hints quote the words from it, because users type the hints into their shell.
+  // Programs on the host can write to stderr too.
+  // So hints quote the words from it, because users type the hints into their shell.
   if (/REMOTE HOST IDENTIFICATION HAS CHANGED|Host key for .* has changed/.test(stderr)) {
     const [, knownHosts] = /Offending .*key in (\S+)/.exec(stderr) ?? [];
     const [, fingerprint] = /(SHA256:\S+?)\.?\s/.exec(stderr) ?? [];
     const [, name = host] = /Host key for (\S+) has changed/.exec(stderr) ?? [];
     return new NotTrusted(
-      `the host key of ${host} has changed${fingerprint ? ` to ${fingerprint}` : ''}; lab sent nothing to it${knownHosts ? `. The old key is in ${knownHosts}` : ''}`,
-      `if you installed ${host} again, remove the old key: ssh-keygen -R ${quoteWord(name)}${login ? `, and connect once by hand: ssh ${login}` : ''}; otherwise somebody may be intercepting the connection`,
+      `the host key of ${host} has changed${fingerprint ? ` to ${fingerprint}` : ''}; ` +
+        `lab sent nothing to it${knownHosts ? `. The old key is in ${knownHosts}` : ''}`,
+      `if you installed ${host} again, remove the old key: ` +
+        `ssh-keygen -R ${quoteWord(name)}${login ? `, and connect once by hand: ssh ${login}` : ''}; ` +
+        'otherwise somebody may be intercepting the connection',
     );
   }
   const unreachable = (why: string, hint: string) => new Unreachable(host, why, login ? hint : undefined);

@@ -15,7 +15,9 @@ import { quote, quoteWord } from './quote.ts';
 import { killGroup } from './shell.ts';
 import { sshError } from './ssh-error.ts';
 
-/** The destination of an ssh connection. The user's own ssh configuration also applies, unless `options` override it. */
+/**
+ * The destination of an ssh connection. The user's own ssh configuration also applies, unless `options` override it.
+ */
 export interface Login {
   /** The host, or `user@host`. */
   readonly destination: string;
@@ -37,8 +39,8 @@ export const guestAlive = ['ServerAliveInterval=15', 'ServerAliveCountMax=8'];
 
 /**
  * Overrides settings that users may have in ~/.ssh/config for their own logins: a remote command such as tmux,
- * forwarded ports, and a local command, whose output would mix with that of lab's command. Only `toHost` needs them. `toGuest` runs ssh on
- * a host, whose OpenSSH may be older than 7.6 and refuse RemoteCommand.
+ * forwarded ports, and a local command, whose output would mix with that of lab's command. Only `toHost` needs them.
+ * `toGuest` runs ssh on a host, whose OpenSSH may be older than 7.6 and refuse RemoteCommand.
  */
 const overrides = ['RemoteCommand=none', 'ClearAllForwardings=yes', 'PermitLocalCommand=no'];
 
@@ -65,18 +67,19 @@ const toHost = (login: Login) =>
   sshArguments(login, [...overrides, ...hostAlive, `ConnectTimeout=${hostTimeoutSeconds}`]);
 
 /**
- * The arguments for ssh on a host that logs in to a guest. `-F` makes ssh ignore the host's own configuration. The sshd of a busy, emulated
- * guest may need more than 15 s to answer.
+ * The arguments for ssh on a host that logs in to a guest. `-F` makes ssh ignore the host's own configuration.
+ * The sshd of a busy, emulated guest may need more than 15 s to answer.
  */
 const toGuest = (login: Login) =>
   ['-F', '/dev/null', '-o', 'LogLevel=ERROR'].concat(sshArguments(login, [...guestAlive, 'ConnectTimeout=60']));
 
 /**
- * A command line that every login shell passes on unchanged, also tcsh and fish. They treat a newline, a backslash or an exclamation mark between
- * quotes in their own ways, so printf(1) makes these from octal numbers.
+ * A command line that every login shell passes on unchanged, also tcsh and fish. They treat a newline,
+ * a backslash or an exclamation mark between quotes in their own ways, so printf(1) makes these from octal numbers.
  *
- * The umask gives files the same mode for every user. Debian leaves mke2fs(8) and others out of the PATH of ordinary users. `exec` lets lab's shell
- * signal its whole process group. Other commands do not use `exec`, because they may be shell builtins (`lab ssh GUEST -- type ls`).
+ * The umask gives files the same mode for every user. Debian leaves mke2fs(8) and others out of the PATH
+ * of ordinary users. `exec` lets lab's shell signal its whole process group.
+ * Other commands do not use `exec`, because they may be shell builtins (`lab ssh GUEST -- type ls`).
  * @param first commands that run before, each with a semicolon
  */
 function remoteCommand(argv: Argv, first = ''): string {
@@ -157,11 +160,12 @@ async function untilAborted<T>(child: Promise<T> & { readonly pid?: number }, si
 }
 
 /**
- * Logs in, and leaves the connection open in the background. What ssh and the host say goes to a file, so that the terminal gets only questions and
- * the banner of the host. ssh runs `true` on the host, so that it ends even if another run of lab has just made the connection.
+ * Logs in, and leaves the connection open in the background.
+ * What ssh and the host say goes to a file, so that the terminal gets only questions and the banner of the host.
+ * ssh runs `true` on the host, so that it ends even if another run of lab has just made the connection.
  *
- * An ssh that may ask gets a process group of its own (`set -m`). Otherwise a later Ctrl-C would also end the ProxyCommand of the connection. `exit`
- * keeps the shell from replacing itself with ssh.
+ * An ssh that may ask gets a process group of its own (`set -m`). Otherwise a later Ctrl-C would also end the
+ * ProxyCommand of the connection. `exit` keeps the shell from replacing itself with ssh.
  * @throws Unreachable, NotTrusted
  */
 async function logIn(login: Login, host: string, socket: string, mayAsk: boolean, limit?: AbortSignal) {
@@ -197,7 +201,10 @@ async function answers(login: Login, socket: string, limit?: AbortSignal): Promi
   return !failed || stderr.includes('Session open refused by peer');
 }
 
-/** The socket of the connection that the user's own ssh shares, if there is one (ControlPath in ssh_config(5)). Otherwise '' or `none`. */
+/**
+ * The socket of the connection that the user's own ssh shares, if there is one (ControlPath in ssh_config(5)).
+ * Otherwise '' or `none`.
+ */
 async function socketOfUser(login: Login): Promise<string> {
   const { stdout } = await execa('ssh', ['-G', ...byHand(login)], { stdin: 'ignore', reject: false });
   return /^controlpath (.+)$/m.exec(stdout)?.[1] ?? '';
@@ -208,7 +215,8 @@ export const sharedConnection = ({ destination, port }: Login) =>
   hash('sha256', `${destination} ${port ?? ''}`).slice(0, 12);
 
 /**
- * The path of the socket of a shared connection. It must be short, because Linux allows 107 bytes (unix(7)), and ssh adds 17.
+ * The path of the socket of a shared connection.
+ * It must be short, because Linux allows 107 bytes (unix(7)), and ssh adds 17.
  * @throws LabError if other users can change the directory
  */
 export function socketOf(name: string): string {

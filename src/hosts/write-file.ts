@@ -20,7 +20,8 @@ export async function writeFile(
   if (code === unsafePath)
     throw new Refused(
       `on ${host.name}: ${path} was not written: ${stderr.trim()}`,
-      'another user could redirect this path: make its directories writable for root alone (chown, chmod go-w), or choose another path',
+      'another user could redirect this path: ' +
+        'make its directories writable for root alone (chown, chmod go-w), or choose another path',
     );
   if (code !== 0) throw new CommandFailed({ host: host.name, argv: ['write', path], code, stderr });
 }

@@ -29,7 +29,10 @@ export class LabError extends Error {
     this.hint = hint;
   }
 
-  /** The message with its hints. @param write replaces `lab` in a hint by what the user has to type, such as `npx lab` */
+  /**
+   * The message with its hints.
+   * @param write replaces `lab` in a hint by what the user has to type, such as `npx lab`
+   */
   explain(write: (hint: string) => string): string {
     return withHint(this.message, this.hint && write(this.hint));
   }
@@ -92,7 +95,10 @@ export class Refused extends LabError {}
 /** Something that lab did not make is in the way. */
 export class Foreign extends Refused {}
 
-/** Something of another lab is in the way. lab then reports no other `Foreign` errors, because the other lab causes them too. */
+/**
+ * Something of another lab is in the way.
+ * lab then reports no other `Foreign` errors, because the other lab causes them too.
+ */
 export class OfAnotherLab extends Foreign {}
 
 /** The length at which lab cuts a command in a message. Some commands contain a whole script. */
@@ -112,7 +118,8 @@ export class CommandFailed extends LabError {
   constructor(failure: { host: string; argv: readonly string[]; code: number; stderr: string; hint?: string }) {
     const lastLines = failure.stderr.trimEnd().split('\n').slice(-8).join('\n    ');
     super(
-      `on ${failure.host}: \`${brief(sayCommand(failure.argv))}\` ended with exit code ${failure.code}${lastLines ? `\n    ${lastLines}` : ''}`,
+      `on ${failure.host}: \`${brief(sayCommand(failure.argv))}\` ended with exit code ${failure.code}` +
+        (lastLines ? `\n    ${lastLines}` : ''),
       failure.hint,
     );
     this.host = failure.host;

@@ -1,4 +1,7 @@
-/** The name of a host: `local` for the machine that runs lab, the host's name (`host`, or `dom0` for Xen), or the name of a guest. */
+/**
+ * The name of a host: `local` for the machine that runs lab, the host's name (`host`, or `dom0` for Xen),
+ * or the name of a guest.
+ */
 export type HostName = string;
 
 /** The name of a host in messages. */
@@ -13,7 +16,10 @@ export interface Ran {
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
-  /** Set if lab killed the command after its timeout. The exit code 124 does not prove that, because xargs(1) also uses it. */
+  /**
+   * Set if lab killed the command after its timeout.
+   * The exit code 124 does not prove that, because xargs(1) also uses it.
+   */
   readonly timedOut?: boolean;
 }
 
@@ -42,7 +48,8 @@ export interface FileReader {
 }
 
 /**
- * Reads a host, but cannot change it. Use `Promise.all` for several reads, because lab sends reads together if they start at the same time.
+ * Reads a host, but cannot change it.
+ * Use `Promise.all` for several reads, because lab sends reads together if they start at the same time.
  * @throws NotYet if the host does not run
  * @throws Unreachable if the connection is lost
  * @throws CannotRead if the host does not let lab read a file
@@ -52,8 +59,9 @@ export interface Reader extends FileReader {
   /** Runs a command that changes nothing. Refuses commands that hosts/read-only.ts does not list. */
   read(argv: Argv): Promise<Ran>;
   /**
-   * Reads the root file system in a raw image without mounting it (debugfs). Used for guests that are off. If the file system does not
-   * begin where the image begins, `image` ends with `?offset=BYTES`. filesIn (facts/image-root.ts) adds that.
+   * Reads the root file system in a raw image without mounting it (debugfs). Used for guests that are off.
+   * If the file system does not begin where the image begins, `image` ends with `?offset=BYTES`.
+   * filesIn (facts/image-root.ts) adds that.
    */
   disk(image: string): FileReader;
 }

@@ -2,8 +2,8 @@ import { existsSync, mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 
 /**
- * Makes a directory and the missing directories above it. mkdirSync could do this with `recursive`, but in Node 20 it then never returns
- * for a path below `/proc`.
+ * Makes a directory and the missing directories above it.
+ * mkdirSync could do this with `recursive`, but in Node 20 it then never returns for a path below `/proc`.
  * @throws the error of mkdir(2)
  */
 export function makeDirectory(path: string, mode = 0o777): void {

@@ -10,7 +10,10 @@ export interface Snapshot {
   readonly at: string;
 }
 
-/** How to save and restore a lab. The steps do not check names: `save` needs a new name, `restore` and `remove` need one from `list`. */
+/**
+ * How to save and restore a lab.
+ * The steps do not check names: `save` needs a new name, `restore` and `remove` need one from `list`.
+ */
 export interface Snapshots {
   /** All snapshots, the oldest first. */
   list(host: (name: HostName) => Reader): Promise<readonly Snapshot[]>;

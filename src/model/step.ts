@@ -20,7 +20,9 @@ export interface Settle {
   readonly timeoutMs: number;
   /** How often lab may make the changes again if the check still finds them missing. Default: 0. */
   readonly repeats?: number;
-  /** Set if the changes start something that must keep running. If it ends and no repeats are left, lab stops waiting. */
+  /**
+   * Set if the changes start something that must keep running. If it ends and no repeats are left, lab stops waiting.
+   */
   readonly lasts?: boolean;
   /** The change that lab makes if the others fail, or have no effect within the timeout. lab then waits once more. */
   readonly lastResort?: Change;
@@ -43,7 +45,9 @@ interface Work {
 
 /** Something that must be true on a host, and how to make it true. */
 export interface Step extends Work {
-  /** Returns the missing changes, or [] if the step is up to date. The result must depend only on what the check reads. */
+  /**
+   * Returns the missing changes, or [] if the step is up to date. The result must depend only on what the check reads.
+   */
   missing(readers: Readers): Promise<readonly Change[]>;
   readonly settle?: Settle;
   /**
@@ -60,7 +64,9 @@ export interface Step extends Work {
   readonly cleanUp?: readonly Change[];
   /** Steps with the same value run at the same time, because each of them ends only when the others have begun. */
   readonly together?: string;
-  /** No read can tell whether the changes were made. So lab makes them once in each run, and does not check them again. */
+  /**
+   * No read can tell whether the changes were made. So lab makes them once in each run, and does not check them again.
+   */
   readonly once?: true;
   /** Set if the changes can make earlier reads of any other step wrong. lab then checks all later steps again. */
   readonly unsettles?: true;
@@ -76,7 +82,10 @@ export interface Evidence {
   /** Describes the result in one sentence. */
   readonly says: string;
   readonly hint?: string;
-  /** Measured values by name. Names that end in Ms are times in milliseconds. `fenced` is the guest that a fence trial powered off or restarted. */
+  /**
+   * Measured values by name. Names that end in Ms are times in milliseconds.
+   * `fenced` is the guest that a fence trial powered off or restarted.
+   */
   readonly measured?: Readonly<Record<string, number | string>>;
   /** The commands and their output, without secrets. */
   readonly transcript: readonly string[];
@@ -91,7 +100,10 @@ export interface Trial extends Work {
   run(host: (name: HostName) => Host, readers: Readers): Promise<Evidence>;
 }
 
-/** A node in the graph of steps: a step has `check`, a trial has `run`. It is no cluster node. The code calls those guests. */
+/**
+ * A node in the graph of steps: a step has `check`, a trial has `run`. It is no cluster node.
+ * The code calls those guests.
+ */
 export type Node = Step | Trial;
 
 export interface Chapter {

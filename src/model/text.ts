@@ -15,7 +15,9 @@ export function inUnits(bytes: number): string {
   return bytes >= 1024 ** 2 ? `${Math.round(bytes / 1024 ** 2)} MiB` : `${Math.round(bytes / 1024)} KiB`;
 }
 
-/** Escapes control characters and characters that change the writing direction, as JSON does. Keeps line ends and tabs. */
+/**
+ * Escapes control characters and characters that change the writing direction, as JSON does. Keeps line ends and tabs.
+ */
 export function clean(text: string): string {
   return text.replace(/[\p{Cc}\p{Bidi_Control}]/gu, (character) =>
     character === '\n' || character === '\t'
@@ -24,7 +26,10 @@ export function clean(text: string): string {
   );
 }
 
-/** Converts the output of a program to plain lines. Removes colours, and puts each state of a progress bar on its own line. */
+/**
+ * Converts the output of a program to plain lines.
+ * Removes colours, and puts each state of a progress bar on its own line.
+ */
 export function tidy(output: string): string {
   return clean(stripVTControlCharacters(output).replace(/\r+\n?/g, '\n')).trimEnd();
 }

@@ -3,7 +3,8 @@ import { Interrupted, LabError } from './errors.ts';
 export type Nothing = undefined | false | '';
 
 /**
- * Calls `read` until it returns something other than `Nothing`. A LabError counts as `Nothing`, because callers wait for hosts that fail meanwhile.
+ * Calls `read` until it returns something other than `Nothing`.
+ * A LabError counts as `Nothing`, because callers wait for hosts that fail meanwhile.
  * @returns undefined after the timeout or an abort
  * @throws Interrupted; any error that is no LabError, because it is a bug
  */

@@ -16,7 +16,10 @@ function withoutPasswords(text: string): string {
   return text.replace(secret, (pair) => pair.replace(/\bvalue="[^"]*"/, 'value="(secret)"'));
 }
 
-/** lab shows no diff with more changes than this. The time grows with their square, and a guest can write files that differ everywhere. */
+/**
+ * lab shows no diff with more changes than this.
+ * The time grows with their square, and a guest can write files that differ everywhere.
+ */
 const mostEdits = 2000;
 
 /** The unified diff of a change to a file. Undefined for secrets, for large files, and for files that are not text. */

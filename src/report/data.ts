@@ -50,7 +50,10 @@ export interface Judged {
   readonly says: string;
 }
 
-/** The file `data.json` of a test. The picture is drawn from it. All times are in milliseconds since the test began, unless they say more. */
+/**
+ * The file `data.json` of a test. The picture is drawn from it.
+ * All times are in milliseconds since the test began, unless they say more.
+ */
 export interface TestData {
   readonly name: string;
   /** Undefined if nobody told lab whether the test passed. */

@@ -3,7 +3,8 @@ import { dirname } from 'node:path';
 import { badInput } from '../model/errors.ts';
 
 /**
- * Makes a file that lab will write at the end of its work, and its directory. So lab notices a wrong path before the work begins.
+ * Makes a file that lab will write at the end of its work, and its directory.
+ * So lab notices a wrong path before the work begins.
  * @param option the option that names the file, such as `--junit`
  * @throws BadInput if lab cannot write the file
  */

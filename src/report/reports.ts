@@ -69,7 +69,10 @@ function allRuns(reports: string, broken?: string[]): readonly Run[] {
     .sort((a, b) => b.began.localeCompare(a.began));
 }
 
-/** Makes the directory for the report of a test. The report of its last run gets another name: `moves.2026-12-22T11-53-34`. */
+/**
+ * Makes the directory for the report of a test. The report of its last run gets another name:
+ * `moves.2026-12-22T11-53-34`.
+ */
 export function newReport(name: string, reports = labReport): string {
   prepareReports(reports);
   const directory = join(reports, name);
@@ -82,7 +85,10 @@ export function newReport(name: string, reports = labReport): string {
   return directory;
 }
 
-/** Writes `lab-report/index.html`, which lists all tests. @returns a message for each broken report that lab has not named yet */
+/**
+ * Writes `lab-report/index.html`, which lists all tests.
+ * @returns a message for each broken report that lab has not named yet
+ */
 export function writeIndex(reports = labReport): readonly string[] {
   const broken: string[] = [];
   const runs = allRuns(reports, broken);
@@ -95,7 +101,10 @@ export function writeIndex(reports = labReport): readonly string[] {
       const earlier = runs.filter(({ name, began }) => name === run.name && began < run.began);
       const lastPassed = earlier.find(({ passed }) => passed);
       const others = earlier.map((one) => link(one, `${timeOf(one)}${one.passed === false ? ' failed' : ''}`));
-      return `<tr class="${run.passed === false ? 'failed' : ''}"><td>${link(run, verdictIn(run))}<td>${timeOf(run)}<td>${lastPassed ? link(lastPassed, timeOf(lastPassed)) : ''}<td>${others.join('<br>')}`;
+      return (
+        `<tr class="${run.passed === false ? 'failed' : ''}"><td>${link(run, verdictIn(run))}<td>${timeOf(run)}` +
+        `<td>${lastPassed ? link(lastPassed, timeOf(lastPassed)) : ''}<td>${others.join('<br>')}`
+      );
     });
   if (rows.length === 0) return broken;
   writeFileSync(

@@ -7,7 +7,9 @@ import { type BoxPaths, boxPaths, existingBoxes } from './box/paths.ts';
 import { leaderOf } from './box/start.ts';
 import { inUserNamespace } from './namespaces.ts';
 
-/** The result of a read. Undefined if the files belong to another user, as after `sudo lab up` with the same variables. */
+/**
+ * The result of a read. Undefined if the files belong to another user, as after `sudo lab up` with the same variables.
+ */
 export async function ifReadable<T>(read: Promise<T>): Promise<T | undefined> {
   try {
     return await read;
@@ -23,7 +25,10 @@ export async function labsWithBox(host: Reader, machine: Machine): Promise<reado
   return filterAsync(names, async (name) => (await ifReadable(host.stat(boxPaths(name, machine).state))) !== undefined);
 }
 
-/** The domains in the boxes of a lab. lab reads the files of libvirt, because entering each box would take ten times as long. */
+/**
+ * The domains in the boxes of a lab.
+ * lab reads the files of libvirt, because entering each box would take ten times as long.
+ */
 export async function domainsOf(host: Reader, first: BoxPaths) {
   const domainsIn = async (directory: string) => {
     const names = (await ifReadable(host.list(directory))) ?? [];
@@ -59,7 +64,10 @@ export async function diskUsage(
   return new Map(lines.map((line) => [line.slice(line.indexOf('\t') + 1), Number.parseInt(line)]));
 }
 
-/** The room that each lab takes, in bytes, without the images that labs share. @param boxes the first box of each lab */
+/**
+ * The room that each lab takes, in bytes, without the images that labs share.
+ * @param boxes the first box of each lab
+ */
 export async function diskOfLabs(host: Host, machine: Machine, boxes: readonly BoxPaths[]) {
   const directories = boxes.map(({ state }) => dirname(state));
   const sizes = await diskUsage(host, machine, directories, ['box/systems']);

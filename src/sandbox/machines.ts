@@ -6,8 +6,8 @@ import type { Machine } from '../config/lab.ts';
 import type { Reader } from '../model/host.ts';
 
 /**
- * The home directory of the user. With `sudo -E`, HOME is still the directory of the user who called sudo. That user could not use files
- * that root makes there, so lab uses the home directory of root instead.
+ * The home directory of the user. With `sudo -E`, HOME is still the directory of the user who called sudo.
+ * That user could not use files that root makes there, so lab uses the home directory of root instead.
  */
 function ownHome(): string {
   const user = userInfo();
@@ -15,7 +15,10 @@ function ownHome(): string {
   return owner === user.uid ? homedir() : user.homedir;
 }
 
-/** The directories `lab` in the directories of the XDG Base Directory Specification. `given` is the value of the XDG variable. */
+/**
+ * The directories `lab` in the directories of the XDG Base Directory Specification.
+ * `given` is the value of the XDG variable.
+ */
 const stateIn = (given: string | undefined, home = ownHome) => join(given || join(home(), '.local/state'), 'lab');
 const cacheIn = (given: string | undefined, home = ownHome) => join(given || join(home(), '.cache'), 'lab');
 

@@ -14,8 +14,8 @@ export async function readProc(local: Reader, path: string): Promise<string> {
 }
 
 /**
- * The process id in a pid file of a box or power switch. Undefined if that process has ended. Another process may have the same id by now,
- * so lab also looks for the directory of the pid file in the arguments of the process.
+ * The process id in a pid file of a box or power switch. Undefined if that process has ended. Another process may have
+ * the same id by now, so lab also looks for the directory of the pid file in the arguments of the process.
  */
 export async function runningPid(local: Reader, paths: { readonly pid: string }): Promise<number | undefined> {
   const pid = Number(textOf(await local.readFile(paths.pid)));

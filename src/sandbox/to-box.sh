@@ -14,7 +14,8 @@ find_below() {
 to_box() {
   # chown(1) removes the setuid bit of a program. No name passes through a pipe, because it may contain a newline.
   # shellcheck disable=SC2016 # The inner shell expands this.
-  give='for path; do set -- $(stat -c "%u %g %a" "$path"); chown "$(($1 + $0)):$(($2 + $0))" "$path" && chmod "$3" "$path" || exit; done'
+  give='for path; do set -- $(stat -c "%u %g %a" "$path")
+    chown "$(($1 + $0)):$(($2 + $0))" "$path" && chmod "$3" "$path" || exit; done'
   find_below "$3" -type f -uid "-$2" -perm /6000 -exec sh -c "$give" "$1" {} +
   find_below "$3" -uid "-$2" -printf '%U %G\n' | sort -u | while read -r uid gid; do
     find_below "$3" -uid "$uid" -gid "$gid" -exec chown -h "$((uid + $1)):$((gid + $1))" {} +

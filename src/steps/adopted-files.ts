@@ -21,7 +21,10 @@ interface GuestToAdopt {
   /** The files that lab will write or remove while the guest is off. */
   readonly files: readonly GuestFile[];
   readonly edits: readonly LaterEdit[];
-  /** A private directory on the host. lab collects the copies of the guest's files there, before it writes them to the disk. */
+  /**
+   * A private directory on the host.
+   * lab collects the copies of the guest's files there, before it writes them to the disk.
+   */
   readonly staging: string;
   /** Whether the disk exists, and is not yet the lab's own. */
   readonly isForeign: (readers: Readers) => Promise<boolean>;

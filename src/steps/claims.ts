@@ -11,8 +11,8 @@ import type { Step } from '../model/step.ts';
 import { type Placed, step } from './step.ts';
 
 /**
- * Writes what the lab uses on its host (names, addresses, files) to a file there. Each run reads the files of the other labs
- * again after writing its own. So if two labs start at the same time, at least one of them notices the other.
+ * Writes what the lab uses on its host (names, addresses, files) to a file there. Each run reads the files of the other
+ * labs again after writing its own. So if two labs start at the same time, at least one of them notices the other.
  * @throws OfAnotherLab (from the check) with the lines of lab.yaml to change
  */
 export function claimed(placed: Placed, lab: LabOnHost, daemons: readonly DaemonClaim[]): Step {
@@ -46,7 +46,10 @@ export function claimed(placed: Placed, lab: LabOnHost, daemons: readonly Daemon
 export interface DaemonClaim {
   /** The name for messages: `the port 1229 of fence_virtd`. */
   readonly what: string;
-  /** What the user can change if another lab uses the same thing: values for lab.yaml, or a sentence. @param port a port to suggest */
+  /**
+   * What the user can change if another lab uses the same thing: values for lab.yaml, or a sentence.
+   * @param port a port to suggest
+   */
   readonly instead: (port: number) => Values | string;
 }
 
@@ -56,8 +59,9 @@ type Claim = [string, Values | string];
 const NAMESPACE = '0b0f2c0c-6c5e-4f3e-8a61-1a0c1f9f7b52';
 
 /**
- * The things that no other lab on the host may use, with the values for lab.yaml that avoid a clash. Bridges are not among them, because
- * labs can share a bridge. The MAC and the port depend only on the name of the lab, so lab suggests the same ones each time.
+ * The things that no other lab on the host may use, with the values for lab.yaml that avoid a clash.
+ * Bridges are not among them, because labs can share a bridge.
+ * The MAC and the port depend only on the name of the lab, so lab suggests the same ones each time.
  * @param taken the claims of all other labs
  */
 function claimsOf(lab: LabOnHost, daemons: readonly DaemonClaim[], taken: readonly string[]) {
@@ -90,12 +94,16 @@ function claimsOf(lab: LabOnHost, daemons: readonly DaemonClaim[], taken: readon
   ]);
 }
 
-/** Reads the claims file of a lab: the names, addresses and paths of files that no other lab may use. Empty if the file is damaged. */
+/**
+ * Reads the claims file of a lab: the names, addresses and paths of files that no other lab may use.
+ * Empty if the file is damaged.
+ */
 export function readClaims(text = '[]'): readonly string[] {
   try {
     return z.array(z.string()).parse(JSON.parse(text));
   } catch {
-    // A damaged file must not stop `lab destroy` or another lab. The marks still keep labs from taking each other's files and domains.
+    // A damaged file must not stop `lab destroy` or another lab.
+    // The marks still keep labs from taking each other's files and domains.
     return [];
   }
 }

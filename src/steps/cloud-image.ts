@@ -20,7 +20,10 @@ export interface CloudImage extends Pick<DebianImage, 'packages' | 'files'> {
 /** Runs a command in namespaces of its own, so that its mounts and processes end with it, even if lab is killed. */
 const apart = ['unshare', '--mount', '--pid', '--fork', '--kill-child'] as const;
 
-/** The commands that unpack a cloud image, and install packages in it. lab installs no boot loader, because the host boots the kernel directly. */
+/**
+ * The commands that unpack a cloud image, and install packages in it.
+ * lab installs no boot loader, because the host boots the kernel directly.
+ */
 export function installCloudImage(image: CloudImage, { work, root }: BuildDirectories): readonly Change[] {
   const { from, packages, proxy, prepare, files, hooks } = image;
   const proxied =

@@ -6,7 +6,9 @@ interface ImageFile {
   readonly path: string;
   readonly mode: number;
   readonly text: string;
-  /** For an OCI image: the file belongs to the user `owner`, and lab writes it only if the image has the file `beside`. */
+  /**
+   * For an OCI image: the file belongs to the user `owner`, and lab writes it only if the image has the file `beside`.
+   */
   readonly only?: { readonly owner: string; readonly beside: string };
 }
 
@@ -15,7 +17,10 @@ export interface DebianImage {
   readonly suite: string;
   readonly archive: Archive;
   readonly packages: readonly string[];
-  /** The kernel modules in the initrd. `packages` must contain tiny-initramfs, which needs no udev and no shell. Undefined without a kernel. */
+  /**
+   * The kernel modules in the initrd. `packages` must contain tiny-initramfs, which needs no udev and no shell.
+   * Undefined without a kernel.
+   */
   readonly initrdModules?: readonly string[];
   /** Files that lab writes before any package is configured. */
   readonly files: readonly ImageFile[];
@@ -56,7 +61,9 @@ const masked = [
   'systemd-binfmt.service',
 ];
 
-/** Modules that udev loads for features of the CPU. In an emulated machine, their self-tests take most of the boot time. */
+/**
+ * Modules that udev loads for features of the CPU. In an emulated machine, their self-tests take most of the boot time.
+ */
 const slow = [
   'aesni_intel',
   'cfg80211',
@@ -78,19 +85,25 @@ const initrdConf = (modules: readonly string[]) => ({
 });
 
 /**
- * The PATH for mmdebstrap(1), without the directories of pyenv. mmdebstrap runs a Python script for each essential package, and the
- * `python3` of pyenv starts slowly.
+ * The PATH for mmdebstrap(1), without the directories of pyenv.
+ * mmdebstrap runs a Python script for each essential package, and the `python3` of pyenv starts slowly.
  */
 const debianPath = 'PATH=/usr/sbin:/usr/bin:/sbin:/bin';
 
-/** A script that runs a command with the apt proxy of the host in its environment, because mmdebstrap does not read the host's apt.conf. */
+/**
+ * A script that runs a command with the apt proxy of the host in its environment,
+ * because mmdebstrap does not read the host's apt.conf.
+ */
 export const withHostProxy = 'eval "$(apt-config shell http_proxy Acquire::http::Proxy)"; export http_proxy; exec "$@"';
 
 function whyNotInstalled(output: string, suite: string): string | undefined {
   const unknown = [...output.matchAll(/Unable to locate package (\S+)/g)].map(([, name]) => name).join(', ');
   if (unknown !== '') return `Debian ${suite} has no package ${unknown}: correct setup.packages in lab.yaml`;
   if (!output.includes('Failed to fetch')) return undefined;
-  return 'if this network has a proxy or a mirror for packages, write it into lab.yaml: proxy: http://HOST:PORT, or mirror: URL';
+  return (
+    'if this network has a proxy or a mirror for packages, write it into lab.yaml: ' +
+    'proxy: http://HOST:PORT, or mirror: URL'
+  );
 }
 
 export interface BuildDirectories {

@@ -11,10 +11,12 @@ import { isCopy, missingOwnFile } from './own-file.ts';
 import { type Placed, step } from './step.ts';
 
 /**
- * Writes a guest's domain file: a copy of the default one with the guest's values (the cookbook, Creating virtual machines 4 and 5).
+ * Writes a guest's domain file: a copy of the default one with the guest's values (the cookbook,
+ * Creating virtual machines 4 and 5).
  * @param base the default domain file
  * @param edit sets the guest's values in a domain file (HypervisorDriver.editDomain)
- * @throws Foreign (from the check) if the domain file does not belong to this lab, or if lab.yaml takes a node out of the cluster
+ * @throws Foreign (from the check) if the domain file does not belong to this lab,
+ *   or if lab.yaml takes a node out of the cluster
  */
 export function domainFile(
   placed: Placed,
@@ -53,8 +55,8 @@ export function domainFile(
 }
 
 /**
- * The first line of a domain file. It names the lab, and the node id, address and MAC that the guest keeps. A guest outside the cluster
- * is `guest 3` there, and not `node 3`.
+ * The first line of a domain file. It names the lab, and the node id, address and MAC that the guest keeps.
+ * A guest outside the cluster is `guest 3` there, and not `node 3`.
  * @param text a domain file in the same format: XML, or the format of Xen
  */
 export function ownerLine(lab: string, text: string, guest?: GuestIdentity): string {
@@ -69,8 +71,9 @@ const ownerPattern =
   /^(?:#|<!--) This guest belongs to the lab ([\w -]+?)(?:: (node|guest) (\d+), ([\d.]+), ([\da-f:]+))?\.(?: -->)?\n/m;
 
 /**
- * Reads the guests of a lab from the domain files on its host. Skips names that lab.yaml does not allow, because somebody else on the host
- * may have written the file. A guest called `local`, for example, would get the steps for the machine that runs lab.
+ * Reads the guests of a lab from the domain files on its host.
+ * Skips names that lab.yaml does not allow, because somebody else on the host may have written the file.
+ * A guest called `local`, for example, would get the steps for the machine that runs lab.
  */
 export async function readExistingGuests(host: Reader, lab: Pick<Lab, 'name' | 'firstHost'>): Promise<ExistingGuests> {
   const directory = lab.firstHost.domainFiles;

@@ -12,7 +12,10 @@ interface TextFile {
   readonly text: string;
   /** Whether lab may write the file while the guest runs. */
   readonly live?: (found: string) => boolean;
-  /** Returns the new text for an edited file, with the settings that people added. Returns `found` if nothing must change. */
+  /**
+   * Returns the new text for an edited file, with the settings that people added.
+   * Returns `found` if nothing must change.
+   */
   readonly keep?: (found: string) => string;
 }
 
@@ -28,7 +31,8 @@ interface CopiedFile {
 interface Unwanted {
   readonly path: string;
   /**
-   * `true`: lab removes the file if it is still the one from the image, because each guest must have its own (an ssh host key, for example).
+   * `true`: lab removes the file if it is still the one from the image,
+   * because each guest must have its own (an ssh host key, for example).
    * lab also removes the one that an adopted guest came with.
    *
    * A list: names of services that must not start at boot. `path` is then the directory of a runlevel: /etc/rc.d/rc3.d.
@@ -87,7 +91,10 @@ function copyOf({ host, root }: GuestPlace, { from, path, mode }: CopiedFile): C
   };
 }
 
-/** The changes that write a file in a guest. [] if the file is right already. Lines that people added below lab's own lines stay. */
+/**
+ * The changes that write a file in a guest. [] if the file is right already.
+ * Lines that people added below lab's own lines stay.
+ */
 export async function missingIn(place: GuestPlace, wanted: GuestFile): Promise<readonly Change[]> {
   if ('absent' in wanted) return [];
   const { files, host, root } = place;
@@ -122,8 +129,8 @@ export async function missingIn(place: GuestPlace, wanted: GuestFile): Promise<r
   // The path of the backup begins with `root`, but `files` needs the path in the guest.
   const inGuest: Pick<FileReader, 'stat'> = { stat: (backup) => files.stat(backup.slice(root.length)) };
   const changes = await overwriteEdited(write, inGuest, `${place.guest}:${wanted.path}`);
-  // If the guest is off, lab writes into a directory on the host. The backup is a hard link to the existing version, so lab first writes
-  // that version there.
+  // If the guest is off, lab writes into a directory on the host.
+  // The backup is a hard link to the existing version, so lab first writes that version there.
   return root === '' ? changes : [{ ...write, after: before }, ...changes];
 }
 
@@ -137,8 +144,8 @@ export async function unwantedIn({ files, original }: GuestPlace, file: GuestFil
     const isStale = file.isStale?.(new TextDecoder().decode(await files.readFile(path)));
     return found === inImage || isStale || (await hasAdoptedCopy(files, path)) ? [`rm ${path}`] : [];
   }
-  // Rename S21cman to K21cman. If chkconfig(8) found neither, it would turn the service on again. debugfs cannot rename, so `ln` adds the
-  // new name and `unlink` removes the old one. Neither changes the link count of the file.
+  // Rename S21cman to K21cman. If chkconfig(8) found neither, it would turn the service on again. debugfs cannot
+  // rename, so `ln` adds the new name and `unlink` removes the old one. Neither changes the link count of the file.
   const names = (await files.list(path)) ?? [];
   const started = names.filter((name) => /^S\d\d/.test(name) && absent.includes(name.slice(3)));
   return started.flatMap((name) => {
@@ -169,7 +176,10 @@ function addedBytes(ownBytes: Uint8Array, found: Uint8Array): Uint8Array | undef
   return added === undefined ? undefined : new TextEncoder().encode(added);
 }
 
-/** Whether somebody edited the lines that lab wrote. If the file has no mark, lab compares it with the file in the image. */
+/**
+ * Whether somebody edited the lines that lab wrote.
+ * If the file has no mark, lab compares it with the file in the image.
+ */
 async function isEdited({ files, original }: GuestPlace, wanted: TextFile | CopiedFile, found: Uint8Array) {
   if (await hasAdoptedCopy(files, wanted.path)) return false;
   const text = new TextDecoder().decode(found);

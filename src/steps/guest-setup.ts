@@ -8,7 +8,10 @@ import { runScript } from './script.ts';
 import { setupCopy, recordLine, writeOf } from './setup-files.ts';
 import { type Placed, step } from './step.ts';
 
-/** The record in a guest: a line with a digest for each package file, file and command of `setup` that lab.yaml still has. */
+/**
+ * The record in a guest: a line with a digest for each package file,
+ * file and command of `setup` that lab.yaml still has.
+ */
 const record = `${labInGuest}/setup`;
 
 /**

@@ -9,8 +9,8 @@ import { type Placed, requirement, type Slot, step } from './step.ts';
 /* The conditions under which several hosts can run the guests of one lab. */
 
 /**
- * Checks that the host can log in to the other hosts as root. libvirt needs this to fence and to move guests. For a cluster of hosts, the
- * login by name must work too.
+ * Checks that the host can log in to the other hosts as root. libvirt needs this to fence and to move guests.
+ * For a cluster of hosts, the login by name must work too.
  */
 export const sshToOthers = (placed: Placed, { host: thisHost, hosts, hostCluster }: LabOnHost): Step =>
   requirement(placed, async ({ host }) => {
@@ -25,7 +25,9 @@ export const sshToOthers = (placed: Placed, { host: thisHost, hosts, hostCluster
     if (other === undefined || !failed) return undefined;
     return {
       says: `${thisHost.name} cannot log in to root@${other}: ${failed.stderr.trim()}`,
-      hint: `on ${thisHost.name}, this must work without a question: ssh root@${other}; see ssh-keygen(1) and ssh-copy-id(1)`,
+      hint:
+        `on ${thisHost.name}, this must work without a question: ssh root@${other}; ` +
+        'see ssh-keygen(1) and ssh-copy-id(1)',
     };
   });
 
@@ -57,7 +59,9 @@ export function probeFound(slot: Slot, lab: Lab, written: Node): Step {
   });
 }
 
-/** Attaches the network cards that lead to other hosts to the bridge of the lab, so that the guests have one network. */
+/**
+ * Attaches the network cards that lead to other hosts to the bridge of the lab, so that the guests have one network.
+ */
 export function linksAttached(placed: Placed, { network: { bridge } }: Lab): Step {
   const foreseen = [described(`for each card that leads to another host: ip link set dev CARD master ${bridge} up`)];
   return step({ ...placed, foreseen }, async ({ host }) => {

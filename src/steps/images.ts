@@ -14,8 +14,8 @@ interface NewDisk {
 }
 
 /**
- * The changes that make a missing disk. lab writes a domain file only after the disks exist. So if a domain file already names this disk,
- * the disk was lost, and lab asks before it makes an empty one.
+ * The changes that make a missing disk. lab writes a domain file only after the disks exist.
+ * So if a domain file already names this disk, the disk was lost, and lab asks before it makes an empty one.
  * @param fill fills an empty file that only root can read
  */
 async function newDisk({ on }: Readers, { path, owner, users }: NewDisk, fill: (fresh: string) => Change) {
@@ -53,7 +53,10 @@ export function sparseImage(
   });
 }
 
-/** Clones a guest's disk from its image. Only root can read the disk, because it will contain keys. @param options for cp(1) on this host */
+/**
+ * Clones a guest's disk from its image. Only root can read the disk, because it will contain keys.
+ * @param options for cp(1) on this host
+ */
 export function clonedDisk(placed: Placed, owner: Owner, guest: Guest, options: readonly string[]): Step {
   const { disk: path, image } = guest;
   const copy = (fresh: string) => command(['cp', ...options, image.path, fresh], { timeoutMs: 1_800_000 });

@@ -23,8 +23,9 @@ interface Wanted {
 }
 
 /**
- * Makes an image with an operating system in it. If the image needs an installer, HypervisorDriver.install does this instead. lab builds a
- * new file beside the image, and renames it last. After a failure, the work directory with the log remains.
+ * Makes an image with an operating system in it. If the image needs an installer,
+ * HypervisorDriver.install does this instead. lab builds a new file beside the image, and renames it last.
+ * After a failure, the work directory with the log remains.
  * @throws Refused (from the check) if lab did not make the existing image, or if there is no image with `install: none`
  */
 export function installedImage(placed: Placed, wanted: Wanted): Step {
@@ -48,7 +49,10 @@ export function installedImage(placed: Placed, wanted: Wanted): Step {
   });
 }
 
-/** @throws Foreign if an image contains data, unless this lab made it. lab does not overwrite the data of an adopted image */
+/**
+ * @throws Foreign if an image contains data, unless this lab made it.
+ *   lab does not overwrite the data of an adopted image
+ */
 async function assertOwnImage({ host }: Readers, name: string, path: string): Promise<void> {
   const [owner, before] = await Promise.all([markOn(host, path), markOn(host, path, 'before')]);
   if ((owner === name && before === undefined) || !(await holdsData(host, path))) return;
@@ -59,7 +63,8 @@ async function assertOwnImage({ host }: Readers, name: string, path: string): Pr
 }
 
 /**
- * Whether the image is complete, but has no mark of a lab, because the sandbox brought it. lab only reads it, and `lab destroy` does not remove it.
+ * Whether the image is complete, but has no mark of a lab, because the sandbox brought it.
+ * lab only reads it, and `lab destroy` does not remove it.
  */
 export async function isHandedOver(readers: Readers, image: Image): Promise<boolean> {
   const [stat, owner] = await Promise.all([readers.host.stat(image.path), markOn(readers.host, image.path)]);

@@ -15,10 +15,11 @@ import {
 import { type Placed, step } from './step.ts';
 
 /**
- * Makes a key of random bytes. Only the owner can read the key, even while lab is writing it. lab never replaces an existing key.
+ * Makes a key of random bytes. Only the owner can read the key, even while lab is writing it.
+ * lab never replaces an existing key.
  * @param wanted `instead` tells how the user can avoid the path in lab.yaml
- * @throws Foreign (from the check) if this lab did not make the existing key and `--adopt` does not name it. The guests get a copy of the
- *   key, so root in a guest could do whatever the key allows its other users.
+ * @throws Foreign (from the check) if this lab did not make the existing key and `--adopt` does not name it.
+ *   The guests get a copy of the key, so root in a guest could do whatever the key allows its other users.
  */
 export function randomKey(
   placed: Placed,
@@ -78,7 +79,9 @@ export function copiedKeys(
   );
 }
 
-/** Makes an ssh key pair without a passphrase. Renames the private key last, so if it exists, the public key does too. */
+/**
+ * Makes an ssh key pair without a passphrase. Renames the private key last, so if it exists, the public key does too.
+ */
 export function sshKeyPair(
   placed: Placed,
   { path, comment, type }: { path: string; comment: string; type: 'ed25519' | 'rsa' },

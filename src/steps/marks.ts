@@ -6,10 +6,11 @@ import type { Lab } from '../config/lab.ts';
 import { labsDirectory } from '../config/paths.ts';
 
 /**
- * The mark on a file that lab made: an extended attribute with the lab's name (xattr(7)). lab never changes or deletes a
- * file without it. Text files have the mark in a comment instead (formats/seal.ts).
+ * The mark on a file that lab made: an extended attribute with the lab's name (xattr(7)).
+ * lab never changes or deletes a file without it. Text files have the mark in a comment instead (formats/seal.ts).
  *
- * Each value begins with the path of its file: `/guests/molly.img:lolcats`. A mark counts only at this path, because `cp -a` copies it.
+ * Each value begins with the path of its file: `/guests/molly.img:lolcats`.
+ * A mark counts only at this path, because `cp -a` copies it.
  * So a copy that somebody keeps is not lab's, but a disk that comes back from a snapshot is.
  */
 const attributes = {
@@ -39,7 +40,8 @@ export function mark(path: string, value: string, what: Attribute = 'owner', now
 /** The value of a mark. Undefined if the file has none, or only the mark of another file. */
 export async function markOn(host: Reader, path: string, what: Attribute = 'owner'): Promise<string | undefined> {
   const ran = await host.read(['getfattr', '--only-values', '--absolute-names', '-n', attributes[what], path]);
-  // getfattr fails if the file or the mark is missing. After any other failure, the file counts as foreign too, so lab leaves it alone.
+  // getfattr fails if the file or the mark is missing.
+  // After any other failure, the file counts as foreign too, so lab leaves it alone.
   if (ran.code !== 0) return undefined;
   return ran.stdout.startsWith(`${path}:`) ? ran.stdout.slice(path.length + 1) : undefined;
 }
@@ -62,7 +64,10 @@ export async function owned(host: Reader, path: string, { name, adopt = [] }: Ow
   return [mark(path, owner ?? 'nobody', 'before'), mark(path, name)];
 }
 
-/** The words after `--adopt` in a hint. They repeat the names of this run, because a run that stops early adopts nothing. */
+/**
+ * The words after `--adopt` in a hint.
+ * They repeat the names of this run, because a run that stops early adopts nothing.
+ */
 export const alsoAdopted = (names: Owner['adopt'] = [], name: string) => [...names, name].join(' --adopt ');
 
 /**
@@ -104,8 +109,9 @@ export const withoutMarked = (host: Reader, lab: string, paths: readonly string[
 export const unfinished = (path: string, lab: string): string => `${path}.${lab}-new`;
 
 /**
- * The changes that make a file. The file gets its mark before its final name. `mv -i` never replaces another file: if the name is in use,
- * mv asks a question, gets no answer, and does nothing. `mv -n` would be simpler, but Red Hat 5 does not have it.
+ * The changes that make a file. The file gets its mark before its final name.
+ * `mv -i` never replaces another file: if the name is in use, mv asks a question, gets no answer, and does nothing.
+ * `mv -n` would be simpler, but Red Hat 5 does not have it.
  * @param write returns the changes that write a file under its temporary name
  */
 export function newFile(path: string, lab: string, write: (fresh: string) => readonly Change[]): readonly Change[] {
@@ -113,9 +119,13 @@ export function newFile(path: string, lab: string, write: (fresh: string) => rea
   return [...write(fresh), mark(path, lab, 'owner', fresh), command(['mv', '-i', fresh, path])];
 }
 
-/** Makes the missing directories of a path. Each gets its mark before its final name, so that the last lab that uses it can remove it. */
+/**
+ * Makes the missing directories of a path.
+ * Each gets its mark before its final name, so that the last lab that uses it can remove it.
+ */
 export async function missingDirectories(host: Reader, directory: string, lab: string): Promise<readonly Change[]> {
-  // The directory of a lab needs no mark, because `lab destroy` removes it with everything in it. It is made with the first file there.
+  // The directory of a lab needs no mark, because `lab destroy` removes it with everything in it.
+  // It is made with the first file there.
   if (`${directory}/`.startsWith(`${labsDirectory}/`)) return [];
   const missing = await filterAsync(directoriesTo(directory), async (path) => !(await host.stat(path)));
   return missing.flatMap((path) => [

@@ -11,7 +11,9 @@ import { type Placed, step } from './step.ts';
 /** The backup of a file that existed before lab wrote its own. `lab destroy` restores it. */
 export const keptBefore = (path: string) => `${path}.before-lab`;
 
-/** The backup of a version that somebody edited. Its name contains a digest, so that lab saves the same edit only once. */
+/**
+ * The backup of a version that somebody edited. Its name contains a digest, so that lab saves the same edit only once.
+ */
 export const keptByHand = (path: string, edited: Uint8Array | string): string => keptAs(path, hash('sha256', edited));
 
 function keptAs(path: string, digest: string): string {
@@ -28,15 +30,17 @@ export interface OwnFile {
   readonly mode: number;
   /** The text, with the mark of formats/seal.ts. lab adds the seal. */
   readonly text: string;
-  /** The package that brings this file. lab replaces the package's own version without asking, after making a backup. */
+  /**
+   * The package that brings this file. lab replaces the package's own version without asking, after making a backup.
+   */
   readonly broughtBy?: string;
   /** How the user can avoid this file in lab.yaml if it belongs to somebody else. */
   readonly instead?: string;
 }
 
 /**
- * The changes that give a file on the host this text. The backup is a hard link to the old version. Then a rename puts the new version in
- * its place, so the path always exists.
+ * The changes that give a file on the host this text. The backup is a hard link to the old version.
+ * Then a rename puts the new version in its place, so the path always exists.
  * @throws Foreign if lab did not write the existing file, unless the file is unchanged from its package or adopted
  */
 export async function missingOwnFile(
@@ -52,7 +56,8 @@ export async function missingOwnFile(
   const fromItsPackage = async () => broughtBy !== undefined && fromPackage(host, { name: broughtBy, path }, bytes);
   if (stat === undefined || bytes === undefined || now === undefined) {
     const directories = await missingDirectories(host, directoryOf(path), owner.name);
-    // If the package is not installed yet, it will bring its own version before this step runs. So the plan already contains its backup.
+    // If the package is not installed yet, it will bring its own version before this step runs.
+    // So the plan already contains its backup.
     return [...directories, ...((await fromItsPackage()) === 'comes' ? [backUp(path)] : []), write];
   }
   const mark = readMark(now, path);
@@ -103,7 +108,9 @@ export async function backedUp(
 export const ownFile = (placed: Placed, owner: Owner, wanted: OwnFile): Step =>
   step(placed, (readers) => missingOwnFile(readers, owner, wanted));
 
-/** The changes that remove a file, or restore the version from before lab. [] if the file does not belong to this lab. */
+/**
+ * The changes that remove a file, or restore the version from before lab. [] if the file does not belong to this lab.
+ */
 export async function withoutOwnFile(host: Reader, lab: string, path: string): Promise<readonly Change[]> {
   const [bytes, before] = await Promise.all([host.readFile(path), host.stat(keptBefore(path))]);
   const mark = readMark(textOf(bytes) ?? '', path);

@@ -4,14 +4,17 @@ import type { Reader } from '../model/host.ts';
 import { unitState } from '../facts/unit-state.ts';
 import { withoutOwnFile } from './own-file.ts';
 
-/** The line of a unit file that records whether the service ran before lab changed it. If the line is missing, lab made the service. */
+/**
+ * The line of a unit file that records whether the service ran before lab changed it.
+ * If the line is missing, lab made the service.
+ */
 export const wasLine = (unit: string, was: string) => `# ${unit} was ${was} before.\n`;
 
 const units = '/etc/systemd/system';
 
 /**
- * The changes that stop every service with the mark of a lab, and remove its unit file and configuration, even if lab.yaml no longer needs
- * the service. A service that ran before lab starts again with its old configuration.
+ * The changes that stop every service with the mark of a lab, and remove its unit file and configuration,
+ * even if lab.yaml no longer needs the service. A service that ran before lab starts again with its old configuration.
  */
 export async function withoutServices(host: Reader, lab: string): Promise<readonly Change[]> {
   const [marks, names = []] = await Promise.all([
@@ -42,8 +45,9 @@ export async function withoutServices(host: Reader, lab: string): Promise<readon
   return [
     ...services.flatMap(({ unit, isOff }) => (isOff ? [] : [command(['systemctl', 'stop', unit])])),
     ...removed,
-    // Remove the unit files last, because they record which services ran before lab. If lab is killed, the next run still needs this
-    // record. But the settings of lab in these files must go before the services start again. So the files first keep only the record.
+    // Remove the unit files last, because they record which services ran before lab. If lab is killed, the next run
+    // still needs this record. But the settings of lab in these files must go before the services start again.
+    // So the files first keep only the record.
     ...services.flatMap(({ path, unit, bytes, ran }) => {
       const note = withSeal(`${markLine(lab)}\n${wasLine(unit, 'active')}`, path);
       return ran ? [file(path, 0o644, note, bytes), reload, command(['systemctl', 'start', unit])] : [];

@@ -1,5 +1,6 @@
 /**
- * A file that proves that the package is installed, and the names of the package in other distributions. Empty if there is no such file or package.
+ * A file that proves that the package is installed, and the names of the package in other distributions.
+ * Empty if there is no such file or package.
  */
 type Row = readonly [file: string, fedora: string, openSUSE: string, archLinux: string];
 
@@ -8,7 +9,10 @@ export type Package = string | { readonly name: string; readonly elsewhere: Row 
 
 export const debianName = (needed: Package): string => (typeof needed === 'string' ? needed : needed.name);
 
-/** The packages by their names in Debian. Only the names in Debian were tested. The others are from the package lists of the distributions. */
+/**
+ * The packages by their names in Debian. Only the names in Debian were tested.
+ * The others are from the package lists of the distributions.
+ */
 export const packageNames: Readonly<Record<string, Row>> = {
   acl: ['/usr/bin/setfacl', 'acl', 'acl', 'acl'],
   attr: ['/usr/bin/setfattr', 'attr', 'attr', 'attr'],

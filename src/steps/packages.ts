@@ -9,7 +9,10 @@ import { debianName, type Package, packageNames } from './package-names.ts';
 
 /** A package manager, and the distributions that use it. */
 interface PackageManager {
-  /** Matches ID or ID_LIKE in os-release(5). ID_LIKE may name only the nearest relative: elementary OS names ubuntu, but not debian. */
+  /**
+   * Matches ID or ID_LIKE in os-release(5).
+   * ID_LIKE may name only the nearest relative: elementary OS names ubuntu, but not debian.
+   */
   readonly distributions: RegExp;
   /** The column of package-names.ts. Undefined for Debian's own names. */
   readonly column?: 1 | 2 | 3;
@@ -27,7 +30,10 @@ interface PackageManager {
   readonly install: Argv;
   /** The same command without questions. */
   readonly unattended: Argv;
-  /** Options that forbid to remove other packages. dnf, zypper and pacman need none, because they refuse packages that conflict (tried). */
+  /**
+   * Options that forbid to remove other packages.
+   * dnf, zypper and pacman need none, because they refuse packages that conflict (tried).
+   */
   readonly keepOthers?: readonly string[];
   /** Options to install a package file even if its version is installed, or a newer one. */
   readonly again?: readonly string[];
@@ -43,7 +49,8 @@ const rpm: Pick<PackageManager, 'query' | 'isMissing'> = {
 const managers: readonly PackageManager[] = [
   {
     distributions: /debian|ubuntu/,
-    // List all packages, because another package may provide the name: `installed exim4-daemon-light, mail-transport-agent`.
+    // List all packages, because another package may provide the name:
+    // `installed exim4-daemon-light, mail-transport-agent`.
     query: () => ['dpkg-query', '-W', '-f', '${db:Status-Status} ${Package}, ${Provides}\n'],
     isMissing: (output, name) =>
       !output.some((line) => line.startsWith('installed ') && line.split(/[ ,]+/).includes(name)),
@@ -67,7 +74,8 @@ const managers: readonly PackageManager[] = [
     explain({ stdout }, install) {
       const removed = /^The following packages will be REMOVED:\n((?: .*\n)+)/m.exec(stdout)?.[1];
       if (removed === undefined) return undefined;
-      return `this would remove ${removed.trim().split(/\s+/).join(' ')}; if you want that, run on the host: ${install}`;
+      const names = removed.trim().split(/\s+/).join(' ');
+      return `this would remove ${names}; if you want that, run on the host: ${install}`;
     },
   },
   {
@@ -109,8 +117,8 @@ const managers: readonly PackageManager[] = [
 ];
 
 /**
- * The names that a Debian package has in the distribution. An unknown name stays as it is, because lab.yaml may name packages that only the
- * distribution has.
+ * The names that a Debian package has in the distribution.
+ * An unknown name stays as it is, because lab.yaml may name packages that only the distribution has.
  */
 function namesFor({ column }: PackageManager, needed: Package): readonly string[] {
   const row = column && rowOf(needed);
@@ -134,15 +142,17 @@ export const packagesThere = (placed: Placed, names: readonly Package[]): Step =
 /** Where people find a program or file that their distribution has no package for. */
 const sources: Readonly<Record<string, string>> = {
   '/usr/bin/mmdebstrap':
-    'mmdebstrap (a Perl script, which also needs apt and python3: https://gitlab.mister-muffin.de/josch/mmdebstrap; on Arch Linux, the AUR has it)',
+    'mmdebstrap (a Perl script, which also needs apt and python3: https://gitlab.mister-muffin.de/josch/mmdebstrap; ' +
+    'on Arch Linux, the AUR has it)',
   '/usr/bin/umoci': 'umoci (a single file: https://github.com/opencontainers/umoci/releases)',
   '/usr/share/keyrings/debian-archive-keyring.gpg':
-    '/usr/share/keyrings/debian-archive-keyring.gpg (in the package https://packages.debian.org/debian-archive-keyring)',
+    '/usr/share/keyrings/debian-archive-keyring.gpg ' +
+    '(in the package https://packages.debian.org/debian-archive-keyring)',
 };
 
 /**
- * The packages that a host lacks, by their names there, and the commands with which people install them. A program counts as installed even
- * if it came without a package, or is outside of /usr/bin.
+ * The packages that a host lacks, by their names there, and the commands with which people install them.
+ * A program counts as installed even if it came without a package, or is outside of /usr/bin.
  * @param sudo `sudo `, if the reader of the commands is not root
  * @throws Refused if a program is missing, and lab knows no package with it for the distribution of the host
  */
@@ -162,7 +172,8 @@ async function lackingOn(host: Reader, names: readonly Package[], sudo = '') {
   ]);
   const inPath = found.stdout.trim().split('\n');
   const output = installed?.stdout.split('\n') ?? [];
-  // After an interrupted installation, programs of unfinished packages exist too. So a program alone does not prove that its package is installed.
+  // After an interrupted installation, programs of unfinished packages exist too.
+  // So a program alone does not prove that its package is installed.
   const isInterrupted = output.some((line) => /^(unpacked|half-)/.test(line));
   const missing: string[] = [];
   const byHand: string[] = [];
@@ -190,13 +201,17 @@ async function lackingOn(host: Reader, names: readonly Package[], sudo = '') {
   return { manager, missing: lacking, typed };
 }
 
-/** The commands that people type to install the missing packages. Empty if none is missing. @throws Refused as lackingOn */
+/**
+ * The commands that people type to install the missing packages. Empty if none is missing.
+ * @throws Refused as lackingOn
+ */
 export const installCommands = async (host: Reader, names: readonly Package[], sudo = ''): Promise<string> =>
   (await lackingOn(host, names, sudo)).typed;
 
 /**
  * The commands that install the missing packages.
- * @param inGuest set for a guest, where packages of lab.yaml may replace others. lab always installs the package files in `files`
+ * @param inGuest set for a guest, where packages of lab.yaml may replace others.
+ *   lab always installs the package files in `files`
  * @throws Refused as lackingOn
  */
 export async function missingPackages(
@@ -214,16 +229,17 @@ export async function missingPackages(
   const explain = (ran: Ran) => manager.explain?.(ran, typed);
   const timeoutMs = 1_800_000;
   if (!manager.update) return [command(install, { timeoutMs, explain })];
-  // Update the package lists only if the installation fails, because an update takes two minutes in an emulated guest. Then try again even
-  // if the update fails, because the reason may be a repository that lab does not need.
+  // Update the package lists only if the installation fails, because an update takes two minutes in an emulated guest.
+  // Then try again even if the update fails, because the reason may be a repository that lab does not need.
   const script = `"$@" || { ${manager.update.join(' ')}; "$@"; }`;
   return [command(['sh', '-c', script, 'sh', ...install], { why: install.join(' '), timeoutMs, explain })];
 }
 
 /**
- * Whether a configuration file is still as its package installed it. Compares the digest that dpkg (Conffiles, dpkg-query(1)) or rpm
- * stores. `comes` means that the package is not installed yet and will bring the file.
- * @param bytes the content of the file as the caller has read it. The file itself may change meanwhile, because of another run
+ * Whether a configuration file is still as its package installed it. Compares the digest that dpkg (Conffiles,
+ * dpkg-query(1)) or rpm stores. `comes` means that the package is not installed yet and will bring the file.
+ * @param bytes the content of the file as the caller has read it.
+ *   The file itself may change meanwhile, because of another run
  */
 export async function fromPackage(
   host: Reader,

@@ -6,8 +6,9 @@ import { step } from './step.ts';
 
 /**
  * Starts or stops a systemd service.
- * @param staleAfter files that the service reads when it starts. If one is newer than the service, lab restarts the service. If the time of a file is
- * in the future, because somebody set the clock back, lab first sets it to the current time.
+ * @param staleAfter files that the service reads when it starts.
+ *   If one is newer than the service, lab restarts the service.
+ *   If the time of a file is in the future, because somebody set the clock back, lab first sets it to the current time.
  */
 export function service(
   work: Omit<Step, 'missing'>,

@@ -33,7 +33,10 @@ export interface Broken {
   readonly hint: string;
 }
 
-/** A condition that lab checks but must not fix itself. @param broken returns the problem and its solution, or undefined if the condition is met */
+/**
+ * A condition that lab checks but must not fix itself.
+ * @param broken returns the problem and its solution, or undefined if the condition is met
+ */
 export function requirement(placed: Placed, broken: (readers: Readers) => Promise<Broken | undefined>): Step {
   return step(placed, async (readers) => {
     const problemFound = await broken(readers);
@@ -42,7 +45,10 @@ export function requirement(placed: Placed, broken: (readers: Readers) => Promis
   });
 }
 
-/** Waits for a state that comes without any change by lab. @param missing returns what is still missing, or undefined if the state is reached */
+/**
+ * Waits for a state that comes without any change by lab.
+ * @param missing returns what is still missing, or undefined if the state is reached
+ */
 export function awaited(
   placed: Placed,
   settle: NonNullable<Step['settle']>,

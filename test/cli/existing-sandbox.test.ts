@@ -3,7 +3,10 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { lab, scratch, tree } from './process.ts';
 
-/** Makes a directory with a lab.yaml, and a box that is off and has these directories. No other lab on this machine has its name. */
+/**
+ * Makes a directory with a lab.yaml, and a box that is off and has these directories.
+ * No other lab on this machine has its name.
+ */
 function withBox(directories: readonly string[], more = '') {
   const cwd = scratch();
   writeFileSync(join(cwd, 'lab.yaml'), `name: is-off\nhost: sandbox\nguests: {molly: {}, frederick: {}}\n${more}`);

@@ -5,7 +5,7 @@ import { shellOn } from '../../src/cli/guests.ts';
 import type { Argv, HostName, Hosts } from '../../src/model/host.ts';
 import { scratch } from './process.ts';
 
-test('a program on a host cannot open the terminal of the user, also if lab’s input and output are redirected', async () => {
+test('a program on a host cannot open the user’s terminal, also if lab’s input and output are redirected', async () => {
   const file = join(scratch(), 'session');
   const hosts = { argv: async (_: HostName, argv: Argv) => argv } as unknown as Hosts;
 

@@ -10,7 +10,8 @@ test.each([
     'guests: {molly: {disks: {data: 1G}}, frederick: {}}\nnetworks: {lan: {cluster: true}, ring: {cluster: true}}',
   ],
 ])(
-  'a fresh KVM host becomes a lab with %s, a second run changes nothing, and destroy removes everything but the bridges, which end with a host that lab made',
+  'a fresh KVM host becomes a lab with %s, a second run changes nothing, ' +
+    'and destroy removes everything but the bridges, which end with a host that lab made',
   { tags: 'slow' },
   async (_, yaml) => {
     const cwd = scratch();

@@ -4,8 +4,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { type Line, lab, lines, scratch, start, tree } from './process.ts';
 
 /**
- * What is changed, and how. A diff also tells what was there before, which is not known of an image that is not there yet; a wait
- * changes nothing, and what is waited for may have come by itself.
+ * What is changed, and how. A diff also tells what was there before, which is not known of an image that is not there
+ * yet; a wait changes nothing, and what is waited for may have come by itself.
  */
 const essence = ({ id, changes }: Line) => [
   id,

@@ -117,7 +117,7 @@ describe('the lab of a command', () => {
     expect(chosen).toMatchObject({ host: 'ssh://ada@server', madeWith: 'container' });
   });
 
-  test('is not on the remembered host if an option or lab.yaml names another one, or if it is another project', async () => {
+  test('is not on the remembered host if an option or lab.yaml names another one, or in another project', async () => {
     const { home, env, project } = newHome();
     const { file, source } = await project('a', { host: 'ssh://ada@server' });
     writeFileSync(join(home, 'other.yaml'), source);

@@ -32,7 +32,9 @@ export function scratch(): string {
   return directory;
 }
 
-/** The environment of a test: what lab keeps for a user is below `cwd`, so that no test sees a lab of whoever runs it. */
+/**
+ * The environment of a test: what lab keeps for a user is below `cwd`, so that no test sees a lab of whoever runs it.
+ */
 export function environmentIn(cwd: string): NodeJS.ProcessEnv {
   return { ...process.env, XDG_STATE_HOME: join(cwd, 'state'), XDG_CACHE_HOME: join(cwd, 'cache') };
 }

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import type * as module from '../../src/cli/reading-line.ts';
 
-test('without a terminal, lab names each slow host within a second, also after another slow one, but not twice', async () => {
+test('without a terminal, lab names each slow host once and within a second, also after another slow one', async () => {
   vi.useFakeTimers();
   // Other tests of this worker may have loaded the module already, with a real timer. The query loads it again.
   const again = '../../src/cli/reading-line.ts?again';

@@ -6,7 +6,11 @@ import { command } from '../../src/cli/commands/rewrite.ts';
 import { lab, scratch } from './process.ts';
 
 const uuid = '54a64a64-1db9-4c32-9e0d-0e9d63c4a86c';
-const base = `name = "Default"\nuuid = "${uuid}"\ndisk = [ "tap:aio:/guests/default.img,xvda,w" ]\nvif = [ "" ] # net\n`;
+const base =
+  'name = "Default"\n' +
+  `uuid = "${uuid}"\n` +
+  'disk = [ "tap:aio:/guests/default.img,xvda,w" ]\n' +
+  'vif = [ "" ] # net\n';
 
 const edited = (text: string | Buffer, options: RewriteOptions) =>
   rewritten(Buffer.from(text as string), options, '/etc/xen/Default');
@@ -132,7 +136,8 @@ it('refuses a part of a disk that it cannot write into libvirt XML', () => {
 
 it('gives the firmware the new uuid too, because libvirt refuses two different ones', () => {
   const xml = (id: string) =>
-    `<domain><uuid>${id}</uuid><sysinfo type='smbios'><system><entry name='uuid'>${id}</entry></system></sysinfo></domain>`;
+    `<domain><uuid>${id}</uuid>` +
+    `<sysinfo type='smbios'><system><entry name='uuid'>${id}</entry></system></sysinfo></domain>`;
   expect(edited(xml('0c5e42e2-7a4c-4f69-9a20-3f4e3b1f2a11'), { uuid }).toString()).toBe(xml(uuid));
 });
 

@@ -83,7 +83,9 @@ export const failure: readonly Event[] = [
     failure: {
       name: 'CommandFailed',
       message:
-        'on dom0: `virsh start molly` ended with exit code 1\n    error: \x1b[31mno memory\x1b[0m\r\n    \x07last words',
+        'on dom0: `virsh start molly` ended with exit code 1\n' +
+        '    error: \x1b[31mno memory\x1b[0m\r\n' +
+        '    \x07last words',
       hint: 'free some memory',
       detail: ['console: Kernel panic', 'console: not syncing'],
     },

@@ -109,7 +109,8 @@ test('bash completes commands, options and guests', { tags: 'slow' }, async () =
   writeFileSync(join(cwd, 'lab.yaml'), 'guests: {kathy: {}, karen: {}}');
   const script = `source <(lab completion bash)
     complete -p lab
-    for line in 'lab sn' 'lab ssh ka' 'lab fence-test --crash ka' 'lab fence-test --by ' 'lab snapshot re' 'lab up --dr'; do
+    for line in 'lab sn' 'lab ssh ka' 'lab fence-test --crash ka' 'lab fence-test --by ' \
+'lab snapshot re' 'lab up --dr'; do
       IFS=' ' read -ra COMP_WORDS <<< "$line"
       [[ $line != *' ' ]] || COMP_WORDS+=('')
       COMP_CWORD=$((\${#COMP_WORDS[@]} - 1))

@@ -24,7 +24,13 @@ async function shown(events: readonly Event[]) {
 describe('a terminal', () => {
   it('shows a line a chapter in the end, and how it went', async () => {
     expect(await shown(uniform('change'))).toMatch(
-      /^✔ 0 Before you begin · 4 changed\n✔ 4 The guests · 3 changed\n✔ 6 Boot · 3 changed\n✔ 7 The fencing host · 4 changed\n\n14 changed, 0 up to date, in \d\.\d s$/,
+      new RegExp(
+        /^✔ 0 Before you begin · 4 changed\n/.source +
+          /✔ 4 The guests · 3 changed\n/.source +
+          /✔ 6 Boot · 3 changed\n/.source +
+          /✔ 7 The fencing host · 4 changed\n\n/.source +
+          /14 changed, 0 up to date, in \d\.\d s$/.source,
+      ),
     );
   });
 
@@ -56,7 +62,14 @@ To resume: lab up`);
     await expect
       .poll(text, patiently)
       .toMatch(
-        /^✔ 0 Before you begin · 4 up to date\n. 4 The guests · 1 changed, 2 to go\n {4}● Edit \/etc\/xen\/molly [1-9]\d* s\n[^◼] 6 Boot · 3 to go\n {4}● Start molly [1-9]\d* s: \/guests\/molly\.img: 300 MiB of 800 MiB\n◼ 7 The fencing host · 4 to go$/,
+        new RegExp(
+          /^✔ 0 Before you begin · 4 up to date\n/.source +
+            /. 4 The guests · 1 changed, 2 to go\n/.source +
+            / {4}● Edit \/etc\/xen\/molly [1-9]\d* s\n/.source +
+            /[^◼] 6 Boot · 3 to go\n/.source +
+            / {4}● Start molly [1-9]\d* s: \/guests\/molly\.img: 300 MiB of 800 MiB\n/.source +
+            /◼ 7 The fencing host · 4 to go$/.source,
+        ),
       );
     reporter.note('waiting for running steps to end');
     await expect.poll(text, patiently).toMatch(/to go\n {4}waiting for running steps to end\n {4}● Edit/);

@@ -16,9 +16,11 @@ function complaints(text: string): string[] {
 
 const guests = 'guests: {molly: }\n';
 const NAMES =
-  'a host name such as molly or molly.example.com: letters, digits, - and dots, from a letter to a letter or digit, at most 63';
+  'a host name such as molly or molly.example.com: ' +
+  'letters, digits, - and dots, from a letter to a letter or digit, at most 63';
 const KEYS =
-  'name, host, hosts, directory, hostCluster, hypervisor, toolstack, system, guests, setup, mounts, mirror, proxy, image, disks, network, networks, fencing, cluster, storage, clients, dom0Cluster or annotate';
+  'name, host, hosts, directory, hostCluster, hypervisor, toolstack, system, guests, setup, mounts, mirror, ' +
+  'proxy, image, disks, network, networks, fencing, cluster, storage, clients, dom0Cluster or annotate';
 const GUESTS = '1 to 256 guests, such as 3, [molly, rei] or {molly: {memory: 1G}, rei: {}}';
 const SIZES = 'a size with its unit (K, M, G or T, counted in 1024s), such as 512M or 10G';
 const PATHS =
@@ -59,7 +61,8 @@ describe('a file that is no lab', () => {
   });
   it('contains itself', () => {
     expect(complaints('guests: &g {a: *g}')).toEqual([
-      'lab.yaml:1:13: guests.a: found the unknown key "a", expected memory, vcpus, address, uuid, nodeId, cluster, disk, disks, host, setup or image',
+      'lab.yaml:1:13: guests.a: found the unknown key "a", ' +
+        'expected memory, vcpus, address, uuid, nodeId, cluster, disk, disks, host, setup or image',
     ]);
   });
 });
@@ -87,7 +90,8 @@ describe('a single value', () => {
     [
       'guests: {molly: {memroy: 1G}}',
       [
-        'lab.yaml:1:18: guests.molly: found the unknown key "memroy", expected memory, vcpus, address, uuid, nodeId, cluster, disk, disks, host, setup or image',
+        'lab.yaml:1:18: guests.molly: found the unknown key "memroy", ' +
+          'expected memory, vcpus, address, uuid, nodeId, cluster, disk, disks, host, setup or image',
         '  did you mean "memory"?',
       ],
     ],
@@ -116,7 +120,8 @@ describe('a single value', () => {
     [
       `${guests}host: ssh://-oProxyCommand=x`,
       [
-        'lab.yaml:2:7: host: found "ssh://-oProxyCommand=x", expected local, sandbox, ssh://[user@]host[:port], qemu:///system, qemu+ssh://[user@]host[:port]/system; simulated:DIR works only with --host',
+        'lab.yaml:2:7: host: found "ssh://-oProxyCommand=x", expected local, sandbox, ssh://[user@]host[:port], ' +
+          'qemu:///system, qemu+ssh://[user@]host[:port]/system; simulated:DIR works only with --host',
       ],
     ],
     [
@@ -187,7 +192,8 @@ describe('a single value', () => {
     [
       `${guests}image: {install: maybe}`,
       [
-        'lab.yaml:2:18: image.install: found "maybe", expected none, or a mapping with one of debian, cloud, copy or virtInstall',
+        'lab.yaml:2:18: image.install: found "maybe", ' +
+          'expected none, or a mapping with one of debian, cloud, copy or virtInstall',
       ],
     ],
     [
@@ -197,38 +203,44 @@ describe('a single value', () => {
     [
       `${guests}disks: {a: {size: 1G, target: xvda}}`,
       [
-        'lab.yaml:2:31: disks.a.target: found "xvda", expected a device from xvdb to xvdz, or from vdb to vdz with KVM (xvda and vda are the guest’s own disk)',
+        'lab.yaml:2:31: disks.a.target: found "xvda", ' +
+          'expected a device from xvdb to xvdz, or from vdb to vdz with KVM (xvda and vda are the guest’s own disk)',
       ],
     ],
     [
       `${guests}network: {subnet: 192.168.77.9/24}`,
       [
-        'lab.yaml:2:19: network.subnet: found "192.168.77.9/24", expected an IPv4 subnet such as 192.168.77.0/24, of a prefix from 8 to 30',
+        'lab.yaml:2:19: network.subnet: found "192.168.77.9/24", ' +
+          'expected an IPv4 subnet such as 192.168.77.0/24, of a prefix from 8 to 30',
         '  did you mean 192.168.77.0/24?',
       ],
     ],
     [
       `${guests}network: {subnet: 127.0.0.0/8}`,
       [
-        'lab.yaml:2:19: network.subnet: found "127.0.0.0/8", expected an IPv4 subnet such as 192.168.77.0/24, of a prefix from 8 to 30',
+        'lab.yaml:2:19: network.subnet: found "127.0.0.0/8", ' +
+          'expected an IPv4 subnet such as 192.168.77.0/24, of a prefix from 8 to 30',
       ],
     ],
     [
       `${guests}network: {mac: 01:16:3e:00:00:00}`,
       [
-        'lab.yaml:2:16: network.mac: found "01:16:3e:00:00:00", expected a unicast MAC such as "00:16:3e:00:cf:fd" (the second digit even)',
+        'lab.yaml:2:16: network.mac: found "01:16:3e:00:00:00", ' +
+          'expected a unicast MAC such as "00:16:3e:00:cf:fd" (the second digit even)',
       ],
     ],
     [
       `${guests}network: {bridge: ../xenbr0}`,
       [
-        'lab.yaml:2:19: network.bridge: found "../xenbr0", expected the name of a bridge: letters, digits, . _ and -, from a letter, at most 15',
+        'lab.yaml:2:19: network.bridge: found "../xenbr0", ' +
+          'expected the name of a bridge: letters, digits, . _ and -, from a letter, at most 15',
       ],
     ],
     [
       `${guests}fencing: {address: 192.168.1.1}`,
       [
-        'lab.yaml:2:20: fencing.address: found "192.168.1.1", expected an IPv4 multicast address (224.0.0.0 to 239.255.255.255)',
+        'lab.yaml:2:20: fencing.address: found "192.168.1.1", ' +
+          'expected an IPv4 multicast address (224.0.0.0 to 239.255.255.255)',
       ],
     ],
     [
@@ -238,7 +250,8 @@ describe('a single value', () => {
     [
       `${guests}cluster: {waitForAll: true}`,
       [
-        'lab.yaml:2:11: cluster: found the unknown key "waitForAll", expected stack, token, tieBreaker, consensus, wait_for_all, last_man_standing, auto_tie_breaker, resources, health, units, configVersion or services',
+        'lab.yaml:2:11: cluster: found the unknown key "waitForAll", expected stack, token, tieBreaker, consensus, ' +
+          'wait_for_all, last_man_standing, auto_tie_breaker, resources, health, units, configVersion or services',
         '  did you mean "wait_for_all"?',
       ],
     ],
@@ -249,7 +262,8 @@ describe('a single value', () => {
     [
       `${guests}setup: {packages: [Foo], files: [{form: a, to: /etc/a}]}`,
       [
-        'lab.yaml:2:20: setup.packages.0: found "Foo", expected the name of a package, or a local file such as foo_2.0_all.deb',
+        'lab.yaml:2:20: setup.packages.0: found "Foo", ' +
+          'expected the name of a package, or a local file such as foo_2.0_all.deb',
         'lab.yaml:2:26: setup.files.0.from: found nothing, expected the path of a local file',
         'lab.yaml:2:35: setup.files.0: found the unknown key "form", expected from, to or mode',
       ],
@@ -311,7 +325,8 @@ describe('a single value', () => {
     'a guest with a name that is taken: %s',
     (name) => {
       expect(complaints(`guests: {${name}: }`)).toEqual([
-        `lab.yaml:1:10: guests: found the name "${name}", expected another name than dom0, domain-0, host, local, localhost, default, auto, scripts`,
+        `lab.yaml:1:10: guests: found the name "${name}", ` +
+          'expected another name than dom0, domain-0, host, local, localhost, default, auto, scripts',
       ]);
     },
   );
@@ -374,7 +389,10 @@ describe('values that do not go together', () => {
   const old = `${guests}toolstack: xm\nimage: {install: none}\n`;
   it.each([
     [
-      'guests: {a: {image: {install: {debian: trixie}}}}\ntoolstack: xm\nimage: {install: none}\ncluster: {stack: cman}',
+      'guests: {a: {image: {install: {debian: trixie}}}}\n' +
+        'toolstack: xm\n' +
+        'image: {install: none}\n' +
+        'cluster: {stack: cman}',
       'guests.a.image.install: found debian with stack cman',
     ],
     [`${guests}toolstack: xm\ncluster: {stack: cman}`, 'image.install: found debian with stack cman'],

@@ -10,7 +10,9 @@ import { certain } from '../../src/model/certain.ts';
 
 test('a guest has its own disks after the shared ones, as files or as block devices of the host', () => {
   const lab = readLab(
-    'hypervisor: kvm\nguests: {molly: {disks: {data: 2G, log: {device: /dev/vg0/molly}}}, frederick: {}}\ndisks: {shared: {device: /dev/drbd0}}\n',
+    'hypervisor: kvm\n' +
+      'guests: {molly: {disks: {data: 2G, log: {device: /dev/vg0/molly}}}, frederick: {}}\n' +
+      'disks: {shared: {device: /dev/drbd0}}\n',
     'lab.yaml',
   );
   expect(lab.disks).toEqual([{ name: 'shared', path: '/dev/drbd0', device: 'vdb' }]);

@@ -53,7 +53,8 @@ test.each([
   ],
   [
     `${own}{a: {}}\nimage: {shared: false}`,
-    'lab.yaml:4:17: image.shared: found false with the shared disks quorum and shared, expected true, because the guests of all hosts use these files',
+    'lab.yaml:4:17: image.shared: found false with the shared disks quorum and shared, expected true, ' +
+      'because the guests of all hosts use these files',
   ],
 ])('%s is refused', (text, says) => {
   expect(() => usersHosts(text)()).toThrow(says);
@@ -77,7 +78,7 @@ test('while a host does not answer, lab destroy keeps the disks, and the keys on
   expect(titles('rei').filter((title) => [disks, keys].includes(title) || title.startsWith('rei'))).toEqual([]);
 });
 
-test('lab destroy removes the domains of one host after the other, because all hosts of a cluster know the same guests', () => {
+test('lab destroy removes domains host by host, because all hosts of a cluster know the same guests', () => {
   const { nodes } = destroy(usersHosts(`${own}{a: {}, b: {}}`)());
   const second = nodes.find(({ id }) => id === 'destroy.domains@rei');
   expect(second?.after.map(({ id }) => id)).toContain('destroy.domains');

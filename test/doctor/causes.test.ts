@@ -271,7 +271,9 @@ const provoked: readonly (readonly [string, string, (world: TestWorld) => unknow
       sh(
         'molly',
         'cibadmin --modify --allow-create -o crm_config --xml-pipe',
-        '<crm_config><cluster_property_set id="cib-bootstrap-options"><nvpair id="cib-bootstrap-options-stonith-enabled" name="stonith-enabled" value="false"/></cluster_property_set></crm_config>',
+        '<crm_config><cluster_property_set id="cib-bootstrap-options">' +
+          '<nvpair id="cib-bootstrap-options-stonith-enabled" name="stonith-enabled" value="false"/>' +
+          '</cluster_property_set></crm_config>',
       ),
   ],
   [
@@ -299,7 +301,8 @@ const provoked: readonly (readonly [string, string, (world: TestWorld) => unknow
         await sh(
           'molly',
           'cibadmin --modify -o resources --xml-pipe',
-          `<resources><primitive id="${device}"><instance_attributes id="${set}"><nvpair id="${id}" name="pcmk_delay_base" value="0s"/></instance_attributes></primitive></resources>`,
+          `<resources><primitive id="${device}"><instance_attributes id="${set}">` +
+            `<nvpair id="${id}" name="pcmk_delay_base" value="0s"/></instance_attributes></primitive></resources>`,
         );
       }
       await aMoment();
@@ -312,7 +315,9 @@ const provoked: readonly (readonly [string, string, (world: TestWorld) => unknow
       await sh(
         'molly',
         'cibadmin --modify -o crm_config --xml-pipe',
-        '<crm_config><cluster_property_set id="cib-bootstrap-options"><nvpair id="cib-bootstrap-options-stonith-timeout" name="stonith-timeout" value="60s"/></cluster_property_set></crm_config>',
+        '<crm_config><cluster_property_set id="cib-bootstrap-options">' +
+          '<nvpair id="cib-bootstrap-options-stonith-timeout" name="stonith-timeout" value="60s"/>' +
+          '</cluster_property_set></crm_config>',
       );
       await aMoment();
     },

@@ -16,7 +16,10 @@ const replaced = 'ip route replace 192.168.77.0/24 dev xenbr0 src 192.168.77.1';
 const toGuest = 'ip route replace 192.168.77.12 dev xenbr0 src 192.168.77.1';
 const search = 'ip rule show; ip route show table all';
 
-/** What iproute2 6.1 says to `ip route get` and to `ip route show to match`, and the command that cured it; all measured. */
+/**
+ * What iproute2 6.1 says to `ip route get` and to `ip route show to match`,
+ * and the command that cured it; all measured.
+ */
 const table: readonly (readonly [string, ReturnType<typeof refused>, string, string | undefined])[] = [
   ['all is well', way('192.168.77.12 dev xenbr0 src 192.168.77.1'), otherwise + usual, undefined],
   ['no route at all', refused('Network is unreachable'), '', replaced],
@@ -41,7 +44,9 @@ const table: readonly (readonly [string, ReturnType<typeof refused>, string, str
   [
     'several hops',
     toEth0,
-    `${otherwise}${usual}192.168.77.12 \n\tnexthop via 10.0.2.2 dev eth0 weight 1 \n\tnexthop via 10.0.2.3 dev eth0 weight 1 \n`,
+    `${otherwise}${usual}192.168.77.12 \n` +
+      '\tnexthop via 10.0.2.2 dev eth0 weight 1 \n' +
+      '\tnexthop via 10.0.2.3 dev eth0 weight 1 \n',
     toGuest,
   ],
   [

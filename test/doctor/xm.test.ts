@@ -52,7 +52,7 @@ test('a dom0 of the cookbook’s day on which nothing was built yet', async () =
   expect(cause, told(findings)).toBe('guest-not-defined');
 });
 
-test('lab fence-test names the firewall of dom0, which lab doctor cannot tell without the log of fence_xvmd', async () => {
+test('lab fence-test names dom0’s firewall, which lab doctor cannot tell without the log of fence_xvmd', async () => {
   const world = await freshWorld();
   await world.up();
   const stage = {

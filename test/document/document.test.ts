@@ -63,7 +63,10 @@ describe('the run', () => {
     // The first line says whose it is. The cookbook's page shows molly's; frederick's follows from it.
     const [owner, ...molly] = dom0('etc/xen/molly').split('\n');
     expect(owner).toMatch(
-      /^# This guest belongs to the lab lolcats \(seal [0-9a-f]{16}, path [0-9a-f]{8}\): node 2, 192\.168\.77\.11, 00:16:3e:00:cf:fe\.$/,
+      new RegExp(
+        /^# This guest belongs to the lab lolcats \(seal [0-9a-f]{16}, path [0-9a-f]{8}\): /.source +
+          /node 2, 192\.168\.77\.11, 00:16:3e:00:cf:fe\.$/.source,
+      ),
     );
     expect(molly.join('\n')).toBe(`# name = "Default"
 # Must match domain file name
@@ -83,7 +86,8 @@ vfb = [  ]
 # Note the 'w!' flags on the quorum.dsk and shared.dsk.  This means
 # that multiple domains can now write to this disk.  They are effectively
 # shared storage between the Xen domains.
-disk = [ "tap:aio:/guests/molly.img,xvda,w", "tap:aio:/guests/quorum.dsk,xvdb,w!", "tap:aio:/guests/shared.dsk,xvdc,w!" ]
+disk = [ "tap:aio:/guests/molly.img,xvda,w", \
+"tap:aio:/guests/quorum.dsk,xvdb,w!", "tap:aio:/guests/shared.dsk,xvdc,w!" ]
 # vif = [ "mac=00:16:3e:00:cf:fd,bridge=xenbr0" ]
 # I just increment this one.
 vif = [ "mac=00:16:3e:00:cf:fe,bridge=xenbr0" ]

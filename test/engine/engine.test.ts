@@ -104,7 +104,7 @@ test('a step waits for earlier steps, also if a chapter between them does not ru
   expect(steps.map(({ id }) => id)).toEqual(['first', 'last']);
 });
 
-test('a dry-run writes nothing, and shows the very bytes that up then writes, also where they follow from one another', async () => {
+test('a dry run writes nothing, and shows the bytes that up writes, also if they depend on each other', async () => {
   await fc.assert(
     fc.asyncProperty(graphs, fc.nat({ max: 11 }), async (nodes, done) => {
       // A world half way: some first files are there, one of them spoilt.
@@ -212,7 +212,7 @@ test('what waits for a host is later in the plan, and names what provides it', a
   expect(steps).toMatchObject([{ verdict: 'change' }, { verdict: 'later', waitsFor: 'boot' }]);
 });
 
-test('what refuses because of a host that is there refuses in every look, also before the step that provides it', async () => {
+test('a step that refuses because of an existing host does so in every read, also before its provider', async () => {
   const files = new Map([['up', '']]);
   const refuses = step('refuses', [], async (readers) => {
     await readers.host.stat('up');

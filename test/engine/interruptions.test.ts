@@ -146,7 +146,8 @@ test('a clock that jumps does not decide how long something is waited for', asyn
 });
 
 const systemctl =
-  'systemctl show -p ActiveState -p LoadState -p UnitFileState -p NeedDaemonReload -p ExecMainStartTimestamp --timestamp=us+utc fence_virtd';
+  'systemctl show -p ActiveState -p LoadState -p UnitFileState ' +
+  '-p NeedDaemonReload -p ExecMainStartTimestamp --timestamp=us+utc fence_virtd';
 
 /** What a service step does about a file of this time (s since 1970), by a clock that shows `now`. */
 async function changesFor(modified: number, now: string) {

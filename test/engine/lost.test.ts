@@ -82,7 +82,10 @@ test.each(['machine', 'guest'])(
   },
 );
 
-/** A guest that is fenced while something is done in it: how its boot step finds it, look by look, and how often it is lost. */
+/**
+ * A guest that is fenced while something is done in it: how its boot step finds it, look by look,
+ * and how often it is lost.
+ */
 async function fenced(boots: readonly ('off' | 'boots' | 'on')[], losses: number, slowness = 1) {
   const files = new Map([['started', 'started']]);
   let lost = 0;

@@ -33,7 +33,8 @@ function agentIn(resources: string, more = '') {
 
 describe('lab calls an agent as Pacemaker does', () => {
   test('with its parameters, those of its template, and the timeout of the operation or the default', () => {
-    const template = `<template id="t" class="ocf" provider="p" type="T">${pairs('instance_attributes', { a: '1', b: '1' })}</template>`;
+    const inherited = pairs('instance_attributes', { a: '1', b: '1' });
+    const template = `<template id="t" class="ocf" provider="p" type="T">${inherited}</template>`;
     const own = `${pairs('instance_attributes', { b: '2' })}<operations><op name="stop" timeout="2min"/></operations>`;
     const defaults = `<op_defaults>${pairs('meta_attributes', { timeout: '45' })}</op_defaults>`;
 
@@ -71,7 +72,9 @@ describe('what lab reads of the configuration', () => {
   const web = `<group id="web">${primitive('address')}${primitive('nginx')}</group>`;
 
   test('a ban is told with its constraint, and a mere preference is not', () => {
-    const bans = `<bans><ban id="no-b" resource="nginx" node="b" weight="-1000000"/><ban id="rather" resource="web" node="a" weight="-5"/></bans>`;
+    const bans =
+      '<bans><ban id="no-b" resource="nginx" node="b" weight="-1000000"/>' +
+      '<ban id="rather" resource="web" node="a" weight="-5"/></bans>';
 
     expect(resourcesIn(clusterWith(web, '', bans))).toMatchObject([
       { id: 'web', isSingle: true, banned: ['b'], forbidden: ['may not run on b: constraint no-b'] },

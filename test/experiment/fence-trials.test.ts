@@ -24,7 +24,10 @@ interface Reaction {
 
 const rings = 'networks: {lan: {cluster: true}, ring: {cluster: true}}';
 
-/** Plays the first half of a trial on a cluster that only pretends. @returns what went wrong, or that the checkers were called */
+/**
+ * Plays the first half of a trial on a cluster that only pretends.
+ * @returns what went wrong, or that the checkers were called
+ */
 async function played(choice: TrialChoice, { code = 0, domains = {}, view }: Reaction): Promise<string> {
   const hasHosts = choice.power !== undefined || choice.splitHosts;
   const text = `hypervisor: kvm\nguests: {molly: {}, frederick: {}}\n${hasHosts ? 'hostCluster: pacemaker' : rings}`;

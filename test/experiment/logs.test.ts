@@ -60,7 +60,7 @@ function guest() {
   };
 }
 
-test('what a guest logged before its power was cut is in the report, and what it logs after the next boot', async () => {
+test('the report has what a guest logged before its power was cut, and after the next boot', async () => {
   const molly = guest();
   const logs = new FollowedLogs(molly, 'molly', Date.now() - 1000);
   molly.log('before');

@@ -20,7 +20,10 @@ interface Choices extends TestChoices, WhichRuns {
   readonly clients: ClientChoices;
 }
 
-/** Runs scripts as tests, on clusters that are none. @param jobs how many clusters; LAB_GUESTS has the name of the cluster, too */
+/**
+ * Runs scripts as tests, on clusters that are none.
+ * @param jobs how many clusters; LAB_GUESTS has the name of the cluster, too
+ */
 async function run(
   scripts: Readonly<Record<string, string>>,
   { jobs = 1, hasSpare, ...choices }: Partial<Choices> = {},

@@ -111,7 +111,10 @@ describe('fence_virt.conf', () => {
 
   test('is read without its groups and comments, and with the defaults of fence_virtd', () => {
     const found = settingsIn(
-      'listeners { multicast { key_file="/k";#x\n # port = "1"\n interface = "virbr0" ; } }\ngroups { group { port="2"; } }',
+      'listeners { multicast { key_file="/k";#x\n' +
+        ' # port = "1"\n' +
+        ' interface = "virbr0" ; } }\n' +
+        'groups { group { port="2"; } }',
     );
     expect(Object.fromEntries(found)).toMatchObject({ key_file: '/k', interface: 'virbr0', port: '1229' });
   });

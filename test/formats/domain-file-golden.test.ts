@@ -4,10 +4,10 @@ import { type DomainEdits, editDomainFile } from '../../src/formats/domain-file.
 import { BadInput } from '../../src/model/errors.ts';
 
 /**
- * A case a file in golden/: `>>> edits JSON`, `>>> annotate BOOLEAN`, `>>> before` and `>>> after`, each of the two
- * followed by the exact text of a domain file; or `>>> refused`, followed by the message. What one could not see there
- * is said by a line `>>> as …`, and holds before and after: `crlf` lines that end with CR LF, `open` a last line without an
- * end.
+ * A case a file in golden/: `>>> edits JSON`, `>>> annotate BOOLEAN`, `>>> before` and `>>> after`,
+ * each of the two followed by the exact text of a domain file; or `>>> refused`, followed by the message.
+ * What one could not see there is said by a line `>>> as …`, and holds before and after:
+ * `crlf` lines that end with CR LF, `open` a last line without an end.
  */
 const folder = new URL('golden/', import.meta.url);
 const cases = readdirSync(folder).filter((name) => name.endsWith('.txt'));
@@ -22,8 +22,11 @@ interface Case {
 
 function read(name: string): Case {
   const text = readFileSync(new URL(name, folder), 'utf8');
-  const form =
-    /^>>> edits ([^\n]*)\n>>> annotate (true|false)\n(?:>>> as ([a-z ]+)\n)?>>> before\n(.*?)>>> (after|refused)\n(.*)$/s;
+  const form = new RegExp(
+    /^>>> edits ([^\n]*)\n>>> annotate (true|false)\n(?:>>> as ([a-z ]+)\n)?/.source +
+      />>> before\n(.*?)>>> (after|refused)\n(.*)$/.source,
+    's',
+  );
   const parts = form.exec(text);
   if (!parts) throw new Error(`${name} is no golden case`);
   const [, edits = '', annotate, as = '', before = '', outcome, rest = ''] = parts;

@@ -148,7 +148,8 @@ vfb = [  ]
 # Note the 'w!' flags on the quorum.dsk and shared.dsk.  This means
 # that multiple domains can now write to this disk.  They are effectively
 # shared storage between the Xen domains.
-disk = [ "tap:aio:/guests/molly.img,xvda,w", "tap:aio:/guests/quorum.dsk,xvdb,w!", "tap:aio:/guests/shared.dsk,xvdc,w!" ]
+disk = [ "tap:aio:/guests/molly.img,xvda,w", \
+"tap:aio:/guests/quorum.dsk,xvdb,w!", "tap:aio:/guests/shared.dsk,xvdc,w!" ]
 # vif = [ "mac=00:16:3e:00:cf:fd,bridge=xenbr0" ]
 # I just increment this one.
 vif = [ "mac=00:16:3e:00:cf:fe,bridge=xenbr0" ]

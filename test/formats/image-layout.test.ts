@@ -50,10 +50,14 @@ first-lba: 2048
 last-lba: 614366
 sector-size: 4096
 
-gpt.img1 : start=        2048, size=       40960, type=C12A7328-F81F-11D2-BA4B-00A0C93EC93B, uuid=CDD56AE8-D265-C44E-B8D1-6D549337EB9F
-gpt.img2 : start=       43008, size=      102400, type=0FC63DAF-8483-4772-8E79-3D69D8477DE4, uuid=4A6B2966-A6D5-0549-90CE-59BF92E9C9D3
-gpt.img3 : start=      145408, size=      204800, type=E6D6D379-F507-44C2-A23C-238F2A3DF928, uuid=D65F8A4C-B403-BA4D-A408-E6862E8FA9B2, name="a, type=83, bootable"
-gpt.img4 : start=      350208, size=       61440, type=4F68BCE3-E8CD-4DB1-96E7-FBCAF984B709, uuid=9D496D68-D3DF-CA4A-96E1-ACD53B033328, attrs="RequiredPartition LegacyBIOSBootable"
+gpt.img1 : start=        2048, size=       40960, \
+type=C12A7328-F81F-11D2-BA4B-00A0C93EC93B, uuid=CDD56AE8-D265-C44E-B8D1-6D549337EB9F
+gpt.img2 : start=       43008, size=      102400, \
+type=0FC63DAF-8483-4772-8E79-3D69D8477DE4, uuid=4A6B2966-A6D5-0549-90CE-59BF92E9C9D3
+gpt.img3 : start=      145408, size=      204800, type=E6D6D379-F507-44C2-A23C-238F2A3DF928, \
+uuid=D65F8A4C-B403-BA4D-A408-E6862E8FA9B2, name="a, type=83, bootable"
+gpt.img4 : start=      350208, size=       61440, type=4F68BCE3-E8CD-4DB1-96E7-FBCAF984B709, \
+uuid=9D496D68-D3DF-CA4A-96E1-ACD53B033328, attrs="RequiredPartition LegacyBIOSBootable"
 `;
     expect(partitionsOf(dump).map(({ start, type }) => [start / 4096, type])).toEqual([
       [2048, 'c12a7328-f81f-11d2-ba4b-00a0c93ec93b'],
@@ -70,9 +74,9 @@ gpt.img4 : start=      350208, size=       61440, type=4F68BCE3-E8CD-4DB1-96E7-F
 });
 
 /**
- * The beginning of a real physical volume, made by LVM 2.03.16 on a loop device (pvcreate, vgcreate -s 32M, lvcreate, lvextend,
- * vgextend, lvcreate -i2 …) and read with dd: the label and two of the seven metadata in the ring; NULs are written as ␀, and
- * only a few of many in a row.
+ * The beginning of a real physical volume, made by LVM 2.03.16 on a loop device (pvcreate, vgcreate -s 32M, lvcreate,
+ * lvextend, vgextend, lvcreate -i2 …) and read with dd: the label and two of the seven metadata in the ring;
+ * NULs are written as ␀, and only a few of many in a row.
  */
 const real = readFileSync(new URL('lvm-metadata.txt', import.meta.url), 'utf8').replaceAll('␀', '\0');
 /** While the group still had one physical volume, and LogVol00 one segment. */

@@ -4,7 +4,10 @@ import { isReloadable } from '../../src/drivers/clusters/pacemaker/corosync-conf
 import { rootVolumeStart } from '../../src/facts/image-root.ts';
 import { addedBelow, markLine, withSeal } from '../../src/formats/seal.ts';
 
-/* Texts that a guest can write. The time must not grow with the square of their length, because a guest could keep lab busy for hours. */
+/*
+ * Texts that a guest can write.
+ * The time must not grow with the square of their length, because a guest could keep lab busy for hours.
+ */
 
 const group = 'VolGroup00 {\nseqno = 1\nextent_size = 65536\npe_start = 2048\nlogical_volumes {\nroot {\nsegment1 {\n';
 const mark = withSeal(`${markLine('lolcats')}\n`);
@@ -25,7 +28,8 @@ test.each([
     return user + system;
   });
   const [short = 0, long = 0] = times;
-  // In microseconds. A text that is 32 times as long takes 32 times as long, or 1024 times if the time grows with the square.
+  // In microseconds.
+  // A text that is 32 times as long takes 32 times as long, or 1024 times if the time grows with the square.
   expect(long / Math.max(short, 5000)).toBeLessThan(150);
 });
 

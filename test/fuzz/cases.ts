@@ -48,7 +48,10 @@ afterAll(() => {
 /** Longer than the slowest text of 100 kB takes here, and far from a hang (ms). */
 const soon = 5000;
 
-/** What `read` makes of it; undefined if it refuses. Whatever else it throws goes through, and so does a look that does not end soon. */
+/**
+ * What `read` makes of it; undefined if it refuses.
+ * Whatever else it throws goes through, and so does a look that does not end soon.
+ */
 export function orBadInput<T>(read: () => T): T | undefined {
   const began = performance.now();
   try {

@@ -30,7 +30,9 @@ test('the cases of all properties are at least 100,000', () => {
   expect(Object.values(cases).reduce((sum, n) => sum + n, 0)).toBeGreaterThanOrEqual(100_000);
 });
 
-/** Every line of a complaint says where, and what: printable, with line and column unless the file as a whole is meant. */
+/**
+ * Every line of a complaint says where, and what: printable, with line and column unless the file as a whole is meant.
+ */
 const complaint = /^(?:lab\.yaml(?::\d+:\d+)?: | {2})[^\p{C}]+$/u;
 
 function refusedWell(text: string): void {
@@ -128,7 +130,8 @@ fuzz(
     const edited = orBadInput(() => editDomainFile(text, wanted, options(true)));
     orBadInput(() => readDomainFile(text, 'f'));
     if (edited === undefined) return;
-    // Every old line is still there, in its order: as it was, or as a comment. No parser of ours decides what a line is.
+    // Every old line is still there, in its order: as it was, or as a comment.
+    // No parser of ours decides what a line is.
     const lines = edited.replace(/^\uFEFF/, '').split(/\r*\n/);
     let at = 0;
     for (const old of text.replace(/^\uFEFF/, '').split(/\r*\n/)) {

@@ -9,7 +9,10 @@ import { ShellHost } from '../../src/hosts/shell-host.ts';
 import type { Argv } from '../../src/model/host.ts';
 import { isRunning } from '../processes.ts';
 
-/** A host whose commands share shells. `started` lists the processes that lab starts for it, `seen` what --debug would print. */
+/**
+ * A host whose commands share shells.
+ * `started` lists the processes that lab starts for it, `seen` what --debug would print.
+ */
 function sharing() {
   const directory = mkdtempSync(join(tmpdir(), 'lab-shells-'));
   const [started, seen]: [string[], string[]] = [[], []];

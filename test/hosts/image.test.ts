@@ -11,7 +11,10 @@ import { CannotRead } from '../../src/model/errors.ts';
 
 // @module-tag system
 
-/* The file system in an image, with this machine’s own mke2fs and debugfs (e2fsprogs): nothing is mounted, and no root is needed. */
+/*
+ * The file system in an image, with this machine’s own mke2fs and debugfs (e2fsprogs): nothing is mounted,
+ * and no root is needed.
+ */
 
 process.env.PATH = `${process.env.PATH}:/usr/sbin:/sbin`;
 const host = new ShellHost('local', async () => localChannel);

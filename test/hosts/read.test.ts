@@ -65,7 +65,7 @@ test('virsh answers in English on a German machine', async () => {
   await host.close();
 });
 
-test('a file that lab may not read is an error that names the file, not a missing file or a lost connection', async () => {
+test('a file that lab may not read is an error that names it, not a missing file or a lost connection', async () => {
   const nobody = ['setpriv', '--reuid', '65534', '--clear-groups'] as const;
   const host = new ShellHost('dom0', async () => ({
     ...localChannel,

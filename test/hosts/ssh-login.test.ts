@@ -190,7 +190,8 @@ describe('a real sshd', { tags: 'system' }, () => {
       const { all, exitCode } = await lab(...args);
       expect(exitCode).toBe(1);
       expect(all.replace(/^lab: reading .*\n/gm, '')).toBe(
-        `lab: cannot reach dom0: ${says}\n  try: ssh ${destination}; if the host does not let root in by ssh, run lab on the host itself, with sudo`,
+        `lab: cannot reach dom0: ${says}\n  try: ssh ${destination}; ` +
+          'if the host does not let root in by ssh, run lab on the host itself, with sudo',
       );
     },
     120_000,

@@ -244,7 +244,8 @@ Host key verification failed.`;
   const error = sshError('molly', stderr, 255);
   expect(error).toBeInstanceOf(NotTrusted);
   expect(error.message).toBe(
-    'the host key of molly has changed to SHA256:Jm3Dabc; lab sent nothing to it. The old key is in /var/lib/cluster-lab/lolcats/known_hosts:1',
+    'the host key of molly has changed to SHA256:Jm3Dabc; lab sent nothing to it. ' +
+      'The old key is in /var/lib/cluster-lab/lolcats/known_hosts:1',
   );
 });
 

@@ -33,7 +33,7 @@ const untouched = () => {
   expect(modeOf(victim)).toBe(0o600);
 };
 
-test('a new file has its bytes and its mode, and its directories are not open to others, whatever the umask', async () => {
+test('a new file has its bytes and mode, and its directories are not open to others, whatever the umask', async () => {
   const old = process.umask(0);
   onTestFinished(() => void process.umask(old));
   await host.writeFile(at('ours', 'a b', 'c', 'key'), secret, 0o600);

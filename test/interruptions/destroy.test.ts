@@ -11,7 +11,10 @@ const points = (last: number) => Array.from({ length: Math.ceil(last / stride) }
 
 const emptyFile = `600 ${hash('sha256', '')}`;
 
-/** A known gap. Without the copy of lab.yaml, `lab destroy --name` does not know that the lab uses xm, whose locks have another path. */
+/**
+ * A known gap. Without the copy of lab.yaml, `lab destroy --name` does not know that the lab uses xm,
+ * whose locks have another path.
+ */
 const emptyLocksOfXm = {
   '/var/run/cluster-lab': '755 ',
   '/var/run/cluster-lab/lolcats.lock': emptyFile,

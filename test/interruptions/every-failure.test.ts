@@ -3,8 +3,9 @@ import { freshDom0, labsInProcess, run, struck } from './in-process.ts';
 import { type FromNothing, world } from './kill-points.ts';
 
 /*
- * Commands and looks that go wrong (docs/internals/contributing.md). Every command is refused, once and always; in the other ways each third command
- * and each tenth look go wrong, other ones for each way. With LAB_INTERRUPTIONS=all every one of them, which takes hours.
+ * Commands and looks that go wrong (docs/internals/contributing.md). Every command is refused, once and always;
+ * in the other ways each third command and each tenth look go wrong, other ones for each way.
+ * With LAB_INTERRUPTIONS=all every one of them, which takes hours.
  * With LAB_INTERRUPTIONS=sample, as in .ci/run, three points go wrong in each way.
  */
 

@@ -15,7 +15,8 @@ const atReads = ['look', 'look-always', 'look-drop'] as const;
  * - `crash`: the command does its work and ends with 139.
  * - `full`: the disk is full from the N-th writing command on.
  * - `drop`: the command does its work, then the connection is lost. `reboot`: dom0 loses its power as well.
- * - `look`: half of what was read arrives, with exit code 139. `look-always`: each time. `look-drop`: the connection is lost.
+ * - `look`: half of what was read arrives, with exit code 139. `look-always`: each time.
+ *   `look-drop`: the connection is lost.
  */
 export interface HostInterruption {
   readonly how: (typeof atCommands | typeof atReads)[number];

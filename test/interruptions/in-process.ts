@@ -34,7 +34,10 @@ export interface Outcome {
   readonly ms: number;
 }
 
-/** A directory with a fresh simulated dom0 for a lab. `booted`: with what a boot leaves on its disk, such as ssh's host keys. */
+/**
+ * A directory with a fresh simulated dom0 for a lab.
+ * `booted`: with what a boot leaves on its disk, such as ssh's host keys.
+ */
 export async function freshDom0(lab: Lab, booted = false): Promise<{ directory: string; readonly gone: () => void }> {
   const directory = mkdtempSync(join(tmpdir(), 'lab-interruption-'));
   await seedSimulated(directory, hostOf(lab));

@@ -7,7 +7,10 @@ import { lab, lines, tree } from '../cli/process.ts';
 /** What is made of random bytes, or of them; told by its size alone. */
 const random = /key|ed25519|_rsa|known_hosts|\.pub$|\.xml$|journal|state\.json|boot_id|\/run\//;
 
-/** What happened, not what is: fenced writes down there whom it found late, where cman was started on one guest and not yet on the other. */
+/**
+ * What happened, not what is: fenced writes down there whom it found late,
+ * where cman was started on one guest and not yet on the other.
+ */
 const history = /\/var\/log\/messages$/;
 
 /** The world that a run left, without what differs from run to run by its nature. */
@@ -110,7 +113,10 @@ const theirs = /^\/(var\/(log|lock)|var\/lib\/(dpkg|rpm)|lib\/systemd|etc\/libvi
 const dom0 = (directory: string) =>
   Object.fromEntries(Object.entries(tree(join(directory, 'dom0'))).filter(([path]) => !theirs.test(path)));
 
-/** A lab that is half built, or half destroyed, and then destroyed. @returns dom0 before and after, and whether it had the copy of lab.yaml */
+/**
+ * A lab that is half built, or half destroyed, and then destroyed.
+ * @returns dom0 before and after, and whether it had the copy of lab.yaml
+ */
 export async function destroyed(
   which: FromNothing,
   { up, destroy = [] }: { up?: string; destroy?: readonly string[] },
@@ -119,7 +125,8 @@ export async function destroyed(
   const at = ['--host', 'simulated:world'];
   try {
     await lab(['up', ...at, ...labs[which].up], { cwd, LAB_INTERRUPT: 'fail:9999' });
-    // The package's own configuration comes with the packages, which stay: so the first destroy makes the dom0 to compare with.
+    // The package's own configuration comes with the packages, which stay:
+    // so the first destroy makes the dom0 to compare with.
     await lab(['destroy', '--name', 'lolcats', '--yes', ...at], { cwd });
     const before = dom0(join(cwd, 'world'));
     await lab(['up', ...at, ...labs[which].up], { cwd, ...(up ? { LAB_INTERRUPT: up } : {}) });

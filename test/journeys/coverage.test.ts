@@ -8,7 +8,10 @@ import { type Journey, journeys } from './journey.ts';
 import { notRun } from './not-run.ts';
 import { blocksOf, commandsInText, commandsOf, pages, withoutComment } from './shown.ts';
 
-/* The journeys must cover what lab shows to people. These tests only read files. journeys.test.ts proves that the files are true. */
+/*
+ * The journeys must cover what lab shows to people. These tests only read files.
+ * journeys.test.ts proves that the files are true.
+ */
 
 const all = journeys();
 const blocks = pages.flatMap(blocksOf);

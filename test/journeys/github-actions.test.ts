@@ -17,7 +17,8 @@ interface Job {
 
 test('examples/github-actions.yml runs its tests in a container that has only Debian 12 and Node', async () => {
   const job = (parse(readFileSync('examples/github-actions.yml', 'utf8')) as { jobs: { cluster: Job } }).jobs.cluster;
-  // privileged-container.sh makes such a container. The real image has more packages, but no further one that lab needs.
+  // privileged-container.sh makes such a container.
+  // The real image has more packages, but no further one that lab needs.
   expect(job.container).toEqual({
     image: expect.stringMatching(/^node:\d+-bookworm$/),
     options: '--privileged',

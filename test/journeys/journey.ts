@@ -2,7 +2,8 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 
 /*
- * A journey is a text file that shows a session in a terminal. README.md in this folder describes the format. This file reads and writes it.
+ * A journey is a text file that shows a session in a terminal. README.md in this folder describes the format.
+ * This file reads and writes it.
  */
 
 /** One command that the user types, and what the terminal shows then. */

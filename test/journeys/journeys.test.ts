@@ -4,8 +4,8 @@ import { type Journey, journeys, readJourney } from './journey.ts';
 import { bootAdasMachine, travel } from './traveller.ts';
 
 /*
- * Follows the journeys in screens/, and compares the screens. The first hour comes first, because it installs lab. JOURNEYS chooses the others:
- * names with commas between them, or `long`.
+ * Follows the journeys in screens/, and compares the screens. The first hour comes first, because it installs lab.
+ * JOURNEYS chooses the others: names with commas between them, or `long`.
  */
 
 const firstHour = readJourney('test/journeys/screens/first-hour.txt');

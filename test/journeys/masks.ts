@@ -1,4 +1,7 @@
-/** What differs from run to run on a screen, and the word that stands for it in the journeys. The first pattern is applied first. */
+/**
+ * What differs from run to run on a screen, and the word that stands for it in the journeys.
+ * The first pattern is applied first.
+ */
 const masks: readonly (readonly [RegExp, string])[] = [
   // What `npm ci` prints depends on the version of npm.
   [/^[^]*\b(added \d+ packages?|up to date) in .*(\nnpm warn.*)*/, 'NPM'],

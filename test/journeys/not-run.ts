@@ -2,8 +2,8 @@ const ownHost = 'needs a KVM host of the user; test/real/kvm-host.test.ts makes 
 const hostCluster = 'needs a cluster of hosts, which has no journey yet; test/long/host-cluster.test.ts makes one';
 
 /**
- * Commands that no journey types, and why. They stand in --help, in a table, or in a block whose other commands run. A whole block that cannot
- * run has a comment in its page instead.
+ * Commands that no journey types, and why. They stand in --help, in a table, or in a block whose other commands run.
+ * A whole block that cannot run has a comment in its page instead.
  */
 export const notRun: Readonly<Record<string, string>> = {
   'npm ci': 'would remove the build while other journeys use it; the first hour types it before ./lab up',

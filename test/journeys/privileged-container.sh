@@ -1,6 +1,7 @@
 #!/bin/sh
-# Runs a command as `docker run --privileged` does: as root, without systemd, on an overlay, with the volume /lab. Call it in new namespaces for
-# mounts and processes. The command starts in DIRECTORY/project. CACHE has lab's images, so that the test need not build them again.
+# Runs a command as `docker run --privileged` does: as root, without systemd, on an overlay, with the volume /lab.
+# Call it in new namespaces for mounts and processes. The command starts in DIRECTORY/project.
+# CACHE has lab's images, so that the test need not build them again.
 # Usage: privileged-container.sh DIRECTORY SYSTEM NODE NPM CACHE [NAME=VALUE...] COMMAND...
 set -e
 directory=$1 system=$2 node=$3 npm=$4 cache=$5

@@ -8,7 +8,10 @@ export interface Block {
   readonly page: string;
   readonly language: string;
   readonly text: string;
-  /** The name of the file with this text in ~/blocks of a journey: the page, the number of the block in its language, and the language. */
+  /**
+   * The name of the file with this text in ~/blocks of a journey: the page, the number of the block in its language,
+   * and the language.
+   */
   readonly file: string;
   /** The reason from a comment above the block: `<!-- not run: REASON -->`. */
   readonly notRun?: string;
@@ -40,7 +43,10 @@ export function commandsOf({ language, text }: Block): readonly string[] {
   return (text.match(pattern) ?? []).map(withoutComment);
 }
 
-/** The commands of lab in the sentences and tables of a page. A form with a placeholder, such as `lab move GUEST HOST`, is no command. */
+/**
+ * The commands of lab in the sentences and tables of a page.
+ * A form with a placeholder, such as `lab move GUEST HOST`, is no command.
+ */
 export function commandsInText(page: string): readonly string[] {
   const text = readFileSync(page, 'utf8').replace(fenced, '');
   const spans: readonly string[] = text.match(/(?<=`)(\.\/)?lab [a-z][^`\n]*(?=`)/g) ?? [];

@@ -6,12 +6,14 @@ import type { Turn } from './journey.ts';
 export const size = { cols: 80, rows: 24 };
 
 /**
- * The prompts for bash(1). They tell the terminal where the output of a command begins, where it ends, and the exit code, with the invisible
- * marks that many terminals know (OSC 133).
+ * The prompts for bash(1). They tell the terminal where the output of a command begins, where it ends,
+ * and the exit code, with the invisible marks that many terminals know (OSC 133).
  */
 export const prompts = String.raw`PS0='\e]133;C\a' PS1='$ \[\e]133;D;$?\a\]'`;
 
-/** What no screen may ever show, not even for a moment: an escape code as text, a broken character, or a stack trace. */
+/**
+ * What no screen may ever show, not even for a moment: an escape code as text, a broken character, or a stack trace.
+ */
 const garbage = /\\u001b|\\x1b|\^\[\[|\[\?25[hl]|\ufffd|\[object |\n +at .*:\d+:\d+\)?\n/;
 
 /** A shell in a real pseudo terminal. @param shell starts bash with `prompts` */
@@ -69,7 +71,8 @@ export async function openTerminal([program, ...args]: Argv) {
     /**
      * Types a command and its answers, and waits for the next prompt.
      * @returns the screen from the command to the prompt, with the rows that scrolled away
-     * @throws Error if the screen showed garbage at any moment, if the cursor stays hidden, or if a question did not come
+     * @throws Error if the screen showed garbage at any moment, if the cursor stays hidden,
+     *   or if a question did not come
      */
     async type({ command, answers }: Pick<Turn, 'command' | 'answers'>, timeoutMs: number) {
       [firstRow, exitCode] = [undefined, undefined];

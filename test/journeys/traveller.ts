@@ -19,7 +19,10 @@ const home = '/home/Ada Lovelace';
 export const npmDirectory = async (): Promise<string> =>
   dirname(dirname(realpathSync((await execa('sh', ['-c', 'command -v npm'])).stdout)));
 
-/** The machine has no /dev/kvm, so that the screens are the same wherever the journeys run. Ada has sudo, but only hints may use it. */
+/**
+ * The machine has no /dev/kvm, so that the screens are the same wherever the journeys run.
+ * Ada has sudo, but only hints may use it.
+ */
 const prepare = `set -e
 rm -f /usr/local/bin/lab
 [ ! -e /dev/kvm ] || { umount /dev/kvm && rm /dev/kvm; }
@@ -55,8 +58,8 @@ export async function bootAdasMachine() {
 }
 
 /**
- * Logs Ada in. The first hour has her home directory as it is. Each other journey has a directory of its own, with the state of its labs, because
- * several journeys run at the same time with the default name of a lab.
+ * Logs Ada in. The first hour has her home directory as it is. Each other journey has a directory of its own,
+ * with the state of its labs, because several journeys run at the same time with the default name of a lab.
  */
 export function logIn({ systemd }: AdasMachine, name: string) {
   const ownDirectory = `mkdir ${name} && cd ${name} && export XDG_STATE_HOME="$PWD/.state" &&`;
@@ -69,7 +72,8 @@ export function logIn({ systemd }: AdasMachine, name: string) {
 
 /**
  * Types the commands of a journey, and returns its text with the screens that Ada saw.
- * @throws Error at the first command with another exit code than the journey has, or without what it must show. Later commands would only fail too
+ * @throws Error at the first command with another exit code than the journey has, or without what it must show.
+ *   Later commands would only fail too
  */
 export async function travel(machine: AdasMachine, { name, turns, isLong }: Journey): Promise<string> {
   const terminal = await logIn(machine, name);

@@ -4,8 +4,8 @@ import { breakableLab, breakages, breakAndRepair, expectWhole } from '../real/br
 import { TouchedLab } from '../real/touched-lab.ts';
 
 /*
- * Breaks one lab 100 times. Each way comes once, in a random order, before any comes again. LAB_SEED repeats a run, and LAB_BREAKAGES is
- * another number of rounds.
+ * Breaks one lab 100 times. Each way comes once, in a random order, before any comes again.
+ * LAB_SEED repeats a run, and LAB_BREAKAGES is another number of rounds.
  */
 
 const seed = process.env.LAB_SEED ?? String(Date.now());

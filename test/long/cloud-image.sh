@@ -1,6 +1,7 @@
 #!/bin/sh
-# Builds a cloud image of Debian the way distributions do: a GPT disk with an EFI system partition, a kernel without gfs2, cloud-init,
-# netplan and systemd-resolved, as a compressed qcow2. It boots with UEFI. Usage: cloud-image.sh IMAGE [RELEASE]
+# Builds a cloud image of Debian the way distributions do: a GPT disk with an EFI system partition,
+# a kernel without gfs2, cloud-init, netplan and systemd-resolved, as a compressed qcow2. It boots with UEFI.
+# Usage: cloud-image.sh IMAGE [RELEASE]
 # It needs mmdebstrap, fdisk, dosfstools, mtools and qemu-utils.
 set -e
 image=$1
@@ -12,8 +13,10 @@ packages=linux-image-cloud-amd64,initramfs-tools,zstd,systemd-boot-efi,systemd-s
 packages=$packages,cloud-init,cloud-guest-utils,netplan.io,openssh-server,sudo,iproute2,iputils-ping,procps
 # shellcheck disable=SC2016 # mmdebstrap gives the hooks their $1.
 mmdebstrap --quiet --variant=minbase --include="$packages" --dpkgopt=force-unsafe-io \
-  --customize-hook='printf "LABEL=root / ext4 defaults 0 1\nLABEL=UEFI /boot/efi vfat defaults 0 0\n" > "$1/etc/fstab"' \
-  --customize-hook='printf "manage_etc_hosts: true\nlocale: C.UTF-8\n" > "$1/etc/cloud/cloud.cfg.d/01_distribution.cfg"' \
+  --customize-hook='echo "LABEL=root / ext4 defaults 0 1" > "$1/etc/fstab"' \
+  --customize-hook='echo "LABEL=UEFI /boot/efi vfat defaults 0 0" >> "$1/etc/fstab"' \
+  --customize-hook='echo "manage_etc_hosts: true" > "$1/etc/cloud/cloud.cfg.d/01_distribution.cfg"' \
+  --customize-hook='echo "locale: C.UTF-8" >> "$1/etc/cloud/cloud.cfg.d/01_distribution.cfg"' \
   --customize-hook='mkdir "$1/boot/efi" && rm -f "$1"/etc/hostname "$1"/etc/ssh/ssh_host_* && : > "$1/etc/machine-id"' \
   --customize-hook='ln -sf ../run/systemd/resolve/stub-resolv.conf "$1/etc/resolv.conf"' \
   "$release" "$work/root"

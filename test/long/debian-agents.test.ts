@@ -5,7 +5,9 @@ import type { SituationResult } from '../../src/experiment/conformance/results.t
 import { lines } from '../real/lab.ts';
 import { TouchedLab } from '../real/touched-lab.ts';
 
-/* Debian 12's unchanged agents go through `lab check`. The failures must be those of docs/reference/debian-agents.md. */
+/*
+ * Debian 12's unchanged agents go through `lab check`. The failures must be those of docs/reference/debian-agents.md.
+ */
 
 const source = 'test/long/debian-agents';
 

@@ -6,8 +6,8 @@ import { quote } from '../../src/hosts/quote.ts';
 import { directory, expectDone, lab, summary, told } from '../real/lab.ts';
 
 /*
- * Each fence device, with a lab of its own, and how it misbehaves. Prints the figures of the table in docs/guides/fence-devices.md. LAB_REAL_DEVICE chooses
- * devices: `ipmi,pdu`.
+ * Each fence device, with a lab of its own, and how it misbehaves.
+ * Prints the figures of the table in docs/guides/fence-devices.md. LAB_REAL_DEVICE chooses devices: `ipmi,pdu`.
  */
 
 const devices = process.env.LAB_REAL_DEVICE?.split(',') ?? ['ipmi', 'redfish', 'pdu', 'virsh', 'sbd'];
@@ -26,7 +26,11 @@ const really = {
 describe.each(devices)('the fence device %s', (device) => {
   mkdirSync(join(directory, device), { recursive: true });
   const file = join(directory, device, 'lab.yaml');
-  const text = `name: ${device}\nhypervisor: kvm\nguests: { molly: {}, frederick: {} }\nfencing: { device: ${device} }\n`;
+  const text =
+    `name: ${device}\n` +
+    'hypervisor: kvm\n' +
+    'guests: { molly: {}, frederick: {} }\n' +
+    `fencing: { device: ${device} }\n`;
   writeFileSync(file, text);
   const run = (...args: readonly string[]) => lab([...args, '--file', file]);
   const inMolly = (...argv: readonly string[]) => lab(['ssh', 'molly', '--file', file, '--', quote(argv)]);

@@ -7,8 +7,9 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { expectDone, lab, start } from '../real/lab.ts';
 
 /*
- * Interrupts the first `lab up` on a machine without images at a random moment, while several steps run at the same time. LAB_REAL_FIRST_RUNS
- * says how many first runs there are. Another program reads the cache at the same time. The seed is printed, and LAB_SEED repeats a run.
+ * Interrupts the first `lab up` on a machine without images at a random moment,
+ * while several steps run at the same time. LAB_REAL_FIRST_RUNS says how many first runs there are.
+ * Another program reads the cache at the same time. The seed is printed, and LAB_SEED repeats a run.
  */
 const seed = Number(process.env.LAB_SEED ?? Date.now() % 2 ** 31);
 const plan = fc.sample(

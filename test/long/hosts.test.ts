@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { directory, type Ended, expectDone, killedAt, lab, lines, summary, told } from '../real/lab.ts';
 
-// One cluster on two hosts. Each host is a box, and frederick runs on the second one. The token is longer than by default, because lab ends a
-// move in which the guest pauses for longer than that.
+// One cluster on two hosts. Each host is a box, and frederick runs on the second one.
+// The token is longer than by default, because lab ends a move in which the guest pauses for longer than that.
 const file = join(directory, 'hosts.yaml');
 writeFileSync(
   file,

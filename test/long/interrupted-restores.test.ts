@@ -10,8 +10,9 @@ import { directory, type Ended, environment, expectDone, lab as run, start } fro
 import { thisMachine } from '../../src/sandbox/machines.ts';
 
 /*
- * Ends `lab snapshot restore` at random moments: all processes of lab and of its box are killed at once, or the disk becomes full. Afterwards
- * the guest must be as before the restore or as saved. LAB_REAL_KILLS says how often. The seed is printed, and LAB_SEED repeats a run.
+ * Ends `lab snapshot restore` at random moments: all processes of lab and of its box are killed at once,
+ * or the disk becomes full. Afterwards the guest must be as before the restore or as saved.
+ * LAB_REAL_KILLS says how often. The seed is printed, and LAB_SEED repeats a run.
  */
 const rounds = Number(process.env.LAB_REAL_KILLS ?? 30);
 const seed = Number(process.env.LAB_SEED ?? Date.now() % 2 ** 31);

@@ -19,7 +19,8 @@ import {
 } from '../real/lab.ts';
 
 /*
- * Kills `lab up`, or the whole box, at random moments. LAB_REAL_KILLS says how many times. The seed is printed, and LAB_SEED repeats a run.
+ * Kills `lab up`, or the whole box, at random moments. LAB_REAL_KILLS says how many times.
+ * The seed is printed, and LAB_SEED repeats a run.
  */
 const kills = Number(process.env.LAB_REAL_KILLS ?? 4);
 const seed = Number(process.env.LAB_SEED ?? Date.now() % 2 ** 31);

@@ -3,8 +3,8 @@ import type { Status } from '../../src/api/status.ts';
 import { TouchedLab } from '../real/touched-lab.ts';
 
 /*
- * A learner makes a cluster by hand, as "Clusters from Scratch" does. After each lesson, `lab status` must say what corosync and Pacemaker say,
- * and `lab up` must succeed without any question.
+ * A learner makes a cluster by hand, as "Clusters from Scratch" does. After each lesson,
+ * `lab status` must say what corosync and Pacemaker say, and `lab up` must succeed without any question.
  */
 
 interface Lesson {
@@ -62,7 +62,8 @@ const pcsNodes: readonly Lesson[] = [
   { does: 'removes a node', scripts: [['anna', 'pcs cluster node remove clara']], ...fenced },
 ];
 
-const drbd = `resource data { device /dev/drbd0; disk /dev/vdb; meta-disk internal; net { protocol C; allow-two-primaries yes; }
+const drbd = `resource data { device /dev/drbd0; disk /dev/vdb; \
+meta-disk internal; net { protocol C; allow-two-primaries yes; }
 on anna { address 192.168.77.11:7789; } on berta { address 192.168.77.12:7789; } }`;
 
 const pcsStorage: readonly Lesson[] = [
@@ -105,7 +106,10 @@ const pcsEnd: Lesson = {
 
 const crm = (line: string) => [['anna', `crm configure ${line}`]] as const;
 
-/** Sends the configuration of anna to other guests. Debian's `crm cluster join` fails, because it expects the files of csync2 elsewhere. */
+/**
+ * Sends the configuration of anna to other guests.
+ * Debian's `crm cluster join` fails, because it expects the files of csync2 elsewhere.
+ */
 const send = (...guests: readonly string[]) =>
   [
     ...guests.map((to) => `scp /etc/corosync/corosync.conf /etc/corosync/authkey ${to}:/etc/corosync`),

@@ -5,7 +5,10 @@ import { join, resolve } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-/** A network of its own, in which nobody answers but the DNS server of the test. `ip netns exec` gives it its own /etc/resolv.conf. */
+/**
+ * A network of its own, in which nobody answers but the DNS server of the test.
+ * `ip netns exec` gives it its own /etc/resolv.conf.
+ */
 const network = 'labnames';
 const settings = `/etc/netns/${network}`;
 const directory = mkdtempSync(join(tmpdir(), 'labnames-'));
@@ -63,7 +66,8 @@ describe('a lab in a network with one DNS server', () => {
   it('follows the machine into another network', async () => {
     dns.kill();
     dns = await useServer('10.66.1.53', 2);
-    // slirp4netns reads the settings of the machine at most once a second, so the first question can still go to the old server.
+    // slirp4netns reads the settings of the machine at most once a second,
+    // so the first question can still go to the old server.
     const found = async () => (await lab('sandbox', 'ssh', '--', 'getent', 'hosts', 'www.example.org')).stdout;
     await expect.poll(found, { timeout: 60_000 }).toMatch(/^10\.66\.0\.2\s/);
   });

@@ -117,7 +117,8 @@ describe('an ordinary user', () => {
     chmodSync(inProject('old.tar'), 0o644);
     await ends(0, 'skopeo copy docker-archive:old.tar containers-storage:localhost/old:12');
     writeLab(
-      'image: { oci: oci-archive:node.tar }\nguests: { molly: { image: { oci: containers-storage:localhost/old:12 } }, frederick: {} }',
+      'image: { oci: oci-archive:node.tar }\n' +
+        'guests: { molly: { image: { oci: containers-storage:localhost/old:12 } }, frederick: {} }',
     );
 
     await ends(0, 'lab up && lab fence-test --real frederick --yes');

@@ -5,7 +5,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { directory as parent, environment } from '../real/lab.ts';
 
 /*
- * `lab fault random` on a small service that stores numbers on the shared disk. LAB_REAL_MINUTES says how long faults begin.
+ * `lab fault random` on a small service that stores numbers on the shared disk.
+ * LAB_REAL_MINUTES says how long faults begin.
  */
 
 const directory = join(parent, 'ledger');

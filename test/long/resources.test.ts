@@ -51,7 +51,8 @@ test('if the stop of the earlier resource has a guest fenced, the same run bring
 test('a file that kept the fence devices from starting is corrected before lab waits for them', async () => {
   const pair = '<nvpair id="all-off" name="stop-all-resources" value="true"/>';
   await upWith(
-    `<configuration><crm_config><cluster_property_set id="s">${pair}</cluster_property_set></crm_config></configuration>`,
+    `<configuration><crm_config><cluster_property_set id="s">${pair}</cluster_property_set>` +
+      '</crm_config></configuration>',
   );
   await upWith(moody());
   await expectWhole();

@@ -6,8 +6,8 @@ import { directory as parent, expectDone, lab as run, told } from '../real/lab.t
 import { bootMachine } from '../real/machine.ts';
 
 /*
- * Ada has an ordinary account on a server that belongs to others, with their guests, networks and firewall rules. lab runs on another machine,
- * and reaches the server with ssh.
+ * Ada has an ordinary account on a server that belongs to others, with their guests, networks and firewall rules.
+ * lab runs on another machine, and reaches the server with ssh.
  */
 
 const directory = join(parent, 'server');
@@ -17,35 +17,45 @@ const file = join(directory, 'lab.yaml');
 const others = `set -e
 export DEBIAN_FRONTEND=noninteractive
 apt-get update --quiet
-apt-get install --yes --quiet --no-install-recommends openssh-server libvirt-daemon-system libvirt-clients qemu-system-x86 dnsmasq-base iptables iproute2
+apt-get install --yes --quiet --no-install-recommends openssh-server \
+libvirt-daemon-system libvirt-clients qemu-system-x86 dnsmasq-base iptables iproute2
 virsh() { command virsh -q -c qemu:///system "$@"; }
 # Without this, the address of the guest's card changes a second later, when no other machine has answered.
 sysctl -qew net.ipv6.conf.default.accept_dad=0
 virsh net-start default
 virsh net-autostart default
 iptables -A INPUT -p tcp --dport 3306 -s 10.0.2.0/24 -j ACCEPT
-echo "<domain type='qemu'><name>webserver</name><memory unit='MiB'>64</memory><os><type arch='x86_64' machine='pc'>hvm</type></os>
+echo "<domain type='qemu'><name>webserver</name><memory unit='MiB'>64</memory>\
+<os><type arch='x86_64' machine='pc'>hvm</type></os>
   <devices><interface type='network'><source network='default'/></interface></devices></domain>" > /tmp/xml
 virsh define /tmp/xml
 virsh start webserver
 virsh autostart webserver`;
 
-/** Prints a line for each thing of the server that lab could change. Leaves out the home directory of Ada, and her processes. */
+/**
+ * Prints a line for each thing of the server that lab could change.
+ * Leaves out the home directory of Ada, and her processes.
+ */
 const record = `virsh() { command virsh -q -c qemu:///system "$@"; }
-for name in $(virsh list --all --name); do echo "domain $name $(virsh domstate $name) $(virsh domid $name) $(virsh dumpxml $name | sha256sum)"; done
+for name in $(virsh list --all --name); do \
+echo "domain $name $(virsh domstate $name) $(virsh domid $name) $(virsh dumpxml $name | sha256sum)"; done
 for name in $(virsh net-list --all --name); do echo "network $name $(virsh net-dumpxml $name | sha256sum)"; done
 dpkg-query -W -f 'package \${Package} \${Version}\\n'
-find / -xdev "(" -path /proc -o -path /sys -o -path /run -o -path /home -o -path /tmp -o -path /var/log -o -path /var/cache -o -path /var/lib/libvirt/dnsmasq ")" -prune -o -printf '%M %u %g %s %T@ %p %l\\n'
+find / -xdev "(" -path /proc -o -path /sys -o -path /run -o -path /home -o -path /tmp -o -path /var/log \
+-o -path /var/cache -o -path /var/lib/libvirt/dnsmasq ")" -prune -o -printf '%M %u %g %s %T@ %p %l\\n'
 ls -A /tmp /home /var/tmp
 ip -o link | cut -d: -f2
 ip -o address | tr -s ' ' | cut -d' ' -f2-4
 ip route show table all | sed 's, linkdown,,'
 ip rule
 iptables-save | sed '/^#/d; s/ \\[.*//'
-sysctl -a 2> /dev/null | grep -E '^(net.ipv4.(ip_forward|conf)|kernel.core_pattern|net.bridge|kernel.unpriv|user.max_user_n)'
+sysctl -a 2> /dev/null | \
+grep -E '^(net.ipv4.(ip_forward|conf)|kernel.core_pattern|net.bridge|kernel.unpriv|user.max_user_n)'
 ss -Hlntu | awk '{ print $1, $5 }' | sort
-ps -eo user=,args= | grep -vE '^(ada|[0-9]{6}) ' | grep -vE '(ps|sshd|awk|sort|grep|sh) |\\[|systemd-(executor|run)|\\(sd-pam\\)|sd_pam'
-systemctl list-units --type=service,socket,mount --state=active,failed --no-legend --plain --no-pager | cut -d' ' -f1 | grep -vE '^(user|run-user|home)'`;
+ps -eo user=,args= | grep -vE '^(ada|[0-9]{6}) ' | \
+grep -vE '(ps|sshd|awk|sort|grep|sh) |\\[|systemd-(executor|run)|\\(sd-pam\\)|sd_pam'
+systemctl list-units --type=service,socket,mount --state=active,failed --no-legend --plain --no-pager | \
+cut -d' ' -f1 | grep -vE '^(user|run-user|home)'`;
 
 describe('an ordinary account on a server of others', () => {
   let server: Awaited<ReturnType<typeof bootMachine>>;

@@ -10,7 +10,8 @@ test('a move that ends in a fencing fails, also if no log tells of the failed st
   await lab.must('up');
   await lab.plant('no-move-after-a-crash');
   const quiet = 'printf "[Journal]\\nMaxLevelStore=emerg\\n" > /run/systemd/journald.conf.d/quiet.conf';
-  const script = `touch /shared/crashed; mkdir -p /run/systemd/journald.conf.d; ${quiet}; systemctl restart systemd-journald`;
+  const silenceJournal = `mkdir -p /run/systemd/journald.conf.d; ${quiet}; systemctl restart systemd-journald`;
+  const script = `touch /shared/crashed; ${silenceJournal}`;
   await lab.must('ssh', '--all', '--', script);
 
   const { exitCode, all } = await lab.run('fault', 'replay', 'move web');

@@ -8,8 +8,9 @@ import { directory as parent, type Ended, environment, expectDone, lab, summary,
 import { thisMachine } from '../../src/sandbox/machines.ts';
 
 /*
- * `hosts:` in lab.yaml. The hosts ayanami and rei are the two boxes of another lab, which already share /guests and the ssh keys
- * of root. ssh reaches their sshd without a network, through ProxyCommand. The first lab does not use the shared directory.
+ * `hosts:` in lab.yaml. The hosts ayanami and rei are the two boxes of another lab,
+ * which already share /guests and the ssh keys of root. ssh reaches their sshd without a network, through ProxyCommand.
+ * The first lab does not use the shared directory.
  */
 
 const directory = join(parent, 'users-hosts');
@@ -24,7 +25,8 @@ const enter = join(directory, 'enter');
 const enterScript = `#!/bin/sh
 leader=$(pgrep -P $(cat "$1") -x systemd)
 shift
-exec nsenter ${intoBox(thisMachine(), '$leader').join(' ')} --mount --uts --ipc --net --pid -- env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root "$@"
+exec nsenter ${intoBox(thisMachine(), '$leader').join(' ')} --mount --uts \
+--ipc --net --pid -- env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root "$@"
 `;
 const onHost = async (box: string, script: string) => (await execa(enter, [box, 'sh', '-c', script])).stdout;
 const run = (...args: readonly string[]): Promise<Ended> =>
@@ -46,7 +48,8 @@ const done = async (...args: readonly string[]) => {
 /** Gives both hosts a bridge in the same network, and the names of both. They share /etc/hosts. */
 async function bridged(): Promise<void> {
   const bridge = (address: string, card: string) =>
-    `ip link show br0 || { ip link add br0 type bridge; ip address add ${address}/24 dev br0; ip link set br0 up; }; ip link set ${card} master br0 up`;
+    `ip link show br0 || { ip link add br0 type bridge; ip address add ${address}/24 dev br0; ip link set br0 up; }; ` +
+    `ip link set ${card} master br0 up`;
   await onHost(ayanami, bridge('10.9.8.1', 'to-host2'));
   await onHost(rei, bridge('10.9.8.2', 'to-host1'));
   await onHost(rei, 'grep rei /etc/hosts || printf "10.9.8.1 ayanami\\n10.9.8.2 rei\\n" >> /etc/hosts');
@@ -56,7 +59,8 @@ async function bridged(): Promise<void> {
 const things = (pid: string) =>
   onHost(
     pid,
-    'virsh list --all --name; ls -A /guests /srv/own /etc/cluster /etc/corosync /var/lib/cluster-lab 2> /dev/null; systemctl is-active fence_virtd corosync pacemaker; true',
+    'virsh list --all --name; ls -A /guests /srv/own /etc/cluster /etc/corosync /var/lib/cluster-lab 2> /dev/null; ' +
+      'systemctl is-active fence_virtd corosync pacemaker; true',
   );
 
 describe('two hosts of the user', () => {

@@ -33,7 +33,12 @@ function withDom0(): NodeJS.ProcessEnv {
   writeFileSync(knownHosts, `dom0 ${readFileSync(`${key}.pub`, 'utf8')}`);
   writeFileSync(
     config,
-    `Host dom0\nHostName ${dom0Address}\nHostKeyAlias dom0\nIdentityFile ${key}\nUserKnownHostsFile ${knownHosts}\nProxyCommand ${proxyIntoBox(box)}\n`,
+    'Host dom0\n' +
+      `HostName ${dom0Address}\n` +
+      'HostKeyAlias dom0\n' +
+      `IdentityFile ${key}\n` +
+      `UserKnownHostsFile ${knownHosts}\n` +
+      `ProxyCommand ${proxyIntoBox(box)}\n`,
   );
   mkdirSync(join(directory, 'bin'), { recursive: true });
   writeFileSync(join(directory, 'bin/ssh'), `#!/bin/sh\nexec /usr/bin/ssh -F ${config} "$@"\n`, { mode: 0o755 });

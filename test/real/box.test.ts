@@ -160,7 +160,8 @@ describe.skipIf(isGiven)('a lab in the box', () => {
   it('has guests that behave as people know Debian', async () => {
     await inGuest(
       'molly',
-      'useradd -m deploy; install -d -o deploy /home/deploy/.ssh; install -o deploy -t /home/deploy/.ssh .ssh/authorized_keys',
+      'useradd -m deploy; install -d -o deploy /home/deploy/.ssh; ' +
+        'install -o deploy -t /home/deploy/.ssh .ssh/authorized_keys',
     );
     const config = join(directory, 'ssh.conf');
     expect((await execa('ssh', ['-F', config, '-l', 'deploy', 'molly', 'id -un'])).stdout).toBe('deploy');
@@ -280,7 +281,12 @@ function commandOf(pid: string): string {
 /** Builds a Debian package without files, beside lab.yaml. */
 async function buildPackage(version: string): Promise<void> {
   const root = join(directory, 'hello-lab');
-  const control = `Package: hello-lab\nVersion: ${version}\nArchitecture: all\nMaintainer: lab <lab@example.org>\nDescription: for a test\n`;
+  const control =
+    'Package: hello-lab\n' +
+    `Version: ${version}\n` +
+    'Architecture: all\n' +
+    'Maintainer: lab <lab@example.org>\n' +
+    'Description: for a test\n';
   mkdirSync(join(root, 'DEBIAN'), { recursive: true });
   writeFileSync(join(root, 'DEBIAN/control'), control);
   await execa('dpkg-deb', ['--root-owner-group', '--build', root, join(directory, 'hello-lab.deb')]);

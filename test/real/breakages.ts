@@ -1,16 +1,25 @@
 import { expect } from 'vitest';
 import type { TouchedLab } from './touched-lab.ts';
 
-/* Ways in which people break a lab of two containers, anna and berta, and a look at the lab that does not use lab's own verdicts. */
+/*
+ * Ways in which people break a lab of two containers, anna and berta, and a look at the lab that does not use
+ * lab's own verdicts.
+ */
 
 export const breakableLab = 'hypervisor: container\nguests: { anna: {}, berta: {} }\n';
 
 export interface Breakage {
-  /** Scripts by the place that runs them, in this order. `victim` and `other` are the two guests. VICTIM and OTHER stand for their names. */
+  /**
+   * Scripts by the place that runs them, in this order. `victim` and `other` are the two guests.
+   * VICTIM and OTHER stand for their names.
+   */
   readonly scripts: readonly (readonly ['victim' | 'other' | 'host', string])[];
   /** What `lab up` must say on its way. */
   readonly says?: RegExp;
-  /** Set if the breakage is an edit of the user. This script succeeds in the victim while the edit is there. lab must ask before it goes. */
+  /**
+   * Set if the breakage is an edit of the user. This script succeeds in the victim while the edit is there.
+   * lab must ask before it goes.
+   */
   readonly edit?: string;
   /** Set if the breakage itself removes the user's line in corosync.conf, or the user's resource. */
   readonly removesLines?: true;
@@ -140,7 +149,8 @@ export async function expectWhole(lab: TouchedLab): Promise<void> {
 }
 
 /**
- * Breaks a whole lab, and follows `lab up` and its hints. Expects that the lab is whole again, and that nothing of the user went without a question.
+ * Breaks a whole lab, and follows `lab up` and its hints.
+ * Expects that the lab is whole again, and that nothing of the user went without a question.
  * @returns how many seconds the repair took
  */
 export async function breakAndRepair(lab: TouchedLab, breakage: Breakage, victim: Victim): Promise<number> {

@@ -43,7 +43,9 @@ test('the cure for lines of the user that only one node has makes the files equa
 
 describe('with a fence device of the user', () => {
   const map = '<nvpair id="own-map" name="pcmk_host_map" value="anna:anna;berta:berta"/>';
-  const device = `<primitive id="own" class="stonith" type="fence_xvm"><instance_attributes id="own-options">${map}</instance_attributes></primitive>`;
+  const device =
+    '<primitive id="own" class="stonith" type="fence_xvm">' +
+    `<instance_attributes id="own-options">${map}</instance_attributes></primitive>`;
 
   test('lab up names the disabled devices of lab, and goes on', async () => {
     await configure(`${create(device)} && crm_resource -r fence-anna --meta -p target-role -v Stopped`);

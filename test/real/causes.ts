@@ -71,9 +71,15 @@ const lost = (protocol: string) => `protocol ip flower ip_proto ${protocol} dst_
 
 /** Copies nft from the host into a guest, because the guests do not have it. Both are the same Debian. */
 const { loginKey, knownHosts } = hostPaths(spec);
-const toSecond = `ssh -F /dev/null -o BatchMode=yes -o ConnectTimeout=60 -i ${loginKey} -o UserKnownHostsFile=${knownHosts} root@${second.address}`;
-const lend = `libs=$(ldd /usr/sbin/nft | awk '/nftables|nftnl|jansson/ { print $3 }') && tar -chf - /usr/sbin/nft $libs | ${toSecond} 'mkdir -p /opt/labtest && tar -xf - -C /opt/labtest'`;
-const lent = `printf '#!/bin/sh\\nLD_LIBRARY_PATH=/opt/labtest/lib/x86_64-linux-gnu exec /opt/labtest/usr/sbin/nft "$@"\\n' > /usr/sbin/nft && chmod 755 /usr/sbin/nft`;
+const toSecond =
+  `ssh -F /dev/null -o BatchMode=yes -o ConnectTimeout=60 -i ${loginKey} ` +
+  `-o UserKnownHostsFile=${knownHosts} root@${second.address}`;
+const lend =
+  "libs=$(ldd /usr/sbin/nft | awk '/nftables|nftnl|jansson/ { print $3 }') && " +
+  `tar -chf - /usr/sbin/nft $libs | ${toSecond} 'mkdir -p /opt/labtest && tar -xf - -C /opt/labtest'`;
+const lent =
+  "printf '#!/bin/sh\\nLD_LIBRARY_PATH=/opt/labtest/lib/x86_64-linux-gnu exec " +
+  '/opt/labtest/usr/sbin/nft "$@"\\n\' > /usr/sbin/nft && chmod 755 /usr/sbin/nft';
 /** A rule in the second guest, and what takes it away. */
 const ruleInGuest = (rule: string, hook?: string) => async () => {
   await onHost(lend);
@@ -97,7 +103,10 @@ function mistype(): void {
   writeFileSync(mistyped, String(document));
 }
 
-/** Drops fencing requests with tc(8). Only for Xen: a box uses the kernel of this machine, and some kernels lack tc's flower filter. */
+/**
+ * Drops fencing requests with tc(8).
+ * Only for Xen: a box uses the kernel of this machine, and some kernels lack tc's flower filter.
+ */
 const lostOnTheWay: Provocation = {
   cause: 'request-lost',
   by: 'a filter of tc(8) between a guest and the bridge',
@@ -206,7 +215,8 @@ export const whileItRuns: readonly Provocation[] = [
     provoke: dom0(
       `iptables -I INPUT -i ${bridge} -p udp --dport ${port} -j ACCEPT && ` +
         nft(
-          `policy drop; iifname "${outside}" accept; iif lo accept; ct state established,related accept; ip protocol icmp accept`,
+          `policy drop; iifname "${outside}" accept; iif lo accept; ` +
+            'ct state established,related accept; ip protocol icmp accept',
         ),
     ),
     heals: 'undo',
@@ -292,7 +302,8 @@ export const whileItRuns: readonly Provocation[] = [
     by: 'fence_virtd started while libvirt was down',
     provoke: dom0(
       // The last ten seconds: so long systemd refuses to start it again.
-      `systemctl stop ${libvirtUnits} && systemctl restart fence_virtd && ${givenUp} && systemctl start libvirtd && systemctl is-failed fence_virtd && sleep 10`,
+      `systemctl stop ${libvirtUnits} && systemctl restart fence_virtd && ${givenUp} && ` +
+        'systemctl start libvirtd && systemctl is-failed fence_virtd && sleep 10',
     ),
     heals: 'fix',
     undo: dom0('systemctl start libvirtd; systemctl reset-failed fence_virtd; systemctl start fence_virtd'),
@@ -316,7 +327,8 @@ export const whileItRuns: readonly Provocation[] = [
     cause: 'guest-port-taken',
     by: 'a program that listens',
     provoke: guest(
-      `systemd-run -q --unit=labtest-port python3 -c 'import socket, time; s = socket.create_server(("", ${port})); time.sleep(3600)' && ` +
+      "systemd-run -q --unit=labtest-port python3 -c 'import socket, time; " +
+        `s = socket.create_server(("", ${port})); time.sleep(3600)' && ` +
         until(`ss -Hltn | grep -q ':${port} '`, 30),
     ),
     heals: 'typed',
@@ -347,7 +359,8 @@ export const whileItRuns: readonly Provocation[] = [
     cause: 'denied-by-groups',
     by: 'groups{} that have one guest only',
     provoke: configured(
-      `$a groups { group { ip = "127.0.0.1"; ip = "${hostAddress}"; ip = "${first.address}"; ${guests.map((one) => `uuid = "${one.name}";`).join(' ')} } }\n/^groups {/,$d`,
+      `$a groups { group { ip = "127.0.0.1"; ip = "${hostAddress}"; ip = "${first.address}"; ` +
+        `${guests.map((one) => `uuid = "${one.name}";`).join(' ')} } }\n/^groups {/,$d`,
     ),
     heals: 'fix',
     undo: confBack,
@@ -391,7 +404,10 @@ const madeByXl: Provocation = {
   },
 };
 
-/** Whoever lost its address in a running cluster would be fenced: so the cluster is stopped there first, and started again. */
+/**
+ * Whoever lost its address in a running cluster would be fenced: so the cluster is stopped there first,
+ * and started again.
+ */
 export const withoutCluster: readonly Provocation[] = [
   {
     cause: 'guest-without-address',
@@ -401,7 +417,8 @@ export const withoutCluster: readonly Provocation[] = [
       await inGuest(second.name, 'systemctl stop pacemaker && systemctl stop corosync');
       await inGuest(
         second.name,
-        `${at} --on-active=240 ip address replace ${second.address}/${prefix} dev eth0 && ${at} --on-active=3 ip address del ${second.address}/${prefix} dev eth0`,
+        `${at} --on-active=240 ip address replace ${second.address}/${prefix} dev eth0 && ` +
+          `${at} --on-active=3 ip address del ${second.address}/${prefix} dev eth0`,
       );
       await onHost(until(`! ping -c 1 -W 1 ${second.address}`, 60));
     },

@@ -96,7 +96,8 @@ describe('a KVM host with domains and networks of others', () => {
 
   it('lab shows no key in its output, its debug log or its journal', async () => {
     const keys = await onHost(
-      'cd /var/lib/cluster-lab/visitor; for key in /etc/cluster/visitor.key *authkey *_ed25519; do base64 -w 0 $key; echo; done',
+      'cd /var/lib/cluster-lab/visitor; ' +
+        'for key in /etc/cluster/visitor.key *authkey *_ed25519; do base64 -w 0 $key; echo; done',
     );
     const text = shown();
     expect(text).toContain('/etc/cluster/visitor.key');
@@ -126,7 +127,9 @@ describe('a KVM host with domains and networks of others', () => {
 
   it('a guest that is fenced during lab up is waited for, and its step is repeated', async () => {
     const fencing = '-p 1231 -k /etc/cluster/neighbour.key';
-    const once = `[ -e /root/fenced ] || { touch /root/fenced; sync; until fence_xvm ${fencing} -H ann -o reboot; do sleep 1; done; sleep 99; }`;
+    const once =
+      `[ -e /root/fenced ] || { touch /root/fenced; sync; until fence_xvm ${fencing} -H ann -o reboot; do ` +
+      'sleep 1; done; sleep 99; }';
     await onHost('mkdir /srv/neighbour; cp --sparse=always /guests/default.img* /srv/neighbour');
     neighbour.write(
       'guests: {ann: {address: 192.168.78.50}}',
@@ -180,12 +183,14 @@ describe('a KVM host with domains and networks of others', () => {
     const added = [
       '-e \'s#<os>#<cputune><vcpupin vcpu="0" cpuset="0"/></cputune><os>#\'',
       "-e 's#<metadata>#<title>ask Ada first</title><metadata>#'",
-      '-e \'s#</devices>#<channel type="unix"><target type="virtio" name="org.qemu.guest_agent.0"/></channel></devices>#\'',
+      '-e \'s#</devices>#<channel type="unix">' +
+        '<target type="virtio" name="org.qemu.guest_agent.0"/></channel></devices>#\'',
     ];
     const dump = `${virsh} dumpxml --inactive molly`;
     await onHost(`${dump} | sed ${added.join(' ')} > /tmp/xml; ${virsh} define /tmp/xml; rm /tmp/xml`);
     const edited = (await onHost(dump)).split('\n');
-    // lab refuses to give a running guest other memory. frederick stops too, because it would fence molly in the middle of this test.
+    // lab refuses to give a running guest other memory.
+    // frederick stops too, because it would fence molly in the middle of this test.
     await onHost(`${virsh} destroy frederick && ${virsh} destroy molly`);
     write(guests.replace('molly: {}', 'molly: {memory: 520M}'), ...rest);
     expectDone(await lab('up', '--only', '4', '--only', '6'));
@@ -276,7 +281,8 @@ describe('a KVM host with domains and networks of others', () => {
   it('a guest that does not boot is named, with the last lines of its console', async () => {
     const log = '/var/log/libvirt/qemu/guest-frederick.log';
     await onHost(
-      `mkfs.ext4 -q -F /guests/frederick.img; ${virsh} start frederick; until tail -n 15 ${log} | grep -q 'Kernel panic'; do sleep 1; done`,
+      `mkfs.ext4 -q -F /guests/frederick.img; ${virsh} start frederick; ` +
+        `until tail -n 15 ${log} | grep -q 'Kernel panic'; do sleep 1; done`,
     );
     const failures = await bootsWithoutWaiting('frederick');
     expect(failures).toMatchObject([{ message: expect.stringMatching(/^frederick has not booted after \d+ s$/) }]);

@@ -5,8 +5,8 @@ import { stateDirectory } from '../../src/sandbox/machines.ts';
 import { directory as parent, type Ended, environment, expectDone, lab as run } from './lab.ts';
 
 /*
- * A KVM host that already has domains, networks, a bridge, firewall rules and a fence_virtd of others. The host is a box of its own. ssh
- * reaches its sshd without a network, through ProxyCommand.
+ * A KVM host that already has domains, networks, a bridge, firewall rules and a fence_virtd of others.
+ * The host is a box of its own. ssh reaches its sshd without a network, through ProxyCommand.
  */
 
 const directory = join(parent, 'kvm-host');
@@ -37,7 +37,8 @@ iptables -N DOCKER-USER
 iptables -I FORWARD -j DOCKER-USER
 iptables -P FORWARD DROP
 iptables -t nat -A POSTROUTING -s 172.17.0.0/16 ! -o docker0 -j MASQUERADE
-# Other machines: 10.99.0.11 on the bridge, and 192.168.81.20 in an office. The office has an uplink of its own, and is logged in.
+# Other machines: 10.99.0.11 on the bridge, and 192.168.81.20 in an office.
+# The office has an uplink of its own, and is logged in.
 ip netns add others
 outside() { nsenter --net=/run/netns/others "$@"; }
 ip link add port1 master br-others type veth peer name printer netns others
@@ -53,12 +54,16 @@ ip route add default via 10.66.0.1 dev uplink table 66
 ip rule add priority 100 table main suppress_prefixlength 0
 ip rule add priority 101 from 10.66.0.2 table 66
 /usr/sbin/sshd -o LoginGraceTime=0 > /dev/null 2>&1
-systemd-run --quiet --unit=login nsenter --net=/run/netns/others bash -c 'exec 3<> /dev/tcp/10.66.0.2/22; sleep infinity'
+systemd-run --quiet --unit=login nsenter --net=/run/netns/others bash -c 'exec 3<> /dev/tcp/10.66.0.2/22; \
+sleep infinity'
 virsh() { command virsh -q -c qemu:///system "$@"; }
-network() { echo "<network><name>$1</name><bridge name='$2'/><ip address='$3' prefix='24'/></network>" > /tmp/xml; virsh net-define /tmp/xml; }
-domain() { qemu-img create -q -f qcow2 "/srv/$1" 1M; echo "<domain type='qemu'><name>$1</name><memory unit='MiB'>64</memory><os><type arch='x86_64' machine='pc'>hvm</type></os>
+network() { echo "<network><name>$1</name><bridge name='$2'/>\
+<ip address='$3' prefix='24'/></network>" > /tmp/xml; virsh net-define /tmp/xml; }
+domain() { qemu-img create -q -f qcow2 "/srv/$1" 1M; echo "<domain type='qemu'><name>$1</name>\
+<memory unit='MiB'>64</memory><os><type arch='x86_64' machine='pc'>hvm</type></os>
   <devices><disk type='file'><driver name='qemu' type='qcow2'/><source file='/srv/$1'/><target dev='vda'/></disk>
-  <interface type='network'><source network='$2'/></interface><interface type='bridge'><source bridge='br-others'/></interface></devices></domain>" > /tmp/xml; virsh define /tmp/xml; }
+  <interface type='network'><source network='$2'/></interface><interface type='bridge'><source bridge='br-others'/>\
+</interface></devices></domain>" > /tmp/xml; virsh define /tmp/xml; }
 network theirs virbr7 192.168.77.1
 network guests virbr8 192.168.78.1 # for lab
 virsh net-start default
@@ -83,19 +88,23 @@ systemctl start fence_virtd`;
 /** Prints a line for each thing of the host that lab could change. */
 const record = `virsh() { command virsh -q -c qemu:///system "$@"; }
 virsh list --all --name | grep . | while read -r name; do
-  echo "domain $name $(virsh domstate "$name") $(virsh domid "$name") $({ virsh dumpxml "$name"; virsh dumpxml --inactive "$name"; virsh dominfo "$name" | grep -v 'CPU time'; virsh snapshot-list "$name"; } | sha256sum)"
+  echo "domain $name $(virsh domstate "$name") $(virsh domid "$name") $({ virsh dumpxml "$name"; virsh dumpxml \
+--inactive "$name"; virsh dominfo "$name" | grep -v 'CPU time'; virsh snapshot-list "$name"; } | sha256sum)"
 done
 sha256sum /srv/* /var/lib/libvirt/qemu/save/*
 dpkg-query -W -f 'package \${Package} \${Version}\\n'
-for name in $(virsh net-list --all --name); do echo "network $name $({ virsh net-dumpxml $name; virsh net-info $name; } | sha256sum)"; done
+for name in $(virsh net-list --all --name); do \
+echo "network $name $({ virsh net-dumpxml $name; virsh net-info $name; } | sha256sum)"; done
 find /etc /root -xdev -type f -exec sha256sum {} +
 find /etc /root -xdev -printf '%M %u %g %p %l\\n'
 ip -o address | tr -s ' ' | cut -d' ' -f2-4
 ip route | sed 's/ linkdown//'
-echo "the office reaches $(nsenter --net=/run/netns/others timeout 9 bash -c 'read -r sshd < /dev/tcp/10.66.0.2/22; echo "$sshd"')"
+echo "the office reaches $(nsenter --net=/run/netns/others timeout 9 bash -c 'read -r sshd < /dev/tcp/10.66.0.2/22; \
+echo "$sshd"')"
 grep . /sys/class/net/*/bridge/multicast_querier /proc/sys/net/ipv4/ip_forward
 iptables-save | sed '/^#/d; s/ \\[.*//'
-systemctl list-units --type=service --state=active,failed --no-legend --plain --no-pager | cut -d' ' -f1 | grep -v '^user' # made by each login
+systemctl list-units --type=service --state=active,failed --no-legend --plain --no-pager | \
+cut -d' ' -f1 | grep -v '^user' # made by each login
 systemctl show -p MainPID fence_virtd`;
 
 /** Runs a shell script on the host. */
@@ -138,8 +147,10 @@ async function configureSsh(): Promise<void> {
   const theirs = await onHost(`echo '${ours}' > /root/.ssh/authorized_keys; cat /etc/ssh/ssh_host_ed25519_key.pub`);
   writeFileSync(join(directory, 'known_hosts'), `kvm-host ${theirs}`);
   const config = join(directory, 'ssh_config');
-  // The systemd of the box cannot manage a login that comes from outside of its cgroups. PAM would wait up to two minutes for it.
-  const proxy = `${process.execPath} ${resolve('dist/lab.js')} sandbox ssh --file ${box} -- /usr/sbin/sshd -i -o UsePAM=no`;
+  // The systemd of the box cannot manage a login that comes from outside of its cgroups.
+  // PAM would wait up to two minutes for it.
+  const sshd = '/usr/sbin/sshd -i -o UsePAM=no';
+  const proxy = `${process.execPath} ${resolve('dist/lab.js')} sandbox ssh --file ${box} -- ${sshd}`;
   writeFileSync(
     config,
     `IdentityFile ${key}\nUserKnownHostsFile ${join(directory, 'known_hosts')}\nProxyCommand ${proxy}\n`,

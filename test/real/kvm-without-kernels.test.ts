@@ -6,8 +6,8 @@ import { directory, expectDone, expectNothingToDo, file, inGuest, killedAt, lab,
 const up = ['up', '--yes', '--file', file];
 
 /*
- * /dev/null stands in for /dev/kvm, and qemu-with-kvm.pl for a QEMU that can use it. libvirt believes both. On a machine with KVM, libvirt
- * would use the real one.
+ * /dev/null stands in for /dev/kvm, and qemu-with-kvm.pl for a QEMU that can use it. libvirt believes both.
+ * On a machine with KVM, libvirt would use the real one.
  */
 const standIn = `mv /usr/bin/qemu-system-x86_64 /usr/bin/qemu-real
 echo ${readFileSync('test/real/qemu-with-kvm.pl', 'base64')} | base64 -d > /usr/bin/qemu-system-x86_64

@@ -6,10 +6,11 @@ import { expect } from 'vitest';
 import { readLab } from '../../src/drivers/read-lab.ts';
 
 /*
- * The built command line as a process, with real guests in a new sandbox. The sandbox has its own state directory. The images come from
- * the user's cache. LAB_REAL_HYPERVISOR chooses the hypervisor, by default KVM, and LAB_REAL_DEBIAN the release of Debian in the guests.
- * With LAB_REAL_DIR, the tests use a lab that is up already. The directory contains its lab.yaml, and `state` unless XDG_STATE_HOME
- * names another directory.
+ * The built command line as a process, with real guests in a new sandbox.
+ * The sandbox has its own state directory. The images come from the user's cache.
+ * LAB_REAL_HYPERVISOR chooses the hypervisor, by default KVM, and LAB_REAL_DEBIAN the release of Debian in the guests.
+ * With LAB_REAL_DIR, the tests use a lab that is up already.
+ * The directory contains its lab.yaml, and `state` unless XDG_STATE_HOME names another directory.
  */
 
 export interface Ended {
@@ -43,14 +44,16 @@ export const isGiven = given !== undefined;
 export const directory = given === undefined ? mkdtempSync(join(tmpdir(), 'labtest-')) : resolve(given);
 export const file = join(directory, 'lab.yaml');
 const hypervisor = process.env.LAB_REAL_HYPERVISOR ?? 'kvm';
-// Xen's guests are emulated twice. One of them was once silent for 21 s and was fenced, so they have a longer token than by default.
+// Xen's guests are emulated twice.
+// One of them was once silent for 21 s and was fenced, so they have a longer token than by default.
 const token = hypervisor === 'xen' ? 'cluster: { token: 45000 }\n' : '';
 const release = process.env.LAB_REAL_DEBIAN ?? 'bookworm';
 const networks = hypervisor === 'kvm' ? 'networks: { lan: { cluster: true }, ring: { cluster: true } }\n' : '';
 if (!isGiven)
   writeFileSync(
     file,
-    `name: labtest\nhypervisor: ${hypervisor}\nhost: sandbox\nguests:\n  molly: {}\n  frederick: {}\nimage: { install: { debian: ${release} } }\n${token}${networks}`,
+    `name: labtest\nhypervisor: ${hypervisor}\nhost: sandbox\nguests:\n  molly: {}\n` +
+      `  frederick: {}\nimage: { install: { debian: ${release} } }\n${token}${networks}`,
   );
 export const spec = readLab(readFileSync(file, 'utf8'), file);
 export const { name } = spec;
@@ -164,8 +167,8 @@ const changing = [
 ];
 
 /**
- * Everything on the host that shows that a lab was there, a line each: files with mode, owner, link and small contents, attributes, units
- * that run, domains, networks, addresses, firewall rules, mounts and loop devices.
+ * Everything on the host that shows that a lab was there, a line each: files with mode, owner, link and small contents,
+ * attributes, units that run, domains, networks, addresses, firewall rules, mounts and loop devices.
  */
 export async function hostTree(): Promise<readonly string[]> {
   const prune = changing.map((path) => `-path './${path}'`).join(' -o ');
@@ -173,11 +176,15 @@ export async function hostTree(): Promise<readonly string[]> {
     [
       `cd / && find . -xdev \\( ${prune} \\) -prune -o -printf "%M %u %g %p %l\\n" | sort -u`,
       'find /etc /root /guests -xdev -type f -size -1M -exec sha256sum {} + | sort -k2',
-      'find /etc /guests /var/lib -print0 | sort -z | xargs -0 getfattr -h -d -m "^user" --absolute-names 2>/dev/null | grep -v "^$"',
+      'find /etc /guests /var/lib -print0 | sort -z | ' +
+        'xargs -0 getfattr -h -d -m "^user" --absolute-names 2>/dev/null | grep -v "^$"',
       'systemctl list-units --type=service,socket --state=active,failed --no-legend --plain --no-pager | cut -d" " -f1',
-      `${virsh} list --all --name | sort; ${virsh} net-list --all --name; ! command -v xl > /dev/null || xl list | cut -d" " -f1 | sort`,
-      'ip -o link | cut -d: -f2 | sed "s/\\(vif\\|vnet\\)[0-9]*/\\1/" | sort; ip -o address | grep -v " fe80:" | tr -s " " | cut -d" " -f2-4 | sort; grep -s . /sys/class/net/*/bridge/multicast_*',
-      // libvirt adds the firewall rules of a network when it starts the network. This order can change with each boot, so the rules are sorted.
+      `${virsh} list --all --name | sort; ${virsh} net-list --all --name; ` +
+        '! command -v xl > /dev/null || xl list | cut -d" " -f1 | sort',
+      'ip -o link | cut -d: -f2 | sed "s/\\(vif\\|vnet\\)[0-9]*/\\1/" | sort; ip -o address | ' +
+        'grep -v " fe80:" | tr -s " " | cut -d" " -f2-4 | sort; grep -s . /sys/class/net/*/bridge/multicast_*',
+      // libvirt adds the firewall rules of a network when it starts the network.
+      // This order can change with each boot, so the rules are sorted.
       '! command -v nft > /dev/null || nft -s list ruleset | sort',
       'cut -d" " -f1-3 /proc/mounts | sort; losetup -a | grep /guests || true',
     ].join('; '),
@@ -189,7 +196,8 @@ export async function hostTree(): Promise<readonly string[]> {
 export async function hostChecksum(withDisks: boolean): Promise<string> {
   const disks = withDisks ? 'for f in /guests/*; do stat -c "%n %s %y" "$f"; done;' : 'ls /guests;';
   const texts = 'find /etc /var/lib/cluster-lab -xdev -type f -exec sha256sum {} + 2>/dev/null | sort -k2;';
-  const domains = `for d in $(${virsh} list --all --name); do [ $d = Domain-0 ] || ${virsh} dumpxml --inactive $d; done;`;
+  const dump = `[ $d = Domain-0 ] || ${virsh} dumpxml --inactive $d`;
+  const domains = `for d in $(${virsh} list --all --name); do ${dump}; done;`;
   return onHost(
     `{ ${disks} ${texts} ${domains} cat /proc/mounts; losetup -a; systemctl is-active fence_virtd; } | sha256sum`,
   );

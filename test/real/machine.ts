@@ -24,7 +24,10 @@ exec "$@"`;
 
 const untilBooted = `until systemctl is-system-running | grep -E 'running|degraded'; do sleep 0.1; done`;
 
-/** Installs a minimal Debian with systemd, which stays in the cache. @returns the directory that contains its root directory */
+/**
+ * Installs a minimal Debian with systemd, which stays in the cache.
+ * @returns the directory that contains its root directory
+ */
 export async function installed(release: string): Promise<string> {
   const directory = join(thisMachine().cache, `minimal-${release}`);
   if (existsSync(directory)) return directory;
@@ -49,8 +52,8 @@ export async function installed(release: string): Promise<string> {
 }
 
 /**
- * Boots a new Debian server in namespaces of this machine, with its own systemd. It has Node, the built lab, and the ordinary user ada, but
- * none of the packages that lab needs.
+ * Boots a new Debian server in namespaces of this machine, with its own systemd.
+ * It has Node, the built lab, and the ordinary user ada, but none of the packages that lab needs.
  */
 export async function bootMachine(release: string) {
   const directory = mkdtempSync(join(tmpdir(), 'labtest-'));

@@ -11,14 +11,21 @@ export async function install(...packages: readonly string[]): Promise<void> {
   await execa('apt-get', ['install', ...options, ...packages], { env: { DEBIAN_FRONTEND: 'noninteractive' } });
 }
 
-/** As in Enterprise Linux, there is neither apt nor systemd-networkd. The cluster starts at boot, and root may not log in. */
+/**
+ * As in Enterprise Linux, there is neither apt nor systemd-networkd.
+ * The cluster starts at boot, and root may not log in.
+ */
 const foreign = [
   'chroot "$1" dpkg --purge --force-all apt',
   'rm -rf "$1"/usr/lib/systemd/systemd-networkd* "$1"/usr/lib/systemd/system/systemd-networkd*',
   'echo PermitRootLogin no > "$1"/etc/ssh/sshd_config.d/no-root.conf',
 ];
 
-/** A system with the cluster's packages, as a tar archive that stays in the cache. @param release of Debian @returns its path */
+/**
+ * A system with the cluster's packages, as a tar archive that stays in the cache.
+ * @param release of Debian
+ * @returns its path
+ */
 export async function nodeLayer(release: string): Promise<string> {
   const path = join(thisMachine().cache, `node-${release}.tar`);
   if (existsSync(path)) return path;

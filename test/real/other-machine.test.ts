@@ -5,8 +5,9 @@ import { quote } from '../../src/hosts/quote.ts';
 import { bootMachine } from './machine.ts';
 
 /*
- * Ada has a new Debian server, a home directory with a blank in its name, and no sudo. LAB_REAL_MACHINE chooses the release of the server, or
- * `all` of them, and lab then builds all images there. By default, Ada gets the images from the cache of this machine.
+ * Ada has a new Debian server, a home directory with a blank in its name, and no sudo.
+ * LAB_REAL_MACHINE chooses the release of the server, or `all` of them, and lab then builds all images there.
+ * By default, Ada gets the images from the cache of this machine.
  */
 
 const chosen = process.env.LAB_REAL_MACHINE;
@@ -71,7 +72,8 @@ describe.each(releases)('an ordinary user of a new machine with %s', (release) =
 
   it('starts a box after su, with the variables of root', async () => {
     const ofRoot =
-      'PATH=/usr/local/bin:/usr/bin:/bin XDG_RUNTIME_DIR=/run/user/0 DBUS_SESSION_BUS_ADDRESS=unix:path=/run/user/0/bus TMPDIR=/root';
+      'PATH=/usr/local/bin:/usr/bin:/bin XDG_RUNTIME_DIR=/run/user/0 ' +
+      'DBUS_SESSION_BUS_ADDRESS=unix:path=/run/user/0/bus TMPDIR=/root';
     const { exitCode, all } = await machine.root(`${ofRoot} su ada -c 'cd; /usr/local/bin/lab sandbox up'`);
     expect(exitCode, all).toBe(0);
     await lab('sandbox destroy');
@@ -81,7 +83,8 @@ describe.each(releases)('an ordinary user of a new machine with %s', (release) =
   it.skipIf(existsSync('/dev/kvm'))('lets QEMU open /dev/kvm if the user is in its group', async () => {
     await machine.root('groupadd -f kvm; mknod -m 660 /dev/kvm c 1 3; chgrp kvm /dev/kvm; usermod -aG kvm ada');
     const emulator = '#!/bin/sh\n: <> /dev/kvm && exec qemu-system-x86_64 "$@"\n';
-    const domain = `<domain type='qemu'><name>one</name><memory unit='MiB'>32</memory><os><type arch='x86_64'>hvm</type></os>
+    const domain = `<domain type='qemu'><name>one</name><memory unit='MiB'>32</memory>\
+<os><type arch='x86_64'>hvm</type></os>
       <devices><emulator>/usr/local/bin/emulator</emulator></devices></domain>`;
     const script =
       'printf %s "$0" > /usr/local/bin/emulator; chmod 755 /usr/local/bin/emulator; printf %s "$1" > /tmp/xml';

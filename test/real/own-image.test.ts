@@ -32,9 +32,11 @@ const filesOfLab = () =>
 /** A script that makes empty programs and units. */
 const withFiles = (programs: string) => `mkdir -p usr/bin usr/lib/systemd/system etc; cd usr
 for name in ${programs}; do install /dev/null bin/$name; done
-install /dev/null lib/systemd/systemd; touch lib/systemd/system/corosync.service lib/systemd/system/pacemaker.service; cd ..`;
+install /dev/null lib/systemd/systemd; \
+touch lib/systemd/system/corosync.service lib/systemd/system/pacemaker.service; cd ..`;
 const cluster =
-  'corosync corosync-cfgtool corosync-cmapctl corosync-quorumtool pacemakerd crm_mon crm_resource cibadmin stonith_admin';
+  'corosync corosync-cfgtool corosync-cmapctl corosync-quorumtool ' +
+  'pacemakerd crm_mon crm_resource cibadmin stonith_admin';
 
 beforeAll(async () => {
   mkdirSync(directory, { recursive: true });
@@ -44,7 +46,10 @@ afterAll(() => ends(0, 'sandbox', 'destroy'));
 
 describe('an image that cannot be a guest', () => {
   it('is refused with all that it lacks, and leaves nothing', async () => {
-    const script = `${withFiles(`sh stat sha256sum systemctl ${cluster}`)}\necho 'ID="rocky"\nID_LIKE="rhel"' > etc/os-release`;
+    const script =
+      `${withFiles(`sh stat sha256sum systemctl ${cluster}`)}\n` +
+      'echo \'ID="rocky"\n' +
+      'ID_LIKE="rhel"\' > etc/os-release';
     await makeImage(`oci-archive:${inProject('poor.tar')}`, [await layerOf(inProject('poor'), script)]);
     writeLab('image: { oci: oci-archive:poor.tar }\nguests: 2');
 
@@ -69,7 +74,8 @@ describe('an image that cannot be a guest', () => {
     const outside = inProject('outside');
     mkdirSync(outside);
     for (const name of ['secret', 'ssh_host_rsa_key']) writeFileSync(join(outside, name), 'mine', { mode: 0o600 });
-    const links = `mkdir -p etc/systemd dev ".${outside}" "x\n4777 ${outside}"; install -m 4755 /dev/null "x\n4777 ${outside}/secret"
+    const links = `mkdir -p etc/systemd dev ".${outside}" "x\n\
+4777 ${outside}"; install -m 4755 /dev/null "x\n4777 ${outside}/secret"
 for path in etc/ssh etc/cluster-lab etc/systemd/system way; do ln -s ${outside} $path; done
 ln -s ${outside}/secret etc/os-release; mkfifo etc/passwd; mknod -m 666 dev/disk b 254 0; echo ${outside} > unique`;
     const throughLink = 'mkdir way; echo theirs > way/secret; tar -cf ../through.tar way/secret';

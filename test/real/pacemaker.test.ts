@@ -19,8 +19,8 @@ import { theCluster } from '../../recipes/9-the-cluster.ts';
 import { usersResources } from '../../recipes/cluster/users-resources.ts';
 
 /*
- * What lab sends to a cluster, on a real corosync and Pacemaker. Its two nodes are namespaces of this machine, without guests, so they are
- * up in seconds. Their fence agent does nothing.
+ * What lab sends to a cluster, on a real corosync and Pacemaker. Its two nodes are namespaces of this machine,
+ * without guests, so they are up in seconds. Their fence agent does nothing.
  */
 
 const directory = mkdtempSync(join(tmpdir(), 'labtest-'));
@@ -196,7 +196,8 @@ test('an exported configuration does not bring a former guest back', async () =>
 test('the configuration of another cluster brings its resources, and neither its nodes nor its name', async () => {
   const nodes = '<nodes><node id="1" uname="prod1"/><node id="2" uname="prod2"/></nodes>';
   const name = '<nvpair id="cib-bootstrap-options-cluster-name" name="cluster-name" value="production"/>';
-  const properties = `<crm_config><cluster_property_set id="cib-bootstrap-options">${name}</cluster_property_set></crm_config>`;
+  const propertySet = `<cluster_property_set id="cib-bootstrap-options">${name}</cluster_property_set>`;
+  const properties = `<crm_config>${propertySet}</crm_config>`;
   const production = (constraints = '') =>
     `<configuration>${properties}${nodes}<resources>${vip}</resources>${constraints}</configuration>`;
   await up(production());
@@ -236,7 +237,7 @@ test('a node in standby is no failure, and lab tells the way out', async () => {
   expect(told.size).toBe(0);
 });
 
-test('what people add to the resources of the file stays, and what leaves the file goes with their constraints', async () => {
+test('what people add to the file’s resources stays; what leaves the file goes with their constraints', async () => {
   await up(resources(vip, www));
   await sh(
     'pcs resource create mine ocf:pacemaker:Dummy; pcs resource disable vip; pcs constraint location www prefers a',
@@ -251,16 +252,19 @@ test('what people add to the resources of the file stays, and what leaves the fi
 const rest = {
   'a ticket': '<rsc_ticket id="why" rsc="vip" ticket="A" loss-policy="stop"/>',
   'a time rule':
-    '<rsc_location id="why" rsc="vip"><rule id="r" score="-INFINITY"><date_expression id="d" operation="gt" start="2001-01-01"/></rule></rsc_location>',
+    '<rsc_location id="why" rsc="vip"><rule id="r" score="-INFINITY">' +
+    '<date_expression id="d" operation="gt" start="2001-01-01"/></rule></rsc_location>',
   'an attribute that no node has':
-    '<rsc_location id="why" rsc="vip"><rule id="r" score="-INFINITY"><expression id="e" attribute="site" operation="not_defined"/></rule></rsc_location>',
+    '<rsc_location id="why" rsc="vip"><rule id="r" score="-INFINITY">' +
+    '<expression id="e" attribute="site" operation="not_defined"/></rule></rsc_location>',
   'another resource': '<rsc_colocation id="why" rsc="vip" with-rsc="off" score="INFINITY"/>',
 };
 const off = '<meta_attributes id="off-m"><nvpair id="off-r" name="target-role" value="Stopped"/></meta_attributes>';
 
 test.each(Object.entries(rest))('a resource that rests because of %s is no failure', async (_, constraint) => {
   const other = dummy('off').replace('/>', `>${off}</primitive>`);
-  const file = `<configuration><resources>${vip}${other}</resources><constraints>${constraint}</constraints></configuration>`;
+  const sections = `<resources>${vip}${other}</resources><constraints>${constraint}</constraints>`;
+  const file = `<configuration>${sections}</configuration>`;
   await up(file);
   expect(await up(file)).toBe(0);
   expect([...told].join()).toMatch(/vip does not run, .*id="why"/);
@@ -286,7 +290,8 @@ case $1 in
   monitor) [ -e /run/timed.start ] || exit 7; echo "$OCF_RESKEY_CRM_meta_timeout" > /run/timed.monitor ;;
 esac`;
 const timedResource = (id: string, timeout = '') =>
-  `<primitive id="${id}" class="ocf" provider="pacemaker" type="timed"><operations><op id="${id}-m" name="monitor" interval="1s" ${timeout}/></operations></primitive>`;
+  `<primitive id="${id}" class="ocf" provider="pacemaker" type="timed"><operations>` +
+  `<op id="${id}-m" name="monitor" interval="1s" ${timeout}/></operations></primitive>`;
 const ownDefault =
   '<op_defaults><meta_attributes id="mine"><nvpair id="t" name="timeout" value="70s"/></meta_attributes></op_defaults>';
 
@@ -322,7 +327,7 @@ test.each([
   await expect(up(text)).rejects.toThrow(/db.*podman/);
 });
 
-test('a quorum device that people added to corosync.conf stays when a guest joins, and corosync takes the file', async () => {
+test('people’s quorum device stays in corosync.conf when a guest joins, and corosync takes the file', async () => {
   const [a, path] = [host('a'), '/etc/corosync/corosync.conf'];
   const usual = await sh(`cat ${path}`);
   const device = 'device {\\n model: net\\n net {\\n host: 10.0.0.9\\n }\\n }';

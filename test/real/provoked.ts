@@ -34,8 +34,8 @@ const chosen = (all: readonly Provocation[]) =>
   );
 
 /**
- * Tests that make each cause really, one after the other, on a lab that is up: the doctor must name it and nothing else, and
- * the cure must take it away. They leave the lab as it was.
+ * Tests that make each cause really, one after the other, on a lab that is up:
+ * the doctor must name it and nothing else, and the cure must take it away. They leave the lab as it was.
  */
 export function theDoctorNamesEachCause(): void {
   const running = chosen(whileItRuns);

@@ -7,8 +7,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { directory as parent, environment } from './lab.ts';
 
 /*
- * A lab acts only on itself. lab runs in a network namespace that plays its machine. Another namespace plays the LAN and the internet, with a server
- * at each address. So no packet of these tests reaches a real network.
+ * A lab acts only on itself. lab runs in a network namespace that plays its machine. Another namespace plays the LAN
+ * and the internet, with a server at each address. So no packet of these tests reaches a real network.
  */
 
 const directory = join(parent, 'reach');
@@ -18,7 +18,10 @@ const [mirror, proxy, dns] = ['10.99.0.80', '10.99.0.81', '10.99.0.53'];
 const lan = ['10.99.0.12', '172.20.0.1', '192.168.1.1', '100.64.0.9', 'fd99::12'];
 const elsewhere = [internet, credentials, mirror, proxy, dns, ...lan];
 
-/** Connects the namespace of the machine, in which it runs, with that of the process $1. The other arguments are the addresses there. */
+/**
+ * Connects the namespace of the machine, in which it runs, with that of the process $1.
+ * The other arguments are the addresses there.
+ */
 const connect = `lan=$1
 shift
 there() { nsenter --target "$lan" --net "$@"; }

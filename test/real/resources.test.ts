@@ -1,7 +1,9 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ends, inAnna, labIn, moody, upWith, write, writeLab } from './resources-lab.ts';
 
-/* The user's resources in all their forms, on one lab. test/long/resources.test.ts has those that get a guest fenced. */
+/*
+ * The user's resources in all their forms, on one lab. test/long/resources.test.ts has those that get a guest fenced.
+ */
 
 beforeAll(async () => {
   writeLab();
@@ -11,7 +13,7 @@ afterAll(() => labIn('sandbox', 'destroy'));
 
 const cib = () => inAnna('cibadmin -Q -o configuration');
 
-test('an edit of pcs commands arrives, a deleted line goes, and the dry run shows both and changes nothing', async () => {
+test('an edit of pcs commands arrives, a deleted line goes, and the dry run only shows both', async () => {
   const commands = (value: number, last: string) => `touch /root/ran-${value}
 pcs resource config vip > /dev/null 2>&1 || pcs resource create vip ocf:pacemaker:Dummy fake=${value}
 pcs constraint location vip prefers anna
@@ -37,7 +39,7 @@ test('the text of crm configure show is a file of resources, also that of the la
   expect(await inAnna('crm_resource --list-raw')).toBe('fence-anna\nfence-berta\nlb');
 });
 
-test('commands that fail, remove the fencing, or compute a device outside the lab leave the cluster as it is', async () => {
+test('commands that fail, remove the fencing, or compute a device outside the lab change nothing', async () => {
   const before = await cib();
   const device = '<primitive id="cloud" class="stonith" type="fence_aws"/>';
   const hidden = `echo ${Buffer.from(device).toString('base64')} | base64 -d | cibadmin --create -o resources -p`;
@@ -50,13 +52,14 @@ test('commands that fail, remove the fencing, or compute a device outside the la
 test('a property of the file counts, whatever its id is', async () => {
   const pair = '<nvpair id="option-1" name="no-quorum-policy" value="stop"/>';
   await upWith(
-    `<configuration><crm_config><cluster_property_set id="set01">${pair}</cluster_property_set></crm_config></configuration>`,
+    `<configuration><crm_config><cluster_property_set id="set01">${pair}</cluster_property_set>` +
+      '</crm_config></configuration>',
   );
   expect(await inAnna('crm_mon --output-as=xml')).toContain('no-quorum-policy="stop"');
   expect(await ends(0, 'up')).toContain('nothing to do');
 });
 
-test('a resource that can never run on its spare guest is no whole cluster, until the file forbids that guest', async () => {
+test('a cluster is not whole if a resource cannot run on its spare guest, until the file bans it there', async () => {
   const options = { probe_fails_on: 'berta', probe_code: '4' };
   expect(await upWith(moody(options), 1)).toContain('db can never run on berta');
   expect(await ends(0, 'status')).toContain('db can never run on berta');

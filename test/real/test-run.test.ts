@@ -38,7 +38,11 @@ describe('lab test', () => {
   it('gives each test a fresh cluster, and reports why one failed', async () => {
     const { exitCode, stdout, stderr } = await lab('test', 'test/fresh.sh', 'test/fresh.sh', 'test/loss.sh');
     expect(stdout, stderr.slice(-4000)).toMatch(
-      /^(ok {6}test\/fresh\.sh {4}\d.* s\n){2}FAILED {2}test\/loss\.sh {5}\d.* s: lost\n {8}the cluster is kept: lab ssh molly; see lab-report\/loss\/report.html$/,
+      new RegExp(
+        /^(ok {6}test\/fresh\.sh {4}\d.* s\n){2}/.source +
+          /FAILED {2}test\/loss\.sh {5}\d.* s: lost\n/.source +
+          / {8}the cluster is kept: lab ssh molly; see lab-report\/loss\/report.html$/.source,
+      ),
     );
     expect(exitCode).toBe(1);
     const timeline = readFileSync(join(directory, 'lab-report/loss/timeline.log'), 'utf8');

@@ -31,7 +31,8 @@ const controld = (text: string) => `pacemaker-controld[41]:  notice: ${text}`;
 
 /** `tally on molly: promoted 0-6, demoting 6-7` */
 const shown = ({ guest, resource, spans }: Lane) =>
-  `${resource === undefined ? '' : `${resource} on `}${guest}: ${spans.map(({ state, from, to }) => `${state} ${from / 1000}-${to / 1000}`).join(', ')}`;
+  `${resource === undefined ? '' : `${resource} on `}${guest}: ` +
+  spans.map(({ state, from, to }) => `${state} ${from / 1000}-${to / 1000}`).join(', ');
 
 test('the lanes show where a resource ran, and in which role, also before the first line of the log', () => {
   const atBegin = {

@@ -22,7 +22,10 @@ const ofAda: Machine = {
 };
 const labOn = (machine: Machine) => ({ ...readLab('guests: {molly: {}}', 'lab.yaml'), machine });
 
-/** A machine on which an empty box ends with these words. The answers of all other programs and its other files are those of a good machine. */
+/**
+ * A machine on which an empty box ends with these words.
+ * The answers of all other programs and its other files are those of a good machine.
+ */
 function machineWhere(words: string, answers: Texts = {}, moreFiles: Texts = {}): Host {
   const user = { 'id -un': 'ada\n', 'id -u': '1000\n' };
   const good = { ...user, 'uname -r': '6.1.0-41-amd64\n', 'stat -f': '99999999 4096\n' };
@@ -79,7 +82,7 @@ const ubuntu = { '/proc/sys/kernel/apparmor_restrict_unprivileged_userns': '1\n'
 const withoutIds = { '/etc/subuid': '' };
 const profile = profileFor(process.execPath);
 
-test('on Ubuntu, the first answer names all that is missing, the narrow cure first, and what the wide one costs', async () => {
+test('on Ubuntu, the first answer names all that is missing, the narrow cure, then the wide one’s cost', async () => {
   const lines = (await check(machineWhere(refused, {}, { ...ubuntu, ...withoutIds })))?.split('\n');
 
   expect(lines).toEqual([

@@ -80,7 +80,8 @@ test('a box sees no file of the machine, whatever its root did before the last s
   const own = await mountsIn(state);
   expect(own).toEqual(expect.arrayContaining(['/', '/proc', '/run', '/guests']));
 
-  // A program that does nothing, and links that lead to other places before lab has left the root directory of the machine.
+  // A program that does nothing, and links that lead to other places before lab has left the root
+  // directory of the machine.
   program(join(changes, 'bin/umount'), 'exit 0');
   for (const path of ['run2', 'root/run2/machine']) mkdirSync(join(changes, path), { recursive: true });
   for (const [name, target] of Object.entries({ run: '../root/run2', tmp: 'root/run2/machine', guests: '/tmp' })) {

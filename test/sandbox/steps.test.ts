@@ -100,7 +100,7 @@ test('slirp4netns runs outside of the box, where no process of the box can take 
   expect(connect).not.toContain('nsenter');
 });
 
-test('the box sees a copy of an image that lab.yaml names, because root in the box could write the original', async () => {
+test('the box sees a copy of an image of lab.yaml, because root in the box could write the original', async () => {
   const install = `install: {copy: /home/me/done.img, sha256: "${'0'.repeat(64)}"}`;
   const copying = readLab(`hypervisor: kvm\nguests: {molly: {}}\nimage: {${install}}`, 'lab.yaml');
   const images = [{ image: copying.image, system: undefined, bootFiles: [] }];

@@ -9,7 +9,10 @@ import { scratch } from '../cli/process.ts';
 
 // @module-tag system
 
-/** Starts a process that stands for unshare(1): it has the directory in its arguments, and a child that is called systemd. */
+/**
+ * Starts a process that stands for unshare(1): it has the directory in its arguments,
+ * and a child that is called systemd.
+ */
 async function startBox(home: string) {
   const directory = scratch();
   const state = join(directory, home);

@@ -85,7 +85,11 @@ test('a link inside a tree never leads out of it', async () => {
 test('xl: the cookbook’s disk access is refused, and what it makes is unknown to libvirt', async () => {
   const { sh, at } = await labThatIsUp();
   const file = (access: string) =>
-    `name = "felix"\nmemory = 128\nbootloader = "pygrub"\ndisk = [ "file:/guests/default.img,xvda,${access}" ]\nvif = [ "mac=00:16:3e:00:aa:01,bridge=xenbr0" ]\n`;
+    'name = "felix"\n' +
+    'memory = 128\n' +
+    'bootloader = "pygrub"\n' +
+    `disk = [ "file:/guests/default.img,xvda,${access}" ]\n` +
+    'vif = [ "mac=00:16:3e:00:aa:01,bridge=xenbr0" ]\n';
   writeFileSync(at('dom0', 'etc/xen/felix'), file('w!'));
   expect(await sh('dom0', 'xl create /etc/xen/felix')).toMatchObject({
     code: 1,
@@ -118,7 +122,7 @@ test('a Reader refuses commands that may change something, and reading writes no
   expect(readFileSync(at('', 'state.json'))).toEqual(before);
 });
 
-test('whoever looks after a command sees what it did, also together with those who began to look before it', async () => {
+test('a read after a command sees what the command did, also together with reads that began before it', async () => {
   const { hosts } = await labThatIsUp();
   const [dom0, local] = [hosts.host('dom0'), hosts.host('local')];
   const others: Promise<unknown>[] = [];

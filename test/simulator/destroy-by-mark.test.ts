@@ -29,7 +29,7 @@ test('lab destroy removes what carries the mark of the lab, although lab.yaml ha
   expect(left).toEqual(['/etc/fence_virt.conf', '/run/cluster-lab']);
 });
 
-test('lab destroy leaves copies of what lab made, although they have its mark, and says which files a clone uses', async () => {
+test('lab destroy leaves copies of what lab made, despite their mark, and says which files a clone uses', async () => {
   const { at, sh, hosts } = await labThatIsUp();
   const dom0 = hosts.host('dom0');
   const xml = (await sh('dom0', 'virsh -c xen:///system dumpxml --inactive molly')).stdout;

@@ -6,7 +6,10 @@ import { certain } from '../../src/model/certain.ts';
 import { course } from './trees.ts';
 import { lab, labThatIsUp } from './world.ts';
 
-/** What `virsh snapshot-create-as --disk-only` makes of the disk in the definition, and `virsh blockcopy --pivot` (libvirt 9.0). */
+/**
+ * What `virsh snapshot-create-as --disk-only` makes of the disk in the definition,
+ * and `virsh blockcopy --pivot` (libvirt 9.0).
+ */
 const exchanges: readonly [string, string][] = [
   [
     'a snapshot',

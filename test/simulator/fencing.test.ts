@@ -35,7 +35,12 @@ test('the null test passes with exit code 1, and dom0 logs the request', async (
   expect({ code, stdout }).toEqual({ code: 1, stdout: transcript });
   expect(passed).toBe(true);
   expect(log).toMatch(
-    /^Request 0 seqno \d+ domain frederick\nPlain TCP request\nRequest 0 seqno \d+ src 192.168.77.11 target frederick\nNULL operation: returning failure\n$/,
+    new RegExp(
+      /^Request 0 seqno \d+ domain frederick\n/.source +
+        /Plain TCP request\n/.source +
+        /Request 0 seqno \d+ src 192.168.77.11 target frederick\n/.source +
+        /NULL operation: returning failure\n$/.source,
+    ),
   );
 });
 
@@ -171,7 +176,7 @@ test('without its drop-in the daemon answers, and logs no request', async () => 
   expect(log).toBe('-- No entries --\n');
 });
 
-test('it does not start without a key, on a foreign hypervisor, or with a configuration that cannot be read', async () => {
+test('it does not start without a key, on a foreign hypervisor, or with an unreadable configuration', async () => {
   const world = await labThatIsUp();
   const conf = world.at('dom0', 'etc/fence_virt.conf');
   const right = readFileSync(conf, 'utf8');

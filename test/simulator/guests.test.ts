@@ -3,7 +3,8 @@ import { expect, test } from 'vitest';
 import { aMoment, clockStands, lab, labThatIsUp, openWorld, type TestWorld } from './world.ts';
 
 const failed =
-  "error: Failed to start domain 'frederick'\nerror: internal error: libxenlight failed to create new domain 'frederick'\n";
+  "error: Failed to start domain 'frederick'\n" +
+  "error: internal error: libxenlight failed to create new domain 'frederick'\n";
 
 /** Frederick, off without a word to his cluster. */
 async function withFrederickOff(): Promise<TestWorld> {
@@ -16,11 +17,13 @@ async function withFrederickOff(): Promise<TestWorld> {
 test('virsh tells what a real one told', async () => {
   const { sh } = await withFrederickOff();
   expect(await sh('dom0', 'virsh list --all')).toMatchObject({
-    stdout:
-      ' Id   Name        State\n----------------------------\n 0    Domain-0    running\n 2    molly       running\n -    frederick   shut off\n\n'.replace(
-        '2    molly',
-        `${(await sh('dom0', 'virsh domid molly')).stdout.trim()}    molly`,
-      ),
+    stdout: (
+      ' Id   Name        State\n' +
+      '----------------------------\n' +
+      ' 0    Domain-0    running\n' +
+      ' 2    molly       running\n' +
+      ' -    frederick   shut off\n\n'
+    ).replace('2    molly', `${(await sh('dom0', 'virsh domid molly')).stdout.trim()}    molly`),
   });
   expect(await sh('dom0', 'virsh start molly')).toEqual({
     code: 1,
@@ -145,7 +148,7 @@ test('another host key than the pinned one is refused, and so is an unknown one'
   expect(await right.sh('molly', 'true')).toEqual({ code: 255, stdout: '', stderr: 'Host key verification failed.\n' });
 });
 
-test('corosync: no configuration is passed over, no authkey fails, other keys form no cluster, one node has no quorum', async () => {
+test('corosync needs a configuration and a key to start, equal keys to join, and two nodes for quorum', async () => {
   const world = await labThatIsUp();
   const { sh, at } = world;
   for (const name of ['molly', 'frederick']) await sh(name, 'systemctl stop corosync');
@@ -157,7 +160,8 @@ test('corosync: no configuration is passed over, no authkey fails, other keys fo
   expect(await sh('molly', 'cibadmin -Q')).toMatchObject({
     code: 102,
     stderr:
-      'Could not connect to the CIB: Transport endpoint is not connected\nInit failed, could not perform requested operations\n',
+      'Could not connect to the CIB: Transport endpoint is not connected\n' +
+      'Init failed, could not perform requested operations\n',
   });
   await sh('molly', 'mv /etc/corosync/corosync.conf /root/conf');
   expect(await sh('molly', 'systemctl start corosync')).toMatchObject({ code: 0 });

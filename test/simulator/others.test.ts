@@ -28,9 +28,13 @@ async function put({ at, sh }: TestWorld, path: string, text: string, owner?: st
 const conf = (world: TestWorld) => readFileSync(world.at('dom0', 'etc/fence_virt.conf'), 'utf8');
 const tools = 'apt-get install --yes attr fence-virt fence-virtd mmdebstrap';
 const domain = (name: string, more = '') =>
-  `<domain type='xen'><name>${name}</name><uuid>6a1b6f0c-0000-4000-8000-00000000000a</uuid>${more}<memory unit='MiB'>128</memory><vcpu>1</vcpu><os><type arch='x86_64' machine='xenpv'>linux</type></os><devices><interface type='bridge'><mac address='00:16:3e:77:00:01'/><source bridge='xenbr0'/></interface></devices></domain>`;
+  `<domain type='xen'><name>${name}</name><uuid>6a1b6f0c-0000-4000-8000-00000000000a</uuid>${more}` +
+  "<memory unit='MiB'>128</memory><vcpu>1</vcpu><os><type arch='x86_64' machine='xenpv'>linux</type></os>" +
+  "<devices><interface type='bridge'><mac address='00:16:3e:77:00:01'/>" +
+  "<source bridge='xenbr0'/></interface></devices></domain>";
 const dogs =
-  "<metadata><lab:guest xmlns:lab='urn:cluster-lab' lab='dogs' guest='molly' uuid='6a1b6f0c-0000-4000-8000-00000000000a' given=''/></metadata>";
+  "<metadata><lab:guest xmlns:lab='urn:cluster-lab' lab='dogs' guest='molly' " +
+  "uuid='6a1b6f0c-0000-4000-8000-00000000000a' given=''/></metadata>";
 const name = (world: TestWorld, text: string) => world.sh('dom0', 'virsh -c xen:///system define /dev/stdin', text);
 
 /** Starts a domain of somebody else with xl. */

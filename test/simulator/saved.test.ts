@@ -36,7 +36,7 @@ test('lab up writes nothing to the disk of a saved guest, and continues it', asy
   expect(await onDisk()).toBe('change');
 });
 
-test('a node of a cluster does not come back with its saved memory: lab up stops before it changes anything', async () => {
+test('a cluster node does not come back with its saved memory: lab up stops before it changes anything', async () => {
   const { sh, hosts } = await labThatIsUp();
   await sh('dom0', 'virsh managedsave molly');
   const { steps, failed } = await course(hosts, recipes(lab));

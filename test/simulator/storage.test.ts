@@ -59,7 +59,8 @@ test('a GFS2 of another cluster is refused', async () => {
 test('the lock manager does not start without fencing, and the disk is let go of', async () => {
   const world = await labThatIsUp();
   const off =
-    '<crm_config><cluster_property_set id="cib-bootstrap-options"><nvpair id="cib-bootstrap-options-stonith-enabled" name="stonith-enabled" value="false"/></cluster_property_set></crm_config>';
+    '<crm_config><cluster_property_set id="cib-bootstrap-options"><nvpair id="cib-bootstrap-options-stonith-enabled" ' +
+    'name="stonith-enabled" value="false"/></cluster_property_set></crm_config>';
   expect((await world.sh('molly', 'cibadmin --modify --allow-create -o crm_config --xml-pipe', off)).code).toBe(0);
   expect((await world.sh('molly', 'ls /shared')).code).not.toBe(0);
   // lab up switches fencing on again.
@@ -84,7 +85,10 @@ test(
 
 const tied = withQuorumDisk(lab);
 
-/** A lab that is up without sbd, where sbd is installed then: its package enables it, and its configuration names no disk. */
+/**
+ * A lab that is up without sbd, where sbd is installed then: its package enables it,
+ * and its configuration names no disk.
+ */
 async function withSbd(): Promise<TestWorld> {
   const world = await labThatIsUp();
   expect((await world.sh('molly', 'apt-get install --yes sbd')).code).toBe(0);
@@ -120,7 +124,8 @@ test('a blank disk is taken, our own adopted, and nothing else touched', async (
 
   await sh('molly', 'sbd -d /dev/xvdb create');
   await expect(check(world, '9.quorum-disk')).rejects.toThrow(
-    'the quorum disk /dev/xvdb has the time-outs 5 s (watchdog) and 10 s (msgwait); a token of 21000 ms needs 30 and 60',
+    'the quorum disk /dev/xvdb has the time-outs 5 s (watchdog) and 10 s (msgwait); ' +
+      'a token of 21000 ms needs 30 and 60',
   );
 
   // What is blank again may be taken again.

@@ -102,7 +102,7 @@ test.each([
   },
 );
 
-test('a guest that KVM stopped with an internal error is emulated; a guest that somebody paused continues with KVM', async () => {
+test('a guest is emulated after an internal error of KVM, but continues with KVM if somebody paused it', async () => {
   const world = await hostWithKvm();
   await up(world);
   for (const { name } of lab.guests) await world.sh('dom0', `virsh suspend ${name}`);

@@ -137,7 +137,10 @@ export function clockStands(): () => void {
   return () => clock.mockRestore();
 }
 
-/** The fencer of a guest gave up asking the CIB manager when it started, as it does on a guest that is too slow (measured). */
+/**
+ * The fencer of a guest gave up asking the CIB manager when it started,
+ * as it does on a guest that is too slow (measured).
+ */
 export async function loseFencer(world: TestWorld, guest: string): Promise<void> {
   const path = world.at('', 'state.json');
   const state = JSON.parse(readFileSync(path, 'utf8')) as State;

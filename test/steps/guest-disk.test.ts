@@ -11,7 +11,10 @@ import type { GuestFile } from '../../src/steps/guest-files.ts';
 
 // @module-tag system
 
-/* Writes to real ext4 images. The guest has prepared them, and may want to reach the files of the host. The tests need root, as lab on a host. */
+/*
+ * Writes to real ext4 images. The guest has prepared them, and may want to reach the files of the host.
+ * The tests need root, as lab on a host.
+ */
 
 process.env.PATH = `${process.env.PATH}:/usr/sbin:/sbin`;
 const host = new ShellHost('host', async () => localChannel);

@@ -154,7 +154,9 @@ it.each([
 });
 
 const naming = (name: string) =>
-  `setup:\n  files: [{from: motd, to: /etc/foo.conf}]\n  run: [{command: touch /root/told, files: [${name}]}, touch /root/other]`;
+  'setup:\n' +
+  '  files: [{from: motd, to: /etc/foo.conf}]\n' +
+  `  run: [{command: touch /root/told, files: [${name}]}, touch /root/other]`;
 
 it.each(['motd', '/etc/foo.conf'])('runs a command again when the file that it names as %s changes', async (name) => {
   await given();

@@ -77,9 +77,14 @@ test('apt removes no package of a host, and lab says which one is in the way', a
   const install = (await missingPackages(hostWith('ID=debian\n', ''), ['mmdebstrap'])).at(-1) as CommandChange;
   expect(install.argv).toContain('--no-remove');
   const stdout =
-    'The following packages will be REMOVED:\n  their-bootstrap\n  manager\nThe following NEW packages will be installed:\n  mmdebstrap\n';
+    'The following packages will be REMOVED:\n' +
+    '  their-bootstrap\n' +
+    '  manager\n' +
+    'The following NEW packages will be installed:\n' +
+    '  mmdebstrap\n';
   expect(install.explain?.({ argv: install.argv, code: 100, stdout, stderr: '' })).toBe(
-    'this would remove their-bootstrap manager; if you want that, run on the host: apt-get update && apt-get install mmdebstrap',
+    'this would remove their-bootstrap manager; ' +
+      'if you want that, run on the host: apt-get update && apt-get install mmdebstrap',
   );
 });
 

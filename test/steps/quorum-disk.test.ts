@@ -2,8 +2,8 @@ import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { lab, scratch } from '../cli/process.ts';
 
-// The cluster of the labs with a quorum disk, as a person reads it before there is anything: what goes into a guest's disk for it,
-// and chapter 9.
+// The cluster of the labs with a quorum disk, as a person reads it before there is anything:
+// what goes into a guest's disk for it, and chapter 9.
 test.each(['quorum-disk', 'document-quorum-disk'])('the dry-run of %s', async (name) => {
   const file = resolve(`test/interruptions/labs/${name}.yaml`);
   const run = await lab(['up', '--dry-run', '--host', 'simulated:world', '--file', file], { cwd: scratch() });

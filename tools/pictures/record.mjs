@@ -8,7 +8,10 @@ const sampleMs = 250;
 const keyMs = 60;
 const readingMs = 2000;
 
-/** The cells of a row, joined where they look alike: `{ column, text, colour, isBold, isDim }`. Blank cells are left out. */
+/**
+ * The cells of a row, joined where they look alike: `{ column, text, colour, isBold, isDim }`.
+ * Blank cells are left out.
+ */
 function piecesOf(row) {
   const pieces = [];
   for (let column = 0; column < row.length; column++) {

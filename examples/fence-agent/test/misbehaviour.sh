@@ -1,5 +1,6 @@
 #!/bin/bash
-# Lets the fence device of frederick misbehave in each way, and lets the cluster fence him. Success must mean that he was really off.
+# Lets the fence device of frederick misbehave in each way, and lets the cluster fence him.
+# Success must mean that he was really off.
 domain() { lab sandbox ssh -- virsh domid frederick; }
 
 compare() {

@@ -7,8 +7,8 @@ import fish from './completion.fish';
 import zsh from './completion.zsh';
 
 /**
- * Shell functions that call `lab completion words`. If it prints no suggestions, the shell suggests files. They drop its errors, because
- * these would appear in the middle of the line that the user is typing.
+ * Shell functions that call `lab completion words`. If it prints no suggestions, the shell suggests files.
+ * They drop its errors, because these would appear in the middle of the line that the user is typing.
  */
 const scripts = { bash, zsh, fish };
 
@@ -32,7 +32,10 @@ command
     if (lab) for (const word of suggestions(lab, words)) process.stdout.write(`${word}\n`);
   });
 
-/** Returns the words that complete what the user is typing. @param words the words after `lab`, the unfinished one last */
+/**
+ * Returns the words that complete what the user is typing.
+ * @param words the words after `lab`, the unfinished one last
+ */
 function suggestions(lab: Command, words: readonly string[]): readonly string[] {
   const typed = words.at(-1) ?? '';
   const before = words.slice(0, -1);

@@ -24,7 +24,10 @@ Examples:
     }),
   );
 
-/** The guests that the paths name. @throws BadInput if a path names another host, because scp would connect to it, or if no path names a guest */
+/**
+ * The guests that the paths name.
+ * @throws BadInput if a path names another host, because scp would connect to it, or if no path names a guest
+ */
 function guestsIn(lab: Lab, paths: readonly string[]): readonly Guest[] {
   const names = new Set(paths.flatMap((path) => /^([^/:]+):/.exec(path)?.[1] ?? []));
   const guests = [...names].map((name) => guestNamed(lab, name));

@@ -22,10 +22,14 @@ interface Options extends LabFlags, ClientOptions {
 
 export const random = withClientOptions(
   labCommand(`
-Each kind of fault comes once, in a random order. The rules are those of lab check: a resource must be active on another guest
-before lab repairs anything, and never on two. No action of an agent may fail. With clients, no acknowledged write may be lost.
-The run ends at the first mistake. In a sandbox, lab then finds the fewest faults that still fail, and writes them into test/.
-lab-report/random-SEED/report.html shows what happened. history.jsonl beside it has the form that Jepsen's checkers read.
+Each kind of fault comes once, in a random order. \
+The rules are those of lab check: a resource must be active on another guest
+before lab repairs anything, and never on two. No action of an agent may fail. \
+With clients, no acknowledged write may be lost.
+The run ends at the first mistake. \
+In a sandbox, lab then finds the fewest faults that still fail, and writes them into test/.
+lab-report/random-SEED/report.html shows what happened. \
+history.jsonl beside it has the form that Jepsen's checkers read.
 
 Examples:
   lab fault random
@@ -44,7 +48,8 @@ Exit codes: 0 the cluster survived each fault; 1 it did not; 2 bad input.`),
 
 export const replay = withClientOptions(
   labCommand(`
-@NAME is the guest on which this resource is active at that time. lab fault random writes such a command for a failing run.
+@NAME is the guest on which this resource is active at that time. \
+lab fault random writes such a command for a failing run.
 
 Examples:
   lab fault replay 'power @web' 'standby @web'

@@ -28,7 +28,8 @@ export type InitIo = Pick<typeof process, 'stdin' | 'stdout'>;
 export async function init({ yes = false, file }: InitOptions, io: InitIo = process): Promise<void> {
   if (!yes && !(io.stdin.isTTY && io.stdout.isTTY))
     throw badInput('lab init', 'found no terminal for the questions', 'lab init --yes writes the defaults.');
-  // Check before asking questions, so that nobody answers them for nothing. The `wx` flag below is the check that counts.
+  // Check before asking questions, so that nobody answers them for nothing.
+  // The `wx` flag below is the check that counts.
   if (existsSync(file)) throw badInput(file, 'exists already', 'Rename it, or choose another file with --file.');
   const text = labYaml(yes ? DEFAULT_ANSWERS : await ask(io));
   await writeFile(file, text, { flag: 'wx' }).catch((error: unknown) => {

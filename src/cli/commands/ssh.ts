@@ -28,7 +28,10 @@ Examples:
     });
   });
 
-/** Runs a command in all guests. Each line of output begins with the guest's name. @returns the highest exit code: 255 if ssh failed */
+/**
+ * Runs a command in all guests. Each line of output begins with the guest's name.
+ * @returns the highest exit code: 255 if ssh failed
+ */
 async function inAllGuests({ lab, hosts }: Context, words: readonly string[]): Promise<number> {
   const inOne = async ({ name }: { readonly name: string }) => {
     const child = startApart(await hosts.argv(name, commandOf(words), false), ['ignore', 'pipe', 'pipe']);

@@ -87,5 +87,8 @@ function showCluster({ quorate, fencing = {}, leaders = {} }: Status): string {
 }
 
 function showUnfinished({ command: interrupted, at, ids }: Unfinished): string {
-  return `the run of ${at} was interrupted${ids.length > 0 ? ` at ${ids.join(', ')}` : ''}; to resume: ${typed(interrupted)}`;
+  return (
+    `the run of ${at} was interrupted${ids.length > 0 ? ` at ${ids.join(', ')}` : ''}; ` +
+    `to resume: ${typed(interrupted)}`
+  );
 }

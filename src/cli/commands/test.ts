@@ -23,10 +23,12 @@ interface Options extends LabFlags, WhichRuns, ClientOptions, Pick<TestChoices, 
 
 export const command = withClientOptions(
   labCommand(`
-Each test begins with the cluster as it was after lab up. What happened in the guests since is lost. On a terminal, lab asks first.
+Each test begins with the cluster as it was after lab up. \
+What happened in the guests since is lost. On a terminal, lab asks first.
 A test reaches the guests by name. It has lab, ssh and scp in its PATH, and the names and addresses of the guests in
 LAB_GUESTS and LAB_ADDRESSES. lab-report/TEST/report.html shows what happened.
-With --write and --read, clients use your software during each test. The test also fails if the software loses what it acknowledged.
+With --write and --read, clients use your software during each test. \
+The test also fails if the software loses what it acknowledged.
 With --jobs 4, lab makes up to three further clusters with the same names and addresses. They run only during the tests.
 With containers and five tests or more, spare clusters boot while a test runs. --jobs 1 switches that off.
 
@@ -38,7 +40,8 @@ Examples:
   lab test --jobs 4
   lab test --shard 2/5 --junit results-2.xml
 
-Exit codes: 0 all tests passed; 1 a test failed; 2 bad input; 3 the cluster did not start; 4 another run uses the lab.`),
+Exit codes: 0 all tests passed; 1 a test failed; 2 bad input; \
+3 the cluster did not start; 4 another run uses the lab.`),
 )
   .argument('[test...]', 'programs that end with exit code 0 if they pass; default: each file in test/')
   .option('--repeat <N>', 'run each test N times', count, 1)

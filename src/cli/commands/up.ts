@@ -21,11 +21,13 @@ Examples:
   .option('--dry-run', 'print every command and file, change nothing')
   .option(
     '--yes',
-    'agree to losses that the plan shows, and to files from outside the project; files that were edited by hand are kept as copies',
+    'agree to losses that the plan shows, and to files from outside the project; ' +
+      'files that were edited by hand are kept as copies',
   )
   .option(
     '--adopt <NAME>',
-    'take over a domain or a file that lab did not make, or a lab of somebody else (repeatable); all: whatever is there',
+    'take over a domain or a file that lab did not make, or a lab of somebody else (repeatable); ' +
+      'all: whatever is there',
     repeated,
   )
   .option('--brief', 'print no next commands; in a pipe or a log, print only the steps that change something')

@@ -14,8 +14,9 @@ const FEW = 3;
 const withoutNumbers = (says: string) => says.replace(/\d+/g, '');
 
 /**
- * The output for pipes, logs and dry runs: a heading for each chapter, and a line for each step. Steps run side by side, but their lines
- * come in the order of the outline: the line of a step waits until all steps before it have ended.
+ * The output for pipes, logs and dry runs: a heading for each chapter, and a line for each step.
+ * Steps run side by side, but their lines come in the order of the outline:
+ * the line of a step waits until all steps before it have ended.
  */
 export class PlainView {
   readonly #history: History;
@@ -111,8 +112,8 @@ export class PlainView {
   }
 
   /**
-   * Prints what slow steps are doing: soon if it is new, else every 30 seconds, so that nobody thinks that lab hangs. Steps of later
-   * chapters appear only while no step of the current chapter runs.
+   * Prints what slow steps are doing: soon if it is new, else every 30 seconds, so that nobody thinks that lab hangs.
+   * Steps of later chapters appear only while no step of the current chapter runs.
    */
   #printProgress(): void {
     const [chapter] = this.#chapters;

@@ -42,13 +42,14 @@ export class History {
       return `nothing to do: ${counted(met, 'step')} up to date, ${time}`;
     if (!this.outline?.dryRun) return `${changed} changed, ${met} up to date, ${time}`;
     const more = [later && `${later} decided later`, failed && `${failed} failed`];
-    return `${[`${changed} to change`, `${met} up to date`, ...more, time].filter(Boolean).join(', ')}; nothing was touched`;
+    const parts = [`${changed} to change`, `${met} up to date`, ...more, time].filter(Boolean);
+    return `${parts.join(', ')}; nothing was touched`;
   }
 }
 
 /**
- * The end of a run. If not all went well, it tells what failed, what remains, and how to resume. If the same command must fail
- * again, only the hint tells how to go on.
+ * The end of a run. If not all went well, it tells what failed, what remains, and how to resume.
+ * If the same command must fail again, only the hint tells how to go on.
  */
 export function summaryOf(history: History, resume: string, paint: Paint) {
   if (!history.outline) return undefined;

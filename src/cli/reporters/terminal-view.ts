@@ -32,7 +32,8 @@ export class TerminalView {
   readonly #open = new Map<OutlinedChapter, { readonly task: Task; readonly end: () => void }>();
   #list: Promise<unknown> = Promise.resolve();
   #isClosed = false;
-  // Draw by the clock and not after each event, because a run has hundreds of events, and the elapsed times change without any.
+  // Draw by the clock and not after each event, because a run has hundreds of events,
+  // and the elapsed times change without any.
   readonly #timer = setInterval(() => this.#draw(), 100).unref();
 
   constructor(history: History, paint: Paint, stdout: NodeJS.WriteStream) {

@@ -4,7 +4,10 @@ import { elapsed } from '../../model/text.ts';
 import { typed } from '../called.ts';
 import { canOverwrite, withCursor } from '../terminal.ts';
 
-/** Prints a line for each result. On a terminal, one more line shows which tests run. @param guest the guest in the hint to log in */
+/**
+ * Prints a line for each result. On a terminal, one more line shows which tests run.
+ * @param guest the guest in the hint to log in
+ */
 export function testsView(paths: readonly string[], guest: string) {
   const width = Math.max(...paths.map(({ length }) => length));
   const isTerminal = canOverwrite(process.stdout);

@@ -18,7 +18,10 @@ export function heading({ id, title }: { readonly id: string; readonly title: st
   return /^\d+$/.test(id) ? `${id} ${title}` : title;
 }
 
-/** The title of a step with the name of its host. Leaves out the host that runs the guests, because most steps run there. */
+/**
+ * The title of a step with the name of its host.
+ * Leaves out the host that runs the guests, because most steps run there.
+ */
 export function titleAndHost({ title, host }: NodeInfo): string {
   // Events do not tell whether a host runs the guests. Its name does, because no guest can be called dom0 or host.
   return ['dom0', 'host'].includes(host) || title.includes(host) ? title : `${title} (${host})`;

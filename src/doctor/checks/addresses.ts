@@ -48,7 +48,10 @@ export const hostAnswers = (lab: LabOnHost, judge: (host: Reader) => Promise<Res
     return broken(says, { name: 'host-unreachable', says, cure: howToReach(lab.host.name, result) });
   });
 
-/** What to do if the host does not answer. `lab up` makes a missing sandbox. For any other host, the error contains the command to try. */
+/**
+ * What to do if the host does not answer. `lab up` makes a missing sandbox.
+ * For any other host, the error contains the command to try.
+ */
 function howToReach(host: string, error: LabError): Cure {
   const attempt = /^try: (.*)$/.exec(error.hint ?? '')?.[1];
   if (attempt !== undefined) return { says: `start ${host}, or name another with --host; then try`, command: attempt };
@@ -73,7 +76,10 @@ export async function answeringGuests(host: Reader, lab: Lab, guests = lab.guest
   return new Set(stdout.split('\n').map((line) => line.split(' ')[0] ?? ''));
 }
 
-/** The MAC of the machine that uses an address, or `HOST itself`, and the state of this entry in the host's ARP table (ip-neighbour(8)). */
+/**
+ * The MAC of the machine that uses an address, or `HOST itself`, and the state of this entry in the host's ARP table
+ * (ip-neighbour(8)).
+ */
 async function neighbour(host: Reader, address: string) {
   const [isOwn, { stdout }] = await Promise.all([
     hasAddress(host, address),
@@ -85,8 +91,8 @@ async function neighbour(host: Reader, address: string) {
 }
 
 /**
- * Finds a guest that is off, and whose address another machine uses. Checks only a network that lab did not make, because other people
- * choose addresses there too.
+ * Finds a guest that is off, and whose address another machine uses.
+ * Checks only a network that lab did not make, because other people choose addresses there too.
  */
 export async function takenAddress(readers: Readers, lab: Lab, isRunning: IsRunning): Promise<Broken | undefined> {
   const { host } = readers;
@@ -97,7 +103,8 @@ export async function takenAddress(readers: Readers, lab: Lab, isRunning: IsRunn
   if (off.length > 0) await host.read(['ssh-keyscan', '-T', '1', ...off.map(({ address }) => address)]);
   for (const { name, address, mac } of off) {
     const other = await neighbour(host, address);
-    // The ARP entry may be old, or have the guest's own MAC. Then only an answer to ping proves that a machine uses the address.
+    // The ARP entry may be old, or have the guest's own MAC.
+    // Then only an answer to ping proves that a machine uses the address.
     const isTaken =
       (other.state === 'REACHABLE' && other.mac !== mac.toLowerCase()) ||
       (other.mac !== undefined && (await host.read(['ping', '-c', '1', '-W', '1', address])).code === 0);
@@ -151,7 +158,10 @@ async function checkAddress(
   };
 }
 
-/** Matches console lines that show how far a boot is. Only the last match counts, because the log also has earlier boots. */
+/**
+ * Matches console lines that show how far a boot is.
+ * Only the last match counts, because the log also has earlier boots.
+ */
 const milestones =
   'Loading Linux |Loading initial ramdisk|Linux version [0-9]|INIT: version |[^[:space:]]+ login:|reboot: [A-Z]';
 

@@ -48,7 +48,10 @@ export async function brokenBridge(host: Reader, lab: LabOnHost, network: Networ
   return { name: 'bridge-missing', says: isNamed ? `${host.name} has no Linux bridge ${bridge}` : none, cure };
 }
 
-/** Suggests the bridges of the host. lab does not choose one, because only the user knows which bridge the guests may use. */
+/**
+ * Suggests the bridges of the host.
+ * lab does not choose one, because only the user knows which bridge the guests may use.
+ */
 async function otherBridge(host: Reader, lab: LabOnHost, network: Network): Promise<Cure> {
   const cards = await cardsWithAddress(host);
   const bridges = await Promise.all(cards.map(({ card }) => host.stat(`/sys/class/net/${card}/bridge`)));

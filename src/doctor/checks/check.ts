@@ -22,7 +22,9 @@ export interface Cure {
 
 /** A reason why fencing does not work. */
 export interface Cause {
-  /** The name of the cause. Never change it, because scripts may test for it. docs/reference/doctor.md lists all names. */
+  /**
+   * The name of the cause. Never change it, because scripts may test for it. docs/reference/doctor.md lists all names.
+   */
   readonly name: string;
   readonly says: string;
   readonly cure: Cure;
@@ -73,7 +75,10 @@ export const unknown = (saw: string): Result => ({ state: 'unknown', saw });
 
 export const firstLine = (text: string): string => text.trim().split('\n')[0] ?? '';
 
-/** Reads from all guests at the same time. `silent` are the guests that did not answer. The check `addresses` reports them. */
+/**
+ * Reads from all guests at the same time. `silent` are the guests that did not answer.
+ * The check `addresses` reports them.
+ */
 export async function readGuests<T>(lab: Lab, readers: Readers, read: (guest: Reader) => Promise<T>) {
   const results = await Promise.all(
     lab.guests.map(async (guest) => ({ guest, answer: await orFailure(() => read(readers.on(guest.name))) })),

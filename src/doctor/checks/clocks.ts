@@ -6,8 +6,8 @@ import { readGuests, broken, commandCure, holds, type Check, check, unknown } fr
 const tolerance = 30;
 
 /**
- * Compares the clocks of the guests with that of the host. lab reads the host's clock before and after, because a busy guest may answer
- * after a minute.
+ * Compares the clocks of the guests with that of the host.
+ * lab reads the host's clock before and after, because a busy guest may answer after a minute.
  */
 export const clocksAgree = (lab: LabOnHost): Check =>
   check('clocks', lab, async (readers) => {

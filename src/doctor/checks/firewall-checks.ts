@@ -4,8 +4,9 @@ import { textOf } from '../../model/change.ts';
 import { readGuests, broken, type Cause, type Cure, holdsExcept, namesOf, type Check, check } from './check.ts';
 
 /**
- * Finds a firewall that separates the guests from each other. Docker makes the host drop all forwarded packets that no rule accepts. With
- * the module br_netfilter, which Docker and Kubernetes load, this includes packets between two ports of a bridge.
+ * Finds a firewall that separates the guests from each other.
+ * Docker makes the host drop all forwarded packets that no rule accepts.
+ * With the module br_netfilter, which Docker and Kubernetes load, this includes packets between two ports of a bridge.
  */
 export async function guestsApart(host: Reader, bridge: string): Promise<Cause | undefined> {
   const [bridgeFilter, { stdout: rules }] = await Promise.all([
@@ -14,20 +15,22 @@ export async function guestsApart(host: Reader, bridge: string): Promise<Cause |
   ]);
   const accept = `-i ${bridge} -o ${bridge} -j ACCEPT`;
   if (textOf(bridgeFilter) !== '1\n' || !/^:FORWARD DROP/m.test(rules) || rules.includes(accept)) return undefined;
-  const says = `the firewall of ${host.name} drops what the guests send each other over ${bridge}: the policy of FORWARD is DROP`;
+  const says =
+    `the firewall of ${host.name} drops what the guests send each other over ${bridge}: ` +
+    'the policy of FORWARD is DROP';
   const cure = { says: 'let it through', command: `iptables -I FORWARD ${accept}`, where: host.name };
   return { name: 'guests-apart', says, cure };
 }
 
 /**
- * What happened on the host to a request that the fencing daemon did not log. `waits`: the daemon has not read it. `firewall`: the host's
- * firewall may have dropped it. `lost`: the host shows no trace of it.
+ * What happened on the host to a request that the fencing daemon did not log. `waits`: the daemon has not read it.
+ * `firewall`: the host's firewall may have dropped it. `lost`: the host shows no trace of it.
  */
 export type RequestOnHost = 'waits' | 'firewall' | 'lost';
 
 /**
- * Matches lines that cannot explain a lost request: rules whose counters are 0, and policies for forwarded packets. libvirt adds such
- * rules for each network.
+ * Matches lines that cannot explain a lost request: rules whose counters are 0, and policies for forwarded packets.
+ * libvirt adds such rules for each network.
  */
 const harmless = /^\[0:0\]|packets 0 |hook forward|^:FORWARD/;
 
@@ -97,7 +100,9 @@ export const portTaken = (
   pid?: string,
 ): Cause => ({
   name: 'guest-port-taken',
-  says: `TCP ${port} of ${guest} is taken by ${program ?? 'another program'}, so the answer of ${host.name} does not reach fence_xvm`,
+  says:
+    `TCP ${port} of ${guest} is taken by ${program ?? 'another program'}, ` +
+    `so the answer of ${host.name} does not reach fence_xvm`,
   cure: {
     says: 'stop it; with Pacemaker, you can also give fencing another port in lab.yaml (fencing.port)',
     command: pid === undefined ? `ss -ltnp` : `kill ${pid}`,

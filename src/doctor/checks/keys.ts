@@ -7,7 +7,8 @@ const short = (digest: string | undefined) => digest?.slice(0, 12) ?? 'no key';
 
 /**
  * "fence_xvm.key [must be] exactly the same on the domUs and dom0". lab compares only digests and never reads a key.
- * @param daemon the systemd unit of the fencing daemon, and the cure that restarts it. The daemon reads the key only when it starts.
+ * @param daemon the systemd unit of the fencing daemon, and the cure that restarts it.
+ *   The daemon reads the key only when it starts.
  * Undefined for fence_xvmd. Then lab does not check whether the daemon still uses an older key.
  */
 export const keysAreEqual = (lab: LabOnHost, daemon?: { readonly unit: string; readonly again: Cure }) =>

@@ -39,7 +39,10 @@ const multicastKept = (lab: LabOnHost): Check =>
     });
   });
 
-/** The network cards that are in a multicast group, from the output of `ip maddr show`: a line for each card, followed by its groups. */
+/**
+ * The network cards that are in a multicast group, from the output of `ip maddr show`: a line for each card,
+ * followed by its groups.
+ */
 export const cardsInGroup = (group: string, shown: string): readonly string[] =>
   shown
     .split(/^\d+:\s+/m)
@@ -47,8 +50,8 @@ export const cardsInGroup = (group: string, shown: string): readonly string[] =>
     .flatMap(([card = '', ...words]) => (words.includes(group) ? [card] : []));
 
 /**
- * Checks that the fencing daemon has joined its multicast group on the bridge. If its configuration names a wrong interface, it joins the
- * group on the card of the default route.
+ * Checks that the fencing daemon has joined its multicast group on the bridge.
+ * If its configuration names a wrong interface, it joins the group on the card of the default route.
  */
 const groupJoined = (lab: LabOnHost, again: Cure): Check =>
   check('listener', lab, async ({ host }) => {
@@ -62,6 +65,7 @@ const groupJoined = (lab: LabOnHost, again: Cure): Check =>
     // If the host's address is on a card that is attached to the bridge, the daemon may join the group on that card.
     const attached = lab.host.addressOnBridge ? undefined : cards.find((card) => card !== 'lo');
     if (attached !== undefined) return holds(`${lab.host.name} is in ${address} on ${attached}`);
-    const says = `${lab.host.name} does not listen to ${address} on ${bridge}${cards.length > 0 ? `, but on ${cards.join(', ')}` : ''}`;
+    const elsewhere = cards.length > 0 ? `, but on ${cards.join(', ')}` : '';
+    const says = `${lab.host.name} does not listen to ${address} on ${bridge}${elsewhere}`;
     return broken(says, { name: 'group-not-joined', says, cure: again });
   });

@@ -18,7 +18,8 @@ export async function lostOnHost(host: Reader, lab: LabOnHost, guest: Guest) {
     const find = { says: 'find the rule or route', command: 'ip rule show; ip route show table all' };
     return { saw, cause: noRoute(lab, guest, saw, { ...find, where: lab.host.name }) };
   }
-  // A route to the subnet has priority over wider routes. Over all others, only a route to the single address surely has priority.
+  // A route to the subnet has priority over wider routes.
+  // Over all others, only a route to the single address surely has priority.
   const isBlocked = routes.some((route) => prefixOf(route) >= lab.network.prefix);
   return { saw, cause: noRoute(lab, guest, saw, overBridge(lab, isBlocked ? address : lab.network.subnet)) };
 }
@@ -28,7 +29,8 @@ const prefixOf = (route: string) => (route.startsWith('default ') ? 0 : Number(/
 
 /**
  * Says what is wrong with the route to an address. Undefined if nothing is.
- * @param said the output of `ip route get`. For some routes, it is an error: Invalid argument (blackhole), Permission denied (prohibit) …
+ * @param said the output of `ip route get`.
+ *   For some routes, it is an error: Invalid argument (blackhole), Permission denied (prohibit) …
  */
 function wrongRoute(lab: LabOnHost, address: string, said: string): string | undefined {
   const refused = /^RTNETLINK answers: (.*)$/m.exec(said)?.[1];
@@ -42,8 +44,8 @@ function wrongRoute(lab: LabOnHost, address: string, said: string): string | und
 
 /**
  * Sets a route over the bridge. It removes no wrong route.
- * @param to the subnet if the host has no route to the guest except wider ones. Otherwise the address of the guest, because a route to a
- *   single address has priority over all others
+ * @param to the subnet if the host has no route to the guest except wider ones.
+ *   Otherwise the address of the guest, because a route to a single address has priority over all others
  */
 function overBridge({ host, network: { bridge } }: LabOnHost, to: string): Cure {
   const source = host.address === undefined ? [] : ['src', host.address];

@@ -5,8 +5,9 @@ import type { Reader } from '../../model/host.ts';
 const compared = 10 * 1024 ** 2;
 
 /**
- * Checks that a disk is blank, so that lab may write on it. Its beginning must be zeros, because blkid(8) does not know the headers of sbd
- * and qdiskd. blkid must find nothing either, because some headers are at the end of a disk, such as those of mdadm.
+ * Checks that a disk is blank, so that lab may write on it.
+ * Its beginning must be zeros, because blkid(8) does not know the headers of sbd and qdiskd.
+ * blkid must find nothing either, because some headers are at the end of a disk, such as those of mdadm.
  * @param wanted what lab would write on the disk, and the setting in lab.yaml that leaves the disk alone
  * @throws Refused if the disk is not blank
  */
@@ -21,7 +22,9 @@ export async function assertBlank(
   ]);
   const type = /\bTYPE="?([^"\s]+)/.exec(blkid.stdout)?.[1];
   if (cmp.code === 0 && type === undefined) return;
-  const hint = `look at it: lab ssh ${host.name} -- od -A d -c -N 4096 ${device}; ${instead} in lab.yaml leaves the disk alone`;
+  const hint =
+    `look at it: lab ssh ${host.name} -- od -A d -c -N 4096 ${device}; ` +
+    `${instead} in lab.yaml leaves the disk alone`;
   if (type !== undefined) throw new Refused(`${device} holds something else: ${type}`, hint);
   // cmp(1) also ends with 1 if the disk is too short, but then it prints nothing to stdout.
   if (cmp.code === 1 && cmp.stdout !== '')

@@ -14,7 +14,10 @@ import type { ClusterView } from './cluster-driver.ts';
 
 export const startAgain = chaptersAgain('start the cluster on all guests', chapterIds.cluster);
 
-/** Checks that each guest has the same configuration of the cluster. lab reads only digests, because a file may be a secret key. */
+/**
+ * Checks that each guest has the same configuration of the cluster.
+ * lab reads only digests, because a file may be a secret key.
+ */
 export const sameConfiguration = (lab: LabOnHost, paths: readonly string[], cure: Cure): Check =>
   check('cluster configuration', lab, async (readers) => {
     const { answers, silent } = await readGuests(lab, readers, (guest) =>

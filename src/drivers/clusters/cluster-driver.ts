@@ -128,9 +128,15 @@ export interface Administration {
   readonly standby?: Undoable;
   /** Stops the cluster software on the node that runs the script. */
   readonly leave: Undoable;
-  /** Tells the cluster that the resource has failed. The end clears the failure, because the cluster would later stop the resource instead of demoting it. */
+  /**
+   * Tells the cluster that the resource has failed.
+   * The end clears the failure, because the cluster would later stop the resource instead of demoting it.
+   */
   readonly fail?: (instance: Instance) => Undoable;
-  /** Kills the processes of the resource on the node that runs the script. Fails if it finds none. The end clears the failure. */
+  /**
+   * Kills the processes of the resource on the node that runs the script. Fails if it finds none.
+   * The end clears the failure.
+   */
   readonly kill: (instance: Instance) => Undoable;
   /** Fails if the agent says that a killed resource runs. */
   readonly isDead?: (instance: Instance) => string;
@@ -159,7 +165,10 @@ export interface Observation {
   readonly inspection?: Inspection;
   /** A script for sh. It ends when the cluster has nothing left to start, stop or fence. */
   readonly settled?: string;
-  /** Whether a link of the cluster to another node is lost, as one guest sees it. Missing if the cluster has only one link. */
+  /**
+   * Whether a link of the cluster to another node is lost, as one guest sees it.
+   * Missing if the cluster has only one link.
+   */
   readonly lostLinks?: (guest: Reader) => Promise<boolean>;
   /** The command that makes the cluster fence a node. It runs on another node, and returns when the node is fenced. */
   fence?(node: string, operation: 'reboot' | 'off'): Argv;
@@ -200,13 +209,16 @@ export interface ClusterDriver extends Observation {
   readonly offAtBoot?: readonly string[];
   /** Files for the default image, and commands that prepare it. */
   readonly image?: Required<Pick<DebianImage, 'files' | 'hooks'>>;
-  /** The cluster of which the host itself is a node, from its configuration file. lab refuses a host whose cluster has the lab's name. */
+  /**
+   * The cluster of which the host itself is a node, from its configuration file.
+   * lab refuses a host whose cluster has the lab's name.
+   */
   clusterOf?(host: Reader): Promise<string | undefined>;
   /** Whether people have put a cluster of their own in the place of lab's. */
   readonly isReplaced?: (readers: Readers, lab: LabOfNodes) => Promise<boolean>;
   /**
-   * Fence trials that do not work with this cluster software, each with the reason. `split` cuts the network between guests. `off` powers a
-   * guest off through the cluster.
+   * Fence trials that do not work with this cluster software, each with the reason.
+   * `split` cuts the network between guests. `off` powers a guest off through the cluster.
    */
   readonly noTrials?: Readonly<Partial<Record<'split' | 'off', string>>>;
   /** Makes the cluster's own key on the host, before lab copies it into the guests. */
@@ -215,7 +227,10 @@ export interface ClusterDriver extends Observation {
   guestFiles?(lab: LabOfNodes): readonly GuestFile[];
   /** The files that this driver edits in a running node. lab lists their losses before it adopts a guest. */
   laterEdits?(lab: LabOfNodes): readonly LaterEdit[];
-  /** Why the running cluster cannot change to what lab.yaml says. Undefined if it can. lab calls this before it changes anything. */
+  /**
+   * Why the running cluster cannot change to what lab.yaml says. Undefined if it can.
+   * lab calls this before it changes anything.
+   */
   changeable?(readers: Readers, lab: LabOfNodes, guests: Running): Promise<Broken | undefined>;
   /** What `lab doctor` checks of the cluster, in causal order. */
   checks(lab: LabOnHost & LabOfNodes, agents: readonly FenceAgent[]): readonly Check[];

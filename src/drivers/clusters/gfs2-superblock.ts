@@ -1,5 +1,6 @@
 /*
- * The parts of GFS2's format that lab reads before it makes or adopts a file system (linux/gfs2_ondisk.h). All numbers are big-endian.
+ * The parts of GFS2's format that lab reads before it makes or adopts a file system (linux/gfs2_ondisk.h).
+ * All numbers are big-endian.
  * The format is the same from RHEL 5 to today. blkid(8) would tell less, and has no `-p` on RHEL 5.
  */
 
@@ -34,8 +35,8 @@ export function readSuperblock(bytes: Buffer) {
 const [dinodeLength, direntLength] = [232, 40];
 
 /**
- * Reads how many entries a directory has, with `.` and `..`. `blocks` has the block of each entry by name, but only for entries in the
- * directory's own block: some dozens.
+ * Reads how many entries a directory has, with `.` and `..`.
+ * `blocks` has the block of each entry by name, but only for entries in the directory's own block: some dozens.
  */
 export function readDirectory(block: Buffer) {
   if (block.length < dinodeLength || block.readUInt32BE(0) !== magic || block.readUInt32BE(4) !== dinodeType)

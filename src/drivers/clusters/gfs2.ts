@@ -50,7 +50,10 @@ export function fileSystemMade(slot: Slot, lab: Lab, { table, disk }: Storage, r
 /** A lock table is CLUSTER:NAME. People may give their file system any name. */
 const isOfCluster = (table: string, lab: Lab) => table.startsWith(`${lab.name}:`);
 
-/** The size of an added journal in MiB. gfs2_jadd(8) refuses smaller ones, although mkfs.gfs2 makes some of 8 MiB (gfs2-utils 3.5.0). */
+/**
+ * The size of an added journal in MiB.
+ * gfs2_jadd(8) refuses smaller ones, although mkfs.gfs2 makes some of 8 MiB (gfs2-utils 3.5.0).
+ */
 const journalSize = 32;
 
 /**
@@ -81,12 +84,15 @@ export function journalsFor(slot: Slot, lab: Lab, { directory, disk }: Storage, 
     const size = missing * journalSize;
     if (free < size * MiB)
       throw new Refused(
-        `${missing === 1 ? 'one more journal takes' : `${missing} more journals take`} ${size} MiB, and ${directory} has ${Math.floor(free / MiB)} MiB free`,
+        `${missing === 1 ? 'one more journal takes' : `${missing} more journals take`} ${size} MiB, ` +
+          `and ${directory} has ${Math.floor(free / MiB)} MiB free`,
         `make room below ${directory}; or lab destroy, and a larger disks.${disk.name} in lab.yaml`,
       );
     return [
       command(['gfs2_jadd', '-j', String(missing), '-J', String(journalSize), directory], {
-        why: `gfs2_jadd -j ${missing} -J ${journalSize} ${directory}  (${found.journals} journals for ${lab.guests.length} guests)`,
+        why:
+          `gfs2_jadd -j ${missing} -J ${journalSize} ${directory}  ` +
+          `(${found.journals} journals for ${lab.guests.length} guests)`,
       }),
       // lab counts the journals on the device, so the kernel must write its buffers to it.
       command(['sync']),
@@ -96,8 +102,8 @@ export function journalsFor(slot: Slot, lab: Lab, { directory, disk }: Storage, 
 }
 
 /**
- * Reads the lock table and the number of journals. gfs2_edit(8) lists all journals at once, which is fast. It cannot do this on RHEL 5, so
- * lab reads the directories of the GFS2 there with od(1).
+ * Reads the lock table and the number of journals. gfs2_edit(8) lists all journals at once, which is fast.
+ * It cannot do this on RHEL 5, so lab reads the directories of the GFS2 there with od(1).
  * @returns undefined if the disk has no GFS2. `journals` is undefined if mkfs.gfs2 was interrupted.
  * @throws Refused if the disk cannot be read
  */
@@ -162,7 +168,10 @@ export function gfs2Rules(
   return mistakes;
 }
 
-/** Each guest writes a file that all others read. This proves that they share one file system. lab then removes the files. */
+/**
+ * Each guest writes a file that all others read. This proves that they share one file system.
+ * lab then removes the files.
+ */
 export function storageProof(slot: Slot, lab: Lab, { directory, table, disk }: Storage): Trial {
   const names = lab.guests.map(({ name }) => name);
   const fileOf = (name: string) => `${directory}/.cluster-lab-${name}`;

@@ -20,7 +20,10 @@ function halfOfService({ health, units }: Spec['cluster']): readonly Mistake[] {
   return [{ path: ['cluster', key], at: 'key', found: `${key} without ${other}`, expected: 'both', hint }];
 }
 
-/** lab makes the guests, and proves that they can fence each other. People may make a Pacemaker cluster on them, which lab then sees. */
+/**
+ * lab makes the guests, and proves that they can fence each other.
+ * People may make a Pacemaker cluster on them, which lab then sees.
+ */
 export const none: ClusterDriver = {
   ...observation,
   mostNodes: Infinity,

@@ -36,8 +36,8 @@ export interface Daemon {
 }
 
 /**
- * Whether the daemon answered a `null` request. Its answer is always `Operation failed`. The exit code alone does not show an answer,
- * because most other failures have the same one.
+ * Whether the daemon answered a `null` request. Its answer is always `Operation failed`.
+ * The exit code alone does not show an answer, because most other failures have the same one.
  */
 export const isAnswered = ({ output, code }: Pick<Attempt, 'output' | 'code'>): boolean =>
   code === 1 && /Waiting for return value from XVM host[^]*Operation failed/.test(output);
@@ -50,7 +50,8 @@ export function causeOf(daemon: Daemon, lab: LabOnHost, attempt: Attempt): Cause
     if (cause || log === undefined) return cause ?? daemon.silent;
     return logCause(lab, from, log) ?? unheard(daemon, lab, attempt);
   }
-  // If the log does not contain the request, a host outside of the lab answered it. `isLogged` is undefined if there is no log.
+  // If the log does not contain the request, a host outside of the lab answered it.
+  // `isLogged` is undefined if there is no log.
   const isLogged = log?.split(/\r?\n/).some((line) => line.startsWith('Request') && line.endsWith(` ${at.name}`));
   if (isLogged !== false) return undefined;
   return {
@@ -65,7 +66,8 @@ export function causeOf(daemon: Daemon, lab: LabOnHost, attempt: Attempt): Cause
 
 /** The cause that the output of fence_xvm in the guest shows. Undefined if it shows none. */
 function clientCause(daemon: Daemon, lab: LabOnHost, { from, output, code, log = '' }: Attempt): Cause | undefined {
-  // The shell could not run fence_xvm (126, 127), or a signal ended it (128 and more). 255 is an error of fence_xvm itself.
+  // The shell could not run fence_xvm (126, 127), or a signal ended it (128 and more).
+  // 255 is an error of fence_xvm itself.
   if (code >= 126 && code < 255)
     return {
       name: 'fence_xvm-missing',
@@ -77,7 +79,8 @@ function clientCause(daemon: Daemon, lab: LabOnHost, { from, output, code, log =
   // The guest's addresses from which fence_xvm sent the request.
   const sources = output.match(/(?<=Sending to \S+ via )\S+/g);
   if (sources?.every((source) => source.startsWith('127.'))) return withoutAddress(from);
-  // fence_xvm sends the request from each address of the guest. Only a failure with the address that the host knows matters.
+  // fence_xvm sends the request from each address of the guest.
+  // Only a failure with the address that the host knows matters.
   if (new RegExp(`Unable to send packet to \\S+ via ${from.address.replaceAll('.', '\\.')}$`, 'm').test(output))
     return guestKeepsIn(lab, from.name);
   if (isDenied({ output, code })) return deniedCause(from);
@@ -116,7 +119,9 @@ function unheard(daemon: Daemon, lab: LabOnHost, { from, onHost }: Attempt): Cau
   if (onHost === 'firewall') return hostBlocks(lab);
   return {
     name: 'request-lost',
-    says: `fencing requests of ${from.name} do not reach ${daemon.name}, and the firewall of ${lab.host.name} dropped nothing`,
+    says:
+      `fencing requests of ${from.name} do not reach ${daemon.name}, ` +
+      `and the firewall of ${lab.host.name} dropped nothing`,
     cure: {
       says: 'watch for the packets while lab fence-test runs',
       command: `tcpdump -ni ${lab.network.bridge} udp port ${lab.fencing.port}`,
@@ -126,7 +131,8 @@ function unheard(daemon: Daemon, lab: LabOnHost, { from, onHost }: Attempt): Cau
 }
 
 /**
- * Whether the daemon refused to fence this guest for the sender. It never refuses `null`, so only the other operations can show this.
+ * Whether the daemon refused to fence this guest for the sender.
+ * It never refuses `null`, so only the other operations can show this.
  * fence_xvm then exits with code 3.
  */
 export const isDenied = ({ output, code }: Pick<Attempt, 'output' | 'code'>): boolean =>

@@ -18,7 +18,10 @@ import { misbehaviour } from './power.ts';
 import start from './start-devices.sh';
 import type { Program } from '../systems/system-driver.ts';
 
-/** A kind of fence device that real machines have, such as a BMC. lab emulates it on the host, where it switches guests on and off. */
+/**
+ * A kind of fence device that real machines have, such as a BMC.
+ * lab emulates it on the host, where it switches guests on and off.
+ */
 interface EmulatedDevice extends Pick<FencingDriver, 'says' | 'packages'> {
   /** Its name in lab.yaml, which is also part of the names of its service and files. */
   readonly name: string;
@@ -31,14 +34,16 @@ interface EmulatedDevice extends Pick<FencingDriver, 'says' | 'packages'> {
   /** What the agent needs besides the address of the device. */
   options(lab: Lab, guest: Guest): AgentOptions;
   /**
-   * Scripts for the host, by the names of their files. `serve` runs for each device, in a directory of its own, and must not return. It
-   * gets ADDRESS, PASSWORD, GUESTS (`1=molly 2=frederick`, with the numbers of their outlets) and HERE, the directory of the scripts.
+   * Scripts for the host, by the names of their files.
+   * `serve` runs for each device, in a directory of its own, and must not return. It gets ADDRESS, PASSWORD,
+   * GUESTS (`1=molly 2=frederick`, with the numbers of their outlets) and HERE, the directory of the scripts.
    */
   readonly scripts: Readonly<Record<string, string>> & { readonly serve: string };
 }
 
 /**
- * The agent's options for the login to a device. `password_script` computes the password from the fencing key, so that no configuration contains it.
+ * The agent's options for the login to a device.
+ * `password_script` computes the password from the fencing key, so that no configuration contains it.
  */
 export const login = ({ fencing: { key } }: Pick<Lab, 'fencing'>) => ({
   username: 'admin',
@@ -110,7 +115,8 @@ export function emulated(device: EmulatedDevice): FencingDriver {
       kinds: misbehaviour,
       argv(lab, { name: guest }, kind) {
         const [directory, unit] = [faultsPath(device, lab), unitOf(device, lab)];
-        // $0: the directory of the faults; $1: guest; $2: unit; $3: kind. The files of a guest are GUEST and GUEST.claims-off (power.sh).
+        // $0: the directory of the faults; $1: guest; $2: unit; $3: kind.
+        // The files of a guest are GUEST and GUEST.claims-off (power.sh).
         const write = kind === undefined ? 'rm -f "$0/$1" "$0/$1.claims-off"' : 'mkdir -p "$0" && echo "$3" > "$0/$1"';
         return ['sh', '-c', `${write} && systemctl restart "$2"`, directory, guest, unit, kind ?? ''];
       },
@@ -137,7 +143,8 @@ Environment=BRIDGE=${lab.network.bridge}
 Environment=LIBVIRT_DEFAULT_URI=${lab.firstHost.libvirt}
 RuntimeDirectory=${unitOf(device, lab)}
 WorkingDirectory=%t/${unitOf(device, lab)}
-ExecStart=/bin/bash ${home(device, lab)}/start ${[...devices].map(([address, guests]) => `"${[address, ...guests].join(' ')}"`).join(' ')}
+ExecStart=/bin/bash ${home(device, lab)}/start \
+${[...devices].map(([address, guests]) => `"${[address, ...guests].join(' ')}"`).join(' ')}
 Restart=always
 `;
 }

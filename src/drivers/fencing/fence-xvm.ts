@@ -20,11 +20,17 @@ export const fenceXvm = (lab: Pick<Lab, 'fencing'>, ...args: readonly string[]):
 
 export const says = 'the host itself, at the request of fence_xvm';
 
-/** The timeout is 180 s, because fence_virtd answers only after the domain has started again. On an emulated host, this takes up to 80 s. */
+/**
+ * The timeout is 180 s, because fence_virtd answers only after the domain has started again.
+ * On an emulated host, this takes up to 80 s.
+ */
 export const request: FencingDriver['request'] = (lab, guest, operation) =>
   fenceXvm(lab, '-o', operation, '-H', guest.name, '-t', '180');
 
-/** The agent for fence_virtd and fence_xvmd. `fence_xvm -o metadata` prints its options (fence-agents, agents/virt/client/options.c). */
+/**
+ * The agent for fence_virtd and fence_xvmd.
+ * `fence_xvm -o metadata` prints its options (fence-agents, agents/virt/client/options.c).
+ */
 export const xvmAgent: FenceAgent = {
   name: 'fence_xvm',
   packages: ['fence-virt'],
@@ -39,8 +45,8 @@ export const xvmAgent: FenceAgent = {
 };
 
 /**
- * Runs fence_xvm in a guest. While another fence_xvm there uses its TCP port, lab tries again, for a minute. The cluster's own monitor
- * uses the port for some seconds in each minute, and all the time while no daemon answers.
+ * Runs fence_xvm in a guest. While another fence_xvm there uses its TCP port, lab tries again, for a minute.
+ * The cluster's own monitor uses the port for some seconds in each minute, and all the time while no daemon answers.
  */
 export async function runFenceXvm(guest: Host, argv: Argv): Promise<Ran> {
   const end = performance.now() + 60_000;

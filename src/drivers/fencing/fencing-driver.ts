@@ -72,7 +72,10 @@ export interface FencingDriver {
   readonly name: string;
   /** What powers a guest off, for the description of `fencing.device` in lab.yaml. */
   readonly says: string;
-  /** A command for sh(1) that prints the process id of the daemon on a host. Missing for devices without a daemon for `fence_xvm`. */
+  /**
+   * A command for sh(1) that prints the process id of the daemon on a host.
+   * Missing for devices without a daemon for `fence_xvm`.
+   */
   readonly daemonPid?: (lab: Lab) => string;
   /** The values of `cluster.stack` that can use the agent. */
   readonly stacks: readonly string[];
@@ -80,7 +83,9 @@ export interface FencingDriver {
   readonly rules?: (spec: Spec, hosts: number) => readonly Mistake[];
   /** Whether the device needs the disk `disks.quorum`, even if the cluster has no tie breaker. */
   readonly usesQuorumDisk?: true;
-  /** Whether a fenced guest resets itself. Its domain then keeps its id, so only the guest's boot id shows the fencing. */
+  /**
+   * Whether a fenced guest resets itself. Its domain then keeps its id, so only the guest's boot id shows the fencing.
+   */
   readonly keepsDomain?: true;
   /** The agents for the cluster. If the first one fails, the cluster uses the next. */
   agents(lab: Lab): readonly [FenceAgent, ...FenceAgent[]];
@@ -98,7 +103,10 @@ export interface FencingDriver {
   readonly trials?: FencingTrials;
   /** What `lab doctor` checks between a guest and this device, in causal order. */
   checks(lab: LabOnHost & LabOfNodes): readonly Check[];
-  /** The command that a guest runs to switch another guest, or to read whether it is on. The cluster has no part in this. */
+  /**
+   * The command that a guest runs to switch another guest, or to read whether it is on.
+   * The cluster has no part in this.
+   */
   request(lab: Lab, guest: Guest, operation: 'reboot' | 'off' | 'on' | 'status'): Argv;
   /** Runs a command from `request` in a guest. If the agent there is busy with another request, this waits. */
   run(guest: Host, argv: Argv): Promise<Ran>;
@@ -115,7 +123,9 @@ export interface FencingDriver {
   forget?(readers: Readers, lab: Lab): Promise<readonly Change[]>;
 }
 
-/** The agent with the settings of lab.yaml: `fencing.agent` replaces its program, and `fencing.options` adds options. */
+/**
+ * The agent with the settings of lab.yaml: `fencing.agent` replaces its program, and `fencing.options` adds options.
+ */
 export function agentFor({ fencing }: Lab, usual: FenceAgent): FenceAgent {
   const usersAgent = fencing.agent?.split('/').at(-1);
   return {
@@ -125,14 +135,20 @@ export function agentFor({ fencing }: Lab, usual: FenceAgent): FenceAgent {
   };
 }
 
-/** The part of a driver that runs an agent of the package fence-agents. @param usual the agent without the settings of lab.yaml */
+/**
+ * The part of a driver that runs an agent of the package fence-agents.
+ * @param usual the agent without the settings of lab.yaml
+ */
 export const byAgent = (usual: (lab: Lab) => FenceAgent): Pick<FencingDriver, 'agents' | 'request' | 'run'> => ({
   agents: (lab) => [agentFor(lab, usual(lab))],
   request: (lab, guest, action) => requestWith(agentFor(lab, usual(lab)), lab, guest, action),
   run: (guest, argv) => guest.run(argv, { timeoutMs: 600_000 }),
 });
 
-/** The command line of an agent, with the options that the cluster uses. `--plug` is the name of the guest on the device (FenceAgentAPI). */
+/**
+ * The command line of an agent, with the options that the cluster uses.
+ * `--plug` is the name of the guest on the device (FenceAgentAPI).
+ */
 function requestWith({ name, options }: FenceAgent, lab: Lab, guest: Guest, action: string): Argv {
   const allOptions: AgentOptions = { ...options(lab, guest), action };
   const flags = Object.entries(allOptions).map(([option, value]) => {
@@ -144,8 +160,8 @@ function requestWith({ name, options }: FenceAgent, lab: Lab, guest: Guest, acti
 }
 
 /**
- * Why a guest cannot fence another one with its agent. Undefined if the agent says that the other guest is on (FenceAgentAPI: exit code 0
- * for on, and 2 for off).
+ * Why a guest cannot fence another one with its agent.
+ * Undefined if the agent says that the other guest is on (FenceAgentAPI: exit code 0 for on, and 2 for off).
  * @param fault how the device misbehaves because of `lab fault device`
  */
 export function deviceCause(ran: Ran, { from, at }: Pair, fault?: string): Cause | undefined {
@@ -171,8 +187,9 @@ export function deviceCause(ran: Ran, { from, at }: Pair, fault?: string): Cause
 }
 
 /**
- * One driver for several fence devices. If the first one fails, the cluster uses the next. If lab itself fences a guest, it uses the first. A
- * fault uses the first device that can have it. The recipes take steps and trials from each device (`fenceDevicesOf`).
+ * One driver for several fence devices. If the first one fails, the cluster uses the next.
+ * If lab itself fences a guest, it uses the first. A fault uses the first device that can have it.
+ * The recipes take steps and trials from each device (`fenceDevicesOf`).
  */
 export function inTurn(drivers: readonly FencingDriver[]): Omit<FencingDriver, 'steps' | 'trials'> {
   const [first] = drivers;

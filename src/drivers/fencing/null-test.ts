@@ -15,7 +15,9 @@ import type { FencingDriver, Pair, Tested } from './fencing-driver.ts';
 export const pairsOf = ({ guests }: LabOfNodes): readonly Pair[] =>
   guests.map((from, n) => ({ from, at: guests[(n + 1) % guests.length] ?? from }));
 
-/** The command that asks to fence a guest with the operation `null`. `causeOf` needs the messages that `-ddd` prints. */
+/**
+ * The command that asks to fence a guest with the operation `null`. `causeOf` needs the messages that `-ddd` prints.
+ */
 export const nullRequest = (lab: Lab, { at }: Pair) => fenceXvm(lab, '-H', at.name, '-ddd', '-o', 'null');
 
 export const transcriptOf = (host: HostName, { argv, code, stdout, stderr }: Ran): readonly string[] => [
@@ -25,7 +27,8 @@ export const transcriptOf = (host: HostName, { argv, code, stdout, stderr }: Ran
 ];
 
 /**
- * The fencing test of the cookbook (Setting up the cluster 4): one guest asks to fence another, with the operation `null`.
+ * The fencing test of the cookbook (Setting up the cluster 4): one guest asks to fence another,
+ * with the operation `null`.
  * @param readLog reads what the daemon logged since the test began. Undefined if it does not log requests
  */
 export async function nullTest(

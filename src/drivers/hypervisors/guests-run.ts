@@ -39,15 +39,16 @@ function causeOf({ argv }: Tool, guest: Guest, state: string | undefined): Cause
     const cure = chaptersAgain('power it off, and start it', chapterIds.boot);
     return { name: 'guest-crashed', says: `${name} crashed (its console: lab console ${name})`, cure };
   }
-  // The cure is `lab up` and not `virsh start`, because only `lab up` checks whether the guest may continue with its saved memory.
+  // The cure is `lab up` and not `virsh start`, because only `lab up` checks whether the guest may continue with
+  // its saved memory.
   if (state === 'saved')
     return { name: 'guest-off', says: `${name} is saved`, cure: { says: 'start it', command: 'lab up' } };
   return { name: 'guest-off', says: `${name} is off`, cure: cureBy('start') };
 }
 
 /**
- * The cause if several hosts have a domain for the same guest. fence_virtd uses the first host that knows the guest. If the guest is off
- * there, fencing reports success although the guest still runs on another host.
+ * The cause if several hosts have a domain for the same guest. fence_virtd uses the first host that knows the guest.
+ * If the guest is off there, fencing reports success although the guest still runs on another host.
  */
 export async function definedTwice({ on }: Readers, lab: Lab, { stateOf, moves }: HypervisorDriver) {
   for (const guest of lab.guests) {
@@ -57,7 +58,9 @@ export async function definedTwice({ on }: Readers, lab: Lab, { stateOf, moves }
     const stale = defined.find(({ state }) => state === 'shut off' || state === 'saved') ?? defined[0];
     if (defined.length < 2 || !stale || !moves) continue;
     const hostNames = defined.map(({ name }) => name).join(' and ');
-    const says = `${hostNames} both have a domain ${guest.name}, so fencing can report success while ${guest.name} still runs`;
+    const says =
+      `${hostNames} both have a domain ${guest.name}, ` +
+      `so fencing can report success while ${guest.name} still runs`;
     return { name: 'defined-twice', says, cure: commandCure('remove one', stale.name, moves.off(guest)) };
   }
   return undefined;

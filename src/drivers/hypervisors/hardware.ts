@@ -45,8 +45,9 @@ export const hardwareOf = (lab: Lab, guest: Guest) =>
   }) satisfies Hardware;
 
 /**
- * What lab gives a domain: memory, processors, network cards with their bridges, and the disks by their devices. lab records this text in the
- * domain's mark, so that it later changes only what has changed in lab.yaml: `memory=512M vcpus=1 cards=1 bridges=br0 vda=/guests/molly.img`.
+ * What lab gives a domain: memory, processors, network cards with their bridges, and the disks by their devices.
+ * lab records this text in the domain's mark, so that it later changes only what has changed in lab.yaml:
+ * `memory=512M vcpus=1 cards=1 bridges=br0 vda=/guests/molly.img`.
  */
 export const givenTo = (lab: Lab, guest: Guest): string => {
   const { memory, vcpus, vifs, disks } = hardwareOf(lab, guest);
@@ -67,8 +68,9 @@ export function changedSince(given: string, lab: Lab, guest: Guest): ReadonlyMap
 }
 
 /**
- * The first disk that somebody gave to a guest in place of one of lab. `virsh snapshot-create-as --disk-only` does this: from then on the
- * guest writes to a new file, which is worthless as soon as lab's own image changes. `virsh blockcopy --pivot` does it too.
+ * The first disk that somebody gave to a guest in place of one of lab.
+ * `virsh snapshot-create-as --disk-only` does this: from then on the guest writes to a new file,
+ * which is worthless as soon as lab's own image changes. `virsh blockcopy --pivot` does it too.
  */
 export function exchangedDisk(lab: Lab, guest: Guest, found: DomainFacts | undefined) {
   // Without this lab's mark, the domain is one that lab is about to adopt. It has other disks from the start.
@@ -78,8 +80,8 @@ export function exchangedDisk(lab: Lab, guest: Guest, found: DomainFacts | undef
 }
 
 /**
- * The values to set in a domain that lab made. lab always sets the uuid and the network cards, because it could not use the guest without
- * them. Everything else changes only if it changed in lab.yaml, so people may change it in libvirt.
+ * The values to set in a domain that lab made. lab always sets the uuid and the network cards, because it could not use
+ * the guest without them. Everything else changes only if it changed in lab.yaml, so people may change it in libvirt.
  * @param given the text of `givenTo` in the mark of the domain
  * @throws Foreign if somebody has added a disk with a device name that lab.yaml now gives to a new disk
  */

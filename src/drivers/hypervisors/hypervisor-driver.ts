@@ -18,7 +18,9 @@ export type Accelerator = 'kvm' | 'emulation';
 export type Verb = 'start' | 'pause' | 'resume' | 'dompmwakeup' | 'shutdown' | 'destroy' | 'domid' | 'console';
 
 export interface StopOptions {
-  /** Whether lab cuts the power of a guest that does not shut down soon. By default, the step fails after a long wait. */
+  /**
+   * Whether lab cuts the power of a guest that does not shut down soon. By default, the step fails after a long wait.
+   */
   readonly mayPowerOff?: boolean;
   /** Stops only a domain that is not yet the lab's own, after a question. By default, the step refuses that one. */
   readonly toAdopt?: boolean;
@@ -59,7 +61,10 @@ export interface HostClusterSteps {
 export interface HypervisorDriver {
   /** How lab uses the host: its name, directories and kind of ssh key. */
   host(lab: { readonly name: string; readonly image: { readonly path: string } }): LabHost;
-  /** What `lab` makes if a machine cannot run this hypervisor itself: a `box`, or a virtual `machine` in a box. Missing if neither works. */
+  /**
+   * What `lab` makes if a machine cannot run this hypervisor itself: a `box`, or a virtual `machine` in a box.
+   * Missing if neither works.
+   */
   readonly sandbox?: 'box' | 'machine';
   /** The first key of a lab.yaml that this hypervisor does not support, as a path. Missing if it supports all. */
   lacks?(written: WrittenLab): readonly string[] | undefined;
@@ -71,7 +76,9 @@ export interface HypervisorDriver {
   tools(placed: Placed, names: readonly Package[], lab: Lab): Step;
   /** MiB that the host has left for guests. NaN if lab cannot tell yet. */
   freeMemory(host: Reader): Promise<number>;
-  /** Whether the system of a running guest has finished its boot, without a login. Missing if only its console tells. */
+  /**
+   * Whether the system of a running guest has finished its boot, without a login. Missing if only its console tells.
+   */
   readonly hasBooted?: (host: Reader, guest: Guest) => Promise<boolean>;
   /** What has gone wrong in the boot of a running guest, without a login. Missing if only its console tells. */
   readonly bootReport?: (host: Reader, guest: Guest) => Promise<BootReport>;
@@ -92,9 +99,14 @@ export interface HypervisorDriver {
 
   // The images of the guests.
 
-  /** The kernel modules that a guest needs for its disks and its network card. Empty for containers, which have no kernel. */
+  /**
+   * The kernel modules that a guest needs for its disks and its network card.
+   * Empty for containers, which have no kernel.
+   */
   readonly modules: readonly string[];
-  /** Set if all guests of an image share one directory with its system. The image and the disks are then empty files. */
+  /**
+   * Set if all guests of an image share one directory with its system. The image and the disks are then empty files.
+   */
   readonly sharedSystems?: {
     of(image: Image): SharedSystem;
     /** Gives a guest the system of its image. */
@@ -114,26 +126,38 @@ export interface HypervisorDriver {
   install?(lab: LabOnHost, from: Extract<Install, { by: 'virtInstall' }>): InstallerSteps;
   /** The content of the default domain file if no installer wrote that file. */
   defaultDomainFile(readers: Readers, machine: Pick<Lab, 'image' | 'network'>): Promise<string>;
-  /** Gives a domain file the values of a guest. Everything else stays. @param file its name in messages @throws BadInput */
+  /**
+   * Gives a domain file the values of a guest. Everything else stays.
+   * @param file its name in messages
+   * @throws BadInput
+   */
   editDomain(text: string, lab: Lab, guest: Guest, file: string): string;
 
   // The guests.
 
   readonly argv: (verb: Verb, guest: Pick<Guest, 'name' | 'domainFile'>) => Argv;
-  /** The state of the guest's domain: running, paused, saved, shut off … Undefined if the hypervisor knows no such domain. */
+  /**
+   * The state of the guest's domain: running, paused, saved, shut off … Undefined if the hypervisor
+   * knows no such domain.
+   */
   readonly stateOf: (host: Reader, guest: Pick<Guest, 'name'>) => Promise<string | undefined>;
   /** Whether the guest runs. Reads this from its host. */
   readonly isRunning: (readers: Pick<Readers, 'on'>, guest: Pick<Guest, 'name' | 'host'>) => Promise<boolean>;
   /**
-   * Whether lab may write to the guest's disk: the guest is simply off (isShutOff below), and no other domain uses the disk. Reads this
-   * from the guest's host.
+   * Whether lab may write to the guest's disk: the guest is simply off (isShutOff below),
+   * and no other domain uses the disk. Reads this from the guest's host.
    */
   isOff(readers: Pick<Readers, 'on'>, lab: Lab, guest: Guest): Promise<boolean>;
   /** The id of the guest's domain, which changes with each start. Undefined if the guest is off. */
   domainId(host: Reader, guest: Guest): Promise<string | undefined>;
-  /** What the domain of a running guest had when it started: `memory=512M vcpus=1` (hardware.ts). Undefined if lab did not record it. */
+  /**
+   * What the domain of a running guest had when it started: `memory=512M vcpus=1` (hardware.ts).
+   * Undefined if lab did not record it.
+   */
   startedWith(host: Reader, guest: Pick<Guest, 'name'>): Promise<string | undefined>;
-  /** For each of these files, the names of the domains that use it and are not this lab's. Missing if lab cannot tell. */
+  /**
+   * For each of these files, the names of the domains that use it and are not this lab's. Missing if lab cannot tell.
+   */
   othersUsing?(host: Reader, lab: Lab, paths: readonly string[]): Promise<ReadonlyMap<string, readonly string[]>>;
   /** The network cards of each running domain on the host, by the domain's name. */
   cards(host: Reader): Promise<ReadonlyMap<string, readonly string[]>>;
@@ -152,8 +176,8 @@ export interface HypervisorDriver {
   /** Shuts the guest down. This needs no login. */
   stop(slot: Slot, lab: Lab, guest: Pick<Guest, 'name' | 'host' | 'domainFile'>, options?: StopOptions): Step;
   /**
-   * Powers off and removes all domains with this lab's mark, also those of guests that lab.yaml no longer has. An adopted domain becomes
-   * what it was before lab.
+   * Powers off and removes all domains with this lab's mark, also those of guests that lab.yaml no longer has.
+   * An adopted domain becomes what it was before lab.
    * @param only removes the domain of this guest only
    */
   forget(slot: Slot, lab: LabOnHost, only?: Pick<Guest, 'name'>): Step;
@@ -161,20 +185,29 @@ export interface HypervisorDriver {
   snapshots?(lab: Lab): Snapshots;
   /** Moves guests between hosts that share their images. Missing if the hypervisor cannot. */
   readonly moves?: {
-    /** Moves a guest, with its definition, to another host. It may run. In a cluster of hosts, a guest that is off only gets its new home. */
+    /**
+     * Moves a guest, with its definition, to another host. It may run.
+     * In a cluster of hosts, a guest that is off only gets its new home.
+     */
     running(lab: Lab, guest: Guest, to: LabHost, accelerator: Accelerator | undefined): Change;
     /** Removes the definition of a guest that is off. `lab up` defines it on its new host. */
     readonly off: (guest: Guest) => Argv;
   };
 }
 
-/** Whether a guest is simply off. In any other state, a part of its file system may be only in its memory, so its disk is not complete. */
+/**
+ * Whether a guest is simply off. In any other state, a part of its file system may be only in its memory,
+ * so its disk is not complete.
+ */
 export const isShutOff = (state: string | undefined): boolean => state === undefined || state === 'shut off';
 
 /** The state after somebody has run `virsh save`. libvirt does not know where the file with the guest's memory is. */
 export const savedToFile = 'saved to a file';
 
-/** Whether no process runs a guest in this state. `saved` means that libvirt has stored its memory, and restores it at the next start. */
+/**
+ * Whether no process runs a guest in this state.
+ * `saved` means that libvirt has stored its memory, and restores it at the next start.
+ */
 export const isStopped = (state: string | undefined): boolean =>
   isShutOff(state) || state === 'saved' || state === savedToFile;
 

@@ -62,8 +62,9 @@ export const xenDriver = (tool: 'xl' | 'xm') =>
     modules: ['xen-blkfront', 'xen-netfront'],
 
     /**
-     * With Xen, lab supports one host, one network without NAT, and the cookbook's disks. It does not support cloud images, because lab
-     * installs them without a boot loader. A Xen host needs the boot loader's configuration to find the kernel.
+     * With Xen, lab supports one host, one network without NAT, and the cookbook's disks.
+     * It does not support cloud images, because lab installs them without a boot loader.
+     * A Xen host needs the boot loader's configuration to find the kernel.
      * @returns the path of the first key in lab.yaml that is not supported
      */
     lacks({ image, hosts = {}, network, networks = {}, disks, guests }: WrittenLab) {

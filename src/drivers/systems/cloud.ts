@@ -11,7 +11,10 @@ import { installsIn, type Needs, type SystemDriver, systemdFiles } from './syste
 
 /** What is special to the cloud images of one distribution. */
 export interface Distribution {
-  /** The package that has all modules of the kernel. lab installs it because the kernels of cloud images lack gfs2 and dlm. */
+  /**
+   * The package that has all modules of the kernel.
+   * lab installs it because the kernels of cloud images lack gfs2 and dlm.
+   */
   readonly kernel: string;
   /** The distribution's names for Debian's packages, if they differ. */
   readonly names: Readonly<Record<string, string>>;
@@ -21,10 +24,15 @@ export interface Distribution {
   files(modules: readonly string[]): CloudImage['files'];
 }
 
-/** The file that disables SELinux in an image. Programs could not read lab's files otherwise, because these have no SELinux labels. */
+/**
+ * The file that disables SELinux in an image.
+ * Programs could not read lab's files otherwise, because these have no SELinux labels.
+ */
 export const withoutSelinux = () => [{ path: '/etc/selinux/config', mode: 0o644, text: 'SELINUX=disabled\n' }];
 
-/** A cloud image with the cluster's packages, which do not start at boot. Undefined if lab.yaml names no cloud image. */
+/**
+ * A cloud image with the cluster's packages, which do not start at boot. Undefined if lab.yaml names no cloud image.
+ */
 export function cloudImage(
   { archive }: Lab,
   { install, packages }: Image,
@@ -39,7 +47,8 @@ export function cloudImage(
     proxy: archive.proxy,
     packages: [kernel, 'rsync', ...needs.packages.map((name) => names[name] ?? name), ...packages],
     prepare,
-    // fstab is empty, because the kernel mounts the root file system, and lab copies no other partition of the cloud image.
+    // fstab is empty, because the kernel mounts the root file system, and lab copies no other partition of
+    // the cloud image.
     files: [{ path: '/etc/fstab', mode: 0o644, text: '' }, ...distribution.files(needs.modules), ...needs.files],
     hooks: [
       ...(needs.offAtBoot.length > 0 ? [`chroot "$1" systemctl disable ${needs.offAtBoot.join(' ')}`] : []),
@@ -50,7 +59,10 @@ export function cloudImage(
   return { ...image, files: [...image.files, mark] };
 }
 
-/** The configuration of cloud-init. It keeps cloud-init from changing files that lab writes, and sets the proxy for packages. */
+/**
+ * The configuration of cloud-init.
+ * It keeps cloud-init from changing files that lab writes, and sets the proxy for packages.
+ */
 const userData = (lab: Lab) => `#cloud-config
 ${markLine(lab.name)}
 disable_root: false
@@ -60,7 +72,10 @@ ssh_deletekeys: false
 ssh_genkeytypes: [${hostPaths(lab).keyType}]
 ${lab.archive.proxy === undefined ? '' : `apt: { http_proxy: '${lab.archive.proxy}' }\n`}`;
 
-/** The files that give a clone its name, network and keys. cloud-init reads /var/lib/cloud/seed/nocloud (its data source NoCloud). */
+/**
+ * The files that give a clone its name, network and keys.
+ * cloud-init reads /var/lib/cloud/seed/nocloud (its data source NoCloud).
+ */
 export function cloudIdentity(lab: Lab, guest: Guest): readonly GuestFile[] {
   const { gateway, dns } = wayOut(lab);
   const cards = cardsOf(lab, guest).map(({ network, mac, address }, n) => ({
@@ -88,8 +103,8 @@ export function cloudIdentity(lab: Lab, guest: Guest): readonly GuestFile[] {
 }
 
 /**
- * Makes the driver of a distribution that lab can install only from a cloud image. For a distribution that is based on Debian, pass
- * `debianCloud` (debian/index.ts) and what differs.
+ * Makes the driver of a distribution that lab can install only from a cloud image.
+ * For a distribution that is based on Debian, pass `debianCloud` (debian/index.ts) and what differs.
  */
 export const cloudSystem = (distribution: Distribution): SystemDriver => ({
   stacks: ['pacemaker', 'none'],

@@ -40,7 +40,8 @@ Description=OpenSSH server
 After=network.target
 
 [Service]
-ExecStart=/bin/sh -c 'exec "$$(command -v sshd)" -D -p 22 -h /etc/ssh/ssh_host_${keyType}_key -o ${sshdOptions.join(' -o ')}'
+ExecStart=/bin/sh -c 'exec "$$(command -v sshd)" -D -p 22 \
+-h /etc/ssh/ssh_host_${keyType}_key -o ${sshdOptions.join(' -o ')}'
 ExecReload=/bin/sh -c 'kill -HUP $MAINPID'
 KillMode=process
 Restart=on-failure

@@ -35,7 +35,10 @@ export interface Program {
 
 /** The operating system of the guests. */
 export interface SystemDriver {
-  /** The values of `cluster.stack` that work on this system. pacemaker needs systemd in the guests, and cman needs init scripts. */
+  /**
+   * The values of `cluster.stack` that work on this system.
+   * pacemaker needs systemd in the guests, and cman needs init scripts.
+   */
   readonly stacks: readonly string[];
   /** Settings in lab.yaml that do not work with this system, for example a way to install it. */
   rules?(spec: Spec): readonly Mistake[];
@@ -44,7 +47,8 @@ export interface SystemDriver {
   /** The system that lab installs in an image. Undefined if lab.yaml names a finished image, or an installer. */
   image(lab: Lab, image: Image, needs: Needs): SystemImage | OciImage | undefined;
   /**
-   * The files that turn a clone into this guest: host name, network by its MAC, ssh host keys, and who may log in (loginFiles).
+   * The files that turn a clone into this guest: host name, network by its MAC, ssh host keys,
+   * and who may log in (loginFiles).
    * Text files begin with `markLine(lab.name)`, so that lab recognises edits.
    */
   identity(lab: Lab, guest: Guest): readonly GuestFile[];
@@ -90,7 +94,8 @@ export const installsIn = ({ image, guests }: Spec) => [
 
 /**
  * The files in a guest for host names, ssh and fencing.
- * @param otherKeyTypes types of ssh host keys that the image may contain. lab removes these keys, because all clones would share them
+ * @param otherKeyTypes types of ssh host keys that the image may contain.
+ *   lab removes these keys, because all clones would share them
  */
 export function loginFiles(lab: Lab, guest: Guest, otherKeyTypes: readonly string[]): readonly GuestFile[] {
   const { hostKey, keyType, loginKey } = hostPaths(lab);
@@ -108,8 +113,9 @@ export function loginFiles(lab: Lab, guest: Guest, otherKeyTypes: readonly strin
 }
 
 /**
- * The files with which root logs in from a node to all guests of the lab, as crmsh and the guides of Pacemaker expect. The key is not in
- * /root/.ssh, so that people can make their own there. ssh tries its default keys only if no IdentityFile is set, so the file names them too.
+ * The files with which root logs in from a node to all guests of the lab, as crmsh and the guides of Pacemaker expect.
+ * The key is not in /root/.ssh, so that people can make their own there.
+ * ssh tries its default keys only if no IdentityFile is set, so the file names them too.
  */
 function sshBetweenGuests(lab: Lab): readonly GuestFile[] {
   const key = '/etc/ssh/cluster-lab_key';

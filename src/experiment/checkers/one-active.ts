@@ -3,7 +3,10 @@ import type { Operation } from '../clients/start-clients.ts';
 import { always } from '../experiment.ts';
 import { writesIn } from './answers.ts';
 
-/** Finds two instances that were active at the same time. Each is active at least from its first answer until its last request began. */
+/**
+ * Finds two instances that were active at the same time.
+ * Each is active at least from its first answer until its last request began.
+ */
 export function activeAtOnce(operations: readonly Operation[]) {
   const spans = new Map<string, { from: number; to: number }>();
   for (const { instance, from, to } of writesIn(operations)) {

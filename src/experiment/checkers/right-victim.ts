@@ -10,7 +10,10 @@ export interface Boots {
   readonly losers: readonly string[];
 }
 
-/** Exactly the fenced guests have booted again. The cluster and the fence device may both claim a fencing that never happened. */
+/**
+ * Exactly the fenced guests have booted again.
+ * The cluster and the fence device may both claim a fencing that never happened.
+ */
 export const rightVictim = (boots: Boots): Checker => ({
   layer: 'fencing',
   atEnd() {

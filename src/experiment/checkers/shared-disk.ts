@@ -17,7 +17,10 @@ export interface SharedDiskUsers {
   readonly onWorks: () => void;
 }
 
-/** Before the fault, each guest writes a word to the shared disk. Before lab repairs anything, the survivor must read all words, and write. */
+/**
+ * Before the fault, each guest writes a word to the shared disk.
+ * Before lab repairs anything, the survivor must read all words, and write.
+ */
 export function sharedDisk({ directory, guests, host, survivor, timeoutMs, onWorks }: SharedDiskUsers): Checker {
   const word = Buffer.from(randomUUID());
   const fileOf = (name: string) => `${directory}/.real-${name}`;

@@ -2,7 +2,10 @@ import { elapsed } from '../../model/text.ts';
 import type { Operation } from '../clients/start-clients.ts';
 import { always, type Checker } from '../experiment.ts';
 
-/** The times before, between and after the answers, in milliseconds since the clients began. @param operations sorted by their ends */
+/**
+ * The times before, between and after the answers, in milliseconds since the clients began.
+ * @param operations sorted by their ends
+ */
 export function silencesIn(operations: readonly Operation[]): readonly { from: number; to: number }[] {
   const ends = operations.filter(({ answered }, n) => answered || n === operations.length - 1).map(({ to }) => to);
   return ends.map((to, n) => ({ from: ends[n - 1] ?? 0, to }));

@@ -19,7 +19,10 @@ export interface HistoryLine {
   /** `invoke`: the request began. `ok`: it was answered. `info`: there was no answer, so a write may have succeeded. */
   readonly type: 'invoke' | 'ok' | 'info';
   readonly f: 'add' | 'read';
-  /** Jepsen expects a key and its value. lab uses only the key 0. The value is the written number, or the numbers that were read. */
+  /**
+   * Jepsen expects a key and its value. lab uses only the key 0.
+   * The value is the written number, or the numbers that were read.
+   */
   readonly value: readonly [0, number | readonly number[] | null];
   readonly process: number;
   /** In nanoseconds. */
@@ -33,7 +36,10 @@ export type Ask = (number?: number) => Promise<{ readonly answered: boolean; rea
 /** How many clients write and read at the same time. */
 const clientCount = 3;
 
-/** Each run of the clients writes numbers from a range of this size, which no earlier run has used. So a test can start clients of its own. */
+/**
+ * Each run of the clients writes numbers from a range of this size, which no earlier run has used.
+ * So a test can start clients of its own.
+ */
 const rangeSize = 1_000_000;
 
 /**
@@ -59,7 +65,10 @@ export async function startClients(ask: Ask, log: (line: HistoryLine) => void, w
   // For Jepsen, `read` is a further client.
   let reader = clientCount;
 
-  /** Reads all numbers. Tries again for `allowedMs`, counted from the last answer before this call. @returns whether there was an answer */
+  /**
+   * Reads all numbers. Tries again for `allowedMs`, counted from the last answer before this call.
+   * @returns whether there was an answer
+   */
   async function read(allowedMs: number): Promise<boolean> {
     const deadline = (operations.findLast(({ answered }) => answered)?.to ?? 0) + allowedMs;
     for (; (await requests.send(reader, 'read')) !== undefined; reader += clientCount + 1) {
@@ -120,7 +129,9 @@ class Requests {
     await mustAnswer('add', 'write');
   }
 
-  /** Each read returns all numbers. So clients read less often as the numbers grow, or an hour would fill the memory. */
+  /**
+   * Each read returns all numbers. So clients read less often as the numbers grow, or an hour would fill the memory.
+   */
   nextKind(): Operation['f'] {
     if (this.#next < this.#nextRead) return 'add';
     this.#nextRead = this.#next + Math.max(10, (this.#next - this.#range.first) / 20);

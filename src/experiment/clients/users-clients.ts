@@ -51,7 +51,10 @@ export async function usersClients(
       const writes = operations.filter(({ f }) => f === (write === undefined ? 'read' : 'add'));
       const unanswered = writes.filter(({ answered }) => !answered).length;
       const silence = elapsed(longestSilence(operations));
-      return `${counted(writes.length, write === undefined ? 'request' : 'write')}, ${unanswered} without an answer; the longest silence was ${silence}`;
+      return (
+        `${counted(writes.length, write === undefined ? 'request' : 'write')}, ${unanswered} without an answer; ` +
+        `the longest silence was ${silence}`
+      );
     },
   };
 }

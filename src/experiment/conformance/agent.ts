@@ -64,7 +64,10 @@ const sayCode = (code: number) => (code > 0 && meanings[code] ? `${code} (${mean
 /** The codes with which a monitor says that a resource works. */
 export const healthy: readonly (number | undefined)[] = [ocf.success, ocf.promoted, ocf.degraded, ocf.promotedDegraded];
 
-/** How long a process may outlive a stop, in milliseconds: any process, and how much longer one that is busy or only a `sleep`. */
+/**
+ * How long a process may outlive a stop, in milliseconds: any process,
+ * and how much longer one that is busy or only a `sleep`.
+ */
 const lingersMs = { any: 500, ending: 5000 };
 
 /** How long lab waits for a server to listen, in milliseconds. */
@@ -118,7 +121,11 @@ export class AgentUnderTest {
     await this.subreaper.atEnd([this.agent.call('stop', this.guest, 10_000)]);
   }
 
-  /** Calls an action. @param good the exit codes that the report shows as no failure @throws BrokenRule if the agent signals strangers */
+  /**
+   * Calls an action.
+   * @param good the exit codes that the report shows as no failure
+   * @throws BrokenRule if the agent signals strangers
+   */
   async call(
     action: Action,
     good?: readonly number[],
@@ -161,7 +168,11 @@ export class AgentUnderTest {
     this.#runs = true;
   }
 
-  /** Starts the resource, unless an earlier situation has left it running. @returns its server's processes @throws BrokenRule */
+  /**
+   * Starts the resource, unless an earlier situation has left it running.
+   * @returns its server's processes
+   * @throws BrokenRule
+   */
   async running(): Promise<readonly GuestProcess[]> {
     if (!this.#runs) await this.start();
     return (await this.hasServer()) ? this.processes() : [];
@@ -199,7 +210,10 @@ export class AgentUnderTest {
     this.#runs = true;
   }
 
-  /** An action that has never succeeded may need something of the cluster. The situations of the cluster tell whether it works there. */
+  /**
+   * An action that has never succeeded may need something of the cluster.
+   * The situations of the cluster tell whether it works there.
+   */
   async #first(action: 'start' | 'promote', when = ''): Promise<void> {
     await this.expect(action, ocf.success, when).catch((error: unknown) => {
       if (this.#proven.has(action) || !(error instanceof BrokenRule)) throw error;
@@ -263,7 +277,10 @@ export class AgentUnderTest {
       throw new BrokenRule(`stop returned 0, but the stopped instance keeps the promotion score ${score}`);
   }
 
-  /** The processes that are still there after a moment. On a busy machine, a process needs time to end. @param ms that moment */
+  /**
+   * The processes that are still there after a moment. On a busy machine, a process needs time to end.
+   * @param ms that moment
+   */
   async lingering(ms = lingersMs.any): Promise<readonly GuestProcess[]> {
     for (const began = Date.now(); ;) {
       const left = await this.processes();

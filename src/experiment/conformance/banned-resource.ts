@@ -18,8 +18,8 @@ import { AgentUnderTest, CannotGoOn, BrokenRule } from './agent.ts';
 const longestMs = 4 * 3_600_000;
 
 /**
- * A resource that the cluster keeps stopped, and the guest on which lab calls its agents. If there is a choice, the resource has not
- * run on that guest, so that nothing of it is there before its first start.
+ * A resource that the cluster keeps stopped, and the guest on which lab calls its agents.
+ * If there is a choice, the resource has not run on that guest, so that nothing of it is there before its first start.
  */
 export class BannedResource {
   readonly #scene: Scene;
@@ -102,7 +102,10 @@ export class BannedResource {
     return certain(this.#agents.at(-1), 'the agent');
   }
 
-  /** Stops what lab has started, and gives the resource back to the cluster. @param isLost whether a restore follows, so that nothing must end well */
+  /**
+   * Stops what lab has started, and gives the resource back to the cluster.
+   * @param isLost whether a restore follows, so that nothing must end well
+   */
   async close(isLost: boolean): Promise<void> {
     while (this.#agents.length > 0) await this.#endLast(isLost);
     await this.#holder?.close(isLost ? 0 : longestMs);
@@ -129,7 +132,9 @@ export class BannedResource {
     if (error) throw error;
   }
 
-  /** A stop may have left processes behind. They would be in the way, and the situation `start-stop` finds that mistake. */
+  /**
+   * A stop may have left processes behind. They would be in the way, and the situation `start-stop` finds that mistake.
+   */
   async #killLeftovers(): Promise<void> {
     const { lab, hosts } = this.#scene.context;
     for (const { id } of this.#resource.primitives) {

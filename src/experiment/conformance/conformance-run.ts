@@ -67,7 +67,10 @@ export class ConformanceRun {
     if (!this.leftOut.some((one) => one.what === what && one.why === why)) this.leftOut.push({ what, why });
   }
 
-  /** Makes a spoiled cluster as it was at the beginning. Without a snapshot, lab can only repair it. @throws LabError */
+  /**
+   * Makes a spoiled cluster as it was at the beginning. Without a snapshot, lab can only repair it.
+   * @throws LabError
+   */
   async freshen(): Promise<void> {
     if (!this.isSpoiled) return;
     this.options.onDoing('lab puts the cluster back');

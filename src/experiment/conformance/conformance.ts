@@ -48,7 +48,10 @@ export interface Checked {
 
 const command = 'lab check';
 
-/** `lab check`: takes resources through all situations. @throws BadInput before any situation; NotStarted, Held, Declined, Interrupted */
+/**
+ * `lab check`: takes resources through all situations.
+ * @throws BadInput before any situation; NotStarted, Held, Declined, Interrupted
+ */
 export async function testConformance(session: Session, choices: ConformanceChoices): Promise<Checked> {
   const lab = writtenLab(session);
   const unknown = choices.only?.find((name) => !situationNames(lab).includes(name));
@@ -136,7 +139,8 @@ export function chosenOf(resources: readonly Resource[], ids: readonly string[])
   const known = [...new Set(resources.flatMap((one) => [one, ...one.primitives].map(({ id }) => id)))];
   if (known.length === 0) {
     const hint =
-      'add yours with cluster.resources in lab.yaml (docs/guides/resources.md); to test only the fencing: lab fence-test';
+      'add yours with cluster.resources in lab.yaml (docs/guides/resources.md); ' +
+      'to test only the fencing: lab fence-test';
     throw badInput(command, 'found no resource of yours in the cluster', hint);
   }
   const unknown = ids.find((id) => !known.includes(id));
@@ -179,7 +183,9 @@ async function testIn(
   }
 }
 
-/** @throws LabError if the cluster starts nothing. Its resources would not even come back after the guests have booted */
+/**
+ * @throws LabError if the cluster starts nothing. Its resources would not even come back after the guests have booted
+ */
 async function assertActs(scene: Scene): Promise<void> {
   const off = (await scene.view()).switchedOff?.find(({ name }) => name !== 'stonith-enabled');
   if (off) throw new LabError(`nothing can fail over: ${off.says}`, `lab ssh ${scene.nodes[0] ?? ''} -- ${off.undo}`);

@@ -9,7 +9,9 @@ interface Described {
   readonly title: string;
 }
 
-/** Something that happens to a guest of the cluster. The rules of a failover must hold then (failover/play-fault.ts). */
+/**
+ * Something that happens to a guest of the cluster. The rules of a failover must hold then (failover/play-fault.ts).
+ */
 export interface ClusterSituation extends Described {
   /** What must hold. @param moves `moves`, or `runs on` for a resource that is active on several guests */
   says(guest: string, moves: string): string;

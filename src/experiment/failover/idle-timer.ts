@@ -18,7 +18,8 @@ export class IdleTimer {
   /**
    * Call this after each look.
    * @param views those of the nodes that should act
-   * @returns for how many milliseconds nothing has changed while the cluster was idle. Infinity if the cluster has had all its time
+   * @returns for how many milliseconds nothing has changed while the cluster was idle.
+   *   Infinity if the cluster has had all its time
    */
   async ms(views: Views): Promise<number> {
     const now = Date.now();

@@ -34,7 +34,8 @@ export interface FaultResult {
 const mayMoveMs = 15_000;
 
 /**
- * The rules of a failover. lab begins faults of one kind, judges the resources and the clients, and only then repairs the cluster.
+ * The rules of a failover. lab begins faults of one kind, judges the resources and the clients,
+ * and only then repairs the cluster.
  * After a mistake, lab repairs nothing.
  * @param judge judges the clients, and throws Anomaly
  * @throws NotTried, Interrupted

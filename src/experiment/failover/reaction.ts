@@ -33,7 +33,10 @@ export interface Hit {
   readonly at: number;
 }
 
-/** Waits until each resource has survived a fault, or cannot any more. lab repairs nothing meanwhile. @throws Interrupted */
+/**
+ * Waits until each resource has survived a fault, or cannot any more. lab repairs nothing meanwhile.
+ * @throws Interrupted
+ */
 export async function reactionTo(scene: Scene, hit: Hit): Promise<ReadonlyMap<Resource, Outcome>> {
   const { victims, reaction } = hit;
   const witnesses = reaction === 'moves' ? scene.nodes.filter((node) => !victims.includes(node)) : scene.nodes;

@@ -13,8 +13,8 @@ import { settleService } from './of-service.ts';
 import { activeOn, type Scene, type Views } from './scene.ts';
 
 /**
- * Boots the guests that are off, and starts their cluster software. Unlike `lab up`, this clears no failure of a resource, because that
- * would hide the mistake of an agent.
+ * Boots the guests that are off, and starts their cluster software.
+ * Unlike `lab up`, this clears no failure of a resource, because that would hide the mistake of an agent.
  * @throws RunFailed, CommandFailed, Interrupted
  */
 export async function startNodes(scene: Scene): Promise<void> {
@@ -39,7 +39,9 @@ export async function startNodes(scene: Scene): Promise<void> {
 /** A node is not in the cluster, although lab has waited for it. */
 class NodeMissing extends LabError {}
 
-/** How often lab starts the nodes after one fault. A fencing that the fault has caused may come after the first time. */
+/**
+ * How often lab starts the nodes after one fault. A fencing that the fault has caused may come after the first time.
+ */
 const mostStarts = 3;
 
 /**

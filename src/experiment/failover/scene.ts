@@ -122,7 +122,10 @@ export class Scene {
     await Promise.all(nodes.map((node) => this.context.hosts.forget(node)));
   }
 
-  /** crm_mon(8) may hang for two minutes if it starts together with Pacemaker. So lab gives up a slow read, and has more patience with the next. */
+  /**
+   * crm_mon(8) may hang for two minutes if it starts together with Pacemaker.
+   * So lab gives up a slow read, and has more patience with the next.
+   */
   async #read(node: string): Promise<ClusterView | undefined> {
     const { lab, hosts } = this.context;
     const limitMs = this.#limitsMs.get(node) ?? firstLimitMs;

@@ -4,7 +4,10 @@ import { guestNamed } from '../../config/named.ts';
 import { Subreaper } from '../subreaper.ts';
 import { activeOn, type Scene, unlessLost } from './scene.ts';
 
-/** Tells whether guests have lived on since a fault began. It asks the hypervisor, because the cluster may claim a fencing that never happened. */
+/**
+ * Tells whether guests have lived on since a fault began.
+ * It asks the hypervisor, because the cluster may claim a fencing that never happened.
+ */
 export class PowerObserver {
   readonly #scene: Scene;
   readonly #domains = new Map<string, string | undefined>();
@@ -38,8 +41,8 @@ export class PowerObserver {
 }
 
 /**
- * Whether a resource is still active on the guest that it had to leave. lab asks the agents there, because the cluster software of that guest
- * may be dead while its servers run on.
+ * Whether a resource is still active on the guest that it had to leave.
+ * lab asks the agents there, because the cluster software of that guest may be dead while its servers run on.
  * @returns how lab knows it. Undefined if the resource is not active there
  */
 export async function stillActive(scene: Scene, power: PowerObserver, resource: Resource, node: string) {

@@ -31,7 +31,10 @@ export interface Disturbance {
 
 export const badTrial = (message: string, hint: string): BadInput => badInput('lab fence-test', message, hint);
 
-/** The victim and the survivor of a trial that fences at most one guest. @throws BadInput if there is no second guest */
+/**
+ * The victim and the survivor of a trial that fences at most one guest.
+ * @throws BadInput if there is no second guest
+ */
 export function rolesIn(lab: Lab, wanted = lab.guests[0]?.name): { victim: Guest; survivor: Guest } {
   const victim = guestNamed(lab, wanted, 'node');
   const survivor = lab.guests.find((guest) => guest !== victim);

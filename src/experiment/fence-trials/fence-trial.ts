@@ -97,7 +97,8 @@ async function clusterOfPeople(lab: Lab, readers: Readers): Promise<LabOfNodes> 
   if (found.guests.length === 0)
     throw new LabError(
       `no cluster runs on the guests of ${lab.name}, and a trial shows what a cluster does`,
-      'start yours, for example with pcs cluster start --all; without a cluster, this tests the fence device: lab fence-test',
+      'start yours, for example with pcs cluster start --all; ' +
+        'without a cluster, this tests the fence device: lab fence-test',
     );
   // Only lab's own cluster mounts the shared disk.
   return lab.storage ? { ...found, sharedDirectory: undefined } : found;
@@ -149,7 +150,8 @@ function checkersFor(witness: Witness): readonly Checker[] {
 }
 
 /**
- * Each half is a run, so that it has the lock and shows its progress. lab brings the guests back also after a first half that failed.
+ * Each half is a run, so that it has the lock and shows its progress.
+ * lab brings the guests back also after a first half that failed.
  * @param proven gets a sentence if the first half succeeds
  * @throws the first failure
  */
@@ -186,7 +188,8 @@ async function bothHalves(
 }
 
 /**
- * Starts a run in which a step calls `work`. The engine turns an error of `work` into RunFailed, but the experiment needs the error itself.
+ * Starts a run in which a step calls `work`.
+ * The engine turns an error of `work` into RunFailed, but the experiment needs the error itself.
  * @returns the error of `work`, else that of the run. Undefined if the run has succeeded
  * @throws Interrupted; errors that are bugs
  */
@@ -264,7 +267,10 @@ function asTrial(witness: Witness, id: string, title: string, work: Work): Trial
 /** In milliseconds. So long may a node take from the start of its Pacemaker until it is online. */
 const rejoinMs = 180_000;
 
-/** Checks that all guests are in the cluster, and reads their boot ids for the checker `rightVictim`. @throws Anomaly */
+/**
+ * Checks that all guests are in the cluster, and reads their boot ids for the checker `rightVictim`.
+ * @throws Anomaly
+ */
 async function rejoined(witness: Witness, { isByHand }: Disturbance): Promise<string> {
   // Nothing has waited for the nodes of a cluster that people made.
   await until(async () => (await witness.absent()).length === 0, isByHand ? rejoinMs : 0);
@@ -292,7 +298,8 @@ function sayBack({ losers, measured }: Witness): string {
 }
 
 /**
- * Checks that `lab up` has nothing to do. lab runs it after the trial to bring the fenced guest back, and it must not change anything else.
+ * Checks that `lab up` has nothing to do.
+ * lab runs it after the trial to bring the fenced guest back, and it must not change anything else.
  * @throws LabError
  */
 async function assertComplete({ lab, hosts, journal, chapters }: Context): Promise<void> {

@@ -4,7 +4,8 @@ import { Anomaly, type Stage } from '../experiment.ts';
 import { clusterTimeoutMs, mustHappen, type Witness } from './witness.ts';
 
 /*
- * What a cluster must do after a fault, in this order: a guest goes down, the survivor knows that it was fenced, and the cluster goes on.
+ * What a cluster must do after a fault, in this order: a guest goes down, the survivor knows that it was fenced,
+ * and the cluster goes on.
  */
 
 /** Runs `work`, and meanwhile records when one of these guests first notices that another guest is lost. */
@@ -25,7 +26,8 @@ export async function noticingLoss<T>(witness: Witness, guests: readonly Guest[]
 }
 
 /**
- * Waits until the domain of a guest has restarted or is off. This is no fencing yet, because a guest also restarts after a panic.
+ * Waits until the domain of a guest has restarted or is off.
+ * This is no fencing yet, because a guest also restarts after a panic.
  * @param victims the guests that may go down
  * @throws Anomaly if it is another guest
  */

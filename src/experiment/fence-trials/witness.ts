@@ -48,7 +48,10 @@ export class Witness implements Boots {
     this.host = host;
   }
 
-  /** Remembers the guests as they are before the fault. All times count from now. @throws Anomaly if a guest is not in the cluster */
+  /**
+   * Remembers the guests as they are before the fault. All times count from now.
+   * @throws Anomaly if a guest is not in the cluster
+   */
   async begin(): Promise<void> {
     await this.assertAllOnline('not online before it began');
     for (const guest of this.lab.guests) this.#domainsBefore.set(guest, await this.domainOf(guest));
@@ -82,7 +85,10 @@ export class Witness implements Boots {
     }
   }
 
-  /** Runs `work` while a fault lasts, and then ends the fault. An end fails if its host is off, and the fault is over then too. */
+  /**
+   * Runs `work` while a fault lasts, and then ends the fault.
+   * An end fails if its host is off, and the fault is over then too.
+   */
   async during(fault: Readonly<Record<'begin' | 'end', readonly Command[]>>, work: () => Promise<void>): Promise<void> {
     try {
       await this.run(fault.begin);
@@ -117,8 +123,8 @@ export class Witness implements Boots {
   }
 
   /**
-   * The first guest that has restarted since the fault, or is off. Its domain has another id then. If the fence device keeps the domain, only the
-   * boot id is another one.
+   * The first guest that has restarted since the fault, or is off. Its domain has another id then.
+   * If the fence device keeps the domain, only the boot id is another one.
    */
   async restarted(): Promise<Guest | undefined> {
     for (const [guest, domain] of this.#domainsBefore) {

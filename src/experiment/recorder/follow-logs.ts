@@ -54,7 +54,10 @@ export class FollowedLogs {
     this.disconnect();
   }
 
-  /** Connects again each time that the connection is lost, until the logs are complete. Errors are normal here, because tests power guests off. */
+  /**
+   * Connects again each time that the connection is lost, until the logs are complete.
+   * Errors are normal here, because tests power guests off.
+   */
   async #follow(): Promise<void> {
     const { signal } = this.#stopper;
     while (!(await this.#connect().catch(() => false)) && !this.#gaveUp) {
@@ -64,7 +67,10 @@ export class FollowedLogs {
     }
   }
 
-  /** Reads the logs until the connection or the script ends. @returns whether the script ended, so that the logs are complete */
+  /**
+   * Reads the logs until the connection or the script ends.
+   * @returns whether the script ended, so that the logs are complete
+   */
   async #connect(): Promise<boolean> {
     const secondsAgo = Math.ceil((Date.now() - this.#journal.last) / 1000);
     const [program, ...args] = await this.#argv(secondsAgo);

@@ -26,7 +26,10 @@ export class HostLog {
     return this.entries.at(-1)?.at ?? this.#since;
   }
 
-  /** Reads a line of `journalctl --output=short-unix`: `1766398280.123456 molly corosync[250]: …`. @param now when it arrived */
+  /**
+   * Reads a line of `journalctl --output=short-unix`: `1766398280.123456 molly corosync[250]: …`.
+   * @param now when it arrived
+   */
   add(line: string, now: number): void {
     const [, seconds, text = ''] = /^(\d+\.\d+) \S+ (.*)$/.exec(line) ?? [];
     if (seconds === undefined) {
@@ -51,7 +54,10 @@ export class HostLog {
     if (entry) this.entries.push({ ...entry, text: `${entry.text}\n${line.trim()}` });
   }
 
-  /** Compares the clocks. The host read its clock between `asked` and `now`. @param seconds since 1970, by the host's clock */
+  /**
+   * Compares the clocks. The host read its clock between `asked` and `now`.
+   * @param seconds since 1970, by the host's clock
+   */
   compareClock(seconds: number, asked: number, now: number): void {
     const stamp = 1000 * seconds;
     this.#aheadMs = Math.min(Math.max(this.#aheadMs, asked - stamp), now - stamp);

@@ -37,7 +37,10 @@ export interface Recording {
 const versionsScript =
   '. /etc/os-release; echo "$PRETTY_NAME"; uname -sr; corosync -v | head -1; pacemakerd --version | head -1';
 
-/** The output of `versionsScript` for each cluster. All tests of a cluster begin with the same software, so one login is enough. */
+/**
+ * The output of `versionsScript` for each cluster.
+ * All tests of a cluster begin with the same software, so one login is enough.
+ */
 const knownVersions = new WeakMap<Context['hosts'], string | undefined>();
 
 /** How long a guest may take to answer, in milliseconds. The experiment may have left it off. */
@@ -86,7 +89,9 @@ export async function record(context: Context, name: string, calls?: string): Pr
   return { directory, began, draw, end, events: () => eventsIn(journals(), eventsAtBegin(guests, atBegin), cluster) };
 }
 
-/** Follows the journal of each guest, and what each host logs about fencing and faults. Simulated hosts have no journal. */
+/**
+ * Follows the journal of each guest, and what each host logs about fencing and faults. Simulated hosts have no journal.
+ */
 function followLogs({ lab, hosts, isSimulated }: Context): readonly FollowedLogs[] {
   if (isSimulated) return [];
   const now = Date.now();
@@ -105,7 +110,10 @@ function followHealth({ lab, hosts }: Context): readonly FollowedHealth[] {
   return guests.map((guest) => new FollowedHealth(guest.name, () => service.health(on, guest), service.logLines));
 }
 
-/** Asks all nodes, and uses the first answer, because some nodes may be off. If none answers, the report lacks this part. */
+/**
+ * Asks all nodes, and uses the first answer, because some nodes may be off.
+ * If none answers, the report lacks this part.
+ */
 function ofAnyNode<T>({ lab }: Context, ask: (node: HostName) => Promise<T | undefined>): Promise<T | undefined> {
   const answers = nodesOnly(lab).guests.map(
     async ({ name }) => (await ask(name)) ?? Promise.reject(new Error('no answer')),
@@ -123,7 +131,10 @@ async function versionsIn(context: Context): Promise<readonly string[]> {
   return [`lab ${version}`, ...(text?.trim().split('\n') ?? [])];
 }
 
-/** The CIB and the console of each guest, by the name of their file in the report. If lab cannot read one, its file tells why. */
+/**
+ * The CIB and the console of each guest, by the name of their file in the report.
+ * If lab cannot read one, its file tells why.
+ */
 async function filesOfGuests({ lab, hosts }: Context): Promise<Map<string, string>> {
   const reads = lab.guests.flatMap(({ name, host }) => {
     const { consoles } = lab.hosts.find((one) => one.name === host) ?? lab.firstHost;

@@ -7,7 +7,8 @@ import { testAlone } from '../tests/alone.ts';
 import { testCluster } from '../tests/fresh.ts';
 
 /**
- * Records a test that lab does not run, such as one of vitest, on a fresh cluster. lab does not know whether the test passed.
+ * Records a test that lab does not run, such as one of vitest, on a fresh cluster.
+ * lab does not know whether the test passed.
  * @param name the name of the report
  * @param scenario called when the cluster is fresh. The recording ends with it
  * @param yes agrees to what `lab up` would ask

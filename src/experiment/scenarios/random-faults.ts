@@ -214,7 +214,9 @@ async function shorten(
 /** Writes a test for `lab test`. It overwrites no file. @returns its path */
 function writeTest(directory: string, series: readonly FaultWords[], choices: RandomChoices): string {
   const argv = ['lab', 'fault', 'replay', ...clientWords(choices), ...series.map((words) => words.join(' '))];
-  const comment = `# The fewest faults of \`lab fault random --seed ${choices.seed}\` that fail. @NAME is the guest of that resource.`;
+  const comment =
+    `# The fewest faults of \`lab fault random --seed ${choices.seed}\` that fail. ` +
+    '@NAME is the guest of that resource.';
   mkdirSync(directory, { recursive: true });
   let path = join(directory, `random-${choices.seed}.sh`);
   for (let n = 2; existsSync(path); n++) path = join(directory, `random-${choices.seed}-${n}.sh`);

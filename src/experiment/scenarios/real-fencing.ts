@@ -12,7 +12,10 @@ interface FenceRequest {
   readonly operation: 'reboot' | 'off';
   /** Whether the survivor asks the fencing host itself, without the cluster. */
   readonly direct: boolean;
-  /** In milliseconds, default 60 000. When a fence device says that a guest was fenced, lab must see it within this time. */
+  /**
+   * In milliseconds, default 60 000.
+   * When a fence device says that a guest was fenced, lab must see it within this time.
+   */
   readonly deviceTimeoutMs?: number;
 }
 
@@ -36,7 +39,8 @@ export function realFencing(lab: Lab, guest: string, request: FenceRequest): Dis
       const ran = await (direct ? fencing.run(asker, argv) : asker.run(argv, { timeoutMs: clusterTimeoutMs }));
       witness.mark('answeredMs', `${argv[0]} ${answerOf(ran)}`);
       if (ran.code !== 0) throw new Anomaly('fencing', `${brief(argv.join(' '))} ${answerOf(ran)}`);
-      // Some fence devices keep the domain. lab then sees the fencing only when the guest answers again, which can take longer.
+      // Some fence devices keep the domain. lab then sees the fencing only when the guest answers again,
+      // which can take longer.
       if (!fencing.keepsDomain) await assertRestarted(witness, victim, deviceTimeoutMs);
       await isFenced(witness, stage, victim);
       if (operation !== 'off') return;
@@ -49,7 +53,8 @@ export function realFencing(lab: Lab, guest: string, request: FenceRequest): Dis
 
 /**
  * Waits until the fence device has restarted the victim.
- * @throws Anomaly if it does not. lab first powers the victim off, because the victim could still write to the shared disk
+ * @throws Anomaly if it does not.
+ *   lab first powers the victim off, because the victim could still write to the shared disk
  */
 async function assertRestarted(witness: Witness, victim: Guest, timeoutMs: number): Promise<void> {
   if (await until(() => witness.restarted(), timeoutMs)) return;

@@ -2,7 +2,10 @@ import type { Lab } from '../../config/lab.ts';
 import { assertPossible, badTrial, cutBetween, type Disturbance, rolesIn } from '../fence-trials/disturbance.ts';
 import { goesDown, goesOn, knowsOfFencing, noticingLoss } from '../fence-trials/reactions.ts';
 
-/** `--split`: two guests do not reach each other, but both reach the host. Either may fence the other. @throws BadInput */
+/**
+ * `--split`: two guests do not reach each other, but both reach the host. Either may fence the other.
+ * @throws BadInput
+ */
 export function split(lab: Lab): Disturbance {
   const { victim, survivor } = rolesIn(lab);
   if (lab.guests.length !== 2) throw badTrial('--split is there for two guests only', 'with more: --crash GUEST');

@@ -50,7 +50,8 @@ export async function watching({ draw, directory, events, signal }: Stage, watch
       watcher.onChange(event);
     }
     draw(true);
-    // A long log takes longer to draw. lab never uses more than a fifth of a processor for it. After an abort, the next round ends the loop.
+    // A long log takes longer to draw. lab never uses more than a fifth of a processor for it.
+    // After an abort, the next round ends the loop.
     await setTimeout(Math.max(500, 4 * (Date.now() - now)), undefined, { signal }).catch(() => undefined);
   }
 }

@@ -61,7 +61,10 @@ export interface TestCluster {
 interface ClusterOptions {
   /** Agrees to what `lab up` would ask, such as the loss of a guest whose image has changed. */
   readonly yes?: boolean;
-  /** Starts the cluster, and saves the snapshot with this name. lab calls it if the snapshot does not exist, or if its restore fails. */
+  /**
+   * Starts the cluster, and saves the snapshot with this name.
+   * lab calls it if the snapshot does not exist, or if its restore fails.
+   */
   readonly start?: (session: Session, snapshot: string, yes: boolean) => Promise<void>;
   /** The shortest pause between two reads while the cluster starts, in milliseconds. */
   readonly pause?: number;

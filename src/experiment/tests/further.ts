@@ -17,8 +17,9 @@ import { isInTest } from './alone.ts';
 import { isFailure, NotStarted } from './fresh.ts';
 
 /*
- * `lab test --jobs 4` uses four clusters. The first one is the cluster of `lab up`. Each further one is the same lab with another
- * XDG_STATE_HOME, so it has a box of its own. Boxes cannot reach each other, so all clusters have the same names and addresses.
+ * `lab test --jobs 4` uses four clusters. The first one is the cluster of `lab up`.
+ * Each further one is the same lab with another XDG_STATE_HOME, so it has a box of its own.
+ * Boxes cannot reach each other, so all clusters have the same names and addresses.
  */
 
 export interface FurtherLab {
@@ -34,8 +35,8 @@ export const furtherLabs = async (session: Session, jobs: number): Promise<reado
   jobs <= 1 ? [] : withContext(session, (context) => Promise.resolve(labsBeside(context, jobs)));
 
 /**
- * Further clusters that boot while a test runs on another one. Empty if the guests are machines, which need no boot, or if a spare would take
- * longer to start than it saves.
+ * Further clusters that boot while a test runs on another one.
+ * Empty if the guests are machines, which need no boot, or if a spare would take longer to start than it saves.
  */
 export async function spareLabs(session: Session, runs: number): Promise<readonly FurtherLab[]> {
   // The `lab test` that has started this process may use the spares already.
@@ -69,7 +70,10 @@ function labsBeside({ session, lab, sandbox }: Context, jobs: number): readonly 
   });
 }
 
-/** Starts a further cluster from its snapshot. If that fails, makes the cluster anew, because nobody keeps data there. @throws NotStarted */
+/**
+ * Starts a further cluster from its snapshot. If that fails, makes the cluster anew, because nobody keeps data there.
+ * @throws NotStarted
+ */
 export async function startFurther({ session, box }: FurtherLab, snapshot: string): Promise<void> {
   // `lab test` has asked for the files outside the project already.
   const yes = { yes: true };
@@ -80,7 +84,8 @@ export async function startFurther({ session, box }: FurtherLab, snapshot: strin
       await restoreSnapshot(session, snapshot, yes);
       return;
     } catch (error) {
-      if (!isFailure(error)) throw error; // lab.yaml has changed, or an earlier run was killed while it made the cluster.
+      // lab.yaml has changed, or an earlier run was killed while it made the cluster.
+      if (!isFailure(error)) throw error;
     }
   }
   try {

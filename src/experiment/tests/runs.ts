@@ -21,7 +21,10 @@ export interface WhichRuns {
   readonly shard?: ReturnType<typeof readShard>;
 }
 
-/** The runs of all tests, or those of one shard. The names do not depend on the shard, so the results of all shards can be merged. */
+/**
+ * The runs of all tests, or those of one shard.
+ * The names do not depend on the shard, so the results of all shards can be merged.
+ */
 export function runsOf(paths: readonly string[], { repeat, seed: first, shard }: WhichRuns): readonly TestRun[] {
   const taken = new Set<string>();
   const unused = (name: string) => {

@@ -42,8 +42,8 @@ export async function sideBySide<T>(clusters: readonly Fresh[], { waiting, run }
 }
 
 /**
- * Runs one test at a time, in their order. The other clusters are spares, which become fresh meanwhile. The last test runs on the first
- * cluster, so that the user can look at it.
+ * Runs one test at a time, in their order. The other clusters are spares, which become fresh meanwhile.
+ * The last test runs on the first cluster, so that the user can look at it.
  * @param onLostSpare gets the error of a spare that does not become fresh. The tests go on without it
  */
 export async function oneByOne<T>(
@@ -60,7 +60,8 @@ export async function oneByOne<T>(
     );
     preparing.set(fresh, prepared);
   };
-  // Start one cluster after the other, because the first one builds the images that all use. If one fails, no further one starts.
+  // Start one cluster after the other, because the first one builds the images that all use.
+  // If one fails, no further one starts.
   let starting = first();
   prepare(first, starting);
   for (const spare of spares) {

@@ -117,7 +117,9 @@ export async function runOn(
   const results: RunResult[] = [];
   const showRunning = () => onRunning(running.size > 0 ? [...running] : waiting.slice(0, 1));
 
-  /** lab writes the JUnit file at the start and after each test, so that the file is true even if somebody kills lab. */
+  /**
+   * lab writes the JUnit file at the start and after each test, so that the file is true even if somebody kills lab.
+   */
   function writeJunit(reason: Omit<NotRun, 'names'> = { why: 'lab ended before this test had a result' }): void {
     const ended = new Set(results.map(({ run }) => run));
     const names = runs.filter((run) => !ended.has(run)).map(({ name }) => name);

@@ -7,7 +7,8 @@ import { textOf } from '../../model/change.ts';
 import type { Reader } from '../../model/host.ts';
 
 /*
- * Some machines forbid ordinary users to make user namespaces. `lab up` needs one for the box, and `lab destroy` for its files.
+ * Some machines forbid ordinary users to make user namespaces.
+ * `lab up` needs one for the box, and `lab destroy` for its files.
  */
 
 /** Since Ubuntu 23.10, only programs with a profile of AppArmor have capabilities in a new user namespace. */
@@ -24,15 +25,17 @@ const settings = [
 /** Since Ubuntu 25.04, this profile of AppArmor takes away the capabilities of programs that unshare(1) starts. */
 const unshareProfile = '/etc/apparmor.d/unshare-userns-restrict';
 
-/** The program that the kernel started, for which AppArmor chooses the profile. With `node dist/lab.js`, this is Node. */
+/**
+ * The program that the kernel started, for which AppArmor chooses the profile. With `node dist/lab.js`, this is Node.
+ */
 function startedProgram(): string {
   const script = process.argv[1] ?? '';
   return basename(script) === 'lab' ? realpathSync(script) : process.execPath;
 }
 
 /**
- * A profile of AppArmor that lets one program and its children make user namespaces, and restricts nothing (apparmor.d(5)). Ubuntu has
- * such profiles for podman and mmdebstrap.
+ * A profile of AppArmor that lets one program and its children make user namespaces,
+ * and restricts nothing (apparmor.d(5)). Ubuntu has such profiles for podman and mmdebstrap.
  * @returns its file, and the command that installs it
  */
 export function profileFor(program: string): { readonly path: string; readonly install: string } {
@@ -45,7 +48,8 @@ export function profileFor(program: string): { readonly path: string; readonly i
 }
 
 /**
- * Reads which settings of a machine may forbid user namespaces. Only a failure shows that they do, because lab may have a profile already.
+ * Reads which settings of a machine may forbid user namespaces.
+ * Only a failure shows that they do, because lab may have a profile already.
  * @returns a hint of several lines, with the narrowest cure first. Undefined if lab finds no such setting
  */
 export async function howToAllowNamespaces(host: Reader, machine: Machine): Promise<string | undefined> {

@@ -36,8 +36,8 @@ interface BuildPlace {
 
 /**
  * How a lab gets an image.
- * @returns `build` is the step that makes it. `steps` also copy it, if the machine of the boxes cannot make it. `places`
- * are its paths on both machines
+ * @returns `build` is the step that makes it. `steps` also copy it, if the machine of the boxes cannot make it.
+ *   `places` are its paths on both machines
  */
 export function imageBuild(lab: Lab, image: Build, { name, title, after, isUsed }: BuildPlace) {
   const [{ machine, systems, unfinished }] = boxesOf(lab);

@@ -12,16 +12,22 @@ import { certain } from '../../model/certain.ts';
 import type { Argv } from '../../model/host.ts';
 import { sayCommand, sh } from '../../model/sh.ts';
 
-/** The settings of libvirt in the box. QEMU runs as root of the box, because other users of the box may not open /dev/kvm. */
+/**
+ * The settings of libvirt in the box.
+ * QEMU runs as root of the box, because other users of the box may not open /dev/kvm.
+ */
 const qemu = 'user = "root"\ngroup = "root"\nnamespaces = []\ncgroup_controllers = []\nremember_owner = 0\n';
 /**
- * System calls that return at once and do nothing in libvirt and QEMU. With setgroups(2), libvirt would drop the group that may open
- * /dev/kvm. The other calls wait for the disk. Guests are faster without them, and only a crash of the machine can lose their data.
+ * System calls that return at once and do nothing in libvirt and QEMU.
+ * With setgroups(2), libvirt would drop the group that may open /dev/kvm. The other calls wait for the disk.
+ * Guests are faster without them, and only a crash of the machine can lose their data.
  */
 const skippedCalls = ['setgroups', 'fsync', 'fdatasync', 'msync', 'sync', 'syncfs', 'sync_file_range'];
 const ignoredCalls = `[Service]\nSystemCallFilter=~${skippedCalls.map((name) => `${name}:0`).join(' ')}\n`;
 
-/** The hosts of a lab log in to each other with this key. Only labs with several hosts have it, so only they run sshd. */
+/**
+ * The hosts of a lab log in to each other with this key. Only labs with several hosts have it, so only they run sshd.
+ */
 const sharedKey = '/root/.ssh/id_ed25519';
 const onlyWithKey = `[Unit]\nConditionPathExists=${sharedKey}\n`;
 
@@ -46,7 +52,8 @@ export function boxImage(packages: readonly string[], archive: Archive): DebianI
     enable: [],
     // In a user namespace, nobody may mount these file systems or set most sysctls.
     mask: ['sys-kernel-debug.mount', 'sys-kernel-tracing.mount', 'systemd-sysctl.service'],
-    // Remove the name of the machine, which mmdebstrap(1) copied. Otherwise systemd would replace the name that lab gives the box.
+    // Remove the name of the machine, which mmdebstrap(1) copied.
+    // Otherwise systemd would replace the name that lab gives the box.
     hooks: ['rm -f "$1"/etc/hostname'],
   };
 }

@@ -8,10 +8,16 @@ import type { Broken } from '../../steps/step.ts';
 const path = '/dev/kvm';
 const mayOpen = ['test', '-r', path, '-a', '-w', path] as const;
 
-/** Whether the processor supports KVM. Some machines have a /dev/kvm without this support (kvm_pvm), but it starts only kernels made for it. */
+/**
+ * Whether the processor supports KVM. Some machines have a /dev/kvm without this support (kvm_pvm),
+ * but it starts only kernels made for it.
+ */
 const hasSupport = (cpuinfo: string) => /^flags.*\b(vmx|svm)\b/m.test(cpuinfo);
 
-/** Whether guests in the boxes of this user can probably use KVM. Only a trial in the box is certain (facts/kvm-works.ts). */
+/**
+ * Whether guests in the boxes of this user can probably use KVM.
+ * Only a trial in the box is certain (facts/kvm-works.ts).
+ */
 export async function boxesGetKvm(machine: Reader): Promise<boolean> {
   const [usable, cpuinfo] = await Promise.all([machine.read(mayOpen), machine.readFile('/proc/cpuinfo')]);
   return usable.code === 0 && mayUseKvm() && hasSupport(textOf(cpuinfo) ?? '');

@@ -35,7 +35,8 @@ const otherDisk = `name a directory of yours on another disk in lab.yaml; in a c
 for example: directory: /scratch/NAME`;
 const privileged = 'start this container with --privileged, which gives it the rights of root on its host';
 const allowNesting =
-  'in a container, switch on nesting (Proxmox: features: nesting=1; Incus: security.nesting=true), or use a virtual machine';
+  'in a container, switch on nesting (Proxmox: features: nesting=1; Incus: security.nesting=true), ' +
+  'or use a virtual machine';
 
 /**
  * Checks that the guests can run on the processor of a machine. If not, no other advice is worth following.
@@ -48,7 +49,10 @@ export async function assertProcessor(host: Reader, asContainers: string | undef
     throw new LabError(`${sayHost(host.name)} cannot run this lab: ${wrong.says}`, wrong.hint.replaceAll('\n', '\n  '));
 }
 
-/** Checks that a machine can run the box of a lab. @throws LabError with everything that is missing, and the commands to type */
+/**
+ * Checks that a machine can run the box of a lab.
+ * @throws LabError with everything that is missing, and the commands to type
+ */
 export async function assertMachine(host: Host, tools: readonly string[], lab: Lab): Promise<void> {
   const [box] = boxesOf(lab);
   const { machine } = box;
@@ -72,7 +76,10 @@ export async function assertMachine(host: Host, tools: readonly string[], lab: L
   );
 }
 
-/** Checks the version of Linux. The box needs an overlay in a user namespace (`userxattr`), and Linux can mount one only since 5.11. */
+/**
+ * Checks the version of Linux. The box needs an overlay in a user namespace (`userxattr`),
+ * and Linux can mount one only since 5.11.
+ */
 async function kernel(host: Reader): Promise<Broken | undefined> {
   const release = await outputOf(host, 'uname', '-r');
   const [major = 0, minor = 0] = release.split('.').map(Number);
@@ -99,7 +106,8 @@ async function packagesOf(host: Reader, machine: Machine, tools: readonly string
 
 /**
  * Starts an empty box. If this fails, returns the error and what the user can do.
- * @param isPrepared false if packages, ids or the cgroup are missing. They may cause the failure, so only failures with another known cause count
+ * @param isPrepared false if packages, ids or the cgroup are missing.
+ *   They may cause the failure, so only failures with another known cause count
  */
 async function emptyBox(host: Host, box: BoxPaths, isPrepared: boolean): Promise<Broken | undefined> {
   const { machine } = box;
@@ -152,8 +160,9 @@ async function room(host: Reader, { state, images }: BoxPaths, memory: number): 
 }
 
 /**
- * Checks that the user has 65536 subordinate ids, because the users of a box need them (subuid(5)). Some users have their ids in a
- * directory server, and only getsubids(1) finds those. Its lines end like those of /etc/subuid: name, first id, count.
+ * Checks that the user has 65536 subordinate ids, because the users of a box need them (subuid(5)).
+ * Some users have their ids in a directory server, and only getsubids(1) finds those.
+ * Its lines end like those of /etc/subuid: name, first id, count.
  */
 async function ids(host: Reader): Promise<Broken | undefined> {
   const [username, uid] = await userOf(host);
@@ -174,7 +183,10 @@ async function ids(host: Reader): Promise<Broken | undefined> {
   return { says: `${username} has fewer than 65536 subordinate ids in /etc/subuid or /etc/subgid`, hint };
 }
 
-/** Checks that the user can get a cgroup, because the services of the box need one. If systemd runs services for the user, it makes the cgroup. */
+/**
+ * Checks that the user can get a cgroup, because the services of the box need one.
+ * If systemd runs services for the user, it makes the cgroup.
+ */
 async function cgroup(host: Reader, machine: Machine): Promise<Broken | undefined> {
   const [username, uid] = await userOf(host);
   if (await host.stat('/run/systemd/system')) {

@@ -17,7 +17,10 @@ function pathsIn(unit: string, state: string, machine: Machine) {
     cache,
     /** The end of the names of images that this lab has not finished. Labs in other places may have the same name. */
     unfinished: `.${hash('sha256', `${machine.name}:${state}`).slice(0, 8)}`,
-    /** The directory that contains all following files, and the directories of further boxes. `lab sandbox destroy` removes it. */
+    /**
+     * The directory that contains all following files, and the directories of further boxes.
+     * `lab sandbox destroy` removes it.
+     */
     state,
     /**
      * The lab's own copies of its images, with the names that they have in the cache. Their files are hard links if the
@@ -59,7 +62,10 @@ function pathsIn(unit: string, state: string, machine: Machine) {
 
 export type BoxPaths = ReturnType<typeof pathsIn>;
 
-/** The XDG_STATE_HOME of a further cluster of `lab test --jobs`. Its lab.yaml is that of the first cluster, so only its directory differs. */
+/**
+ * The XDG_STATE_HOME of a further cluster of `lab test --jobs`.
+ * Its lab.yaml is that of the first cluster, so only its directory differs.
+ */
 export const furtherState = ({ jobs }: BoxPaths, cluster: string) => join(jobs, cluster);
 
 /** The box of a further cluster. */
@@ -72,8 +78,8 @@ export interface Box extends BoxPaths {
 }
 
 /**
- * The boxes of a lab, one for each host. They share the cache, the ssh keys, the power switch and the file with their names. With
- * `image.shared`, they also share the images.
+ * The boxes of a lab, one for each host. They share the cache, the ssh keys,
+ * the power switch and the file with their names. With `image.shared`, they also share the images.
  */
 export function boxesOf(lab: Pick<Lab, 'name' | 'hosts' | 'image' | 'machine'>): readonly [Box, ...Box[]] {
   const { hosts, image } = lab;

@@ -9,7 +9,10 @@ import powerSwitch from './power-switch.sh';
 import sendCode from './send-code.pl';
 import { type Placed, step } from '../../steps/step.ts';
 
-/** Where each box sees the directory `power` (paths.ts). Through the pipes there, fence_box asks the machine to cut the power of a box. */
+/**
+ * Where each box sees the directory `power` (paths.ts).
+ * Through the pipes there, fence_box asks the machine to cut the power of a box.
+ */
 export const powerDirectory = '/var/lib/fence_box';
 
 /** The fence agent with which Pacemaker cuts the power of a box. */

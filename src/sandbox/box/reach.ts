@@ -11,15 +11,16 @@ import { withoutLogin } from '../../steps/boot-in-namespaces/index.ts';
 import { boxNamespaces, intoBox, leaderOf } from './start.ts';
 
 /**
- * Runs a command in a new terminal, which script(1) makes. In the user's own terminal, root in the box could type commands for the user's
- * shell (TIOCSTI), and read what the user types later.
+ * Runs a command in a new terminal, which script(1) makes. In the user's own terminal,
+ * root in the box could type commands for the user's shell (TIOCSTI), and read what the user types later.
  */
 const inNewTerminal = (argv: Argv): Argv => ['env', 'SHELL=/bin/sh', 'script', '-qefc', quote(argv), '/dev/null'];
 
 /**
  * Starts programs in the box. They join the namespaces of its systemd (nsenter(1)).
  * @param host the machine of the box
- * @throws NotYet if the box is off or still boots. It may still boot if an earlier run was killed just after it started the box.
+ * @throws NotYet if the box is off or still boots.
+ *   It may still boot if an earlier run was killed just after it started the box.
  */
 export async function boxChannel(host: ShellHost, paths: BoxPaths): Promise<Channel> {
   const leader = await leaderOf(host, paths);
@@ -29,8 +30,8 @@ export async function boxChannel(host: ShellHost, paths: BoxPaths): Promise<Chan
       `to start it: lab up${paths.machine.login ? ` --host ${paths.machine.login.at}` : ''}`;
     throw new NotYet('sandbox.run', 'the sandbox does not run', hint);
   }
-  // lab may already be in the user namespace of the box, because `lab test` runs an ordinary user's tests there. A process cannot join its
-  // own user namespace again, so nsenter(1) then gets no `--user`.
+  // lab may already be in the user namespace of the box, because `lab test` runs an ordinary user's tests there.
+  // A process cannot join its own user namespace again, so nsenter(1) then gets no `--user`.
   const namespaces = [`/proc/${leader}/ns/user`, '/proc/self/ns/user'];
   const [boxNamespace, ownNamespace] = (await host.read(['stat', '-L', '-c', '%i', ...namespaces])).stdout.split('\n');
   const into = boxNamespace === ownNamespace ? ['--target', String(leader)] : intoBox(paths.machine, leader);
@@ -44,7 +45,8 @@ export async function boxChannel(host: ShellHost, paths: BoxPaths): Promise<Chan
       return machine.wrap(tty ? inNewTerminal(locked) : locked, tty);
     },
     sharesShells: paths.machine.login === undefined,
-    // If the box is on another machine, only the connection is checked here. The next read notices whether the box has ended.
+    // If the box is on another machine, only the connection is checked here.
+    // The next read notices whether the box has ended.
     isLost: () => machine.isLost() || (paths.machine.login === undefined && !existsSync(`/proc/${leader}`)),
     close: async () => {},
   };
@@ -54,7 +56,8 @@ export async function boxChannel(host: ShellHost, paths: BoxPaths): Promise<Chan
  * A ProxyCommand (ssh_config(5)) that connects ssh with a guest in the box, and runs on the machine of the box.
  * It finds the box's systemd each time, because systemd has another pid after each start of the box.
  *
- * The command keeps the user's variables and files. It joins only the network, so it runs no program of the box, and the box cannot see it.
+ * The command keeps the user's variables and files.
+ * It joins only the network, so it runs no program of the box, and the box cannot see it.
  */
 export function proxyIntoBox({ pid, machine }: BoxPaths): string {
   // In a ProxyCommand, ssh replaces %h and %p. So a % in the path must be written %%.

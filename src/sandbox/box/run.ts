@@ -50,8 +50,9 @@ const needsCache = ({ cache }: BoxPaths) =>
   note(`an earlier version of lab made this lab, which breaks if you delete ${cache} before you destroy the lab`);
 
 /**
- * Makes the directories of the boxes, and links to the system that they use from now on. Several boxes also get a file with their names and
- * addresses, and one ssh key for all. They log in to each other with this key, and their sshd uses it as the host key.
+ * Makes the directories of the boxes, and links to the system that they use from now on.
+ * Several boxes also get a file with their names and addresses, and one ssh key for all.
+ * They log in to each other with this key, and their sshd uses it as the host key.
  *
  * The third parameter has paths in `systems`: `host` is the system of the boxes, and `layers` are the systems of
  * containers.
@@ -100,10 +101,12 @@ export function boxesMade(
 }
 
 /**
- * Connects the box with the network of its machine, without changing the firewall or routes of the machine. slirp4netns(1) runs outside of
- * the box, because it asks the DNS servers of the machine, and so that no process of the box can take it over.
+ * Connects the box with the network of its machine, without changing the firewall or routes of the machine.
+ * slirp4netns(1) runs outside of the box, because it asks the DNS servers of the machine,
+ * and so that no process of the box can take it over.
  *
- * Before the box is online, it gets the routes that keep it away from the machine and from private addresses (routes.ts).
+ * Before the box is online, it gets the routes that keep it away from the machine and from private
+ * addresses (routes.ts).
  */
 export function connected(placed: Placed, box: Box, lab: Lab): Step {
   const settle = { timeoutMs: 30_000, hint: `read its log: ${box.network}` };
@@ -114,7 +117,8 @@ export function connected(placed: Placed, box: Box, lab: Lab): Step {
   return step({ ...placed, settle, foreseen }, async (readers) => {
     const { leader, exists, ip } = await cardIn(readers, box, 'tap0');
     const [found, wanted] = await Promise.all([routesIn(readers.on(box.name)), closingRoutes(readers.host, lab)]);
-    const why = `keep the guests away from ${sayHost(box.machine.name)}, and from the networks that lab.yaml does not open`;
+    const machineName = sayHost(box.machine.name);
+    const why = `keep the guests away from ${machineName}, and from the networks that lab.yaml does not open`;
     const closed = routesChanged(ip, found.closing, wanted, why);
     if (exists) return found.hasDefault ? closed : [...closed, wait('the box has no default route')];
     const program: Argv = ['slirp4netns', '--configure', '--mtu=65520', '--disable-host-loopback', '--netns-type=path'];
@@ -127,7 +131,10 @@ export function connected(placed: Placed, box: Box, lab: Lab): Step {
   });
 }
 
-/** Opens the way to the DNS servers, the mirror and the proxy of the guests. This comes after `connected`, because the routes need its card. */
+/**
+ * Opens the way to the DNS servers, the mirror and the proxy of the guests.
+ * This comes after `connected`, because the routes need its card.
+ */
 export function serversOpened(placed: Placed, box: Box, lab: Lab): Step {
   const foreseen = [described('in the box, add routes to the DNS servers, the mirror and the proxy of the guests')];
   return step({ ...placed, foreseen }, async (readers) => {
@@ -139,8 +146,9 @@ export function serversOpened(placed: Placed, box: Box, lab: Lab): Step {
 }
 
 /**
- * Connects a further box with the first one by a pair of network cards, one in each box. If one box ends, the card in the other box can remain for
- * minutes, until the kernel has closed all connections of the ended box. So the step first removes a card whose partner is missing.
+ * Connects a further box with the first one by a pair of network cards, one in each box. If one box ends,
+ * the card in the other box can remain for minutes, until the kernel has closed all connections of the ended box.
+ * So the step first removes a card whose partner is missing.
  */
 export function linked(placed: Placed, first: Box, other: Box): Step {
   const foreseen = [described(`add a pair of network cards (veth) between ${first.name} and ${other.name}`)];

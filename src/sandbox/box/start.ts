@@ -24,7 +24,10 @@ export const boxNamespaces = ['--mount', '--uts', '--ipc', '--net', '--pid'];
 interface BoxOptions {
   /** The directory of the images in the box. */
   readonly images: string;
-  /** The images that lab copies because of `image.install.copy`. If a path exists on the machine, the box gets a copy at the same path. */
+  /**
+   * The images that lab copies because of `image.install.copy`.
+   * If a path exists on the machine, the box gets a copy at the same path.
+   */
   readonly copied: readonly string[];
   /** The other boxes of the lab. */
   readonly others: readonly BoxPaths[];
@@ -35,7 +38,8 @@ interface BoxOptions {
  * @param host the name of the box
  * @param binds the pairs for `gather`
  * @param inNamespace makes a command run in the user namespace of the box
- * @param byRoot whether root starts the box. `gather` then runs outside of the user namespace, because it needs root's rights
+ * @param byRoot whether root starts the box.
+ *   `gather` then runs outside of the user namespace, because it needs root's rights
  */
 export function boxCommand(
   directory: string,
@@ -77,7 +81,10 @@ export function systemdIn(unit: string, ...box: Parameters<typeof boxCommand>): 
   return sh(inBackground, `${directory}/`, ...withChild(keepLogin, inUnit));
 }
 
-/** Options of nsenter(1) for the user namespace of a box. An ordinary user keeps his groups, because the group kvm may open /dev/kvm. */
+/**
+ * Options of nsenter(1) for the user namespace of a box.
+ * An ordinary user keeps his groups, because the group kvm may open /dev/kvm.
+ */
 export const intoBox = ({ isRoot }: Machine, leader: number | string) => [
   '--target',
   String(leader),
@@ -125,8 +132,8 @@ export function boxStarted(placed: Placed, box: Box, { images, copied, others }:
 }
 
 /**
- * Copies a file of the machine for a box. The copy has the same path below `copied`, so no other file ever gets this name. lab copies the file again
- * if its size or its time differs.
+ * Copies a file of the machine for a box. The copy has the same path below `copied`,
+ * so no other file ever gets this name. lab copies the file again if its size or its time differs.
  * @returns the missing changes, and the pair for `gather`. Both are empty if the file does not exist
  */
 async function copyIn(box: Box, local: Reader, path: string) {

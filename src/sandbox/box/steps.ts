@@ -42,12 +42,16 @@ interface Wanted {
   /** The images that guests are cloned from, the default image first. */
   readonly guestImages: readonly GuestImage[];
   /**
-   * Set for a Xen host. The only guest of `lab` is then a dom0, `dom0.lab` is the lab with the guests of this dom0, and `guestImages` are for them.
+   * Set for a Xen host. The only guest of `lab` is then a dom0, `dom0.lab` is the lab with the guests of this dom0,
+   * and `guestImages` are for them.
    */
   readonly dom0?: { readonly lab: Lab; readonly packages: readonly string[] };
 }
 
-/** The chapter `sandbox`. It makes and starts the hosts of a lab as boxes on their machine, before the chapters of the cookbook. */
+/**
+ * The chapter `sandbox`. It makes and starts the hosts of a lab as boxes on their machine,
+ * before the chapters of the cookbook.
+ */
 export function boxChapter(wanted: Wanted): Chapter {
   const { lab, dom0 } = wanted;
   const boxes = boxesOf(lab);

@@ -28,7 +28,8 @@ export function boxesStopped(lab: Lab): Step {
       host.list(first.jobs),
     ]);
     const boxes = [first, ...others, ...clusters.map((cluster) => furtherBox(lab.name, first, cluster))];
-    // If somebody deleted the directory of a box, there is no pid file. The box can then be found only by the arguments of its processes.
+    // If somebody deleted the directory of a box, there is no pid file.
+    // The box can then be found only by the arguments of its processes.
     // In the regular expression for pgrep(1), a dot stands for any special character.
     const argument = (state: string) => ` ${state.replace(/[^\w/-]/g, '.')}/ `;
     const isStarted = async ({ pid, state }: BoxPaths) =>

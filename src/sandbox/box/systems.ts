@@ -19,7 +19,9 @@ import type { BoxPaths } from './paths.ts';
 
 const copyIn = ({ images }: BoxPaths, { later }: SharedSystem) => join(images, basename(later));
 
-/** The boxes that began without a system, and have no copy of it. Undefined if the boxes have not got their layers yet. */
+/**
+ * The boxes that began without a system, and have no copy of it. Undefined if the boxes have not got their layers yet.
+ */
 async function boxesWithout(host: Reader, boxes: readonly [BoxPaths, ...BoxPaths[]], system: SharedSystem) {
   const [{ layers }] = boxes;
   const names = (await host.list(layers)) ?? [];

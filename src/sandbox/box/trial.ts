@@ -11,8 +11,8 @@ import trial from './trial.sh';
 const timeoutMs = 120_000;
 
 /**
- * Runs a command in a user namespace that has only the ids of the user, so it needs neither newuidmap(1) nor subordinate ids. The
- * user's group becomes the group tty (5), because the box mounts its terminals with this group.
+ * Runs a command in a user namespace that has only the ids of the user, so it needs neither newuidmap(1) nor
+ * subordinate ids. The user's group becomes the group tty (5), because the box mounts its terminals with this group.
  */
 const withOwnIdOnly = (argv: Argv): Argv => ['unshare', '--user', '--map-user=0', '--map-group=5', ...argv];
 
@@ -24,7 +24,8 @@ export async function nearestExisting(host: Reader, path: string): Promise<strin
 /**
  * Starts an empty box in the same way as the real one, on the same disk, and removes it. Each trial has a directory
  * of its own, and makes no others, because it runs before lab has the lock.
- * @param isPrepared false if the user still lacks packages, ids or a cgroup. The box of an ordinary user then starts without them
+ * @param isPrepared false if the user still lacks packages, ids or a cgroup.
+ *   The box of an ordinary user then starts without them
  * @returns the first line of the error if the machine cannot start boxes. Undefined if it can
  */
 export async function whyNoBox(host: Host, paths: BoxPaths, isPrepared: boolean): Promise<string | undefined> {

@@ -24,7 +24,10 @@ const basics = [
   'nftables',
 ];
 
-/** The addresses of dom0 and of the box on the network between them. They are link-local, because no lab can have such a subnet. */
+/**
+ * The addresses of dom0 and of the box on the network between them.
+ * They are link-local, because no lab can have such a subnet.
+ */
 export const [dom0Address, boxAddress] = ['169.254.0.2', '169.254.0.1'] as const;
 
 const interfaces = `auto lo
@@ -36,13 +39,15 @@ source /etc/network/interfaces.d/*
 `;
 
 /**
- * Files in the box. With the private key, lab logs in to dom0. The sshd of dom0 has the same key as its host key, so the second file tells
- * ssh to trust it.
+ * Files in the box. With the private key, lab logs in to dom0.
+ * The sshd of dom0 has the same key as its host key, so the second file tells ssh to trust it.
  */
 export const dom0Key = '/root/dom0_ed25519';
 export const dom0KnownHosts = '/root/dom0_known_hosts';
 
-/** A faster key exchange for ssh. Without KVM, the default one (post-quantum) takes a third of the time of a connection. */
+/**
+ * A faster key exchange for ssh. Without KVM, the default one (post-quantum) takes a third of the time of a connection.
+ */
 const exchange = 'KexAlgorithms curve25519-sha256';
 
 const sshd = `PasswordAuthentication no\nUsePAM no\nHostKey ${dom0Key}\n${exchange}\n`;
@@ -53,7 +58,8 @@ export function dom0Image(packages: readonly string[], archive: Archive): Debian
     suite: 'bookworm',
     archive,
     packages: [...new Set([...basics, ...packages])],
-    // Load the driver of the network card in the initrd. udev may load it too late, and networking.service does not wait for the card.
+    // Load the driver of the network card in the initrd.
+    // udev may load it too late, and networking.service does not wait for the card.
     initrdModules: ['virtio_pci', 'virtio_blk', 'virtio_net', 'ext4'],
     files: [
       { path: '/etc/network/interfaces', mode: 0o644, text: interfaces },
@@ -66,8 +72,10 @@ export function dom0Image(packages: readonly string[], archive: Archive): Debian
     // Do not record logins and boots in utmp, because nobody reads it in dom0.
     mask: ['systemd-update-utmp.service', 'systemd-update-utmp-runlevel.service'],
     hooks: [
-      // Log the consoles of the guests. The init script has a variable XENCONSOLED_TRACE for this in a comment, but ignores it.
-      'mkdir -p "$1"/var/log/xen/console && echo \'XENCONSOLED_ARGS="--log=guest --log-dir=/var/log/xen/console"\' >> "$1"/etc/default/xen',
+      // Log the consoles of the guests.
+      // The init script has a variable XENCONSOLED_TRACE for this in a comment, but ignores it.
+      'mkdir -p "$1"/var/log/xen/console && ' +
+        'echo \'XENCONSOLED_ARGS="--log=guest --log-dir=/var/log/xen/console"\' >> "$1"/etc/default/xen',
       // Unpack Xen, because QEMU's multiboot loader cannot read the gzip file.
       'zcat "$1"/boot/xen-*-amd64.gz > "$1"/boot/xen.elf',
       'ln "$1"/boot/vmlinuz-* "$1"/boot/vmlinuz && ln "$1"/boot/initrd.img-* "$1"/boot/initrd.img',
@@ -90,7 +98,8 @@ export function dom0Files(image: DebianImage): Build {
 }
 
 /**
- * Makes a disk for dom0 with the images of the guests, which are in `fresh`. Then `fresh` gets this disk and the files of dom0 instead.
+ * Makes a disk for dom0 with the images of the guests, which are in `fresh`.
+ * Then `fresh` gets this disk and the files of dom0 instead.
  * @param dom0 the directory with the files of dom0
  */
 export function forDom0(fresh: string, dom0: string, { name, path, bytes = 0 }: Disk, machine: Machine) {

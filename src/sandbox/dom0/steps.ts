@@ -56,7 +56,8 @@ export function dom0Steps(lab: Lab, outer: Lab, after: readonly Node[]): readonl
   const paths = filesOf(lab).map(({ path }) => path);
   const files = filesOnGuestDisk(foreseeing(write, `write into ${guest.disk}: ${paths.join(', ')}`), {
     guest: 'dom0',
-    // The disk counts as its own original. So lab does not take files without a mark for edited ones, and replaces them.
+    // The disk counts as its own original.
+    // So lab does not take files without a mark for edited ones, and replaces them.
     disk: imageDisk('dom0', guest.disk, guest.disk),
     staging: '/root/dom0.files',
     files: filesOf(lab),
@@ -120,7 +121,8 @@ export async function dom0Login(local: Reader, paths: BoxPaths) {
   const leader = await leaderOf(local, paths);
   if (!(leader && (await local.stat(`/proc/${leader}/root/run/libvirt/qemu/dom0.pid`))))
     throw new NotYet('sandbox.dom0', 'the sandbox does not run', 'to start it: lab sandbox up');
-  // In these paths, ssh replaces tokens such as %h. So a % must be written %%. The path of known_hosts has quotes, because it may contain blanks.
+  // In these paths, ssh replaces tokens such as %h. So a % must be written %%.
+  // The path of known_hosts has quotes, because it may contain blanks.
   const pathOf = (file: string) => join(paths.changes, file).replaceAll('%', '%%');
   const settings = [
     'IdentitiesOnly=yes',

@@ -56,7 +56,9 @@ export async function digestOf(local: Host, source: OciSource, processor: string
   return hash('sha256', stdout);
 }
 
-/** Copies an image into the directory `work`. It must run as the user, because it needs the user's logins and storage. */
+/**
+ * Copies an image into the directory `work`. It must run as the user, because it needs the user's logins and storage.
+ */
 export function fetched({ source }: OciImage, processor: string, work: string): Change {
   const argv = sh(fetchImage, ...argumentsFor(source, processor), source.digest ?? 'unknown', work);
   return command(argv, { why: `skopeo copy ${source.from} oci:${work}/layout`, timeoutMs: 3_600_000 });

@@ -5,7 +5,9 @@
 # Prints whether skopeo must verify the registry of an image. As with Docker, a registry on loopback needs no TLS.
 # For all others, registries.conf(5) decides.
 tls_of() {
-  if printf %s "$1" | grep -Eq '^docker://(localhost|127(\.[0-9]+){3}|\[::1\])(:[0-9]+)?/'; then echo tls-verify=false; fi
+  if printf %s "$1" | grep -Eq '^docker://(localhost|127(\.[0-9]+){3}|\[::1\])(:[0-9]+)?/'; then
+    echo tls-verify=false
+  fi
 }
 
 # Usage: describe ARCHITECTURE NAME

@@ -49,7 +49,11 @@ describe('the stage that failed', () => {
 
   test('is found on a terminal that knows colours', () => {
     const ok = '\u001b[60G[\u001b[0;32m  OK  \u001b[0;39m]\r\n';
-    const stdout = `Starting cluster: \r\n   Global setup... ${ok}   Checking Network Manager... \r\nNetwork Manager is either running\u0007 or configured to run.\r\n\u001b[60G[\u001b[0;31mFAILED\u001b[0;39m]\r\n`;
+    const stdout =
+      'Starting cluster: \r\n' +
+      `   Global setup... ${ok}   Checking Network Manager... \r\n` +
+      'Network Manager is either running\u0007 or configured to run.\r\n' +
+      '\u001b[60G[\u001b[0;31mFAILED\u001b[0;39m]\r\n';
     expect(failure(stdout)).toMatch(
       /^it failed at: Checking Network Manager \(Network Manager is either running {2}or configured to run.\)$/,
     );

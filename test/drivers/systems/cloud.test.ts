@@ -15,7 +15,8 @@ test.each([
   [
     'debian',
     'apt-get install --yes',
-    'linux-image-amd64 rsync fence-virt corosync pacemaker pacemaker-cli-utils resource-agents dlm-controld gfs2-utils psmisc',
+    'linux-image-amd64 rsync fence-virt corosync pacemaker ' +
+      'pacemaker-cli-utils resource-agents dlm-controld gfs2-utils psmisc',
   ],
   [
     'red-hat-9',

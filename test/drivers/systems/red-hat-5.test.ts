@@ -3,7 +3,7 @@ import { driversFor } from '../../../src/drivers/index.ts';
 import { readLab } from '../../../src/drivers/read-lab.ts';
 import { certain } from '../../../src/model/certain.ts';
 
-test('a guest of Red Hat 5 or 6 has the gateway and the DNS server of lab.yaml, and SELinux does not lock lab out', () => {
+test('a Red Hat 5 or 6 guest has the gateway and DNS server of lab.yaml, and SELinux does not lock lab out', () => {
   const install = '{virtInstall: {location: http://ayanami.example/rhel5/os}}';
   const lab = readLab(
     `toolstack: xm

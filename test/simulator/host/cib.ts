@@ -18,7 +18,12 @@ function freshCib(cluster: string, nodes: readonly { id: number; name: string }[
     ([name, value]) => `<nvpair id="cib-bootstrap-options-${name}" name="${name}" value="${value}"/>`,
   );
   const list = nodes.map(({ id, name }) => `<node id="${id}" uname="${name}"/>`);
-  return `<cib crm_feature_set="3.16.2" validate-with="pacemaker-3.9" epoch="5" num_updates="0" admin_epoch="0"><configuration><crm_config><cluster_property_set id="cib-bootstrap-options">${pairs.join('')}</cluster_property_set></crm_config><nodes>${list.join('')}</nodes><resources/><constraints/></configuration><status/></cib>`;
+  return (
+    '<cib crm_feature_set="3.16.2" validate-with="pacemaker-3.9" epoch="5" num_updates="0" admin_epoch="0">' +
+    `<configuration><crm_config><cluster_property_set id="cib-bootstrap-options">${pairs.join('')}` +
+    `</cluster_property_set></crm_config><nodes>${list.join('')}</nodes>` +
+    '<resources/><constraints/></configuration><status/></cib>'
+  );
 }
 
 /** The cluster's configuration. Each node stores a copy. The copy with the highest epoch counts. */

@@ -43,8 +43,8 @@ const filesBelow = (tree: Tree, path: string): readonly string[] =>
   tree.isDirectory(path) ? (tree.list(path) ?? []).flatMap((name) => filesBelow(tree, `${path}/${name}`)) : [path];
 
 /**
- * The script of lab that copies a directory into an image with e2fsck and debugfs. stdin has more requests. If it is killed midway, the old
- * files are gone, and the new ones are missing.
+ * The script of lab that copies a directory into an image with e2fsck and debugfs. stdin has more requests.
+ * If it is killed midway, the old files are gone, and the new ones are missing.
  */
 export const copyIntoImage: Handler = ({ world, machine: { tree }, args: [target = '', from = ''], input, midway }) => {
   const [image = '', offset] = target.split('?offset=');

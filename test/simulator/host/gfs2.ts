@@ -6,7 +6,9 @@ import { guestsOf, imageOf } from './guests.ts';
 import { isRedHat } from './red-hat/release.ts';
 import type { World } from './world.ts';
 
-/** blkid(8) with `-c /dev/null` or `-p -o export`. If it finds nothing, it exits with 2 and prints nothing (measured). */
+/**
+ * blkid(8) with `-c /dev/null` or `-p -o export`. If it finds nothing, it exits with 2 and prints nothing (measured).
+ */
 export const blkid: Handler = ({ world, machine, args }) => {
   const options = getopt(args, ['-p'], ['-o', '-c']);
   const [device = ''] = options.rest;
@@ -46,7 +48,9 @@ export const mkfsGfs2: Handler = ({ world, machine, args, midway }) => {
   mkdirSync(world.images.homeOf(image), { recursive: true });
   world.state.gfs2[image] = { table, journals, uuid: randomUUID() };
   return ok(
-    `Device:                    ${device}\nJournals:                  ${journals}\nLock table:                "${table}"\n`,
+    `Device:                    ${device}\n` +
+      `Journals:                  ${journals}\n` +
+      `Lock table:                "${table}"\n`,
   );
 };
 

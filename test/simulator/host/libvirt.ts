@@ -50,7 +50,8 @@ export function libvirtDomains(world: World): readonly { name: string; uuid: str
 }
 
 /**
- * Starts a defined domain, or continues a saved one. libvirt first creates it paused. If lab is killed then, the domain stays paused.
+ * Starts a defined domain, or continues a saved one. libvirt first creates it paused.
+ * If lab is killed then, the domain stays paused.
  * @returns whether the domain runs
  */
 export function start(world: World, name: string, midway: () => void = () => {}): boolean {

@@ -33,8 +33,12 @@ const df: Handler = ({ world, machine: { tree, running }, args }) => {
   const room = shared && gfs2Room(world, shared.image);
   const used = room?.used ?? allocated(tree, '/');
   const size = room?.size ?? diskBytes;
-  const row = `/dev/xvda ${type}${[size, used, size - used].map((bytes) => Math.ceil(bytes / unit)).join(' ')} ${Math.ceil((100 * used) / size)}% /\n`;
-  const header = `Filesystem ${options.has('-T') ? 'Type ' : ''}${unit === 1024 ? '1024' : unit}-blocks Used Available Capacity Mounted on\n`;
+  const row =
+    `/dev/xvda ${type}${[size, used, size - used].map((bytes) => Math.ceil(bytes / unit)).join(' ')} ` +
+    `${Math.ceil((100 * used) / size)}% /\n`;
+  const header =
+    `Filesystem ${options.has('-T') ? 'Type ' : ''}` +
+    `${unit === 1024 ? '1024' : unit}-blocks Used Available Capacity Mounted on\n`;
   const there = options.rest.length - missing.length;
   return {
     code: missing.length > 0 ? 1 : 0,

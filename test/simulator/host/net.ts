@@ -8,7 +8,10 @@ import { isRedHat, releaseOf } from './red-hat/release.ts';
 import { hostKeyOf, keyTypesOf } from './ssh-keys.ts';
 import type { Machine, World } from './world.ts';
 
-/** The network cards of a machine. Those of the host are in /sys, and their addresses in the files of ifupdown, RHEL or libvirt. */
+/**
+ * The network cards of a machine. Those of the host are in /sys, and their addresses in the files of ifupdown,
+ * RHEL or libvirt.
+ */
 function interfacesOf(machine: Machine): readonly Card[] {
   if (machine.running) return cardsOf(machine);
   const directory = '/sys/class/net';
@@ -37,7 +40,9 @@ export function guestAt(world: World, address: string): Machine | undefined {
   );
 }
 
-/** ip(8): `[-o] [-4] address show [dev X]`, `-4 route show table all`, and `link set dev X type bridge mcast_querier 1`. */
+/**
+ * ip(8): `[-o] [-4] address show [dev X]`, `-4 route show table all`, and `link set dev X type bridge mcast_querier 1`.
+ */
 const ip: Handler = (call) => {
   const { machine, args } = call;
   const [object, verb, ...rest] = args.filter((arg) => !arg.startsWith('-'));
@@ -58,7 +63,11 @@ const ip: Handler = (call) => {
     const inet = address === undefined ? '' : `    inet ${address} scope global ${name}`;
     if (args.includes('-o')) return inet && `${n}: ${name}${inet}\\       valid_lft forever preferred_lft forever\n`;
     const type = name === 'lo' ? 'loopback' : 'ether';
-    return `${n}: ${name}: <BROADCAST,MULTICAST,UP,LOWER_UP> mtu 1500 state UP\n    link/${type} ${mac} brd ff:ff:ff:ff:ff:ff\n${inet && `${inet}\n`}`;
+    return (
+      `${n}: ${name}: <BROADCAST,MULTICAST,UP,LOWER_UP> mtu 1500 state UP\n` +
+      `    link/${type} ${mac} brd ff:ff:ff:ff:ff:ff\n` +
+      (inet && `${inet}\n`)
+    );
   });
   return ok(lines.join(''));
 };
@@ -91,7 +100,9 @@ const ping: Handler = ({ world, args }) => {
   const answers = guestAt(world, address) !== undefined || addressesOf(world.dom0).includes(address);
   const head = `PING ${address} (${address}) 56(84) bytes of data.\n`;
   const tail = (received: number, loss: number) =>
-    `\n--- ${address} ping statistics ---\n1 packets transmitted, ${received} received, ${loss}% packet loss, time 0ms\n`;
+    '\n' +
+    `--- ${address} ping statistics ---\n` +
+    `1 packets transmitted, ${received} received, ${loss}% packet loss, time 0ms\n`;
   if (!answers) return { code: 1, stdout: head + tail(0, 100) };
   return ok(`${head}64 bytes from ${address}: icmp_seq=1 ttl=64 time=0.412 ms\n${tail(1, 0)}`);
 };

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { badInput } from '../../../src/model/errors.ts';
 
 /*
- * The directory of a simulated host may come with the project of a stranger. Links in a Tree never lead out of it. But a link at the top of
- * a tree, or on the way there, would lead the simulator to files of the real machine.
+ * The directory of a simulated host may come with the project of a stranger. Links in a Tree never lead out of it.
+ * But a link at the top of a tree, or on the way there, would lead the simulator to files of the real machine.
  */
 
 /** @throws BadInput if a part of the path `inner` below a directory is a link */

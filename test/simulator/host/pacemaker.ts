@@ -29,7 +29,8 @@ const cibadmin: Handler = ({ world, machine, args, input, midway }) => {
   if (!cluster)
     return fail(
       102,
-      'Could not connect to the CIB: Transport endpoint is not connected\nInit failed, could not perform requested operations',
+      'Could not connect to the CIB: Transport endpoint is not connected\n' +
+        'Init failed, could not perform requested operations',
     );
   const scope = options.value('-o', '--scope');
   if (scope !== undefined && !isSection(scope)) return fail(64, `cibadmin: Invalid scope: ${scope}`);
@@ -74,7 +75,13 @@ const crmMon: Handler = ({ world, machine, args }) => {
     const errors = notConnected.split('\n').map((line) => `      <error>${line}</error>\n`);
     return {
       code: 102,
-      stdout: `${request}\n  <status code="102" message="Not connected">\n    <errors>\n${errors.join('')}    </errors>\n  </status>\n</pacemaker-result>\n`,
+      stdout:
+        `${request}\n` +
+        '  <status code="102" message="Not connected">\n' +
+        '    <errors>\n' +
+        `${errors.join('')}    </errors>\n` +
+        '  </status>\n' +
+        '</pacemaker-result>\n',
     };
   }
   return ok(
@@ -130,7 +137,8 @@ const crmNode: Handler = ({ world, machine, args, midway }) => {
   if (!options.has('-f', '--force'))
     return fail(
       64,
-      'The supplied command is considered dangerous. To prevent accidental destruction of the cluster, the --force flag is required in order to proceed.',
+      'The supplied command is considered dangerous. ' +
+        'To prevent accidental destruction of the cluster, the --force flag is required in order to proceed.',
     );
   if (
     cluster.members.some((member) => cluster.nameOf(member) === name) ||
@@ -160,7 +168,10 @@ const crmResource: Handler = ({ world, machine, args }) => {
   );
 };
 
-/** crmadmin(8): -D names the node with the designated controller. -S tells whether it is idle: the cluster has nothing to start or to stop. */
+/**
+ * crmadmin(8): -D names the node with the designated controller.
+ * -S tells whether it is idle: the cluster has nothing to start or to stop.
+ */
 const crmAdmin: Handler = ({ world, machine, args }) => {
   const options = getopt(args, ['-D'], ['-S']);
   const cluster = clusterOf(world, machine);

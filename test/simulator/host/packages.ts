@@ -48,7 +48,10 @@ const dependencies: Readonly<Record<string, readonly string[]>> = {
 const configuration: Readonly<Record<string, { readonly package: string; readonly text: string }>> = {
   '/etc/default/sbd': {
     package: 'sbd',
-    text: 'SBD_PACEMAKER=yes\nSBD_STARTMODE=always\nSBD_DELAY_START=no\nSBD_WATCHDOG_DEV=/dev/watchdog\nSBD_WATCHDOG_TIMEOUT=5\nSBD_TIMEOUT_ACTION=flush,reboot\nSBD_MOVE_TO_ROOT_CGROUP=auto\nSBD_SYNC_RESOURCE_STARTUP=yes\nSBD_OPTS=\n',
+    text:
+      'SBD_PACEMAKER=yes\nSBD_STARTMODE=always\nSBD_DELAY_START=no\n' +
+      'SBD_WATCHDOG_DEV=/dev/watchdog\nSBD_WATCHDOG_TIMEOUT=5\nSBD_TIMEOUT_ACTION=flush,reboot\n' +
+      'SBD_MOVE_TO_ROOT_CGROUP=auto\nSBD_SYNC_RESOURCE_STARTUP=yes\nSBD_OPTS=\n',
   },
   '/etc/fence_virt.conf': {
     package: 'fence-virtd',
@@ -174,7 +177,10 @@ export function isEnabled(tree: Tree, unit: string): boolean {
   return linksOf(unit).some((link) => tree.has(link));
 }
 
-/** dpkg-query(1) -W -f FORMAT NAME…. Without names it lists all. If a package is unknown, it exits with 1 but lists the others (measured). */
+/**
+ * dpkg-query(1) -W -f FORMAT NAME…. Without names it lists all.
+ * If a package is unknown, it exits with 1 but lists the others (measured).
+ */
 const dpkgQuery: Handler = ({ machine: { tree }, args }) => {
   const options = getopt(args, ['-W'], ['-f']);
   const format = options.value('-f');
@@ -212,7 +218,10 @@ const aptFlags = [
   '--no-remove',
 ];
 
-/** apt-get(8) update and install, also from package files. If it is killed midway, the packages are unpacked but not configured. */
+/**
+ * apt-get(8) update and install, also from package files.
+ * If it is killed midway, the packages are unpacked but not configured.
+ */
 const aptGet: Handler = ({ world, machine, args, midway }) => {
   const { tree } = machine;
   const options = getopt(args, [...aptFlags, '--yes', '-y'], ['-o']);

@@ -29,7 +29,10 @@ import { xl } from './xl.ts';
 /** `env NAME=VALUE… COMMAND` runs COMMAND. The variables are ignored. */
 const env: Handler = (call) => runProgram(call, call.args.slice(call.args.findIndex((arg) => !arg.includes('='))));
 
-/** The trial of KVM. QEMU prints the words of its BIOS and its kernel. The kernel finds no disk, and ends. Without it, timeout(1) ends QEMU. */
+/**
+ * The trial of KVM. QEMU prints the words of its BIOS and its kernel. The kernel finds no disk, and ends.
+ * Without it, timeout(1) ends QEMU.
+ */
 const qemu: Handler = ({ world, machine, args }) => {
   if (!args.join(' ').startsWith('-accel kvm')) throw new BadUsage('simulated with -accel kvm only');
   if (!machine.tree.has('/dev/kvm')) return fail(1, 'Could not access KVM kernel module: No such file or directory');
@@ -38,7 +41,10 @@ const qemu: Handler = ({ world, machine, args }) => {
   return { code: 0, stdout: `${bios}[    0.000000] Linux version 6.1.0-41-amd64\n`, seconds: 1 };
 };
 
-/** `sh FILE`, or `sh -c` with a single command without quotes, with cibadmin, with `"$@" || …`, with `… exec "$@"`, or with what struck.ts simulates. */
+/**
+ * `sh FILE`, or `sh -c` with a single command without quotes, with cibadmin, with `"$@" || …`, with `… exec "$@"`,
+ * or with what struck.ts simulates.
+ */
 const shell: Handler = (call) => {
   const [flag = '', line = '', ...more] = call.args.filter((arg) => arg !== '-e');
   const script = flag.startsWith('/') ? call.machine.tree.text(flag) : undefined;

@@ -9,7 +9,10 @@ export interface Refusal {
   readonly refused: string;
 }
 
-/** The logins into each world that only reads, by address. All reads of a batch share one login, as they do on a real host. */
+/**
+ * The logins into each world that only reads, by address.
+ * All reads of a batch share one login, as they do on a real host.
+ */
 const logins = new WeakMap<World, Map<string, Machine | Refusal>>();
 
 /** The guest at an address, or why dom0 cannot log in to it. */
@@ -35,7 +38,9 @@ function logIn(world: World, address: string): Machine | Refusal {
   const type = isRedHat(guest.tree) || isRedHat(dom0) ? 'rsa' : 'ed25519';
   if (isRedHat(guest.tree) && !isRedHat(dom0))
     return {
-      refused: `Unable to negotiate with ${address} port 22: no matching host key type found. Their offer: ssh-rsa,ssh-dss`,
+      refused:
+        `Unable to negotiate with ${address} port 22: no matching host key type found. ` +
+        'Their offer: ssh-rsa,ssh-dss',
     };
   const pinned = (dom0.text(login.knownHosts) ?? '')
     .split('\n')
@@ -44,7 +49,9 @@ function logIn(world: World, address: string): Machine | Refusal {
     .map(([, , key]) => key);
   if (pinned.length === 0)
     return {
-      refused: `No ${type.toUpperCase()} host key is known for ${address} and you have requested strict checking.\nHost key verification failed.`,
+      refused:
+        `No ${type.toUpperCase()} host key is known for ${address} and you have requested strict checking.\n` +
+        'Host key verification failed.',
     };
   if (!keyTypesOf(guest.tree).includes(type) || !pinned.includes(hostKeyOf(guest.tree, type)))
     return { refused: 'Host key verification failed.' };

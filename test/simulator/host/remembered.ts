@@ -1,4 +1,7 @@
-/** Wraps a function whose result depends only on a text, so that it runs once for each text. Callers must not change the result. */
+/**
+ * Wraps a function whose result depends only on a text, so that it runs once for each text.
+ * Callers must not change the result.
+ */
 export function remembered<T>(compute: (text: string) => T): (text: string) => T {
   const results = new Map<string, T>();
   return (text) => {

@@ -106,7 +106,10 @@ export const sbd: Handler = ({ world, machine, args, midway }) => {
     allocate(world, machine, device, node);
     return ok(`${trying}Slot for ${node} has been allocated on ${device}.\n`);
   }
-  const said = `Initializing device ${device}\nCreating version 2.1 header on device 3\nInitializing ${slots} slots on device 3\n`;
+  const said =
+    `Initializing device ${device}\n` +
+    'Creating version 2.1 header on device 3\n' +
+    `Initializing ${slots} slots on device 3\n`;
   if ((world.dom0.tree.stat(image)?.size ?? 0) < slotAt(slots))
     return fail(1, `Failed to init device ${device}\n${seeLogs}`, said);
   const seconds = (flag: string, usual: number) => Number(options.value(flag) ?? usual);
@@ -123,7 +126,8 @@ export const sbd: Handler = ({ world, machine, args, midway }) => {
   midway();
   writeRaw(world, image, Buffer.alloc(slotAt(slots) - sector), sector);
   return ok(
-    `${said}Device ${device} is initialized.\nDid you check sbd service down on all nodes before? If not do so now and restart afterwards.\n`,
+    `${said}Device ${device} is initialized.\n` +
+      'Did you check sbd service down on all nodes before? If not do so now and restart afterwards.\n',
   );
 };
 

@@ -8,7 +8,9 @@ import { freshState } from './state.ts';
 import { Tree } from './tree.ts';
 import { saveState } from './world.ts';
 
-/** The packages of a fresh host. The hypervisor and libvirt are installed, but some tools that lab needs are missing. */
+/**
+ * The packages of a fresh host. The hypervisor and libvirt are installed, but some tools that lab needs are missing.
+ */
 const hostPackages = [
   'coreutils',
   'dpkg',
@@ -92,7 +94,9 @@ export async function seedSimulated(directory: string, options: SeedOptions = {}
   saveState(directory, state);
 }
 
-/** The content of /proc/xen/capabilities, if the host runs Xen. A host that does not exist yet will run Xen by default. */
+/**
+ * The content of /proc/xen/capabilities, if the host runs Xen. A host that does not exist yet will run Xen by default.
+ */
 export function capabilitiesOf(directory: string): string | undefined {
   if (!existsSync(join(directory, 'state.json'))) return 'control_d\n';
   return new Tree(join(directory, 'dom0'), () => 0).text('/proc/xen/capabilities');

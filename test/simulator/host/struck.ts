@@ -70,7 +70,10 @@ export const systemdRun: Handler = ({ world, machine, args }) => {
   return ok();
 };
 
-/** systemctl(1) `show` and `stop` for transient units. They may be named by a pattern that ends in `*`. Undefined for other units. */
+/**
+ * systemctl(1) `show` and `stop` for transient units. They may be named by a pattern that ends in `*`.
+ * Undefined for other units.
+ */
 export function transientUnits(call: Call, run: Run): Result | undefined {
   const [verb, name = ''] = [call.args[0], call.args.at(-1)];
   if (!name.startsWith('lab-fault-')) return undefined;

@@ -84,7 +84,10 @@ function warning(call: Call, unit: string): string {
     return '';
   }
   if ((machine.state.loaded[unit] ?? '') === dropIns(machine.tree, unit)) return '';
-  return `Warning: The unit file, source configuration file or drop-ins of ${unit}.service changed on disk. Run 'systemctl daemon-reload' to reload units.\n`;
+  return (
+    `Warning: The unit file, source configuration file or drop-ins of ${unit}.service changed on disk. ` +
+    "Run 'systemctl daemon-reload' to reload units.\n"
+  );
 }
 
 function start(call: Call, unit: string, { again = false } = {}): Result {

@@ -21,7 +21,10 @@ export interface Mounted {
   root(): string;
 }
 
-/** Real paths that are directories, and no links. Most paths begin with the same directories, so this saves most calls of lstat(2). */
+/**
+ * Real paths that are directories, and no links.
+ * Most paths begin with the same directories, so this saves most calls of lstat(2).
+ */
 const directories = new Set<string>();
 
 /** Call this whenever a link may have replaced a directory: before each command, and after a removal. */

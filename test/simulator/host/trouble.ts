@@ -1,11 +1,17 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** What shall go wrong on the simulated machines. Users and tests write it to DIR/trouble.json (docs/internals/contributing.md). */
+/**
+ * What shall go wrong on the simulated machines.
+ * Users and tests write it to DIR/trouble.json (docs/internals/contributing.md).
+ */
 export interface Trouble {
   /** What happens when a guest is started. `no-memory`: Xen cannot create the domain. */
   readonly guests?: Readonly<Record<string, 'never-boots' | 'no-network' | 'panics' | 'no-memory'>>;
-  /** The KVM of the host runs the BIOS of a guest, but not its kernel (kvm_pvm). The host has a KVM only if it has the file /dev/kvm. */
+  /**
+   * The KVM of the host runs the BIOS of a guest, but not its kernel (kvm_pvm).
+   * The host has a KVM only if it has the file /dev/kvm.
+   */
   readonly kvm?: 'bios-only';
   /** The memory that Xen has for guests (MiB). */
   readonly memory?: number;

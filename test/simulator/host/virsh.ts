@@ -26,7 +26,8 @@ import type { Running } from './state.ts';
 import type { Tree } from './tree.ts';
 
 /**
- * virsh(1) of libvirt 9.0 on xen:///system and qemu:///system, as measured on real hosts. Errors come with an empty line on stdout.
+ * virsh(1) of libvirt 9.0 on xen:///system and qemu:///system, as measured on real hosts.
+ * Errors come with an empty line on stdout.
  * libvirt does not know domains that `xl create` made.
  */
 export const virsh: Handler = (call) => {
@@ -35,7 +36,8 @@ export const virsh: Handler = (call) => {
     return error(`failed to connect to the hypervisor\nerror: no connection driver available for ${uri}`);
   if (call.machine.state.services.libvirtd?.active !== 'active')
     return error(
-      "failed to connect to the hypervisor\nerror: Failed to connect socket to '/var/run/libvirt/libvirt-sock': No such file or directory",
+      'failed to connect to the hypervisor\n' +
+        "error: Failed to connect socket to '/var/run/libvirt/libvirt-sock': No such file or directory",
     );
   const [verb = '', ...rest] = args;
   // Several commands in one argument: virsh(1), "BATCH and INTERACTIVE MODE".

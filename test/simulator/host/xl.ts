@@ -28,7 +28,8 @@ const list: Verb = ({ world }, [only]) => {
   if (found.length === 0) return fail(1, `${only} is an invalid domain identifier (rc=-6)`);
   const lines = found.map(
     ({ name, id, memory, vcpus, letters, time }) =>
-      `${name.padEnd(40)} ${String(id).padStart(5)} ${String(memory).padStart(5)} ${String(vcpus).padStart(5)}     ${letters} ${time.padStart(9)}`,
+      `${name.padEnd(40)} ${String(id).padStart(5)} ${String(memory).padStart(5)} ` +
+      `${String(vcpus).padStart(5)}     ${letters} ${time.padStart(9)}`,
   );
   return ok(`${['Name                                        ID   Mem VCPUs\tState\tTime(s)', ...lines].join('\n')}\n`);
 };
@@ -59,7 +60,8 @@ const create: Verb = ({ world, machine: { tree } }, [path = '']) => {
   if (bad !== undefined)
     return fail(
       1,
-      `${parsing}\n${path}: config parsing error in disk specification: unknown value for access: near \`w!' in \`${bad}'`,
+      `${parsing}\n${path}: config parsing error in disk specification: ` +
+        `unknown value for access: near \`w!' in \`${bad}'`,
     );
   const name = value('name');
   if (!name) return fail(1, `${parsing}\nxl: domain name must be specified.`);
@@ -89,11 +91,16 @@ function xmlOf(value: (key: string) => string | undefined, disks: readonly strin
     ...disks.map((disk) => `<disk><source file='${pathOf(disk)}'/></disk>`),
     ...cards.map(
       (card) =>
-        `<interface><mac address='${part(card, 'mac', randomMac())}'/><source bridge='${part(card, 'bridge', 'xenbr0')}'/></interface>`,
+        `<interface><mac address='${part(card, 'mac', randomMac())}'/>` +
+        `<source bridge='${part(card, 'bridge', 'xenbr0')}'/></interface>`,
     ),
   ];
   const memory = Number(value('memory') ?? 256);
-  return `<domain type='xen'><name>${value('name')}</name><uuid>${value('uuid') ?? randomUUID()}</uuid><memory unit='MiB'>${memory}</memory><vcpu>${value('vcpus') ?? 1}</vcpu><bootloader>${value('bootloader') ?? ''}</bootloader><devices>${devices.join('')}</devices></domain>`;
+  return (
+    `<domain type='xen'><name>${value('name')}</name><uuid>${value('uuid') ?? randomUUID()}</uuid>` +
+    `<memory unit='MiB'>${memory}</memory><vcpu>${value('vcpus') ?? 1}</vcpu>` +
+    `<bootloader>${value('bootloader') ?? ''}</bootloader><devices>${devices.join('')}</devices></domain>`
+  );
 }
 
 const verbs: Readonly<Record<string, Verb>> = {

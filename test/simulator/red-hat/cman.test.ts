@@ -120,9 +120,22 @@ test('cman 3.x: its stages, and no validator before it', async () => {
   const world = await configured('rhel6');
   const { sh } = world;
   const { stdout } = await sh('molly', 'service cman start');
-  expect(verdicts(stdout)).toBe(
-    `Starting cluster: \n${['Checking if cluster has been disabled at boot', 'Checking Network Manager', 'Global setup', 'Loading kernel modules', 'Mounting configfs', 'Starting cman', 'Waiting for quorum', 'Starting fenced', 'Starting dlm_controld', 'Tuning DLM kernel config', 'Starting gfs_controld', 'Unfencing self', 'Joining fence domain'].map((name) => `   ${name}... [  OK  ]\n`).join('')}`,
-  );
+  const stages = [
+    'Checking if cluster has been disabled at boot',
+    'Checking Network Manager',
+    'Global setup',
+    'Loading kernel modules',
+    'Mounting configfs',
+    'Starting cman',
+    'Waiting for quorum',
+    'Starting fenced',
+    'Starting dlm_controld',
+    'Tuning DLM kernel config',
+    'Starting gfs_controld',
+    'Unfencing self',
+    'Joining fence domain',
+  ];
+  expect(verdicts(stdout)).toBe(`Starting cluster: \n${stages.map((name) => `   ${name}... [  OK  ]\n`).join('')}`);
   expect(await sh('molly', 'ccs_config_validate')).toMatchObject({ code: 0, stdout: 'Configuration validates\n' });
   configure(world, lolcats().replace(' nodeid="1"', ''), 'molly');
   expect(await sh('molly', 'ccs_config_validate -f /etc/cluster/cluster.conf')).toMatchObject({
@@ -164,7 +177,9 @@ test('cman 3.x: NetworkManager, validation, quorum', async () => {
   const { sh, at } = world;
   await sh('molly', 'chkconfig NetworkManager on');
   expect(verdicts((await sh('molly', 'service cman start')).stdout)).toContain(
-    'Checking Network Manager... \nNetwork Manager is either running or configured to run. Please disable it in the cluster.\n [FAILED]\n',
+    'Checking Network Manager... \n' +
+      'Network Manager is either running or configured to run. Please disable it in the cluster.\n' +
+      ' [FAILED]\n',
   );
   await sh('molly', 'chkconfig NetworkManager off');
   configure(world, lolcats().replace('<totem', '<tottem'), 'molly');

@@ -23,7 +23,15 @@ test('virt-install returns at once, and its domain ends by itself', async () => 
       .stdout,
   ).toBe(' 53 ef\n');
   expect(readFileSync(at('dom0', 'etc/xen/Default'), 'utf8')).toMatch(
-    /^name = "Default"\nuuid = "[0-9a-f-]{36}"\nmaxmem = 256\nmemory = 256\nvcpus = 1\nbootloader = "\/usr\/bin\/pygrub"\non_poweroff = "destroy"\non_reboot = "restart"\non_crash = "restart"\nvfb = \[ {2}\]\ndisk = \[ "tap:aio:\/guests\/default.img,xvda,w" \]\nvif = \[ "mac=00:16:3e:00:cf:fd,bridge=xenbr0" \]\n$/,
+    new RegExp(
+      /^name = "Default"\nuuid = "[0-9a-f-]{36}"\n/.source +
+        /maxmem = 256\nmemory = 256\nvcpus = 1\n/.source +
+        /bootloader = "\/usr\/bin\/pygrub"\n/.source +
+        /on_poweroff = "destroy"\non_reboot = "restart"\non_crash = "restart"\n/.source +
+        /vfb = \[ {2}\]\n/.source +
+        /disk = \[ "tap:aio:\/guests\/default.img,xvda,w" \]\n/.source +
+        /vif = \[ "mac=00:16:3e:00:cf:fd,bridge=xenbr0" \]\n$/.source,
+    ),
   );
 });
 
@@ -46,7 +54,7 @@ test('one partition: sfdisk and od agree, and debugfs needs the offset', async (
   expect(String(await card('?offset=32256'))).toContain('HWADDR=00:16:3E:00:CF:FD');
 });
 
-test('LVM: the text on the physical volume says where the root begins, and a clone is divided like its image', async () => {
+test('LVM: the physical volume says where the root begins, and a clone is divided like its image', async () => {
   const world = await freshWorld();
   const { sh, hosts } = world;
   await install(world, 'http://ayanami.example/lvm');
@@ -125,6 +133,7 @@ test.each([
   await world.sh('dom0', 'mkdir /guests');
   await world.sh('dom0', 'dd if=/dev/null of=/guests/default.img bs=1 count=0 seek=1048576');
   const line =
-    'virt-install --paravirt --name Default --ram 256 --file /guests/default.img --bridge xenbr0 --mac 00:16:3e:00:cf:fd --nographics --noautoconsole';
+    'virt-install --paravirt --name Default --ram 256 --file /guests/default.img ' +
+    '--bridge xenbr0 --mac 00:16:3e:00:cf:fd --nographics --noautoconsole';
   expect(await world.sh('dom0', `${line} ${more}`)).toMatchObject({ code: 1, stderr: expect.stringContaining(stderr) });
 });

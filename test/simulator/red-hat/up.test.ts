@@ -137,7 +137,7 @@ test(
   },
 );
 
-test('lab clones a default image that somebody installed, and leaves their /etc/xen/Default with its other uuid', async () => {
+test('lab clones somebody’s default image, and leaves their /etc/xen/Default with its other uuid', async () => {
   const lab = documentLab();
   const world = await freshWorld({}, lab, 0);
   await install(world, 'http://ayanami.example/rhel5/os');

@@ -110,7 +110,8 @@ export async function guestsThatRun(kind = 'rhel5', seed: SeedOptions = {}): Pro
 export const aMoment = (parts = 2) => new Promise((resolve) => setTimeout(resolve, 40 * parts));
 
 const installer = (location: string) =>
-  `virt-install --paravirt --name Default --ram 256 --file /guests/default.img --bridge xenbr0 --mac 00:16:3e:00:cf:fd --nographics --noautoconsole --location ${location}`;
+  'virt-install --paravirt --name Default --ram 256 --file /guests/default.img ' +
+  `--bridge xenbr0 --mac 00:16:3e:00:cf:fd --nographics --noautoconsole --location ${location}`;
 
 /** Chapter "Creating virtual machines" up to the installed default image. */
 export async function install({ sh }: TestWorld, location: string) {
@@ -140,7 +141,12 @@ async function makeGuests(directory: string, kind: string, seed: SeedOptions): P
     disk.write('/etc/sysconfig/network', `NETWORKING=yes\nHOSTNAME=${name}\n`);
     disk.write(
       '/etc/sysconfig/network-scripts/ifcfg-eth0',
-      `DEVICE=eth0\nHWADDR=${mac.toUpperCase()}\nBOOTPROTO=static\nIPADDR=192.168.77.1${n + 1}\nNETMASK=255.255.255.0\nONBOOT=yes\n`,
+      'DEVICE=eth0\n' +
+        `HWADDR=${mac.toUpperCase()}\n` +
+        'BOOTPROTO=static\n' +
+        `IPADDR=192.168.77.1${n + 1}\n` +
+        'NETMASK=255.255.255.0\n' +
+        'ONBOOT=yes\n',
     );
     disk.write('/etc/hosts', names);
     disk.write('/root/.ssh/authorized_keys', login ?? '', 0o600);
@@ -184,7 +190,8 @@ vif = [ "mac=${mac},bridge=xenbr0" ]
 /** The cookbook's cluster of the guests. */
 export function lolcats(version = 41, cman = '<cman expected_votes="1" two_node="1"/>', more = ''): string {
   const node = (name: string, id: number) =>
-    `<clusternode name="${name}" nodeid="${id}" votes="1"><fence><method name="1"><device domain="${name}" name="xvm"/></method></fence></clusternode>`;
+    `<clusternode name="${name}" nodeid="${id}" votes="1"><fence><method name="1">` +
+    `<device domain="${name}" name="xvm"/></method></fence></clusternode>`;
   return `<?xml version="1.0"?>
 <cluster name="lolcats" config_version="${version}">${cman}<totem token="21000"/>
 <clusternodes>${node('frederick', 1)}${node('molly', 2)}</clusternodes>

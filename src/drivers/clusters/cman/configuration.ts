@@ -20,7 +20,9 @@ import { cmanStatus } from './cman-tool.ts';
 import { QUORUMD } from './rules.ts';
 
 export const confPath = '/etc/cluster/cluster.conf';
-/** Whether cman gets the setting two_node, with which one of two nodes has quorum. A quorum disk excludes this setting. */
+/**
+ * Whether cman gets the setting two_node, with which one of two nodes has quorum. A quorum disk excludes this setting.
+ */
 export const isTwoNode = ({ guests, cluster }: Lab): boolean => guests.length === 2 && !cluster.tieBreaker;
 
 function wantedConf(lab: Lab) {
@@ -75,10 +77,12 @@ export const confEdit = (lab: Lab): LaterEdit => ({
 });
 
 /**
- * Makes the running cluster read the new cluster.conf. Measured with cman of September 2007 (cman 2) and with cman 3.1.7.
+ * Makes the running cluster read the new cluster.conf.
+ * Measured with cman of September 2007 (cman 2) and with cman 3.1.7.
  * - cman 2 needs ccs_tool, because its `cman_tool version -r N` exits with 0 but changes nothing.
  * - cman 3 needs `-S`, because without it cman_tool runs ccs_sync, which needs ricci.
- * - cman 3 also needs `-Dwarn`, because its schema refuses some settings of RHEL 5, such as `alias`. Its init script does the same.
+ * - cman 3 also needs `-Dwarn`, because its schema refuses some settings of RHEL 5, such as `alias`.
+ *   Its init script does the same.
  */
 export function versionTold(slot: Slot): Step {
   const settle = { timeoutMs: 60_000, hint: `look at: lab ssh ${slot.on} -- cman_tool status` };
@@ -103,8 +107,8 @@ export function versionTold(slot: Slot): Step {
 }
 
 /**
- * Why the running cluster cannot change to what lab.yaml says: it would lose its quorum, or need another two_node. `cman_tool version -r`
- * updates the list of nodes, but not this flag.
+ * Why the running cluster cannot change to what lab.yaml says: it would lose its quorum, or need another two_node.
+ * `cman_tool version -r` updates the list of nodes, but not this flag.
  */
 export async function cmanChangeable(readers: Readers, lab: Lab, guests: Running): Promise<Broken | undefined> {
   const wantedCluster = `a cluster of ${lab.guests.length}${lab.cluster.tieBreaker ? ' with a quorum disk' : ''}`;
@@ -115,7 +119,9 @@ export async function cmanChangeable(readers: Readers, lab: Lab, guests: Running
     const twoNode = status?.get('Flags')?.includes('2node');
     if (twoNode === undefined || twoNode === isTwoNode(lab)) continue;
     return {
-      says: `cman runs on ${name} ${twoNode ? 'with' : 'without'} two_node, which ${wantedCluster} ${twoNode ? 'cannot have' : 'needs'}, and which cannot change while it runs`,
+      says:
+        `cman runs on ${name} ${twoNode ? 'with' : 'without'} two_node, ` +
+        `which ${wantedCluster} ${twoNode ? 'cannot have' : 'needs'}, and which cannot change while it runs`,
       hint: 'stop the lab first: lab down, then lab up',
     };
   }

@@ -7,7 +7,10 @@ import { cmanStatus } from './cman-tool.ts';
 /** cman 3 can take 170 s to start, and cman 2 waits 120 s for its cluster. /etc/sysconfig/cman has these times. */
 const timeoutMs = 180_000;
 
-/** On RHEL 5, `service cman start` can hang for ever at "Starting fencing" (once in 14 starts). A second start then completes the first. */
+/**
+ * On RHEL 5, `service cman start` can hang for ever at "Starting fencing" (once in 14 starts).
+ * A second start then completes the first.
+ */
 export const startCman: Change = command(['service', 'cman', 'start'], {
   timeoutMs,
   retryAfterTimeout: true,
@@ -28,8 +31,8 @@ export function initService(placed: Placed, { name, running }: { name: string; r
 }
 
 /**
- * The state of a service. `half`: cman runs, but its init script has not finished. The script makes its lock file last. lab does not use
- * `service cman status`, because it exits with 0 too early.
+ * The state of a service. `half`: cman runs, but its init script has not finished. The script makes its lock file last.
+ * lab does not use `service cman status`, because it exits with 0 too early.
  */
 export async function serviceState(host: Reader, name: string): Promise<'runs' | 'half' | 'off'> {
   if (name !== 'cman') return (await host.read(['service', name, 'status'])).code === 0 ? 'runs' : 'off';
@@ -44,12 +47,15 @@ const TERMINAL = /\u001b\[[0-9;]*[A-Za-z]/g;
 /** The beginning of a stage in the output of an init script: `   Starting cman... [  OK  ]`. */
 const TITLE = /^ {2,}(\S.*?)\.\.\./m;
 /**
- * The end of a stage. cman 2 prints `done` or `failed`, cman 3 `[ OK ]` or `[FAILED]`, and sometimes `action not required`. The group
- * matches only success.
+ * The end of a stage. cman 2 prints `done` or `failed`, cman 3 `[ OK ]` or `[FAILED]`,
+ * and sometimes `action not required`. The group matches only success.
  */
 const END = /(?:^|\s)(?:(done|action not required|\[\s*(?:OK|PASSED|WARNING)\s*\])|failed|\[\s*FAILED\s*\])\s*$/;
 
-/** Finds the first failed stage in the output of `service cman start` or `stop`. A stage without an end counts as failed. */
+/**
+ * Finds the first failed stage in the output of `service cman start` or `stop`.
+ * A stage without an end counts as failed.
+ */
 export function failedStage({ stdout }: Pick<Ran, 'stdout'>): string | undefined {
   const [, ...parts] = stdout.replace(TERMINAL, ' ').replace(/\r/g, '\n').split(TITLE);
   // `parts` alternates between the title of a stage and its output, because split() also returns the group in TITLE.

@@ -8,7 +8,10 @@ import { assertBlank } from '../assert-blank.ts';
 import { cmanStatus } from './cman-tool.ts';
 import { QUORUMD } from './rules.ts';
 
-/** Makes the quorum disk. This step must run before cman starts, because qdiskd exits if it finds no disk with its label. */
+/**
+ * Makes the quorum disk.
+ * This step must run before cman starts, because qdiskd exits if it finds no disk with its label.
+ */
 export function makeQdisk(slot: Slot, { name: label }: Lab, disk: Disk): Step {
   const { on } = slot;
   const device = `/dev/${disk.device}`;
@@ -27,13 +30,16 @@ export function makeQdisk(slot: Slot, { name: label }: Lab, disk: Disk): Step {
   });
 }
 
-/** Finds the label of a disk in the output of `mkqdisk -L`: for each disk some lines with its names, and then indented fields. */
+/**
+ * Finds the label of a disk in the output of `mkqdisk -L`: for each disk some lines with its names,
+ * and then indented fields.
+ */
 export const labelOn = (device: string, listed: string): string | undefined =>
   new RegExp(`^${device}:\\n(?:/.*\\n)*(?:[ \\t].*\\n)*?[ \\t]+Label:[ \\t]*(.*?)[ \\t]*$`, 'm').exec(listed)?.[1];
 
 /**
- * Whether mkqdisk has finished. It writes the block of the sixteenth node last. This block begins with SHARED_HEADER_MAGIC
- * (cman/qdisk/disk.h; little-endian on x86).
+ * Whether mkqdisk has finished. It writes the block of the sixteenth node last.
+ * This block begins with SHARED_HEADER_MAGIC (cman/qdisk/disk.h; little-endian on x86).
  */
 async function isWhole(host: Reader, device: string): Promise<boolean> {
   // 65536 is 16 × 4096: the header and each node have a block of 4096 bytes.

@@ -3,7 +3,10 @@ import type { Spec } from '../../../config/schema/index.ts';
 import { MiB } from '../../../config/sizes.ts';
 import { gfs2Rules } from '../gfs2.ts';
 
-/** The quorum disk for two nodes (qdisk(5)). A node writes to it every `interval` seconds, and counts as dead after `tko` missed writes. */
+/**
+ * The quorum disk for two nodes (qdisk(5)).
+ * A node writes to it every `interval` seconds, and counts as dead after `tko` missed writes.
+ */
 export const QUORUMD = { votes: 1, interval: 1, tko: 10 } as const;
 
 export function cmanRules(spec: Spec): readonly Mistake[] {
@@ -16,13 +19,14 @@ export function cmanRules(spec: Spec): readonly Mistake[] {
     mistakes.push({ path: ['dom0Cluster', 'name'], expected: 'a name that is not the guests’ cluster’s', hint });
   if (hostCluster?.node !== undefined && Object.hasOwn(guests, hostCluster.node))
     mistakes.push({ path: ['dom0Cluster', 'node'], expected: 'the dom0, not a guest', hint });
-  // mkfs.gfs2 of RHEL 5 makes journals of 128 MiB (gfs2/mkfs/main_mkfs.c). It allows names of 16 characters (test_locking()).
+  // mkfs.gfs2 of RHEL 5 makes journals of 128 MiB (gfs2/mkfs/main_mkfs.c).
+  // It allows names of 16 characters (test_locking()).
   return [...mistakes, ...gfs2Rules(spec, { perJournal: 150 * MiB, longestName: 16 })];
 }
 
 /**
- * Checks that the token timeout is long enough. Otherwise cman gives up the quorum disk while qdiskd chooses a new master (qdisk(5), Quorum
- * Disk Timings).
+ * Checks that the token timeout is long enough.
+ * Otherwise cman gives up the quorum disk while qdiskd chooses a new master (qdisk(5), Quorum Disk Timings).
  */
 function token({ cluster }: Spec): readonly Mistake[] {
   const { interval, tko } = QUORUMD;

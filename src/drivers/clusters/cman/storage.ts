@@ -10,10 +10,16 @@ import { fileSystemMade, journalsFor, storageProof } from '../gfs2.ts';
 import type { StorageSteps } from '../cluster-steps.ts';
 
 const fstab = '/etc/fstab';
-/** The init script gfs2 makes this file after mounting. When the guest shuts down, the script unmounts only if the file exists. */
+/**
+ * The init script gfs2 makes this file after mounting.
+ * When the guest shuts down, the script unmounts only if the file exists.
+ */
 const lockFile = '/var/lock/subsys/gfs2';
 
-/** Makes a GFS2 on the shared disk and mounts it on all guests. The init script gfs2 mounts all GFS2 lines in /etc/fstab. */
+/**
+ * Makes a GFS2 on the shared disk and mounts it on all guests.
+ * The init script gfs2 mounts all GFS2 lines in /etc/fstab.
+ */
 export function cmanStorage(lab: Lab, storage: Storage): StorageSteps {
   const device = `/dev/${storage.disk.device}`;
   return {
@@ -25,8 +31,8 @@ export function cmanStorage(lab: Lab, storage: Storage): StorageSteps {
 }
 
 /**
- * Makes the mount point and its line in /etc/fstab. The line has no `_netdev`, because netfs would then try to mount the disk at every
- * boot, while cman is off.
+ * Makes the mount point and its line in /etc/fstab.
+ * The line has no `_netdev`, because netfs would then try to mount the disk at every boot, while cman is off.
  */
 function fstabLine(slot: Slot, storage: Storage, device: string): Step {
   const { on } = slot;
@@ -90,7 +96,10 @@ function mountedOn(slot: Slot, { directory }: Storage, device: string): Step {
   });
 }
 
-/** Unmounts the shared disk. This must happen before cman stops, because cman does not leave the cluster while a GFS2 is mounted. */
+/**
+ * Unmounts the shared disk.
+ * This must happen before cman stops, because cman does not leave the cluster while a GFS2 is mounted.
+ */
 export function gfs2Unmounted(slot: Slot): Step {
   const { on } = slot;
   const title = `Unmount the shared disk on ${on}`;
@@ -103,7 +112,10 @@ export function gfs2Unmounted(slot: Slot): Step {
 
 const mountsOf = async (host: Reader) => fieldsOf(textOf(await host.readFile('/proc/mounts')) ?? '');
 
-/** The fields of each line in fstab(5) or /proc/mounts: device, mount point, type, options and two numbers. Leaves out comments. */
+/**
+ * The fields of each line in fstab(5) or /proc/mounts: device, mount point, type, options and two numbers.
+ * Leaves out comments.
+ */
 function fieldsOf(text: string): readonly (readonly string[])[] {
   const lines = text.split('\n').map((line) => line.trim());
   return lines.filter((line) => line !== '' && !line.startsWith('#')).map((line) => line.split(/\s+/));

@@ -10,7 +10,8 @@ const crmResource = (action: string, { resource, guest }: Instance) =>
   quote(['crm_resource', action, '--resource', resource, '--node', guest]);
 
 export const administration: Administration = {
-  // The constraint counts only while the node has an attribute. So a restart of the guest ends the ban, also if lab cannot remove the constraint.
+  // The constraint counts only while the node has an attribute.
+  // So a restart of the guest ends the ban, also if lab cannot remove the constraint.
   ban({ outermost: rsc, isPromoted }) {
     const id = `lab-move-${rsc}`;
     const hasAttribute = element('expression', { id: `${id}-attribute`, attribute: id, operation: 'defined' });

@@ -17,7 +17,10 @@ const defaultTimeoutMs = 20_000;
 
 const msOf: Readonly<Record<string, number>> = { ms: 1, msec: 1, m: 60_000, min: 60_000, h: 3_600_000, hr: 3_600_000 };
 
-/** Reads a time of the CIB, such as `20`, `20s` or `2min`. @returns milliseconds. Undefined for 0, and for other forms */
+/**
+ * Reads a time of the CIB, such as `20`, `20s` or `2min`.
+ * @returns milliseconds. Undefined for 0, and for other forms
+ */
 export function durationIn(text = ''): number | undefined {
   const [, number, unit = ''] = /^\s*(\d+)\s*([a-z]*)\s*$/i.exec(text) ?? [];
   return Number(number) * (msOf[unit.toLowerCase()] ?? 1000) || undefined;

@@ -6,7 +6,8 @@ import type { Readers } from '../../../model/step.ts';
 import type { ClusterState } from './crm-mon.ts';
 
 /*
- * Whether a cluster can fence its nodes. lab asks the fencers of Pacemaker, so it does not matter who made a device, or how it is called.
+ * Whether a cluster can fence its nodes. lab asks the fencers of Pacemaker, so it does not matter who made a device,
+ * or how it is called.
  */
 
 /** A running cluster, and how lab reads it. */
@@ -22,15 +23,19 @@ export interface RunningCluster {
 }
 
 /** Why the cluster cannot fence a node. */
-export type FencingGap = { readonly node: string } & (
-  | { readonly is: 'missing' } // No fencer has a device for the node.
-  | { readonly is: 'stopped'; readonly ids: readonly string[] } // These devices have failed, or have not started yet.
-  | { readonly is: 'forbidden'; readonly cause: Cause } // The configuration rules out the device, so it is no use to wait.
-);
+export type FencingGap = { readonly node: string } &
+  // No fencer has a device for the node.
+  (
+    | { readonly is: 'missing' }
+    // These devices have failed, or have not started yet.
+    | { readonly is: 'stopped'; readonly ids: readonly string[] }
+    // The configuration rules out the device, so it is no use to wait.
+    | { readonly is: 'forbidden'; readonly cause: Cause }
+  );
 
 /**
- * The devices with which the fencer of one guest can fence a node (stonith_admin(8) --list). The fencer asks the agent of a device that has
- * no list of hosts. So the command has a timeout.
+ * The devices with which the fencer of one guest can fence a node (stonith_admin(8) --list).
+ * The fencer asks the agent of a device that has no list of hosts. So the command has a timeout.
  */
 async function listedBy(guest: Reader, node: string): Promise<readonly string[]> {
   const { code, stdout } = await guest.read(['timeout', '20', 'stonith_admin', '-l', node]);
@@ -38,7 +43,10 @@ async function listedBy(guest: Reader, node: string): Promise<readonly string[]>
   return code === 0 ? stdout.split('\n').flatMap((line) => /^\s*(\S+)$/.exec(line)?.[1] ?? []) : [];
 }
 
-/** If the next node has no device, lab asks at most this many further nodes. All pairs would take too long in a large cluster. */
+/**
+ * If the next node has no device, lab asks at most this many further nodes.
+ * All pairs would take too long in a large cluster.
+ */
 const mostAsked = 8;
 
 const othersOf = ({ answering }: RunningCluster, node: string) => answering.filter((name) => name !== node);
@@ -68,8 +76,9 @@ export async function fencingGap(cluster: RunningCluster): Promise<FencingGap | 
 }
 
 /**
- * The devices of a node that should run, but do not. A fencer also lists a device that cannot reach its hardware, so only the start of a device
- * proves that it works. All devices of lab must run. Of the devices of people, one is enough.
+ * The devices of a node that should run, but do not.
+ * A fencer also lists a device that cannot reach its hardware, so only the start of a device proves that it works.
+ * All devices of lab must run. Of the devices of people, one is enough.
  */
 function stoppedAmong(cluster: RunningCluster, node: string, listed: readonly string[]): readonly string[] {
   const { state, devicesOfLab } = cluster;

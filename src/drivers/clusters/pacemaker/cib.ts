@@ -9,7 +9,10 @@ const propertySet = 'cib-bootstrap-options';
 
 type Values = Readonly<Record<string, string | number | true | undefined>>;
 
-/** A `<configuration>` for Pacemaker, from cluster properties and from the XML of resources, constraints and fencing levels. */
+/**
+ * A `<configuration>` for Pacemaker, from cluster properties and from the XML of resources,
+ * constraints and fencing levels.
+ */
 export function configuration(
   properties: Values,
   resources: readonly string[] = [],
@@ -26,7 +29,10 @@ export function configuration(
 export const property = (values: ReadonlyMap<string, string>, name: string): string | undefined =>
   values.get(`property ${name}`);
 
-/** An element with name-value pairs, whose ids begin with its own, as Pacemaker's tools make them. Undefined if no value is defined. */
+/**
+ * An element with name-value pairs, whose ids begin with its own, as Pacemaker's tools make them.
+ * Undefined if no value is defined.
+ */
 export function pairs(name: string, id: string, values: Values): string | undefined {
   const defined = Object.entries(values).filter(([, value]) => value !== undefined);
   const nvpairs = defined.map(([key, value]) =>
@@ -156,7 +162,10 @@ function applied(
 export const combinedConfiguration = (first: string, ...others: readonly string[]): string =>
   others.reduce((all, next) => applied(parsed(all), next), first);
 
-/** The lines of a wanted `<configuration>` that a CIB lacks. Additional elements do not count. @throws BadInput if it is no CIB */
+/**
+ * The lines of a wanted `<configuration>` that a CIB lacks. Additional elements do not count.
+ * @throws BadInput if it is no CIB
+ */
 export function missingFromCib(currentXml: string, wanted: string): readonly string[] {
   const found = configurationOf(currentXml);
   const lines = (xml: string) => xml.split('\n').map((line) => line.trim());
@@ -166,8 +175,8 @@ export function missingFromCib(currentXml: string, wanted: string): readonly str
 }
 
 /**
- * lab never removes these elements from a cluster: sections, nodes, the properties that it needs, and the defaults of `cibFile`. An exported
- * configuration contains them.
+ * lab never removes these elements from a cluster: sections, nodes, the properties that it needs,
+ * and the defaults of `cibFile`. An exported configuration contains them.
  */
 const neverRemoved =
   /^\/|^op-options(-timeout)?$|^cib-bootstrap-options(-stonith-.*|-no-quorum-policy|-dc-deadtime|-load-threshold)?$/;
@@ -191,8 +200,8 @@ function overridden(cluster: Element, wanted: string, defaults: string): readonl
 }
 
 /**
- * `cibFile` with the cluster properties that `apply(name, wanted)` would set. It has no resources, because Pacemaker would then fence a node that
- * starts late.
+ * `cibFile` with the cluster properties that `apply(name, wanted)` would set.
+ * It has no resources, because Pacemaker would then fence a node that starts late.
  */
 export function withPropertiesOf(name: string, wanted: string): string {
   const withRecord = applied(configurationOf(cibFile.text), recordOf(name, wanted));
@@ -210,7 +219,8 @@ interface UsersFile {
 }
 
 /**
- * The changes that apply a `<configuration>` to the cluster of the guests. The cluster remembers its elements in the property `lab-NAME`.
+ * The changes that apply a `<configuration>` to the cluster of the guests.
+ * The cluster remembers its elements in the property `lab-NAME`.
  * @param cib output of `cibadmin -Q`
  * @throws BadInput if it is no CIB
  */
@@ -250,11 +260,13 @@ export const configure = (xml: string): Change =>
   command(['cibadmin', '--modify', '--allow-create', '-o', 'configuration', '--xml-pipe'], { input: xml });
 
 /**
- * The file with the configuration with which pacemaker starts for the first time. `cibadmin --empty` prints such a file.
+ * The file with the configuration with which pacemaker starts for the first time.
+ * `cibadmin --empty` prints such a file.
  *
- * Without dc-deadtime, each node looks for a controller for 20 s, although lab starts all nodes together. Without load-threshold, pacemaker
- * pauses between resources if the load is above 80 %. A guest with one virtual CPU is always above that while its cluster starts. Pacemaker's
- * timeout of 20 s is too short for resources in emulated guests. The score of lab's default is -1, so that defaults of people override it.
+ * Without dc-deadtime, each node looks for a controller for 20 s, although lab starts all nodes together.
+ * Without load-threshold, pacemaker pauses between resources if the load is above 80 %.
+ * A guest with one virtual CPU is always above that while its cluster starts. Pacemaker's timeout of 20 s is too short
+ * for resources in emulated guests. The score of lab's default is -1, so that defaults of people override it.
  */
 export const cibFile = {
   path: '/var/lib/pacemaker/cib/cib.xml',

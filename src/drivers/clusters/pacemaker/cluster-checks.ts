@@ -7,7 +7,10 @@ import { textOf } from '../../../model/change.ts';
 import type { Readers } from '../../../model/step.ts';
 import { corosyncConfOf, corosyncFiles, withOwnSettings } from './corosync-conf.ts';
 
-/** How many other nodes the corosync of a guest reaches over any link. Undefined if corosync does not run, or does not use knet. */
+/**
+ * How many other nodes the corosync of a guest reaches over any link.
+ * Undefined if corosync does not run, or does not use knet.
+ */
 async function peersOf(guest: Reader): Promise<number | undefined> {
   const { stdout } = await guest.read(['corosync-cfgtool', '-s']);
   if (!stdout.includes('transport knet')) return undefined;

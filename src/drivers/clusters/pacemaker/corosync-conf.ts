@@ -34,7 +34,10 @@ interface CorosyncLab {
   readonly sharesKernel?: boolean;
 }
 
-/** Settings and blocks by their names. The name of a block that may occur several times has a second word: `node molly`, `interface 0`. */
+/**
+ * Settings and blocks by their names. The name of a block that may occur several times has a second word:
+ * `node molly`, `interface 0`.
+ */
 interface Block {
   [name: string]: string | number | boolean | undefined | Block;
 }
@@ -49,8 +52,8 @@ const linesOf = (block: Block): readonly string[] =>
 /**
  * Writes corosync.conf(5) for corosync 3. two_node implies wait_for_all, and excludes auto_tie_breaker.
  *
- * corosync uses a link after two answers to its pings, and by itself sends a ping in a quarter of the token. With a long token, a node would wait
- * half a minute for its links (knet_ping_interval, knet_pong_count).
+ * corosync uses a link after two answers to its pings, and by itself sends a ping in a quarter of the token.
+ * With a long token, a node would wait half a minute for its links (knet_ping_interval, knet_pong_count).
  */
 export function corosyncConf({ name, guests, cluster, sharesKernel }: CorosyncLab): string {
   const { token, perFurtherNode: token_coefficient = perFurtherNode } = cluster;
@@ -78,8 +81,8 @@ export function corosyncConf({ name, guests, cluster, sharesKernel }: CorosyncLa
     // Root in a container cannot make socket buffers larger than net.core.rmem_max. With the 208 KiB that Linux 6.12
     // has by default, corosync starts only with this setting.
     system: sharesKernel ? { allow_knet_handle_fallback: 'yes' } : undefined,
-    // corosync ignores this block. It lists the settings that lab wrote, so that the next run can remove those that lab.yaml no longer has. pcs would
-    // lose a comment when it writes the file anew.
+    // corosync ignores this block. It lists the settings that lab wrote, so that the next run can remove those that
+    // lab.yaml no longer has. pcs would lose a comment when it writes the file anew.
     lab: wrote ? { wrote } : undefined,
   });
   return `${lines.join('\n')}\n`;
@@ -112,7 +115,10 @@ function settingsIn(text: string): Block {
 
 const blockIn = (at: Block, name: string): Block => (typeof at[name] === 'object' ? at[name] : {});
 
-/** Whether corosync can reload the file while it runs. Only two_node may differ, and nodes that come or go (corosync-cfgtool(8) -R). */
+/**
+ * Whether corosync can reload the file while it runs.
+ * Only two_node may differ, and nodes that come or go (corosync-cfgtool(8) -R).
+ */
 export function isReloadable(found: string, next: string): boolean {
   const [now, then] = [settingsIn(found), settingsIn(next)];
   const [before, after] = [blockIn(now, 'nodelist'), blockIn(then, 'nodelist')];
@@ -122,7 +128,10 @@ export function isReloadable(found: string, next: string): boolean {
   return isDeepStrictEqual(rest(now), rest(then)) && stay.every((name) => isDeepStrictEqual(before[name], after[name]));
 }
 
-/** Applies settings by the rule of `kubectl apply`: those that only `lastWrote` names go, and those that people added stay. */
+/**
+ * Applies settings by the rule of `kubectl apply`: those that only `lastWrote` names go,
+ * and those that people added stay.
+ */
 function applied(found: Block, wanted: Block, lastWrote: readonly string[]): Block {
   const isOfLab = (name: string) => name in wanted || lastWrote.includes(name) || /^(node .*|two_node|lab)$/.test(name);
   const ownEntries = Object.entries(wanted).map(
@@ -133,8 +142,8 @@ function applied(found: Block, wanted: Block, lastWrote: readonly string[]): Blo
 }
 
 /**
- * Merges lab's settings (`text`) into the corosync.conf of a guest (`found`), and keeps the settings that people added. The block `lab` in `found` lists
- * what lab wrote last time. Returns `found` itself if nothing changes.
+ * Merges lab's settings (`text`) into the corosync.conf of a guest (`found`), and keeps the settings that people added.
+ * The block `lab` in `found` lists what lab wrote last time. Returns `found` itself if nothing changes.
  */
 export function withOwnSettings(found: string, text: string): string {
   const now = settingsIn(found);

@@ -14,7 +14,9 @@ export interface ClusterState extends Required<Omit<ClusterView, 'troubles' | 'd
   readonly nodeIds: ReadonlyMap<string, string>;
   /** Resources that run nowhere, although none of their operations failed. */
   readonly resting: readonly string[];
-  /** How often each resource failed on each node since somebody cleared its failures. The keys are like `web on molly`. */
+  /**
+   * How often each resource failed on each node since somebody cleared its failures. The keys are like `web on molly`.
+   */
   readonly failCounts: ReadonlyMap<string, number>;
 }
 
@@ -129,7 +131,8 @@ export function readCrmMon(xml: string): ClusterState {
     runs.set(plainId, [...(runs.get(plainId) ?? []), ...places]);
     // Pacemaker called this role Master before 2.1.
     if (/^(Promoted|Master)$/.test(role)) promoted.set(plainId, [...(promoted.get(plainId) ?? []), ...places]);
-    // Do not report resources that people disabled, or that the cluster does not manage, because people may have stopped them.
+    // Do not report resources that people disabled, or that the cluster does not manage,
+    // because people may have stopped them.
     const isOurs = wanted !== 'Stopped' && (isTrue(resource, 'managed') || isTrue(resource, 'blocked'));
     if (!isUp && isOurs && failures.some((one) => one.id === plainId)) broken.add(plainId);
   }
@@ -170,7 +173,8 @@ export async function crmMon(host: Reader): Promise<ClusterState | undefined> {
 }
 
 /**
- * Whether Pacemaker has nothing left to start or stop. Before that, crm_mon(8) shows a resource as stopped if Pacemaker still checks where it runs.
+ * Whether Pacemaker has nothing left to start or stop.
+ * Before that, crm_mon(8) shows a resource as stopped if Pacemaker still checks where it runs.
  * So read this first, and then the state.
  */
 export async function isIdle(host: Reader): Promise<boolean> {
@@ -225,7 +229,8 @@ async function untilSettled(host: Host, says: (text: string) => void): Promise<v
 export const cleanup = (id: string): Change => command(['crm_resource', '--cleanup', '--resource', id]);
 
 /**
- * Waits for resources. First clears the failures of the broken ones, because Pacemaker does not start these again by itself.
+ * Waits for resources.
+ * First clears the failures of the broken ones, because Pacemaker does not start these again by itself.
  * @param ids the resources that lab waits for. The failures of others stay, because they belong to people
  * @param problem what is missing, for the message
  */

@@ -2,15 +2,23 @@ import type { ClusterEvent } from '../cluster-driver.ts';
 
 type State = ClusterEvent['state'];
 
+/** A pattern that matches the parts one after the other. */
+const joined = (parts: readonly RegExp[], flags?: string) =>
+  new RegExp(parts.map(({ source }) => source).join(''), flags);
+
 /** What the lines of Pacemaker mean, in the journal of a guest. The named groups are the parts of the event. */
 const meanings: readonly (readonly [RegExp, State | Readonly<Record<string, State>>])[] = [
-  // Each daemon of Pacemaker logs that a node is lost, some of them a second earlier. The controller is the last to say that a node is a member.
+  // Each daemon of Pacemaker logs that a node is lost, some of them a second earlier.
+  // The controller is the last to say that a node is a member.
   [/pacemaker-.*: Node (?<guest>\S+) state is now lost/, 'lost'],
   [/controld.*: Node (?<guest>\S+) state is now member/, 'in the cluster'],
   [/^pacemakerd.*: Shutdown complete/, 'running'],
   [/fenced.*: Operation '(?:reboot|off)' targeting (?<guest>\S+) by .*: OK/i, 'fenced'],
   [
-    /controld.*: Requesting local execution of (?<word>start|stop|promote|demote) operation for (?<resource>\S+) on (?<guest>\S+)/,
+    joined([
+      /controld.*: Requesting local execution of (?<word>start|stop|promote|demote) operation /,
+      /for (?<resource>\S+) on (?<guest>\S+)/,
+    ]),
     { start: 'starting', stop: 'stopping', promote: 'promoting', demote: 'demoting' },
   ],
   [
@@ -19,13 +27,25 @@ const meanings: readonly (readonly [RegExp, State | Readonly<Record<string, Stat
   ],
   // Only the controller knows that a resource has the wrong role.
   [
-    /controld.*\((?<resource>\S+)_(?<word>monitor)_[1-9]\d* on (?<guest>\S+)\): (?<result>expected '\w+' but got '(?:ok|promoted)')/i,
+    joined(
+      [
+        /controld.*\((?<resource>\S+)_(?<word>monitor)_[1-9]\d* on (?<guest>\S+)\): /,
+        /(?<result>expected '\w+' but got '(?:ok|promoted)')/,
+      ],
+      'i',
+    ),
     'failed',
   ],
   // A probe asks whether a resource runs that should not run. So `not running` is no failure there.
   [/controld.*: Result of probe operation for (?<resource>\S+) on (?<guest>[^\s:]+): not running/i, 'stopped'],
   [
-    /controld.*: Result of (?<word>\w+) operation for (?<resource>\S+) on (?<guest>[^\s:]+): (?!ok|promoted(?! \(failed)|cancelled)(?<result>.*)/i,
+    joined(
+      [
+        /controld.*: Result of (?<word>\w+) operation for (?<resource>\S+) on (?<guest>[^\s:]+): /,
+        /(?!ok|promoted(?! \(failed)|cancelled)(?<result>.*)/,
+      ],
+      'i',
+    ),
     'failed',
   ],
 ];

@@ -5,9 +5,9 @@ import { type Slot, step } from '../../../steps/step.ts';
 import { crmMon } from './crm-mon.ts';
 
 /*
- * pacemaker's fencer reads the cluster's configuration when it starts. On a busy guest it gives up after about 15 s and runs without
- * the configuration. It then does not know the ids of the nodes. dlm_controld asks the fencer by id whether a lost node was fenced, so
- * after the next fencing the shared disk hangs for ever.
+ * pacemaker's fencer reads the cluster's configuration when it starts. On a busy guest it gives up after about 15 s
+ * and runs without the configuration. It then does not know the ids of the nodes. dlm_controld asks the fencer by id
+ * whether a lost node was fenced, so after the next fencing the shared disk hangs for ever.
  */
 
 const began = 'Starting Pacemaker fencer';

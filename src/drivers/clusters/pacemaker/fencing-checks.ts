@@ -30,11 +30,17 @@ import { fencedByLab, runningCluster } from './fencing-steps.ts';
 
 const configureIt = chaptersAgain('configure fencing as lab does', chapterIds.cluster);
 
-/** The cure that sets a property of the cluster. `lab up` does not change existing values, because people may have set them. */
+/**
+ * The cure that sets a property of the cluster.
+ * `lab up` does not change existing values, because people may have set them.
+ */
 const set = (lab: Lab, name: string, value: string): Cure =>
   commandCure(`set ${name}`, firstGuest(lab).name, ['crm_attribute', '--name', name, '--update', value]);
 
-/** The cure that removes a fence device of people. `lab doctor --fix` does not run it, because lab did not make the device. */
+/**
+ * The cure that removes a fence device of people.
+ * `lab doctor --fix` does not run it, because lab did not make the device.
+ */
 function removal(lab: Lab, id: string): Cure {
   const xpath = `//configuration//*[@id="${id}" or @rsc="${id}" or contains(concat(",", @devices, ","), ",${id},")]`;
   const command = quote(['cibadmin', '--delete-all', '--force', '--xpath', xpath]);
@@ -101,7 +107,8 @@ export function usersFencingRuns(lab: LabOnHost, [agent]: readonly FenceAgent[])
 async function differenceFromLab(lab: Lab, agents: readonly FenceAgent[], cib: string, cluster: RunningCluster) {
   const fenced = await fencedByLab(lab, cluster);
   if (fenced.length === 0) return undefined;
-  // `missingFromCib` returns lines of XML. Ignore delays and timeouts here, because delaysAndTimeOuts (below) reports them.
+  // `missingFromCib` returns lines of XML.
+  // Ignore delays and timeouts here, because delaysAndTimeOuts (below) reports them.
   const lines = missingFromCib(cib, wantedFencing(lab, agents, cib, fenced)).filter(
     (line) => !/^<op |delay|timeout/.test(line) && !line.includes(sealProperty),
   );
@@ -159,7 +166,9 @@ async function lostFencerCause(lab: Lab, readers: Readers): Promise<Cause | unde
   if (lost === undefined) return undefined;
   return {
     name: 'fencer-without-configuration',
-    says: `the fencer of ${lost} started without the cluster’s configuration, so the shared disk would hang after a fencing`,
+    says:
+      `the fencer of ${lost} started without the cluster’s configuration, ` +
+      'so the shared disk would hang after a fencing',
     cure: { says: 'restart pacemaker', command: restart.argv.join(' '), where: lost, change: restart },
   };
 }
@@ -172,7 +181,10 @@ export function seconds(text = ''): number {
   return Number(number) * (units[unit] ?? 1);
 }
 
-/** lab does not know how long the devices of people take, or which of them the cluster tries first. So it only looks for any delay. */
+/**
+ * lab does not know how long the devices of people take, or which of them the cluster tries first.
+ * So it only looks for any delay.
+ */
 function usersDelays({ guests }: Lab, cib: string): Result {
   const hasDelay = /name="(pcmk_delay_(base|max)|delay|priority-fencing-delay)" value="(?!0s?")/.test(cib);
   const risk = '; none has a delay (pcmk_delay_base), so both nodes may fence each other in a split';
@@ -180,8 +192,8 @@ function usersDelays({ guests }: Lab, cib: string): Result {
 }
 
 /**
- * Checks that one of two nodes waits before it fences the other. Otherwise both would fence each other when they lose contact. Also checks
- * that the cluster waits longer for a fencing than the fence agents can take.
+ * Checks that one of two nodes waits before it fences the other. Otherwise both would fence each other when they lose
+ * contact. Also checks that the cluster waits longer for a fencing than the fence agents can take.
  */
 export const delaysAndTimeOuts = (lab: LabOnHost, agents: readonly FenceAgent[]): Check =>
   pacemakerCheck('delays and time-outs', lab, agents, (cib, { state }) => {
@@ -206,7 +218,9 @@ export const delaysAndTimeOuts = (lab: LabOnHost, agents: readonly FenceAgent[])
     const longest = agents.reduce((sum, { timeout }) => sum + timeout, Math.max(...delays.map(({ delay }) => delay)));
     const times = `${saw}; the agent takes ${longest} s at most, the cluster waits ${clusterTimeout} s`;
     if (longest < clusterTimeout) return holds(times, 'one node survives a split');
-    const says = `the cluster waits ${clusterTimeout} s for a fencing (stonith-timeout), but ${agents.map(({ name }) => name).join(' and ')} with the delay may take ${longest} s`;
+    const says =
+      `the cluster waits ${clusterTimeout} s for a fencing (stonith-timeout), ` +
+      `but ${agents.map(({ name }) => name).join(' and ')} with the delay may take ${longest} s`;
     const cure = set(lab, 'stonith-timeout', `${longest * 3}s`);
     return broken(times, { name: 'time-out-too-short', says, cure });
   });

@@ -2,8 +2,8 @@ import { hash } from 'node:crypto';
 import { property, valuesIn } from './cib.ts';
 
 /*
- * A value of a fence device may differ from lab.yaml for two reasons: lab.yaml has changed, or somebody has changed the cluster. A cluster
- * property with a digest of the values that lab wrote tells which.
+ * A value of a fence device may differ from lab.yaml for two reasons: lab.yaml has changed,
+ * or somebody has changed the cluster. A cluster property with a digest of the values that lab wrote tells which.
  */
 
 export const sealProperty = 'lab-fencing-seal';
@@ -17,8 +17,8 @@ export function sealOf(values: Iterable<readonly [string, string | undefined]>):
 }
 
 /**
- * The options that people have changed, and that lab would overwrite: `pcmk_delay_base of fence-molly`. Values are left out, because one may
- * be a password.
+ * The options that people have changed, and that lab would overwrite: `pcmk_delay_base of fence-molly`.
+ * Values are left out, because one may be a password.
  * @param cib output of `cibadmin -Q`
  * @param wanted a `<configuration>`
  */

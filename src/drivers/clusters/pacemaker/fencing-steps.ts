@@ -11,7 +11,11 @@ import { type ClusterState, crmMon, startedAgain } from './crm-mon.ts';
 import { overwrittenByLab } from './fencing-seal.ts';
 import { fencingResources, wantedFencing } from './wanted-resources.ts';
 
-/** The cluster of a lab. @param agents empty if people make the fence devices @param answering default: all nodes that are online */
+/**
+ * The cluster of a lab.
+ * @param agents empty if people make the fence devices
+ * @param answering default: all nodes that are online
+ */
 export function runningCluster(
   { on }: Pick<Readers, 'on'>,
   lab: Lab,
@@ -30,7 +34,9 @@ export function runningCluster(
   };
 }
 
-/** The guests that get fence devices of lab. The others have none of them now, and a device of people can fence them. */
+/**
+ * The guests that get fence devices of lab. The others have none of them now, and a device of people can fence them.
+ */
 export async function fencedByLab(lab: Lab, cluster: RunningCluster): Promise<readonly Guest[]> {
   const { state, devicesOfLab, nodes } = cluster;
   const ofLab = new Set(nodes.flatMap(devicesOfLab));

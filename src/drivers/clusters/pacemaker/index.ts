@@ -19,9 +19,10 @@ import { pacemakerRuns, sameCorosyncFiles } from './cluster-checks.ts';
 import { observation } from './observation.ts';
 
 /**
- * After a fencing, dlm_controld asks Pacemaker whether the lost node is off. In Debian 13, dlm_controld (4.3.0-3) looks for the library of
- * Pacemaker 2, but Pacemaker is version 3. The new library has the same functions, so a link with the old name is enough. In Debian 12, the
- * old library exists, so ln(1) fails and changes nothing. `$1` is the root directory of the image.
+ * After a fencing, dlm_controld asks Pacemaker whether the lost node is off.
+ * In Debian 13, dlm_controld (4.3.0-3) looks for the library of Pacemaker 2, but Pacemaker is version 3.
+ * The new library has the same functions, so a link with the old name is enough.
+ * In Debian 12, the old library exists, so ln(1) fails and changes nothing. `$1` is the root directory of the image.
  * On arm64 it fails too, which does no harm: only machines run dlm_controld, and lab has none there.
  */
 const fencerForDlm = 'ln -s libstonithd.so.56 "$1"/usr/lib/x86_64-linux-gnu/libstonithd.so.26 || true';
@@ -38,7 +39,8 @@ export const pacemaker: ClusterDriver = {
     ),
     'fencing.replace',
   ],
-  // mkfs.gfs2 3.5 makes 2 journals in 40 MiB, and 16 in 320 MiB (measured). It allows names of 30 characters (mkfs.gfs2(8)).
+  // mkfs.gfs2 3.5 makes 2 journals in 40 MiB, and 16 in 320 MiB (measured).
+  // It allows names of 30 characters (mkfs.gfs2(8)).
   rules: (spec) => gfs2Rules(spec, { perJournal: 20 * MiB, longestName: 30 }),
 
   packages: ({ cluster: { tieBreaker } }) => [
@@ -50,7 +52,8 @@ export const pacemaker: ClusterDriver = {
     'gfs2-utils',
     // The resource agents for dlm and file systems call killall and fuser.
     'psmisc',
-    // Install sbd only with a tie breaker, because pacemaker does not start if sbd is installed without a configuration.
+    // Install sbd only with a tie breaker, because pacemaker does not start if sbd is installed without
+    // a configuration.
     ...(tieBreaker ? ['sbd'] : []),
   ],
   programs: [

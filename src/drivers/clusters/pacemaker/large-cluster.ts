@@ -9,7 +9,10 @@ import { allOnline } from './crm-mon.ts';
 
 export const isLarge = ({ guests }: Lab): boolean => guests.length > largeAbove;
 
-/** Values of dc-deadtime: how long a node looks for a controller before it begins an election. `cibFile` has `small`. A large cluster gets `large`. */
+/**
+ * Values of dc-deadtime: how long a node looks for a controller before it begins an election. `cibFile` has `small`.
+ * A large cluster gets `large`.
+ */
 export const deadtime = { small: '250ms', large: ({ guests }: Lab) => `${guests.length}s` };
 
 /**

@@ -43,7 +43,10 @@ async function missingSettings({ host, on }: Readers, lab: Lab): Promise<readonl
   return isCurrent ? [file(path, 0o644, others, own)] : [];
 }
 
-/** Removes nodes that are no longer in lab.yaml. Pacemaker keeps a node in its configuration until crm_node(8) removes it. */
+/**
+ * Removes nodes that are no longer in lab.yaml.
+ * Pacemaker keeps a node in its configuration until crm_node(8) removes it.
+ */
 export function formerForgotten(slot: Slot, lab: Lab): Step {
   const settle = { timeoutMs: 30_000, hint: `look at: lab ssh ${slot.on} -- cibadmin -Q` };
   const title = 'Remove former guests from the cluster';

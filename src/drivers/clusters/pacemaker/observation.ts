@@ -12,8 +12,8 @@ import waitUntilIdle from './wait-until-idle.sh';
 import { inspection } from './inspection.ts';
 
 /**
- * The cluster as a guest sees it. Pacemaker may keep a node that people have removed, and call it offline for ever. Such a node is not in
- * the list of corosync.
+ * The cluster as a guest sees it. Pacemaker may keep a node that people have removed, and call it offline for ever.
+ * Such a node is not in the list of corosync.
  */
 async function withoutRemovedNodes(guest: Reader): Promise<ClusterState | undefined> {
   const state = await crmMon(guest);
@@ -35,7 +35,8 @@ export const observation: Observation = {
   settled: asArgument(waitUntilIdle),
   lostLinks: async (guest) => /\sdisconnected$/m.test((await guest.read(['corosync-cfgtool', '-s'])).stdout),
 
-  // `stonith_admin --fence` powers a node off. The default timeout of two minutes is too short for a slow host, so `-t` sets 600 s.
+  // `stonith_admin --fence` powers a node off.
+  // The default timeout of two minutes is too short for a slow host, so `-t` sets 600 s.
   fence: (node, operation) => ['stonith_admin', operation === 'off' ? '--fence' : '--reboot', node, '-t', '600'],
 
   async whyCannotFence(readers, lab, agents, answering) {

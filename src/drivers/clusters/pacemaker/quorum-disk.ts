@@ -10,8 +10,9 @@ import { type Slot, step } from '../../../steps/step.ts';
 import { assertBlank } from '../assert-blank.ts';
 
 /*
- * sbd is the daemon that watches the quorum disk (docs/internals/decisions/003-the-quorum-disk.md). Its package enables the service. systemd starts
- * it only together with corosync, not by hand. Without a disk and a watchdog, sbd fails, and pacemaker does not start.
+ * sbd is the daemon that watches the quorum disk (docs/internals/decisions/003-the-quorum-disk.md).
+ * Its package enables the service. systemd starts it only together with corosync, not by hand.
+ * Without a disk and a watchdog, sbd fails, and pacemaker does not start.
  */
 
 const deviceOf = ({ cluster: { tieBreaker } }: Lab) => tieBreaker && `/dev/${tieBreaker.device}`;
@@ -28,8 +29,8 @@ export function sbdFiles(lab: Lab): readonly GuestFile[] {
 }
 
 /**
- * Makes the quorum disk with `sbd create`, unless sbd already uses the disk: `sbd create` would empty the slots of running nodes. Any other
- * disk must be blank, because `sbd create` overwrites it without a question.
+ * Makes the quorum disk with `sbd create`, unless sbd already uses the disk: `sbd create` would empty the slots of
+ * running nodes. Any other disk must be blank, because `sbd create` overwrites it without a question.
  */
 export function makeSbdDisk(slot: Slot, lab: Lab, disk: Disk): Step {
   const { on } = slot;
@@ -54,7 +55,8 @@ export function makeSbdDisk(slot: Slot, lab: Lab, disk: Disk): Step {
       return [make];
     }
     const nodes = readSbdSlots(list.stdout);
-    // The disk is this lab's if one slot has the name of a guest. Slots of former guests stay on the disk, and nobody reads them.
+    // The disk is this lab's if one slot has the name of a guest.
+    // Slots of former guests stay on the disk, and nobody reads them.
     if (nodes.length > 0 && !nodes.some((node) => lab.guests.some(({ name }) => name === node)))
       throw new Refused(
         `${device} is the quorum disk of another cluster: its nodes are ${nodes.join(', ')}`,
@@ -62,15 +64,17 @@ export function makeSbdDisk(slot: Slot, lab: Lab, disk: Disk): Step {
       );
     if (header.watchdog === watchdog && header.msgwait === msgwait) return [];
     throw new Refused(
-      `the quorum disk ${device} has the time-outs ${header.watchdog} s (watchdog) and ${header.msgwait} s (msgwait); a token of ${token} ms needs ${watchdog} and ${msgwait}`,
+      `the quorum disk ${device} has the time-outs ` +
+        `${header.watchdog} s (watchdog) and ${header.msgwait} s (msgwait); ` +
+        `a token of ${token} ms needs ${watchdog} and ${msgwait}`,
       `stop corosync on all guests, then write them anew: lab ssh ${on} -- ${make.argv.join(' ')}`,
     );
   });
 }
 
 /**
- * Waits for sbd, because pacemaker does not start without it. If sbd has failed, lab restarts corosync, because sbd starts only together
- * with corosync. systemd reports corosync as started even if sbd failed.
+ * Waits for sbd, because pacemaker does not start without it. If sbd has failed, lab restarts corosync,
+ * because sbd starts only together with corosync. systemd reports corosync as started even if sbd failed.
  */
 export function sbdWatches(slot: Slot, disk: Disk): Step {
   const { on } = slot;
@@ -94,8 +98,9 @@ interface SbdTimes {
 }
 
 /**
- * The timeouts of sbd for a cluster with this token (ms). The watchdog waits at least as long as the token, because corosync waits that
- * long for a silent guest. It waits at least 30 s, because an emulated guest on a busy host reads its disk late.
+ * The timeouts of sbd for a cluster with this token (ms).
+ * The watchdog waits at least as long as the token, because corosync waits that long for a silent guest.
+ * It waits at least 30 s, because an emulated guest on a busy host reads its disk late.
  */
 export function sbdTimes(token: number): SbdTimes {
   const watchdog = Math.max(30, Math.ceil(token / 1000));
@@ -109,7 +114,10 @@ export function readSbdHeader(stdout: string): SbdTimes | undefined {
   return watchdog > 0 && msgwait > 0 ? { watchdog, msgwait } : undefined;
 }
 
-/** The names of all nodes that ever used a disk. `sbd -d DEVICE list` prints slot, node, message and sender, separated by tabs. */
+/**
+ * The names of all nodes that ever used a disk.
+ * `sbd -d DEVICE list` prints slot, node, message and sender, separated by tabs.
+ */
 export function readSbdSlots(stdout: string): readonly string[] {
   return stdout.split('\n').flatMap((line) => /^\d+\t(\S+)\t/.exec(line)?.[1] ?? []);
 }

@@ -8,8 +8,8 @@ import { corosyncFiles } from './corosync-conf.ts';
 import { crmMon } from './crm-mon.ts';
 
 /**
- * Starts Pacemaker on the nodes that a running cluster misses, for example after a fencing. It writes no configuration, so it suits a cluster
- * that people made. A cluster that runs on no guest stays off.
+ * Starts Pacemaker on the nodes that a running cluster misses, for example after a fencing.
+ * It writes no configuration, so it suits a cluster that people made. A cluster that runs on no guest stays off.
  */
 export function rejoined(slot: Slot, lab: Lab): Step {
   const title = 'Bring nodes back into a cluster that you made';
@@ -25,7 +25,8 @@ export function rejoined(slot: Slot, lab: Lab): Step {
 }
 
 /**
- * Whether the corosync.conf of a guest has its name or address. `pcs cluster destroy` removes the file, and Debian's own has only `node1`.
+ * Whether the corosync.conf of a guest has its name or address.
+ * `pcs cluster destroy` removes the file, and Debian's own has only `node1`.
  * crmsh writes no name for the first node.
  */
 export async function isConfiguredNode(reader: Reader, { name, address }: Guest): Promise<boolean> {

@@ -29,8 +29,10 @@ const resultPath = '/var/lib/cluster-lab/resources.xml';
 const timeoutMs = 1_800_000;
 
 /** The words with which the lines of `crm configure show` begin (crm(8), "configure"). */
-const crmElements =
-  /^(node|primitive|group|clone|ms|master|bundle|rsc_template|location|coll?ocation|order|rsc_ticket|property|rsc_defaults|op_defaults|fencing_topology|tag|alert|role|user|acl_target|acl_group|xml)\s/;
+const crmElements = new RegExp(
+  '^(node|primitive|group|clone|ms|master|bundle|rsc_template|location|coll?ocation|order|rsc_ticket|' +
+    'property|rsc_defaults|op_defaults|fencing_topology|tag|alert|role|user|acl_target|acl_group|xml)\\s',
+);
 
 /** How run-on-copy.sh runs a text. The first line that is no comment decides. */
 export function formOf(text: string): 'program' | 'crm-show' | 'crm-shell' | 'sh' {

@@ -7,8 +7,8 @@ import { primitive, within } from './cib.ts';
 import { timeoutsOf } from './wanted-resources.ts';
 
 /*
- * The fence devices in the user's file. The export of a cluster names the BMCs of real servers, with their passwords. So lab takes only devices that
- * are known to stay inside the lab.
+ * The fence devices in the user's file. The export of a cluster names the BMCs of real servers, with their passwords.
+ * So lab takes only devices that are known to stay inside the lab.
  */
 
 export interface Device {
@@ -22,7 +22,10 @@ export interface Device {
   readonly start: number;
 }
 
-/** Agents that need no address, because they act on the lab's host, on a disk of the guests, on the guest itself, or on nothing. */
+/**
+ * Agents that need no address, because they act on the lab's host, on a disk of the guests,
+ * on the guest itself, or on nothing.
+ */
 const localAgents = [
   'fence_xvm',
   'fence_sbd',
@@ -41,7 +44,10 @@ const localAgents = [
 const isUsersAgent = ({ guests }: Lab, agent: string) =>
   guests.some(({ setup }) => setup?.files.some(({ to }) => to === `/usr/sbin/${agent}`));
 
-/** Says why a device may switch a machine outside the lab. Undefined if the device stays inside. The text contains no password. */
+/**
+ * Says why a device may switch a machine outside the lab. Undefined if the device stays inside.
+ * The text contains no password.
+ */
 export function whyOutside(lab: Lab, { id, agent, options }: Device): string | undefined {
   const found = `found the fence device ${id} (${agent})`;
   const expected = 'expected one that stays inside the lab';
@@ -58,7 +64,10 @@ const byId = (root: Element, name: string, id?: string) =>
 /** The element that an `id-ref` names, or else the element itself. */
 const resolved = (root: Element, at: Element) => byId(root, at.name, at.attributes['id-ref']) ?? at;
 
-/** The sets of options of a resource: its own, those of its template, and those of its group and clone (Pacemaker Explained). */
+/**
+ * The sets of options of a resource: its own, those of its template,
+ * and those of its group and clone (Pacemaker Explained).
+ */
 function optionSets(root: Element, resource: Element | undefined): readonly Element[] {
   if (resource === undefined) return [];
   const own = children(resource, 'instance_attributes').map((set) => resolved(root, set));
@@ -93,7 +102,10 @@ export const devicesOutside = (lab: Lab, root: Element): readonly { readonly id:
     return device && why ? { id: device.id, why } : [];
   });
 
-/** The sets of options that no resource needs after lab has replaced the devices. Those of templates and groups may contain passwords, too. */
+/**
+ * The sets of options that no resource needs after lab has replaced the devices.
+ * Those of templates and groups may contain passwords, too.
+ */
 export function setsOfReplaced(lab: Lab, root: Element): readonly Element[] {
   const all = within(root);
   const isReplaced = (at: Element) => {
@@ -114,8 +126,8 @@ const deviceCommands = [
 ];
 
 /**
- * The fence devices that a script for `pcs`, `crm` or `cibadmin` names. A variable counts as a value that lab does not know. lab cannot see devices
- * that the script computes or loads from another file.
+ * The fence devices that a script for `pcs`, `crm` or `cibadmin` names. A variable counts as a value that lab does not
+ * know. lab cannot see devices that the script computes or loads from another file.
  */
 export function devicesInCommands(script: string): readonly Device[] {
   const blank = (found: string) => ' '.repeat(found.length);
@@ -146,7 +158,10 @@ export function devicesInCommands(script: string): readonly Device[] {
 
 const valueOf = ({ options }: Device, name: string) => options.find(([one]) => one === name)?.[1];
 
-/** The nodes that a device fences. `hostname` and `hostlist` name them for the agents of cluster-glue. Without any list, it fences all nodes. */
+/**
+ * The nodes that a device fences. `hostname` and `hostlist` name them for the agents of cluster-glue.
+ * Without any list, it fences all nodes.
+ */
 function guestsOf({ guests }: Lab, device: Device): readonly Guest[] {
   const listed = (...options: readonly string[]) =>
     options.flatMap((option) => valueOf(device, option)?.match(/[^\s,;]+/g) ?? []).map((one) => one.split(/[:=]/)[0]);
@@ -156,7 +171,10 @@ function guestsOf({ guests }: Lab, device: Device): readonly Guest[] {
   return guests.filter(({ name }) => names?.includes(name) ?? true);
 }
 
-/** The options with which one resource of an agent fences all these guests. Undefined if each guest has a device of its own, such as a BMC. */
+/**
+ * The options with which one resource of an agent fences all these guests.
+ * Undefined if each guest has a device of its own, such as a BMC.
+ */
 function optionsFor(lab: Lab, agent: FenceAgent, guests: readonly Guest[]): AgentOptions | undefined {
   const each = guests.map((guest) => {
     const { pcmk_host_map: entry = `${guest.name}:${guest.name}`, ...others } = agent.options(lab, guest);
@@ -167,8 +185,9 @@ function optionsFor(lab: Lab, agent: FenceAgent, guests: readonly Guest[]): Agen
 }
 
 /**
- * The `<primitive>` of lab's own device that takes the place of a device outside the lab. It has the same id, so the levels and constraints stay
- * right. It also has the same nodes, delays and meta attributes, and nothing else of the original.
+ * The `<primitive>` of lab's own device that takes the place of a device outside the lab.
+ * It has the same id, so the levels and constraints stay right.
+ * It also has the same nodes, delays and meta attributes, and nothing else of the original.
  * @returns the XML, or why lab has no such device
  */
 export function replacement(
@@ -189,6 +208,7 @@ export function replacement(
     const resource = { id, class: 'stonith', type: agent.name };
     return primitive(resource, { ...options, ...Object.fromEntries(delays) }, timeoutsOf(agent), { meta });
   }
-  const message = `found the fence device ${id} for several nodes, expected one node, because each guest has a BMC of its own`;
+  const found = `found the fence device ${id} for several nodes`;
+  const message = `${found}, expected one node, because each guest has a BMC of its own`;
   return { message, hint: 'write fencing: {device: xvm, replace: true} in lab.yaml' };
 }

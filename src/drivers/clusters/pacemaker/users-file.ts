@@ -19,7 +19,8 @@ const replaceIt = 'to get a device of lab instead, write in lab.yaml: fencing: {
  * can keep a password anywhere.
  */
 export const replaceInXml =
-  'remove the device. Or use the XML of the cluster as this file (pcs cluster cib, or cibadmin -Q), and write in lab.yaml: fencing: {replace: true}';
+  'remove the device. Or use the XML of the cluster as this file (pcs cluster cib, or cibadmin -Q), ' +
+  'and write in lab.yaml: fencing: {replace: true}';
 
 /** The text of the file that `cluster.resources` names. @throws BadInput if lab cannot read it */
 export const usersText = ({ resources }: Lab): string => textOf(resources?.read()) ?? '';

@@ -120,7 +120,8 @@ async function previewed(file: UsersFile, readers: Readers, run: RunIsolated, co
   if (typeof wanted === 'string') return changesFor(file, wanted, copies);
   return [
     described(
-      `apply their result. The dry run cannot show it, because they fail there, where they reach no daemon and can change no file: ${wanted.message}`,
+      'apply their result. The dry run cannot show it, ' +
+        `because they fail there, where they reach no daemon and can change no file: ${wanted.message}`,
     ),
   ];
 }
@@ -197,7 +198,9 @@ function verdictOn({ lab }: UsersFile, fenced: readonly Fenced[], { state }: Ans
   const verdict = fenced.map(sayFenced).join('; ');
   const { guest, resource } = certain(fenced[0], 'a fenced guest');
   const log = quote([`journalctl -u pacemaker | grep ${resource}`]);
-  const hint = `correct ${fileNameOf(lab)} or the agent, then run lab up. To see what the agent printed: lab ssh ${guest} -- ${log}`;
+  const hint =
+    `correct ${fileNameOf(lab)} or the agent, then run lab up. ` +
+    `To see what the agent printed: lab ssh ${guest} -- ${log}`;
   // A change, and no error of the check, because the earlier steps of a plan may still correct the resource.
   const act = () => Promise.reject(new Refused([verdict, ...state.failed].join('; '), hint));
   return [{ is: 'act', says: `stop, unless the steps before have mended this: ${verdict}`, act }, wait(verdict)];

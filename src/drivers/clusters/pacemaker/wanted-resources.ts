@@ -6,14 +6,15 @@ import { isLarge } from './large-cluster.ts';
 import { sealOf, sealProperty } from './fencing-seal.ts';
 
 /**
- * How many seconds the second guest waits before it fences the first. If both fence each other, the first guest survives. 10 s are
- * usual, but too short in emulated guests, where pacemaker itself takes half a minute to request a fencing.
+ * How many seconds the second guest waits before it fences the first.
+ * If both fence each other, the first guest survives.
+ * 10 s are usual, but too short in emulated guests, where pacemaker itself takes half a minute to request a fencing.
  */
 const usualDelay = 40;
 
 /**
- * The fencing resources of the cluster: for each agent, one per guest. Their ids are `fence-GUEST` for the first agent, `fence-GUEST_2` for the
- * second, and so on. The names of guests contain no `_`.
+ * The fencing resources of the cluster: for each agent, one per guest. Their ids are `fence-GUEST` for the first agent,
+ * `fence-GUEST_2` for the second, and so on. The names of guests contain no `_`.
  */
 export const fencingResources = ({ guests }: Lab, agents: readonly FenceAgent[]) =>
   agents.flatMap((agent, n) =>
@@ -27,8 +28,9 @@ export function timeoutsOf({ timeout, slowStart }: FenceAgent): Readonly<Record<
 }
 
 /**
- * A constraint that keeps Pacemaker from asking each node whether each fencing resource runs there. With 32 nodes, the 1024 answers would keep two
- * processors busy for minutes. A fencing resource does no harm if it runs twice (Pacemaker Explained, resource-discovery).
+ * A constraint that keeps Pacemaker from asking each node whether each fencing resource runs there.
+ * With 32 nodes, the 1024 answers would keep two processors busy for minutes.
+ * A fencing resource does no harm if it runs twice (Pacemaker Explained, resource-discovery).
  */
 function neverProbed(ids: readonly string[]): string {
   const id = 'fencing-never-probed';
@@ -90,9 +92,9 @@ export function wantedFencing(lab: Lab, agents: readonly FenceAgent[], cib = '<c
 export const storageIds = { dlm: 'dlm', fileSystem: 'shared-storage' } as const;
 
 /**
- * The configuration that mounts the shared disk. The file system runs only where the lock manager (dlm) runs. Both are cloned, so that they
- * run on every node, and interleaved, so that a node waits only for its own lock manager. The timeouts are four times pacemaker's defaults,
- * for hosts without hardware virtualization.
+ * The configuration that mounts the shared disk. The file system runs only where the lock manager (dlm) runs.
+ * Both are cloned, so that they run on every node, and interleaved, so that a node waits only for its own lock manager.
+ * The timeouts are four times pacemaker's defaults, for hosts without hardware virtualization.
  */
 export function wantedStorage({ networks }: Lab, { disk, directory }: Storage): string {
   const { dlm, fileSystem } = storageIds;
@@ -101,8 +103,8 @@ export function wantedStorage({ networks }: Lab, { disk, directory }: Storage): 
       pairs('meta_attributes', `${id}-clone-meta_attributes`, { interleave: 'true' }),
       resource,
     ]);
-  // With several links, the lock manager must use SCTP, because with TCP it uses only the first link. `-s 0` is the default of `args`,
-  // which lab replaces here.
+  // With several links, the lock manager must use SCTP, because with TCP it uses only the first link.
+  // `-s 0` is the default of `args`, which lab replaces here.
   const args = networks.filter(({ cluster }) => cluster).length > 1 ? '-s 0 --protocol sctp' : undefined;
   const controld = primitive(
     { id: dlm, class: 'ocf', provider: 'pacemaker', type: 'controld' },

@@ -66,7 +66,9 @@ export function difference(lab: LabOnHost, text: string): Cause | undefined {
   if (missingEntry)
     return {
       name: 'other-host-missing',
-      says: `fence_virtd on ${lab.host.name} does not ask ${missingEntry[1]}, so it answers wrongly for the guests there`,
+      says:
+        `fence_virtd on ${lab.host.name} does not ask ${missingEntry[1]}, ` +
+        'so it answers wrongly for the guests there',
       cure: configuredAgain,
     };
   const [setting = '', cause] = Object.entries(causes).find(([name]) => found.get(name) !== wanted.get(name)) ?? [];

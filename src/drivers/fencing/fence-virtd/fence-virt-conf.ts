@@ -2,8 +2,8 @@ import { type LabOnHost, libvirtFromOthers } from '../../../config/lab.ts';
 import { usual } from '../fence-xvm.ts';
 
 /**
- * The content of fence_virt.conf. The group lets the guests of the lab fence only each other. Without it, they could fence every guest of
- * the host. The host is in the group too, so that it can ask for the list of guests.
+ * The content of fence_virt.conf. The group lets the guests of the lab fence only each other. Without it,
+ * they could fence every guest of the host. The host is in the group too, so that it can ask for the list of guests.
  */
 export function fenceVirtConf(lab: LabOnHost): string {
   const { name, host, hosts, guests, network } = lab;
@@ -12,7 +12,8 @@ export function fenceVirtConf(lab: LabOnHost): string {
   const group = [
     `name = "${name}";`,
     ...senders.map((from) => `ip = "${from}";`),
-    // A request names the guest by its name or by its uuid. fence_virtd compares either with the `uuid` lines, so both are there.
+    // A request names the guest by its name or by its uuid.
+    // fence_virtd compares either with the `uuid` lines, so both are there.
     ...guests.flatMap((guest) => [`uuid = "${guest.name}";`, `uuid = "${guest.uuid}";`]),
   ];
   // Every host gets each request, and answers it for any guest. So its fence_virtd must ask the libvirt of all hosts.

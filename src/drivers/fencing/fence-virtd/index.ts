@@ -19,8 +19,8 @@ import { nullRequest, nullTest, pathTrial, transcriptOf } from '../null-test.ts'
 import { restartVirtd, followLog, virtdOf } from './unit.ts';
 
 /**
- * Whether fence_virtd was active or inactive before lab changed it. lab's drop-in for the unit records this. Without a drop-in, the present
- * state counts.
+ * Whether fence_virtd was active or inactive before lab changed it. lab's drop-in for the unit records this.
+ * Without a drop-in, the present state counts.
  */
 const stateBefore = (dropIn: string | undefined, active: string) =>
   /^# \S+ was (active|inactive) before\.$/m.exec(dropIn ?? '')?.[1] ??
@@ -67,7 +67,10 @@ export const fenceVirtd: FencingDriver = {
   run: runFenceXvm,
   powersOn: true,
 
-  /** fence_virtd answers a null request even if it does not know the guest or would refuse to fence it. So lab also asks for the status. */
+  /**
+   * fence_virtd answers a null request even if it does not know the guest or would refuse to fence it.
+   * So lab also asks for the status.
+   */
   async test(lab, on, pair) {
     const { from, at } = pair;
     const hosts = lab.hosts.map(({ name }) => on(name));
@@ -90,11 +93,13 @@ export const fenceVirtd: FencingDriver = {
 };
 
 /**
- * The basis of a trial, as long as fence_virtd answers the guest. Otherwise a random text, so that the trial runs again and finds the cause.
+ * The basis of a trial, as long as fence_virtd answers the guest.
+ * Otherwise a random text, so that the trial runs again and finds the cause.
  * No file shows a new rule of a firewall, or a daemon that hangs. An answer takes 10 ms in a container.
  */
 async function whileAnswered(trial: Trial, readers: Readers, lab: LabOnHost, { at }: Pair): Promise<string> {
-  // Each guest asks about another one, because fence_virtd drops the second of two equal requests from the same microsecond.
+  // Each guest asks about another one, because fence_virtd drops the second of two equal requests from the
+  // same microsecond.
   const asked = readers.host.read(['timeout', '10', ...fenceXvm(lab, '-o', 'status', '-H', at.name)]);
   const [basis, { code }] = await Promise.all([trial.basis(readers), asked]);
   // The exit code is 2 if the other guest is off.

@@ -6,9 +6,10 @@ import { textOf } from '../../../model/change.ts';
 import { usual } from '../fence-xvm.ts';
 
 /**
- * The systemd unit of fence_virtd, its configuration, and the file that lab writes for the unit. On the usual port, this file is a drop-in for the
- * distribution's unit. A fence_virtd has only one key, so a second lab on the same host has another port and its own fence_virtd. fence_virtd runs in
- * the foreground (-F), because it logs requests and wrong keys only there. stdbuf sends each line to the journal at once.
+ * The systemd unit of fence_virtd, its configuration, and the file that lab writes for the unit.
+ * On the usual port, this file is a drop-in for the distribution's unit. A fence_virtd has only one key,
+ * so a second lab on the same host has another port and its own fence_virtd. fence_virtd runs in the foreground (-F),
+ * because it logs requests and wrong keys only there. stdbuf sends each line to the journal at once.
  */
 export function virtdOf({ name, fencing }: Pick<Lab, 'name' | 'fencing'>) {
   const start = '/usr/bin/stdbuf -oL /usr/sbin/fence_virtd -F -d2';
@@ -45,9 +46,10 @@ export const systemctl = (lab: LabOnHost, verb: 'start' | 'restart', says: strin
 export const restartVirtd = (lab: LabOnHost): Cure => systemctl(lab, 'restart', 'start fence_virtd again');
 
 /**
- * Starts to follow the log of fence_virtd on all hosts, because a request goes to all of them, and the first one that calls back answers.
- * @returns a function that reads what was logged since this call. Undefined if a fence_virtd does not log requests, because somebody
- * removed what lab wrote for its unit
+ * Starts to follow the log of fence_virtd on all hosts, because a request goes to all of them,
+ * and the first one that calls back answers.
+ * @returns a function that reads what was logged since this call.
+ *   Undefined if a fence_virtd does not log requests, because somebody removed what lab wrote for its unit
  * @throws CommandFailed if a log cannot be read, because an empty one would mean that no request arrived
  */
 export async function followLog(hosts: readonly Reader[], lab: Lab) {

@@ -31,13 +31,16 @@ const daemon: Daemon = {
   silent: noAnswer,
 };
 
-/** The fencing driver for the systems of the cookbook: fence_xvmd, which uses xend, and needs a quorate cluster on dom0. */
+/**
+ * The fencing driver for the systems of the cookbook: fence_xvmd, which uses xend, and needs a quorate cluster on dom0.
+ */
 export const fenceXvmd: FencingDriver = {
   name: daemon.name,
   says,
   daemonPid: () => 'pidof fence_xvmd',
   stacks: ['cman'],
-  // cluster.conf cannot name a port, because the option `port` of fence_xvm means the IP port in RHEL 5, and the domain in RHEL 6.
+  // cluster.conf cannot name a port, because the option `port` of fence_xvm means the IP port in RHEL 5,
+  // and the domain in RHEL 6.
   rules: ({ fencing: { agent, options, port } }) =>
     Object.entries({ agent, options: Object.keys(options).length > 0, port: port !== usual.port })
       .filter(([, isSet]) => isSet)
@@ -60,7 +63,10 @@ export const fenceXvmd: FencingDriver = {
   // The trials run one after the other, because dom0 has only one fence_xvmd.
   trials: { oneAtATime: true, trial },
 
-  /** Stops cman, or the fence_xvmd that runs without cman. If dom0 had a cluster.conf before lab, lab restores it and starts cman again. */
+  /**
+   * Stops cman, or the fence_xvmd that runs without cman.
+   * If dom0 had a cluster.conf before lab, lab restores it and starts cman again.
+   */
   async forget({ host }, lab) {
     const [found, wanted, confBefore, removed, route] = await Promise.all([
       runningDaemon(host),
@@ -130,13 +136,18 @@ function canRunAlone(slot: Slot): Step {
       };
     if (flags.has('-L') && flags.has('-X')) return undefined;
     return {
-      says: 'this fence_xvmd has no -L and -X, so it needs a cluster on dom0: "Until 5.2 is out, if you wish to use fence_xvmd, you must create a cluster of one"',
+      says:
+        'this fence_xvmd has no -L and -X, so it needs a cluster on dom0: ' +
+        '"Until 5.2 is out, if you wish to use fence_xvmd, you must create a cluster of one"',
       hint: 'give dom0 one in lab.yaml: dom0Cluster: {name: londesktop}',
     };
   });
 }
 
-/** Runs fence_xvmd in the background with the options of the lab, because the init script of cman starts it without them. */
+/**
+ * Runs fence_xvmd in the background with the options of the lab, because the init script of cman starts
+ * it without them.
+ */
 function inBackground(slot: Slot, lab: LabOnHost): Step {
   const settle = { timeoutMs: 30_000, hint: `is ${lab.fencing.key} there on dom0? try: fence_xvmd -fdddd` };
   const foreseen = foreseenStart(lab);
@@ -157,7 +168,8 @@ async function missingConf(readers: Readers, lab: Lab, cluster: ClusterOfOne): P
   const { name, node = hostname } = cluster;
   if (node !== hostname)
     throw new Refused(
-      `dom0 calls itself ${hostname} (uname -n), and dom0Cluster.node in lab.yaml says ${node}: cman finds its node by that name`,
+      `dom0 calls itself ${hostname} (uname -n), ` +
+        `and dom0Cluster.node in lab.yaml says ${node}: cman finds its node by that name`,
       `set dom0Cluster.node to ${hostname}`,
     );
   const conf = (version: number) =>

@@ -9,8 +9,8 @@ import { pathOptions } from '../fence-xvm.ts';
 import { stepIds } from '../../../../recipes/ids.ts';
 
 /**
- * The options that this host's fence_xvmd knows, from its usage message. The versions of 2006 to 2009 differ: -L and -X came first, -U and
- * -I in 2008.
+ * The options that this host's fence_xvmd knows, from its usage message.
+ * The versions of 2006 to 2009 differ: -L and -X came first, -U and -I in 2008.
  */
 export async function knownFlags(host: Reader): Promise<ReadonlySet<string>> {
   const { stdout, stderr } = await host.read(['fence_xvmd', '-h']);
@@ -30,7 +30,8 @@ export const foreseenStart = (lab: Lab): readonly Change[] => [
 ];
 
 /**
- * The command that starts fence_xvmd for this lab. It names the URI of Xen, because the default since 2008 is that of QEMU.
+ * The command that starts fence_xvmd for this lab.
+ * It names the URI of Xen, because the default since 2008 is that of QEMU.
  * @param foreground options that keep fence_xvmd in the foreground, for a test
  */
 export async function daemonArgv(host: Reader, lab: Lab, ...foreground: readonly string[]): Promise<Argv> {
@@ -44,7 +45,10 @@ export async function daemonArgv(host: Reader, lab: Lab, ...foreground: readonly
   ];
 }
 
-/** The fence_xvmd that runs, and its command line without the path of the program, as in daemonArgv. Undefined if none runs. */
+/**
+ * The fence_xvmd that runs, and its command line without the path of the program, as in daemonArgv.
+ * Undefined if none runs.
+ */
 export async function runningDaemon(host: Reader) {
   const { code, stdout } = await host.read(['pidof', 'fence_xvmd']);
   const [pid = ''] = stdout.trim().split(/\s+/);
@@ -67,8 +71,8 @@ export async function daemonOn(host: Reader, lab: Lab) {
 const ownRoutes = ['proto', '225'] as const;
 
 /**
- * The route that an old fence_xvmd needs. Before September 2008, fence_xvmd has no -I to choose a network card. It listens on the card to
- * which the route of its multicast group leads, and exits if there is no route.
+ * The route that an old fence_xvmd needs. Before September 2008, fence_xvmd has no -I to choose a network card.
+ * It listens on the card to which the route of its multicast group leads, and exits if there is no route.
  */
 export async function missingRoute(host: Reader, lab: Lab): Promise<readonly Change[]> {
   const { address } = lab.fencing;
@@ -88,8 +92,8 @@ export async function withoutRoute(host: Reader): Promise<readonly Change[]> {
 }
 
 /**
- * Checks that dom0 has the fencing key. Without a key, fence_xvmd obeys every fencing request from the network (measured with the version
- * of January 2008).
+ * Checks that dom0 has the fencing key.
+ * Without a key, fence_xvmd obeys every fencing request from the network (measured with the version of January 2008).
  * @throws NotYet if there is no key
  */
 export async function needKey(host: Reader, { fencing: { key } }: Lab): Promise<void> {
@@ -103,9 +107,9 @@ export async function needKey(host: Reader, { fencing: { key } }: Lab): Promise<
 const timeoutMs = 30_000;
 
 /**
- * Runs fence_xvmd in the foreground during a test, because it logs requests only there. Afterwards lab starts it in the background again,
- * also after a failure. script(1) gives it a terminal. Without a terminal, it keeps its output in a buffer, and versions before October
- * 2007 lose this buffer at the end.
+ * Runs fence_xvmd in the foreground during a test, because it logs requests only there.
+ * Afterwards lab starts it in the background again, also after a failure. script(1) gives it a terminal.
+ * Without a terminal, it keeps its output in a buffer, and versions before October 2007 lose this buffer at the end.
  * @param test gets a function that ends fence_xvmd and reads its output
  */
 export async function inForeground<T>(
@@ -119,7 +123,8 @@ export async function inForeground<T>(
   try {
     await stop(dom0);
     const argv = await daemonArgv(dom0, lab, '-fdddd');
-    // The words need no quotes, because lab.yaml allows no special characters in paths, bridges and addresses (config/schema/values.ts).
+    // The words need no quotes, because lab.yaml allows no special characters in paths,
+    // bridges and addresses (config/schema/values.ts).
     // script(1) writes all output to the file too. Its own output must be closed, or the command would not return.
     const line = `nohup script -qfc '${argv.join(' ')}' ${outputPath} > /dev/null 2>&1 < /dev/null &`;
     await mustRun(dom0, ['sh', '-c', line]);
@@ -137,7 +142,10 @@ export async function inForeground<T>(
   }
 }
 
-/** Whether a program has bound a UDP port. Each row of /proc/net/udp begins with a number and the local address, with the port in hexadecimal. */
+/**
+ * Whether a program has bound a UDP port. Each row of /proc/net/udp begins with a number and the local address,
+ * with the port in hexadecimal.
+ */
 async function isBound(dom0: Host, port: number): Promise<boolean> {
   const local = `:${port.toString(16).toUpperCase().padStart(4, '0')} `;
   const rows = textOf(await dom0.readFile('/proc/net/udp'))?.split('\n') ?? [];

@@ -6,7 +6,8 @@ import { byAgent, deviceCause, type FenceAgent, type FencingDriver } from '../fe
 import { transcriptOf } from '../null-test.ts';
 
 function agentOf(lab: Lab): FenceAgent {
-  // In seconds. fence_sbd waits for msgwait, because the other guest has read the message by then. Its power_timeout must be longer.
+  // In seconds. fence_sbd waits for msgwait, because the other guest has read the message by then.
+  // Its power_timeout must be longer.
   const longest = 2 * sbdTimes(tokenOf(lab)).msgwait;
   return {
     name: 'fence_sbd',
@@ -21,7 +22,10 @@ function agentOf(lab: Lab): FenceAgent {
   };
 }
 
-/** Fencing without a device: a guest writes a message on the quorum disk, and the other guest reads it and resets itself (sbd(8)). */
+/**
+ * Fencing without a device: a guest writes a message on the quorum disk,
+ * and the other guest reads it and resets itself (sbd(8)).
+ */
 export const sbd: FencingDriver = {
   name: 'sbd',
   says: 'the guest itself, when it finds a message of fence_sbd on the quorum disk',

@@ -3,8 +3,8 @@ import serve from './serve.sh';
 import shell from './shell.sh';
 
 /**
- * The guests log in to the host with their own ssh host keys. In a guest, only root can read this key. The host has the public keys,
- * because lab made them.
+ * The guests log in to the host with their own ssh host keys. In a guest, only root can read this key.
+ * The host has the public keys, because lab made them.
  */
 const identity = '/etc/ssh/ssh_host_ed25519_key';
 
@@ -16,7 +16,8 @@ export const virsh = emulated({
   agent: 'fence_virsh',
   calls: { name: 'ssh', packages: ['openssh-client', 'openssh-clients', 'openssh-clients'] },
   isShared: true,
-  // The agent does not understand how today's ssh(1) asks about a new host key. An emulated guest needs more than the usual 5 s to log in.
+  // The agent does not understand how today's ssh(1) asks about a new host key.
+  // An emulated guest needs more than the usual 5 s to log in.
   options: (_, { name }) => ({
     ipport: 2222,
     username: 'root',

@@ -33,9 +33,10 @@ const kvm = kvmWith({
 });
 
 /**
- * The libvirt domain of a container. Its QEMU runs no system, and needs no processor time. programs.ts tells why there is one. The domain starts
- * faster without the capability cpu-unavailable-features (kvm/emulation.ts). `pit=off` removes the machine's timer, because the timer
- * keeps waking QEMU. The domain is for x86_64 on each host, because QEMU emulates its one instruction anywhere.
+ * The libvirt domain of a container. Its QEMU runs no system, and needs no processor time.
+ * programs.ts tells why there is one. The domain starts faster without the capability cpu-unavailable-features
+ * (kvm/emulation.ts). `pit=off` removes the machine's timer, because the timer keeps waking QEMU.
+ * The domain is for x86_64 on each host, because QEMU emulates its one instruction anywhere.
  */
 const domain = (uuid: string) => `<domain type='qemu'>
   <name>Default</name>

@@ -10,9 +10,9 @@ import { cgroupsV1 } from './limits.ts';
 import mountSharesProgram from './mount-shares.pl';
 
 /*
- * libvirt has a domain for each container, so that fence_virtd, virsh and lab can treat it like a virtual machine. The QEMU of the domain runs no
- * system: its processor only halts. systemd runs the container itself. libvirt's hook starts the container when the domain starts, and stops it
- * when the domain stops.
+ * libvirt has a domain for each container, so that fence_virtd, virsh and lab can treat it like a virtual machine.
+ * The QEMU of the domain runs no system: its processor only halts. systemd runs the container itself.
+ * libvirt's hook starts the container when the domain starts, and stops it when the domain stops.
  */
 
 /** The unit of systemd that runs a container. */
@@ -33,8 +33,9 @@ export const mountShares = `${directory}/mount-shares`;
 export const firmware = { path: `${directory}/halt.rom`, mode: 0o644, bytes: Buffer.alloc(65_536, 0xf4) };
 
 /**
- * When a container reboots, its systemd ends with SIGHUP (reboot(2)), and this unit starts it again. When it shuts down, its systemd ends with
- * SIGINT, and the unit powers the domain off. systemd-run does this later, because the hook stops this unit and waits for it.
+ * When a container reboots, its systemd ends with SIGHUP (reboot(2)), and this unit starts it again.
+ * When it shuts down, its systemd ends with SIGINT, and the unit powers the domain off.
+ * systemd-run does this later, because the hook stops this unit and waits for it.
  */
 const unit = `[Unit]
 Description=The guest %i

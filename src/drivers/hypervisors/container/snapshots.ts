@@ -13,8 +13,8 @@ import restoreScript from './restore.sh';
 import saveScript from './save.sh';
 
 /*
- * A snapshot is a directory on the host. It has an archive for each guest, and one for the shared directory. Memory is not saved, so the guests
- * boot after a restore.
+ * A snapshot is a directory on the host. It has an archive for each guest, and one for the shared directory.
+ * Memory is not saved, so the guests boot after a restore.
  */
 
 /** tar(1) has its own words for a write that fits only in part. */

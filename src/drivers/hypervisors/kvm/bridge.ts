@@ -7,15 +7,16 @@ import type { HypervisorDriver } from '../hypervisor-driver.ts';
 import { libvirtOfKvm as libvirt } from '../libvirt/connection.ts';
 
 /**
- * The uuid of a network is computed from its name and this constant, so that it is always the same. libvirt refuses to define an existing
- * network with another uuid.
+ * The uuid of a network is computed from its name and this constant, so that it is always the same.
+ * libvirt refuses to define an existing network with another uuid.
  */
 const NAMESPACE = '5f9d5d0e-6d5c-4f0e-9a53-8b1f0f6f2c11';
 
 /** Makes a libvirt network with a bridge. libvirt also answers the guests' DNS queries there, and does NAT. */
 export const makeBridge: NonNullable<HypervisorDriver['makeBridge']> = (slot, lab, network) => {
   const { bridge, made, prefix } = network;
-  // `forward` and `ip` are only the beginnings of elements. lab also looks for them in the present network, where libvirt adds attributes.
+  // `forward` and `ip` are only the beginnings of elements.
+  // lab also looks for them in the present network, where libvirt adds attributes.
   const forward = "<forward mode='nat'";
   const ip = `<ip address='${addressOfMadeHost(lab, network)}' prefix='${prefix}'`;
   const xml = `<network>
@@ -38,7 +39,8 @@ ${made?.internet ? `  ${forward}/>\n` : ''}  <bridge name='${bridge}' stp='off' 
       ...(ports ? [command(libvirt.virsh('net-destroy', bridge))] : []),
       command(libvirt.virsh('net-define', '/dev/stdin'), { input: xml }),
       command(libvirt.virsh('net-autostart', bridge)),
-      // This makes the bridge. It comes last, because the next run takes the bridge as the sign that the network is complete.
+      // This makes the bridge.
+      // It comes last, because the next run takes the bridge as the sign that the network is complete.
       command(libvirt.virsh('net-start', bridge)),
     ];
   });

@@ -32,16 +32,20 @@ const cluster: GuestsCluster = {
 };
 const plain = kvmWith({ cluster });
 
-/** The host on which each guest starts. Reads the file of Pacemaker's configuration, so that this works while Pacemaker is off. */
+/**
+ * The host on which each guest starts.
+ * Reads the file of Pacemaker's configuration, so that this works while Pacemaker is off.
+ */
 async function homes(host: Reader) {
   const cib = textOf(await host.readFile(cibFile.path));
   return cib === undefined ? new Map<string, string>() : homesIn(cib);
 }
 
 /**
- * The token of the guests' cluster, in milliseconds. When a host is lost, it must be fenced before the other guests believe that its guests
- * are dead. They believe so after their token and their consensus of 1.2 tokens (corosync.conf(5)), together 11 s. Fencing the host takes 7 s: the
- * token and consensus of the hosts (host-cluster.ts), and half a second. With more than two hosts, both tokens grow (config/decide.ts).
+ * The token of the guests' cluster, in milliseconds. When a host is lost,
+ * it must be fenced before the other guests believe that its guests are dead. They believe so after their token and
+ * their consensus of 1.2 tokens (corosync.conf(5)), together 11 s. Fencing the host takes 7 s: the token and consensus
+ * of the hosts (host-cluster.ts), and half a second. With more than two hosts, both tokens grow (config/decide.ts).
  */
 const guestsToken = 5000;
 
@@ -64,7 +68,8 @@ export const clusteredKvm: HypervisorDriver = {
   forget: (slot, lab, only) => ({
     ...plain.forget(slot, lab, only),
     async missing({ host }) {
-      // Read the configuration from Pacemaker if it runs. Another host may have removed a guest just now, and Pacemaker writes its file only later.
+      // Read the configuration from Pacemaker if it runs.
+      // Another host may have removed a guest just now, and Pacemaker writes its file only later.
       const cib = await host.read(['cibadmin', '-Q']);
       const guests = [...(cib.code === 0 ? homesIn(cib.stdout) : await homes(host)).keys()];
       const gone = only ? guests.filter((name) => name === only.name) : guests;

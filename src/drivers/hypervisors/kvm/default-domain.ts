@@ -10,13 +10,17 @@ export const bootFiles = ({ path }: Image) =>
     ['/boot/initrd.img', `${path}.initrd`],
   ] as const;
 
-/** Options of the guests' kernel. `quiet` saves 2 to 4 s of each emulated boot. On one virtual CPU a second udev worker only costs time. */
+/**
+ * Options of the guests' kernel. `quiet` saves 2 to 4 s of each emulated boot.
+ * On one virtual CPU a second udev worker only costs time.
+ */
 const cmdline =
-  'root=/dev/vda rw rootflags=noatime console=ttyS0 net.ifnames=0 mitigations=off cryptomgr.notests udev.children_max=1 quiet';
+  'root=/dev/vda rw rootflags=noatime console=ttyS0 net.ifnames=0 ' +
+  'mitigations=off cryptomgr.notests udev.children_max=1 quiet';
 
 /**
- * The libvirt XML of the default image's domain, which lab never boots. lab copies this XML for each guest, and adds disks and network
- * cards to the copy.
+ * The libvirt XML of the default image's domain, which lab never boots.
+ * lab copies this XML for each guest, and adds disks and network cards to the copy.
  */
 export const defaultDomainXml: HypervisorDriver['defaultDomainFile'] = async ({ host }, { image }) => {
   const [[, kernel], [, initrd]] = bootFiles(image);

@@ -7,14 +7,17 @@ import { configuration, configurationOf, primitive } from '../../clusters/pacema
 import { libvirtOfKvm as libvirt } from '../libvirt/connection.ts';
 import moveHomeScript from './move-home.sh';
 
-/** The libvirt XML from which the cluster of the hosts starts a guest. It lies beside the default image: /guests/molly.img.xml. */
+/**
+ * The libvirt XML from which the cluster of the hosts starts a guest.
+ * It lies beside the default image: /guests/molly.img.xml.
+ */
 export const xmlPath = ({ name, image }: Pick<Guest, 'name' | 'image'>) => beside(image.path, `${name}.img.xml`);
 
 const homePrefix = 'home-of-';
 
 /**
- * The rule that gives a guest its home: the host on which it starts. After a failure, the guest stays on another host until `lab up` moves
- * it back, because the score is lower than the guest's resource-stickiness.
+ * The rule that gives a guest its home: the host on which it starts. After a failure, the guest stays on another host
+ * until `lab up` moves it back, because the score is lower than the guest's resource-stickiness.
  */
 const homeRule = (guest: string, host: HostName, score = 50) =>
   element('rsc_location', { id: `${homePrefix}${guest}`, rsc: guest, node: host, score });
@@ -42,7 +45,11 @@ export function guestResource(guest: Guest, home: HostName): string {
   return configuration({}, [resource], [homeRule(name, home)]);
 }
 
-/** The home of each guest. @param cib the output of `cibadmin -Q`, or the file in which Pacemaker keeps it. @throws BadInput */
+/**
+ * The home of each guest.
+ * @param cib the output of `cibadmin -Q`, or the file in which Pacemaker keeps it.
+ * @throws BadInput
+ */
 export function homesIn(cib: string): ReadonlyMap<string, HostName> {
   const rules = children(children(configurationOf(cib), 'constraints')[0], 'rsc_location');
   return new Map(
@@ -52,7 +59,10 @@ export function homesIn(cib: string): ReadonlyMap<string, HostName> {
   );
 }
 
-/** Starts or stops a guest. The role stays in Pacemaker's configuration, so a stopped guest stays off until lab starts it. */
+/**
+ * Starts or stops a guest.
+ * The role stays in Pacemaker's configuration, so a stopped guest stays off until lab starts it.
+ */
 export function setRole(guest: string, role: 'Started' | 'Stopped'): Argv {
   const parameter = ['--set-parameter', 'target-role', '--parameter-value', role];
   return ['crm_resource', '--resource', guest, '--meta', ...parameter];
@@ -60,7 +70,8 @@ export function setRole(guest: string, role: 'Started' | 'Stopped'): Argv {
 
 /** Gives a guest a new home, and waits until the guest runs there. A guest that is off only gets the new home. */
 export function moveHome(guest: string, host: HostName): Argv {
-  // The score of 1000 is higher than the resource-stickiness, so the guest moves. Afterwards the rule gets its usual score.
+  // The score of 1000 is higher than the resource-stickiness, so the guest moves.
+  // Afterwards the rule gets its usual score.
   return sh(moveHomeScript, homeRule(guest, host, 1000), homeRule(guest, host));
 }
 

@@ -27,8 +27,8 @@ const authkey = '/etc/corosync/authkey';
 const conf = '/etc/corosync/corosync.conf';
 
 /**
- * The token of the hosts' cluster, in milliseconds. It is short, so that the hosts notice a lost host much earlier than the guests notice
- * that its guests are lost (clustered.ts).
+ * The token of the hosts' cluster, in milliseconds. It is short, so that the hosts notice a lost host much earlier than
+ * the guests notice that its guests are lost (clustered.ts).
  */
 export const hostsToken = 3000;
 
@@ -77,20 +77,23 @@ function fenceAgentsThere(slot: Slot, lab: Lab): Step {
 }
 
 /**
- * The fence agent for a host, and its options. If lab made the host (a box), the machine that runs the boxes cuts its power
- * (sandbox/box/power.ts). For other hosts, lab.yaml names the agent.
+ * The fence agent for a host, and its options. If lab made the host (a box),
+ * the machine that runs the boxes cuts its power (sandbox/box/power.ts). For other hosts, lab.yaml names the agent.
  */
 const fenceOf = ({ name, fence }: LabHost) => fence ?? { agent: 'fence_box', port: name };
 
-/** How the hosts fence each other. A fenced box stays off until `lab up` starts it. lab cannot start other hosts, so they reboot. */
+/**
+ * How the hosts fence each other. A fenced box stays off until `lab up` starts it.
+ * lab cannot start other hosts, so they reboot.
+ */
 function hostFencing({ hosts }: Lab): string {
   const action = hosts.some(({ fence }) => fence) ? 'reboot' : 'off';
   const properties = {
     'stonith-enabled': 'true',
     'stonith-action': action,
     'no-quorum-policy': 'freeze',
-    // After the loss of a host, its guests start on another host. The cluster of the guests may fence such a guest while it boots. Its
-    // start then fails. By default, Pacemaker would not try to start it on that host again.
+    // After the loss of a host, its guests start on another host. The cluster of the guests may fence such a guest
+    // while it boots. Its start then fails. By default, Pacemaker would not try to start it on that host again.
     'start-failure-is-fatal': 'false',
   };
   const devices = hosts.map((host, n) => {
@@ -110,7 +113,8 @@ function hostFencing({ hosts }: Lab): string {
 }
 
 /**
- * Stops corosync and Pacemaker on a host, and removes their configuration. corosync.conf goes last, because it shows that lab set them up.
+ * Stops corosync and Pacemaker on a host, and removes their configuration.
+ * corosync.conf goes last, because it shows that lab set them up.
  * If lab dies before, the next run continues.
  */
 export async function forgetHostCluster({ host }: Readers, { name }: Lab): Promise<readonly Change[]> {

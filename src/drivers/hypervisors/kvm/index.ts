@@ -40,8 +40,8 @@ export function kvmWith(special: Pick<LibvirtSpecial, 'cluster' | 'own'> = {}): 
       consoles: '/var/log/libvirt/qemu',
       disks: 'vd',
       libvirt: libvirt.uri,
-      // In milliseconds. Emulated guests pause longer than corosync's default of 3000 allows. Guests with KVM have the same token, because
-      // a host may lose KVM or get it later.
+      // In milliseconds. Emulated guests pause longer than corosync's default of 3000 allows.
+      // Guests with KVM have the same token, because a host may lose KVM or get it later.
       token: 5000,
     }),
     sandbox: 'box',

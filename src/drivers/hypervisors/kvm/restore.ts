@@ -9,9 +9,9 @@ import overwrite from './overwrite.pl';
 import restoreScript from './restore.sh';
 
 /*
- * A restore copies the saved disks over the present ones. The snapshot stays complete, so an interrupted restore can be repeated. A file on
- * the host, the note (facts/unfinished-restore.ts), marks an unfinished restore. It exists from before the first byte is written until all
- * guests have their memory back.
+ * A restore copies the saved disks over the present ones. The snapshot stays complete, so an interrupted restore
+ * can be repeated. A file on the host, the note (facts/unfinished-restore.ts), marks an unfinished restore.
+ * It exists from before the first byte is written until all guests have their memory back.
  */
 
 /** What the user reads after a failure, by the exit code of restore.sh. */

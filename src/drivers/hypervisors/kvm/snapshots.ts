@@ -15,10 +15,11 @@ import { copyTimeoutMs, restored } from './restore.ts';
 import saveScript from './save.sh';
 
 /*
- * A snapshot is a directory on the host with the memory of each running guest (molly.save) and copies of all disks. The guests stop and
- * resume together, so that no guest takes another one for dead and fences it.
+ * A snapshot is a directory on the host with the memory of each running guest (molly.save) and copies of all disks.
+ * The guests stop and resume together, so that no guest takes another one for dead and fences it.
  *
- * The copies are raw images, not qcow2 overlays. lab edits the disks of guests that are off, and can edit only raw images.
+ * The copies are raw images, not qcow2 overlays.
+ * lab edits the disks of guests that are off, and can edit only raw images.
  */
 
 export function kvmSnapshots(lab: Lab): Snapshots {
@@ -68,7 +69,8 @@ export function kvmSnapshots(lab: Lab): Snapshots {
         const path = `${directory}/${name}`;
         if (!(await host.stat(path))) return [];
         if ((await unfinishedRestore(host, lab)) === name) await refuseHalfRestored(host, lab);
-        // Rename the directory first, because a half-deleted one must not look like a snapshot. `list` skips names with a dot.
+        // Rename the directory first, because a half-deleted one must not look like a snapshot.
+        // `list` skips names with a dot.
         const doomed = `${directory}/.new`;
         return [
           command(['rm', '-rf', doomed]),
@@ -91,7 +93,8 @@ async function runningGuests(host: Reader, lab: Lab): Promise<readonly string[]>
     if (disk)
       throw new Refused(
         `${guest.name} writes to ${disk.path}, which lab did not make`,
-        `if it is a snapshot, merge it while ${guest.name} runs: ${libvirt.virsh('blockcommit', guest.name, disk.device, '--active', '--pivot').join(' ')}`,
+        `if it is a snapshot, merge it while ${guest.name} runs: ` +
+          libvirt.virsh('blockcommit', guest.name, disk.device, '--active', '--pivot').join(' '),
       );
   }
   const neither = names.find((name) => !isAlive(states.get(name)) && !isShutOff(states.get(name)));

@@ -13,8 +13,8 @@ import { chapterIds } from '../../../../recipes/ids.ts';
 import { emulate, usesKvm } from './emulation.ts';
 
 /**
- * Finds the guests of a host that are set to use KVM, but cannot. A guest that answers proves that KVM works for it. So lab tries KVM only
- * if a guest is off or does not answer.
+ * Finds the guests of a host that are set to use KVM, but cannot. A guest that answers proves that KVM works for it.
+ * So lab tries KVM only if a guest is off or does not answer.
  * @returns these guests, and why KVM does not work. Undefined if there are none
  */
 async function withoutKvm(readers: Readers, lab: LabOnHost) {
@@ -27,7 +27,8 @@ async function withoutKvm(readers: Readers, lab: LabOnHost) {
   ]);
   const found = guests.map((guest, n) => {
     const domain = definitions.get(guest.name);
-    // lab ignores another person's domain with this name. lab still checks the guest's domain file, because `--adopt` defines the guest from it.
+    // lab ignores another person's domain with this name.
+    // lab still checks the guest's domain file, because `--adopt` defines the guest from it.
     const isOwn = domain === undefined || domain.mark?.lab === lab.name;
     const [definition, state] = isOwn ? [domain?.xml, states.get(guest.name)] : [];
     return { ...guest, definition, state, isOn: isAlive(state), bytes: files[n], text: textOf(files[n]) };
@@ -66,7 +67,8 @@ export function emulatedWithoutKvm(slot: Slot, lab: LabOnHost, cluster?: GuestsC
       ...(usesKvm(definition) && !cluster
         ? [command(libvirt.virsh('define', '/dev/stdin'), { input: emulate(definition) })]
         : []),
-      // Change the domain file last, because it shows that the guest uses KVM. If lab dies before, the next run finds the guest again.
+      // Change the domain file last, because it shows that the guest uses KVM.
+      // If lab dies before, the next run finds the guest again.
       ...(usesKvm(text)
         ? [file(domainFile, 0o644, readMark(text)?.intact ? withSeal(emulate(text), domainFile) : emulate(text), bytes)]
         : []),

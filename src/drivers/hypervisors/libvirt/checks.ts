@@ -27,8 +27,8 @@ export const libvirtChecks = (lab: LabOnHost, libvirt: Libvirt, driver: string, 
 ];
 
 /**
- * Checks that libvirt answers, because fence_virtd needs it. systemd may start libvirtd only when somebody connects, so lab connects
- * instead of reading its state.
+ * Checks that libvirt answers, because fence_virtd needs it.
+ * systemd may start libvirtd only when somebody connects, so lab connects instead of reading its state.
  */
 const libvirtAnswers = (lab: LabOnHost, libvirt: Libvirt, driver: string): Check =>
   check('libvirt', lab, async ({ host }) => {
@@ -95,12 +95,15 @@ const cardsOnBridge = (lab: LabOnHost, libvirt: Libvirt, { cards }: Tool): Check
       // If libvirt does not know the domain, lab cannot tell its bridge, and assumes the right one.
       const card = interfaces ? interfaces.find((one) => one.mac === mac.toLowerCase()) : { bridge };
       if (card?.bridge !== bridge) {
-        const says = `${name} was started with ${card ? `its card on ${card.bridge}, not on ${bridge}` : `no card with the MAC ${mac}`}`;
+        const says = card
+          ? `${name} was started with its card on ${card.bridge}, not on ${bridge}`
+          : `${name} was started with no card with the MAC ${mac}`;
         const cure = { says: 'define its domain again while it is off', command: 'lab down && lab up' };
         return broken(says, { name: 'card-on-another-bridge', says, cure });
       }
       const port = running.get(name)?.[0] ?? '';
-      // With `vifname`, a Xen guest's card has another name on the host. lab does not know that name, so it skips the card.
+      // With `vifname`, a Xen guest's card has another name on the host.
+      // lab does not know that name, so it skips the card.
       if (ports && devices?.includes(port) && !ports.includes(port)) {
         const cure = commandCure('attach it', host.name, ['ip', 'link', 'set', 'dev', port, 'master', bridge]);
         const says = `${port}, the card of ${name}, is not attached to ${bridge}`;

@@ -12,8 +12,8 @@ type Definition = DomainFacts & { readonly xml: string };
 type Listed = Readonly<Record<'reasons' | 'table' | 'uuids' | 'names', string>>;
 
 /**
- * Splits the output of the four commands, so that no name can pass for a line of another part. The rows of the table begin below its
- * dashes, and virsh ends each list with an empty line.
+ * Splits the output of the four commands, so that no name can pass for a line of another part.
+ * The rows of the table begin below its dashes, and virsh ends each list with an empty line.
  * @returns undefined if virsh printed something, but no table
  */
 function partsOf(stdout: string): Listed | undefined {
@@ -25,9 +25,10 @@ function partsOf(stdout: string): Listed | undefined {
 }
 
 /**
- * Returns a function that takes the names in the table, from top to bottom, and returns the exact names. The table hides blanks around a
- * name, so `ann ` looks like `ann` there. The list of names shows them, and has the same order. A domain may start between the two
- * commands and change this order, so the order decides only among names that look alike.
+ * Returns a function that takes the names in the table, from top to bottom, and returns the exact names.
+ * The table hides blanks around a name, so `ann ` looks like `ann` there.
+ * The list of names shows them, and has the same order. A domain may start between the two commands and change this
+ * order, so the order decides only among names that look alike.
  */
 function exactNames(list: string): (shown: string) => string {
   const unused = list.split('\n').filter((name) => name !== '');
@@ -51,8 +52,10 @@ export class Libvirt {
   }
 
   /**
-   * Returns the output of four virsh commands: why each domain is off (only for QEMU), a table of the states, the uuids, and the names.
-   * lab needs the uuids to name domains in commands, because names may have spaces, and the table changes names that are not ASCII.
+   * Returns the output of four virsh commands: why each domain is off (only for QEMU), a table of the states,
+   * the uuids, and the names.
+   * lab needs the uuids to name domains in commands, because names may have spaces,
+   * and the table changes names that are not ASCII.
    */
   async #list(host: Reader): Promise<Listed> {
     // Without --managed-save, virsh prints `shut off` for saved domains.
@@ -68,7 +71,8 @@ export class Libvirt {
   }
 
   /**
-   * The state of each domain, by its name: running, idle, paused, in shutdown, shut off, saved, crashed, pmsuspended, dying.
+   * The state of each domain, by its name: running, idle, paused, in shutdown, shut off, saved, crashed,
+   * pmsuspended, dying.
    * One `virsh list` is quicker than many `domstate`.
    */
   async states(host: Reader): Promise<ReadonlyMap<string, string>> {
@@ -81,7 +85,8 @@ export class Libvirt {
     const rows = [...table.matchAll(/^ *(\d+|-) +(\S.*?) +(\S+(?: \S+)?) *$/gm)];
     const stateOf = (id: string, name: string, state: string) => {
       if (state !== 'shut off') return state;
-      // A domain that is shut off but still has an id is dying: Xen still uses its disks and its bridge port (seen with libvirt 9.0).
+      // A domain that is shut off but still has an id is dying: Xen still uses its disks and its bridge port
+      // (seen with libvirt 9.0).
       if (id !== '-') return 'dying';
       return saved.includes(name) ? savedToFile : state;
     };
@@ -103,8 +108,8 @@ export class Libvirt {
     const dumps = guests.map((uuid) => `dumpxml ${which === 'defined' ? '--inactive ' : ''}${uuid}`);
     const { stdout, stderr } = await host.read(this.virsh(dumps.join('; ')));
     const printedDomains = stdout.match(/<domain [^]*?<\/domain>/g) ?? [];
-    // If a domain was removed after `virsh list`, virsh names it in an error message. If virsh does not mention a domain at all, the
-    // output is incomplete.
+    // If a domain was removed after `virsh list`, virsh names it in an error message.
+    // If virsh does not mention a domain at all, the output is incomplete.
     const answered = printedDomains.join('') + stderr;
     if (!guests.every((uuid) => answered.includes(uuid)))
       throw new LabError(`on ${host.name}: virsh dumpxml did not print all domains`, libvirtdHint);

@@ -90,8 +90,8 @@ export function libvirtDriver(libvirt: Libvirt, special: LibvirtSpecial) {
       const { name, disk } = guest;
       const host = on(guest.host);
       const [states, definitions] = await Promise.all([libvirt.states(host), libvirt.definitions(host)]);
-      // A domain whose XML mentions the guest's disk must be off, and must use this disk directly. Otherwise the domain writes to a
-      // snapshot, which is only valid as long as the disk below it does not change.
+      // A domain whose XML mentions the guest's disk must be off, and must use this disk directly.
+      // Otherwise the domain writes to a snapshot, which is only valid as long as the disk below it does not change.
       const isUnused = [...definitions]
         .filter(([, { xml }]) => xml.includes(`'${disk}'`))
         .every(([other, { disks }]) => states.get(other) === 'shut off' && disks.some(({ path }) => path === disk));

@@ -26,7 +26,10 @@ export const xenLibvirt: HypervisorDriver = {
   ],
   checks: (lab) => [dom0Answers(lab), ...libvirtChecks(lab, libvirt, 'libvirt-daemon-driver-xen', xenLibvirt)],
 
-  /** With `mode='native'`, a guest reads the processor's clock directly. Otherwise Xen may trap each read, and a boot takes an eighth longer. */
+  /**
+   * With `mode='native'`, a guest reads the processor's clock directly.
+   * Otherwise Xen may trap each read, and a boot takes an eighth longer.
+   */
   defaultDomainFile: async (_readers, { image, network }) => `<domain type='xen'>
   <name>Default</name>
   <uuid>${image.uuid}</uuid>
@@ -65,7 +68,8 @@ async function refuseDomainsOfXl(dom0: Reader, lab: Lab): Promise<void> {
   const startedByXl = lab.guests.find(({ name }) => running.has(name) && isStopped(states.get(name)));
   if (!startedByXl) return;
   throw new Foreign(
-    `${startedByXl.name} was started with xl, and has the name of a guest: libvirt does not see it, so it cannot be fenced`,
+    `${startedByXl.name} was started with xl, and has the name of a guest: ` +
+      'libvirt does not see it, so it cannot be fenced',
     `stop it, then run lab up again: xl shutdown ${startedByXl.name}`,
   );
 }

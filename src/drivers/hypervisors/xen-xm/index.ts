@@ -37,7 +37,8 @@ const xm: DomainTool = {
 const xmDisk = ({ path, device, shared }: DiskSpec) => `tap:aio:${path},${device},${shared ? 'w!' : 'w'}`;
 
 /**
- * The cookbook's comments for the lines that lab changes in a domain file. lab writes them only with `annotate: true` in lab.yaml.
+ * The cookbook's comments for the lines that lab changes in a domain file.
+ * lab writes them only with `annotate: true` in lab.yaml.
  * `uuid[14]` is the version of the uuid (RFC 9562). lab makes uuids of version 5, and uuidgen makes others.
  */
 const notesOn = ({ uuid }: Guest) => ({
@@ -59,7 +60,8 @@ const notesOn = ({ uuid }: Guest) => ({
 export const xenXm: HypervisorDriver = {
   ...domainsBy(xm),
   ...xenDriver('xm'),
-  // RHEL 5 has no /run, and its OpenSSH has no ed25519. The script network-bridge of xend leaves the host's address on eth0.
+  // RHEL 5 has no /run, and its OpenSSH has no ed25519.
+  // The script network-bridge of xend leaves the host's address on eth0.
   host: () => ({ ...xenHost, domainFiles, runDirectory: '/var/run', sshKeyType: 'rsa', addressOnBridge: false }),
   packages: ({ image: { install } }) => [
     'xen',
@@ -111,7 +113,9 @@ disk = [ "${xmDisk({ path: image.path, device: 'xvda' })}" ]
 vif = [ "${writeVif(network)}" ]
 `,
 
-  /** Powers off only domains whose domain file has the mark of this lab. Also stops this lab's installer, if it runs. */
+  /**
+   * Powers off only domains whose domain file has the mark of this lab. Also stops this lab's installer, if it runs.
+   */
   forget(slot, lab, only) {
     const title = only ? `Power off ${only.name}` : 'Power off its domains';
     return step({ ...slot, title }, async ({ host }) => {

@@ -17,8 +17,8 @@ const name = 'Default';
 export const installerOn = async (host: Reader) => (await xmDomains(host)).find((domain) => domain.name === name);
 
 /**
- * Installs the default image with virt-install(1). The virt-install of RHEL 5 returns while the installer still runs in the domain
- * `Default`. So lab waits until this domain has ended.
+ * Installs the default image with virt-install(1). The virt-install of RHEL 5 returns while the installer still runs in
+ * the domain `Default`. So lab waits until this domain has ended.
  */
 export const xmInstall: NonNullable<HypervisorDriver['install']> = (lab, from) => ({
   start: (slot) => installerStarted(slot, lab, from),

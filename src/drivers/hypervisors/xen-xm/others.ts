@@ -7,7 +7,10 @@ import { markOn } from '../../../steps/marks.ts';
 import { type Identity, refuseClash } from '../domains.ts';
 import { xmDomains } from './xm-list.ts';
 
-/** The directory of the domain files. It also contains Xen's own configuration, examples, and lab's backups, which `notDomains` matches. */
+/**
+ * The directory of the domain files. It also contains Xen's own configuration, examples, and lab's backups,
+ * which `notDomains` matches.
+ */
 const directory = '/etc/xen';
 const notDomains = /\.(sxp|conf|rpmnew|rpmsave|before-lab|by-hand-\w+)$|^xmexample|^Default$/;
 
@@ -48,8 +51,8 @@ export async function refuseOthers(dom0: Reader, lab: Lab): Promise<void> {
 }
 
 /**
- * Reads the domain files that do not belong to this lab. Skips the domain files of the guests, because the step that writes them
- * checks who owns them.
+ * Reads the domain files that do not belong to this lab.
+ * Skips the domain files of the guests, because the step that writes them checks who owns them.
  */
 async function domainsInFiles(dom0: Reader, lab: Lab) {
   const paths = ((await dom0.list(directory)) ?? [])

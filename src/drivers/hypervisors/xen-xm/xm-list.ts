@@ -3,7 +3,8 @@ import type { Reader } from '../../../model/host.ts';
 import type { Identity } from '../domains.ts';
 
 /**
- * The letters in the column State of `xm list`. A domain can have several, such as `s` and `c` if it crashed. Then the first one in this list counts.
+ * The letters in the column State of `xm list`. A domain can have several, such as `s` and `c` if it crashed.
+ * Then the first one in this list counts.
  */
 const letters = [
   ['d', 'dying'],
@@ -16,8 +17,8 @@ const header = /^[ \t]*Name[ \t]+ID[ \t]+Mem\S*[ \t]+VCPUs[ \t]+State[ \t]+Time/
 const row = /^[ \t]*(\S+)[ \t]+\d+[ \t]+\d+[ \t]+\d+[ \t]+([rbpscd-]+)[ \t]+\d/gm;
 
 /**
- * Reads the states of the domains from the output of `xm list`, by name. A domain with the letter `r` or `b`, or with only dashes, is
- * running: `b` (blocked) means that it waits for an interrupt.
+ * Reads the states of the domains from the output of `xm list`, by name. A domain with the letter `r` or `b`,
+ * or with only dashes, is running: `b` (blocked) means that it waits for an interrupt.
  */
 export function readXmList(stdout: string): ReadonlyMap<string, string> {
   // Skips everything above the header.
@@ -26,7 +27,10 @@ export function readXmList(stdout: string): ReadonlyMap<string, string> {
   return new Map([...table.join('').matchAll(row)].map(([, name = '', state = '']) => [name, stateOf(state)]));
 }
 
-/** The domains of `xm list --long`: `(domain (domid 1) (uuid …) (name molly) … (device (vif (mac …) …)) …)`, one after the other. */
+/**
+ * The domains of `xm list --long`: `(domain (domid 1) (uuid …) (name molly) … (device (vif (mac …) …)) …)`,
+ * one after the other.
+ */
 export function readXmLong(stdout: string): readonly Identity[] {
   const domains = stdout.split(/^\(domain\b/m).slice(1);
   return domains.flatMap((domain) => {

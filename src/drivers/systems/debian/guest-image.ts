@@ -30,21 +30,23 @@ const forPeople = ['less', 'nano', 'vim-tiny'];
 const kernelPackages = ['linux-image-amd64', 'tiny-initramfs', 'xz-utils', 'acpid'];
 
 /**
- * pygrub reads the kernel, its options and the initrd from this file. A guest has one processor, so it needs only one udev worker.
+ * pygrub reads the kernel, its options and the initrd from this file.
+ * A guest has one processor, so it needs only one udev worker.
  * `norandmaps` switches off address randomisation, which makes programs start slowly in an emulated guest.
  */
 const grub = `set default=0
 set timeout=0
 menuentry 'Debian' {
-  linux /boot/vmlinux root=/dev/xvda rw rootflags=noatime console=hvc0 net.ifnames=0 mitigations=off norandmaps cryptomgr.notests udev.children_max=1
+  linux /boot/vmlinux root=/dev/xvda rw rootflags=noatime console=hvc0 \
+net.ifnames=0 mitigations=off norandmaps cryptomgr.notests udev.children_max=1
   initrd /boot/initrd.img
 }
 `;
 
 const coldplug = 'systemd-udev-trigger.service';
 /**
- * Triggers udev only for disks, the network card and the console. A full coldplug takes 30 s without KVM. The empty `ExecStart=` removes
- * the command that triggers all devices.
+ * Triggers udev only for disks, the network card and the console. A full coldplug takes 30 s without KVM.
+ * The empty `ExecStart=` removes the command that triggers all devices.
  */
 const coldplugged = `[Service]
 ExecStart=
@@ -53,8 +55,8 @@ ExecStart=-udevadm trigger --type=devices --action=add --subsystem-match=tty --s
 `;
 
 /**
- * Units that lab switches off, because they load kernel modules at boot, which takes a second without KVM. The kernel loads these modules
- * itself when a program opens their devices.
+ * Units that lab switches off, because they load kernel modules at boot, which takes a second without KVM.
+ * The kernel loads these modules itself when a program opens their devices.
  */
 const needlessUnits = [
   'modprobe@dm_mod.service',
@@ -111,8 +113,8 @@ export function guestImage({ archive }: Lab, { install, packages }: Image, needs
       emptyFile('/etc/systemd/system/sysinit.target.wants/sys-kernel-config.mount'),
       // A container does not start systemd-logind at boot. D-Bus starts it when a program needs it.
       ...(isContainer ? [emptyFile('/etc/systemd/system/multi-user.target.wants/systemd-logind.service')] : []),
-      // `virsh shutdown` presses the power button of a KVM guest. acpid must handle it, because systemd-logind does not see the button
-      // without a full coldplug.
+      // `virsh shutdown` presses the power button of a KVM guest.
+      // acpid must handle it, because systemd-logind does not see the button without a full coldplug.
       { path: '/etc/acpi/events/power', mode: 0o644, text: 'event=button/power.*\naction=/sbin/poweroff\n' },
       sshdReadsOnce,
       // Tests run many commands at once. By default, sshd drops connections while ten others log in (sshd_config(5)).
@@ -121,7 +123,8 @@ export function guestImage({ archive }: Lab, { install, packages }: Image, needs
     ],
     // Packages bring the daemons logd (of cluster-glue) and rsync, but no guest needs them.
     disable: [...needs.offAtBoot, 'logd.service', 'rsync.service'],
-    // console-getty offers a login on the console. Unlike serial-getty, it does not wait until udev has found the terminal.
+    // console-getty offers a login on the console.
+    // Unlike serial-getty, it does not wait until udev has found the terminal.
     enable: ['systemd-networkd.service', 'console-getty.service'],
     mask: isContainer ? kernelUnits : undefined,
     hooks: [

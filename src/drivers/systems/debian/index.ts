@@ -51,7 +51,8 @@ ${gateway?.network === network ? `Gateway=${gateway.address}\n` : ''}`;
         path: `/etc/systemd/network/10-cluster-lab${n === 0 ? '' : `-${network.name}`}.network`,
         mode: 0o644,
         text: `${markLine(lab.name)}\n${neighbours(lab, guest, n)}${own}`,
-        // lab may write the file in a running guest if only the neighbours differ, because other guests may come and go.
+        // lab may write the file in a running guest if only the neighbours differ,
+        // because other guests may come and go.
         live: (found: string) => found.endsWith(own),
       };
     });

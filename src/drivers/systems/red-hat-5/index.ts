@@ -11,7 +11,10 @@ const noMounts = {
   expected: 'setup.files, because its kernel has no read-only bind mounts',
 } as const;
 
-/** rc.local, the last script of a boot, creates this file (initscripts of Red Hat 5 and 6). So the boot is done if the file exists. */
+/**
+ * rc.local, the last script of a boot, creates this file (initscripts of Red Hat 5 and 6).
+ * So the boot is done if the file exists.
+ */
 const bootedMark = '/var/lock/subsys/local';
 
 /** lab installs no packages on these old systems. @param path the keys that lead to `setup` in lab.yaml */
@@ -27,7 +30,9 @@ const givesEth0Away = (rules: string, mac: string) =>
     .split('\n')
     .some((rule) => !rule.startsWith('#') && rule.includes('name="eth0"') && !rule.includes(mac.toLowerCase()));
 
-/** Red Hat Enterprise Linux 5 and 6 as their installer leaves them: partitions, perhaps LVM, init scripts, ifcfg files. */
+/**
+ * Red Hat Enterprise Linux 5 and 6 as their installer leaves them: partitions, perhaps LVM, init scripts, ifcfg files.
+ */
 export const redHat5: SystemDriver = {
   stacks: ['cman'],
   rules: (spec) => [
@@ -45,8 +50,8 @@ export const redHat5: SystemDriver = {
   image: () => undefined,
 
   /**
-   * ifcfg-eth0 must have the guest's own MAC address (the cookbook, Creating virtual machines 6). The udev rules of the default image
-   * are removed, because they would name the guest's card eth1.
+   * ifcfg-eth0 must have the guest's own MAC address (the cookbook, Creating virtual machines 6).
+   * The udev rules of the default image are removed, because they would name the guest's card eth1.
    */
   identity(lab, guest) {
     const mark = markLine(lab.name);

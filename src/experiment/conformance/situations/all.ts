@@ -35,7 +35,10 @@ import { leaderCutOff } from './service/split.ts';
 import { unitsStop } from './service/stop-cluster.ts';
 import { leaderComesBack } from './service/way-back.ts';
 
-/** The situations of an agent, in their order, by the names that `--only` takes. To add one, add its file and a line here. */
+/**
+ * The situations of an agent, in their order, by the names that `--only` takes.
+ * To add one, add its file and a line here.
+ */
 export const agentSituations: Readonly<Record<string, AgentSituation>> = {
   'describes-itself': describesItself,
   'never-ran': neverRan,

@@ -4,11 +4,13 @@ import { textOf } from '../../../../src/model/change.ts';
 
 /** A cluster with some resources and constraints. */
 const clusterWith = (resources: string, constraints = '') =>
-  `<cib><configuration><crm_config/><nodes/><resources>${resources}</resources><constraints>${constraints}</constraints></configuration></cib>`;
+  `<cib><configuration><crm_config/><nodes/><resources>${resources}</resources>` +
+  `<constraints>${constraints}</constraints></configuration></cib>`;
 
 /** The cluster after `lab up` with such a file. */
 function up(cib: string, resources: string, constraints = ''): string {
-  const file = `<configuration><resources>${resources}</resources><constraints>${constraints}</constraints></configuration>`;
+  const sections = `<resources>${resources}</resources><constraints>${constraints}</constraints>`;
+  const file = `<configuration>${sections}</configuration>`;
   const [written] = apply('resources', file, cib, { defaults: '<configuration/>' });
   return written?.is === 'file' ? textOf(written.after) : cib;
 }
@@ -53,7 +55,8 @@ test.each([
   [
     'an order that becomes a set',
     '<rsc_order id="c" first="vip" then="web"/>',
-    '<rsc_order id="c"><resource_set id="s"><resource_ref id="vip"/><resource_ref id="web"/></resource_set></rsc_order>',
+    '<rsc_order id="c"><resource_set id="s"><resource_ref id="vip"/>' +
+      '<resource_ref id="web"/></resource_set></rsc_order>',
   ],
   [
     'an order that is no longer optional',
@@ -84,7 +87,7 @@ test.each([
   expect(configured(up(cluster, web))).toBe(left ?? edited.replace(vip, ''));
 });
 
-test('a resource that leaves the file takes the constraints of people along, and leaves their members of its group', () => {
+test('a resource that leaves the file takes people’s constraints along, and leaves their members of its group', () => {
   const moved = '<rsc_location id="cli-prefer-all" rsc="all" node="a" score="INFINITY"/>';
   const alone = up(clusterWith(''), `${web}<group id="all">${vip}</group>`).replace(
     '<constraints/>',
@@ -102,9 +105,10 @@ test('an empty file removes what the last one had, and nothing else', () => {
 });
 
 const withOption = (set: string, id: string, value: string, more = '') =>
-  `<primitive id="a"><meta_attributes id="${set}"${more}><nvpair id="${id}" name="priority" value="${value}"/></meta_attributes></primitive>`;
+  `<primitive id="a"><meta_attributes id="${set}"${more}>` +
+  `<nvpair id="${id}" name="priority" value="${value}"/></meta_attributes></primitive>`;
 
-test('an option of the file replaces the one of that name which people set with other ids, and goes with the file', () => {
+test('an option of the file replaces the same option that people set with other ids, and goes with the file', () => {
   const cluster = up(clusterWith(withOption('theirs', 'p', '1')), withOption('mine', 'q', '2'));
   expect(cluster.match(/<nvpair [^>]*"priority"[^>]*>/g)).toEqual(['<nvpair id="p" name="priority" value="2"/>']);
   expect(up(cluster, withOption('mine', 'q', '2'))).toBe(cluster);

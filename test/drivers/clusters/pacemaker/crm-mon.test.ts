@@ -55,7 +55,8 @@ test.each([
 
 test('a resource whose program is not installed is broken, although crm_mon lists no failure', () => {
   const probe = '<operation_history task="probe" rc="5" rc_text="not installed"/>';
-  const history = `<node_history><node name="a"><resource_history id="lvm">${probe}</resource_history></node></node_history>`;
+  const ofLvm = `<resource_history id="lvm">${probe}</resource_history>`;
+  const history = `<node_history><node name="a">${ofLvm}</node></node_history>`;
   expect(monitor(stopped('lvm'), history)).toMatchObject({ broken: ['lvm'], failed: ['lvm: not installed'] });
 });
 
@@ -117,7 +118,7 @@ async function waitForBusy(counts: readonly number[]) {
   return { says, error: await waiting.then(() => undefined, String) };
 }
 
-test('while lab waits for the cluster, it tells what fails, and stops when a resource fails for the third time', async () => {
+test('while lab waits for the cluster, it tells what fails, and stops at a resource’s third failure', async () => {
   const { says, error } = await waitForBusy([4, 5, 6, 7, 8]);
   expect(says.slice(1)).toEqual([5, 6, 7].map((count) => `web_demote_0 on a: no podman (${count} times)`));
   expect(error).toContain('web fails again and again: web_demote_0 on a: no podman (7 times)');
@@ -131,7 +132,8 @@ test.each([
 
 const onB = '<resource id="db" role="Started" managed="true"><node name="b"/></resource>';
 const historyOnA = (attributes: string, operations = '') =>
-  `<node_history><node name="a"><resource_history id="db" ${attributes}>${operations}</resource_history></node></node_history>`;
+  `<node_history><node name="a"><resource_history id="db" ${attributes}>${operations}</resource_history>` +
+  '</node></node_history>';
 const probe = (code: number) => historyOnA('', `<operation_history task="probe" rc="${code}"/>`);
 const ban = (resource: string) => `<bans><ban resource="${resource}" node="a" promoted-only="false"/></bans>`;
 

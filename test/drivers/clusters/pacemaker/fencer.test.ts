@@ -7,7 +7,9 @@ const gaveUp = 'Starting Pacemaker fencer\nCould not connect to the CIB manager\
 
 /** What lab does next on molly, whose fencer logged this. */
 async function next(log: string, isOnline: boolean) {
-  const view = `<pacemaker-result><summary><current_dc with_quorum="true"/></summary><nodes><node name="molly" online="${isOnline}"/></nodes></pacemaker-result>`;
+  const view =
+    '<pacemaker-result><summary><current_dc with_quorum="true"/></summary>' +
+    `<nodes><node name="molly" online="${isOnline}"/></nodes></pacemaker-result>`;
   const host = {
     read: async ([program]: readonly string[]) => ({
       code: 0,

@@ -28,7 +28,8 @@ function guestWith({ cib = wanted, running = ids, standby = false }): Host {
     ]);
   });
   const nodes = `<node name="molly" online="true" standby="${standby}"/><node name="frederick" online="true"/>`;
-  const monitor = `<pacemaker-result><nodes>${nodes}</nodes><resources>${resources.join('')}</resources></pacemaker-result>`;
+  const sections = `<nodes>${nodes}</nodes><resources>${resources.join('')}</resources>`;
+  const monitor = `<pacemaker-result>${sections}</pacemaker-result>`;
   const answers: Readonly<Record<string, string>> = { cibadmin: cib, crm_mon: monitor };
   const listed = (node = '') => ids.filter((id) => id.startsWith(`fence-${node}`)).join('\n');
   const answerTo = (argv: Argv) => (argv.includes('stonith_admin') ? listed(argv.at(-1)) : answers[argv[0]]);

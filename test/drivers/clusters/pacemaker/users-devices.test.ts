@@ -32,9 +32,14 @@ const device = (type: string, options = {}) =>
 const file = (resources: string) => `<configuration><resources>${resources}</resources></configuration>`;
 const replace = 'fencing: {replace: true}';
 
-test('the export of a cluster is refused with the place of each device outside the lab, and the message offers to replace it', () => {
+test('lab refuses an export, tells the place of each device outside the lab, and offers to replace it', () => {
   const message = expect.stringMatching(
-    /^own:18:7: found the fence device bmc-db1 \(fence_ipmilan\) at 10\.99\.0\.11, .*\n.*fencing: \{replace: true\}\nown:30:7: .*bmc-db2.*\n.*\nown:41:7: .*vcenter/,
+    new RegExp(
+      /^own:18:7: found the fence device bmc-db1 \(fence_ipmilan\) at 10\.99\.0\.11, .*\n/.source +
+        /.*fencing: \{replace: true\}\n/.source +
+        /own:30:7: .*bmc-db2.*\n.*\n/.source +
+        /own:41:7: .*vcenter/.source,
+    ),
   );
   expect(() => sent(exported)).toThrow(expect.objectContaining({ exitCode: 2, message }));
 });
@@ -48,7 +53,9 @@ const outside = {
   'a BMC with IPv6': device('fence_redfish', { ip: 'fd00::12' }),
   'a URL': device('fence_dummy', { url: 'https://ada:hunter2@10.99.0.12/' }),
   'fence_xvm for other hosts': device('fence_xvm', { multicast_address: '225.0.1.12' }),
-  'a template': `<template id="t" class="stonith" type="fence_ipmilan">${set('s', secret)}</template><primitive id="power" template="t"/>`,
+  'a template':
+    `<template id="t" class="stonith" type="fence_ipmilan">${set('s', secret)}</template>` +
+    '<primitive id="power" template="t"/>',
   'options of its group': `<group id="g">${set('s', secret)}${device('fence_ipmilan', { ip: 'db1' })}</group>`,
 };
 
@@ -78,7 +85,7 @@ test('on hosts of the user, an address in the subnet of the guests is outside th
   expect(() => sent(bmc, '', true)).toThrow('at 192.168.77.253');
 });
 
-test('a replaced device keeps its id, nodes, delay, constraints and levels, and nothing else of the export reaches a guest', () => {
+test('of a replaced device, only its id, nodes, delay, constraints and levels reach a guest', () => {
   const cib = sent(exported, replace);
   expect(cib).toContain('id="bmc-db1-instance_attributes-pcmk_delay_base" name="pcmk_delay_base" value="7s"');
   expect(cib).toContain('id="bmc-db2-instance_attributes-pcmk_host_map" name="pcmk_host_map" value="db2:db2"');

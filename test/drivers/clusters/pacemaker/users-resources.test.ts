@@ -61,7 +61,10 @@ test('a resource that rests because of its configuration is no failure, and lab 
   });
 });
 
-/** The changes with which lab waits for the resource `address` of the user's file, in a cluster in which also `others` was made by hand. */
+/**
+ * The changes with which lab waits for the resource `address` of the user's file,
+ * in a cluster in which also `others` was made by hand.
+ */
 async function waits(resources: string, failures = '', state = 'S_IDLE') {
   const read = () => Buffer.from(address('192.168.77.100'));
   const wanted = { ...nodesOnly(lab), resources: { path: '/own.xml', name: 'own.xml', read, mode: () => 0o644 } };
@@ -71,7 +74,9 @@ async function waits(resources: string, failures = '', state = 'S_IDLE') {
   const answers: Readonly<Record<string, string>> = {
     crmadmin: `Controller on molly in state ${state}: ok`,
     cibadmin: `<cib><configuration>${others}</configuration></cib>`,
-    crm_mon: `<pacemaker-result><nodes>${nodes}</nodes><resources>${resources}</resources><failures>${failures}</failures></pacemaker-result>`,
+    crm_mon:
+      `<pacemaker-result><nodes>${nodes}</nodes><resources>${resources}</resources>` +
+      `<failures>${failures}</failures></pacemaker-result>`,
   };
   const host = { read: async (argv: Argv) => ({ argv, code: 0, stdout: answers[argv[0]] ?? '', stderr: '' }) } as Host;
   if (!started || !('missing' in started)) throw new Error('no such step');
@@ -114,7 +119,9 @@ test.each([
 test('if lab sets the same property, the value in the file counts', async () => {
   const { directory, sh } = await labThatIsUp();
   const pair = '<nvpair id="cib-bootstrap-options-no-quorum-policy" name="no-quorum-policy" value="stop"/>';
-  const xml = `<configuration><crm_config><cluster_property_set id="cib-bootstrap-options">${pair}</cluster_property_set></crm_config></configuration>`;
+  const xml =
+    `<configuration><crm_config><cluster_property_set id="cib-bootstrap-options">${pair}</cluster_property_set>` +
+    '</crm_config></configuration>';
   expect(await up(directory, xml)).toBeGreaterThan(0);
   expect(await up(directory, xml)).toBe(0);
   expect((await sh('molly', 'cibadmin -Q')).stdout).toContain(pair);
@@ -124,7 +131,10 @@ test.each([
   [
     'no file',
     undefined,
-    /lab\.yaml:2:22: cluster\.resources: found "own\.xml", expected a file that lab can read\n.*own\.xml does not exist$/,
+    new RegExp(
+      /lab\.yaml:2:22: cluster\.resources: found "own\.xml", expected a file that lab can read\n/.source +
+        /.*own\.xml does not exist$/.source,
+    ),
   ],
   ['broken XML', '<configuration>\n  <resources>\n</configuration>', /own\.xml:3:\d+: not well-formed XML/],
   ['other XML', '\n<resources/>', /own\.xml:2:1: <configuration> or <cib> was expected, not <resources>/],
@@ -200,7 +210,8 @@ test.each([
 ])('the form of %j is %s', (text, form) => expect(formOf(text)).toBe(form));
 
 const property = (set: string, id: string, name: string, value: string) =>
-  `<configuration><crm_config><cluster_property_set id="${set}"><nvpair id="${id}" name="${name}" value="${value}"/></cluster_property_set></crm_config></configuration>`;
+  `<configuration><crm_config><cluster_property_set id="${set}"><nvpair id="${id}" name="${name}" value="${value}"/>` +
+  '</cluster_property_set></crm_config></configuration>';
 
 test.each([
   ['cib-bootstrap-options', 'no-quorum-policy', 'stop', 'freeze'],

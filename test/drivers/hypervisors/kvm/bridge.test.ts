@@ -10,7 +10,10 @@ import { slotOn } from '../../../recipes/slot.ts';
 /** What `virsh net-dumpxml` prints of the network that lab makes. */
 const works = "<network><forward mode='nat'><nat/></forward><ip address='192.168.77.1' prefix='24'></ip></network>\n";
 
-/** The commands with which lab up makes the bridge. @param ports what is attached to the bridge. Undefined if there is none */
+/**
+ * The commands with which lab up makes the bridge.
+ * @param ports what is attached to the bridge. Undefined if there is none
+ */
 async function commandsOn(ports: readonly string[] | undefined, network = works): Promise<readonly string[]> {
   const lab = readLab('hypervisor: kvm\nguests: {molly: {}}\n', 'lab.yaml');
   const host = { list: async () => ports, read: async () => ({ stdout: network }) } as unknown as Reader;

@@ -15,7 +15,8 @@ case "$5" in
   migrate)
     touch paused
     for tenth in $(seq "$COPY"); do
-      [ ! -e aborted ] || { rm paused; echo 'error: operation aborted: migration out job: canceled by client' >&2; exit 1; }
+      [ ! -e aborted ] || \
+{ rm paused; echo 'error: operation aborted: migration out job: canceled by client' >&2; exit 1; }
       sleep 0.1
     done
     rm paused ;;

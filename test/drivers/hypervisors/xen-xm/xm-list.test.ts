@@ -22,7 +22,10 @@ a-name-that-is-longer-than-its-column-of-40 13      255     1 --p---      9.9
   });
 
   test('whatever the spacing of its header', () => {
-    const stdout = `Warning: something\r\nName ID  Mem VCPUs      State   Time(s)  Label\r\nmolly\t3 256 1 -b---- 1.0 INACTIVE\r\n`;
+    const stdout =
+      'Warning: something\r\n' +
+      'Name ID  Mem VCPUs      State   Time(s)  Label\r\n' +
+      'molly\t3 256 1 -b---- 1.0 INACTIVE\r\n';
     expect(states(stdout)).toEqual({ molly: 'running' });
   });
 

@@ -32,5 +32,13 @@ export function bootRedHat(world: World, guest: Machine): string {
   });
   const short = hostnameOf(tree).split('.')[0] ?? '';
   const title = release.text.trimEnd();
-  return `Linux version ${release.kernel}\nINIT: version 2.86 booting\n\t\tWelcome to ${title}\n${said.join('')}\n${title}\nKernel ${release.kernel} on an x86_64\n\n${short} login: `;
+  return (
+    `Linux version ${release.kernel}\n` +
+    'INIT: version 2.86 booting\n' +
+    `\t\tWelcome to ${title}\n` +
+    `${said.join('')}\n` +
+    `${title}\n` +
+    `Kernel ${release.kernel} on an x86_64\n\n` +
+    `${short} login: `
+  );
 }

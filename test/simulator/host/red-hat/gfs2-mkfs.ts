@@ -34,6 +34,8 @@ export const oldMkfsGfs2: Handler = ({ world, machine, args, midway }) => {
   midway();
   world.state.gfs2[image] = { table, journals, uuid, used };
   return ok(
-    `Device:                    ${device}\nJournals:                  ${journals}\nLock Table:                "${table}"\n`,
+    `Device:                    ${device}\n` +
+      `Journals:                  ${journals}\n` +
+      `Lock Table:                "${table}"\n`,
   );
 };

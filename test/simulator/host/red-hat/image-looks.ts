@@ -14,7 +14,9 @@ export const sfdisk: Handler = ({ world, machine: { tree, name }, args }) => {
   if (layout === undefined || layout === 'whole')
     return ok(
       '',
-      `${warning}sfdisk: ERROR: sector 0 does not have an msdos signature\n ${path}: unrecognized partition table type\nNo partitions found\n`,
+      `${warning}sfdisk: ERROR: sector 0 does not have an msdos signature\n` +
+        ` ${path}: unrecognized partition table type\n` +
+        'No partitions found\n',
     );
   const partitions = partitionsOf(layout, stat.size);
   const rows = [0, 1, 2, 3].map((n) => {

@@ -47,7 +47,12 @@ export function writeInstalled(tree: Tree, { major, layout, mac, breaksOff, cman
   writeRelease(tree, major);
   const files: Readonly<Record<string, string>> = {
     '/etc/sysconfig/network': 'NETWORKING=yes\nHOSTNAME=localhost.localdomain\n',
-    '/etc/sysconfig/network-scripts/ifcfg-eth0': `# Xen Virtual Ethernet\nDEVICE=eth0\nBOOTPROTO=dhcp\nHWADDR=${mac.toUpperCase()}\nONBOOT=yes\n`,
+    '/etc/sysconfig/network-scripts/ifcfg-eth0':
+      '# Xen Virtual Ethernet\n' +
+      'DEVICE=eth0\n' +
+      'BOOTPROTO=dhcp\n' +
+      `HWADDR=${mac.toUpperCase()}\n` +
+      'ONBOOT=yes\n',
     '/etc/udev/rules.d/70-persistent-net.rules': udevRule({ mac, name: 'eth0' }),
     '/etc/hosts': '127.0.0.1\t\tlocalhost.localdomain localhost\n::1\t\tlocalhost6.localdomain6 localhost6\n',
     '/etc/fstab': `${root} / ext3 defaults 1 1\n`,
@@ -60,6 +65,11 @@ export function writeInstalled(tree: Tree, { major, layout, mac, breaksOff, cman
   tree.write(`/boot/initrd-${kernel}.img`, 'an initrd\n');
   tree.write(
     '/boot/grub/menu.lst',
-    `default=0\ntimeout=5\ntitle Red Hat Enterprise Linux (${kernel})\n\troot (hd0,0)\n\tkernel ${boot}/vmlinuz-${kernel} ro root=${root} console=xvc0\n\tinitrd ${boot}/initrd-${kernel}.img\n`,
+    'default=0\n' +
+      'timeout=5\n' +
+      `title Red Hat Enterprise Linux (${kernel})\n` +
+      '\troot (hd0,0)\n' +
+      `\tkernel ${boot}/vmlinuz-${kernel} ro root=${root} console=xvc0\n` +
+      `\tinitrd ${boot}/initrd-${kernel}.img\n`,
   );
 }

@@ -8,7 +8,9 @@ export function procFile(machine: Machine, path: string): Buffer | undefined {
   if (path === `/proc/${pid}/cmdline`) return Buffer.from(xvmd?.argv.map((word) => `${word}\0`).join('') ?? '');
   if (path !== '/proc/net/udp') return undefined;
   const port = listener?.port.toString(16).toUpperCase().padStart(4, '0');
-  const row = `  77: 00000000:${port} 00000000:0000 07 00000000:00000000 00:00000000 00000000     0        0 9120 2 ffff8800\n`;
+  const row =
+    '  77: ' +
+    `00000000:${port} 00000000:0000 07 00000000:00000000 00:00000000 00000000     0        0 9120 2 ffff8800\n`;
   return Buffer.from(
     `  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid\n${xvmd?.ready ? row : ''}`,
   );

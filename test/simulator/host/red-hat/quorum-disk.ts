@@ -72,13 +72,18 @@ export const mkqdisk: Handler = ({ world, machine, args, input, midway }) => {
     const rows = found.map(({ device, label }) => {
       const minor = (device.charCodeAt(8) - 'a'.charCodeAt(0)) * 16;
       const names = three ? [`/dev/block/202:${minor}`, device] : [device];
-      return `${names.map((name) => `${name}:\n`).join('')}\tMagic:                eb7a62c2\n\tLabel:                ${label}\n\n`;
+      return (
+        `${names.map((name) => `${name}:\n`).join('')}\tMagic:                eb7a62c2\n` +
+        `\tLabel:                ${label}\n\n`
+      );
     });
     return { code: found.length > 0 ? 0 : 255, stdout: title + rows.join('') };
   }
   const [device, label] = [options.value('-c'), options.value('-l')];
   if (device === undefined || label === undefined) throw new BadUsage('simulated with -L, or with -c and -l');
-  const asked = `${title}Writing new quorum disk label '${label}' to ${device}.\nWARNING: About to destroy all data on ${device}; proceed [N/y] ? `;
+  const asked =
+    `${title}Writing new quorum disk label '${label}' to ${device}.\n` +
+    `WARNING: About to destroy all data on ${device}; proceed [N/y] ? `;
   if (input.toString()[0] !== 'y') return ok(`${asked}Good thinking.\n`);
   const image = imageOf(machine, device);
   if (image === undefined) return { ...fail(255, 'qdisk_verify: No such file or directory'), stdout: asked };

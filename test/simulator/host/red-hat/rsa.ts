@@ -29,7 +29,10 @@ export function rsaPublicHalf(secret: string | undefined): string | undefined {
   }
 }
 
-/** `ssh-keygen -t rsa` of OpenSSH 4.3. The key has at most 512 bits, because a longer one takes up to a second, and protects nothing here. */
+/**
+ * `ssh-keygen -t rsa` of OpenSSH 4.3. The key has at most 512 bits, because a longer one takes up to a second,
+ * and protects nothing here.
+ */
 export function rsaKeyPair(comment: string, bits: number): { readonly secret: string; readonly open: string } {
   const { privateKey } = generateKeyPairSync('rsa', { modulusLength: Math.min(bits, 512) });
   const secret = privateKey.export({ type: 'pkcs1', format: 'pem' }).toString();

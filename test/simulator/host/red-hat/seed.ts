@@ -40,7 +40,12 @@ export function seedRedHat(tree: Tree, seed: RedHatSeed): void {
     tree.makeDirectory(path);
   const files: Readonly<Record<string, string>> = {
     '/etc/sysconfig/network': `NETWORKING=yes\nHOSTNAME=${hostname}\n`,
-    '/etc/sysconfig/network-scripts/ifcfg-eth0': `DEVICE=eth0\nBOOTPROTO=static\nIPADDR=${ip}\nNETMASK=${netmask(Number(prefix))}\nONBOOT=yes\n`,
+    '/etc/sysconfig/network-scripts/ifcfg-eth0':
+      'DEVICE=eth0\n' +
+      'BOOTPROTO=static\n' +
+      `IPADDR=${ip}\n` +
+      `NETMASK=${netmask(Number(prefix))}\n` +
+      'ONBOOT=yes\n',
     '/etc/hosts': `127.0.0.1\t\tlocalhost.localdomain localhost\n${ip}\t\t${hostname}\n`,
     '/proc/xen/capabilities': 'control_d\n',
     '/etc/xen/xend-config.sxp': '(network-script network-bridge)\n(vif-script vif-bridge)\n',

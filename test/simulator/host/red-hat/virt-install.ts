@@ -65,7 +65,11 @@ export const virtInstall: Handler = ({ world, machine: { tree, state }, args, mi
   midway();
   tree.write(`/etc/xen/${name}`, domainFile({ name, uuid, ram, disk: file, mac: mac.toLowerCase(), bridge }));
   return ok(
-    `\n\nStarting install...\nCreating domain...                                                 0 B 00:04\nDomain installation still in progress. You can reconnect to\nthe console to complete the installation process.\n`,
+    '\n\n' +
+      'Starting install...\n' +
+      'Creating domain...                                                 0 B 00:04\n' +
+      'Domain installation still in progress. You can reconnect to\n' +
+      'the console to complete the installation process.\n',
   );
 };
 

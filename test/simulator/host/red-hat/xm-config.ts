@@ -65,7 +65,10 @@ export function xmlOf(
     ...disks.map(({ path, dev }) => `<disk><source file='${path}'/><target dev='${dev}'/></disk>`),
     ...cards.map(({ mac, bridge }) => `<interface><mac address='${mac}'/><source bridge='${bridge}'/></interface>`),
   ];
-  return `<domain type='xen'><name>${name}</name><uuid>${uuid}</uuid><memory unit='MiB'>${memory}</memory><vcpu>${vcpus}</vcpu><bootloader>${bootloader}</bootloader><devices>${devices.join('')}</devices></domain>`;
+  return (
+    `<domain type='xen'><name>${name}</name><uuid>${uuid}</uuid><memory unit='MiB'>${memory}</memory>` +
+    `<vcpu>${vcpus}</vcpu><bootloader>${bootloader}</bootloader><devices>${devices.join('')}</devices></domain>`
+  );
 }
 
 const token = /\s+|#[^\n]*|\\\n|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|[A-Za-z_]\w*|\d+|[[\],=]|./gy;

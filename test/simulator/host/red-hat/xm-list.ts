@@ -31,7 +31,8 @@ export function listText(world: World, only: readonly string[]): string | undefi
   if (found.length < only.length) return undefined;
   const lines = found.map(
     ({ name, id, memory, vcpus, letters: state, time }) =>
-      `${name.padEnd(40)} ${String(id).padStart(3)} ${String(memory).padStart(8)} ${String(vcpus).padStart(5)} ${state} ${time.toFixed(1).padStart(7)}\n`,
+      `${name.padEnd(40)} ${String(id).padStart(3)} ${String(memory).padStart(8)} ` +
+      `${String(vcpus).padStart(5)} ${state} ${time.toFixed(1).padStart(7)}\n`,
   );
   return `Name                                      ID Mem(MiB) VCPUs State   Time(s)\n${lines.join('')}`;
 }

@@ -13,7 +13,9 @@ export const xm: Handler = (call) => {
   if (!Object.hasOwn(verbs, verb))
     return fail(
       1,
-      `Error: Subcommand ${verb} not found!\nUsage: xm <subcommand> [args]\n\nFor complete list of subcommands run: xm help`,
+      `Error: Subcommand ${verb} not found!\n` +
+        'Usage: xm <subcommand> [args]\n\n' +
+        'For complete list of subcommands run: xm help',
     );
   if (call.machine.state.services.xend === undefined)
     return fail(1, 'Error: Unable to connect to xend: Connection refused. Is xend running?');

@@ -40,7 +40,10 @@ export const oldFenceXvm: Handler = ({ world, machine, args }) => {
   const answer = request(world, machine, asked);
   if (!answer) return timedOut(said, Number(options.value('-t') ?? 30));
   if (debug > 0)
-    said += `${challenge}Responding to TCP challenge\nTCP Exchange + Authentication done... \nWaiting for return value from XVM host\n`;
+    said +=
+      `${challenge}Responding to TCP challenge\n` +
+      'TCP Exchange + Authentication done... \n' +
+      'Waiting for return value from XVM host\n';
   return { code: answer.code, stdout: `${said}Remote: Operation ${answer.code === 0 ? 'was successful' : 'failed'}\n` };
 };
 

@@ -3,7 +3,10 @@ import { BrokenRule } from '../../agent.ts';
 import { sayLeft } from '../../processes.ts';
 import type { AgentSituation } from '../../situation.ts';
 
-/** lab plays this before it starts the earlier primitives of a group, because Pacemaker probes each resource on each node. */
+/**
+ * lab plays this before it starts the earlier primitives of a group,
+ * because Pacemaker probes each resource on each node.
+ */
 export const neverRan: AgentSituation = {
   title: 'probe and stop where nothing runs',
   says: 'probe and stop where nothing runs',
