@@ -12,7 +12,16 @@ const rooms = {
   'src/doctor': ['src/model', 'src/formats', 'src/config', 'src/steps', 'src/doctor/checks', 'src/drivers'],
   'src/faults': ['src/model', 'src/config', 'src/drivers', 'src/sandbox'],
   'src/sandbox': ['src/model', 'src/formats', 'src/config', 'src/facts', 'src/steps', 'src/engine', 'src/hosts'],
-  recipes: ['src/model', 'src/formats', 'src/config', 'src/facts', 'src/steps', 'src/doctor/checks', 'src/drivers', 'src/faults'],
+  recipes: [
+    'src/model',
+    'src/formats',
+    'src/config',
+    'src/facts',
+    'src/steps',
+    'src/doctor/checks',
+    'src/drivers',
+    'src/faults',
+  ],
   'src/report': ['src/model', 'src/formats', 'src/drivers'],
 };
 // A run may also start and stop the hosts of a sandbox.
@@ -23,7 +32,10 @@ for (const floor of ['src/labs', 'src/context', 'src/api', 'src/experiment']) ro
 const inside = (room) => `^${room}/`;
 
 /** The folders inside a room that are rooms themselves, such as recipes/runs. */
-const withOwnRule = (room) => Object.keys(rooms).filter((other) => other.startsWith(`${room}/`)).map(inside);
+const withOwnRule = (room) =>
+  Object.keys(rooms)
+    .filter((other) => other.startsWith(`${room}/`))
+    .map(inside);
 
 /** Everybody may quote commands, because hints have words of guests. Everybody may name a chapter in a hint. */
 const forAll = '^(src/hosts/quote|recipes/ids)\\.ts$';

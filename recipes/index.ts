@@ -20,7 +20,8 @@ import { leaving } from './guests/leaving.ts';
 import { resourceStepsOf, usersResources } from './cluster/users-resources.ts';
 
 /**
- * What `lab up` does: the chapters of the cookbook. Chapters that the cookbook lacks are in `more/`.
+ * What `lab up` does: the chapters of the cookbook.
+ * Those that the cookbook lacks are in the folders guests/, hosts/ and cluster/.
  * Unlike the cookbook, lab gives the guests their key before they boot, and tests fencing before it starts the cluster.
  * In each file, "quoted words" are the cookbook's. A line with `$` names a command of lab, and the file that runs it.
  * @param sandbox the steps that make the sandbox, which come first

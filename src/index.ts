@@ -1,11 +1,10 @@
-export { openLab } from './api/open-lab.ts';
+export { type GuestHandle, type LabEvent, type LabHandle, type LabOptions, openLab } from './api/open-lab.ts';
 export { type RecordedLab, useLab, type UseLabOptions } from './experiment/use-lab.ts';
 
-export type { Examination } from './context/examination.ts';
+export type { Examination } from './doctor/examine.ts';
 export type { BegunFault, FaultOptions } from './api/fault.ts';
 export type { Forward } from './api/forward.ts';
 export type { GuestShell } from './api/guest-shell.ts';
-export type { GuestHandle, LabEvent, LabHandle, LabOptions } from './api/lab-handle.ts';
 export type { Question } from './context/session.ts';
 export type { GuestStatus, Status } from './api/status.ts';
 export type { Wanted } from './api/wait.ts';

@@ -1,27 +1,31 @@
+import { isDevice, type Lab, type LabOnHost } from '../../src/config/lab.ts';
+import { hostPaths, labsDirectory } from '../../src/config/paths.ts';
 import { driversFor } from '../../src/drivers/index.ts';
 import { endFaults } from '../../src/faults/begun.ts';
 import { filterAsync, flatMapAsync } from '../../src/model/at-once.ts';
 import { type Change, command, textOf } from '../../src/model/change.ts';
 import type { HostName, Reader } from '../../src/model/host.ts';
-import type { Chapter, Readers, Node, Step } from '../../src/model/step.ts';
-import { isDevice, type Lab, type LabOnHost } from '../../src/config/lab.ts';
-import { hostPaths, labsDirectory } from '../../src/config/paths.ts';
+import type { Chapter, Node, Readers, Step } from '../../src/model/step.ts';
+import { sandboxDestroyed } from '../../src/sandbox/box/stop.ts';
 import { readClaims } from '../../src/steps/claims.ts';
 import { directoriesTo, directoryOf, markOn, unfinished, withoutMarked } from '../../src/steps/marks.ts';
 import { isCopy, withoutOwnFile } from '../../src/steps/own-file.ts';
 import { withoutServices } from '../../src/steps/own-services.ts';
 import { placesOn, step } from '../../src/steps/step.ts';
 import { withoutSystem } from '../../src/steps/system-on-device.ts';
-import { endOfFaults } from '../ids.ts';
-import { withSuffix } from '../hosts/another-host.ts';
 import { byOurInstaller, defaultDomainFile } from '../3-the-default-image.ts';
 import { clusterStopped } from '../cluster/stop-cluster.ts';
+import { withSuffix } from '../hosts/another-host.ts';
+import { endOfFaults } from '../ids.ts';
+
+/** `lab destroy` in a sandbox: removes the hosts, with everything in them. */
+export const destroySandboxRun = (lab: Lab): readonly Chapter[] => [sandboxDestroyed(lab)];
 
 /**
- * Removes everything with this lab's mark, and restores what was there before lab. Stops the cluster software first, so
- * that the cluster fences no guest for leaving.
- * @param silent the hosts that do not answer. Their guests may still run. So lab keeps the shared disks, and its own directory
- * with the keys on the first host
+ * `lab destroy` on hosts of the user: removes everything with this lab's mark, and restores what was there before lab.
+ * Stops the cluster software first, so that the cluster fences no guest for leaving.
+ * @param silent the hosts that do not answer. Their guests may still run.
+ * So lab keeps the shared disks, and its own directory with the keys on the first host
  */
 export function destroy(lab: Lab, silent: ReadonlyMap<HostName, unknown> = new Map()): Chapter {
   const toolstack = driversFor(lab).hypervisor;
@@ -51,7 +55,10 @@ export function destroy(lab: Lab, silent: ReadonlyMap<HostName, unknown> = new M
   return { id: 'destroy', title: 'Destroy the lab', nodes: [...ended, ...cluster, ...domains, ...hosts, ...files] };
 }
 
-/** Removes the files of a lab from its host. The lab's own directory goes last, because lab needs it to find everything else. */
+/**
+ * Removes the files of a lab from its host.
+ * The lab's own directory goes last, because lab needs it to find everything else.
+ */
 function filesGone(lab: LabOnHost, domains: readonly Node[], allHostsAnswer: boolean): readonly Node[] {
   const isFirst = lab.host === lab.firstHost;
   const removesDisks = !lab.image.shared || (isFirst && allHostsAnswer);
@@ -101,7 +108,8 @@ async function markedFiles({ host }: Readers, lab: Lab, directories: readonly st
     flatMapAsync(guestsOnDevices, ({ disk, uuid }) => withoutSystem(host, disk, uuid)),
     ownDomainFiles(host, lab),
   ]);
-  // virt-install writes the default domain file without a mark. The file belongs to this lab if the lab made the image, and the file has the uuid of the image.
+  // virt-install writes the default domain file without a mark.
+  // The file belongs to this lab if the lab made the image, and the file has the uuid of the image.
   const isOurs = imageOwner === lab.name && byOurInstaller(textOf(defaultFileBytes) ?? '', lab.image);
   return [
     ...(isOurs ? [command(['rm', '-f', defaultFile], { destroys: defaultFile })] : []),
@@ -112,7 +120,10 @@ async function markedFiles({ host }: Readers, lab: Lab, directories: readonly st
   ];
 }
 
-/** Adds to the loss of a file which domains of others use it, such as a clone of a guest. The user reads this before the question. */
+/**
+ * Adds to the loss of a file which domains of others use it, such as a clone of a guest.
+ * The user reads this before the question.
+ */
 function namingUsers(change: Change, users?: ReadonlyMap<string, readonly string[]>): Change {
   if (change.is !== 'command' || change.destroys === undefined) return change;
   const names = users?.get(change.destroys) ?? [];
@@ -137,7 +148,10 @@ async function ownDomainFiles(host: Reader, lab: Lab): Promise<readonly Change[]
   return (await Promise.all(files.map((path) => withoutOwnFile(host, lab.name, path)))).flat();
 }
 
-/** Disables the multicast queriers that labs enabled on the bridges of others, unless another lab may use the same bridge. */
+/**
+ * Disables the multicast queriers that labs enabled on the bridges of others,
+ * unless another lab may use the same bridge.
+ */
 async function withoutQueriers(host: Reader, lab: Lab): Promise<readonly Change[]> {
   const { querier, run } = hostPaths(lab);
   const [labs = [], notes = []] = await Promise.all([host.list(labsDirectory), host.list(run)]);
@@ -177,7 +191,8 @@ async function unusedDirectories(
   const earlierChanges = hasFilesLeft ? await flatMapAsync(earlier, (one) => one.missing(readers)) : [];
   const removedFiles = new Set(earlierChanges.flatMap(removedBy));
   const goes = (path: string) => removable.has(path) || removedFiles.has(path);
-  // A directory also counts as empty if lab removes everything in it. The paths are sorted, so its subdirectories came before.
+  // A directory also counts as empty if lab removes everything in it.
+  // The paths are sorted, so its subdirectories came before.
   for (const [n, path] of paths.entries())
     if (marked.includes(path) && names[n]?.every((name) => goes(`${path}/${name}`))) removable.add(path);
   return [...leftovers, ...removable].map((path) => command(['rmdir', path]));
@@ -192,7 +207,8 @@ async function ownDirectory({ host }: Readers, lab: Lab): Promise<readonly Chang
   const { state } = hostPaths(lab);
   const labs = await host.list(labsDirectory);
   const others = labs?.filter((name) => name !== lab.name) ?? [];
-  // lab removes nothing if only other labs have a directory there. lab does remove an empty directory of all labs, because a killed run may have left it.
+  // lab removes nothing if only other labs have a directory there.
+  // lab does remove an empty directory of all labs, because a killed run may have left it.
   if (labs === undefined || (labs.length > 0 && labs.length === others.length)) return [];
   const path = others.length === 0 ? labsDirectory : state;
   return [command(['rm', '-rf', '--one-file-system', path], { destroys: state })];

@@ -4,7 +4,7 @@ import type { Chapter, Node } from '../../src/model/step.ts';
 export const copiesMounts = ({ id }: Pick<Node, 'id'>): boolean => id.startsWith('6.mounts-');
 
 /** Whether a step gives a box the mounted directories. */
-export const sharesMounts = ({ id }: Pick<Node, 'id'>): boolean => id.startsWith('sandbox.mounts');
+const sharesMounts = ({ id }: Pick<Node, 'id'>): boolean => id.startsWith('sandbox.mounts');
 
 /** One of these two kinds of steps alone. Empty if the lab has none of them. */
 export const mountsRun = (chapters: readonly Chapter[], part: 'shares' | 'copies'): readonly Chapter[] =>

@@ -1,24 +1,24 @@
-import { destroyRun } from '../../recipes/runs/destroy-run.ts';
 import { rm } from 'node:fs/promises';
+import { destroy } from '../../recipes/runs/destroy.ts';
 import { hostPaths } from '../config/paths.ts';
+import { type Context, withContext } from '../context/context.ts';
+import { tellIfUnknown } from '../context/no-lab.ts';
+import { endUnusedConnections } from '../context/places/users-hosts.ts';
+import { runChapters, type RunChoices } from '../context/run.ts';
+import { notify, resumeCommand, type Session } from '../context/session.ts';
+import { type ChosenLab, copyInNote, noteOfName } from '../labs/find-lab.ts';
+import { writtenLab } from '../labs/lab-file.ts';
+import { answersPath, forgetLab, labNotes, sshDirectory } from '../labs/notes.ts';
+import { showHosts } from '../labs/where.ts';
 import { textOf } from '../model/change.ts';
 import { BadInput, LabError } from '../model/errors.ts';
 import { directoryOf } from '../steps/marks.ts';
-import { type Context, withContext } from '../context/context.ts';
-import { copyInNote, noteOfName } from '../labs/find-lab.ts';
-import { writtenLab } from '../labs/lab-file.ts';
-import { tellIfUnknown } from '../context/no-lab.ts';
-import { answersPath } from '../context/outside-files.ts';
-import { endUnusedConnections } from '../context/places/users-hosts.ts';
-import { resumeCommand } from '../context/resume.ts';
-import { type RunChoices, runChapters } from '../context/run.ts';
-import { forgetLab } from '../context/remember.ts';
 import { removeSandbox } from './sandbox.ts';
-import { type ChosenLab, notify, type Session } from '../context/session.ts';
-import { sshDirectory } from './ssh-config.ts';
-import { showHosts } from '../labs/where.ts';
 
-/** Deletes everything that lab made. @throws what `runChapters` throws; LabError if a host does not answer, so that something is left */
+/**
+ * Deletes everything that lab made.
+ * @throws what `runChapters` throws; LabError if a host does not answer, so that something is left
+ */
 export async function destroyLab(given: Session, choices: RunChoices = {}): Promise<void> {
   const { name } = given;
   // If the user has named this lab, it does not matter who made it.
@@ -34,13 +34,13 @@ export async function destroyLab(given: Session, choices: RunChoices = {}): Prom
       return endUnusedConnections(lab);
     }
     await tellIfUnknown(context);
-    await runChapters(context, destroyRun(lab, silent), { ...run, last: true });
+    await runChapters(context, [destroy(lab, silent)], { ...run, last: true });
     for (const { message } of silent.values()) notify(given, message);
     if (silent.size > 0) throw whatIsLeft(context);
     if (choices.dryRun) return;
     await hosts.close();
     await endUnusedConnections(lab);
-    for (const path of [answersPath(context.journal.path), sshDirectory(context)])
+    for (const path of [answersPath(context.journal.path), sshDirectory(context.state)])
       await rm(path, { force: true, recursive: true });
     if (!context.isSimulated) await forgetLab({ name: lab.name, where: showHosts(lab) }, session.env);
   };
@@ -59,15 +59,16 @@ function whatIsLeft({ session, lab, silent }: Context): LabError {
 }
 
 /**
- * The lab with this name, from the copy of lab.yaml in its note, or else from the copy on its host. lab does not read the
- * copy in a sandbox: root in the sandbox may have changed it, so that lab would delete files of this machine.
+ * The lab with this name, from the copy of lab.yaml in its note, or else from the copy on its host. lab does not read
+ * the copy in a sandbox: root in the sandbox may have changed it, so that lab would delete files of this machine.
  * @throws BadInput if no lab can have this name
  */
 export async function labOfName(name: string, session: Session): Promise<ChosenLab> {
-  const note = noteOfName(name, session);
+  const note = noteOfName(name, session, labNotes(session.env));
   if (note) return copyInNote(note);
   const { host } = session;
-  // With this lab, `lab destroy` finds only files at their default paths. lab.yaml must name a guest, so `molly` is a placeholder.
+  // With this lab, `lab destroy` finds only files at their default paths.
+  // lab.yaml must name a guest, so `molly` is a placeholder.
   const byDefault = { file: '--name', source: JSON.stringify({ name, guests: { molly: {} } }), host };
   const readCopy = async ({ lab, hosts, sandbox }: Context) => {
     if (sandbox) return byDefault;

@@ -1,23 +1,21 @@
 import { chosenChapters } from '../../recipes/runs/up.ts';
 import { type Cause, typedCommand } from '../doctor/checks/check.ts';
-import { checksOf, diagnose } from '../doctor/examine.ts';
+import { checksOf, diagnose, type Examination } from '../doctor/examine.ts';
 import { doctorChapter } from '../doctor/fix.ts';
 import { onHost } from '../config/lab.ts';
 import { type Context, withContext } from '../context/context.ts';
 import { findingsOf, readersOfDoctor } from '../context/diagnosis.ts';
-import type { Examination } from '../context/examination.ts';
 import { assertExists } from '../context/no-lab.ts';
 import { askForOutsideFiles } from '../context/outside-files.ts';
-import { resumeCommand } from '../context/resume.ts';
-import { runAtWork, showRunAtWork } from '../context/run-at-work.ts';
-import { runChapters } from '../context/run.ts';
-import { emit, notify, type Session } from '../context/session.ts';
+import { emit, notify, resumeCommand, type Session } from '../context/session.ts';
+import { runAtWork, runChapters, showRunAtWork } from '../context/run.ts';
 import { showHosts } from '../labs/where.ts';
 
 /**
- * Checks fencing layer by layer. Without `fix`, it only reads, needs no lock, and fences nobody. Each examination is an event too.
- * @param fix whether to repair one cause after the other, as far as lab can. A cause may leave another one behind: while fence_virtd is
- * stopped, the fencing resources fail
+ * Checks fencing layer by layer. Without `fix`, it only reads, needs no lock, and fences nobody.
+ * Each examination is an event too.
+ * @param fix whether to repair one cause after the other, as far as lab can.
+ * A cause may leave another one behind: while fence_virtd is stopped, the fencing resources fail
  * @returns the last examination
  * @throws what `runChapters` throws, if the repair fails
  */
@@ -61,7 +59,8 @@ async function cure(context: Context, cause: Cause, layer: string): Promise<bool
   }
   if (!repair) await askForOutsideFiles(context, {});
   const chaptersToRun = repair ? [repair] : chosenChapters(context.chapters(), chapters);
-  // `yes`, because --fix agrees to the cure. This is safe: no cure runs a chapter that removes guests or makes their disks.
+  // `yes`, because --fix agrees to the cure.
+  // This is safe: no cure runs a chapter that removes guests or makes their disks.
   await runChapters(context, chaptersToRun, { yes: true, brief: true, mends: true, command: 'lab doctor --fix' });
   return true;
 }

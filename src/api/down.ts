@@ -1,17 +1,18 @@
-import { downRun, hostDownRun, sandboxIsOff } from '../../recipes/runs/down-run.ts';
-import { hostNamed } from '../config/named.ts';
+import { once } from 'node:events';
+import { down, hostDownRun, sandboxIsOff } from '../../recipes/runs/down.ts';
+import { hostNamed } from '../config/lab.ts';
+import { type Context, withContext } from '../context/context.ts';
+import { tellIfAbsent, tellIfElsewhere, tellIfUnknown } from '../context/no-lab.ts';
+import { runChapters, type RunChoices } from '../context/run.ts';
+import type { Session } from '../context/session.ts';
+import { isAlive } from '../drivers/hypervisors/hypervisor-driver.ts';
+import { driversFor } from '../drivers/index.ts';
 import { filterAsync } from '../model/at-once.ts';
-import { badInput, LabError } from '../model/errors.ts';
+import { badInput, ifReachable, LabError } from '../model/errors.ts';
 import type { HostName } from '../model/host.ts';
 import type { Chapter } from '../model/step.ts';
 import { boxesOf } from '../sandbox/box/paths.ts';
 import { runningPid } from '../sandbox/running-pid.ts';
-import { type Context, withContext } from '../context/context.ts';
-import { tellIfAbsent, tellIfUnknown } from '../context/no-lab.ts';
-import { type RunChoices, runChapters } from '../context/run.ts';
-import { tellIfElsewhere } from './sandbox.ts';
-import type { Session } from '../context/session.ts';
-import { guestsWithoutLogin } from './without-login.ts';
 
 /**
  * Stops the cluster, then the guests.
@@ -29,7 +30,10 @@ export async function bringDown(session: Session, choices: RunChoices = {}, host
   });
 }
 
-/** The names of the hosts that lab makes, and that do not run. A host that does not answer may still run, so lab looks for its process. */
+/**
+ * The names of the hosts that lab makes, and that do not run.
+ * A host that does not answer may still run, so lab looks for its process.
+ */
 async function boxesThatAreOff({ lab, hosts, sandbox }: Context): Promise<readonly HostName[]> {
   if (!sandbox) return [];
   const machine = hosts.host(sandbox.machine.name);
@@ -40,10 +44,10 @@ async function boxesThatAreOff({ lab, hosts, sandbox }: Context): Promise<readon
 /** Stops the guests that may run. @param off the hosts that do not run @throws LabError if only some hosts are off */
 async function allGuests(context: Context, off: readonly HostName[]): Promise<readonly Chapter[]> {
   const { lab, sandbox } = context;
-  if (!sandbox || off.length === 0) return downRun(lab, await guestsWithoutLogin(context));
+  if (!sandbox || off.length === 0) return [down(lab, await guestsWithoutLogin(context))];
   if (off.length < lab.hosts.length) {
     // A cluster of hosts starts the guests of a host that is off on another one.
-    if (lab.hostCluster !== 'none') return downRun(lab, await guestsWithoutLogin(context));
+    if (lab.hostCluster !== 'none') return [down(lab, await guestsWithoutLogin(context))];
     // Pacemaker does not stop before it has fenced the lost guests, and only their host can confirm that.
     throw new LabError(`lab cannot stop the cluster while a host is off: ${off.join(', ')}`, 'first start it: lab up');
   }
@@ -57,4 +61,34 @@ function oneHost({ lab }: Context, name: string, off: readonly HostName[]): read
   if (lab.hostCluster !== 'none') return hostDownRun(lab, host, off.includes(name));
   const says = `found ${name}, and the hosts are no cluster that could move its guests`;
   throw badInput('--host', says, 'move each of them: lab move GUEST HOST');
+}
+
+/** In milliseconds, for the reference machine. ssh itself would wait a minute for a guest that is frozen. */
+const loginTimeoutMs = 4000;
+
+/** The names of the guests that run or are paused, and to which lab cannot log in. */
+export async function guestsWithoutLogin({ lab, hosts, slowness }: Context): Promise<readonly HostName[]> {
+  const { stateOf } = driversFor(lab).hypervisor;
+  const states = await Promise.all(
+    [...lab.guests, ...lab.leaving].map(async ({ name, host }) => {
+      return { name, state: await ifReachable(() => stateOf(hosts.host(host), { name })) };
+    }),
+  );
+  const alive = states.filter(({ state }) => isAlive(state));
+  if (alive.length === 0) return [];
+  const late = new AbortController();
+  const timeout = once(late.signal, 'abort').then(() => undefined);
+  const timer = setTimeout(() => late.abort(), loginTimeoutMs * (await slowness()));
+  const logIn = async (name: HostName) => {
+    const root = await ifReachable(() => hosts.host(name).stat('/'));
+    // Many logins at once are slow. So each answer gives the other guests more time.
+    if (root) timer.refresh();
+    return root;
+  };
+  const silent = await filterAsync(
+    alive,
+    async ({ name, state }) => state === 'paused' || !(await Promise.race([logIn(name), timeout])),
+  ).finally(() => clearTimeout(timer));
+  for (const { name } of silent) await hosts.forget(name);
+  return silent.map(({ name }) => name);
 }

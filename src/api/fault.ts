@@ -9,12 +9,15 @@ import { mustRun } from '../model/must-run.ts';
 import { type Context, withContext } from '../context/context.ts';
 import { assertOurs } from '../context/run.ts';
 import type { Session } from '../context/session.ts';
-import { assertResource, quorateView } from './wait-for-view.ts';
+import { assertResource, quorateView } from './wait.ts';
 import { assertExists } from '../context/no-lab.ts';
 import type { Lab } from '../config/lab.ts';
 
 export interface FaultOptions {
-  /** How long the fault lasts, in milliseconds. Default: 10 minutes. The host ends it then, also if this process has ended. */
+  /**
+   * How long the fault lasts, in milliseconds. Default: 10 minutes.
+   * The host ends it then, also if this process has ended.
+   */
   readonly forMs?: number;
   /** The other options of `lab fault NAME`: `oneWay: true` for `--one-way`, `network: 'ring'` for `--network ring`. */
   readonly [option: string]: string | number | boolean | undefined;
@@ -24,7 +27,10 @@ export interface FaultOptions {
 export interface BegunFault {
   /** `pause frederick, until 14:03:10` */
   readonly says: string;
-  /** What the cluster should do now. Undefined if the fault hits a guest outside the cluster, or a service without Pacemaker. */
+  /**
+   * What the cluster should do now.
+   * Undefined if the fault hits a guest outside the cluster, or a service without Pacemaker.
+   */
   readonly see?: string;
   /** Set if lab looked at the effect of the fault, and saw none. It tells what lab saw. */
   readonly noEffect?: string;
@@ -104,7 +110,8 @@ async function inflict({ hosts }: Context, name: string, fault: Fault, asked: As
     const hasFailed = proof && (await hosts.host(proof.on).run(proof.argv)).code !== 0;
     return { says, noEffect: hasFailed ? proof.otherwise : undefined };
   } catch (error) {
-    // The fault may have begun on some of the hosts. On the others, these commands fail, so their exit codes tell nothing.
+    // The fault may have begun on some of the hosts.
+    // On the others, these commands fail, so their exit codes tell nothing.
     for (const [host, argv] of commands.end) await hosts.host(host).run(argv);
     if (!(error instanceof CommandFailed)) throw error;
     const why = error.stderr.trim() || `exit code ${error.code}`;
@@ -112,12 +119,17 @@ async function inflict({ hosts }: Context, name: string, fault: Fault, asked: As
   }
 }
 
-/** Undefined for a lab with several hosts, because all hosts get the same rules, and their ports have the same names. */
+/**
+ * Undefined for a lab with several hosts, because all hosts get the same rules, and their ports have the same names.
+ */
 async function portsIn({ lab, hosts }: Context): Promise<Asked['ports']> {
   return lab.hosts.length === 1 ? driversFor(lab).hypervisor.cards(hosts.host(lab.firstHost.name)) : undefined;
 }
 
-/** Where a resource is promoted, or else runs. @throws BadInput if there is no such resource; LabError if it does not run */
+/**
+ * Where a resource is promoted, or else runs.
+ * @throws BadInput if there is no such resource; LabError if it does not run
+ */
 async function instanceOf(context: Context, resource: string): Promise<Instance> {
   const view = await quorateView(context);
   assertResource(view, resource);

@@ -4,7 +4,7 @@ import { createRequire } from 'node:module';
 import type { Writable } from 'node:stream';
 import type * as Zx from 'zx/core';
 import { quote } from '../hosts/quote.ts';
-import { guestNamed } from '../config/named.ts';
+import { guestNamed } from '../config/lab.ts';
 import { badInput, LabError } from '../model/errors.ts';
 import type { Argv } from '../model/host.ts';
 import { withContext } from '../context/context.ts';
@@ -14,7 +14,8 @@ import { driversFor } from '../drivers/index.ts';
 
 /**
  * The `$` of zx (https://google.github.io/zx/process-promise). It runs its commands with bash in a guest, as root.
- * As in zx, a command with an exit code other than 0 rejects with a `ProcessOutput`. The exit code is 255 if the guest is off, or lab cannot reach it.
+ * As in zx, a command with an exit code other than 0 rejects with a `ProcessOutput`.
+ * The exit code is 255 if the guest is off, or lab cannot reach it.
  *
  * It differs from a local `$` in these ways:
  * - It is quiet, and its stdio is always pipes.
@@ -33,10 +34,15 @@ export type OnCall = (text: string) => () => void;
 /** Loads zx at its first use, because no command of lab needs it. */
 const loadZx = () => createRequire(import.meta.url)('zx/core') as typeof Zx;
 
-/** zx needs a process at once, but lab must first connect to the host. So this shell waits for its command on descriptor 3. */
+/**
+ * zx needs a process at once, but lab must first connect to the host.
+ * So this shell waits for its command on descriptor 3.
+ */
 const waitForCommand = 'eval "exec $(cat <&3) 3<&-"';
 
-/** The options that zx itself gives to bash. Without --norc, bash reads ~/.bashrc because sshd has started it (bash(1)). */
+/**
+ * The options that zx itself gives to bash. Without --norc, bash reads ~/.bashrc because sshd has started it (bash(1)).
+ */
 const bash = ['bash', '--norc', '-euo', 'pipefail', '-c'] as const;
 
 /** The `$` for the guest with this name. */

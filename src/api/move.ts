@@ -3,16 +3,18 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { move } from '../../recipes/runs/move.ts';
 import { driversFor } from '../drivers/index.ts';
-import { guestNamed, hostNamed } from '../config/named.ts';
+import { guestNamed, hostNamed } from '../config/lab.ts';
 import { LabError } from '../model/errors.ts';
 import { type Context, withContext } from '../context/context.ts';
-import { type RunChoices, runChapters } from '../context/run.ts';
+import { runChapters, type RunChoices } from '../context/run.ts';
 import type { Session } from '../context/session.ts';
 
 interface Moved {
   /** Whether the guest was on that host before. */
   readonly wasThere: boolean;
-  /** The longest time in which the guest answered no ping, in milliseconds. Undefined if it is off, and after a dry run. */
+  /**
+   * The longest time in which the guest answered no ping, in milliseconds. Undefined if it is off, and after a dry run.
+   */
   readonly pauseMs?: number;
 }
 
@@ -48,7 +50,8 @@ const betweenPings = 50;
 
 /**
  * Pings a guest 20 times a second from the first host of the lab.
- * @returns a function that stops the pings. It returns the longest time without an answer, in milliseconds; undefined without any
+ * @returns a function that stops the pings.
+ * It returns the longest time without an answer, in milliseconds; undefined without any
  */
 async function pinging({ lab, hosts }: Context, address: string): Promise<() => Promise<number | undefined>> {
   const ping = ['ping', '-i', String(betweenPings / 1000), '-w', '3600', address] as const;

@@ -14,9 +14,16 @@ import { cacheEntriesOf, cacheEntryRemoval } from '../sandbox/cache.ts';
 import { diskUsage, ifReadable, labsWithBox } from '../sandbox/labs.ts';
 import { runningBoxes } from '../sandbox/running-boxes.ts';
 import { distinctMachines, here, isSameMachine, withMachine } from '../labs/machines.ts';
-import { labNotes, type MachineNote, machineNotes, pathOfMachineNote } from '../labs/notes.ts';
+import {
+  filesAbout,
+  forgetLab,
+  labNotes,
+  type MachineNote,
+  machineNotes,
+  pathOfMachineNote,
+  removeIfEmpty,
+} from '../labs/notes.ts';
 import { mustAgree } from '../context/questions.ts';
-import { filesAbout, forgetLab, removeIfEmpty } from '../context/remember.ts';
 import { notify, type Session } from '../context/session.ts';
 
 /** An entry of a cache that no lab uses. `lab prune --json` prints it, so its keys must not be renamed. */

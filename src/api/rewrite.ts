@@ -25,7 +25,10 @@ function diskForXml(spec: string) {
   throw badInput('--disk', `found ${part}, expected only target, format, vdev, access and devtype for libvirt XML`);
 }
 
-/** Edits a Xen domain file or libvirt XML. Keeps the encoding, because comments in old files are often not UTF-8. @throws BadInput */
+/**
+ * Edits a Xen domain file or libvirt XML. Keeps the encoding, because comments in old files are often not UTF-8.
+ * @throws BadInput
+ */
 export function rewritten(bytes: Buffer, options: RewriteOptions, file: string): Buffer {
   const { name, uuid, disk, vif, annotate = false } = options;
   const isUtf8 =

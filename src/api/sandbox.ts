@@ -1,23 +1,19 @@
-import { destroySandboxRun } from '../../recipes/runs/destroy-run.ts';
-import { downRun, sandboxDownRun } from '../../recipes/runs/down-run.ts';
+import { destroySandboxRun } from '../../recipes/runs/destroy.ts';
+import { down, sandboxDownRun } from '../../recipes/runs/down.ts';
 import { hostsRun } from '../../recipes/runs/up.ts';
+import { type Context, type Opening, withContext } from '../context/context.ts';
+import { tellIfAbsent, tellIfElsewhere } from '../context/no-lab.ts';
+import { runChapters, type RunChoices } from '../context/run.ts';
+import type { Session } from '../context/session.ts';
+import { forgetLab, labNotes, noteOfLab } from '../labs/notes.ts';
+import { showHosts } from '../labs/where.ts';
 import { badInput, ifReachable } from '../model/errors.ts';
 import { mustRun } from '../model/must-run.ts';
 import { sh } from '../model/sh.ts';
-import { logoutWarning } from '../sandbox/box/logout.ts';
 import type { BoxPaths } from '../sandbox/box/paths.ts';
-import { boxElsewhere } from '../sandbox/running-boxes.ts';
-import { guestsWithoutLogin } from './without-login.ts';
 import { runningPid } from '../sandbox/running-pid.ts';
-import { type Context, type Opening, withContext } from '../context/context.ts';
-import { tellIfAbsent } from '../context/no-lab.ts';
-import { labNotes } from '../labs/notes.ts';
-import { withPulledImages } from '../context/oci-images.ts';
-import { askForOutsideFiles } from '../context/outside-files.ts';
-import { forgetLab, rememberLab } from '../context/remember.ts';
-import { type RunChoices, runChapters } from '../context/run.ts';
-import { notify, type Session } from '../context/session.ts';
-import { showHosts } from '../labs/where.ts';
+import { guestsWithoutLogin } from './down.ts';
+import { prepareUp } from './up.ts';
 
 /** As `withContext`. @throws BadInput if lab makes no host for this lab */
 export function withSandbox<T>(
@@ -36,10 +32,7 @@ export function withSandbox<T>(
 /** Builds and starts the hosts. */
 export function sandboxUp(session: Session, choices: RunChoices): Promise<void> {
   const work = async (opened: Context) => {
-    await tellOfLogout(opened);
-    await askForOutsideFiles(opened, choices);
-    const context = await withPulledImages(opened, choices);
-    if (!choices.dryRun) await rememberLab(context);
+    const context = await prepareUp(opened, choices);
     await runChapters(context, hostsRun(context.chapters()), {
       ...choices,
       command: 'lab sandbox up',
@@ -54,7 +47,7 @@ export const sandboxDown = (session: Session): Promise<void> =>
   withSandbox(session, async (context, sandbox) => {
     if (await tellIfAbsent(context)) return;
     const pid = await runningPid(context.hosts.host(sandbox.machine.name), sandbox);
-    const guests = pid === undefined ? [] : downRun(context.lab, await guestsWithoutLogin(context));
+    const guests = pid === undefined ? [] : [down(context.lab, await guestsWithoutLogin(context))];
     await runChapters(context, sandboxDownRun(context.lab, guests), { command: 'lab sandbox down' });
   });
 
@@ -77,24 +70,11 @@ export const sandboxStatus = (session: Session) =>
     return { lab: lab.name, running: pid !== undefined, ...whileRunning, state, serial, cache };
   });
 
-/** Tells the user if the boxes depend on a login. */
-export async function tellOfLogout({ session, hosts, sandbox }: Context): Promise<void> {
-  const warning = sandbox && (await logoutWarning(hosts.host(sandbox.machine.name), sandbox.machine));
-  if (warning !== undefined) notify(session, warning);
-}
-
-/** Tells the user if a sandbox with this lab's name belongs to another user. */
-export async function tellIfElsewhere({ session, hosts }: Context, sandbox: BoxPaths): Promise<void> {
-  const elsewhere = await boxElsewhere(hosts.host(sandbox.machine.name), sandbox);
-  if (elsewhere !== undefined) notify(session, elsewhere);
-}
-
 /** Deletes a sandbox, and what lab remembers of it on this machine. */
 export async function removeSandbox(context: Context, sandbox: BoxPaths, run: Parameters<typeof runChapters>[2]) {
   const { session, lock, lab, maker, hosts } = context;
-  const noted = { name: lab.name, where: showHosts(lab) };
   // A `lab up` that was interrupted early leaves only its note and its lock.
-  const isBegun = labNotes(session.env).some(({ name, where }) => name === noted.name && where === noted.where);
+  const isBegun = noteOfLab(lab, labNotes(session.env)) !== undefined;
   if (!isBegun && (await tellIfAbsent(context))) return;
   await tellIfElsewhere(context, sandbox);
   await runChapters(context, destroySandboxRun(lab), { ...run, mayBeAbsent: true });
@@ -103,5 +83,5 @@ export async function removeSandbox(context: Context, sandbox: BoxPaths, run: Pa
   // A directory stays if it still contains journals for other hosts of this lab.
   const forget = 'rm -f "$@" && { [ ! -d "${1%/*}" ] || rmdir --ignore-fail-on-non-empty "${1%/*}"; }';
   await mustRun(hosts.host(sandbox.machine.name), sh(forget, maker.path, lock, `${lock}.work`));
-  await forgetLab(noted, session.env);
+  await forgetLab({ name: lab.name, where: showHosts(lab) }, session.env);
 }

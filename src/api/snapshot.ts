@@ -14,7 +14,10 @@ import type { Session } from '../context/session.ts';
 
 const bad = (message: string, hint: string) => badInput('lab snapshot', message, hint);
 
-/** The lab whose guests are in a snapshot. With Xen in a sandbox, its only guest is the dom0, which contains all guests of the user. */
+/**
+ * The lab whose guests are in a snapshot.
+ * With Xen in a sandbox, its only guest is the dom0, which contains all guests of the user.
+ */
 const savedLab = ({ lab, sandbox }: Context): Lab => (sandbox ? labOfBoxes(lab) : lab);
 
 /** Whether lab can save this lab at one point in time. */
@@ -30,7 +33,8 @@ export function snapshotsOf(context: Context): Snapshots {
   if (snapshots) return snapshots;
   throw bad(
     'found a Xen host that is not a sandbox: memory, domains and disks cannot be saved at one point in time there',
-    'lab down, and then copy the disks of all guests and the shared ones together; or work in a sandbox: --host sandbox',
+    'lab down, and then copy the disks of all guests and the shared ones together; ' +
+      'or work in a sandbox: --host sandbox',
   );
 }
 

@@ -1,14 +1,12 @@
 import { join } from 'node:path';
-import afterLogin from '../hosts/after-login.sh';
 import type { Lab } from '../config/lab.ts';
 import { hostPaths } from '../config/paths.ts';
-import { textOf } from '../model/change.ts';
-import { NotYet } from '../model/errors.ts';
 import type { Context } from '../context/context.ts';
 import { guestLogin, type LoginFiles } from '../drivers/guest-login.ts';
-
-/** The directory on this machine that contains what ssh(1) needs for the guests of a lab. */
-export const sshDirectory = ({ state }: Pick<Context, 'state'>) => join(state, 'ssh');
+import afterLogin from '../hosts/after-login.sh';
+import { sshDirectory } from '../labs/notes.ts';
+import { textOf } from '../model/change.ts';
+import { NotYet } from '../model/errors.ts';
 
 interface SshConfig {
   readonly path: string;
@@ -30,10 +28,11 @@ export async function writeSshConfig(context: Context): Promise<SshConfig> {
     throw new NotYet(lab.name, `${lab.name} has no guests yet`, 'to make them: lab up');
 
   const guests = lab.guests.map(({ name }) => name);
-  const inDirectory = (name: string) => join(sshDirectory(context), name);
+  const inDirectory = (name: string) => join(sshDirectory(context.state), name);
   const [path, files] = [inDirectory('config'), { key: inDirectory('key'), knownHosts: inDirectory('known_hosts') }];
-  // Only tests have LAB_USER, and `lab test` has written these files for them. A test of an ordinary user could not write them, because it
-  // runs in the user namespace of the box. There, root's directories such as /home seem to belong to a stranger.
+  // Only tests have LAB_USER, and `lab test` has written these files for them.
+  // A test of an ordinary user could not write them, because it runs in the user namespace of the box.
+  // There, root's directories such as /home seem to belong to a stranger.
   const written = process.env.LAB_USER === undefined ? undefined : textOf(await local.readFile(path));
   if (written !== undefined) return { path, text: written, guests };
   const filter = inDirectory('after-login');
@@ -45,7 +44,10 @@ export async function writeSshConfig(context: Context): Promise<SshConfig> {
   return { path, text, guests };
 }
 
-/** Writes a path for ssh_config(5). The quotes protect blanks. Each % must be written %%, because ssh replaces words such as %h. */
+/**
+ * Writes a path for ssh_config(5). The quotes protect blanks.
+ * Each % must be written %%, because ssh replaces words such as %h.
+ */
 const sshPath = (path: string) => `"${path.replaceAll('%', '%%')}"`;
 
 /** The text of an ssh configuration (ssh_config(5)) for the guests of a lab. @param proxy the ProxyCommand */
@@ -54,7 +56,8 @@ export function sshConfig(lab: Lab, { key, knownHosts }: LoginFiles, proxy?: str
   // Without this, a connection to a guest that was fenced or destroyed hangs for ever, and Ansible uses it again.
   const alive = { ServerAliveInterval: 15, ServerAliveCountMax: 8 };
   const proxied = proxy !== undefined && { ProxyCommand: proxy };
-  // ~/.ssh/config may include this text, and forward the agent and the screen to all hosts. Software in a guest could then use them.
+  // ~/.ssh/config may include this text, and forward the agent and the screen to all hosts.
+  // Software in a guest could then use them.
   const closed = { ForwardAgent: 'no', ForwardX11: 'no' };
   const settings = { User: 'root', ...alive, ...closed, ...guestLogin(lab, files), ...proxied };
   return [

@@ -1,30 +1,35 @@
+import type { Guest, Lab } from '../config/lab.ts';
+import { nodesOnly } from '../config/nodes.ts';
+import { type Context, withContext } from '../context/context.ts';
+import { isAbsent, noLabHere, tellIfUnknown } from '../context/no-lab.ts';
+import { type RunAtWork, runAtWork } from '../context/run.ts';
+import { notify, type Session } from '../context/session.ts';
+import { labMakesCluster, withNodesOf } from '../drivers/by-hand.ts';
+import type { ClusterView } from '../drivers/clusters/cluster-driver.ts';
+import { sayBarred } from '../drivers/clusters/places.ts';
 import { isAlive } from '../drivers/hypervisors/hypervisor-driver.ts';
 import { driversFor } from '../drivers/index.ts';
 import type { Unfinished } from '../engine/journal.ts';
 import { kvmNote } from '../facts/kvm-works.ts';
-import type { Guest, Lab } from '../config/lab.ts';
-import { nodesOnly } from '../config/nodes.ts';
-import { LabError, NotYet, Unreachable } from '../model/errors.ts';
+import { showHosts } from '../labs/where.ts';
+import { filterAsync } from '../model/at-once.ts';
+import { ifReachable, LabError, NotYet, Unreachable } from '../model/errors.ts';
 import type { Reader } from '../model/host.ts';
 import { whyBoxEnded } from '../sandbox/box/exit-reason.ts';
 import { boxesLackKvm } from '../sandbox/box/kvm.ts';
 import { type Box, boxesOf } from '../sandbox/box/paths.ts';
 import { boxElsewhere } from '../sandbox/running-boxes.ts';
-import { type Context, withContext } from '../context/context.ts';
-import { isAbsent, noLabHere, tellIfUnknown } from '../context/no-lab.ts';
-import { type RunAtWork, runAtWork } from '../context/run-at-work.ts';
-import { notify, type Session } from '../context/session.ts';
 import { interruptedRestore } from './snapshot.ts';
-import { showHosts } from '../labs/where.ts';
-import { labMakesCluster, withNodesOf } from '../drivers/by-hand.ts';
-import { leadingView, unseenNodes, warningsOn } from './cluster-status.ts';
 
 export interface GuestStatus {
   readonly name: string;
   readonly host: string;
   /** The IPv4 address in the first network. */
   readonly address: string;
-  /** The state of its domain, such as `running`. `absent`: the host has no such domain. `unknown`: the host does not answer. */
+  /**
+   * The state of its domain, such as `running`. `absent`: the host has no such domain.
+   * `unknown`: the host does not answer.
+   */
   readonly domain: string;
   /** How far its system has booted, in words. `off` if the domain does not run. */
   readonly system: string;
@@ -37,7 +42,10 @@ export interface Status {
   readonly lab: string;
   /** Where the hosts are, in words. */
   readonly where: string;
-  /** Whether the hosts run. The key is `dom0` for all kinds of hosts. Only the hosts of a sandbox can be `down`, or `absent` if the lab does not exist. */
+  /**
+   * Whether the hosts run. The key is `dom0` for all kinds of hosts.
+   * Only the hosts of a sandbox can be `down`, or `absent` if the lab does not exist.
+   */
   readonly dom0: 'up' | 'down' | 'absent';
   /** Why hosts that lab has made have ended, by the name of the host. Further lines of a text are a hint. */
   readonly whyEnded?: Readonly<Record<string, string>>;
@@ -65,7 +73,10 @@ export interface Status {
   readonly elsewhere?: string;
 }
 
-/** Reads the state of the lab without its lock. @throws Unreachable if no host answers, because the state of the guests is then unknown */
+/**
+ * Reads the state of the lab without its lock.
+ * @throws Unreachable if no host answers, because the state of the guests is then unknown
+ */
 export const readStatus = (session: Session): Promise<{ readonly lab: Lab; readonly status: Status }> =>
   withContext(session, async (context) => ({ lab: context.lab, status: await statusOf(context) }));
 
@@ -86,7 +97,8 @@ async function statusOf(context: Context): Promise<Status> {
   const nodeOf = (guest: string, answers: boolean) => {
     if (!nodes.includes(guest)) return 'none';
     if (cluster?.online.includes(guest)) return 'online';
-    // A guest that does not answer may still be in the cluster. A guest that is off is offline, so `readGuest` sets its `answers` to true.
+    // A guest that does not answer may still be in the cluster.
+    // A guest that is off is offline, so `readGuest` sets its `answers` to true.
     return cluster || answers ? 'offline' : 'unknown';
   };
   const allAnswer = found !== undefined && guests.every(({ answers, guest }) => answers || !nodes.includes(guest.name));
@@ -180,4 +192,60 @@ async function whyEmulated({ hosts, sandbox }: Context, host: Reader): Promise<s
   return (await host.stat('/dev/kvm'))
     ? 'KVM did not work when lab made them; a new lab tries it again'
     : `${host.name} has no /dev/kvm`;
+}
+
+/** The cluster as one guest sees it. */
+interface Seen {
+  readonly guest: string;
+  readonly view: ClusterView;
+}
+
+/**
+ * The view that stands for the cluster: one with quorum, and with the most nodes.
+ * A guest that is no node of its own Pacemaker does not count.
+ * Debian's package starts such a cluster, whose only node is `node1`.
+ */
+function leadingView(all: readonly Seen[]): Seen | undefined {
+  const members = all.filter(({ guest, view }) => view.nodes?.includes(guest) ?? true);
+  const byQuorum = (a: Seen, b: Seen) => Number(b.view.quorate) - Number(a.view.quorate);
+  return members.toSorted((a, b) => byQuorum(a, b) || b.view.online.length - a.view.online.length)[0];
+}
+
+/**
+ * Names the guests that people have set up as nodes, but on which lab sees no cluster.
+ * @param guests they answer, and have no view
+ */
+async function unseenNodes({ lab, hosts }: Context, guests: readonly Guest[]): Promise<readonly string[]> {
+  const { isNode } = driversFor(lab).cluster;
+  if (labMakesCluster(lab) || !isNode) return [];
+  const isSetUp = async (guest: Guest) => (await ifReachable(() => isNode(hosts.host(guest.name), guest))) ?? false;
+  const names = (await filterAsync(guests, isSetUp)).map(({ name }) => name).join(', ');
+  return names === '' ? [] : [`a cluster is set up on ${names}, but it is stopped there, or crm_mon is missing`];
+}
+
+/** What is wrong with the cluster, besides missing nodes and a missing quorum. Each is a sentence. */
+async function warningsOn({ lab, hosts }: Context, all: readonly Seen[]): Promise<readonly string[]> {
+  const leading = leadingView(all);
+  const apart = all
+    .filter(({ guest, view }) => view.online.length > 0 && !leading?.view.online.includes(guest))
+    .filter(({ view }) => !view.online.some((name) => leading?.view.online.includes(name)))
+    .map(({ guest, view }) => `${guest} runs a cluster of its own, with ${view.online.join(' and ')}`);
+  if (!leading) return apart;
+  const { switchedOff = [], fenceDevices = [], barred = [], standby = [] } = leading.view;
+  const { cluster, fencing } = driversFor(lab);
+  const readers = { host: hosts.host(leading.guest), on: (name: string) => hosts.host(name) };
+  const agents = labMakesCluster(lab) ? fencing.agents(lab) : [];
+  const answering = all.map(({ guest }) => guest);
+  // Without any device, `fencing` is empty, which says enough.
+  const gap =
+    fenceDevices.length > 0
+      ? await ifReachable(async () => cluster.whyCannotFence?.(readers, nodesOnly(lab), agents, answering))
+      : undefined;
+  return [
+    ...apart,
+    ...switchedOff.map(({ says }) => says),
+    ...standby.map((node) => `${node} is in standby, so nothing runs there`),
+    ...(gap ? [gap] : []),
+    ...barred.map(sayBarred),
+  ];
 }

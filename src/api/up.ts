@@ -1,10 +1,30 @@
-import { chosenChapters, withoutRun } from '../../recipes/runs/up.ts';
+import { existsSync, realpathSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import { chosenChapters, hostsRun, withoutRun } from '../../recipes/runs/up.ts';
 import type { Lab } from '../config/lab.ts';
-import { badInput } from '../model/errors.ts';
+import { type Context, withContext } from '../context/context.ts';
+import { withPulledImages } from '../context/oci-images.ts';
+import { askForOutsideFiles } from '../context/outside-files.ts';
+import { assertOurs, runChapters, type RunChoices } from '../context/run.ts';
+import { notify, type Session } from '../context/session.ts';
+import { readLabFile } from '../labs/lab-file.ts';
+import { here, isSameMachine } from '../labs/machines.ts';
+import {
+  destroyCommand,
+  type LabNote,
+  labNotes,
+  machineNotes,
+  noteOfLab,
+  pathOfLabNote,
+  pathOfMachineNote,
+  writeNote,
+} from '../labs/notes.ts';
+import { showHosts } from '../labs/where.ts';
+import { badInput, messageOf } from '../model/errors.ts';
 import type { StepEvent } from '../model/event.ts';
-import { type RunChoices, runChapters } from '../context/run.ts';
-import type { Session } from '../context/session.ts';
-import { onStartedHosts } from './started-hosts.ts';
+import { logoutWarning } from '../sandbox/box/logout.ts';
+import { interruptedRestore, restoreIn } from './snapshot.ts';
 
 export interface UpChoices extends RunChoices {
   /** The ids of the chapters to run, such as `['4']`. Default: all. */
@@ -37,4 +57,94 @@ export async function bringUp(
       steps: await runChapters(context, chapters, { ...choices, losses, command, mends: !without, mayBeAbsent: true }),
     };
   });
+}
+
+/**
+ * Opens a lab, and runs `work` on it.
+ * Before that, starts hosts that are off, because only they know which guests exist.
+ * Also finishes an interrupted restore, because no guest may start from a disk that is only partly restored.
+ * @param work gets the choices for its own run, which is brief if it follows the start of the hosts
+ * @throws what `runChapters` throws
+ */
+export function onStartedHosts<T>(
+  session: Session,
+  choices: RunChoices,
+  work: (context: Context, choices: RunChoices) => Promise<T>,
+): Promise<T> {
+  const opening = { builds: !choices.dryRun, locked: !choices.dryRun };
+  const restoreAndWork = async (context: Context, later: RunChoices) => {
+    const snapshot = await interruptedRestore(context);
+    if (snapshot !== undefined) await restoreIn(context, snapshot, later);
+    return work(context, later);
+  };
+  const start = async (opened: Context) => {
+    const context = await prepareUp(opened, choices);
+    if (choices.dryRun || !context.isOff) return restoreAndWork(context, choices);
+    await runChapters(context, hostsRun(context.chapters()), { ...choices, command: 'lab up' });
+    return withContext(session, (started) => restoreAndWork(started, { ...choices, brief: true }), opening);
+  };
+  return withContext(session, start, opening);
+}
+
+/**
+ * Does what comes before the first step: warns, asks, fetches the user's images, and notes where the lab is.
+ * @returns the context, with the digests of these images
+ */
+export async function prepareUp(opened: Context, choices: RunChoices): Promise<Context> {
+  await tellOfLogout(opened);
+  await askForOutsideFiles(opened, choices);
+  const context = await withPulledImages(opened, choices);
+  if (!choices.dryRun) await rememberLab(context);
+  return context;
+}
+
+/** Tells the user if the boxes depend on a login. */
+async function tellOfLogout({ session, hosts, sandbox }: Context): Promise<void> {
+  const warning = sandbox && (await logoutWarning(hosts.host(sandbox.machine.name), sandbox.machine));
+  if (warning !== undefined) notify(session, warning);
+}
+
+/**
+ * Notes where a lab is, before lab makes anything there. A rehearsal on a simulated host gets no note, because the next
+ * command must not take it for the real lab.
+ * @throws BadInput if the lab is somebody else's
+ */
+async function rememberLab(context: Context): Promise<void> {
+  if (context.isSimulated) return;
+  await assertOurs(context);
+  const { session } = context;
+  const note = noteOf(context);
+  // Read the notes again, because another run may have changed them before this one took the lock.
+  const notes = labNotes(session.env);
+  const before = noteOfLab(context.lab, notes);
+  if (!before)
+    for (const other of notes.filter(({ file }) => file === note.file))
+      notify(session, `the lab ${other.name} on ${other.where} stays; to remove it: ${destroyCommand(other)}`);
+  try {
+    // JSON has no keys whose value is undefined.
+    const isCurrent = isDeepStrictEqual(before, JSON.parse(JSON.stringify(note)));
+    if (!isCurrent) await writeNote(pathOfLabNote(note, session.env), note);
+    const machine = { where: note.where, directory: note.directory };
+    const isKnown = [here, ...machineNotes(session.env)].some((other) => isSameMachine(other, machine));
+    if (note.isSandbox && !isKnown) await writeNote(pathOfMachineNote(machine, session.env), machine);
+  } catch (error) {
+    notify(session, `cannot note where the lab is, so later commands may need --host: ${messageOf(error)}`);
+  }
+}
+
+function noteOf({ session, lab, sandbox }: Context): LabNote {
+  const { chosen } = session;
+  const { file, source, host } = chosen;
+  return {
+    name: lab.name,
+    where: showHosts(lab),
+    host,
+    writtenHost: readLabFile({ ...chosen, host: undefined }, { hypervisor: lab.hypervisor })().firstHost.at,
+    hypervisor: lab.hypervisor,
+    isSandbox: sandbox !== undefined,
+    directory: lab.directory,
+    guests: lab.guests.length,
+    file: file && (existsSync(file) ? realpathSync(file) : resolve(file)),
+    source,
+  };
 }

@@ -2,7 +2,7 @@ import type { Question } from '../context/session.ts';
 import { badInput, Interrupted } from '../model/errors.ts';
 import { clean } from '../model/text.ts';
 import { withCursor } from './terminal.ts';
-import { wrapped } from './wrapped.ts';
+import { wrapped } from './layout.ts';
 
 export function showDetails({ details }: Question): void {
   for (const line of details) process.stderr.write(`${line}\n`);

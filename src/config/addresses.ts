@@ -8,13 +8,17 @@ export interface Subnet {
 }
 
 /**
- * Addresses at which a cloud gives each of its machines the secrets of that machine. In this order: nearly all clouds, Azure's agent,
- * Alibaba, Oracle. A sandbox blocks them, because its guests would get the secrets of its machine. IPv6 addresses are not needed,
- * because guests have no IPv6 outside of their bridge.
+ * Addresses at which a cloud gives each of its machines the secrets of that machine.
+ * In this order: nearly all clouds, Azure's agent, Alibaba, Oracle.
+ * A sandbox blocks them, because its guests would get the secrets of its machine.
+ * IPv6 addresses are not needed, because guests have no IPv6 outside of their bridge.
  */
 export const metadataServers = ['169.254.0.0/16', '168.63.129.16', '100.100.100.200', '192.0.0.192'] as const;
 
-/** The private ranges (RFC 1918), and the range of carriers and of VPNs such as Tailscale (RFC 6598). `metadataServers` has the link-local range. */
+/**
+ * The private ranges (RFC 1918), and the range of carriers and of VPNs such as Tailscale (RFC 6598).
+ * `metadataServers` has the link-local range.
+ */
 export const privateRanges = ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.0.0/10'] as const;
 
 /** Whether a text is an IPv4 address. Refuses leading zeros, because some programs read such numbers as octal. */
@@ -70,7 +74,10 @@ export function overlap(one: Subnet, other: Subnet): boolean {
   return one.network <= other.broadcast && other.network <= one.broadcast;
 }
 
-/** Free addresses for guests: from the eleventh of the subnet upwards, then the second to tenth. Fewer than `count` if it is full. */
+/**
+ * Free addresses for guests: from the eleventh of the subnet upwards, then the second to tenth.
+ * Fewer than `count` if it is full.
+ */
 export function freeAddresses({ network, broadcast }: Subnet, taken: readonly string[], count: number): string[] {
   const [free, used]: [string[], Set<string>] = [[], new Set(taken)];
   for (const [from, to] of [

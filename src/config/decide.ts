@@ -6,7 +6,8 @@ import { certain } from '../model/certain.ts';
 import type { HostName } from '../model/host.ts';
 import { showSubnet, type Subnet, toAddress } from './addresses.ts';
 import { decideMacs, type ExistingGuests } from './existing-guests.ts';
-import type { Disk, Former, Guest, Image, Install, Lab, LabHost, Machine, Network } from './lab.ts';
+import type { Disk, Former, Guest, Image, Lab, LabHost, Machine, Network } from './lab.ts';
+import type { Install } from './schema/image.ts';
 import type { Spec, SpecNetwork } from './schema/index.ts';
 import { isPackageFile } from './setup.ts';
 import { perFurtherNode, realToken } from './token.ts';
@@ -22,7 +23,10 @@ const NAMESPACE = 'f0e0d2d3-a968-44dd-a692-9e30930aa381';
 /** The name of the quorum disk in lab.yaml. */
 export const QUORUM = 'quorum';
 
-/** The cookbook's two shared disks, with their default sizes and devices. This is a Map because a disk may be named `constructor`. */
+/**
+ * The cookbook's two shared disks, with their default sizes and devices.
+ * This is a Map because a disk may be named `constructor`.
+ */
 export const KNOWN_DISKS: ReadonlyMap<string, { bytes: number; letter: string }> = new Map([
   [QUORUM, { bytes: 10 * 1024 ** 2, letter: 'b' }],
   ['shared', { bytes: 10 * 1024 ** 3, letter: 'c' }],
@@ -43,7 +47,10 @@ export interface Found {
   readonly hypervisor?: string;
   /** Set if the hosts are the user's own, so lab does not make them. */
   readonly usersHosts?: true;
-  /** The machine on which lab makes the hosts. Such a host has no bridge yet, so lab also makes a bridge that lab.yaml names. */
+  /**
+   * The machine on which lab makes the hosts.
+   * Such a host has no bridge yet, so lab also makes a bridge that lab.yaml names.
+   */
   readonly machine?: Machine;
   /** How many hosts a sandbox has. Undefined until lab has counted the existing ones. */
   readonly hosts?: number;
@@ -54,7 +61,8 @@ export interface Found {
 }
 
 /**
- * Decides the hosts: those under `hosts` in lab.yaml; or with `--hosts`, host1, host2 … at the first addresses of the subnet; or one host.
+ * Decides the hosts: those under `hosts` in lab.yaml; or with `--hosts`, host1, host2 … at the first addresses of the
+ * subnet; or one host.
  * @param host the values that all hosts have in common
  */
 export function decideHosts(
@@ -75,8 +83,9 @@ export function decideHosts(
 
 /** @param spec must follow the rules in rules.ts */
 export function decideLab(spec: Spec, hosts: Lab['hosts'], unchecked: Found): Omit<Lab, 'source' | 'mounts'> {
-  // The hosts report where the guests are. If a hacked host reported `local`, lab would change the machine that it runs on. So lab ignores
-  // all places that are not hosts of the lab.
+  // The hosts report where the guests are.
+  // If a hacked host reported `local`, lab would change the machine that it runs on.
+  // So lab ignores all places that are not hosts of the lab.
   const places = [...(unchecked.places ?? [])].filter(([, place]) => hosts.some((host) => host.name === place));
   const found = { ...unchecked, places: new Map(places) };
   const { name, image, annotate, fencing, hostCluster, hypervisor, toolstack, system } = spec;
@@ -125,7 +134,10 @@ export function decideLab(spec: Spec, hosts: Lab['hosts'], unchecked: Found): Om
   };
 }
 
-/** What the guests share: a directory of the host (containers), or a GFS2 file system, by default on the disk `shared`, if that exists. */
+/**
+ * What the guests share: a directory of the host (containers), or a GFS2 file system, by default on the disk `shared`,
+ * if that exists.
+ */
 function decideStorage(
   { name, storage }: Spec,
   disks: readonly Disk[],
@@ -143,7 +155,8 @@ function decideCluster(
   disks: readonly Disk[],
   hosts: Lab['hosts'],
 ): Lab['cluster'] {
-  // If the hosts are a cluster too, they must notice a lost host before the guests do. So the guests' default token is not shorter.
+  // If the hosts are a cluster too, they must notice a lost host before the guests do.
+  // So the guests' default token is not shorter.
   const usualToken = hostCluster === 'none' ? hosts[0].token : realToken(hosts[0].token, hosts.length);
   // Also set if only a fence device uses the quorum disk (drivers/driver-rules.ts).
   const tieBreaker = hasQuorumDisk ? disks.find(({ name }) => name === QUORUM) : undefined;
@@ -152,7 +165,8 @@ function decideCluster(
 }
 
 /**
- * The default name of dom0's cluster contains the lab's name, because cluster names must be unique on a network. cluster.conf allows 16 characters.
+ * The default name of dom0's cluster contains the lab's name, because cluster names must be unique on a network.
+ * cluster.conf allows 16 characters.
  */
 function decideDom0Cluster({ name, dom0Cluster = {} }: Spec): Lab['dom0Cluster'] {
   const suffix = '-dom0';
@@ -190,7 +204,8 @@ function decideGuests(
 /** The image of a guest. An image that only some guests have is beside the default image, and has the same size. */
 function decideImage(standard: Image, install: Install = standard.install): Image {
   if (isDeepStrictEqual(install, standard.install)) return standard;
-  // The disk of a guest is NAME.img. Names of guests have no underscore, so /guests/default_trixie.img is never the disk of a guest.
+  // The disk of a guest is NAME.img.
+  // Names of guests have no underscore, so /guests/default_trixie.img is never the disk of a guest.
   const suffix = `_${variantOf(install)}`;
   return { ...standard, install, suffix, path: standard.path.replace(/(\.[^./]*)?$/, `${suffix}$1`) };
 }
@@ -214,7 +229,8 @@ const filesOf = (name: string, image: string, { domainFiles }: LabHost) => ({
 });
 
 /**
- * Decides the device of each disk: the one in lab.yaml, or the usual one of the cookbook's shared disks, or the first free one.
+ * Decides the device of each disk: the one in lab.yaml, or the usual one of the cookbook's shared disks, or the first
+ * free one.
  * @param prefix how the names of devices begin: xvd or vd
  * @param sharedLetters only for the disks of a single guest: the letters that the shared disks use
  */
@@ -246,10 +262,15 @@ function decideDisks(
   return sorted.map((disk, n) => ({ ...disk, device: `vd${certain(letters[n], 'a free letter')}` }));
 }
 
-/** The name of the bridge that lab makes for a subnet: lab-c0a84d00 for 192.168.77.0. Labs in the same subnet share it. */
+/**
+ * The name of the bridge that lab makes for a subnet: lab-c0a84d00 for 192.168.77.0. Labs in the same subnet share it.
+ */
 const madeBridge = ({ network }: Subnet) => `lab-${network.toString(16).padStart(8, '0')}`;
 
-/** The path of a disk that only one guest has. The @ keeps it apart from all other images, because names cannot contain @. */
+/**
+ * The path of a disk that only one guest has.
+ * The @ keeps it apart from all other images, because names cannot contain @.
+ */
 export const ownDisk = (image: string, guest: string, disk: string) => beside(image, `${disk}@${guest}.dsk`);
 
 /** The path of a file beside the default image. All images and disks of a lab are in this directory. */

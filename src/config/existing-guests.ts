@@ -2,7 +2,9 @@ import { freeAddresses, isIn } from './addresses.ts';
 import { takenAddresses } from './networks.ts';
 import type { Spec } from './schema/index.ts';
 
-/** Identifies a guest on the network and in the cluster. lab writes it into the first line of the guest's domain file. */
+/**
+ * Identifies a guest on the network and in the cluster. lab writes it into the first line of the guest's domain file.
+ */
 export interface GuestIdentity {
   readonly nodeId: number;
   readonly address: string;
@@ -13,8 +15,8 @@ export interface GuestIdentity {
 export type ExistingGuests = ReadonlyMap<string, GuestIdentity>;
 
 /**
- * Gives each guest the node id and the address of lab.yaml, or those that it has already, or the next free ones. The values of a
- * guest that `lab up` will remove are not free yet. If the subnet is full, some guests get no address.
+ * Gives each guest the node id and the address of lab.yaml, or those that it has already, or the next free ones.
+ * The values of a guest that `lab up` will remove are not free yet. If the subnet is full, some guests get no address.
  */
 export function withIdentities(spec: Spec, existing: ExistingGuests): Spec {
   const { subnet } = spec.network;
@@ -34,10 +36,15 @@ export function withIdentities(spec: Spec, existing: ExistingGuests): Spec {
   return { ...spec, guests: Object.fromEntries(guests) };
 }
 
-/** The most MACs that a lab uses at the same time: those of 256 guests, and of 256 former guests that `lab up` replaces by them. */
+/**
+ * The most MACs that a lab uses at the same time: those of 256 guests, and of 256 former guests that `lab up` replaces
+ * by them.
+ */
 const mostMacs = 512;
 
-/** The MAC address `n` after `base`. Counts only in the last three bytes, because the first three identify the vendor. */
+/**
+ * The MAC address `n` after `base`. Counts only in the last three bytes, because the first three identify the vendor.
+ */
 function nthMac(base: string, n: number): string {
   const bytes = base.split(':');
   const lastBytes = (Number.parseInt(bytes.slice(3).join(''), 16) + n).toString(16).padStart(6, '0');

@@ -24,7 +24,10 @@ function* places({ guests }: Spec, hosts: readonly string[]): Generator<Mistake>
   }
 }
 
-/** lab.yaml has `host` or `hosts`, not both. Several hosts have one common network, in which each host has its own address. */
+/**
+ * lab.yaml has `host` or `hosts`, not both.
+ * Several hosts have one common network, in which each host has its own address.
+ */
 function* usersHosts({ host, hosts, network, otherNetworks }: Spec, names: readonly string[]): Generator<Mistake> {
   const at = 'key';
   if (host !== undefined && hosts !== undefined)
@@ -41,13 +44,17 @@ function* clusterOfHosts({ hosts = {} }: Spec, names: readonly string[]): Genera
   for (const [name, { at, fence }] of Object.entries(hosts)) {
     if (fence) continue;
     const expected = 'one, because the hosts fence a lost host';
-    const hint = `for example {at: ${at}, fence: {agent: fence_ipmilan, ip: ADDRESS, username: USER, password_script: PATH}}`;
+    const agent = '{agent: fence_ipmilan, ip: ADDRESS, username: USER, password_script: PATH}';
+    const hint = `for example {at: ${at}, fence: ${agent}}`;
     yield { path: ['hosts', name], found: 'no fence agent', expected, hint };
   }
   if (names.length === 1) yield { path: ['hostCluster'], expected: 'none, or several hosts', hint: twoHosts };
 }
 
-/** With `image.shared: false`, a host cannot read the images of another host. So guests on different hosts cannot use the same image. */
+/**
+ * With `image.shared: false`, a host cannot read the images of another host.
+ * So guests on different hosts cannot use the same image.
+ */
 function* localImages({ disks, hostCluster }: Spec): Generator<Mistake> {
   const path = ['image', 'shared'];
   const files = Object.keys(disks).filter((name) => disks[name]?.device === undefined);

@@ -1,9 +1,10 @@
 import type { Member } from '../formats/tar.ts';
 import { certain } from '../model/certain.ts';
-import type { TextPlace } from '../model/errors.ts';
+import { badInput, LabError, type TextPlace } from '../model/errors.ts';
 import type { HostName } from '../model/host.ts';
 import { parseSubnet, type Subnet, toAddress } from './addresses.ts';
-import type { Install, Spec, SpecNetwork } from './schema/index.ts';
+import type { Install } from './schema/image.ts';
+import type { Spec, SpecNetwork } from './schema/index.ts';
 
 export type { Install };
 
@@ -13,7 +14,9 @@ export const DEFAULT_LAB = ['guests: {molly: {}, frederick: {}}', 'the default l
 /** The keys whose values lab takes from lab.yaml unchanged. schema.ts describes them. */
 type Written = 'name' | 'directory' | 'hostCluster' | 'hypervisor' | 'toolstack' | 'system' | 'fencing' | 'annotate';
 
-/** The values of lab.yaml, and those that lab decided, such as addresses, MACs and uuids. Made by drivers/read-lab.ts. */
+/**
+ * The values of lab.yaml, and those that lab decided, such as addresses, MACs and uuids. Made by drivers/read-lab.ts.
+ */
 export interface Lab extends Pick<Spec, Written> {
   /** The host on which lab makes the keys and the images. */
   readonly firstHost: LabHost;
@@ -40,7 +43,10 @@ export interface Lab extends Pick<Spec, Written> {
     readonly token: number;
     /** In milliseconds. Each guest after the second adds this to the token. */
     readonly perFurtherNode: number;
-    /** The quorum disk, for the decision between two halves of the cluster, or for a fence device. Undefined if the cluster has none. */
+    /**
+     * The quorum disk, for the decision between two halves of the cluster, or for a fence device.
+     * Undefined if the cluster has none.
+     */
     readonly tieBreaker?: Disk;
   };
   /** The GFS2 file system that all guests mount. */
@@ -57,7 +63,10 @@ export interface Lab extends Pick<Spec, Written> {
   readonly dom0Cluster: 'none' | { readonly name: string; readonly node?: string };
   /** Names of the guests in lab.yaml that already exist. */
   readonly existing: readonly string[];
-  /** Existing guests that are no longer in lab.yaml. lab recognizes them by the mark that it wrote into their domain files. */
+  /**
+   * Existing guests that are no longer in lab.yaml.
+   * lab recognizes them by the mark that it wrote into their domain files.
+   */
   readonly leaving: readonly Former[];
   /** Names and paths from `--adopt`. lab takes over these domains and files, although it did not make them. */
   readonly adopt?: readonly string[];
@@ -100,15 +109,23 @@ export interface Machine {
 
 /** A machine that runs guests. The hosts of a lab differ only in name, `at`, `address` and `fence`. */
 export interface LabHost {
-  /** The name of the host in messages, events and steps: its name in `hosts` of lab.yaml, or `host`, or `dom0` for a Xen host. */
+  /**
+   * The name of the host in messages, events and steps:
+   * its name in `hosts` of lab.yaml, or `host`, or `dom0` for a Xen host.
+   */
   readonly name: HostName;
-  /** How lab reaches the host: the value of `--host`, or that of lab.yaml. Undefined: this machine if it is a Xen dom0, else a sandbox. */
+  /**
+   * How lab reaches the host: the value of `--host`, or that of lab.yaml.
+   * Undefined: this machine if it is a Xen dom0, else a sandbox.
+   */
   readonly at?: string;
   /** The directory for files that must not survive a reboot: /run, or /var/run on old systems. */
   readonly runDirectory: string;
   /** The type of ssh keys that lab makes on this host (ssh-keygen(1) -t). */
   readonly sshKeyType: 'ed25519' | 'rsa';
-  /** Whether the bridge has the host's address. If not, a network card has it, and that card is attached to the bridge. */
+  /**
+   * Whether the bridge has the host's address. If not, a network card has it, and that card is attached to the bridge.
+   */
   readonly addressOnBridge: boolean;
   /** The directory of the domain files. With xm: /etc/xen. */
   readonly domainFiles: string;
@@ -128,7 +145,10 @@ export interface LabHost {
   readonly token: number;
   /** In milliseconds. Each guest after the second adds this to the token. Undefined for the default (token.ts). */
   readonly perFurtherNode?: number;
-  /** In seconds. How long the second of two guests waits before it fences the first. Undefined for the default of the cluster driver. */
+  /**
+   * In seconds. How long the second of two guests waits before it fences the first.
+   * Undefined for the default of the cluster driver.
+   */
   readonly fenceDelay?: number;
   /** The fence agent that cuts the power of this host, and the options of the agent. */
   readonly fence?: { readonly agent: string; readonly [option: string]: string | number | boolean };
@@ -234,13 +254,18 @@ export interface Mount {
   readonly place: TextPlace;
 }
 
-/** Whether a local file is secret: other users may not read it. The plan does not show the text of such a file. @throws BadInput */
+/**
+ * Whether a local file is secret: other users may not read it. The plan does not show the text of such a file.
+ * @throws BadInput
+ */
 export const isSecret = (local: Pick<LocalFile, 'mode'>): boolean => (local.mode() & 0o004) === 0;
 
 /** A guest that is no longer in lab.yaml, with the values that lab needs to remove it. */
 export type Former = Pick<Guest, 'name' | 'host' | 'address' | 'mac' | 'nodeId' | 'cluster' | 'disk' | 'domainFile'>;
 
-/** The servers from which Debian systems get their packages. The URLs contain no passwords, because the plan shows them. */
+/**
+ * The servers from which Debian systems get their packages. The URLs contain no passwords, because the plan shows them.
+ */
 export interface Archive {
   /** Undefined: deb.debian.org. */
   readonly mirror?: string;
@@ -310,13 +335,18 @@ export const onHost = <L extends Lab>(lab: L, name: HostName = lab.firstHost.nam
   host: lab.hosts.find((host) => host.name === name) ?? lab.firstHost,
 });
 
-/** The guest through which lab reads and changes the cluster: an existing one, because the cluster may already run there. */
+/**
+ * The guest through which lab reads and changes the cluster: an existing one,
+ * because the cluster may already run there.
+ */
 export const firstGuest = ({ guests, existing }: Lab): Guest =>
   guests.find(({ name }) => existing.includes(name)) ?? certain(guests[0], 'the first guest');
 
 export const isDevice = (path: string): boolean => path.startsWith('/dev/');
 
-/** The host on which lab makes the disks of a guest: the first one, if all hosts share the directory that contains them. */
+/**
+ * The host on which lab makes the disks of a guest: the first one, if all hosts share the directory that contains them.
+ */
 export const hostOfDisks = ({ hosts, image }: Lab, guest: Pick<Guest, 'host' | 'disk'>): HostName =>
   image.shared && !isDevice(guest.disk) ? hosts[0].name : guest.host;
 
@@ -333,3 +363,20 @@ export const linkPrefix = 'to-';
 /** Whether lab.yaml adds guests to a lab that exists. */
 export const hasNewGuests = ({ guests, existing }: Lab): boolean =>
   existing.length > 0 && guests.some(({ name }) => !existing.includes(name));
+
+/** @param what the word for a guest in the error message @throws BadInput if the lab has no guest with this name */
+export function guestNamed({ guests, name: lab }: Lab, name = '', what: 'guest' | 'node' = 'guest'): Guest {
+  const guest = guests.find((one) => one.name === name);
+  if (guest) return guest;
+  throw badInput('GUEST', `found "${name}", expected a ${what} of ${lab}: ${guests.map((one) => one.name).join(', ')}`);
+}
+
+/** @throws BadInput if the lab has no host with this name; LabError if the lab has only one host */
+export function hostNamed({ hosts }: Lab, name: string): LabHost {
+  if (hosts.length === 1)
+    throw new LabError('this lab has only one host', 'for a lab with two hosts on this machine: lab up --hosts 2');
+  const host = hosts.find((one) => one.name === name);
+  if (host) return host;
+  const names = hosts.map((one) => one.name).join(', ');
+  throw badInput('HOST', `found "${name}", expected a host of the lab: ${names}`);
+}

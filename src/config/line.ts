@@ -8,7 +8,8 @@ export type Values = Readonly<Record<string, unknown>>;
 const writtenIn = (source: string) => readSource(source, 'lab.yaml').data as Values;
 
 /**
- * The lines that the user has to write into lab.yaml to change values, one for each key: `network: { mac: …, subnet: 192.168.78.0/24 }`.
+ * The lines that the user has to write into lab.yaml to change values, one for each key:
+ * `network: { mac: …, subnet: 192.168.78.0/24 }`.
  * Each line also contains the old values of its key that stay, so that the user can replace the old line by it.
  */
 export function linesWith({ source }: Pick<Lab, 'source'>, values: Values): readonly string[] {

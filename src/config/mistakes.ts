@@ -1,6 +1,5 @@
 import type * as z from 'zod';
 import { BadInput, mostComplaints } from '../model/errors.ts';
-import { NOT_XL } from './schema/index.ts';
 import type { Path, Source } from './source.ts';
 import { didYouMean, listed, pathWords, quoted } from './words.ts';
 
@@ -14,7 +13,9 @@ export interface Mistake {
   readonly hint?: string;
 }
 
-/** Makes an error with one line for each mistake: `lab.yaml:4:20: guests.molly.memory: found "10GG", expected a size …`. */
+/**
+ * Makes an error with one line for each mistake: `lab.yaml:4:20: guests.molly.memory: found "10GG", expected a size …`.
+ */
 export function asBadInput(source: Source, mistakes: readonly Mistake[]): BadInput {
   const complaints = mistakes
     .slice(0, mostComplaints)
@@ -77,3 +78,6 @@ export function mistakesOf(issues: readonly z.core.$ZodIssue[], within: Path = [
     }
   });
 }
+
+/** The reason why lab refuses `toolstack: xl`. */
+export const NOT_XL = 'fence_virtd cannot see guests that xl made, so lab needs a dom0 on which libvirtd runs already';

@@ -27,8 +27,9 @@ const sameHostIn = (to: Pick<Subnet, 'network'>, from: Pick<Subnet, 'network'>, 
   toAddress(to.network + toNumber(address) - from.network);
 
 /**
- * The addresses in the first network that no guest can have: the gateway, and those whose host number is taken in another network. Guests
- * have the same host number in all networks. So if the host is 192.168.78.20 in the second one, no guest can be 192.168.77.20.
+ * The addresses in the first network that no guest can have: the gateway, and those whose host number is taken in
+ * another network. Guests have the same host number in all networks. So if the host is 192.168.78.20 in the second one,
+ * no guest can be 192.168.77.20.
  */
 export function takenAddresses({ network, otherNetworks }: Pick<Spec, 'network' | 'otherNetworks'>): readonly string[] {
   const others = otherNetworks.flatMap(({ subnet, address, gateway }) =>
@@ -73,7 +74,10 @@ export function* networkRules({ network, otherNetworks, networks }: Spec): Gener
   }
 }
 
-/** The rule for the user's own hosts: lab cannot keep guests away from the LAN there, because it changes neither routes nor firewall. */
+/**
+ * The rule for the user's own hosts: lab cannot keep guests away from the LAN there, because it changes neither routes
+ * nor firewall.
+ */
 export const lanOfUsersHosts = ({ network, otherNetworks }: Spec): readonly Mistake[] =>
   [network, ...otherNetworks]
     .filter(({ lan }) => lan === false)
@@ -95,7 +99,10 @@ export function cardsOf({ networks }: Pick<Lab, 'networks'>, guest: Pick<Guest, 
   });
 }
 
-/** The default gateway and the DNS servers of the guests. In a network that lab makes, the host is both. Without a way out, `gateway` is missing. */
+/**
+ * The default gateway and the DNS servers of the guests. In a network that lab makes, the host is both.
+ * Without a way out, `gateway` is missing.
+ */
 export function wayOut(lab: Lab) {
   const { networks } = lab;
   const dnsServers = networks.flatMap(({ dns = [] }) => dns);

@@ -2,12 +2,13 @@ import type { Guest, Lab } from './lab.ts';
 import type { WrittenLab } from './schema/index.ts';
 
 /*
- * A guest with `cluster: false` in lab.yaml is outside the cluster: a client, or a server for a quorum device. It has no cluster software, no
- * fencing key, and none of the shared disks.
+ * A guest with `cluster: false` in lab.yaml is outside the cluster: a client, or a server for a quorum device.
+ * It has no cluster software, no fencing key, and none of the shared disks.
  */
 
 /**
- * A lab as its cluster sees it: all guests are nodes. Only `nodesOnly` returns this type, and the drivers of clusters and fence devices require it.
+ * A lab as its cluster sees it: all guests are nodes.
+ * Only `nodesOnly` returns this type, and the drivers of clusters and fence devices require it.
  * So lab cannot take a guest outside the cluster for a node.
  */
 export interface LabOfNodes extends Lab {
@@ -27,11 +28,15 @@ export const nodesIn = <L extends Pick<WrittenLab, 'guests'>>(written: L): L => 
   guests: Object.fromEntries(Object.entries(written.guests).filter(([, { cluster }]) => cluster)),
 });
 
-/** The disks of a guest besides its own image. Only nodes have the shared disks, because the cluster fences only nodes. */
+/**
+ * The disks of a guest besides its own image. Only nodes have the shared disks, because the cluster fences only nodes.
+ */
 export const disksOf = ({ disks }: Pick<Lab, 'disks'>, guest: Guest): Lab['disks'] => [
   ...(guest.cluster ? disks : []),
   ...guest.disks,
 ];
 
-/** A cluster with more nodes is large: the messages of its nodes to each other slow it down (docs/reference/scale.md). */
+/**
+ * A cluster with more nodes is large: the messages of its nodes to each other slow it down (docs/reference/scale.md).
+ */
 export const largeAbove = 8;

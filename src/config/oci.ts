@@ -1,6 +1,7 @@
 import { basename, dirname, resolve } from 'node:path';
 import type { Guest, Image, Lab } from './lab.ts';
-import type { Install, WrittenLab } from './schema/index.ts';
+import type { Install } from './schema/image.ts';
+import type { WrittenLab } from './schema/index.ts';
 import type { Path } from './source.ts';
 
 /** The key `oci` of an image in lab.yaml. */
@@ -9,10 +10,15 @@ export type OciSource = Extract<Install, { by: 'oci' }>;
 /** The digests of OCI images, by their names (`from`). */
 export type Digests = ReadonlyMap<string, string>;
 
-/** Splits the name of an image in a file or a directory (containers-transports(5)): `oci-archive:`, `node.tar`, `:9`. */
+/**
+ * Splits the name of an image in a file or a directory (containers-transports(5)): `oci-archive:`, `node.tar`, `:9`.
+ */
 const inFile = /^((?:oci|oci-archive|docker-archive):)([^:]+)(.*)$/;
 
-/** Makes the paths in the names of images absolute, because commands run in other directories. @param file the path of lab.yaml */
+/**
+ * Makes the paths in the names of images absolute, because commands run in other directories.
+ * @param file the path of lab.yaml
+ */
 export function withArchivesBeside(written: WrittenLab, file: string): WrittenLab {
   const located = <T extends { readonly install: Install }>(image: T): T => {
     const { install } = image;

@@ -11,7 +11,10 @@ type Inside = Pick<Lab, 'guests' | 'networks' | 'usersHosts' | 'fencing'>;
 /** The options with which fence agents name their device (FenceAgentAPI, fence_xvm(8)). */
 const addressOption = /^(ip|ipaddr|multicast_address)$/;
 
-/** The machine that an option names: as the address of the device, as an IP address, or in a URL. Undefined if it names none. */
+/**
+ * The machine that an option names: as the address of the device, as an IP address, or in a URL.
+ * Undefined if it names none.
+ */
 export function addressIn([name, value]: Option): string | undefined {
   // The value of a password must not appear in a message, even if it looks like an address.
   if (/passw|secret|token/i.test(name)) return undefined;
@@ -20,8 +23,8 @@ export function addressIn([name, value]: Option): string | undefined {
 }
 
 /**
- * Whether an address or a name certainly belongs to the lab. On the user's own hosts, only the guests do, because other machines share the subnet
- * and the host has other domains.
+ * Whether an address or a name certainly belongs to the lab.
+ * On the user's own hosts, only the guests do, because other machines share the subnet and the host has other domains.
  */
 export function isInLab({ guests, networks, usersHosts, fencing }: Inside, address: string): boolean {
   if (['localhost', '127.0.0.1', fencing.address].includes(address)) return true;

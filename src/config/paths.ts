@@ -3,12 +3,15 @@ import type { Guest, Lab } from './lab.ts';
 /** The directory on a host that contains one directory for each lab. */
 export const labsDirectory = '/var/lib/cluster-lab';
 
-/** The file in a lab's directory that lists what no other lab on the host may use, such as its addresses (steps/claims.ts). */
+/**
+ * The file in a lab's directory that lists what no other lab on the host may use, such as its addresses
+ * (steps/claims.ts).
+ */
 export const claimsFile = 'claims.json';
 
 /**
- * The paths of a lab's files on each of its hosts. Private keys exist only on the hosts and in the guests, except that `lab ssh-config`
- * copies the login key to the user.
+ * The paths of a lab's files on each of its hosts. Private keys exist only on the hosts and in the guests, except that
+ * `lab ssh-config` copies the login key to the user.
  */
 export function hostPaths({ name, firstHost }: Pick<Lab, 'name' | 'firstHost'>) {
   const keyType = firstHost.sshKeyType;

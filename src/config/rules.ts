@@ -12,7 +12,10 @@ import { MiB } from './sizes.ts';
 
 type Findings = Generator<Mistake>;
 
-/** The rules that apply to every lab. The drivers have further rules. @param hosts the hosts, if lab knows them already */
+/**
+ * The rules that apply to every lab. The drivers have further rules.
+ * @param hosts the hosts, if lab knows them already
+ */
 export function* brokenRules(spec: Spec, hosts: readonly LabHost[] = []): Findings {
   yield* hostRules(spec, hosts);
   if (Object.keys(nodesIn(spec).guests).length === 0)
@@ -42,12 +45,14 @@ function* takenTwice(all: readonly Owned[], expected: string): Findings {
   }
 }
 
-/** For qdiskd: "The minimum size of the block device is 10 Megabytes" (Red Hat Cluster Suite). sbd needs only a tenth. */
+/**
+ * For qdiskd: "The minimum size of the block device is 10 Megabytes" (Red Hat Cluster Suite). sbd needs only a tenth.
+ */
 const leastQuorum = 10 * MiB;
 
 /**
- * Only for labs whose tie breaker or fence device uses the quorum disk: the disk must exist, and have no other use. A tie breaker also needs
- * an even number of guests.
+ * Only for labs whose tie breaker or fence device uses the quorum disk: the disk must exist, and have no other use.
+ * A tie breaker also needs an even number of guests.
  */
 function* quorumDisk({ disks, guests, storage, cluster, fencing }: Spec): Findings {
   const path = ['cluster', 'tieBreaker'];
@@ -72,7 +77,10 @@ function* quorumDisk({ disks, guests, storage, cluster, fencing }: Spec): Findin
 const ofGuests = ({ guests }: Spec, key: 'uuid' | 'nodeId' | 'address'): readonly Owned[] =>
   Object.entries(guests).map(([owner, guest]) => ({ owner, path: ['guests', owner, key], value: guest[key] }));
 
-/** Host names that differ only in capitals are the same name. So the names of the guests and of the cluster must differ in more. */
+/**
+ * Host names that differ only in capitals are the same name.
+ * So the names of the guests and of the cluster must differ in more.
+ */
 function* names({ name, guests }: Spec): Findings {
   const seen = new Map<string, string>();
   for (const guest of Object.keys(guests)) {

@@ -13,8 +13,9 @@ type Files = Omit<Setup, 'run'>;
 export const isPackageFile = (written: string) => written.endsWith('.deb');
 
 /**
- * Returns a function that adds `setup` to a guest: first the setup of all guests, then that of this guest. If both have a file for the
- * same path, the guest gets its own. The user's own fence agent (`fencing.agent`) is one of the files of all guests.
+ * Returns a function that adds `setup` to a guest: first the setup of all guests, then that of this guest.
+ * If both have a file for the same path, the guest gets its own.
+ * The user's own fence agent (`fencing.agent`) is one of the files of all guests.
  * The program `cluster.health` is a file of all nodes.
  */
 export function withSetup(

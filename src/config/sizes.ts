@@ -3,7 +3,9 @@ import { certain } from '../model/certain.ts';
 export const MiB = 1024 ** 2;
 const UNITS = 'KMGT';
 
-/** A size in lab.yaml: `512M`, `10G`, `10GiB`, `1t`. The unit is required, because `10` could mean bytes or gigabytes. */
+/**
+ * A size in lab.yaml: `512M`, `10G`, `10GiB`, `1t`. The unit is required, because `10` could mean bytes or gigabytes.
+ */
 export const SIZE = /^(\d+)([KMGTkmgt])(?:i?[Bb])?$/;
 
 export const SIZE_EXPECTED = 'a size with its unit (K, M, G or T, counted in 1024s), such as 512M or 10G';

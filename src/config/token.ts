@@ -1,10 +1,14 @@
 /**
- * In milliseconds. corosync adds this to the token for each node after the second (corosync.conf(5), token_coefficient). corosync's default of
- * 650 is too short for emulated guests that share two cores. Containers need less (LabHost.perFurtherNode).
+ * In milliseconds. corosync adds this to the token for each node after the second (corosync.conf(5),
+ * token_coefficient). corosync's default of 650 is too short for emulated guests that share two cores. Containers need
+ * less (LabHost.perFurtherNode).
  */
 export const perFurtherNode = 2500;
 
-/** The token timeout of a cluster with this many nodes, in milliseconds. A node that sends no message for longer counts as dead. */
+/**
+ * The token timeout of a cluster with this many nodes, in milliseconds.
+ * A node that sends no message for longer counts as dead.
+ */
 export const realToken = (token: number, nodes: number, perNode = perFurtherNode): number =>
   token + perNode * Math.max(0, nodes - 2);
 

@@ -4,7 +4,8 @@ import { closest, distance } from 'fastest-levenshtein';
 const ENOUGH = 60;
 
 /**
- * Makes a text that lab did not write safe for a terminal: shortens it, and escapes control characters and those that change the writing direction.
+ * Makes a text that lab did not write safe for a terminal: shortens it, and escapes control characters and those that
+ * change the writing direction.
  */
 export function printable(text: string, most = ENOUGH): string {
   const short = text.length > most ? `${text.slice(0, most)}…` : text;

@@ -1,47 +1,52 @@
 import { hostname, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { withNoteOfMaker } from '../../recipes/runs/up.ts';
+import { imagesOf, type Lab, type LabHost } from '../config/lab.ts';
+import { withDigests } from '../config/oci.ts';
+import { hostPaths } from '../config/paths.ts';
 import { hasContainers } from '../drivers/index.ts';
 import { Journal } from '../engine/journal.ts';
 import { loadOf } from '../facts/machine.ts';
-import { imagesOf, type Lab, type LabHost } from '../config/lab.ts';
-import { hostPaths } from '../config/paths.ts';
+import { findLab } from '../labs/find-lab.ts';
+import { readLabFile } from '../labs/lab-file.ts';
+import { Maker } from '../labs/maker.ts';
+import { journalPath, labNotes, noteOfLab } from '../labs/notes.ts';
+import { showWhere, type Where } from '../labs/where.ts';
 import { ifReachable, LabError, NotYet } from '../model/errors.ts';
 import type { HostName, Hosts, Lock, Reader } from '../model/host.ts';
 import type { Chapter } from '../model/step.ts';
 import { boxesLackKvm } from '../sandbox/box/kvm.ts';
 import { assertMachine, assertProcessor } from '../sandbox/box/machine.ts';
-import { type BoxPaths, boxesOf, isHalfDeleted } from '../sandbox/box/paths.ts';
+import { boxesOf, type BoxPaths, isHalfDeleted } from '../sandbox/box/paths.ts';
 import { boxTools } from '../sandbox/box/steps.ts';
+import { tagsIn } from '../sandbox/box/systems.ts';
 import { assertUserLimits } from '../sandbox/box/user-limits.ts';
 import { stateDirectory } from '../sandbox/machines.ts';
 import { runningPid } from '../sandbox/running-pid.ts';
-import { findLab } from '../labs/find-lab.ts';
-import { readLabFile } from '../labs/lab-file.ts';
-import { Maker } from '../labs/maker.ts';
 import { explainedIfAbsent } from './no-lab.ts';
-import { journalPath } from '../labs/notes.ts';
 import { assertPlace, choosePlace } from './places/choose.ts';
 import type { Place, Silent } from './places/place.ts';
 import { labOfBoxes } from './places/sandbox.ts';
 import { readHosts } from './read-hosts.ts';
-import { assertGoesOn, notify, type Session } from './session.ts';
-import { showWhere, type Where } from '../labs/where.ts';
-import { resumeCommand } from './resume.ts';
-import { withDigests } from '../config/oci.ts';
-import { tagsIn } from '../sandbox/box/systems.ts';
+import { assertGoesOn, notify, type OpenSession, resumeCommand, type Session } from './session.ts';
 
 /** A lab as it is now, with open connections to its hosts. */
 export interface Context {
-  readonly session: Session;
+  readonly session: OpenSession;
   readonly lab: Lab;
   readonly place: Place;
   readonly isSimulated: boolean;
-  /** The hosts that do not answer, and why. Commands leave them out. Empty if no host answers, because a command cannot leave out all. */
+  /**
+   * The hosts that do not answer, and why. Commands leave them out.
+   * Empty if no host answers, because a command cannot leave out all.
+   */
   readonly silent: Silent;
   /** The files of the first box. Undefined if the lab is not in a sandbox. */
   readonly sandbox: BoxPaths | undefined;
-  /** Whether a host that lab made is off. For a lab with one host, lab checks this only if the command builds the sandbox. */
+  /**
+   * Whether a host that lab made is off.
+   * For a lab with one host, lab checks this only if the command builds the sandbox.
+   */
   readonly isOff: boolean;
   readonly hosts: Hosts;
   readonly journal: Journal;
@@ -56,7 +61,10 @@ export interface Context {
   readonly pause: number;
   /** The path of the lock file. */
   readonly lock: string;
-  /** Takes the lock of the lab. Until it is released, later calls return the same lock. @throws Held if another run has it */
+  /**
+   * Takes the lock of the lab. Until it is released, later calls return the same lock.
+   * @throws Held if another run has it
+   */
   readonly takeLock: () => Promise<Lock>;
 }
 
@@ -86,26 +94,30 @@ export async function withContext<T>(
 }
 
 /**
- * Connects to the hosts, and decides what lab.yaml leaves open. Each stage needs the one before. The caller must close `hosts`.
+ * Finds the lab, reads its file, and opens its hosts. Each stage decides more of what lab.yaml leaves open.
+ * The caller must close `hosts`.
  * @throws BadInput
  */
 export async function openContext(given: Session, opening: Opening = {}): Promise<Context> {
   assertGoesOn(given);
-  // 1. lab.yaml, the options and the notes tell where the lab is.
-  const session = { ...given, chosen: findLab(given) };
-  const decide = readLabFile(session);
-  const written = decide();
-  const { where, place } = await choosePlace(written, session);
+  // 1. Find the lab. The options, the present directory and the notes tell which one is meant.
+  const notes = labNotes(given.env);
+  const session = { ...given, chosen: findLab(given, notes) };
 
-  // 2. The place tells which hypervisor it has, and how many hosts.
-  const atPlace = await place.find(written, session);
+  // 2. Read its file. It tells where the hosts are.
+  const decide = readLabFile(session.chosen, session);
+  const written = decide();
+
+  // 3. Open its hosts. Their place tells which hypervisor it has, and how many hosts.
+  const { where, place } = await choosePlace(written, session);
+  const atPlace = await place.find(written, session, noteOfLab(written, notes));
   const placed = decide(atPlace);
   assertPlace(placed, atPlace, session, opening.destroys === true);
   const { hosts, setGuests } = await place.open(placed, session);
   try {
     const reached = await reachHosts(session, placed, hosts, atPlace.silent, opening);
 
-    // 3. The hosts tell which guests exist. These keep their addresses, so only now can lab log in to them.
+    // 4. Read which guests exist. These keep their addresses, so only now can lab log in to them.
     const answering = placed.hosts.filter(({ name }) => !reached.silent.has(name));
     const { sandbox } = reached;
     const [found, tags] = await Promise.all([
@@ -125,15 +137,19 @@ export async function openContext(given: Session, opening: Opening = {}): Promis
 
 type Reached = Pick<Context, 'sandbox' | 'silent' | 'isOff' | 'lock' | 'takeLock'>;
 
-/** Finds out which hosts answer, and takes the lock if `opening` asks for it. @throws Held; LabError if this machine can have no sandbox */
+/**
+ * Finds out which hosts answer, and takes the lock if `opening` asks for it.
+ * @throws Held; LabError if this machine can have no sandbox
+ */
 async function reachHosts(session: Session, lab: Lab, hosts: Hosts, unreachable: Silent, opening: Opening) {
   const sandbox = lab.machine && boxesOf(lab)[0];
   const machine = hosts.host(sandbox?.machine.name ?? 'local');
   if (opening.builds && sandbox && (await runningPid(machine, sandbox)) === undefined) {
+    const { file, name, host } = session;
     if (await isHalfDeleted(machine, sandbox))
       throw new LabError(
         `somebody has deleted files of the lab ${lab.name} in ${sandbox.state}`,
-        `remove the rest: ${resumeCommand('lab destroy', { file: session.file, name: session.name, host: session.host })}`,
+        `remove the rest: ${resumeCommand('lab destroy', { file, name, host })}`,
       );
     const asContainers = resumeCommand('lab up', { ...session, hypervisor: 'container' });
     await assertProcessor(machine, hasContainers(lab) ? undefined : asContainers);
@@ -160,7 +176,7 @@ function contextOf(known: Reached & Pick<Context, 'session' | 'lab' | 'place' | 
   const { session, lab, place, hosts, sandbox } = known;
   const isSimulated = where.is === 'simulated';
   const load = loadEvery5s(() => hosts.host(sandbox ? sandbox.machine.name : lab.firstHost.name));
-  const maker = new Maker(lab, sandbox, findLab(session).file);
+  const maker = new Maker(lab, sandbox, session.chosen.file);
   const state = isSimulated ? where.directory : stateDirectory(lab.name, session.env);
   const journal = isSimulated ? join(state, 'journal.jsonl') : journalPath(state, showWhere(where));
   return {
@@ -207,7 +223,10 @@ async function lockOn(session: Session, hosts: Hosts, names: readonly HostName[]
   } satisfies Lock;
 }
 
-/** Returns a function that tells the load of a host. The function reuses its answer for 5 s, because Linux updates /proc/loadavg only that often. */
+/**
+ * Returns a function that tells the load of a host.
+ * The function reuses its answer for 5 s, because Linux updates /proc/loadavg only that often.
+ */
 function loadEvery5s(host: () => Reader): () => Promise<number> {
   let last = { load: 1, at: -Infinity };
   return async () => {

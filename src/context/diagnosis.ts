@@ -1,13 +1,12 @@
 import { answeringGuests } from '../doctor/checks/addresses.ts';
 import { type Finding, hintOf } from '../doctor/checks/check.ts';
-import { checksOf, checksOfPath, diagnose, examine } from '../doctor/examine.ts';
+import { checksOf, checksOfPath, diagnose, examine, lastingCauseIn } from '../doctor/examine.ts';
 import { readersFor, withRetries } from '../engine/readers.ts';
 import { type LabError, NotYet, Refused, Unreachable } from '../model/errors.ts';
-import type { Evidence, Readers, Node } from '../model/step.ts';
+import type { Evidence, Node, Readers } from '../model/step.ts';
 import { onHost } from '../config/lab.ts';
 import { driversFor, hasContainers } from '../drivers/index.ts';
 import type { Context } from './context.ts';
-import { lastingCauseIn } from '../doctor/lasting.ts';
 import type { StallOptions } from '../engine/stalls.ts';
 import type { HostName } from '../model/host.ts';
 
@@ -48,7 +47,8 @@ export function stallsOf(context: Context, mends: boolean): StallOptions {
   let current: Promise<LabError | undefined> | undefined;
   return {
     mends,
-    // Containers boot within seconds, and lab can ask them whether they have booted. A search takes longer with more guests.
+    // Containers boot within seconds, and lab can ask them whether they have booted.
+    // A search takes longer with more guests.
     patienceMs: hasContainers(lab) ? Math.min(60_000, Math.max(10_000, 2000 * lab.guests.length)) : 60_000,
     async lastingCause({ on, provides = [] }) {
       // The doctor knows nothing about other waits, such as that for an installer.
@@ -59,8 +59,8 @@ export function stallsOf(context: Context, mends: boolean): StallOptions {
 }
 
 /**
- * Adds the cause and its cure to the result of a failed fencing test, as lab doctor would find them. Only the checks of the fencing path
- * run. The doctor's own test would repeat the failure, which takes half a minute.
+ * Adds the cause and its cure to the result of a failed fencing test, as lab doctor would find them.
+ * Only the checks of the fencing path run. The doctor's own test would repeat the failure, which takes half a minute.
  */
 export async function withCause(context: Pick<Context, 'lab' | 'hosts'>, evidence: Evidence): Promise<Evidence> {
   const readers = readersOfDoctor(context);

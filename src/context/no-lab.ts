@@ -1,15 +1,15 @@
-import { hostPaths } from '../config/paths.ts';
-import { ifReachable, Interrupted, LabError, NotYet, RunFailed, Unreachable } from '../model/errors.ts';
 import type { Lab } from '../config/lab.ts';
+import { hostPaths } from '../config/paths.ts';
+import { type ListedLab, listLabs } from '../labs/list.ts';
+import { labNotes } from '../labs/notes.ts';
+import { showHosts } from '../labs/where.ts';
+import { ifReachable, Interrupted, LabError, NotYet, RunFailed, Unreachable } from '../model/errors.ts';
 import type { Hosts } from '../model/host.ts';
 import type { BoxPaths } from '../sandbox/box/paths.ts';
 import { sudoLab } from '../sandbox/namespaces.ts';
-import { howToUse, runningBoxes } from '../sandbox/running-boxes.ts';
-import { type ListedLab, listLabs } from '../labs/list.ts';
-import { labNotes } from '../labs/notes.ts';
-import { resumeCommand } from './resume.ts';
-import { notify, type Session } from './session.ts';
-import { showHosts } from '../labs/where.ts';
+import { boxElsewhere, howToUse, runningBoxes } from '../sandbox/running-boxes.ts';
+import type { Context } from './context.ts';
+import { notify, resumeCommand, type Session } from './session.ts';
 
 /** The part of a context that tells where a lab would be. */
 interface Searched {
@@ -88,4 +88,10 @@ export async function tellIfAbsent(context: Searched): Promise<boolean> {
   if (!(await isAbsent(context))) return false;
   if (context.session.onEvent) notify(context.session, (await noLabHere(context, false)).explain(String));
   return true;
+}
+
+/** Tells the user if a sandbox with this lab's name belongs to another user. */
+export async function tellIfElsewhere({ session, hosts }: Context, sandbox: BoxPaths): Promise<void> {
+  const elsewhere = await boxElsewhere(hosts.host(sandbox.machine.name), sandbox);
+  if (elsewhere !== undefined) notify(session, elsewhere);
 }

@@ -1,40 +1,40 @@
 import { dirname, join } from 'node:path/posix';
-import { neededPrograms } from '../drivers/index.ts';
-import { lackingIn } from '../drivers/systems/lacks.ts';
 import type { Guest, Lab } from '../config/lab.ts';
 import { asBadInput, type Mistake } from '../config/mistakes.ts';
 import { type Digests, ociKeyOf, type OciSource, ociSourcesOf, withDigests } from '../config/oci.ts';
 import { readSource } from '../config/source.ts';
 import { printable } from '../config/words.ts';
+import { neededPrograms } from '../drivers/index.ts';
+import { lackingIn } from '../drivers/systems/lacks.ts';
+import { fileOf } from '../labs/find-lab.ts';
+import { forgetLab, labNotes, noteOfLab, removeIfEmpty } from '../labs/notes.ts';
+import { showHosts } from '../labs/where.ts';
 import { certain } from '../model/certain.ts';
 import { textOf } from '../model/change.ts';
 import { LabError } from '../model/errors.ts';
 import { mustRun } from '../model/must-run.ts';
 import type { Node } from '../model/step.ts';
-import { type BoxPaths, boxesOf } from '../sandbox/box/paths.ts';
 import { guestImageBuild } from '../sandbox/box/image-build.ts';
-import { hasSystem, tagsIn } from '../sandbox/box/systems.ts';
 import { installsPackages } from '../sandbox/box/machine.ts';
+import { boxesOf, type BoxPaths } from '../sandbox/box/paths.ts';
+import { hasSystem, tagsIn } from '../sandbox/box/systems.ts';
 import { thisMachine } from '../sandbox/machines.ts';
 import { removal } from '../sandbox/namespaces.ts';
 import { contentsFile, digestOf, ociTools, OtherArchitecture } from '../steps/oci-image/index.ts';
 import { installCommands, packages } from '../steps/packages.ts';
 import { type Context, withLab } from './context.ts';
-import { fileOf } from '../labs/find-lab.ts';
-import { labNotes } from '../labs/notes.ts';
 import { guestImageOf } from './places/sandbox.ts';
-import { forgetLab, removeIfEmpty } from './remember.ts';
-import { type RunChoices, runChapters } from './run.ts';
+import { runChapters, type RunChoices } from './run.ts';
 import { notify } from './session.ts';
-import { showHosts } from '../labs/where.ts';
 
 /*
  * lab fetches and examines the OCI images of a lab before the run, so that it can refuse one before it makes anything.
  */
 
 /**
- * Reads the current digest of each OCI image in lab.yaml, and fetches the images that no cache has. Then checks that each
- * image has the programs that its guests need. A dry run fetches nothing, so it checks only cached images.
+ * Reads the current digest of each OCI image in lab.yaml, and fetches the images that no cache has.
+ * Then checks that each image has the programs that its guests need.
+ * A dry run fetches nothing, so it checks only cached images.
  * @returns the context, with the digests in its lab
  * @throws BadInput if lab cannot read an image, or if an image lacks programs; what `runChapters` throws
  */
@@ -60,7 +60,11 @@ const runFirst = (context: Context, choices: RunChoices, title: string, nodes: r
 
 const hasTools = async ({ hosts }: Context) => (await hosts.host('local').read(['which', ...ociTools])).code === 0;
 
-/** Installs skopeo and umoci. @returns false if a dry run must go without them @throws LabError if only root can install them */
+/**
+ * Installs skopeo and umoci.
+ * @returns false if a dry run must go without them
+ * @throws LabError if only root can install them
+ */
 async function provideTools(context: Context, choices: RunChoices): Promise<boolean> {
   if (await hasTools(context)) return true;
   const [local, machine] = [context.hosts.host('local'), thisMachine()];
@@ -84,11 +88,12 @@ const guestsWith = ({ guests }: Lab, { from }: OciSource) =>
 const keyOf = (guests: readonly Guest[]) => ociKeyOf(certain(guests[0], 'a guest with this image'));
 
 const refusal = ({ lab, session }: Context, mistakes: readonly Mistake[]) =>
-  asBadInput(readSource(lab.source, fileOf(session)), mistakes);
+  asBadInput(readSource(lab.source, fileOf(session.chosen)), mistakes);
 
 /**
- * Reads the digests that the names of the images have now. If lab cannot read an image, it says so, and takes the digest
- * from the last time. A new lab does that only for a registry, because a missing archive means that its build failed.
+ * Reads the digests that the names of the images have now.
+ * If lab cannot read an image, it says so, and takes the digest from the last time.
+ * A new lab does that only for a registry, because a missing archive means that its build failed.
  * @throws BadInput
  */
 export async function currentDigests(context: Context): Promise<Digests> {
@@ -175,7 +180,7 @@ async function assertComplete(context: Context, images: readonly LabImage[], fet
 
 /** Removes the journal, the lock and the empty directories of a lab that lab has not begun to make. */
 async function leaveNothing({ lab, hosts, session, takeLock }: Context, box: BoxPaths): Promise<void> {
-  if (labNotes(session.env).some(({ name, where }) => name === lab.name && where === showHosts(lab))) return;
+  if (noteOfLab(lab, labNotes(session.env))) return;
   if (await hosts.host(box.machine.name).stat(box.changes)) return;
   await (await takeLock()).release(true);
   if (!box.machine.login) for (const path of [box.systems, box.state, dirname(box.state)]) await removeIfEmpty(path);

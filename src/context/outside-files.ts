@@ -2,23 +2,23 @@ import { existsSync, realpathSync } from 'node:fs';
 import { appendFile, readFile } from 'node:fs/promises';
 import { dirname, relative, sep } from 'node:path';
 import { imagesOf, isDevice, type Lab } from '../config/lab.ts';
+import { ociSourcesOf } from '../config/oci.ts';
+import { type ChosenLab, fileOf } from '../labs/find-lab.ts';
+import { answersPath } from '../labs/notes.ts';
+import { loginOf, readWhere, showHosts } from '../labs/where.ts';
 import { makeDirectory } from '../model/make-directory.ts';
 import type { Context } from './context.ts';
-import { fileOf } from '../labs/find-lab.ts';
-import { loginOf, readWhere, showHosts } from '../labs/where.ts';
 import { mustAgree } from './questions.ts';
-import { resumeCommand } from './resume.ts';
-import { emit, type Question, type Choice } from './session.ts';
-import { ociSourcesOf } from '../config/oci.ts';
+import { emit, type Question, resumeCommand } from './session.ts';
 
 /*
- * lab.yaml may come from a stranger, and a command in a guest can send away everything that the guest has. So a file outside the project
- * goes into a guest only after a question. The project is the directory of lab.yaml.
+ * lab.yaml may come from a stranger, and a command in a guest can send away everything that the guest has.
+ * So a file outside the project goes into a guest only after a question. The project is the directory of lab.yaml.
  */
 
 /** The directory of lab.yaml. With `--name`, it may be gone. */
-function projectOf(which: Choice): string {
-  const directory = dirname(fileOf(which));
+function projectOf(chosen: Pick<ChosenLab, 'file'>): string {
+  const directory = dirname(fileOf(chosen));
   return realPath(directory)[0] ?? directory;
 }
 
@@ -55,20 +55,18 @@ function realPath(path: string): readonly string[] {
 }
 
 /** The files outside the project that lab.yaml gives to the guests: real paths on this machine, or `PATH on HOST`. */
-export function outsideFiles(lab: Lab, which: Choice): readonly string[] {
+export function outsideFiles(lab: Lab, chosen: Pick<ChosenLab, 'file'>): readonly string[] {
   const places = lab.hosts.map(({ at, name }) => readWhere(at, name));
   const onHost = places.some(({ is }) => is === 'simulated') ? [] : pathsOnHost(lab);
   const isRemote = places.some((where) => loginOf(where) !== undefined);
   const here = [...localPaths(lab), ...(isRemote ? [] : onHost)].flatMap(realPath);
-  const outside = here.filter((path) => relative(projectOf(which), path).split(sep)[0] === '..');
+  const outside = here.filter((path) => relative(projectOf(chosen), path).split(sep)[0] === '..');
   return [...new Set([...outside, ...(isRemote ? onHost.map((path) => `${path} on ${showHosts(lab)}`) : [])])];
 }
 
-/** The file on this machine with the user's answers: a line `[project, file]` in JSON for each. `lab destroy` removes it. @param journal its path */
-export const answersPath = (journal: string): string => `${journal}.agreed`;
-
 /**
- * Asks whether files outside the project may go into the guests, and remembers the answer. A dry run only names the files.
+ * Asks whether files outside the project may go into the guests, and remembers the answer.
+ * A dry run only names the files.
  * @param choices `yes` answers the question
  * @throws Declined; BadInput if nobody can answer
  */
@@ -78,11 +76,11 @@ export async function askForOutsideFiles(
 ): Promise<void> {
   const { session, lab } = context;
   const path = answersPath(context.journal.path);
-  const lineOf = (file: string) => JSON.stringify([projectOf(session), file]);
+  const lineOf = (file: string) => JSON.stringify([projectOf(session.chosen), file]);
   const answers = existsSync(path) ? (await readFile(path, 'utf8')).split('\n') : [];
-  const files = outsideFiles(lab, session).filter((file) => !answers.includes(lineOf(file)));
+  const files = outsideFiles(lab, session.chosen).filter((file) => !answers.includes(lineOf(file)));
   if (files.length === 0) return;
-  const cause = fileOf(session);
+  const cause = fileOf(session.chosen);
   const question: Question = {
     about: 'outside-files',
     details: [`${cause} gives the guests files from outside its directory:`, ...files.map((file) => `  ${file}`)],

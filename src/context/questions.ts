@@ -25,7 +25,10 @@ export function askToLose(session: Session, command: string, heading: string, lo
   return mustAgree(session, { about: 'losses', details, text, cause: command, beforehand: '--yes' });
 }
 
-/** Asks whether to overwrite files that somebody edited. If nobody can answer, the answer is no. @param yes agrees beforehand */
+/**
+ * Asks whether to overwrite files that somebody edited. If nobody can answer, the answer is no.
+ * @param yes agrees beforehand
+ */
 export async function mayOverwrite(session: Session, edited: readonly FileChange[], yes: boolean): Promise<boolean> {
   const changes = editedFiles(edited);
   const details = changes.flatMap((change) => {

@@ -45,7 +45,8 @@ async function readGuests(hosts: Hosts, lab: Lab, answering: readonly LabHost[])
     answering[0] && hostCluster?.homes(hosts.host(answering[0].name)),
   ]);
   const silent = lab.hosts.filter((host) => !answering.includes(host)).map(({ name }) => name);
-  // If some hosts do not answer, assume that each guest is on one of them. What the other hosts know replaces this below.
+  // If some hosts do not answer, assume that each guest is on one of them.
+  // What the other hosts know replaces this below.
   const assumed = lab.guests.flatMap(({ name, host }) => {
     const place = silent.includes(host) ? host : silent[0];
     return place === undefined ? [] : [[name, place] as const];
@@ -53,13 +54,15 @@ async function readGuests(hosts: Hosts, lab: Lab, answering: readonly LabHost[])
   const existing = files.flat();
   const placesIn = (found: readonly { name: string; host: HostName }[]) =>
     found.map(({ name, host }) => [name, host] as const);
-  // If two hosts know a guest, sort the host where it runs last, because the Map below keeps the last entry for each guest.
+  // If two hosts know a guest, sort the host where it runs last,
+  // because the Map below keeps the last entry for each guest.
   const defined = domains
     .filter(({ state }) => state !== undefined)
     .toSorted((a, b) => Number(isAlive(a.state)) - Number(isAlive(b.state)));
   return {
     existing: new Map(existing.map(({ name, identity }) => [name, identity])),
-    // Later entries replace earlier ones. Domains of the hypervisor come last, because a killed `lab move` can leave an old domain file.
+    // Later entries replace earlier ones.
+    // Domains of the hypervisor come last, because a killed `lab move` can leave an old domain file.
     places: new Map([...assumed, ...(startPlaces ?? placesIn(existing)), ...placesIn(defined)]),
   };
 }

@@ -1,8 +1,11 @@
 import { testsFencing } from '../../recipes/runs/fence-test.ts';
 import { readInterruption } from '../engine/apply.ts';
+import type { Unfinished } from '../engine/journal.ts';
 import type { RunOptions } from '../engine/run-options.ts';
 import { dryRun, up } from '../engine/up.ts';
 import { lockLost } from '../hosts/lock.ts';
+import { fileOf } from '../labs/find-lab.ts';
+import { showHosts } from '../labs/where.ts';
 import { badInput, NotYet, RunFailed } from '../model/errors.ts';
 import type { StepEvent } from '../model/event.ts';
 import type { Lock } from '../model/host.ts';
@@ -11,13 +14,10 @@ import { boxesGetKvm } from '../sandbox/box/kvm.ts';
 import { runningPid } from '../sandbox/running-pid.ts';
 import type { Context } from './context.ts';
 import { stallsOf, withCause } from './diagnosis.ts';
-import { fileOf } from '../labs/find-lab.ts';
 import { assertExists } from './no-lab.ts';
 import { newBox } from './places/sandbox.ts';
 import { askToLose, mayOverwrite } from './questions.ts';
-import { resumeCommand } from './resume.ts';
-import { assertGoesOn, emit, notify } from './session.ts';
-import { showHosts } from '../labs/where.ts';
+import { assertGoesOn, emit, notify, resumeCommand } from './session.ts';
 
 /** What the user chooses for any run. */
 export interface RunChoices {
@@ -60,8 +60,8 @@ export async function runChapters(context: Context, chapters: readonly Chapter[]
   assertGoesOn(session);
   if (!run.mayBeAbsent) await assertExists(context);
   await assertOurs(context);
-  // If a host does not answer, lab does not know all guests and addresses, so it can only plan or destroy. A host that is off (NotYet)
-  // is no problem, because no guest runs there.
+  // If a host does not answer, lab does not know all guests and addresses, so it can only plan or destroy.
+  // A host that is off (NotYet) is no problem, because no guest runs there.
   if (!isDry && !run.last) for (const error of silent.values()) if (!(error instanceof NotYet)) throw error;
   const steps: StepEvent[] = [];
   const options = await engineOptions(context, chapters, run, steps);
@@ -133,8 +133,34 @@ export async function assertOurs({ session, lab, hosts, maker }: Context): Promi
   if (other === undefined) return;
   const adopt = resumeCommand(`lab up --adopt ${lab.name}`, session);
   throw badInput(
-    fileOf(session),
+    fileOf(session.chosen),
     `the lab ${lab.name} on ${showHosts(lab)} was made by ${other}`,
     `if yours is another lab, give it another name in lab.yaml; to take this one over: ${adopt}`,
   );
+}
+
+/** A run that holds the lock of the lab. */
+export interface RunAtWork extends Partial<Unfinished> {
+  /** The text in the lock file: `root@ayanami, pid 4711, since 2026-12-20T19:13:49.664Z`. */
+  readonly who: string;
+}
+
+/** @returns undefined if no run holds the lock of the lab */
+export async function runAtWork(context: Context): Promise<RunAtWork | undefined> {
+  const { lab, sandbox, silent, hosts, journal, lock } = context;
+  const host = lab.hosts.find(({ name }) => !silent.has(name)) ?? lab.firstHost;
+  const who = await hosts.lockHolder(sandbox ? sandbox.machine.name : host.name, lock);
+  if (who === undefined) return undefined;
+  const lastRun = await journal.unfinished();
+  // The journal is on this machine.
+  // Its last run is an older one if the lock's holder runs on another machine, or is still planning.
+  const isHolder = lastRun !== undefined && lastRun.at > (who.split('since ')[1] ?? '');
+  return isHolder ? { who, ...lastRun } : { who };
+}
+
+/** For example: `lab up is at work since 19:13, now at 6.boot-molly`. */
+export function showRunAtWork({ who, command, at, ids = [] }: RunAtWork): string {
+  if (command === undefined || at === undefined) return `another run is at work: ${who}`;
+  const since = new Date(at).toTimeString().slice(0, 5);
+  return `${command} is at work since ${since}${ids.length > 0 ? `, now at ${ids.join(', ')}` : ''}`;
 }

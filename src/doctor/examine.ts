@@ -1,14 +1,14 @@
+import type { LabOnHost } from '../config/lab.ts';
+import { nodesOnly } from '../config/nodes.ts';
+import { labMakesCluster, withRunningNodes } from '../drivers/by-hand.ts';
+import { pairsOf } from '../drivers/fencing/null-test.ts';
+import { definedOnce } from '../drivers/hypervisors/guests-run.ts';
+import { driversFor } from '../drivers/index.ts';
+import type { Host, HostName } from '../model/host.ts';
+import type { Readers } from '../model/step.ts';
 import { guestsAnswer } from './checks/addresses.ts';
 import { broken, type Cause, type Check, check, type Finding, holds, unknown } from './checks/check.ts';
 import { clocksAgree } from './checks/clocks.ts';
-import { definedOnce } from '../drivers/hypervisors/guests-run.ts';
-import { pairsOf } from '../drivers/fencing/null-test.ts';
-import { driversFor } from '../drivers/index.ts';
-import type { LabOnHost } from '../config/lab.ts';
-import { nodesOnly } from '../config/nodes.ts';
-import type { Host, HostName } from '../model/host.ts';
-import type { Readers } from '../model/step.ts';
-import { labMakesCluster, withRunningNodes } from '../drivers/by-hand.ts';
 
 /** The checks for everything that a fencing request needs on its way, in causal order. */
 export function checksOfPath(lab: LabOnHost): readonly Check[] {
@@ -33,7 +33,9 @@ function onEachHost<L extends LabOnHost>(lab: L, checksOf: (view: L) => readonly
   return [...checksOf(lab), ...further];
 }
 
-/** The checks of the cluster software and of the clocks. If people make the cluster, it decides which guests are nodes. */
+/**
+ * The checks of the cluster software and of the clocks. If people make the cluster, it decides which guests are nodes.
+ */
 async function checksOfCluster(lab: LabOnHost, readers: Readers): Promise<readonly Check[]> {
   const { cluster, fencing } = driversFor(lab);
   const found = labMakesCluster(lab) ? lab : await withRunningNodes(lab, readers);
@@ -86,6 +88,17 @@ export interface Diagnosis {
   readonly says: string;
 }
 
+/** What the doctor found. */
+export interface Examination {
+  /** The name of the lab. */
+  readonly lab: string;
+  /** Where its hosts are, in words. */
+  readonly where: string;
+  /** One for each layer, the lowest first. */
+  readonly findings: readonly Finding[];
+  readonly diagnosis: Diagnosis;
+}
+
 /** The findings are in causal order: a broken layer breaks only later ones. So the first broken layer has the cause. */
 export function diagnose(findings: readonly Finding[]): Diagnosis {
   const first = findings.find(({ state, cause }) => state === 'broken' && cause !== undefined);
@@ -95,3 +108,24 @@ export function diagnose(findings: readonly Finding[]): Diagnosis {
   const unknownLayers = findings.filter(({ state }) => state === 'unknown').map(({ layer }) => layer);
   return { allHold: false, says: `lab found nothing broken, but could not check: ${unknownLayers.join(', ')}` };
 }
+
+/**
+ * The causes that keep `lab up` waiting for ever. Any other cause may go away by itself, as `guest-not-booted` does, or
+ * a step of `lab up` removes it, or it hinders no wait.
+ */
+const lasting = new Set([
+  'guests-apart',
+  'card-on-another-bridge',
+  'no-route',
+  'guest-without-address',
+  'address-taken',
+  'boot-failed',
+  'guest-without-sshd',
+  'guest-without-login',
+  'nodes-apart',
+  'pacemaker-fails',
+]);
+
+/** The first cause for which it is no use to wait. */
+export const lastingCauseIn = (findings: readonly Finding[]): Cause | undefined =>
+  findings.find(({ cause }) => cause && lasting.has(cause.name))?.cause;

@@ -1,9 +1,9 @@
 import { LabError } from '../model/errors.ts';
 import type { TimedEvent } from '../report/events.ts';
-import type { Operation } from './clients/start-clients.ts';
+import type { Operation, RunningClients } from './clients/start-clients.ts';
 import type { ClientChoices } from './clients/choices.ts';
-import type { AgentAction, Judged } from '../report/data.ts';
-import type { RunningClients } from './clients/running-clients.ts';
+import type { AgentAction } from '../report/actions.ts';
+import type { Judged } from '../report/data.ts';
 
 /** Disturbs a cluster, and judges what happens. `runExperiment` runs all of them, and each gets the same report. */
 export interface Experiment {

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { assertGoesOn } from '../context/session.ts';
 import { Interrupted, LabError } from '../model/errors.ts';
-import type { AgentAction, Judged, Line } from '../report/data.ts';
-import type { Operation } from './clients/start-clients.ts';
+import type { AgentAction } from '../report/actions.ts';
+import type { Judged, Line } from '../report/data.ts';
+import type { Operation, RunningClients } from './clients/start-clients.ts';
 import { ClientRuns } from './clients/client-runs.ts';
-import type { RunningClients } from './clients/running-clients.ts';
-import { type Checker, type Experiment, Anomaly, type Stage, type Verdict } from './experiment.ts';
+import { Anomaly, type Checker, type Experiment, type Stage, type Verdict } from './experiment.ts';
 import type { Recording } from './recorder/recorder.ts';
 import type { Surroundings } from './surroundings.ts';
 

@@ -1,4 +1,7 @@
+import { firstGuest } from '../config/lab.ts';
 import type { Context } from '../context/context.ts';
+import { notify } from '../context/session.ts';
+import { driversFor } from '../drivers/index.ts';
 import { record } from './recorder/recorder.ts';
 import type { Subject } from './run.ts';
 import { surroundingsOf } from './surroundings.ts';
@@ -9,3 +12,11 @@ export const subjectOf = (context: Context): Subject => ({
   surroundings: () => surroundingsOf(context),
   signal: context.session.signal,
 });
+
+/** Tells that a test on emulated guests can pass although the software has a race. */
+export async function warnIfEmulated({ session, lab, hosts }: Context): Promise<void> {
+  const accelerator = await driversFor(lab).hypervisor.accelerator?.(hosts.host(firstGuest(lab).host), lab);
+  if (accelerator !== 'emulation') return;
+  const instead = 'a new lab of containers runs at full speed: lab up --hypervisor container';
+  notify(session, `the guests are emulated, so races of a few seconds may not show\n  ${instead}`);
+}

@@ -5,17 +5,16 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
+import { writeSshConfig } from '../api/ssh-config.ts';
+import { addressOfMadeHost, type Lab, onHost } from '../config/lab.ts';
+import type { Context } from '../context/context.ts';
+import type { OpenSession } from '../context/session.ts';
 import { driversFor } from '../drivers/index.ts';
 import { quote, shellVariables } from '../hosts/quote.ts';
 import { socketOf } from '../hosts/ssh.ts';
-import { addressOfMadeHost, type Lab, onHost } from '../config/lab.ts';
+import { userName } from '../labs/maker.ts';
 import type { Argv } from '../model/host.ts';
 import { intoBox, leaderOf } from '../sandbox/box/start.ts';
-import type { Context } from '../context/context.ts';
-import { findLab } from '../labs/find-lab.ts';
-import { userName } from '../labs/maker.ts';
-import { writeSshConfig } from '../api/ssh-config.ts';
-import type { Session } from '../context/session.ts';
 import notedCall from './noted-call.sh';
 
 export interface Surroundings {
@@ -95,8 +94,8 @@ export async function surroundingsOf(context: Context, sshOptions: readonly stri
 }
 
 /** The variables with which a test's own calls of lab use the same lab, in any directory. */
-function variablesOf(session: Session) {
-  const { file, host, isCopy } = findLab(session);
+function variablesOf(session: OpenSession) {
+  const { file, host, isCopy } = session.chosen;
   const lab = isCopy ? { LAB_NAME: session.name } : { LAB_FILE: file && resolve(file) };
   const variables = { ...lab, LAB_HOST: host, LAB_HYPERVISOR: session.hypervisor };
   return Object.fromEntries(Object.entries(variables).filter(([, value]) => value !== undefined));

@@ -1,5 +1,4 @@
-import type { LabHandle, LabOptions } from '../api/lab-handle.ts';
-import { handleOf, sessionOf } from '../api/open-lab.ts';
+import { handleOf, type LabHandle, type LabOptions, sessionOf } from '../api/open-lab.ts';
 import type { Stage } from './experiment.ts';
 import { recordOutsideTest } from './scenarios/outside-test.ts';
 

@@ -1,7 +1,6 @@
-import type { Guest } from '../config/lab.ts';
-import { guestNamed } from '../config/named.ts';
+import { type Guest, guestNamed } from '../config/lab.ts';
 import { badInput } from '../model/errors.ts';
-import { type Asked, packetLoss, type Fault, macs, withLostPackets } from './fault.ts';
+import { type Asked, type Fault, macs, packetLoss, withLostPackets } from './fault.ts';
 import { certain } from '../model/certain.ts';
 
 /** The rules of nft(8) that match each packet from the guests `from` to the guests `to`. */

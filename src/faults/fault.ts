@@ -1,8 +1,7 @@
 import type { Administration, Instance } from '../drivers/clusters/cluster-driver.ts';
 import { driversFor } from '../drivers/index.ts';
 import { loginOptions } from '../drivers/guest-login.ts';
-import type { Guest, Lab } from '../config/lab.ts';
-import { guestNamed } from '../config/named.ts';
+import { type Guest, guestNamed, type Lab } from '../config/lab.ts';
 import { cardsOf } from '../config/networks.ts';
 import { disksOf } from '../config/nodes.ts';
 import { certain } from '../model/certain.ts';

@@ -1,48 +1,97 @@
 import { isUtf8 } from 'node:buffer';
 import { existsSync, lstatSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { labReader } from '../drivers/read-lab.ts';
-import { quoteWord } from '../hosts/quote.ts';
 import { DEFAULT_LAB, type Lab } from '../config/lab.ts';
 import { readRegular } from '../config/local-files.ts';
+import { labReader } from '../drivers/read-lab.ts';
+import { quoteWord } from '../hosts/quote.ts';
 import { badInput } from '../model/errors.ts';
 import { boxPaths } from '../sandbox/box/paths.ts';
 import { thisMachine } from '../sandbox/machines.ts';
 import { directoryOfMaker, makerOfBox } from './maker.ts';
 import { firstPlace, type LabNote, labNotes } from './notes.ts';
-import type { ChosenLab, Choice } from '../context/session.ts';
 import { readWhere, showHosts, showWhere } from './where.ts';
 
-/** lab looks for this file if there is no `--file`. Without one, lab uses the cookbook's lab: molly and frederick. */
-export const labFile = 'lab.yaml';
+/**
+ * The options that choose a lab. LAB_FILE, LAB_NAME, LAB_HOST and LAB_HYPERVISOR are the defaults of the first four.
+ */
+export interface WhichLab {
+  /**
+   * The path of lab.yaml. Default: lab.yaml in the current directory, or in the nearest one above it.
+   * Without one, the lab has two guests, molly and frederick.
+   */
+  readonly file?: string;
+  /** The name of a lab that exists, instead of `file`. */
+  readonly name?: string;
+  /**
+   * Where the guests run: `sandbox`, `local`, `ssh://[user@]host[:port]`, `qemu:///system`,
+   * `qemu+ssh://[user@]host[:port]/system` or `simulated:DIR`. It replaces `host` of lab.yaml.
+   * lab remembers it until the lab is destroyed.
+   */
+  readonly host?: string;
+  /** What runs the guests: `kvm`, `xen` or `container`. It replaces `hypervisor` of lab.yaml. */
+  readonly hypervisor?: string;
+  /** How many hosts lab makes on one machine, from 1 to 16. */
+  readonly hosts?: number;
+  /** Domains and files that lab takes over, although it did not make them. `all` takes whatever is there. */
+  readonly adopt?: readonly string[];
+  /** Default: `process.env`. XDG_STATE_HOME names the directory of the lab's files. */
+  readonly env?: NodeJS.ProcessEnv;
+}
 
-/** Finds the lab that the options and the present directory mean. lab connects to no host for this. @throws BadInput */
-export function findLab(which: Choice): ChosenLab {
+/** The lab that the options mean. */
+export interface ChosenLab {
+  /** The path of lab.yaml. Undefined for the default lab. With `--name`, the file may be gone. */
+  readonly file?: string;
+  /** The text of lab.yaml. */
+  readonly source: string;
+  /** Whether `source` is the copy in the note, because the file no longer describes this lab. */
+  readonly isCopy?: boolean;
+  /** The value of `--host`, from this command or from the `lab up` that made the lab. */
+  readonly host?: string;
+  /** The hypervisor of the last `lab up`. */
+  readonly madeWith?: string;
+}
+
+/** The options as the user gave them, and the lab that they mean, if lab has found it already. */
+export interface Choice extends WhichLab {
+  readonly chosen?: ChosenLab;
+}
+
+/** lab looks for this file if there is no `--file`. Without one, lab uses the cookbook's lab: molly and frederick. */
+const labFile = 'lab.yaml';
+
+/**
+ * Finds the lab that the options and the present directory mean. lab connects to no host for this.
+ * @param notes those of all labs of the user
+ * @throws BadInput
+ */
+export function findLab(which: Choice, notes = labNotes(which.env)): ChosenLab {
   if (which.chosen) return which.chosen;
-  if (which.name === undefined) return inFile(which.file ?? nearestLabFile(), which);
-  const note = noteOfName(which.name, which);
-  const chosen = note ? ofNote(note, which) : withoutNote(which.name, which);
+  if (which.name === undefined) return inFile(which.file ?? nearestLabFile(), which, notes);
+  const note = noteOfName(which.name, which, notes);
+  const chosen = note ? ofNote(note, which) : withoutNote(which.name, which, notes);
   if (chosen) return chosen;
-  const names = [...new Set(notesAt(which).map(({ name }) => name))].join(', ') || 'none';
+  const names = [...new Set(notesAt(which, notes).map(({ name }) => name))].join(', ') || 'none';
   const expected = `one of your labs${which.host === undefined ? '' : ` on ${which.host}`}: ${names}`;
   throw badInput('--name', `found "${which.name}", expected ${expected}`, 'to see all labs: lab list');
 }
 
-/** The name of a session's lab.yaml in messages. @throws BadInput */
-export const fileOf = (which: Choice): string => findLab(which).file ?? labFile;
+/** The name of a lab's lab.yaml in messages. */
+export const fileOf = ({ file }: Pick<ChosenLab, 'file'>): string => file ?? labFile;
 
 /** The lab as its text describes it. @throws BadInput */
 const labOf = ({ source, file, host, madeWith }: ChosenLab, { hypervisor }: Choice): Lab =>
   labReader(source, file ?? DEFAULT_LAB[1], hypervisor)({ at: host, hypervisor: madeWith });
 
 /** The lab of a lab.yaml, in the place where `lab up` made it. @param file undefined for the default lab */
-function inFile(file: string | undefined, which: Choice): ChosenLab {
+function inFile(file: string | undefined, which: Choice, allNotes: readonly LabNote[]): ChosenLab {
   const chosen = { file, source: file === undefined ? DEFAULT_LAB[0] : textOfLabFile(file), host: which.host };
   const realFile = file && realpathSync(file);
   // A note follows its lab.yaml to another directory.
   const hasMoved = (note: LabNote) =>
     note.file !== undefined && !existsSync(note.file) && note.source === chosen.source;
-  const ofFile = labNotes(which.env).filter((note) => note.file === realFile || hasMoved(note));
+  const ofFile = allNotes.filter((note) => note.file === realFile || hasMoved(note));
   if (ofFile.length === 0) return chosen;
   const written = labOf(chosen, which);
   const notes = ofFile.filter(({ name }) => name === written.name);
@@ -53,13 +102,13 @@ function inFile(file: string | undefined, which: Choice): ChosenLab {
 }
 
 /** The note of the lab with this name. `--host` chooses among several. @throws BadInput */
-export const noteOfName = (name: string, which: Choice): LabNote | undefined =>
-  onlyOne(notesAt(which).filter((note) => note.name === name));
+export const noteOfName = (name: string, which: Choice, notes: readonly LabNote[]): LabNote | undefined =>
+  onlyOne(notesAt(which, notes).filter((note) => note.name === name));
 
 /** The notes of the labs on the host of `--host`. All notes without this option. */
-function notesAt({ host, env }: Choice): readonly LabNote[] {
+function notesAt({ host }: Choice, notes: readonly LabNote[]): readonly LabNote[] {
   const where = host && showWhere(readWhere(host, '--host'));
-  return labNotes(env).filter((note) => where === undefined || note.where.split(', ').includes(where));
+  return notes.filter((note) => where === undefined || note.where.split(', ').includes(where));
 }
 
 /** @throws BadInput if there are several notes, because a guess could destroy the wrong lab */
@@ -89,11 +138,11 @@ function ofNote(note: LabNote, which: Choice): ChosenLab {
 }
 
 /** Looks for a lab whose note is lost: here, and in the directory that its box names. */
-function withoutNote(name: string, which: Choice): ChosenLab | undefined {
+function withoutNote(name: string, which: Choice, notes: readonly LabNote[]): ChosenLab | undefined {
   const maker = makerOfBox(boxPaths(name, thisMachine(which.env)));
   const directory = existsSync(maker) ? directoryOfMaker(readFileSync(maker, 'utf8')) : undefined;
   const ofMaker = directory === undefined ? [] : [join(directory, labFile)].filter(existsSync);
-  const candidates = [...ofMaker, nearestLabFile(), undefined].map((file) => inFile(file, which));
+  const candidates = [...ofMaker, nearestLabFile(), undefined].map((file) => inFile(file, which, notes));
   return candidates.find((chosen) => labOf(chosen, which).name === name);
 }
 

@@ -1,21 +1,20 @@
-import { driversFor } from '../drivers/index.ts';
-import { labReader } from '../drivers/read-lab.ts';
 import type { Found } from '../config/decide.ts';
 import { DEFAULT_LAB, imagesOf, type Lab } from '../config/lab.ts';
+import { driversFor } from '../drivers/index.ts';
+import { labReader } from '../drivers/read-lab.ts';
 import { badInput } from '../model/errors.ts';
 import { thisMachine } from '../sandbox/machines.ts';
-import { findLab } from './find-lab.ts';
-import type { Choice } from '../context/session.ts';
+import { type Choice, type ChosenLab, findLab, type WhichLab } from './find-lab.ts';
 
 /** Makes the lab from lab.yaml and from what lab has found on the hosts until now. @throws BadInput */
 export type DecideLab = (found?: Found) => Lab;
 
 /** The lab as lab.yaml and the options describe it. lab connects to no host for this. @throws BadInput */
-export const writtenLab = (which: Choice): Lab => readLabFile(which)();
+export const writtenLab = (which: Choice): Lab => readLabFile(findLab(which), which)();
 
 /** Reads lab.yaml. The function that it returns also checks `--host` and `--adopt`. @throws BadInput */
-export function readLabFile(which: Choice): DecideLab {
-  const { file = DEFAULT_LAB[1], source, host: at, madeWith } = findLab(which);
+export function readLabFile(chosen: ChosenLab, which: WhichLab): DecideLab {
+  const { file = DEFAULT_LAB[1], source, host: at, madeWith } = chosen;
   const { hypervisor, adopt = [] } = which;
   // A further cluster of `lab test --jobs` has its own variables.
   const ownDirectories = [thisMachine(), thisMachine(which.env)].flatMap(({ state, cache }) => [state, cache]);

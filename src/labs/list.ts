@@ -1,23 +1,32 @@
 import { dirname } from 'node:path';
+import type { Lab, LabHost, Machine } from '../config/lab.ts';
+import { hostPaths } from '../config/paths.ts';
 import { isAlive } from '../drivers/hypervisors/hypervisor-driver.ts';
 import { driversFor, hypervisors } from '../drivers/index.ts';
 import { assertLibvirtIsSafe } from '../facts/xendomains.ts';
+import { localChannel } from '../hosts/channel.ts';
+import { LabHosts } from '../hosts/lab-hosts.ts';
+import { openSshBriefly } from '../hosts/ssh.ts';
 import { textOf } from '../model/change.ts';
 import { LabError } from '../model/errors.ts';
 import type { Host, Hosts } from '../model/host.ts';
-import type { Machine } from '../config/lab.ts';
-import { hostPaths } from '../config/paths.ts';
 import { boxPaths } from '../sandbox/box/paths.ts';
 import { diskOfLabs, diskUsage, domainsOf, ifReadable, labsWithBox } from '../sandbox/labs.ts';
 import { howToUse, type RunningBox, runningBoxes } from '../sandbox/running-boxes.ts';
 import { copyInNote } from './find-lab.ts';
 import { writtenLab } from './lab-file.ts';
-import { closedAfter, distinctMachines, here, isSameMachine, withMachine } from './machines.ts';
+import {
+  type Access,
+  closedAfter,
+  distinctMachines,
+  here,
+  hypervisorOfBox,
+  isSameMachine,
+  withMachine,
+} from './machines.ts';
 import { directoryOfMaker, makerOfBox } from './maker.ts';
 import { type LabNote, labNotes, type MachineNote, machineNotes } from './notes.ts';
-import { hypervisorOfBox } from '../context/places/sandbox.ts';
-import { openBriefly } from '../context/places/users-hosts.ts';
-import type { Session } from '../context/session.ts';
+import { loginOf, readWhere } from './where.ts';
 
 /** A line of `lab list`. `lab list --json` prints it, so its keys must not be renamed. */
 export interface ListedLab {
@@ -53,22 +62,22 @@ const answerWithinMs = 2200;
  * Finds the user's labs, and reads their states. All hosts are read at the same time, and ssh asks no question.
  * @param servers further servers to look at
  */
-export async function listLabs(session: Session, servers: readonly MachineNote[] = []): Promise<Labs> {
-  const notes = labNotes(session.env);
+export async function listLabs(access: Access, servers: readonly MachineNote[] = []): Promise<Labs> {
+  const notes = labNotes(access.env);
   const inSandbox = notes.filter(({ isSandbox }) => isSandbox);
-  const directories = machineNotes(session.env).filter(({ where }) => where === here.where);
+  const directories = machineNotes(access.env).filter(({ where }) => where === here.where);
   const machines = distinctMachines([here, ...directories, ...inSandbox, ...servers]);
   const limit = AbortSignal.timeout(answerWithinMs);
   const notesOf = (place: MachineNote) => inSandbox.filter((note) => isSameMachine(note, place));
   const onMachine = (place: MachineNote) =>
-    withMachine(place, session, (hosts, machine) => labsOn(hosts, machine, notesOf(place)), limit).catch(
+    withMachine(place, access, (hosts, machine) => labsOn(hosts, machine, notesOf(place)), limit).catch(
       (error: unknown) => {
         if (notesOf(place).length === 0) throw error;
         return { labs: unknown(notesOf(place), error, limit), others: [], state: undefined };
       },
     );
   const onHosts = (note: LabNote) =>
-    labOnUsersHosts(note, session, limit).catch((error: unknown) => unknown([note], error, limit));
+    labOnUsersHosts(note, access, limit).catch((error: unknown) => unknown([note], error, limit));
   const [found, ofUsersHosts] = await Promise.all([
     Promise.all(machines.map(onMachine)),
     Promise.all(notes.filter(({ isSandbox }) => !isSandbox).map(onHosts)),
@@ -151,10 +160,10 @@ async function labInBox(host: Host, name: string, machine: Machine, note: LabNot
 }
 
 /** Empty if the hosts do not have the lab. @throws LabError if a host does not answer */
-async function labOnUsersHosts(note: LabNote, session: Session, limit: AbortSignal): Promise<readonly ListedLab[]> {
+async function labOnUsersHosts(note: LabNote, access: Access, limit: AbortSignal): Promise<readonly ListedLab[]> {
   const lab = writtenLab({ chosen: copyInNote(note) });
   const { stateOf } = driversFor(lab).hypervisor;
-  const hosts = openBriefly(lab, session, limit);
+  const hosts = openBriefly(lab, access, limit);
   return closedAfter(hosts, limit, async () => {
     await Promise.all(lab.hosts.map(({ name }) => assertLibvirtIsSafe(hosts.host(name))));
     const first = hosts.host(lab.firstHost.name);
@@ -166,4 +175,14 @@ async function labOnUsersHosts(note: LabNote, session: Session, limit: AbortSign
     const disk = [...sizes.values()].reduce((sum, size) => sum + size, 0);
     return [{ ...asNoted(note), state: states.some(isAlive) ? 'running' : 'off', disk }];
   });
+}
+
+/** Connections for a short read, which end after `limit`. ssh asks no question. */
+function openBriefly(lab: Lab, access: Access, limit: AbortSignal): Hosts {
+  const opener = async ({ at, name }: LabHost) => {
+    const login = loginOf(readWhere(at, name));
+    return login ? openSshBriefly(login, name, limit) : localChannel;
+  };
+  const hosts = new Map(lab.hosts.map((host) => [host.name, () => opener(host)]));
+  return new LabHosts({ hosts }, access.observe);
 }

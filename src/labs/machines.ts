@@ -1,11 +1,22 @@
-import { LabHosts } from '../hosts/lab-hosts.ts';
-import { openSsh, openSshBriefly, sharedConnection } from '../hosts/ssh.ts';
 import type { Machine } from '../config/lab.ts';
-import type { Hosts } from '../model/host.ts';
+import { hypervisorOf } from '../drivers/index.ts';
+import { LabHosts } from '../hosts/lab-hosts.ts';
+import type { Observer } from '../hosts/shell-host.ts';
+import { openSsh, openSshBriefly, sharedConnection, type Terminal } from '../hosts/ssh.ts';
+import type { Hosts, Reader } from '../model/host.ts';
+import type { BoxPaths } from '../sandbox/box/paths.ts';
 import { otherMachine, thisMachine, withDirectory } from '../sandbox/machines.ts';
+import type { WhichLab } from './find-lab.ts';
 import type { MachineNote } from './notes.ts';
-import type { Session } from '../context/session.ts';
 import { loginOf, readWhere } from './where.ts';
+
+/** What lab needs to connect to hosts. A session has it. */
+export interface Access extends Pick<WhichLab, 'env'> {
+  /** Sees each read and each command on a host. */
+  readonly observe?: Observer;
+  /** Lets ssh ask for a password. Default: ssh never asks. */
+  readonly terminal?: Terminal;
+}
 
 /** This machine, with the usual directories. */
 export const here: MachineNote = { where: 'sandbox' };
@@ -26,7 +37,7 @@ export const distinctMachines = (notes: readonly MachineNote[]): readonly Machin
  */
 export async function withMachine<T>(
   { where, directory }: MachineNote,
-  { env, observe, terminal }: Session,
+  { env, observe, terminal }: Access,
   work: (hosts: Hosts, machine: Machine) => Promise<T>,
   limit?: AbortSignal,
 ): Promise<T> {
@@ -56,4 +67,12 @@ export async function closedAfter<T>(hosts: Hosts, limit: AbortSignal | undefine
     limit?.removeEventListener('abort', end);
     await (closing ?? hosts.close());
   }
+}
+
+/** The hypervisor that a sandbox was made with. Undefined if it has no images yet. @param box the first box */
+export async function hypervisorOfBox(host: Reader, box: BoxPaths): Promise<string | undefined> {
+  const [images, layers = []] = await Promise.all([host.list(box.images), host.list(box.layers)]);
+  // Only a sandbox with Xen has xen.img, and only one with containers has layers.
+  if (images === undefined && layers.length === 0) return undefined;
+  return hypervisorOf(images?.includes('xen.img') === true, layers.length > 0);
 }

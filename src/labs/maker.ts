@@ -9,10 +9,15 @@ import type { HostName, Hosts } from '../model/host.ts';
 import type { Readers } from '../model/step.ts';
 import type { BoxPaths } from '../sandbox/box/paths.ts';
 
-/** Separates the user from the directory of lab.yaml: `ada@laptop in /home/ada/demo`. Without a lab.yaml, there is only the user. */
+/**
+ * Separates the user from the directory of lab.yaml: `ada@laptop in /home/ada/demo`.
+ * Without a lab.yaml, there is only the user.
+ */
 const separator = ' in ';
 
-/** The name of the user. The tests of an ordinary user run as root of the box, so lab gives them the name in LAB_USER. */
+/**
+ * The name of the user. The tests of an ordinary user run as root of the box, so lab gives them the name in LAB_USER.
+ */
 export const userName = (): string => process.env.LAB_USER ?? userInfo().username;
 
 /** The file that tells who made a sandbox. It is next to the box's directory, which may belong to other user ids. */
@@ -22,8 +27,9 @@ export const makerOfBox = ({ state }: BoxPaths): string => `${state}.made-by`;
 export const directoryOfMaker = (text: string): string | undefined => /^\S+ in (.+)/s.exec(text.trimEnd())?.[1];
 
 /**
- * A note on the host that tells who made the lab, and in which directory. With it, lab notices that another lab with the same name is
- * already there. For a sandbox, the note is on the machine that runs the sandbox, because the sandbox may be off.
+ * A note on the host that tells who made the lab, and in which directory.
+ * With it, lab notices that another lab with the same name is already there.
+ * For a sandbox, the note is on the machine that runs the sandbox, because the sandbox may be off.
  */
 export class Maker {
   /** The host with the note. */
@@ -51,7 +57,7 @@ export class Maker {
     return isSameUser && (directory === undefined || !existsSync(directory)) ? undefined : maker;
   }
 
-  /** The check of the step that writes the note. */
+  /** The missing changes of the step that writes the note. */
   async missing({ host }: Readers): Promise<readonly Change[]> {
     const before = await host.readFile(this.path);
     const text = `${this.#self}\n`;

@@ -1,9 +1,11 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import { rename, rm, writeFile } from 'node:fs/promises';
+import { rename, rm, rmdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
+import type { Lab } from '../config/lab.ts';
 import { makeDirectory } from '../model/make-directory.ts';
 import { stateDirectory } from '../sandbox/machines.ts';
+import { showHosts } from './where.ts';
 
 /*
  * Notes on this machine tell where to look for labs and images. They never tell whether a lab exists or runs.
@@ -35,7 +37,10 @@ export type LabNote = z.infer<typeof labNote>;
 
 const machineNote = labNote.pick({ where: true, directory: true });
 
-/** A server, or another directory of this machine, that has images of lab. The note outlives the labs there. `lab prune` removes it. */
+/**
+ * A server, or another directory of this machine, that has images of lab. The note outlives the labs there.
+ * `lab prune` removes it.
+ */
 export type MachineNote = z.infer<typeof machineNote>;
 
 type Environment = NodeJS.ProcessEnv | undefined;
@@ -47,6 +52,16 @@ export const pathOfLabNote = ({ name, where }: Pick<LabNote, 'name' | 'where'>, 
 /** The path of the journal of a lab. @param where the places of its hosts. Only the first one counts */
 export const journalPath = (state: string, where: string): string =>
   join(state, `${encodeURIComponent(firstPlace(where))}.jsonl`);
+
+/**
+ * The file on this machine with the user's answers: a line `[project, file]` in JSON for each.
+ * `lab destroy` removes it.
+ * @param journal its path
+ */
+export const answersPath = (journal: string): string => `${journal}.agreed`;
+
+/** The directory on this machine that contains what ssh(1) needs for the guests of a lab. */
+export const sshDirectory = (state: string): string => join(state, 'ssh');
 
 /** The place of the first host in `LabNote.where`. */
 export const firstPlace = (where: string): string => where.replace(/, .*/, '');
@@ -68,10 +83,16 @@ export function labNotes(env: Environment): readonly LabNote[] {
   return names.flatMap((name) => notesIn(stateDirectory(name, env), labNote));
 }
 
+/** The note of a lab in its place. Undefined before the first `lab up` there. */
+export const noteOfLab = (lab: Pick<Lab, 'name' | 'hosts'>, notes: readonly LabNote[]): LabNote | undefined =>
+  notes.find(({ name, where }) => name === lab.name && where === showHosts(lab));
+
 /** The notes of all machines on which the user has had labs. */
 export const machineNotes = (env: Environment): readonly MachineNote[] => notesIn(machinesDirectory(env), machineNote);
 
-/** Empty if the user cannot read the directory. It may belong to root, and `lab list` finds such labs without a note. */
+/**
+ * Empty if the user cannot read the directory. It may belong to root, and `lab list` finds such labs without a note.
+ */
 function namesIn(directory: string): readonly string[] {
   try {
     return readdirSync(directory);
@@ -91,7 +112,10 @@ function notesIn<T>(directory: string, schema: z.ZodType<T>): readonly T[] {
   });
 }
 
-/** Replaces a note in one step. Only the user can read it, because lab.yaml may contain passwords. @throws the error of the file system */
+/**
+ * Replaces a note in one step. Only the user can read it, because lab.yaml may contain passwords.
+ * @throws the error of the file system
+ */
 export async function writeNote(path: string, note: LabNote | MachineNote): Promise<void> {
   const fresh = `${path}.${process.pid}`;
   makeDirectory(dirname(path), 0o700);
@@ -101,4 +125,26 @@ export async function writeNote(path: string, note: LabNote | MachineNote): Prom
   } finally {
     await rm(fresh, { force: true });
   }
+}
+
+/** Removes what this machine remembers of a lab that is gone. Its trials and answers do not apply to the next one. */
+export async function forgetLab(lab: Pick<LabNote, 'name' | 'where'>, env: Environment) {
+  for (const path of filesAbout(lab, env)) await rm(path, { force: true, recursive: true });
+  await removeIfEmpty(dirname(pathOfLabNote(lab, env)));
+}
+
+/** The paths of all that this machine remembers of a lab. The note comes last, because it leads to the others. */
+export function filesAbout(lab: Pick<LabNote, 'name' | 'where'>, env: Environment): readonly string[] {
+  const note = pathOfLabNote(lab, env);
+  const state = dirname(note);
+  const journal = journalPath(state, lab.where);
+  return [journal, answersPath(journal), sshDirectory(state), note];
+}
+
+/** A directory stays if it still has files, for example of a lab with the same name on another host. */
+export async function removeIfEmpty(directory: string): Promise<void> {
+  await rmdir(directory).catch((error: unknown) => {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code !== 'ENOENT' && code !== 'ENOTEMPTY') throw error;
+  });
 }

@@ -3,7 +3,7 @@ import type { Argv, Host, HostName, Ran, Reader } from './host.ts';
 
 export type StepId = string;
 
-/** The hosts that a check may read. A check cannot write to them. */
+/** The hosts as `Step.missing` and the checks of the doctor get them. They can read, but not write. */
 export interface Readers {
   /** The host that the step runs on. */
   readonly host: Reader;
@@ -18,7 +18,7 @@ export type RunIsolated = (argv: Argv, input: string) => Promise<Ran>;
 export interface Settle {
   /** In milliseconds, for the reference machine. A slower machine gets more time. */
   readonly timeoutMs: number;
-  /** How often lab may make the changes again if the check still finds them missing. Default: 0. */
+  /** How often lab may make the changes again if they are still missing. Default: 0. */
   readonly repeats?: number;
   /** Set if the changes start something that must keep running. If it ends and no repeats are left, lab stops waiting. */
   readonly lasts?: boolean;
@@ -43,16 +43,16 @@ interface Work {
 
 /** Something that must be true on a host, and how to make it true. */
 export interface Step extends Work {
-  /** Returns the missing changes, or [] if the step is up to date. The result must depend only on what the check reads. */
+  /** Returns the missing changes, or [] if the step is up to date. The result must depend only on what it reads. */
   missing(readers: Readers): Promise<readonly Change[]>;
   readonly settle?: Settle;
   /**
-   * The changes that a dry run shows if `check` cannot read yet, for example because the guest does not run. Set this
+   * The changes that a dry run shows if `missing` cannot read yet, for example because the guest does not run. Set this
    * for each step that changes something in a guest. Use `described` for a change whose exact form is not known yet.
    */
   readonly foreseen?: readonly Change[];
   /**
-   * Returns the changes that a dry run shows after those of `check`. Set this if only a program of the user can tell
+   * Returns the changes that a dry run shows after those of `missing`. Set this if only a program of the user can tell
    * them. A run does not call it.
    */
   readonly preview?: (readers: Readers, run: RunIsolated) => Promise<readonly Change[]>;
@@ -91,7 +91,7 @@ export interface Trial extends Work {
   run(host: (name: HostName) => Host, readers: Readers): Promise<Evidence>;
 }
 
-/** A node in the graph of steps: a step has `check`, a trial has `run`. It is no cluster node. The code calls those guests. */
+/** A node in the graph of steps: a step has `missing`, a trial has `run`. It is no cluster node. The code calls those guests. */
 export type Node = Step | Trial;
 
 export interface Chapter {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { BadInput } from '../../src/model/errors.ts';
-import { NOT_XL } from '../../src/config/schema/index.ts';
+import { NOT_XL } from '../../src/config/mistakes.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
 
 /** What readLab complains about: the message, a line for each complaint or hint. */

@@ -5,7 +5,7 @@ import { recipes } from '../../recipes/index.ts';
 import { destroy } from '../../recipes/runs/destroy.ts';
 import { down } from '../../recipes/runs/down.ts';
 import { chosenChapters } from '../../recipes/runs/up.ts';
-import { readLabFile } from '../../src/labs/lab-file.ts';
+import { writtenLab } from '../../src/labs/lab-file.ts';
 import { lossesOf } from '../../src/model/change.ts';
 import { Declined } from '../../src/model/errors.ts';
 import { lab as labCommand, scratch, tree } from '../cli/process.ts';
@@ -16,8 +16,8 @@ import { type CookbookStep, cookbookSteps, guests, save, type, typeUpTo } from '
 /* `lab up --adopt all` finishes a lab that somebody began by hand. */
 
 const file = resolve('examples/document.yaml');
-const lab = readLabFile({ file })();
-const adopting = readLabFile({ file, adopt: ['all'] })();
+const lab = writtenLab({ file });
+const adopting = writtenLab({ file, adopt: ['all'] });
 const conf = '/etc/cluster/cluster.conf';
 
 async function typedUpTo(step: CookbookStep): Promise<TestWorld> {

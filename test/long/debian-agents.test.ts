@@ -1,7 +1,7 @@
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { SituationResult } from '../../src/experiment/conformance/results.ts';
+import type { SituationResult } from '../../src/experiment/conformance/conformance-run.ts';
 import { lines } from '../real/lab.ts';
 import { TouchedLab } from '../real/touched-lab.ts';
 

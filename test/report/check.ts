@@ -1,6 +1,7 @@
 import { actionIn } from '../../src/drivers/clusters/pacemaker/actions.ts';
 import { eventIn } from '../../src/drivers/clusters/pacemaker/events.ts';
-import { type AgentAction, dataOf, type Judged, type Line, type TestData } from '../../src/report/data.ts';
+import type { AgentAction } from '../../src/report/actions.ts';
+import { dataOf, type Judged, type Line, type TestData } from '../../src/report/data.ts';
 
 const longGuest = 'a-guest-with-a-very-long-name-in-the-second-room';
 const longResource = 'the-floating-address-of-the-web-server-for-customers';

@@ -1,11 +1,10 @@
 import { expect, test } from 'vitest';
-import { dataOf, type Played, timeline } from '../../src/report/data.ts';
+import { dataOf, type Played, timeline, withAsides } from '../../src/report/data.ts';
 import { sayEvent } from '../../src/report/events.ts';
 import type { Lane } from '../../src/report/lanes.ts';
 import { withoutSecrets } from '../../src/report/without-secrets.ts';
 import { eventIn } from '../../src/drivers/clusters/pacemaker/events.ts';
 import { actionIn } from '../../src/drivers/clusters/pacemaker/actions.ts';
-import { withAsides } from '../../src/report/asides.ts';
 
 const ended: Played = {
   passed: true,

@@ -4,7 +4,7 @@ import { recipes } from '../../recipes/index.ts';
 import { down } from '../../recipes/runs/down.ts';
 import { chosenChapters } from '../../recipes/runs/up.ts';
 import type { Context } from '../../src/context/context.ts';
-import { guestsWithoutLogin } from '../../src/api/without-login.ts';
+import { guestsWithoutLogin } from '../../src/api/down.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
 import type { Lab } from '../../src/config/lab.ts';
 import type { Host, Hosts } from '../../src/model/host.ts';

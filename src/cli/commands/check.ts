@@ -1,4 +1,4 @@
-import { resumeCommand } from '../../context/resume.ts';
+import { resumeCommand } from '../../context/session.ts';
 import { testConformance } from '../../experiment/conformance/conformance.ts';
 import {
   agentSituations,
@@ -12,7 +12,7 @@ import { typed } from '../called.ts';
 import { json, labCommand, type LabFlags, withClientOptions } from '../options.ts';
 import { checkView, jsonCheckView } from '../reporters/check.ts';
 import { sessionFor } from '../session.ts';
-import { wrapped } from '../wrapped.ts';
+import { wrapped } from '../layout.ts';
 
 interface Options extends LabFlags, ClientOptions {
   readonly only?: readonly string[];

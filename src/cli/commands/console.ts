@@ -1,4 +1,4 @@
-import { guestNamed } from '../../config/named.ts';
+import { guestNamed } from '../../config/lab.ts';
 import { driversFor } from '../../drivers/index.ts';
 import { LabError } from '../../model/errors.ts';
 import { withContext } from '../../context/context.ts';

@@ -1,5 +1,4 @@
-import { guestNamed } from '../../config/named.ts';
-import type { Guest, Lab } from '../../config/lab.ts';
+import { type Guest, guestNamed, type Lab } from '../../config/lab.ts';
 import { badInput } from '../../model/errors.ts';
 import { withContext } from '../../context/context.ts';
 import { handOver, tellIfSilent } from '../guests.ts';

@@ -1,7 +1,6 @@
 import { doctor } from '../../api/doctor.ts';
-import type { Examination } from '../../context/examination.ts';
-import { resumeCommand } from '../../context/resume.ts';
-import type { SessionEvent } from '../../context/session.ts';
+import type { Examination } from '../../doctor/examine.ts';
+import { resumeCommand, type SessionEvent } from '../../context/session.ts';
 import { type Finding, typedCommand } from '../../doctor/checks/check.ts';
 import type { Change } from '../../model/change.ts';
 import { tidy } from '../../model/text.ts';
@@ -11,7 +10,7 @@ import { json, labCommand, type LabFlags } from '../options.ts';
 import { type Paint, painter } from '../reporters/words.ts';
 import { sessionFor } from '../session.ts';
 import { showsColours, withColours } from '../terminal.ts';
-import { wrapped } from '../wrapped.ts';
+import { wrapped } from '../layout.ts';
 
 export const command = labCommand(`
 lab doctor checks layer by layer, names the one cause, and says how to repair it. Without --fix it only reads,

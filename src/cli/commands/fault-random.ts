@@ -1,4 +1,4 @@
-import { resumeCommand } from '../../context/resume.ts';
+import { resumeCommand } from '../../context/session.ts';
 import { type ClientOptions, clientWords } from '../../experiment/clients/choices.ts';
 import type { FaultWords } from '../../experiment/failover/play-fault.ts';
 import type { SeriesVerdict } from '../../experiment/scenarios/random-faults.ts';
@@ -9,7 +9,7 @@ import { count, labCommand, type LabFlags, timeOption, withClientOptions } from 
 import { readingLine } from '../reading-line.ts';
 import { sayNotTried } from '../reporters/words.ts';
 import { sessionFor } from '../session.ts';
-import { wrapped } from '../wrapped.ts';
+import { wrapped } from '../layout.ts';
 import { testDirectory } from '../test-directory.ts';
 
 interface Options extends LabFlags, ClientOptions {

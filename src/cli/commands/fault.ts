@@ -4,7 +4,7 @@ import { faults } from '../../faults/all.ts';
 import type { Fault } from '../../faults/fault.ts';
 import { labCommand, subcommand, time } from '../options.ts';
 import { sessionFor } from '../session.ts';
-import { wrapped } from '../wrapped.ts';
+import { wrapped } from '../layout.ts';
 import { random, replay } from './fault-random.ts';
 
 export const command = labCommand(`

@@ -8,7 +8,7 @@ import { quote } from '../../hosts/quote.ts';
 import { typed } from '../called.ts';
 import { json, labCommand, type LabFlags, splitHost } from '../options.ts';
 import { sessionFor } from '../session.ts';
-import { wrapped } from '../wrapped.ts';
+import { wrapped } from '../layout.ts';
 
 export const command = labCommand(`
 Without options nobody is fenced: each guest asks the fencing host to do nothing.

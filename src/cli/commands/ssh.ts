@@ -1,4 +1,4 @@
-import { guestNamed } from '../../config/named.ts';
+import { guestNamed } from '../../config/lab.ts';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { badInput } from '../../model/errors.ts';

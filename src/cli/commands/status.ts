@@ -1,5 +1,5 @@
-import { resumeCommand } from '../../context/resume.ts';
-import { showRunAtWork } from '../../context/run-at-work.ts';
+import { resumeCommand } from '../../context/session.ts';
+import { showRunAtWork } from '../../context/run.ts';
 import { readStatus, type Status } from '../../api/status.ts';
 import { fenceDevicesOf } from '../../drivers/index.ts';
 import type { Unfinished } from '../../engine/journal.ts';
@@ -9,7 +9,7 @@ import { nodesOnly } from '../../config/nodes.ts';
 import { typed } from '../called.ts';
 import { json, labCommand, type LabFlags } from '../options.ts';
 import { sessionFor } from '../session.ts';
-import { table } from '../table.ts';
+import { table } from '../layout.ts';
 
 export const command = labCommand('\nThe exit code is 1 if the lab does not exist.')
   .addOption(json())

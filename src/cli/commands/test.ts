@@ -1,7 +1,7 @@
 import { createInterface } from 'node:readline';
 import { Option } from 'commander';
 import { writtenLab } from '../../labs/lab-file.ts';
-import { resumeCommand } from '../../context/resume.ts';
+import { resumeCommand } from '../../context/session.ts';
 import { type ClientOptions, clientWords } from '../../experiment/clients/choices.ts';
 import type { Stage } from '../../experiment/experiment.ts';
 import { recordOutsideTest } from '../../experiment/scenarios/outside-test.ts';

@@ -1,6 +1,6 @@
 import { Option } from 'commander';
 import { chapterIds } from '../../../recipes/ids.ts';
-import { resumeCommand } from '../../context/resume.ts';
+import { resumeCommand } from '../../context/session.ts';
 import { bringUp, type UpChoices } from '../../api/up.ts';
 import { readWhere } from '../../labs/where.ts';
 import type { Lab } from '../../config/lab.ts';

@@ -1,9 +1,9 @@
 import type { Checked } from '../../experiment/conformance/conformance.ts';
-import type { Listener, SituationResult } from '../../experiment/conformance/results.ts';
+import type { Listener, SituationResult } from '../../experiment/conformance/conformance-run.ts';
 import { counted, elapsed } from '../../model/text.ts';
 import { readingLine } from '../reading-line.ts';
 import { canOverwrite, showsColours, withColours, withCursor } from '../terminal.ts';
-import { wrapped } from '../wrapped.ts';
+import { wrapped } from '../layout.ts';
 import { painter, sayNotTried } from './words.ts';
 
 interface CheckView extends Listener {

@@ -39,10 +39,14 @@ export const memorySize = size(128 * MiB, TiB)
 /** cluster.conf allows at most 16 characters. */
 export const clusterName = text(/^[A-Za-z0-9_-]{1,16}$/, 'a text of 1 to 16 of A-Z a-z 0-9 _ -');
 
-/** The name of a machine, as `uname -n` prints it there: molly or molly.example.com. fence_xvm cuts names after 63 characters. */
+/**
+ * The name of a machine, as `uname -n` prints it there: molly or molly.example.com.
+ * fence_xvm cuts names after 63 characters.
+ */
 export const hostName = text(
   /^(?=.{1,63}$)[A-Za-z](?:[A-Za-z0-9-]*[A-Za-z0-9])?(?:\.[A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?)*$/,
-  'a host name such as molly or molly.example.com: letters, digits, - and dots, from a letter to a letter or digit, at most 63',
+  'a host name such as molly or molly.example.com: ' +
+    'letters, digits, - and dots, from a letter to a letter or digit, at most 63',
 );
 
 /** The name of a service. rgmanager allows more characters, but these are safe everywhere. */
@@ -73,7 +77,10 @@ export const target = text(
 /** An absolute path. Only a few characters are allowed, because Xen's disk lines cannot quote. */
 const PATH = String.raw`(?:/(?!\.{1,2}(?:/|$))[A-Za-z0-9._-]{1,255}){1,16}`;
 const PATH_EXPECTED = 'an absolute path of letters, digits, . _ - and /, without . and .. parts';
-/** The path of a file that must survive a reboot. Files in /dev, /proc, /run and /sys do not, because these are in memory. */
+/**
+ * The path of a file that must survive a reboot.
+ * Files in /dev, /proc, /run and /sys do not, because these are in memory.
+ */
 export const path = text(
   new RegExp(`^(?!/(?:dev|proc|run|sys)(?:/|$))${PATH}$`),
   `${PATH_EXPECTED}, not below /dev, /proc, /run or /sys`,
@@ -90,7 +97,8 @@ export const packageServer = text(
 export const pathOrUrl = text(new RegExp(`^(?:${URL}|${PATH})$`), `an http or https URL, or ${PATH_EXPECTED}`);
 
 const OCI_EXPECTED =
-  'the name of an image that begins with docker://, oci-archive:, docker-archive:, oci:, containers-storage: or docker-daemon:';
+  'the name of an image that begins with ' +
+  'docker://, oci-archive:, docker-archive:, oci:, containers-storage: or docker-daemon:';
 const IMAGE_NAME = String.raw`(?:\[[0-9a-f:]+\]|\w)[\w.:/-]{0,500}(?:@sha256:[0-9a-f]{64})?`;
 const IMAGE_FILE = String.raw`[^\p{C}:]{1,1000}(?::[\w.:/@-]{1,500})?`;
 /**
@@ -106,7 +114,8 @@ export const ociName = z
   })
   .regex(
     new RegExp(
-      `^(?:(?:docker://|containers-storage:|docker-daemon:)${IMAGE_NAME}|(?:oci|oci-archive|docker-archive):${IMAGE_FILE})$`,
+      `^(?:(?:docker://|containers-storage:|docker-daemon:)${IMAGE_NAME}` +
+        `|(?:oci|oci-archive|docker-archive):${IMAGE_FILE})$`,
       'u',
     ),
     { error: OCI_EXPECTED },
@@ -127,7 +136,10 @@ export const localFile = text(/^[^\p{C}]{1,1000}$/u, 'the path of a local file')
 export const localDirectory = text(/^[^\p{C}]{1,1000}$/u, 'the path of a local directory');
 
 const MODE_EXPECTED = 'permission bits such as 0644';
-/** Permission bits. YAML reads 0644 as the decimal number 644, so lab turns it back into digits and reads these as octal. */
+/**
+ * Permission bits.
+ * YAML reads 0644 as the decimal number 644, so lab turns it back into digits and reads these as octal.
+ */
 export const mode = z
   .union([z.string(), z.number()], { error: MODE_EXPECTED })
   .transform(String)
@@ -139,18 +151,25 @@ export const shellCommand = text(/^[^\0]*\S[^\0]*$/, 'a command for sh, such as 
 /** An argument for the kernel command line of the installer (virt-install --extra-args). */
 export const kernelArgument = text(/^[!-~]{1,1000}$/, 'printable characters without spaces');
 
-/** A user, a host, or an alias from ~/.ssh/config. It must not begin with `-`, because ssh would read it as an option. */
+/**
+ * A user, a host, or an alias from ~/.ssh/config. It must not begin with `-`, because ssh would read it as an option.
+ */
 const SSH_NAME = String.raw`(?!-)[^\s\p{C}:/@[\]]+`;
 const LOGIN = String.raw`((?:${SSH_NAME}@)?(?:${SSH_NAME}|\[[0-9a-fA-F:]+\]))(?::(\d{1,5}))?`;
 /** Matches `ssh://[user@]host[:port]`. The groups are the destination and the port. */
 export const sshUrl = new RegExp(`^ssh://${LOGIN}/?$`, 'u');
-/** Matches libvirt's own addresses: `qemu:///system`, or `qemu+ssh://[user@]host[:port]/system` with the same groups. */
+/**
+ * Matches libvirt's own addresses: `qemu:///system`, or `qemu+ssh://[user@]host[:port]/system` with the same groups.
+ */
 export const libvirtUrl = new RegExp(String.raw`^qemu(?:\+ssh://${LOGIN}|://)/system$`, 'u');
 const REAL_HOSTS = 'local, sandbox, ssh://[user@]host[:port], qemu:///system, qemu+ssh://[user@]host[:port]/system';
 /** The values of `--host`. */
 export const WHERE_EXPECTED = `${REAL_HOSTS} or simulated:DIR`;
 export const HOST_EXPECTED = `${REAL_HOSTS}; simulated:DIR works only with --host`;
-/** The value of `host` in lab.yaml. A simulated host writes to its directory even in a dry run, and lab.yaml may come from a stranger. */
+/**
+ * The value of `host` in lab.yaml.
+ * A simulated host writes to its directory even in a dry run, and lab.yaml may come from a stranger.
+ */
 export const where = text(new RegExp(`^(?:local|sandbox)$|${sshUrl.source}|${libvirtUrl.source}`, 'u'), HOST_EXPECTED);
 
 export const usersHost = text(

@@ -1,17 +1,20 @@
-import { driversFor, hasContainers } from '../../drivers/index.ts';
 import type { Lab } from '../../config/lab.ts';
-import { badInput } from '../../model/errors.ts';
+import { driversFor, hasContainers } from '../../drivers/index.ts';
 import { fileOf } from '../../labs/find-lab.ts';
-import type { Session } from '../session.ts';
 import { readWhere, type Where } from '../../labs/where.ts';
+import { badInput } from '../../model/errors.ts';
+import type { OpenSession } from '../session.ts';
 import type { FoundPlace, Place } from './place.ts';
 import { otherHypervisor, sandbox } from './sandbox.ts';
 import { simulated } from './simulated.ts';
 import { isDom0, usersHosts } from './users-hosts.ts';
 
-/** Where the hosts of a lab are. With `ssh://`, lab uses a Xen dom0 as the host. On any other machine, it makes a sandbox. */
-export async function choosePlace(lab: Lab, session: Session): Promise<{ where: Where; place: Place }> {
-  const where = readWhere(lab.firstHost.at, session.host === undefined ? fileOf(session) : '--host');
+/**
+ * Where the hosts of a lab are. With `ssh://`, lab uses a Xen dom0 as the host.
+ * On any other machine, it makes a sandbox.
+ */
+export async function choosePlace(lab: Lab, session: OpenSession): Promise<{ where: Where; place: Place }> {
+  const where = readWhere(lab.firstHost.at, session.host === undefined ? fileOf(session.chosen) : '--host');
   if (where.is === 'ssh') return { where, place: (await isDom0(lab, session)) ? usersHosts : sandbox };
   return { where, place: { local: usersHosts, libvirt: usersHosts, sandbox, simulated }[where.is] };
 }
@@ -21,7 +24,7 @@ export async function choosePlace(lab: Lab, session: Session): Promise<{ where: 
  * @param destroys whether the lab will be destroyed. It may have another hypervisor then
  * @throws BadInput
  */
-export function assertPlace(lab: Lab, found: FoundPlace, session: Session, destroys: boolean): void {
+export function assertPlace(lab: Lab, found: FoundPlace, session: OpenSession, destroys: boolean): void {
   const { hypervisor = lab.hypervisor, isHypervisorFixed } = found;
   if (isHypervisorFixed && hypervisor !== lab.hypervisor && !destroys) throw otherHypervisor(lab, hypervisor, session);
   const isSandbox = lab.machine !== undefined;
@@ -29,7 +32,7 @@ export function assertPlace(lab: Lab, found: FoundPlace, session: Session, destr
   const kind = driversFor(lab).hypervisor.sandbox;
   if (isSandbox && !kind)
     throw badInput(
-      fileOf(session),
+      fileOf(session.chosen),
       `found toolstack ${lab.toolstack} with host sandbox, expected libvirt: the sandbox is a Debian host`,
       `use a host that has ${lab.toolstack}: --host ssh://root@HOST; or a simulated one: --host simulated:DIR`,
     );

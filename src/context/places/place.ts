@@ -1,12 +1,13 @@
+import type { Found } from '../../config/decide.ts';
+import type { Guest, Lab, LabHost } from '../../config/lab.ts';
 import { loginOptions } from '../../drivers/guest-login.ts';
 import { hasContainers } from '../../drivers/index.ts';
 import { LabHosts, type Routes } from '../../hosts/lab-hosts.ts';
-import type { Found } from '../../config/decide.ts';
-import type { Guest, Lab, LabHost } from '../../config/lab.ts';
+import type { LabNote } from '../../labs/notes.ts';
 import type { LabError } from '../../model/errors.ts';
 import type { HostName, Hosts, Reader } from '../../model/host.ts';
 import type { Chapter } from '../../model/step.ts';
-import type { Session } from '../session.ts';
+import type { OpenSession, Session } from '../session.ts';
 
 /** The hosts that do not answer, and why. */
 export type Silent = ReadonlyMap<HostName, LabError>;
@@ -26,8 +27,12 @@ export interface Connections {
 
 /** Where the hosts of a lab are, and how lab reaches them. Each kind of place has its own file. */
 export interface Place {
-  /** Reads what lab must know before `open`, such as the hypervisor and the number of hosts. @throws LabError if lab is not root there */
-  find(lab: Lab, session: Session): Promise<FoundPlace>;
+  /**
+   * Reads what lab must know before `open`, such as the hypervisor and the number of hosts.
+   * @param note what the last `lab up` in this place knew of the lab
+   * @throws LabError if lab is not root there
+   */
+  find(lab: Lab, session: OpenSession, note: LabNote | undefined): Promise<FoundPlace>;
   open(lab: Lab, session: Session): Connections | Promise<Connections>;
   /**
    * The ProxyCommand (ssh_config(5)) with which ssh reaches the guests through a host.
@@ -42,7 +47,8 @@ export interface Place {
 /** Connections to real hosts, which log in to the guests with ssh. */
 export function connectionsOver(routes: Routes, lab: Lab, { observe }: Session): Connections {
   const hosts = new LabHosts(routes, observe);
-  // A guest without its address answers nothing, and ssh would wait a minute. The sshd of a container is never that slow.
+  // A guest without its address answers nothing, and ssh would wait a minute.
+  // The sshd of a container is never that slow.
   const seconds = Math.min(60, Math.max(20, 2 * lab.guests.length));
   const options = loginOptions(lab, hasContainers(lab) ? { ConnectTimeout: String(seconds) } : {});
   return {

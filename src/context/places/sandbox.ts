@@ -1,6 +1,9 @@
 import { dirname } from 'node:path/posix';
 import { hostTools } from '../../../recipes/0-before-you-begin.ts';
 import { recipes } from '../../../recipes/index.ts';
+import { type Image, imagesOf, type Lab, type Machine } from '../../config/lab.ts';
+import { asBadInput } from '../../config/mistakes.ts';
+import { readSource } from '../../config/source.ts';
 import { driversFor, guestSystem, hasContainers, hypervisorOf } from '../../drivers/index.ts';
 import { readLab } from '../../drivers/read-lab.ts';
 import type { Foresight } from '../../engine/plan.ts';
@@ -8,36 +11,33 @@ import type { Channel } from '../../hosts/channel.ts';
 import { LabHosts, type Opener } from '../../hosts/lab-hosts.ts';
 import { withWorkLock } from '../../hosts/lock.ts';
 import { commandThrough, openSsh, proxyThrough, sharedConnection } from '../../hosts/ssh.ts';
-import { type Image, imagesOf, type Lab, type Machine } from '../../config/lab.ts';
-import { asBadInput } from '../../config/mistakes.ts';
-import { readSource } from '../../config/source.ts';
+import { fileOf } from '../../labs/find-lab.ts';
+import { hypervisorOfBox } from '../../labs/machines.ts';
+import { destroyCommand, type LabNote } from '../../labs/notes.ts';
+import { loginOf, readWhere, showWhere } from '../../labs/where.ts';
+import { certain } from '../../model/certain.ts';
 import { type BadInput, badInput, CannotRead, LabError } from '../../model/errors.ts';
-import { type FileReader, type Host, type HostName, type Reader, type Stat } from '../../model/host.ts';
+import type { FileReader, Host, HostName, Reader, Stat } from '../../model/host.ts';
+import type { GuestImage } from '../../sandbox/box/images.ts';
 import { boxCount, boxesOf, type BoxPaths, boxPaths, isHalfDeleted } from '../../sandbox/box/paths.ts';
 import { boxChannel, proxyIntoBox } from '../../sandbox/box/reach.ts';
 import { boxChapter } from '../../sandbox/box/steps.ts';
 import { machineMemory } from '../../sandbox/dom0/domain.ts';
 import { dom0Login } from '../../sandbox/dom0/steps.ts';
 import { otherMachine, thisMachine, withDirectory } from '../../sandbox/machines.ts';
+import { boxElsewhere } from '../../sandbox/running-boxes.ts';
 import { imageMark } from '../../steps/installed-image.ts';
 import { debianName } from '../../steps/package-names.ts';
-import { fileOf, findLab } from '../../labs/find-lab.ts';
-import { destroyCommand, labNotes } from '../../labs/notes.ts';
-import { loginOf, readWhere, showHosts, showWhere } from '../../labs/where.ts';
+import { type OpenSession, resumeCommand, type Session } from '../session.ts';
 import { connectionsOver, type Place } from './place.ts';
-import { resumeCommand } from '../resume.ts';
-import type { Session } from '../session.ts';
-import { boxElsewhere } from '../../sandbox/running-boxes.ts';
-import { certain } from '../../model/certain.ts';
-import type { GuestImage } from '../../sandbox/box/images.ts';
 
 /**
- * The hosts that lab makes on a machine. Usually each host is a box, in namespaces of its own. With Xen, the host is a dom0, in a virtual
- * machine that runs in the only box.
+ * The hosts that lab makes on a machine. Usually each host is a box, in namespaces of its own.
+ * With Xen, the host is a dom0, in a virtual machine that runs in the only box.
  */
 export const sandbox: Place = {
-  async find(lab, session) {
-    assertSameDirectory(lab, session);
+  async find(lab, session, note) {
+    assertSameDirectory(lab, session, note);
     const login = loginOfMachine(lab);
     const hosts = new LabHosts({ hosts: machineOpeners(login, session) }, session.observe);
     try {
@@ -51,7 +51,7 @@ export const sandbox: Place = {
         const ofOther = error instanceof CannotRead ? await boxElsewhere(host, box) : undefined;
         throw ofOther === undefined ? error : new LabError(`no lab here: ${box.state} is not yours`, ofOther);
       });
-      const { madeWith = hypervisorOf(false) } = findLab(session);
+      const { madeWith = hypervisorOf(false) } = session.chosen;
       // The rest of a lab does not tell its hypervisor.
       if (isRest) return { machine, hosts: count, hypervisor: madeWith, silent: new Map() };
       // If a run ended before it copied the images, the boxes can still get KVM or Xen. They can no longer get layers.
@@ -103,26 +103,20 @@ function guestImagesOf(lab: Lab): readonly GuestImage[] {
 }
 
 /** @throws BadInput if `directory` has changed since `lab up`. lab would look in the wrong place, and find no lab */
-function assertSameDirectory(lab: Lab, session: Session): void {
-  const note = labNotes(session.env).find(({ name, where }) => name === lab.name && where === showHosts(lab));
+function assertSameDirectory(lab: Lab, session: OpenSession, note: LabNote | undefined): void {
   if (!note?.isSandbox || note.directory === lab.directory) return;
   const shown = (directory?: string) => (directory === undefined ? 'no directory' : `directory: ${directory}`);
   throw badInput(
-    fileOf(session),
+    fileOf(session.chosen),
     `found ${shown(lab.directory)}, expected ${shown(note.directory)}: the lab ${lab.name} was made so`,
     `to change this, destroy the lab first: ${destroyCommand(note)}`,
   );
 }
 
-/** The hypervisor that a sandbox was made with. Undefined if it has no images yet. @param box the first box */
-export async function hypervisorOfBox(host: Reader, box: BoxPaths): Promise<string | undefined> {
-  const [images, layers = []] = await Promise.all([host.list(box.images), host.list(box.layers)]);
-  // Only a sandbox with Xen has xen.img, and only one with containers has layers.
-  if (images === undefined && layers.length === 0) return undefined;
-  return hypervisorOf(images?.includes('xen.img') === true, layers.length > 0);
-}
-
-/** How lab reaches the machine of the boxes. Undefined for this machine. @throws BadInput if lab.yaml has several machines */
+/**
+ * How lab reaches the machine of the boxes. Undefined for this machine.
+ * @throws BadInput if lab.yaml has several machines
+ */
 function loginOfMachine(lab: Lab): Machine['login'] {
   const where = readWhere(lab.firstHost.at, lab.firstHost.name);
   const login = loginOf(where);
@@ -142,8 +136,8 @@ const machineOpeners = (login: Machine['login'], { terminal }: Session) =>
   );
 
 /**
- * Connects to the dom0 in the sandbox. Commands there hold the work lock on this machine, as commands in a box do, so that the next run
- * waits for those of a killed run.
+ * Connects to the dom0 in the sandbox. Commands there hold the work lock on this machine, as commands in a box do, so
+ * that the next run waits for those of a killed run.
  */
 async function dom0Channel(local: Reader, box: BoxPaths, name: HostName): Promise<Channel> {
   const channel = await openSsh(await dom0Login(local, box), name);
@@ -156,25 +150,29 @@ async function dom0Channel(local: Reader, box: BoxPaths, name: HostName): Promis
 function countBoxes({ name }: Lab, session: Session, existing: number | undefined): number {
   const { hosts } = session;
   if (existing === undefined || hosts === undefined || hosts === existing) return hosts ?? existing ?? 1;
+  const has = existing === 1 ? 'one host' : `${existing} hosts`;
   throw badInput(
     '--hosts',
-    `found ${hosts}, expected ${existing}: the lab ${name} already has ${existing === 1 ? 'one host' : `${existing} hosts`}`,
+    `found ${hosts}, expected ${existing}: the lab ${name} already has ${has}`,
     destroyFirst(session),
   );
 }
 
 /** The error for a lab that exists with another hypervisor. @param lab as the user asks for it now */
-export function otherHypervisor(lab: Lab, existing: string, session: Session): BadInput {
+export function otherHypervisor(lab: Lab, existing: string, session: OpenSession): BadInput {
   const expected = `${existing}: the lab ${lab.name} was made with it`;
   const hint = destroyFirst(session);
   if (session.hypervisor) return badInput('--hypervisor', `found ${lab.hypervisor}, expected ${expected}`, hint);
-  return asBadInput(readSource(lab.source, fileOf(session)), [{ path: ['hypervisor'], expected, hint }]);
+  return asBadInput(readSource(lab.source, fileOf(session.chosen)), [{ path: ['hypervisor'], expected, hint }]);
 }
 
 const destroyFirst = ({ file, name, host }: Session) =>
   `to change this, destroy the lab first: ${resumeCommand('lab destroy', { file, name, host })}`;
 
-/** The lab whose hosts are the boxes of a sandbox. With Xen, this is a second lab, whose only guest is the dom0. Else it is `lab`. */
+/**
+ * The lab whose hosts are the boxes of a sandbox.
+ * With Xen, this is a second lab, whose only guest is the dom0. Else it is `lab`.
+ */
 export function labOfBoxes(lab: Lab): Lab {
   if (driversFor(lab).hypervisor.sandbox !== 'machine') return lab;
   const text = `name: ${lab.name}

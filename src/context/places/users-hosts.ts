@@ -1,24 +1,17 @@
 import { recipes } from '../../../recipes/index.ts';
-import { hypervisorOf } from '../../drivers/index.ts';
-import { type Channel, localChannel } from '../../hosts/channel.ts';
-import {
-  disconnect,
-  disconnectIfUnused,
-  openSsh,
-  openSshBriefly,
-  proxyThrough,
-  sharedConnection,
-} from '../../hosts/ssh.ts';
 import type { Lab, LabHost } from '../../config/lab.ts';
-import { LabError } from '../../model/errors.ts';
-import type { HostName, Hosts } from '../../model/host.ts';
-import { sudoLab } from '../../sandbox/namespaces.ts';
+import { hypervisorOf } from '../../drivers/index.ts';
 import { dom0StateOf } from '../../facts/dom0.ts';
-import { assertLibvirtIsSafe } from '../../facts/xendomains.ts';
 import { userUnlessRoot } from '../../facts/machine.ts';
+import { assertLibvirtIsSafe } from '../../facts/xendomains.ts';
+import { type Channel, localChannel } from '../../hosts/channel.ts';
+import { disconnect, disconnectIfUnused, openSsh, proxyThrough, sharedConnection } from '../../hosts/ssh.ts';
 import { loginOf, readWhere, showWhere } from '../../labs/where.ts';
-import { connectionsOver, type Place } from './place.ts';
+import { LabError } from '../../model/errors.ts';
+import type { HostName } from '../../model/host.ts';
+import { sudoLab } from '../../sandbox/namespaces.ts';
 import type { Session } from '../session.ts';
+import { connectionsOver, type Place } from './place.ts';
 
 const whereIs = ({ at, name }: LabHost) => readWhere(at, name);
 
@@ -73,16 +66,6 @@ export async function isDom0(lab: Lab, session: Session): Promise<boolean> {
 async function open(host: LabHost, { terminal }: Session): Promise<Channel> {
   const login = loginOf(whereIs(host));
   return login ? openSsh(login, host.name, sharedConnection(login), terminal) : localChannel;
-}
-
-/** Connections for a short read, which end after `limit`. ssh asks no question. */
-export function openBriefly(lab: Lab, session: Session, limit: AbortSignal): Hosts {
-  const opener = async (host: LabHost) => {
-    const login = loginOf(whereIs(host));
-    return login ? openSshBriefly(login, host.name, limit) : localChannel;
-  };
-  const hosts = new Map(lab.hosts.map((host) => [host.name, () => opener(host)]));
-  return connectionsOver({ hosts }, lab, session).hosts;
 }
 
 function notRoot(user: string, labHost: LabHost): LabError {

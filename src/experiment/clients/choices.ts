@@ -1,4 +1,4 @@
-import { asOptions } from '../../context/resume.ts';
+import { asOptions } from '../../context/session.ts';
 import type { Lab } from '../../config/lab.ts';
 import { badInput } from '../../model/errors.ts';
 import { assertProgram } from '../program.ts';

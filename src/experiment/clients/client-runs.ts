@@ -3,7 +3,7 @@ import type { Clients } from '../../report/data.ts';
 import type { Recording } from '../recorder/recorder.ts';
 import type { Surroundings } from '../surroundings.ts';
 import type { ClientChoices } from './choices.ts';
-import type { RunningClients } from './running-clients.ts';
+import type { RunningClients } from './start-clients.ts';
 import { usersClients } from './users-clients.ts';
 
 /** What clients need of the cluster of an experiment. */

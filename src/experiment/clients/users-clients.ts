@@ -6,9 +6,8 @@ import { runProgram } from '../program.ts';
 import type { Surroundings } from '../surroundings.ts';
 import type { ClientChoices } from './choices.ts';
 import { seenBy } from './seen.ts';
-import { type Ask, type HistoryLine, startClients } from './start-clients.ts';
+import { type Ask, type HistoryLine, type RunningClients, startClients } from './start-clients.ts';
 import { certain } from '../../model/certain.ts';
-import type { RunningClients } from './running-clients.ts';
 
 /** How long a program of the user may take for one request, in milliseconds. */
 const requestTimeoutMs = 10_000;

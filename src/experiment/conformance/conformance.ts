@@ -11,18 +11,22 @@ import { junit } from '../../report/junit.ts';
 import { prepareOutput } from '../../report/output-file.ts';
 import { prepareReports } from '../../report/reports.ts';
 import { chosenClients, type ClientOptions } from '../clients/choices.ts';
-import { warnIfEmulated } from '../emulated.ts';
+import { subjectOf, warnIfEmulated } from '../subject.ts';
 import type { Stage } from '../experiment.ts';
 import { isSavable, type Saved, saveSandbox } from '../failover/saved.ts';
 import { inspectionOf, Scene } from '../failover/scene.ts';
 import { runExperiment } from '../run.ts';
-import { subjectOf } from '../subject.ts';
 import { testAlone } from '../tests/alone.ts';
 import { isFailure, NotStarted } from '../tests/fresh.ts';
 import { testAgents } from './agent-situations.ts';
-import { ConformanceRun, type Chosen, type ConformanceOptions } from './conformance-run.ts';
+import {
+  type Chosen,
+  type ConformanceOptions,
+  ConformanceRun,
+  type LeftOut,
+  type SituationResult,
+} from './conformance-run.ts';
 import { ClusterSituations } from './cluster-situations.ts';
-import type { LeftOut, SituationResult } from './results.ts';
 import { agentSituations, clusterSituations, risks, situationNames } from './situations/all.ts';
 
 export interface ConformanceChoices extends ClientOptions, Omit<ConformanceOptions, 'clients'> {

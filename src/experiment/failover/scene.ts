@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Context } from '../../context/context.ts';
 import { assertGoesOn } from '../../context/session.ts';
-import { NoCluster, quorateView, waitForView } from '../../api/wait-for-view.ts';
+import { NoCluster, quorateView, waitForView } from '../../api/wait.ts';
 import type { ClusterView, Service } from '../../drivers/clusters/cluster-driver.ts';
 import type { Inspection, Resource } from '../../drivers/clusters/inspection.ts';
 import { placesOf } from '../../drivers/clusters/places.ts';

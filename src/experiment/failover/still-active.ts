@@ -1,6 +1,6 @@
-import { type Resource, ocf } from '../../drivers/clusters/inspection.ts';
+import { ocf, type Resource } from '../../drivers/clusters/inspection.ts';
 import { driversFor } from '../../drivers/index.ts';
-import { guestNamed } from '../../config/named.ts';
+import { guestNamed } from '../../config/lab.ts';
 import { Subreaper } from '../subreaper.ts';
 import { activeOn, type Scene, unlessLost } from './scene.ts';
 

@@ -1,4 +1,4 @@
-import { hostNamed } from '../../config/named.ts';
+import { hostNamed } from '../../config/lab.ts';
 import type { LabOfNodes } from '../../config/nodes.ts';
 import { crash, type crashes } from '../scenarios/crash.ts';
 import { cutLink } from '../scenarios/cut-link.ts';

@@ -2,11 +2,10 @@ import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
+import { nodesOnly } from '../../config/nodes.ts';
 import type { Context } from '../../context/context.ts';
-import { findLab } from '../../labs/find-lab.ts';
 import { notify } from '../../context/session.ts';
 import { driversFor } from '../../drivers/index.ts';
-import { nodesOnly } from '../../config/nodes.ts';
 import type { HostName } from '../../model/host.ts';
 import { sh } from '../../model/sh.ts';
 import { dataOf, type Played, type TestData, timeline } from '../../report/data.ts';
@@ -63,7 +62,7 @@ export async function record(context: Context, name: string, calls?: string): Pr
   const began = Date.now();
   const health = followHealth(context);
   const journals = () => [...followed, ...health].flatMap(({ journal }) => journal).sort((a, b) => a.at - b.at);
-  const hasLabFile = findLab(session).file !== undefined;
+  const hasLabFile = session.chosen.file !== undefined;
   const fixed = { name, guests, versions, atBegin, began, labFile: hasLabFile ? withoutSecrets(lab.source) : '' };
 
   function draw(played: Played, ms = Date.now() - began): void {

@@ -10,14 +10,13 @@ import { quote } from '../../hosts/quote.ts';
 import { badInput, LabError } from '../../model/errors.ts';
 import { checkersOf } from '../checkers/of-clients.ts';
 import { chosenClients, type ClientChoices, type ClientOptions, clientWords } from '../clients/choices.ts';
-import { warnIfEmulated } from '../emulated.ts';
-import { type Experiment, Anomaly, type Stage, type Verdict } from '../experiment.ts';
+import { subjectOf, warnIfEmulated } from '../subject.ts';
+import { Anomaly, type Experiment, type Stage, type Verdict } from '../experiment.ts';
 import { type Saved, saveSandbox } from '../failover/saved.ts';
 import { activeOn, Scene } from '../failover/scene.ts';
 import { type FaultWords, NotTried, playFault } from '../failover/play-fault.ts';
 import { runExperiment } from '../run.ts';
 import { shortened } from '../shorten.ts';
-import { subjectOf } from '../subject.ts';
 import { isInTest } from '../tests/alone.ts';
 
 /** Gets what lab does, and when, in milliseconds since the experiment began. */

@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { withContext } from '../../context/context.ts';
 import { assertGoesOn, type Session } from '../../context/session.ts';
-import { quorateView } from '../../api/wait-for-view.ts';
+import { quorateView } from '../../api/wait.ts';
 import { LabError } from '../../model/errors.ts';
 import type { TimedEvent } from '../../report/events.ts';
 import { chosenClients, type ClientOptions } from '../clients/choices.ts';

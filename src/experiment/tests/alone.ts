@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { writtenLab } from '../../labs/lab-file.ts';
 import { showHosts } from '../../labs/where.ts';
 import type { Session } from '../../context/session.ts';
-import { sshDirectory } from '../../api/ssh-config.ts';
+import { sshDirectory } from '../../labs/notes.ts';
 import { inBackground } from '../../hosts/shell.ts';
 import { Held, LabError } from '../../model/errors.ts';
 import { sh } from '../../model/sh.ts';
@@ -27,7 +27,7 @@ export async function testAlone(session: Session, further: readonly BoxPaths[] =
   if (isInTest()) return () => {};
   const lab = writtenLab(session);
   const state = stateDirectory(lab.name, session.env);
-  const path = join(sshDirectory({ state }), `test-${hash('sha256', showHosts(lab)).slice(0, 12)}.lock`);
+  const path = join(sshDirectory(state), `test-${hash('sha256', showHosts(lab)).slice(0, 12)}.lock`);
   await mkdir(dirname(path), { recursive: true });
   const [program, ...args] = sh(alone, path, String(process.pid), ...further.map((box) => box.state));
   const holder = spawn(program, args, { detached: true, stdio: ['pipe', 'pipe', 'ignore'] });

@@ -1,8 +1,5 @@
 import { hash } from 'node:crypto';
-import { type Context, openContext, withContext } from '../../context/context.ts';
-import { writtenLab } from '../../labs/lab-file.ts';
-import { renewMounts } from '../../api/mounts.ts';
-import { notify, quietly, type Session } from '../../context/session.ts';
+import { mountsRun } from '../../../recipes/runs/mounts.ts';
 import {
   deleteSnapshot,
   listSnapshots,
@@ -13,12 +10,17 @@ import {
 } from '../../api/snapshot.ts';
 import { bringUp } from '../../api/up.ts';
 import type { Lab } from '../../config/lab.ts';
+import { type Digests, ociSourcesOf, withDigests } from '../../config/oci.ts';
+import { type Context, openContext, withContext } from '../../context/context.ts';
+import { currentDigests } from '../../context/oci-images.ts';
+import { askForOutsideFiles } from '../../context/outside-files.ts';
+import { runChapters } from '../../context/run.ts';
+import { notify, quietly, type Session } from '../../context/session.ts';
+import { writtenLab } from '../../labs/lab-file.ts';
 import { BadInput, Declined, Interrupted, LabError, RunFailed } from '../../model/errors.ts';
 import { record } from '../recorder/recorder.ts';
 import type { Subject } from '../run.ts';
 import { sharedConnections, surroundingsOf } from '../surroundings.ts';
-import { currentDigests } from '../../context/oci-images.ts';
-import { type Digests, ociSourcesOf, withDigests } from '../../config/oci.ts';
 
 /** The cluster did not start, so the test did not run. `cause` tells why. */
 export class NotStarted extends LabError {
@@ -90,7 +92,7 @@ export function testCluster(session: Session, options: ClusterOptions = {}): Tes
         if (!(await snapshotsIn(context)).some(({ name }) => name === snapshot)) return undefined;
       }
       await renewMounts(context, 'shares');
-      await restoreIn({ ...context, session: quietly(session), pause: pause ?? context.pause }, snapshot);
+      await restoreIn({ ...context, session: quietly(context.session), pause: pause ?? context.pause }, snapshot);
       await renewMounts(context, 'copies');
       return context;
     } catch (error) {
@@ -124,6 +126,19 @@ export function testCluster(session: Session, options: ClusterOptions = {}): Tes
   }
 
   return { fresh, close };
+}
+
+/**
+ * Gives a running lab the mounted directories as they are now.
+ * @param part `shares` concerns the next boot of containers on this machine, and `copies` all other guests
+ * @throws what `runChapters` throws
+ */
+async function renewMounts(context: Context, part: 'shares' | 'copies'): Promise<void> {
+  if (context.lab.mounts.length === 0) return;
+  const chapters = mountsRun(context.chapters(), part);
+  if (chapters.length === 0) return;
+  await askForOutsideFiles(context, {});
+  await runChapters({ ...context, session: quietly(context.session) }, chapters, { command: 'lab up', brief: true });
 }
 
 /** Whether a restore succeeds. After a failure, `lab up` repairs the cluster, or tells what is wrong. */

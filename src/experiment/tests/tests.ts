@@ -1,17 +1,18 @@
 import { writeFileSync } from 'node:fs';
 import { withContext } from '../../context/context.ts';
-import { writtenLab } from '../../labs/lab-file.ts';
 import { askForOutsideFiles, outsideFiles } from '../../context/outside-files.ts';
 import { confirm } from '../../context/questions.ts';
 import { notify, type Session } from '../../context/session.ts';
+import { findLab } from '../../labs/find-lab.ts';
+import { writtenLab } from '../../labs/lab-file.ts';
 import { junit, type NotRun, type TestResult } from '../../report/junit.ts';
 import { prepareOutput } from '../../report/output-file.ts';
 import { prepareReports } from '../../report/reports.ts';
 import { chosenClients, type ClientChoices, type ClientOptions } from '../clients/choices.ts';
-import { warnIfEmulated } from '../emulated.ts';
 import { assertProgram } from '../program.ts';
 import { runExperiment, type Subject } from '../run.ts';
 import { usersProgram } from '../scenarios/users-program.ts';
+import { warnIfEmulated } from '../subject.ts';
 import { testAlone } from './alone.ts';
 import { isFailure, savedTests, testCluster } from './fresh.ts';
 import { furtherLabs, spareLabs, startFurther } from './further.ts';
@@ -54,7 +55,7 @@ export interface RunResult extends TestResult {
 /** Asks the questions that come before any test. @throws Declined, BadInput */
 export async function agreeToTests(session: Session, { yes, asks }: TestConsent): Promise<void> {
   // Ask now, because nobody answers the questions of further clusters.
-  if (outsideFiles(writtenLab(session), session).length > 0)
+  if (outsideFiles(writtenLab(session), findLab(session)).length > 0)
     await withContext(session, (context) => askForOutsideFiles(context, { yes }));
   const question =
     'The tests take the guests back to how they were after lab up. What happened there since is lost. Go on?';

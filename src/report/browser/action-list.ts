@@ -1,5 +1,6 @@
-import type { AgentAction, TestData } from '../data.ts';
-import { type Spot, endOf } from './cause.ts';
+import type { AgentAction } from '../actions.ts';
+import type { TestData } from '../data.ts';
+import { endOf, type Spot } from './cause.ts';
 import { findElement } from './elements.ts';
 import { htmlElement, TimedRows, whenAndWho } from './rows.ts';
 import type { TimeRange } from './time-scale.ts';

@@ -1,4 +1,5 @@
-import type { AgentAction, Judged, TestData } from '../data.ts';
+import type { AgentAction } from '../actions.ts';
+import type { Judged, TestData } from '../data.ts';
 import type { Entry } from '../entry.ts';
 import type { TimeRange } from './time-scale.ts';
 

@@ -1,5 +1,5 @@
 import { cpSync } from 'node:fs';
-import type { SituationResult } from '../../../src/experiment/conformance/results.ts';
+import type { SituationResult } from '../../../src/experiment/conformance/conformance-run.ts';
 import { TouchedLab } from '../touched-lab.ts';
 
 const yamlWith = (resources: string) => `hypervisor: container

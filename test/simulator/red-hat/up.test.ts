@@ -4,7 +4,7 @@ import { destroy } from '../../../recipes/runs/destroy.ts';
 import { down } from '../../../recipes/runs/down.ts';
 import { tree } from '../../cli/process.ts';
 import { course, dom0Tree } from '../trees.ts';
-import { readLabFile } from '../../../src/labs/lab-file.ts';
+import { writtenLab } from '../../../src/labs/lab-file.ts';
 import { recipes } from '../../../recipes/index.ts';
 import { readLab } from '../../../src/drivers/read-lab.ts';
 import type { Lab } from '../../../src/config/lab.ts';
@@ -71,7 +71,7 @@ test('a lab whose first chapters somebody typed by hand is taken over by `--adop
 
   const lab = documentLab();
   const consent = async () => true; // --yes
-  const { adopt } = readLabFile({ file: 'examples/document.yaml', adopt: ['all'] })();
+  const { adopt } = writtenLab({ file: 'examples/document.yaml', adopt: ['all'] });
   const taken = await course(world.hosts, recipes({ ...lab, adopt }), { consent });
   expect(taken.failed).toEqual([]);
 

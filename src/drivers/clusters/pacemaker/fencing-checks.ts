@@ -13,7 +13,7 @@ import {
   unknown,
 } from '../../../doctor/checks/check.ts';
 import { quote } from '../../../hosts/quote.ts';
-import { firstGuest, type Lab, type LabOnHost } from '../../../config/lab.ts';
+import { firstGuest, guestNamed, type Lab, type LabOnHost } from '../../../config/lab.ts';
 import { certain } from '../../../model/certain.ts';
 import type { Readers } from '../../../model/step.ts';
 import type { FenceAgent } from '../../fencing/fencing-driver.ts';
@@ -23,7 +23,6 @@ import { type ClusterState, crmMon } from './crm-mon.ts';
 import { fencerIsLost, restart } from './fencer.ts';
 import { devicesOutside } from './users-devices.ts';
 import { fencingResources, wantedFencing } from './wanted-resources.ts';
-import { guestNamed } from '../../../config/named.ts';
 import { fencingGap, type RunningCluster, sayGap } from './can-fence.ts';
 import { sealProperty } from './fencing-seal.ts';
 import { fencedByLab, runningCluster } from './fencing-steps.ts';

@@ -1,7 +1,8 @@
 import { refuseHalfRestored } from '../../../facts/unfinished-restore.ts';
 import { readDomainXml } from '../../../formats/domain-facts.ts';
 import { editDomainXml, withLabMark } from '../../../formats/domain-xml.ts';
-import { type Guest, imagesOf, type Install, type Lab } from '../../../config/lab.ts';
+import { type Guest, imagesOf, type Lab } from '../../../config/lab.ts';
+import type { Install } from '../../../config/schema/image.ts';
 import { hostPaths, labsDirectory } from '../../../config/paths.ts';
 import { type Change, command, file, textOf } from '../../../model/change.ts';
 import { Foreign, NotYet } from '../../../model/errors.ts';
@@ -10,7 +11,7 @@ import type { Step } from '../../../model/step.ts';
 import { alsoAdopted, foreign } from '../../../steps/marks.ts';
 import { packages, packagesThere } from '../../../steps/packages.ts';
 import { step } from '../../../steps/step.ts';
-import { type DomainTool, domainsBy, refuseClash } from '../domains.ts';
+import { domainsBy, type DomainTool, refuseClash } from '../domains.ts';
 import { changedHardware, exchangedDisk, givenTo, hardwareOf } from '../hardware.ts';
 import { type HypervisorDriver, isShutOff, isStopped, type Verb } from '../hypervisor-driver.ts';
 import { stepIds } from '../../../../recipes/ids.ts';

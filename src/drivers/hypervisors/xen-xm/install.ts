@@ -7,7 +7,8 @@ import { markOn, newFile } from '../../../steps/marks.ts';
 import { awaited, type Slot, step } from '../../../steps/step.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
 import type { Step } from '../../../model/step.ts';
-import type { Image, Install, Lab } from '../../../config/lab.ts';
+import type { Image, Lab } from '../../../config/lab.ts';
+import type { Install } from '../../../config/schema/image.ts';
 import { xmDomains } from './xm-list.ts';
 
 /** The name of the domain in which virt-install runs the installer. */
