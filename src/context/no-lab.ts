@@ -8,7 +8,6 @@ import type { Hosts } from '../model/host.ts';
 import type { BoxPaths } from '../sandbox/box/paths.ts';
 import { sudoLab } from '../sandbox/namespaces.ts';
 import { boxElsewhere, howToUse, runningBoxes } from '../sandbox/running-boxes.ts';
-import type { Context } from './context.ts';
 import { notify, resumeCommand, type Session } from './session.ts';
 
 /** The part of a context that tells where a lab would be. */
@@ -91,7 +90,7 @@ export async function tellIfAbsent(context: Searched): Promise<boolean> {
 }
 
 /** Tells the user if a sandbox with this lab's name belongs to another user. */
-export async function tellIfElsewhere({ session, hosts }: Context, sandbox: BoxPaths): Promise<void> {
+export async function tellIfElsewhere({ session, hosts }: Searched, sandbox: BoxPaths): Promise<void> {
   const elsewhere = await boxElsewhere(hosts.host(sandbox.machine.name), sandbox);
   if (elsewhere !== undefined) notify(session, elsewhere);
 }
