@@ -85,12 +85,12 @@ export function wait(problem: string, says = `wait: ${problem}`): Wait {
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** Tells the user a fact that lab does not change. A step whose check returns only notes is up to date. */
+/** Tells the user a fact that lab does not change. A step that returns only notes is up to date. */
 export const note = (tells: string): Wait => ({ ...wait('', tells), tells });
 
 /**
  * Describes a change for the dry run, if its exact file or command depends on something that does not exist yet.
- * It does nothing, because the check returns the real change when the step runs.
+ * It does nothing, because `missing` returns the real change when the step runs.
  */
 export const described = (says: string): Change => ({ is: 'act', says, act: () => Promise.resolve() });
 

@@ -80,7 +80,7 @@ async function refuseLinks({ guest, host, files }: GuestPlace, disk: GuestDisk, 
 
 /**
  * Writes files to the disk of a guest that is off. `missingInGuest` checks the files of running guests.
- * @throws Refused (from the check) if a guest has replaced a directory by a link
+ * @throws Refused (from `missing`) if a guest has replaced a directory by a link
  */
 export function filesOnGuestDisk(placed: Placed, { guest, disk, staging, files, isOff }: FilesForGuest): Step {
   return step(placed, async (readers) => {

@@ -30,7 +30,7 @@ export function guestSetup(placed: Placed, { packages, packageFiles, files, run 
     ...(debs.length + copies.length + run.length > 0 ? [described(`record in ${record} what is done`)] : []),
   ];
   return step({ ...placed, foreseen }, async ({ host }) => {
-    // The digests of large files take time, so only the check calculates them.
+    // The digests of large files take time, so only `missing` calculates them.
     const packaged = debs.map(({ local, upload }) => ({ line: recordLine(local.digest(), local.name), upload }));
     const commands = commandsOf(run, files);
     const wanted = [...packaged, ...copies.map(({ digest, to }) => ({ line: recordLine(digest(), to) })), ...commands];

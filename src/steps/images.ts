@@ -31,8 +31,8 @@ async function newDisk({ on }: Readers, { path, owner, users }: NewDisk, fill: (
 /**
  * Makes a sparse file of this size. The cookbook uses dd(1), which writes zeros for minutes and fills the whole space.
  * @param usable whether lab may use the existing file as it is, although it has no mark
- * @throws Foreign (from the check) if lab did not make the file
- * @throws Refused (from the check) if the file has another size, because it may contain data
+ * @throws Foreign (from `missing`) if lab did not make the file
+ * @throws Refused (from `missing`) if the file has another size, because it may contain data
  */
 export function sparseImage(
   placed: Placed,

@@ -46,7 +46,7 @@ export function randomKey(
 
 /**
  * Copies keys from the host where the step `made` wrote them. They pass only through lab's memory.
- * @throws Foreign (from the check) if another key is in the way that lab did not make
+ * @throws Foreign (from `missing`) if another key is in the way that lab did not make
  */
 export function copiedKeys(
   placed: Placed,

@@ -151,7 +151,11 @@ export interface RunningClients {
   readonly began: number;
   /** What the clients saw until now, for the picture. */
   readonly seen: () => Clients;
-  /** Waits until a read is answered, or until that takes too long. @returns all requests, with that read as the last one @throws Interrupted */
+  /**
+   * Waits until a read is answered, or until that takes too long.
+   * @returns all requests, with that read as the last one
+   * @throws Interrupted
+   */
   readonly readAll: () => Promise<readonly Operation[]>;
   /** Ends the clients, and then does the same as `readAll`. */
   readonly stop: () => Promise<readonly Operation[]>;
