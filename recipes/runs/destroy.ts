@@ -1,27 +1,31 @@
+import { isDevice, type Lab, type LabOnHost } from '../../src/config/lab.ts';
+import { hostPaths, labsDirectory } from '../../src/config/paths.ts';
 import { driversFor } from '../../src/drivers/index.ts';
 import { endFaults } from '../../src/faults/begun.ts';
 import { filterAsync, flatMapAsync } from '../../src/model/at-once.ts';
 import { type Change, command, textOf } from '../../src/model/change.ts';
 import type { HostName, Reader } from '../../src/model/host.ts';
-import type { Chapter, Readers, Node, Step } from '../../src/model/step.ts';
-import { isDevice, type Lab, type LabOnHost } from '../../src/config/lab.ts';
-import { hostPaths, labsDirectory } from '../../src/config/paths.ts';
+import type { Chapter, Node, Readers, Step } from '../../src/model/step.ts';
+import { sandboxDestroyed } from '../../src/sandbox/box/stop.ts';
 import { readClaims } from '../../src/steps/claims.ts';
 import { directoriesTo, directoryOf, markOn, unfinished, withoutMarked } from '../../src/steps/marks.ts';
 import { isCopy, withoutOwnFile } from '../../src/steps/own-file.ts';
 import { withoutServices } from '../../src/steps/own-services.ts';
 import { placesOn, step } from '../../src/steps/step.ts';
 import { withoutSystem } from '../../src/steps/system-on-device.ts';
-import { endOfFaults } from '../ids.ts';
-import { withSuffix } from '../hosts/another-host.ts';
 import { byOurInstaller, defaultDomainFile } from '../3-the-default-image.ts';
 import { clusterStopped } from '../cluster/stop-cluster.ts';
+import { withSuffix } from '../hosts/another-host.ts';
+import { endOfFaults } from '../ids.ts';
+
+/** `lab destroy` in a sandbox: removes the hosts, with everything in them. */
+export const destroySandboxRun = (lab: Lab): readonly Chapter[] => [sandboxDestroyed(lab)];
 
 /**
- * Removes everything with this lab's mark, and restores what was there before lab. Stops the cluster software first, so
- * that the cluster fences no guest for leaving.
+ * `lab destroy` on hosts of the user: removes everything with this lab's mark, and restores what was there before lab.
+ * Stops the cluster software first, so that the cluster fences no guest for leaving.
  * @param silent the hosts that do not answer. Their guests may still run.
- *   So lab keeps the shared disks, and its own directory with the keys on the first host
+ * So lab keeps the shared disks, and its own directory with the keys on the first host
  */
 export function destroy(lab: Lab, silent: ReadonlyMap<HostName, unknown> = new Map()): Chapter {
   const toolstack = driversFor(lab).hypervisor;
