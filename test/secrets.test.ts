@@ -42,7 +42,10 @@ function piecesOf(path: string): readonly string[] {
 
 interface Run {
   readonly directory: string;
-  /** All that a person, a log or `ps` could see: argv, stdin that is shown, events, diffs, the journal, the debug log, what the doctor saw. */
+  /**
+   * All that a person, a log or `ps` could see: argv, stdin that is shown, events, diffs, the journal, the debug log,
+   * what the doctor saw.
+   */
   readonly seen: string;
 }
 
@@ -90,7 +93,7 @@ const nowhere: Step = {
   title: '',
   on: 'dom0',
   after: [],
-  check: async () => [],
+  missing: async () => [],
 };
 
 async function overhear(lab: Lab, { directory, hosts: real }: { directory: string; hosts: Hosts }): Promise<Run> {
@@ -137,7 +140,7 @@ const worlds = [
 ] as const;
 
 describe.each(worlds)('%s', (_, lab, fresh, atLeast) => {
-  test('no key is seen in argv, input, events, diffs, journal, debug log or by the doctor, and each is root’s alone', async () => {
+  test('no key is in argv, input, events, diffs, journal, debug log or doctor, and each is root’s alone', async () => {
     const { directory, seen } = await overhear(lab, await fresh());
     expect(seen.length).toBeGreaterThan(50_000);
     const keys = keysIn(directory);
@@ -183,7 +186,7 @@ describe('keys made for real, by somebody whose umask is 0', { tags: 'system' },
     };
     const timer = setInterval(watch, 1);
     onTestFinished(() => clearInterval(timer));
-    for (const change of await step(path).check(readers)) {
+    for (const change of await step(path).missing(readers)) {
       // Not every temporary directory takes extended attributes.
       if (change.is !== 'command' || change.argv[0] === 'setfattr') continue;
       expect(await host.run(change.argv)).toMatchObject({ code: 0 });

@@ -4,8 +4,9 @@ import type { Says } from './waits.ts';
 import { type CurrentRun, work } from './work.ts';
 
 /**
- * Makes a function that checks all steps before a waiting step again, and repeats those whose effect is gone. For example, the cluster may
- * fence a guest just after lab has started corosync there. The function returns whether it changed something, and throws what a step throws.
+ * Makes a function that checks all steps before a waiting step again, and repeats those whose effect is gone.
+ * For example, the cluster may fence a guest just after lab has started corosync there.
+ * The function returns whether it changed something, and throws what a step throws.
  * @param run has no `repeatEarlier`, so that the waits of repeated steps repeat nothing themselves
  */
 export function repeaterOf(run: CurrentRun, planned: Plan): (step: Step, says: Says) => Promise<boolean> {
@@ -20,7 +21,7 @@ export function repeaterOf(run: CurrentRun, planned: Plan): (step: Step, says: S
     async function repeat(node: Node): Promise<void> {
       await Promise.all(node.after.map(repeatOnce));
       // With `--only`, a step may not be in the plan. No check tells whether the effect of a step with `once` is gone.
-      if (!planned.has(node) || ('check' in node && node.once)) return;
+      if (!planned.has(node) || ('missing' in node && node.once)) return;
       run.signal?.throwIfAborted();
       // The events name the waiting step, because the earlier one has ended already.
       const { verdict } = await work(run, node, [], (text) => says(`once more: ${node.title}: ${text}`));

@@ -68,8 +68,8 @@ export async function up(options: RunOptions): Promise<SummaryEvent> {
 }
 
 /**
- * The steps that stop the run before it changes anything, with their errors. Either lab refuses something that no earlier step will change,
- * or an edited file must stay. Asks the user about losses and edited files.
+ * The steps that stop the run before it changes anything, with their errors. Either lab refuses something that no
+ * earlier step will change, or an edited file must stay. Asks the user about losses and edited files.
  * @throws if the user does not agree to the losses
  */
 async function blockedSteps(planned: Plan, { agree, consent }: RunOptions): Promise<ReadonlyMap<Node, unknown>> {
@@ -102,7 +102,10 @@ function runnerOf(planned: Plan, options: RunOptions, report: ReturnType<typeof 
   let isUnsettled = false;
 
   const knownEarlier = new Map<Node, readonly Node[]>();
-  /** The steps that must end before a step. With `--only`, a step in `after` may not be in the plan. Then the steps before that one count. */
+  /**
+   * The steps that must end before a step. With `--only`, a step in `after` may not be in the plan.
+   * Then the steps before that one count.
+   */
   function earlier(node: Node): readonly Node[] {
     const found = knownEarlier.get(node) ?? [
       ...new Set(node.after.flatMap((one) => (planned.has(one) ? one : earlier(one)))),
@@ -126,7 +129,7 @@ function runnerOf(planned: Plan, options: RunOptions, report: ReturnType<typeof 
           ? { verdict: 'met', changes: judged.changes }
           : await work(run, node, judged?.is === 'change' ? judged.changes : []);
       ended.set(node, result.verdict);
-      if (result.verdict === 'change' && 'check' in node && node.unsettles) isUnsettled = true;
+      if (result.verdict === 'change' && 'missing' in node && node.unsettles) isUnsettled = true;
       tell(result);
     } catch (error) {
       // After Ctrl-C, the error is no failure of the step.
@@ -164,7 +167,7 @@ function beginReport({ lab, where, chapters, emit }: RunOptions, dryRun: boolean
 
 /** Whether two steps wait for each other, so that both must run at the same time. */
 const areTogether = (a: Node, b: Node) =>
-  'check' in a && 'check' in b && a.together !== undefined && a.together === b.together;
+  'missing' in a && 'missing' in b && a.together !== undefined && a.together === b.together;
 
 function failureOf(error: unknown): Failure {
   if (!(error instanceof Error)) return { name: 'Error', message: String(error) };

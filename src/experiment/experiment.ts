@@ -1,9 +1,9 @@
 import { LabError } from '../model/errors.ts';
 import type { TimedEvent } from '../report/events.ts';
-import type { Operation } from './clients/start-clients.ts';
+import type { Operation, RunningClients } from './clients/start-clients.ts';
 import type { ClientChoices } from './clients/choices.ts';
-import type { AgentAction, Judged } from '../report/data.ts';
-import type { RunningClients } from './clients/running-clients.ts';
+import type { AgentAction } from '../report/actions.ts';
+import type { Judged } from '../report/data.ts';
 
 /** Disturbs a cluster, and judges what happens. `runExperiment` runs all of them, and each gets the same report. */
 export interface Experiment {
@@ -14,7 +14,10 @@ export interface Experiment {
   readonly seed?: number;
   /** The programs of the user that write and read while the scenario plays. */
   readonly clients?: ClientChoices;
-  /** Does something to the cluster. @throws LabError if the cluster does not react as it must. The experiment has failed then */
+  /**
+   * Does something to the cluster.
+   * @throws LabError if the cluster does not react as it must. The experiment has failed then
+   */
   readonly scenario: (stage: Stage) => Promise<void>;
   /** Tells what the scenario may leave behind if it is interrupted, and how to repair that. */
   readonly leftover?: string;
@@ -34,7 +37,9 @@ export interface Stage {
   readonly tell: (text: string, at?: number) => void;
   /** Writes into the report what lab does to repair the cluster after a fault. */
   readonly tellRepair: (text: string) => void;
-  /** Writes into the report a call of an agent that did not come from the cluster. Times are in milliseconds since 1970. */
+  /**
+   * Writes into the report a call of an agent that did not come from the cluster. Times are in milliseconds since 1970.
+   */
   readonly tellAction: (action: AgentAction) => void;
   /** Writes a verdict into the report. Times are in milliseconds since 1970. */
   readonly tellJudged: (judged: Judged) => void;
@@ -42,11 +47,17 @@ export interface Stage {
   readonly events: () => readonly TimedEvent[];
   /** Writes the report as it is now. @param isLive whether the page loads itself again */
   readonly draw: (isLive?: true) => void;
-  /** Has the checkers judge now, for example before lab repairs the cluster. @throws Misbehaved, which the scenario must pass on */
-  readonly check: () => Promise<void>;
+  /**
+   * Has the checkers judge now, for example before lab repairs the cluster.
+   * @throws Anomaly, which the scenario must pass on
+   */
+  readonly judge: () => Promise<void>;
   /** Whether a checker has found a mistake. */
   readonly hasFailed: () => boolean;
-  /** Starts clients for a part of the scenario, which must judge and halt them itself. @throws LabError if they get no first answer */
+  /**
+   * Starts clients for a part of the scenario, which must judge and halt them itself.
+   * @throws LabError if they get no first answer
+   */
   readonly startClients: (choices: ClientChoices) => Promise<RunningClients>;
 }
 
@@ -59,7 +70,7 @@ export interface Checker {
   readonly layer?: string;
   /** Runs before the scenario. @throws LabError */
   readonly prepare?: () => Promise<void>;
-  /** Judges each time that the scenario calls `check`. */
+  /** Judges each time that the scenario calls `judge`. */
   readonly meanwhile?: Judge;
   /** Judges after the scenario, also after one that has failed. */
   readonly atEnd?: Judge;
@@ -69,7 +80,7 @@ export interface Checker {
 export const always = (judge: Judge): Checker => ({ meanwhile: judge, atEnd: judge });
 
 /** The cluster, or the software in it, did not react as it must. */
-export class Misbehaved extends LabError {
+export class Anomaly extends LabError {
   readonly layer: string | undefined;
   constructor(layer: string | undefined, message: string) {
     super(message);

@@ -8,7 +8,10 @@ import { runScript } from './script.ts';
 import { setupCopy, recordLine, writeOf } from './setup-files.ts';
 import { type Placed, step } from './step.ts';
 
-/** The record in a guest: a line with a digest for each package file, file and command of `setup` that lab.yaml still has. */
+/**
+ * The record in a guest: a line with a digest for each package file,
+ * file and command of `setup` that lab.yaml still has.
+ */
 const record = `${labInGuest}/setup`;
 
 /**
@@ -30,7 +33,7 @@ export function guestSetup(placed: Placed, { packages, packageFiles, files, run 
     ...(debs.length + copies.length + run.length > 0 ? [described(`record in ${record} what is done`)] : []),
   ];
   return step({ ...placed, foreseen }, async ({ host }) => {
-    // The digests of large files take time, so only the check calculates them.
+    // The digests of large files take time, so only `missing` calculates them.
     const packaged = debs.map(({ local, upload }) => ({ line: recordLine(local.digest(), local.name), upload }));
     const commands = commandsOf(run, files);
     const wanted = [...packaged, ...copies.map(({ digest, to }) => ({ line: recordLine(digest(), to) })), ...commands];

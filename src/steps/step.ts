@@ -18,7 +18,7 @@ export interface NamedHow {
   readonly how: How;
 }
 
-export const step = (work: Omit<Step, 'check'>, check: Step['check']): Step => ({ ...work, check });
+export const step = (work: Omit<Step, 'missing'>, missing: Step['missing']): Step => ({ ...work, missing });
 
 /**
  * Returns a function that places steps on a host: in the chapter `sandbox`, `place('run', …)` has the id `sandbox.run`.
@@ -33,7 +33,10 @@ export interface Broken {
   readonly hint: string;
 }
 
-/** A condition that lab checks but must not fix itself. @param broken returns the problem and its solution, or undefined if the condition is met */
+/**
+ * A condition that lab checks but must not fix itself.
+ * @param broken returns the problem and its solution, or undefined if the condition is met
+ */
 export function requirement(placed: Placed, broken: (readers: Readers) => Promise<Broken | undefined>): Step {
   return step(placed, async (readers) => {
     const problemFound = await broken(readers);
@@ -42,7 +45,10 @@ export function requirement(placed: Placed, broken: (readers: Readers) => Promis
   });
 }
 
-/** Waits for a state that comes without any change by lab. @param missing returns what is still missing, or undefined if the state is reached */
+/**
+ * Waits for a state that comes without any change by lab.
+ * @param missing returns what is still missing, or undefined if the state is reached
+ */
 export function awaited(
   placed: Placed,
   settle: NonNullable<Step['settle']>,

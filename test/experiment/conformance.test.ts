@@ -6,7 +6,7 @@ import { chosenOf } from '../../src/experiment/conformance/conformance.ts';
 import { mainProcess } from '../../src/experiment/conformance/processes.ts';
 import { agentSituations, clusterSituations } from '../../src/experiment/conformance/situations/all.ts';
 import { isAgentsMistake } from '../../src/experiment/failover/play-fault.ts';
-import { Keeper } from '../../src/experiment/subreaper.ts';
+import { Subreaper } from '../../src/experiment/subreaper.ts';
 import { faults } from '../../src/faults/all.ts';
 import { certain } from '../../src/model/certain.ts';
 import { sh } from '../../src/model/sh.ts';
@@ -33,7 +33,8 @@ function agentIn(resources: string, more = '') {
 
 describe('lab calls an agent as Pacemaker does', () => {
   test('with its parameters, those of its template, and the timeout of the operation or the default', () => {
-    const template = `<template id="t" class="ocf" provider="p" type="T">${pairs('instance_attributes', { a: '1', b: '1' })}</template>`;
+    const inherited = pairs('instance_attributes', { a: '1', b: '1' });
+    const template = `<template id="t" class="ocf" provider="p" type="T">${inherited}</template>`;
     const own = `${pairs('instance_attributes', { b: '2' })}<operations><op name="stop" timeout="2min"/></operations>`;
     const defaults = `<op_defaults>${pairs('meta_attributes', { timeout: '45' })}</op_defaults>`;
 
@@ -71,7 +72,9 @@ describe('what lab reads of the configuration', () => {
   const web = `<group id="web">${primitive('address')}${primitive('nginx')}</group>`;
 
   test('a ban is told with its constraint, and a mere preference is not', () => {
-    const bans = `<bans><ban id="no-b" resource="nginx" node="b" weight="-1000000"/><ban id="rather" resource="web" node="a" weight="-5"/></bans>`;
+    const bans =
+      '<bans><ban id="no-b" resource="nginx" node="b" weight="-1000000"/>' +
+      '<ban id="rather" resource="web" node="a" weight="-5"/></bans>';
 
     expect(resourcesIn(clusterWith(web, '', bans))).toMatchObject([
       { id: 'web', isSingle: true, banned: ['b'], forbidden: ['may not run on b: constraint no-b'] },
@@ -138,32 +141,32 @@ test('each situation is one file', () => {
   expect(names.filter((name) => !files.includes(`${name}.ts`))).toEqual([]);
 });
 
-describe('the keeper', { tags: 'system' }, () => {
-  async function keeperHere() {
-    const keeper = await Keeper.on({ argv: (_, argv) => Promise.resolve(argv) }, 'local');
-    onTestFinished(() => keeper.close());
-    const run = (script: string, timeoutMs = 60_000) => keeper.call({ argv: sh(script), env: {}, timeoutMs });
-    return { keeper, run };
+describe('the subreaper', { tags: 'system' }, () => {
+  async function subreaperHere() {
+    const subreaper = await Subreaper.on({ argv: (_, argv) => Promise.resolve(argv) }, 'local');
+    onTestFinished(() => subreaper.close());
+    const run = (script: string, timeoutMs = 60_000) => subreaper.call({ argv: sh(script), env: {}, timeoutMs });
+    return { subreaper, run };
   }
 
   test('knows a server that has left its session and its environment, and ends it at its own end', async () => {
-    const { keeper, run } = await keeperHere();
-    await keeper.stranger();
+    const { subreaper, run } = await subreaperHere();
+    await subreaper.stranger();
 
     expect(await run('env -i setsid tail -f /dev/null & echo started; exit 7')).toMatchObject({
       code: 7,
       output: 'started\n',
     });
 
-    const [server, ...others] = await keeper.processes();
+    const [server, ...others] = await subreaper.processes();
     expect(others).toEqual([]);
-    await keeper.close(60_000);
+    await subreaper.close(60_000);
     const stateOf = async () => (await execa({ reject: false })`ps -o state= -p ${String(server?.pid)}`).stdout;
     await expect.poll(stateOf).toMatch(/^Z?$/);
   });
 
   test('kills a program that is late, and tells of a signal to itself', async () => {
-    const { run } = await keeperHere();
+    const { run } = await subreaperHere();
 
     expect(await run('sleep 600', 100)).not.toHaveProperty('code');
     expect(await run('kill -TERM $PPID; sleep 600')).toMatchObject({ signals: ['SIGTERM'] });

@@ -24,7 +24,10 @@ interface Reaction {
 
 const rings = 'networks: {lan: {cluster: true}, ring: {cluster: true}}';
 
-/** Plays the first half of a trial on a cluster that only pretends. @returns what went wrong, or that the checkers were called */
+/**
+ * Plays the first half of a trial on a cluster that only pretends.
+ * @returns what went wrong, or that the checkers were called
+ */
 async function played(choice: TrialChoice, { code = 0, domains = {}, view }: Reaction): Promise<string> {
   const hasHosts = choice.power !== undefined || choice.splitHosts;
   const text = `hypervisor: kvm\nguests: {molly: {}, frederick: {}}\n${hasHosts ? 'hostCluster: pacemaker' : rings}`;
@@ -47,7 +50,9 @@ async function played(choice: TrialChoice, { code = 0, domains = {}, view }: Rea
   let result = 'the checkers were not called';
   const check = () => Promise.resolve(void (result = 'checked'));
   await witness.begin();
-  const playing = disturbance.play(witness, { check }).catch((error: unknown) => (result = (error as Error).message));
+  const playing = disturbance
+    .play(witness, { judge: check })
+    .catch((error: unknown) => (result = (error as Error).message));
   await vi.runAllTimersAsync();
   await playing;
   return result;

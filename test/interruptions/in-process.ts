@@ -34,7 +34,10 @@ export interface Outcome {
   readonly ms: number;
 }
 
-/** A directory with a fresh simulated dom0 for a lab. `booted`: with what a boot leaves on its disk, such as ssh's host keys. */
+/**
+ * A directory with a fresh simulated dom0 for a lab.
+ * `booted`: with what a boot leaves on its disk, such as ssh's host keys.
+ */
 export async function freshDom0(lab: Lab, booted = false): Promise<{ directory: string; readonly gone: () => void }> {
   const directory = mkdtempSync(join(tmpdir(), 'lab-interruption-'));
   await seedSimulated(directory, hostOf(lab));
@@ -60,7 +63,7 @@ export async function run(
 ): Promise<Outcome> {
   for (const { nodes } of chapters)
     for (const node of nodes)
-      if ('check' in node && node.settle)
+      if ('missing' in node && node.settle)
         Object.assign(node, { settle: { ...node.settle, timeoutMs: node.settle.timeoutMs / 100 } });
   const counts = { commands: 0, looks: 0 };
   const struckHost = hostInterruption(text);

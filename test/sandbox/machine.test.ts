@@ -22,7 +22,10 @@ const ofAda: Machine = {
 };
 const labOn = (machine: Machine) => ({ ...readLab('guests: {molly: {}}', 'lab.yaml'), machine });
 
-/** A machine on which an empty box ends with these words. The answers of all other programs and its other files are those of a good machine. */
+/**
+ * A machine on which an empty box ends with these words.
+ * The answers of all other programs and its other files are those of a good machine.
+ */
 function machineWhere(words: string, answers: Texts = {}, moreFiles: Texts = {}): Host {
   const user = { 'id -un': 'ada\n', 'id -u': '1000\n' };
   const good = { ...user, 'uname -r': '6.1.0-41-amd64\n', 'stat -f': '99999999 4096\n' };
@@ -79,7 +82,7 @@ const ubuntu = { '/proc/sys/kernel/apparmor_restrict_unprivileged_userns': '1\n'
 const withoutIds = { '/etc/subuid': '' };
 const profile = profileFor(process.execPath);
 
-test('on Ubuntu, the first answer names all that is missing, the narrow cure first, and what the wide one costs', async () => {
+test('on Ubuntu, the first answer names all that is missing, the narrow cure, then the wide one’s cost', async () => {
   const lines = (await check(machineWhere(refused, {}, { ...ubuntu, ...withoutIds })))?.split('\n');
 
   expect(lines).toEqual([
@@ -113,7 +116,7 @@ test('lab destroy names the same cures as lab up, except root, who has other lab
   const host = machineWhere(refused, {}, ubuntu);
   const removal = sandboxDestroyed(labOn(ofAda)).nodes.at(-1) as Step;
 
-  const [remove] = (await removal.check({ host, on: () => host })) as CommandChange[];
+  const [remove] = (await removal.missing({ host, on: () => host })) as CommandChange[];
   const hint = remove?.explain?.({ stderr: "rm: cannot remove 'changes/etc': Permission denied\n" } as Ran) ?? 'none';
 
   expect(await check(host)).toContain(hint.replace(/^/gm, '    '));
@@ -137,7 +140,7 @@ test('lab destroy leaves the unfinished image of a lab with the same name in ano
   const host = { ...machineWhere(''), list: async () => [own, other] } as Host;
   const removal = sandboxDestroyed(labOn(ofAda)).nodes.at(-1) as Step;
 
-  const changes = (await removal.check({ host, on: () => host })) as CommandChange[];
+  const changes = (await removal.missing({ host, on: () => host })) as CommandChange[];
 
   expect(changes.map(({ why }) => why).filter((why) => why?.includes('cache'))).toEqual([`rm -rf /ada/cache/${own}`]);
 });

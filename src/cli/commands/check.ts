@@ -1,5 +1,5 @@
-import { resumeCommand } from '../../context/resume.ts';
-import { runCheck } from '../../experiment/conformance/conformance.ts';
+import { resumeCommand } from '../../context/session.ts';
+import { testConformance } from '../../experiment/conformance/conformance.ts';
 import {
   agentSituations,
   clusterSituations,
@@ -12,7 +12,7 @@ import { typed } from '../called.ts';
 import { json, labCommand, type LabFlags, withClientOptions } from '../options.ts';
 import { checkView, jsonCheckView } from '../reporters/check.ts';
 import { sessionFor } from '../session.ts';
-import { wrapped } from '../wrapped.ts';
+import { wrapped } from '../layout.ts';
 
 interface Options extends LabFlags, ClientOptions {
   readonly only?: readonly string[];
@@ -59,7 +59,7 @@ Exit codes: 0 no situation failed, although some may warn; 1 a situation failed;
     const again = asTyped(quote(['lab', 'check', ...resources, ...only]));
     const view = options.json ? jsonCheckView() : checkView();
     const choices = { ...options, ...view, resources, typed: asTyped, command: again };
-    const checked = await session.interruptibly(() => runCheck(session, choices)).finally(view.close);
+    const checked = await session.interruptibly(() => testConformance(session, choices)).finally(view.close);
     view.onEnd(checked);
     const { results, error } = checked;
     // A run without any situation has proven nothing.

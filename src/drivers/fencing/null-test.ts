@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { hintOf } from '../../doctor/checks/check.ts';
-import { fateOnHost } from '../../doctor/checks/firewall-checks.ts';
+import { requestOnHost } from '../../doctor/checks/firewall-checks.ts';
 import type { Lab, LabOnHost } from '../../config/lab.ts';
 import type { LabOfNodes } from '../../config/nodes.ts';
 import { command } from '../../model/change.ts';
@@ -15,7 +15,9 @@ import type { FencingDriver, Pair, Tested } from './fencing-driver.ts';
 export const pairsOf = ({ guests }: LabOfNodes): readonly Pair[] =>
   guests.map((from, n) => ({ from, at: guests[(n + 1) % guests.length] ?? from }));
 
-/** The command that asks to fence a guest with the operation `null`. `causeOf` needs the messages that `-ddd` prints. */
+/**
+ * The command that asks to fence a guest with the operation `null`. `causeOf` needs the messages that `-ddd` prints.
+ */
 export const nullRequest = (lab: Lab, { at }: Pair) => fenceXvm(lab, '-H', at.name, '-ddd', '-o', 'null');
 
 export const transcriptOf = (host: HostName, { argv, code, stdout, stderr }: Ran): readonly string[] => [
@@ -25,7 +27,8 @@ export const transcriptOf = (host: HostName, { argv, code, stdout, stderr }: Ran
 ];
 
 /**
- * The fencing test of the cookbook (Setting up the cluster 4): one guest asks to fence another, with the operation `null`.
+ * The fencing test of the cookbook (Setting up the cluster 4): one guest asks to fence another,
+ * with the operation `null`.
  * @param readLog reads what the daemon logged since the test began. Undefined if it does not log requests
  */
 export async function nullTest(
@@ -40,7 +43,7 @@ export async function nullTest(
   const log = await readLog?.();
   const output = `${ran.stdout}${ran.stderr}`;
   const isUnanswered = output.includes('Timed out waiting for response');
-  const onHost = isUnanswered ? await fateOnHost(on(lab.host.name), lab) : undefined;
+  const onHost = isUnanswered ? await requestOnHost(on(lab.host.name), lab) : undefined;
   const attempt = { ...pair, output, code: ran.code, log: log?.join('\n'), onHost };
   return {
     cause: causeOf(daemon, lab, attempt),

@@ -6,9 +6,8 @@ import { runProgram } from '../program.ts';
 import type { Surroundings } from '../surroundings.ts';
 import type { ClientChoices } from './choices.ts';
 import { seenBy } from './seen.ts';
-import { type Ask, type HistoryLine, startClients } from './start-clients.ts';
+import { type Ask, type HistoryLine, type RunningClients, startClients } from './start-clients.ts';
 import { certain } from '../../model/certain.ts';
-import type { RunningClients } from './running-clients.ts';
 
 /** How long a program of the user may take for one request, in milliseconds. */
 const requestTimeoutMs = 10_000;
@@ -51,7 +50,10 @@ export async function usersClients(
       const writes = operations.filter(({ f }) => f === (write === undefined ? 'read' : 'add'));
       const unanswered = writes.filter(({ answered }) => !answered).length;
       const silence = elapsed(longestSilence(operations));
-      return `${counted(writes.length, write === undefined ? 'request' : 'write')}, ${unanswered} without an answer; the longest silence was ${silence}`;
+      return (
+        `${counted(writes.length, write === undefined ? 'request' : 'write')}, ${unanswered} without an answer; ` +
+        `the longest silence was ${silence}`
+      );
     },
   };
 }

@@ -2,8 +2,7 @@ import { driversFor } from '../../drivers/index.ts';
 import { type Command, commandsOf } from '../../faults/begun.ts';
 import { cut } from '../../faults/cut.ts';
 import type { Asked } from '../../faults/fault.ts';
-import type { Guest, Lab } from '../../config/lab.ts';
-import { guestNamed } from '../../config/named.ts';
+import { type Guest, guestNamed, type Lab } from '../../config/lab.ts';
 import type { LabOfNodes } from '../../config/nodes.ts';
 import { type BadInput, badInput } from '../../model/errors.ts';
 import type { Stage } from '../experiment.ts';
@@ -26,13 +25,16 @@ export interface Disturbance {
   readonly isByHand?: boolean;
   /** The commands that begin the fault, for the dry run. */
   readonly begin: readonly Command[];
-  /** Makes the fault happen, and returns when the cluster has coped with it. @throws Misbehaved */
-  readonly play: (witness: Witness, stage: Pick<Stage, 'check'>) => Promise<void>;
+  /** Makes the fault happen, and returns when the cluster has coped with it. @throws Anomaly */
+  readonly play: (witness: Witness, stage: Pick<Stage, 'judge'>) => Promise<void>;
 }
 
 export const badTrial = (message: string, hint: string): BadInput => badInput('lab fence-test', message, hint);
 
-/** The victim and the survivor of a trial that fences at most one guest. @throws BadInput if there is no second guest */
+/**
+ * The victim and the survivor of a trial that fences at most one guest.
+ * @throws BadInput if there is no second guest
+ */
 export function rolesIn(lab: Lab, wanted = lab.guests[0]?.name): { victim: Guest; survivor: Guest } {
   const victim = guestNamed(lab, wanted, 'node');
   const survivor = lab.guests.find((guest) => guest !== victim);

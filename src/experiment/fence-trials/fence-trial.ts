@@ -2,9 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { dirname, join, resolve } from 'node:path';
 import { type Context, withContext } from '../../context/context.ts';
 import { confirm } from '../../context/questions.ts';
-import { assertOurs, type RunChoices, runChapters } from '../../context/run.ts';
+import { assertOurs, runChapters, type RunChoices } from '../../context/run.ts';
 import { notify, type Session } from '../../context/session.ts';
-import { onStartedHosts } from '../../api/started-hosts.ts';
+import { onStartedHosts } from '../../api/up.ts';
 import { plan } from '../../engine/plan.ts';
 import { endOfFaults } from '../../faults/begun.ts';
 import { type LabOfNodes, nodesOnly } from '../../config/nodes.ts';
@@ -14,7 +14,7 @@ import type { Chapter, Evidence, Readers, Trial } from '../../model/step.ts';
 import { prepareReports } from '../../report/reports.ts';
 import { rightVictim } from '../checkers/right-victim.ts';
 import { sharedDisk } from '../checkers/shared-disk.ts';
-import { type Checker, Misbehaved, type Stage } from '../experiment.ts';
+import { Anomaly, type Checker, type Stage } from '../experiment.ts';
 import { runExperiment } from '../run.ts';
 import { subjectOf } from '../subject.ts';
 import { disturbanceOf, type TrialChoice } from './choice.ts';
@@ -99,7 +99,8 @@ async function clusterOfPeople(lab: Lab, readers: Readers): Promise<LabOfNodes> 
   if (found.guests.length === 0)
     throw new LabError(
       `no cluster runs on the guests of ${lab.name}, and a trial shows what a cluster does`,
-      'start yours, for example with pcs cluster start --all; without a cluster, this tests the fence device: lab fence-test',
+      'start yours, for example with pcs cluster start --all; ' +
+        'without a cluster, this tests the fence device: lab fence-test',
     );
   // Only lab's own cluster mounts the shared disk.
   return lab.storage ? { ...found, sharedDirectory: undefined } : found;
@@ -151,7 +152,8 @@ function checkersFor(witness: Witness): readonly Checker[] {
 }
 
 /**
- * Each half is a run, so that it has the lock and shows its progress. lab brings the guests back also after a first half that failed.
+ * Each half is a run, so that it has the lock and shows its progress.
+ * lab brings the guests back also after a first half that failed.
  * @param proven gets a sentence if the first half succeeds
  * @throws the first failure
  */
@@ -183,12 +185,13 @@ async function bothHalves(
     (work) => secondHalf(context.session, witness, disturbance, lacksFencing ? undefined : work),
   );
   if (first) throw first;
-  if (second instanceof Misbehaved) throw second;
+  if (second instanceof Anomaly) throw second;
   if (second) throw new LabError(`not all guests are back in the cluster: ${second.message}`);
 }
 
 /**
- * Starts a run in which a step calls `work`. The engine turns an error of `work` into RunFailed, but the experiment needs the error itself.
+ * Starts a run in which a step calls `work`.
+ * The engine turns an error of `work` into RunFailed, but the experiment needs the error itself.
  * @returns the error of `work`, else that of the run. Undefined if the run has succeeded
  * @throws Interrupted; errors that are bugs
  */
@@ -255,7 +258,7 @@ function asTrial(witness: Witness, id: string, title: string, work: Work): Trial
       try {
         return { passed: true, says: await work(), measured, transcript };
       } catch (error) {
-        if (!(error instanceof Misbehaved)) throw error;
+        if (!(error instanceof Anomaly)) throw error;
         const { layer, message: says } = error;
         return { passed: false, layer, says, hint: 'lab up brings all guests back', measured, transcript };
       }
@@ -266,7 +269,10 @@ function asTrial(witness: Witness, id: string, title: string, work: Work): Trial
 /** In milliseconds. So long may a node take from the start of its Pacemaker until it is online. */
 const rejoinMs = 180_000;
 
-/** Checks that all guests are in the cluster, and reads their boot ids for the checker `rightVictim`. @throws Misbehaved */
+/**
+ * Checks that all guests are in the cluster, and reads their boot ids for the checker `rightVictim`.
+ * @throws Anomaly
+ */
 async function rejoined(witness: Witness, { isByHand }: Disturbance): Promise<string> {
   // Nothing has waited for the nodes of a cluster that people made.
   await until(async () => (await witness.absent()).length === 0, isByHand ? rejoinMs : 0);
@@ -294,7 +300,8 @@ function sayBack({ losers, measured }: Witness): string {
 }
 
 /**
- * Checks that `lab up` has nothing to do. lab runs it after the trial to bring the fenced guest back, and it must not change anything else.
+ * Checks that `lab up` has nothing to do.
+ * lab runs it after the trial to bring the fenced guest back, and it must not change anything else.
  * @throws LabError
  */
 async function assertComplete({ lab, hosts, journal, chapters }: Context): Promise<void> {

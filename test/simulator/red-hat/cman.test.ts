@@ -105,7 +105,7 @@ test.each([
   const { sh, at } = world;
   expect(await sh('molly', command)).toMatchObject({ code: 1 });
   for (const name of ['molly', 'frederick']) writeFileSync(at(name, conf), lolcats(42));
-  expect(await versionTold(slotOn('molly')).check(lookAt(world.hosts, 'molly'))).toMatchObject([
+  expect(await versionTold(slotOn('molly')).missing(lookAt(world.hosts, 'molly'))).toMatchObject([
     { argv: command.split(' ') },
   ]);
   // cman 2 exits with 0 and does nothing.
@@ -120,9 +120,22 @@ test('cman 3.x: its stages, and no validator before it', async () => {
   const world = await configured('rhel6');
   const { sh } = world;
   const { stdout } = await sh('molly', 'service cman start');
-  expect(verdicts(stdout)).toBe(
-    `Starting cluster: \n${['Checking if cluster has been disabled at boot', 'Checking Network Manager', 'Global setup', 'Loading kernel modules', 'Mounting configfs', 'Starting cman', 'Waiting for quorum', 'Starting fenced', 'Starting dlm_controld', 'Tuning DLM kernel config', 'Starting gfs_controld', 'Unfencing self', 'Joining fence domain'].map((name) => `   ${name}... [  OK  ]\n`).join('')}`,
-  );
+  const stages = [
+    'Checking if cluster has been disabled at boot',
+    'Checking Network Manager',
+    'Global setup',
+    'Loading kernel modules',
+    'Mounting configfs',
+    'Starting cman',
+    'Waiting for quorum',
+    'Starting fenced',
+    'Starting dlm_controld',
+    'Tuning DLM kernel config',
+    'Starting gfs_controld',
+    'Unfencing self',
+    'Joining fence domain',
+  ];
+  expect(verdicts(stdout)).toBe(`Starting cluster: \n${stages.map((name) => `   ${name}... [  OK  ]\n`).join('')}`);
   expect(await sh('molly', 'ccs_config_validate')).toMatchObject({ code: 0, stdout: 'Configuration validates\n' });
   configure(world, lolcats().replace(' nodeid="1"', ''), 'molly');
   expect(await sh('molly', 'ccs_config_validate -f /etc/cluster/cluster.conf')).toMatchObject({
@@ -164,7 +177,9 @@ test('cman 3.x: NetworkManager, validation, quorum', async () => {
   const { sh, at } = world;
   await sh('molly', 'chkconfig NetworkManager on');
   expect(verdicts((await sh('molly', 'service cman start')).stdout)).toContain(
-    'Checking Network Manager... \nNetwork Manager is either running or configured to run. Please disable it in the cluster.\n [FAILED]\n',
+    'Checking Network Manager... \n' +
+      'Network Manager is either running or configured to run. Please disable it in the cluster.\n' +
+      ' [FAILED]\n',
   );
   await sh('molly', 'chkconfig NetworkManager off');
   configure(world, lolcats().replace('<totem', '<tottem'), 'molly');
@@ -261,7 +276,7 @@ test('fence_node takes the device of cluster.conf', async () => {
 const tied = withQuorumDisk(documentLab());
 
 const check = ({ hosts }: TestWorld) =>
-  makeQdisk(slotOn('molly'), tied, tied.cluster.tieBreaker as Disk).check(lookAt(hosts, 'molly'));
+  makeQdisk(slotOn('molly'), tied, tied.cluster.tieBreaker as Disk).missing(lookAt(hosts, 'molly'));
 
 /** Two guests made by hand, which share a blank disk. */
 async function withDisk(seed: SeedOptions = {}): Promise<TestWorld> {
@@ -322,7 +337,7 @@ test.each(['old', 'new'] as const)(
     await world.sh('molly', 'mkqdisk -c /dev/xvdb -l lolcats', 'y\n');
     await Promise.all(guests.map((name) => world.sh(name, 'service cman start')));
     const vote = quorumVotes(slotOn('molly'), tied);
-    const missing = () => vote.check(lookAt(world.hosts, 'molly'));
+    const missing = () => vote.missing(lookAt(world.hosts, 'molly'));
     expect(await missing()).toMatchObject([{ says: 'wait: the quorum disk has 0 votes, not 1' }]);
     for (const name of guests) expect(await world.sh(name, 'service qdiskd start')).toMatchObject({ code: 0 });
     await aMoment(3);

@@ -33,9 +33,10 @@ const kvm = kvmWith({
 });
 
 /**
- * The libvirt domain of a container. Its QEMU runs no system, and needs no processor time. programs.ts tells why there is one. The domain starts
- * faster without the capability cpu-unavailable-features (kvm/emulation.ts). `pit=off` removes the machine's timer, because the timer
- * keeps waking QEMU. The domain is for x86_64 on each host, because QEMU emulates its one instruction anywhere.
+ * The libvirt domain of a container. Its QEMU runs no system, and needs no processor time.
+ * programs.ts tells why there is one. The domain starts faster without the capability cpu-unavailable-features
+ * (kvm/emulation.ts). `pit=off` removes the machine's timer, because the timer keeps waking QEMU.
+ * The domain is for x86_64 on each host, because QEMU emulates its one instruction anywhere.
  */
 const domain = (uuid: string) => `<domain type='qemu'>
   <name>Default</name>
@@ -95,7 +96,7 @@ export const container: HypervisorDriver = {
     step(placed, async (readers) => {
       const files = [...programsFor(lab), firmware];
       const [missing, unlimited, ...found] = await Promise.all([
-        packages(placed, names).check(readers),
+        packages(placed, names).missing(readers),
         missingLimits(readers.host),
         ...files.map(({ path }) => readers.host.readFile(path)),
       ]);
@@ -131,9 +132,9 @@ export const container: HypervisorDriver = {
     );
     return {
       ...domains,
-      async check(readers) {
+      async missing(readers) {
         const [changes, ...found] = await Promise.all([
-          domains.check(readers),
+          domains.missing(readers),
           ...directories.map((path) => readers.host.stat(path)),
         ]);
         const left = directories.filter((_, n) => found[n]);

@@ -7,7 +7,9 @@ const gaveUp = 'Starting Pacemaker fencer\nCould not connect to the CIB manager\
 
 /** What lab does next on molly, whose fencer logged this. */
 async function next(log: string, isOnline: boolean) {
-  const view = `<pacemaker-result><summary><current_dc with_quorum="true"/></summary><nodes><node name="molly" online="${isOnline}"/></nodes></pacemaker-result>`;
+  const view =
+    '<pacemaker-result><summary><current_dc with_quorum="true"/></summary>' +
+    `<nodes><node name="molly" online="${isOnline}"/></nodes></pacemaker-result>`;
   const host = {
     read: async ([program]: readonly string[]) => ({
       code: 0,
@@ -16,7 +18,7 @@ async function next(log: string, isOnline: boolean) {
     }),
   } as unknown as Reader;
   const step = fencerKnows(slotOn('molly'));
-  return (await step.check({ host, on: () => host })).map((change) =>
+  return (await step.missing({ host, on: () => host })).map((change) =>
     change.is === 'command' ? change.argv.join(' ') : change.is,
   );
 }

@@ -28,7 +28,8 @@ function guestWith({ cib = wanted, running = ids, standby = false }): Host {
     ]);
   });
   const nodes = `<node name="molly" online="true" standby="${standby}"/><node name="frederick" online="true"/>`;
-  const monitor = `<pacemaker-result><nodes>${nodes}</nodes><resources>${resources.join('')}</resources></pacemaker-result>`;
+  const sections = `<nodes>${nodes}</nodes><resources>${resources.join('')}</resources>`;
+  const monitor = `<pacemaker-result>${sections}</pacemaker-result>`;
   const answers: Readonly<Record<string, string>> = { cibadmin: cib, crm_mon: monitor };
   const listed = (node = '') => ids.filter((id) => id.startsWith(`fence-${node}`)).join('\n');
   const answerTo = (argv: Argv) => (argv.includes('stonith_admin') ? listed(argv.at(-1)) : answers[argv[0]]);
@@ -46,8 +47,8 @@ const finding = (layer: string, guest: Host) =>
 /** The changes with which `lab up` waits for the fencing resources. */
 async function waits(guest: Host) {
   const step = theCluster(lab, []).nodes.find(({ id }) => id === '9.fencing-started');
-  if (!step || !('check' in step)) throw new Error('no such step');
-  return step.check({ host: guest, on: () => guest });
+  if (!step || !('missing' in step)) throw new Error('no such step');
+  return step.missing({ host: guest, on: () => guest });
 }
 
 test('lab up and lab doctor report each fence device that does not run, also the second one of a guest', async () => {

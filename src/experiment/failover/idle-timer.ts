@@ -4,7 +4,7 @@ import type { Scene, Views } from './scene.ts';
 const longestWorkMs = 300_000;
 
 /** Tells when a wait for the cluster is in vain. A cluster that is busy is waited for, and one that is idle is not. */
-export class Calm {
+export class IdleTimer {
   readonly #scene: Scene;
   readonly #began = Date.now();
   #since = Date.now();
@@ -18,7 +18,8 @@ export class Calm {
   /**
    * Call this after each look.
    * @param views those of the nodes that should act
-   * @returns for how many milliseconds nothing has changed while the cluster was idle. Infinity if the cluster has had all its time
+   * @returns for how many milliseconds nothing has changed while the cluster was idle.
+   *   Infinity if the cluster has had all its time
    */
   async ms(views: Views): Promise<number> {
     const now = Date.now();
