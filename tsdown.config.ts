@@ -43,6 +43,9 @@ export default defineConfig([
   // `ansi-styles` and `overrides` in package.json are there so that dist contains each library once.
   {
     ...common,
+    name: 'program',
+    // The types take most of the time of a build. So `npm test` builds only the program, and keeps the old types.
+    clean: ['dist/*', '!dist/index.d.ts'],
     entry: { lab: 'src/cli/lab.ts', index: 'src/index.ts', simulator: 'test/simulator/host/index.ts' },
     external: ['#simulator'],
     dts: false,
