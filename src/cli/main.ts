@@ -1,5 +1,4 @@
 import { accessSync, constants } from 'node:fs';
-import { inspect } from 'node:util';
 import { Command, CommanderError } from 'commander';
 import { LabError, RunFailed } from '../model/errors.ts';
 import { typed } from './called.ts';
@@ -103,11 +102,6 @@ export async function main(argv: readonly string[]): Promise<void> {
     cleanAll(stream);
     readingLine.giveWayTo(stream);
   }
-  // Node itself would print the error with its control characters. `cleanAll` above removes them.
-  process.on('uncaughtException', (error) => {
-    process.stderr.write(`${inspect(error)}\n`);
-    process.exit(1);
-  });
   // One of these words is the name of the command: `lab up`, `lab help up` or `lab completion words -- up`.
   const lab = await program((name) => argv.slice(2, 6).includes(name));
   prepare(lab);

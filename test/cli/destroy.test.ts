@@ -1,7 +1,8 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { environmentIn, lab, scratch } from './process.ts';
+import { lab } from './in-process.ts';
+import { environmentIn, scratch } from './process.ts';
 
 test('lab destroy --name reads nothing in a sandbox, so it also removes one that is off', async () => {
   const cwd = scratch();

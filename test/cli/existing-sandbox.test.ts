@@ -1,7 +1,8 @@
 import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { lab, scratch, tree } from './process.ts';
+import { lab } from './in-process.ts';
+import { scratch, tree } from './process.ts';
 
 /** Makes a directory with a lab.yaml, and a box that is off and has these directories. No other lab on this machine has its name. */
 function withBox(directories: readonly string[], more = '') {

@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { lab, labThatIsUp, scratch } from './process.ts';
+import { lab } from './in-process.ts';
+import { labThatIsUp, scratch } from './process.ts';
 
 const on = ['--host', 'simulated:world'];
 

@@ -2,7 +2,8 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { copyLabThatIsUp, lab, labThatIsUp, lines, scratch } from './process.ts';
+import { lab } from './in-process.ts';
+import { copyLabThatIsUp, labThatIsUp, lines, scratch } from './process.ts';
 import type { TrialSummary } from '../../src/experiment/fence-trials/fence-trial.ts';
 
 const on = ['--host', 'simulated:world'];

@@ -2,7 +2,8 @@ import { existsSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { childrenOf } from '../processes.ts';
-import { lab, labThatIsUp, lines, scratch, start, tree } from './process.ts';
+import { lab } from './in-process.ts';
+import { lab as labProcess, labThatIsUp, lines, scratch, start, tree } from './process.ts';
 
 // A lab whose run is not the only one, or is broken off; and one that goes down, and goes.
 
@@ -13,9 +14,9 @@ test('a second run is kept out with 4 and told by whom; status and dry-run are n
   // Otherwise the first run may end too early, or change the host between two reads of the dry run.
   first.child.kill('SIGSTOP');
   const [second, status, plan] = await Promise.all([
-    lab(['up', '--host', 'simulated:world'], { cwd }),
-    lab(['status', '--host', 'simulated:world'], { cwd }),
-    lab(['up', '--dry-run', '--host', 'simulated:world'], { cwd }),
+    labProcess(['up', '--host', 'simulated:world'], { cwd }),
+    labProcess(['status', '--host', 'simulated:world'], { cwd }),
+    labProcess(['up', '--dry-run', '--host', 'simulated:world'], { cwd }),
   ]);
   first.child.kill('SIGCONT');
   expect(second.code).toBe(4);
@@ -71,9 +72,9 @@ test('a run that loses its lock ends what is under way, and begins nothing', { t
 
 test('ssh passes stdout and exit code through', async () => {
   const cwd = await labThatIsUp();
-  const quorum = await lab(['ssh', 'molly', '--host', 'simulated:world', '--', 'corosync-quorumtool', '-s'], { cwd });
+  const quorum = await labProcess(['ssh', 'molly', '--host', 'simulated:world', '--', 'corosync-quorumtool', '-s'], { cwd });
   expect(quorum).toMatchObject({ code: 0, stdout: expect.stringContaining('Quorate:          Yes') });
-  const unknown = await lab(['ssh', 'molly', '--host', 'simulated:world', '--', 'nope'], { cwd });
+  const unknown = await labProcess(['ssh', 'molly', '--host', 'simulated:world', '--', 'nope'], { cwd });
   expect(unknown).toMatchObject({ code: 127 });
 });
 

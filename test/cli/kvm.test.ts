@@ -1,7 +1,8 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { lab, lines, scratch, tree } from './process.ts';
+import { lab } from './in-process.ts';
+import { lines, scratch, tree } from './process.ts';
 
 test.each([
   ['two releases of Debian', 'guests: {molly: {}, frederick: {image: {install: {debian: trixie}}}}'],

@@ -1,7 +1,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { type Line, lab, lines, scratch, start, tree } from './process.ts';
+import { lab } from './in-process.ts';
+import { type Line, lab as labProcess, lines, scratch, start, tree } from './process.ts';
 
 /**
  * What is changed, and how. A diff also tells what was there before, which is not known of an image that is not there yet; a wait
@@ -54,7 +55,7 @@ test('the lines of --json are those of the contract', async () => {
 
 test('a failed step ends with 1, says how to go on, and up goes on', async () => {
   const cwd = scratch();
-  const failed = await lab(['up', '--host', 'simulated:world'], { cwd, LAB_INTERRUPT: 'fail:12' });
+  const failed = await labProcess(['up', '--host', 'simulated:world'], { cwd, LAB_INTERRUPT: 'fail:12' });
   expect(failed.code).toBe(1);
   expect(failed.stderr).toContain('LAB_INTERRUPT: change 12');
   expect(failed.stderr).toContain('To resume: lab up --host simulated:world');

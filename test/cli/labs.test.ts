@@ -9,12 +9,13 @@ import { findLab } from '../../src/labs/find-lab.ts';
 import type { ListedLab } from '../../src/labs/list.ts';
 import { type LabNote, pathOfLabNote, writeNote } from '../../src/labs/notes.ts';
 import { program } from '../../src/cli/main.ts';
-import { environmentIn, lab, scratch } from './process.ts';
+import { lab } from './in-process.ts';
+import { environmentIn, lab as labProcess, scratch } from './process.ts';
 
 /* Which lab a command means. The boxes here are only directories; test/real/labs.test.ts has labs that run. */
 
 /** A home directory with projects. */
-function newHome() {
+function newHome(call = lab) {
   const home = scratch();
   const { XDG_STATE_HOME, XDG_CACHE_HOME } = environmentIn(home);
   const env = { XDG_STATE_HOME, XDG_CACHE_HOME };
@@ -35,7 +36,7 @@ function newHome() {
     return note;
   }
 
-  const run = (directory: string, words: string) => lab(words.split(' '), { cwd: join(home, directory), ...env });
+  const run = (directory: string, words: string) => call(words.split(' '), { cwd: join(home, directory), ...env });
   async function listed(): Promise<readonly ListedLab[]> {
     const lines = (await run('', 'list --json')).stdout.split('\n').filter(Boolean);
     // Root may have a lab on the machine that runs this test.
@@ -76,7 +77,7 @@ describe('lab list', () => {
   });
 
   test('calls the lab of a silent server unknown, and still shows the others', { tags: 'system' }, async () => {
-    const { project, listed } = newHome();
+    const { project, listed } = newHome(labProcess);
     const silent = createServer().listen(0, '127.0.0.1');
     onTestFinished(() => void silent.close());
     await once(silent, 'listening');

@@ -1,7 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { lab, lines, scratch } from './process.ts';
+import { lab } from './in-process.ts';
+import { lines, scratch } from './process.ts';
 
 // @module-tag slow
 

@@ -1,7 +1,8 @@
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { type Ended, lab, labThatIsUp, scratch } from './process.ts';
+import { lab } from './in-process.ts';
+import { type Ended, labThatIsUp, scratch } from './process.ts';
 
 const world = ['--host', 'simulated:world'];
 const inLab = (cwd: string, ...args: readonly string[]): Promise<Ended> => lab([...args, ...world], { cwd });

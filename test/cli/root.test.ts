@@ -3,7 +3,8 @@ import { join, resolve } from 'node:path';
 import { execa } from 'execa';
 import { expect, test } from 'vitest';
 import { quote } from '../../src/hosts/quote.ts';
-import { environmentIn, lab, scratch, tree } from './process.ts';
+import { lab } from './in-process.ts';
+import { environmentIn, lab as labProcess, scratch, tree } from './process.ts';
 
 /* An ssh that runs everything on this machine, as the user nobody. */
 const ssh = `#!/bin/sh
@@ -32,11 +33,11 @@ test.runIf(process.getuid?.() === 0).each([['up', '--yes'], ['up', '--dry-run'],
 );
 
 /** Runs `lab` on a machine without Xen, with these programs before all others. */
-async function labWith(programs: Readonly<Record<string, string>>, ...args: readonly string[]) {
+async function labWith(programs: Readonly<Record<string, string>>, args: readonly string[], call = lab) {
   const cwd = scratch();
   for (const [name, script] of Object.entries(programs)) writeFileSync(join(cwd, name), script, { mode: 0o755 });
   const before = tree(cwd);
-  const ended = await lab(args, { cwd, PATH: `${cwd}:${process.env.PATH}` });
+  const ended = await call(args, { cwd, PATH: `${cwd}:${process.env.PATH}` });
   return { ...ended, before, after: tree(cwd) };
 }
 
@@ -47,7 +48,7 @@ test.each(['up --host sandbox', 'up --host sandbox --only sandbox', 'sandbox up'
       uname: '#!/bin/sh\n[ "$1" = -r ] && echo 5.10.0-32-amd64 || echo x86_64\n',
       unshare: '#!/bin/sh\necho "unshare: unshare failed: Operation not permitted" >&2\nexit 1\n',
     };
-    const { code, stdout, stderr, before, after } = await labWith(lacking, ...command.split(' '));
+    const { code, stdout, stderr, before, after } = await labWith(lacking, command.split(' '));
     expect([code, stdout]).toEqual([1, '']);
     expect(stderr).toContain('lab: this machine cannot run a lab yet:\n');
     expect(stderr).toContain('it runs Linux 5.10.0-32-amd64, and lab needs Linux 5.11');
@@ -62,7 +63,7 @@ test.each([
   ['riscv64', 'container', 'and guests need x86_64 or aarch64\n  use another machine'],
 ])('on %s, lab refuses %s before it gives other advice, and makes nothing', async (processor, hypervisor, says) => {
   const args = ['up', '--host', 'sandbox', '--hypervisor', hypervisor];
-  const { code, stdout, stderr, before, after } = await labWith({ uname: `#!/bin/sh\necho ${processor}\n` }, ...args);
+  const { code, stdout, stderr, before, after } = await labWith({ uname: `#!/bin/sh\necho ${processor}\n` }, args);
   expect([code, stdout]).toEqual([1, '']);
   expect(messages(stderr)).toMatch(`lab: this machine cannot run this lab: its processor is ${processor}, `);
   expect(stderr).toContain(says);
@@ -72,7 +73,7 @@ test.each([
 
 test('an ordinary user who wants to use this machine as the host gets a command that sudo can run', async () => {
   const nobody = '#!/bin/sh\ncase $1 in -u) echo 65534 ;; *) echo nobody ;; esac\n';
-  const { code, stderr } = await labWith({ id: nobody }, 'up', '--host', 'qemu:///system');
+  const { code, stderr } = await labWith({ id: nobody }, ['up', '--host', 'qemu:///system'], labProcess);
   expect(code).toBe(1);
   // sudo drops the variables, and has a PATH of its own.
   expect(stderr).toMatch(/^ {2}type: sudo env .*XDG_STATE_HOME=\S+/m);
@@ -96,6 +97,6 @@ test(
 );
 
 test('lab works if TMPDIR is a directory that the user cannot write, as after su', async () => {
-  const run = await lab(['disconnect', '--host', 'ssh://127.0.0.1:1'], { cwd: scratch(), TMPDIR: '/proc/of-another' });
+  const run = await labProcess(['disconnect', '--host', 'ssh://127.0.0.1:1'], { cwd: scratch(), TMPDIR: '/proc/of-another' });
   expect(run.code, run.stderr).toBe(0);
 });

@@ -2,14 +2,15 @@ import { once } from 'node:events';
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { lab, labThatIsUp, lines, scratch, start } from './process.ts';
+import { lab } from './in-process.ts';
+import { lab as labProcess, labThatIsUp, lines, scratch, start } from './process.ts';
 
 const on = ['--host', 'simulated:world'];
 
 test('without a terminal, stderr names the slow host in one line, and stdout stays as it is', async () => {
   const cwd = await labThatIsUp();
   writeFileSync(join(cwd, 'world/trouble.json'), '{ "answerMs": 1300 }');
-  const run = await lab(['down', '--dry-run', '--json', ...on], { cwd });
+  const run = await labProcess(['down', '--dry-run', '--json', ...on], { cwd });
   expect(run.stderr).toMatch(/^lab: reading dom0 … \d s\n/);
   expect(lines(run.stdout).at(-1)).toMatchObject({ event: 'summary', failed: 0 });
 });

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { lab, scratch } from './process.ts';
+import { lab } from './in-process.ts';
+import { scratch } from './process.ts';
 
 test('a dom0 that is no sandbox cannot be saved, and says what to do instead', async () => {
   const run = await lab(['snapshot', 'save', 'clean', '--host', 'simulated:world'], { cwd: scratch() });

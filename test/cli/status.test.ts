@@ -1,7 +1,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { lab, labThatIsUp, scratch } from './process.ts';
+import { lab } from './in-process.ts';
+import { labThatIsUp, scratch } from './process.ts';
 
 test(
   'status of a dom0 that cannot be reached is an error, and says nothing about the guests',

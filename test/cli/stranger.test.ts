@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { writtenLab } from '../../src/labs/lab-file.ts';
 import { outsideFiles } from '../../src/context/outside-files.ts';
-import { lab, scratch, tree } from './process.ts';
+import { lab } from './in-process.ts';
+import { scratch, tree } from './process.ts';
 
 /* lab.yaml, and the files beside it, may come from a stranger. */
 

@@ -6,7 +6,8 @@ import { ended, startApart } from '../../src/cli/guests.ts';
 import { sshConfig } from '../../src/api/ssh-config.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
 import { hostsFile, sharedConnections } from '../../src/experiment/surroundings.ts';
-import { lab, labThatIsUp, scratch } from './process.ts';
+import { lab } from './in-process.ts';
+import { labThatIsUp, scratch } from './process.ts';
 
 test('ssh understands the configuration for each guest', { tags: 'system' }, async () => {
   const path = join(scratch(), 'config');

@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest';
-import { lab, labThatIsUp, scratch } from './process.ts';
+import { lab } from './in-process.ts';
+import { lab as labProcess, labThatIsUp, scratch } from './process.ts';
 
 const on = ['--host', 'simulated:world'];
 
 test('waits for the cluster, for resources and for a fencing', { tags: 'slow', timeout: 180_000 }, async () => {
   const cwd = await labThatIsUp();
-  const wait = (...args: readonly string[]) => lab(['wait', ...args, ...on], { cwd });
+  const wait = (...args: readonly string[]) => labProcess(['wait', ...args, ...on], { cwd });
   const inVain = async (...args: readonly string[]) => {
     const { code, stderr } = await wait(...args, '--within', '5s');
     return [code, stderr.trim().split('\n').at(-1)];

@@ -1,7 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { lab, labThatIsUp, lines } from './process.ts';
+import { lab } from './in-process.ts';
+import { labThatIsUp, lines } from './process.ts';
 
 const on = ['--host', 'simulated:world'];
 

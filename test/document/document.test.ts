@@ -2,7 +2,8 @@ import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileS
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { beforeAll, describe, expect, it, test } from 'vitest';
-import { type Ended, lab, lines, scratch } from '../cli/process.ts';
+import { lab } from '../cli/in-process.ts';
+import { type Ended, lines, scratch } from '../cli/process.ts';
 import type { State } from '../simulator/host/state.ts';
 
 /* The cookbook's own lab (examples/document.yaml) on a simulated dom0 of its day. */

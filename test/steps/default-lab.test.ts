@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { lab, scratch } from '../cli/process.ts';
+import { lab } from '../cli/in-process.ts';
+import { scratch } from '../cli/process.ts';
 
 // Every change of every step of the cookbook's lab, as a person reads it: a golden text. A step that comes to do something else
 // shows here; `npx vitest run -u` takes it over, after a look at the difference.

@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
-import { lab, scratch } from '../cli/process.ts';
+import { lab } from '../cli/in-process.ts';
+import { scratch } from '../cli/process.ts';
 
 // The cluster of the labs with a quorum disk, as a person reads it before there is anything: what goes into a guest's disk for it,
 // and chapter 9.

@@ -1,0 +1,78 @@
+import type { EventEmitter } from 'node:events';
+import { Readable, Writable } from 'node:stream';
+import type { Command } from 'commander';
+import { vi } from 'vitest';
+import { main, program } from '../../src/cli/main.ts';
+import { readingLine } from '../../src/cli/reading-line.ts';
+import { type Ended, environmentIn } from './process.ts';
+
+/*
+ * The command line as a function call. A new process needs half a second to load lab, and then runs cold code.
+ * Use process.ts to test the process itself: signals, stdin, terminals, the name by which lab was called.
+ */
+
+type Surroundings = NodeJS.ProcessEnv & { cwd: string };
+
+let lastCall: Promise<unknown> = Promise.resolve();
+
+/**
+ * Like `lab` of process.ts. A call changes the directory and the environment of the whole worker until it returns.
+ * So calls run one after the other, and concurrent tests must not use this function.
+ */
+export function lab(args: readonly string[], surroundings: Surroundings): Promise<Ended> {
+  const call = lastCall.then(() => callNow(args, surroundings));
+  lastCall = call.catch(() => {}); // The next call only waits for this one. The caller gets the error.
+  return call;
+}
+
+async function callNow(args: readonly string[], { cwd, ...more }: Surroundings): Promise<Ended> {
+  if (more.LAB_INTERRUPT?.startsWith('kill')) throw new Error('this would kill the worker; use lab of process.ts');
+  const before = { cwd: process.cwd(), env: { ...process.env }, argv: process.argv, umask: process.umask(0o022) };
+  const [stdout, stderr] = [recorder(), recorder()];
+  const spies = [
+    vi.spyOn(process, 'stdin', 'get').mockReturnValue(Readable.from([]) as typeof process.stdin),
+    vi.spyOn(process, 'stdout', 'get').mockReturnValue(stdout.stream as typeof process.stdout),
+    vi.spyOn(process, 'stderr', 'get').mockReturnValue(stderr.stream as typeof process.stderr),
+  ];
+  try {
+    process.chdir(cwd);
+    setEnvironment({ ...environmentIn(cwd), ...more });
+    process.argv = [process.execPath, '', ...args];
+    // Otherwise the line `reading dom0 …` would count the seconds since the start of the worker.
+    readingLine.hide(false);
+    await main(process.argv);
+    return { code: Number(process.exitCode ?? 0), signal: null, stdout: stdout.text(), stderr: stderr.text() };
+  } finally {
+    for (const spy of spies) spy.mockRestore();
+    process.exitCode = undefined;
+    process.argv = before.argv;
+    process.umask(before.umask);
+    setEnvironment(before.env);
+    process.chdir(before.cwd);
+    removeDebugOption(await program((name) => args.slice(0, 4).includes(name)));
+  }
+}
+
+/** `main` adds `--debug` to the commands that it loads. Other calls and other tests get the same objects. */
+function removeDebugOption(command: Command): void {
+  Object.assign(command, { options: command.options.filter(({ long }) => long !== '--debug') });
+  (command as unknown as EventEmitter).removeAllListeners('option:debug');
+  command.commands.forEach(removeDebugOption);
+}
+
+function recorder() {
+  const chunks: Buffer[] = [];
+  const stream = new Writable({
+    write(chunk: Buffer, _encoding, written) {
+      chunks.push(chunk);
+      written();
+    },
+  });
+  return { stream, text: () => Buffer.concat(chunks).toString() };
+}
+
+/** Changes `process.env` in place, because a new object would not reach os.tmpdir() and os.homedir(). */
+function setEnvironment(wanted: NodeJS.ProcessEnv): void {
+  for (const name of Object.keys(process.env)) if (wanted[name] === undefined) delete process.env[name];
+  for (const [name, value] of Object.entries(wanted)) if (value !== undefined) process.env[name] = value;
+}
