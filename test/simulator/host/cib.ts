@@ -1,5 +1,5 @@
 import type { Machine } from './world.ts';
-import { append, children, descendants, onOneLine, parse, removeFromTree, XmlElement } from './xml.ts';
+import { append, children, descendants, onOneLine, parse, parseOnce, removeFromTree, XmlElement } from './xml.ts';
 
 const path = '/var/lib/pacemaker/cib/cib.xml';
 const sections = ['configuration', 'crm_config', 'nodes', 'resources', 'constraints', 'status'] as const;
@@ -23,13 +23,22 @@ function freshCib(cluster: string, nodes: readonly { id: number; name: string }[
 
 /** The cluster's configuration. Each node stores a copy. The copy with the highest epoch counts. */
 export class Cib {
-  readonly root: XmlElement;
+  #root: XmlElement;
+  /** The text of `#root`, as long as other objects share that element. */
+  #shared: string | undefined;
 
   constructor(members: readonly Machine[], cluster: string, nodes: readonly { id: number; name: string }[]) {
     const watchdog = members.some(({ state }) => state.services.sbd?.active === 'active');
     const epoch = (xml: string) => Number(/ epoch="(\d+)"/.exec(xml)?.[1]);
     const [newest] = members.flatMap(({ tree }) => tree.text(path) ?? []).sort((a, b) => epoch(b) - epoch(a));
-    this.root = parse(newest ?? freshCib(cluster, nodes, watchdog));
+    this.#shared = newest ?? freshCib(cluster, nodes, watchdog);
+    this.#root = parseOnce(this.#shared);
+  }
+
+  /** Each method that changes the configuration calls this first. */
+  #unshare(): void {
+    if (this.#shared !== undefined) this.#root = parse(this.#shared);
+    this.#shared = undefined;
   }
 
   get text(): string {
@@ -38,15 +47,15 @@ export class Cib {
 
   /** The output of `cibadmin -Q`, or with `-o` of one section. */
   shown(section = 'cib'): string {
-    return `${onOneLine(section === 'cib' ? this.root : (this.section(section) ?? this.root))}\n`;
+    return `${onOneLine(section === 'cib' ? this.#root : (this.section(section) ?? this.#root))}\n`;
   }
 
   section(name: string): XmlElement | undefined {
-    return [this.root, ...children(this.root, 'configuration')].flatMap((at) => children(at, name))[0];
+    return [this.#root, ...children(this.#root, 'configuration')].flatMap((at) => children(at, name))[0];
   }
 
   all(name: string): readonly XmlElement[] {
-    return descendants(this.root, name);
+    return descendants(this.#root, name);
   }
 
   /** The value of a cluster property, e.g. stonith-enabled. */
@@ -62,6 +71,7 @@ export class Cib {
    * @throws Error if `xml` is not XML
    */
   modify(section: string, xml: string, create: boolean): boolean {
+    this.#unshare();
     const target = this.section(section);
     const wanted = parse(xml);
     if (!target || wanted.name !== section) return false;
@@ -72,6 +82,7 @@ export class Cib {
 
   /** `cibadmin --replace`, with the section itself or a whole CIB. @throws Error if `xml` is not XML */
   replace(section: string, xml: string): void {
+    this.#unshare();
     const given = parse(xml);
     const target = this.section(section);
     const wanted = given.name === section ? given : descendants(given, section)[0];
@@ -86,6 +97,7 @@ export class Cib {
    * @throws Error if `xml` is not XML
    */
   remove(section: string, xml: string): boolean {
+    this.#unshare();
     const wanted = parse(xml);
     const target = this.section(section);
     const found = (target ? descendants(target, wanted.name) : []).find((at) =>
@@ -103,6 +115,7 @@ export class Cib {
 
   /** Removes a node. @returns whether the node existed */
   forget(uname: string): boolean {
+    this.#unshare();
     const node = this.all('node').find((at) => at.attributes.uname === uname);
     removeFromTree(node);
     this.#grow();
@@ -114,13 +127,14 @@ export class Cib {
     const known = children(this.section('nodes')).map((at) => at.attributes.uname);
     const joined = nodes.filter(({ name }) => !known.includes(name));
     if (joined.length === 0) return;
+    this.#unshare();
     const section = this.section('nodes');
     for (const { id, name } of joined)
       if (section) append(section, new XmlElement('node', { id: String(id), uname: name }));
   }
 
   #grow(): void {
-    this.root.attributes.epoch = String(Number(this.root.attributes.epoch) + 1);
+    this.#root.attributes.epoch = String(Number(this.#root.attributes.epoch) + 1);
   }
 
   store(members: readonly Machine[]): void {

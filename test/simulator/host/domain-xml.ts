@@ -1,6 +1,5 @@
 import { randomBytes, randomUUID } from 'node:crypto';
-import { remembered } from './remembered.ts';
-import { children, parse, XmlElement, XmlText } from './xml.ts';
+import { children, parse, parseOnce, XmlElement, XmlText } from './xml.ts';
 
 interface Hardware {
   /** Paths of the images. The domain boots from the first one. */
@@ -37,9 +36,6 @@ function kibibytes(element: XmlElement | undefined): number {
   const units: Readonly<Record<string, number>> = { KiB: 1, k: 1, MiB: 1024, M: 1024, GiB: 1024 ** 2, G: 1024 ** 2 };
   return Number(element?.text ?? 0) * (units[element?.attributes.unit || 'KiB'] ?? Number.NaN);
 }
-
-/** Each command that reaches a guest reads all domains. */
-const parseOnce = remembered(parse);
 
 /** @throws Error if libvirt would refuse to define the domain */
 export function readDomain(xml: string): Domain {

@@ -2,6 +2,7 @@ import type { Card } from './domain-xml.ts';
 import { layoutMark } from './images.ts';
 import { redHatCards } from './red-hat/ifcfg.ts';
 import { bootedMark, isRedHat } from './red-hat/release.ts';
+import { readOnce } from './remembered.ts';
 import type { Running } from './state.ts';
 import { Tree } from './tree.ts';
 import type { Machine, World } from './world.ts';
@@ -17,7 +18,9 @@ export function bootLayer(world: World, running: Running): 'kernel' | 'network' 
 }
 
 /** The network cards of a guest. A card gets its address from the .network file that matches its MAC or its name. */
-export function cardsOf({ tree, running, state }: Machine): readonly Card[] {
+export const cardsOf = (guest: Machine) => readOnce(`cards ${guest.name} ${guest.tree.root}`, () => readCards(guest));
+
+function readCards({ tree, running, state }: Machine): readonly Card[] {
   if (!running) return [];
   if (isRedHat(tree)) return redHatCards(tree, running.domain.hardware.cards, state.services.network !== undefined);
   const networkd = state.services['systemd-networkd'];

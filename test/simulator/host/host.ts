@@ -11,6 +11,7 @@ import { portsIn } from './networks.ts';
 import { reach } from './reach.ts';
 import { rootOffset } from './red-hat/layout.ts';
 import { procFile } from './red-hat/processes.ts';
+import { whileReading } from './remembered.ts';
 import { Tree } from './tree.ts';
 import { refusedAsReadOnly } from './read-only-disk.ts';
 import type { SimulatedOptions } from './options.ts';
@@ -165,7 +166,8 @@ export class SimulatedHost implements Host {
   /** All reads of one turn of the event loop are one round trip. */
   #look<T>(look: (world: World) => T): Promise<T> {
     return new Promise((resolve, reject) => {
-      this.#asked.push((world) => world.then(look).then(resolve, reject));
+      const read = (world: World) => whileReading(() => look(world), world.reads);
+      this.#asked.push((world) => world.then(read).then(resolve, reject));
       if (this.#asked.length === 1) setImmediate(() => this.#flush());
     });
   }

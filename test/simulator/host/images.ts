@@ -2,6 +2,7 @@ import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, statSy
 import { dirname, join } from 'node:path';
 import { refuseLinkOnTheWay } from './no-links.ts';
 import type { SimulatedOptions } from './options.ts';
+import { readOnce } from './remembered.ts';
 import type { Intent, State } from './state.ts';
 import { Tree } from './tree.ts';
 
@@ -33,9 +34,11 @@ export class Images {
   homeOf(image: string): string {
     const { directory, guests } = this.#options;
     const guest = guests.find(({ name, disk }) => image === (disk ?? `/guests/${name}.img`));
-    const home = guest ? guest.name : join('images', image);
-    refuseLinkOnTheWay(directory, home);
-    return join(directory, home);
+    return readOnce(`home ${image}`, () => {
+      const home = guest ? guest.name : join('images', image);
+      refuseLinkOnTheWay(directory, home);
+      return join(directory, home);
+    });
   }
 
   /** The directory with the files of an image; undefined if the image does not exist, or has no file system. */
@@ -45,7 +48,7 @@ export class Images {
     // An installer is still writing this image.
     if (Object.values(this.#state.running).some(({ installs }) => installs?.image === image)) return undefined;
     const root = this.homeOf(late?.from ?? image);
-    return this.#isFile(image) && existsSync(root) ? root : undefined;
+    return readOnce(`tree ${image}`, () => (this.#isFile(image) && existsSync(root) ? root : undefined));
   }
 
   /** The layout of an image; undefined if it has no file system. */

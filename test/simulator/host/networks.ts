@@ -1,6 +1,6 @@
 import type { Tree } from './tree.ts';
 import type { Machine, World } from './world.ts';
-import { children, parse } from './xml.ts';
+import { children, parseOnce } from './xml.ts';
 
 /** libvirt stores the definitions of its networks here, and links to those that start at boot. */
 const directory = '/etc/libvirt/qemu/networks';
@@ -16,7 +16,7 @@ export interface Network {
 
 /** @throws Error if libvirt would refuse to define the network */
 function readNetwork(xml: string): Network {
-  const root = parse(xml);
+  const root = parseOnce(xml);
   const [name, bridge, ip] = ['name', 'bridge', 'ip'].map((key) => children(root, key)[0]);
   if (root.name !== 'network' || !name || !bridge || !ip) throw new Error('XML error: no name, bridge or ip');
   const { address, prefix } = ip.attributes;

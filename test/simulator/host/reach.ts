@@ -1,6 +1,7 @@
 import { bootLayer } from './guests.ts';
 import { guestAt, listensOn22 } from './net.ts';
 import { isRedHat } from './red-hat/release.ts';
+import { whileReading } from './remembered.ts';
 import { hostKeyOf, keyTypesOf, publicHalf } from './ssh-keys.ts';
 import type { Machine, World } from './world.ts';
 
@@ -14,7 +15,7 @@ const logins = new WeakMap<World, Map<string, Machine | Refusal>>();
 
 /** The guest at an address, or why dom0 cannot log in to it. */
 export function reach(world: World, address: string): Machine | Refusal {
-  if (world.changing) return logIn(world, address);
+  if (world.changing) return whileReading(() => logIn(world, address));
   const known = logins.get(world) ?? new Map<string, Machine | Refusal>();
   const result = known.get(address) ?? logIn(world, address);
   logins.set(world, known.set(address, result));

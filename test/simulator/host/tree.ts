@@ -14,6 +14,7 @@ import {
   type Stats,
 } from 'node:fs';
 import { dirname } from 'node:path';
+import { readOnce } from './remembered.ts';
 
 /** A mount point, and the real directory with its files. */
 export interface Mounted {
@@ -100,7 +101,7 @@ export class Tree {
     return guarded(() => {
       const real = this.real(path);
       // Many files are missing, and an exception takes much longer than this question.
-      return existsSync(real) ? readFileSync(real) : undefined;
+      return readOnce(`read ${real}`, () => (existsSync(real) ? readFileSync(real) : undefined));
     });
   }
 
@@ -110,7 +111,10 @@ export class Tree {
 
   /** The names in a directory, sorted; undefined if it does not exist. */
   list(path: string): readonly string[] | undefined {
-    const names = guarded(() => readdirSync(this.real(path)).sort());
+    const names = guarded(() => {
+      const real = this.real(path);
+      return readOnce(`list ${real}`, () => (existsSync(real) ? readdirSync(real).sort() : undefined));
+    });
     return names?.filter((name) => !this.#hides(path === '/' ? `/${name}` : `${path}/${name}`));
   }
 
@@ -129,13 +133,15 @@ export class Tree {
    * Writes a temporary file, then renames it, so the change is atomic. A link at `path` is replaced, not followed. The
    * temporary file is outside the tree, because on a real machine the shell removes it even if lab is killed.
    */
-  write(path: string, bytes: Uint8Array | string, mode = 0o644, midway: () => void = () => {}): void {
+  write(path: string, bytes: Uint8Array | string, mode = 0o644, midway?: () => void): void {
     this.makeDirectory(dirname(path));
     const content = Buffer.from(bytes);
     const temporary = `${this.root}.${process.pid}.tmp`;
-    writeFileSync(temporary, content.subarray(0, content.length / 2), { mode: 0o600 });
-    midway();
-    writeFileSync(temporary, content);
+    if (midway) {
+      writeFileSync(temporary, content.subarray(0, content.length / 2), { mode: 0o600 });
+      midway();
+    }
+    writeFileSync(temporary, content, { mode: 0o600 });
     chmodSync(temporary, mode);
     this.#stamp(temporary);
     renameSync(temporary, this.real(path, true));
@@ -183,7 +189,7 @@ function parted(path: string): readonly [directory: string, name: string] {
 }
 
 function lstat(real: string): Stats | undefined {
-  return lstatSync(real, { throwIfNoEntry: false });
+  return readOnce(real, () => lstatSync(real, { throwIfNoEntry: false }));
 }
 
 function isLink(real: string): boolean {

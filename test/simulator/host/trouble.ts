@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** What shall go wrong on the simulated machines. Users and tests write it to DIR/trouble.json (docs/internals/contributing.md). */
@@ -17,10 +17,6 @@ export interface Trouble {
 
 /** @throws SyntaxError if the file is not JSON */
 export function readTrouble(directory: string): Trouble {
-  try {
-    return JSON.parse(readFileSync(join(directory, 'trouble.json'), 'utf8')) as Trouble;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return {};
-    throw error;
-  }
+  const path = join(directory, 'trouble.json');
+  return existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as Trouble) : {};
 }

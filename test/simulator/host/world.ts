@@ -29,6 +29,8 @@ export class World {
   readonly changing: boolean;
   readonly dom0: Machine;
   readonly local: Machine;
+  /** For `whileReading`. Only a world that does not change may use it. */
+  readonly reads = new Map<string, unknown>();
 
   constructor(options: SimulatedOptions, changing: boolean) {
     const { directory } = options;

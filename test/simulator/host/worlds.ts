@@ -4,6 +4,7 @@ import { guestsOf } from './guests.ts';
 import type { SimulatedOptions } from './options.ts';
 import { startupFencing } from './red-hat/fence-domain.ts';
 import { wakeXvmd } from './red-hat/xvmd.ts';
+import { whileReading } from './remembered.ts';
 import { finishStarts } from './units.ts';
 import { World } from './world.ts';
 
@@ -45,7 +46,7 @@ export class Worlds {
         delete world.state.running[name];
     if (changing) world.images.mend();
     finishStarts(world, [world.dom0, ...guestsOf(world)]);
-    settleMounts(world);
+    whileReading(() => settleMounts(world), changing ? undefined : world.reads);
     startupFencing(world);
     wakeXvmd(world, world.dom0);
     return world;

@@ -1,5 +1,6 @@
 import { parseXml, XmlComment, XmlElement, type XmlNode, XmlText } from '@rgrove/parse-xml';
 import { children, escapedXml } from '../../../src/formats/xml.ts';
+import { remembered } from './remembered.ts';
 
 export { children, XmlElement, XmlText };
 
@@ -19,6 +20,9 @@ export function parse(xml: string): XmlElement {
   if (!root) throw new Error('no root element');
   return root;
 }
+
+/** Like `parse`, for callers that change nothing. Most commands read the same few documents. */
+export const parseOnce = remembered(parse);
 
 /** All elements of this name below `parent`, in their order. */
 export function descendants(parent: XmlElement, name: string): readonly XmlElement[] {

@@ -1,6 +1,6 @@
 import type { CmanNode, Quorumd } from '../state.ts';
 import type { Tree } from '../tree.ts';
-import { children, descendants, parse, type XmlElement } from '../xml.ts';
+import { children, descendants, parseOnce, type XmlElement } from '../xml.ts';
 
 export const confPath = '/etc/cluster/cluster.conf';
 
@@ -29,7 +29,7 @@ export function readConf(tree: Tree, path = confPath): ClusterConf | string | un
   if (source === undefined) return undefined;
   let root: XmlElement;
   try {
-    root = parse(source);
+    root = parseOnce(source);
   } catch (error) {
     return `parser error : ${error instanceof Error ? error.message.split('\n')[0] : String(error)}`;
   }
