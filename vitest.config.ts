@@ -5,7 +5,7 @@ import { scriptImports } from './tools/script-imports.ts';
 
 /** The slow files. They start first, so that the workers end at about the same time. */
 const long =
-  /test\/(interruptions|hosts\/ssh(-login)?|cli\/(lab|interrupted|pty|fence-test)|document\/document|doctor\/(causes|fix)|lab\/hostile|real\/box)\.test\.ts$/;
+  /test\/(hosts\/ssh(-login)?|cli\/(lab|interrupted|pty|fence-test)|document\/document|doctor\/(causes|fix)|lab\/hostile|real\/box)\.test\.ts$/;
 
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
@@ -49,17 +49,6 @@ export default defineConfig({
           isolate: false,
           // More than the two cores of a small machine, because many tests wait for a simulated boot.
           maxWorkers: 3,
-        },
-      },
-      {
-        // All cases of the properties. `fast` runs a sample.
-        plugins,
-        test: {
-          name: 'fuzz',
-          tags,
-          globalSetup: 'test/scratch.ts',
-          include: ['test/fuzz/**/*.test.ts', 'test/config/hostile.test.ts'],
-          env: { FUZZ: 'full' },
         },
       },
       {

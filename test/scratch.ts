@@ -2,6 +2,8 @@ import { mkdtempSync, readFileSync, rmSync, statfsSync } from 'node:fs';
 import { execFileSync } from 'node:child_process';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+// This import chooses one seed for all workers.
+import './soak.ts';
 
 const memory = '/dev/shm';
 

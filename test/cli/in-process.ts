@@ -17,7 +17,7 @@ let lastCall: Promise<unknown> = Promise.resolve();
 
 /**
  * Like `lab` of process.ts. A call changes the directory and the environment of the whole worker until it returns.
- * So calls run one after the other, and concurrent tests must not use this function.
+ * So calls run one after the other. Concurrent tests must use absolute paths, and must pass no variables.
  */
 export function lab(args: readonly string[], surroundings: Surroundings): Promise<Ended> {
   const call = lastCall.then(() => callNow(args, surroundings));

@@ -8,6 +8,9 @@ import { copyModel } from '../models.ts';
 
 /* The built command line as a process, on a simulated dom0 of its own. `npm test` builds first. */
 
+/** in-process.ts changes the working directory, so the path is resolved now. */
+const program = resolve('lab');
+
 export interface Ended {
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
@@ -41,7 +44,7 @@ export function environmentIn(cwd: string): NodeJS.ProcessEnv {
 export function start(args: readonly string[], { cwd, ...more }: NodeJS.ProcessEnv & { cwd: string }) {
   const env = { ...environmentIn(cwd), ...more };
   // Without a terminal, because ssh would ask there.
-  const child = spawn(resolve('lab'), args, { cwd, env, detached: true });
+  const child = spawn(program, args, { cwd, env, detached: true });
   let stdout = '';
   let stderr = '';
   child.stdout.on('data', (chunk) => {

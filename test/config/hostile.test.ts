@@ -1,9 +1,10 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { BadInput } from '../../src/model/errors.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
 import { DEFAULT_ANSWERS, labYaml } from '../../src/config/template.ts';
 import { anyCharacter } from '../fuzz/any-character.ts';
+import { seed, showSeedOnFailure, soakSize } from '../soak.ts';
 
 /** Longer than the slowest text within the limits takes here, and far from a hang. */
 const LIMIT_MS = 8000;
@@ -23,8 +24,7 @@ function isLab(text: string): boolean {
   }
 }
 
-/** `npm run test:fuzz` tries more. */
-const numRuns = process.env.FUZZ === 'full' ? 2000 : 150;
+const numRuns = soakSize(150, 2000);
 
 const VALID = labYaml(DEFAULT_ANSWERS);
 const SPICES = [
@@ -54,17 +54,18 @@ const SPICES = [
 ];
 
 describe('readLab throws nothing but BadInput', { timeout: 300_000 }, () => {
+  beforeEach(showSeedOnFailure);
   it('for arbitrary text', () => {
     fc.assert(
       fc.property(fc.string({ unit: anyCharacter, maxLength: 200 }), (text) => void isLab(text)),
-      { numRuns },
+      { numRuns, seed },
     );
   });
   it('for what looks like YAML', () => {
     const words = fc.constantFrom(...SPICES, 'guests', 'name', 'image', 'molly', '10G', '  ', ' ');
     fc.assert(
       fc.property(fc.array(words, { maxLength: 60 }), (parts) => void isLab(parts.join(''))),
-      { numRuns },
+      { numRuns, seed },
     );
   });
   it('for a lab with other values', () => {
@@ -74,7 +75,7 @@ describe('readLab throws nothing but BadInput', { timeout: 300_000 }, () => {
     });
     fc.assert(
       fc.property(data, (spec) => void isLab(JSON.stringify({ guests: { molly: {} }, ...spec }))),
-      { numRuns },
+      { numRuns, seed },
     );
   });
   it('for a valid file with something cut, added or changed', () => {
@@ -92,7 +93,7 @@ describe('readLab throws nothing but BadInput', { timeout: 300_000 }, () => {
         );
         labs += Number(isLab(text));
       }),
-      { numRuns },
+      { numRuns, seed },
     );
     // The edits are neither all harmless nor all deadly: both answers were put to the test.
     expect(labs).toBeGreaterThan(numRuns / 50);

@@ -16,12 +16,12 @@ import { type Lab, onHost } from '../../src/config/lab.ts';
 import { driversFor } from '../../src/drivers/index.ts';
 import { documentLab, freshWorld as freshDocument } from '../simulator/red-hat/world.ts';
 import { freshWorld, lab as defaultLab, labThatIsUp } from '../simulator/world.ts';
+import { isFullSoak } from '../soak.ts';
 import { fuzz, isForeseen } from './cases.ts';
 import { type Answers, type Falsify, falsified, liar, lying, replayed } from './hostile.ts';
 
 /* The output of every command that is read, the bytes of every file: falsified, one to three at a time. */
 
-const full = process.env.FUZZ === 'full';
 /** The names of the errors that lab foresees. */
 const foreseen = Object.keys(errors);
 const proofs = { evidence: async () => undefined };
@@ -83,7 +83,7 @@ const worlds: readonly (readonly [string, Lab, () => Promise<{ readonly hosts: H
   ['the cookbook’s dom0, fresh', documentLab(), freshDocument],
   ['the cookbook’s lab, up', documentLab(), upDocument],
 ];
-const chosen = full ? worlds : worlds.slice(0, 1);
+const chosen = isFullSoak ? worlds : worlds.slice(0, 1);
 
 describe.each(chosen)('%s', (_, lab, open) => {
   let opened: Promise<Recorded> | undefined;
@@ -112,7 +112,7 @@ describe.each(chosen)('%s', (_, lab, open) => {
   );
 });
 
-describe.skipIf(!full)('up', () => {
+describe.skipIf(!isFullSoak)('up', () => {
   const options = { where: 'simulated', proofs, pause: 5, slowness: async () => 0.002 };
   fuzz(
     'up on hostile answers',

@@ -1,8 +1,9 @@
 import fc from 'fast-check';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { BadInput, LabError } from '../../src/model/errors.ts';
+import { seed, showSeedOnFailure, soakSize } from '../soak.ts';
 
-/** Cases of each property in `npm run test:fuzz`. */
+/** Cases of each property with LAB_SOAK=full. */
 export const cases = {
   'lab.yaml, mutated': 12_000,
   'lab.yaml, other values': 8000,
@@ -17,33 +18,18 @@ export const cases = {
   'up on hostile answers': 60,
 } as const;
 
-/** All of them in the project `fuzz`; in `npm test` a sample, always the same. */
-const full = process.env.FUZZ === 'full';
-const seed = Number(process.env.FUZZ_SEED ?? (full ? Date.now() % 2 ** 31 : 1));
-/** Of the cases: a sample is so small. FUZZ_SHARE: fewer, or more than all. */
-const share = full ? Number(process.env.FUZZ_SHARE ?? 1) : 1 / 400;
-let tried = 0;
-
-/** Runs a property, and reports how to run the very same cases again. `atLeast`: cases of the sample. */
+/** Runs a property. `atLeast`: the cases of the sample. `weight`: this property's share of the cases. */
 export function fuzz<Ts>(
   name: keyof typeof cases,
   property: fc.IProperty<Ts> | fc.IAsyncProperty<Ts>,
   { atLeast = 10, weight = 1 } = {},
 ): void {
-  const numRuns = Math.ceil(Math.max(full ? 1 : atLeast, cases[name] * share) * weight);
-  test(
-    `${name}: ${numRuns} cases`,
-    async () => {
-      tried += numRuns;
-      await fc.assert(property as fc.IAsyncProperty<Ts>, { numRuns, seed });
-    },
-    full ? 1_800_000 : 60_000,
-  );
+  const numRuns = Math.ceil(soakSize(Math.max(atLeast, cases[name] / 400), cases[name]) * weight);
+  test(`${name}: ${numRuns} cases`, { timeout: soakSize(60_000, 1_800_000) }, async (context) => {
+    showSeedOnFailure(context);
+    await fc.assert(property as fc.IAsyncProperty<Ts>, { numRuns, seed });
+  });
 }
-
-afterAll(() => {
-  if (full) process.stdout.write(`fuzz: ${tried} cases; the same again: FUZZ_SEED=${seed} npm run test:fuzz\n`);
-});
 
 /** Longer than the slowest text of 100 kB takes here, and far from a hang (ms). */
 const soon = 5000;

@@ -1,8 +1,7 @@
 import { expect, test } from 'vitest';
 import { type ChangingLab, changingLab, type Run, type Stack } from '../simulator/coming-and-going.ts';
 
-// `npm run test:interruptions`: guests that come and go while the lab runs. Each transition ends in a world in which
-// nothing is missing.
+// Guests come and go while the lab runs. Each transition ends in a world in which nothing is missing.
 
 const timeout = 600_000;
 

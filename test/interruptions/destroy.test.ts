@@ -1,13 +1,12 @@
 import { hash } from 'node:crypto';
-import { describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
+import { everyNth, showSeedOnFailure, soakSize } from '../soak.ts';
 import { destroyed, fromNothing } from './kill-points.ts';
 
-// `npm run test:interruptions`: `lab destroy --name` of a lab that is half built, or half destroyed, leaves the dom0 as
-// it was.
+// `lab destroy --name` of a lab that is half built, or half destroyed, leaves the dom0 as it was.
+// The sample interrupts three changes of `lab up`, and one of `lab destroy`.
 
-/** Every so many changes of `lab up`, and of `lab destroy`. */
-const stride = process.env.LAB_INTERRUPTIONS === 'sample' ? 29 : Number(process.env.LAB_STRIDE ?? 4);
-const points = (last: number) => Array.from({ length: Math.ceil(last / stride) }, (_, n) => 1 + n * stride);
+beforeEach(showSeedOnFailure);
 
 const emptyFile = `600 ${hash('sha256', '')}`;
 
@@ -19,7 +18,7 @@ const emptyLocksOfXm = {
 };
 
 describe.concurrent.each(fromNothing)('the %s lab', (which) => {
-  test.each(points(60).flatMap((n) => [`kill-during:${n}`, `kill-after:${n}`]))(
+  test.each(everyNth(soakSize(20, 1), 60).flatMap((n) => [`kill-during:${n}`, `kill-after:${n}`]))(
     'destroyed after up died by %s',
     async (up) => {
       const { code, hasCopy, before, after } = await destroyed(which, { up });
@@ -28,7 +27,7 @@ describe.concurrent.each(fromNothing)('the %s lab', (which) => {
     },
   );
 
-  test.each(points(24).flatMap((n) => [`kill-before:${n}`, `kill-during:${n}`]))(
+  test.each(everyNth(soakSize(24, 1), 24).flatMap((n) => [`kill-before:${n}`, `kill-during:${n}`]))(
     'destroyed again after %s',
     async (interruption) => {
       const { code, before, after } = await destroyed(which, { destroy: [interruption] });

@@ -1,21 +1,11 @@
-import { expect, test } from 'vitest';
+import { beforeEach, expect, test } from 'vitest';
+import { everyNth, showSeedOnFailure, soakSize } from '../soak.ts';
 import { freshDom0, labsInProcess, run, struck } from './in-process.ts';
 import { type FromNothing, world } from './kill-points.ts';
 
-/*
- * Commands and looks that go wrong (docs/internals/contributing.md). Every command is refused, once and always; in the other ways each third command
- * and each tenth look go wrong, other ones for each way. With LAB_INTERRUPTIONS=all every one of them, which takes hours.
- * With LAB_INTERRUPTIONS=sample, as in .ci/run, three points go wrong in each way.
- */
+// Each command and each read goes wrong in every way. That takes hours, so the sample takes three for each way.
 
-const all = process.env.LAB_INTERRUPTIONS === 'all';
-
-/** From one point to the next: three of the five commands whose failure nobody saw lay between the thirds. */
-function strideOf(how: string, points: number): number {
-  if (process.env.LAB_INTERRUPTIONS === 'sample') return Math.ceil(points / 3);
-  if (all || how.startsWith('refuse')) return 1;
-  return how.startsWith('look') ? 10 : 3;
-}
+beforeEach(showSeedOnFailure);
 
 const ofCommands = ['refuse', 'refuse-always', 'crash', 'full', 'drop', 'reboot'] as const;
 const ofLooks = ['look', 'look-always', 'look-drop'] as const;
@@ -62,9 +52,9 @@ test.each(cases)('the %s lab, %s', { timeout: 14_400_000 }, async (which, how, n
   const reference = await undisturbed(which, how === 'reboot');
   const look = how.startsWith('look');
   const points = look ? reference.looks : reference.commands;
-  const stride = strideOf(how, points);
+  const stride = soakSize(Math.ceil(points / 3), 1);
   expect(points).toBeGreaterThan(look ? 200 : 50);
-  for (let at = 1 + (n % stride); at <= points; at += stride) {
+  for (const at of everyNth(stride, points, n)) {
     const { first, between, second, world: after } = await struck(which, `${how}:${at}`);
     const place = `${how}:${at} ${JSON.stringify(first.failed)}`;
     // Taken for whole, it is whole; otherwise the failure says why.

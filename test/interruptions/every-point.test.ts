@@ -1,13 +1,10 @@
-import { beforeAll, describe, expect, test } from 'vitest';
+import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { everyNth, showSeedOnFailure, soakSize } from '../soak.ts';
 import { disturbed, labs, points, undisturbed, type Which } from './kill-points.ts';
 
-// `npm run test:interruptions`: every change of each lab, each gone wrong in every way. That takes hours.
+// Each change of each lab goes wrong in every way. That takes hours, so the sample takes every 60th change.
 
-/**
- * With LAB_INTERRUPTIONS=sample, as in .ci/run, each way takes every 60th change, and other ones than the other ways.
- */
-const isChosen = (change: number, way: number) =>
-  process.env.LAB_INTERRUPTIONS !== 'sample' || (change + way * 15) % 60 === 5;
+beforeEach(showSeedOnFailure);
 
 const ways = ['kill-before', 'kill-during', 'kill-after', 'fail'];
 
@@ -21,8 +18,8 @@ describe.each(Object.keys(labs) as Which[])('the %s lab', (which) => {
     expect(reference.changes).toBe(points[which]);
   });
 
-  const changes = Array.from({ length: points[which] }, (_, n) => n + 1);
-  const cases = ways.flatMap((how, way) => changes.filter((n) => isChosen(n, way)).map((n) => [how, n] as const));
+  const changesFor = (way: number) => everyNth(soakSize(60, 1), points[which], way * 15);
+  const cases = ways.flatMap((how, way) => changesFor(way).map((n) => [how, n] as const));
 
   test.concurrent.each(cases)('%s, change %i', async (how, n) => {
     const { first, second, world } = await disturbed(which, `${how}:${n}`);

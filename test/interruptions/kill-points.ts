@@ -1,8 +1,9 @@
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { execa } from 'execa';
+import { lab as labInProcess } from '../cli/in-process.ts';
 import { lab, lines, tree } from '../cli/process.ts';
+import { copyModel } from '../models.ts';
 
 /** What is made of random bytes, or of them; told by its size alone. */
 const random = /key|ed25519|_rsa|known_hosts|\.pub$|\.xml$|journal|state\.json|boot_id|\/run\//;
@@ -48,24 +49,22 @@ export const points: Readonly<Record<Which, number>> = {
 export const fromNothing = ['default', 'document'] as const;
 export type FromNothing = (typeof fromNothing)[number];
 
-/** What is up when the run that is killed begins, made once for each. */
-const models = new Map<Which, Promise<string>>();
+const at = ['--host', 'simulated:world'];
 
-/** A directory with a copy of it. */
+/** Only a run that is interrupted needs a process of its own. */
+const run = (args: readonly string[], cwd: string, interruption?: string) =>
+  interruption === undefined ? labInProcess(args, { cwd }) : lab(args, { cwd, LAB_INTERRUPT: interruption });
+
+/** A directory with a copy of the lab that is up before the run that is killed. */
 async function beginning(which: Which): Promise<string> {
   const cwd = mkdtempSync(join(tmpdir(), 'lab-interruption-'));
   const { before } = labs[which];
   if (!before) return cwd;
-  const model = models.get(which) ?? made(before);
-  models.set(which, model);
-  await execa('cp', ['-a', '--sparse=always', `${await model}/.`, cwd]);
-  return cwd;
-}
-
-async function made(up: readonly string[]): Promise<string> {
-  const cwd = mkdtempSync(join(tmpdir(), 'lab-interruption-model-'));
-  const run = await lab(['up', '--host', 'simulated:world', ...up], { cwd });
-  if (run.code !== 0) throw new Error(run.stderr + run.stdout);
+  const make = async (model: string) => {
+    const { code, stdout, stderr } = await run(['up', ...at, ...before], model);
+    if (code !== 0) throw new Error(stderr + stdout);
+  };
+  await copyModel(`before ${which}`, make, cwd);
   return cwd;
 }
 
@@ -73,12 +72,9 @@ async function made(up: readonly string[]): Promise<string> {
 export async function undisturbed(which: Which): Promise<{ world: Readonly<Record<string, string>>; changes: number }> {
   const cwd = await beginning(which);
   try {
-    const run = await lab(['up', '--json', '--host', 'simulated:world', ...labs[which].up], {
-      cwd,
-      LAB_INTERRUPT: 'fail:9999',
-    });
-    if (run.code !== 0) throw new Error(run.stderr + run.stdout);
-    const changes = lines(run.stdout)
+    const { code, stdout, stderr } = await run(['up', '--json', ...at, ...labs[which].up], cwd, 'fail:9999');
+    if (code !== 0) throw new Error(stderr + stdout);
+    const changes = lines(stdout)
       // Trials make no changes.
       .filter(({ event, chapter, id }) => event === 'step' && chapter !== '8' && id !== '10.proof')
       .reduce((sum, line) => sum + line.changes.filter((change) => change.is !== 'wait').length, 0);
@@ -95,9 +91,9 @@ export async function disturbed(
 ): Promise<{ first: number | string | null; second: number | null; world: Readonly<Record<string, string>> }> {
   const cwd = await beginning(which);
   try {
-    const up = ['up', '--host', 'simulated:world', ...labs[which].up];
-    const first = await lab(up, { cwd, LAB_INTERRUPT: interruption });
-    const second = await lab(up, { cwd });
+    const up = ['up', ...at, ...labs[which].up];
+    const first = await run(up, cwd, interruption);
+    const second = await run(up, cwd);
     return { first: first.signal ?? first.code, second: second.code, world: world(join(cwd, 'world')) };
   } finally {
     rmSync(cwd, { recursive: true, force: true });
@@ -116,17 +112,22 @@ export async function destroyed(
   { up, destroy = [] }: { up?: string; destroy?: readonly string[] },
 ) {
   const cwd = mkdtempSync(join(tmpdir(), 'lab-interruption-'));
-  const at = ['--host', 'simulated:world'];
+  const [upArgs, destroyArgs] = [
+    ['up', ...at, ...labs[which].up],
+    ['destroy', '--name', 'lolcats', '--yes', ...at],
+  ];
+  // The configuration files of the packages stay. So a first up and destroy make the dom0 to compare with.
+  const make = async (model: string) => {
+    await run(upArgs, model, 'fail:9999');
+    await run(destroyArgs, model);
+  };
   try {
-    await lab(['up', ...at, ...labs[which].up], { cwd, LAB_INTERRUPT: 'fail:9999' });
-    // The package's own configuration comes with the packages, which stay: so the first destroy makes the dom0 to compare with.
-    await lab(['destroy', '--name', 'lolcats', '--yes', ...at], { cwd });
+    await copyModel(`destroyed ${which}`, make, cwd);
     const before = dom0(join(cwd, 'world'));
-    await lab(['up', ...at, ...labs[which].up], { cwd, ...(up ? { LAB_INTERRUPT: up } : {}) });
+    await run(upArgs, cwd, up);
     const hasCopy = existsSync(join(cwd, 'world/dom0/var/lib/cluster-lab/lolcats/lab.yaml'));
-    for (const interruption of destroy)
-      await lab(['destroy', '--name', 'lolcats', '--yes', ...at], { cwd, LAB_INTERRUPT: interruption });
-    const { code } = await lab(['destroy', '--name', 'lolcats', '--yes', ...at], { cwd });
+    for (const interruption of destroy) await run(destroyArgs, cwd, interruption);
+    const { code } = await run(destroyArgs, cwd);
     return { code, hasCopy, before, after: dom0(join(cwd, 'world')) };
   } finally {
     rmSync(cwd, { recursive: true, force: true });
