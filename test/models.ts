@@ -1,8 +1,18 @@
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { execFile } from 'node:child_process';
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmdirSync,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { execa } from 'execa';
+import { promisify } from 'node:util';
 
 /** All workers of a run have the same temporary directory (scratch.ts). A test may change TMPDIR later. */
 const models = join(tmpdir(), 'models');
@@ -29,7 +39,14 @@ export async function copyModel(name: string, make: (directory: string) => Promi
   while (!existsSync(result)) await setTimeout(20);
   const error = readFileSync(result, 'utf8');
   if (error !== '') throw new Error(`the model ${name} failed: ${error}`);
-  await execa('cp', ['-a', '--sparse=always', `${directory}/.`, target]);
+  await promisify(execFile)('cp', ['-a', '--sparse=always', `${directory}/.`, target]);
+}
+
+/** Removes a directory with a simulated lab. The `rm` of Node 20 takes several times as long. */
+export function removeTree(directory: string): void {
+  for (const entry of readdirSync(directory, { withFileTypes: true }))
+    (entry.isDirectory() ? removeTree : unlinkSync)(`${directory}/${entry.name}`);
+  rmdirSync(directory);
 }
 
 /** Creates a file. @returns false if it exists already */

@@ -2,7 +2,8 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { program } from '../../src/cli/main.ts';
-import { lab, scratch } from './process.ts';
+import { lab } from './in-process.ts';
+import { scratch } from './process.ts';
 
 /*
  * A Debian dom0 whose guests belong to xendomains. Any virsh there starts libvirtd, and systemd then stops these

@@ -1,7 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { lab, scratch } from './process.ts';
+import { lab } from './in-process.ts';
+import { scratch } from './process.ts';
 
 // @module-tag slow
 

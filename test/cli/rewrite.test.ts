@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { type RewriteOptions, rewritten } from '../../src/api/rewrite.ts';
 import { command } from '../../src/cli/commands/rewrite.ts';
-import { lab, scratch } from './process.ts';
+import { lab } from './in-process.ts';
+import { scratch } from './process.ts';
 
 const uuid = '54a64a64-1db9-4c32-9e0d-0e9d63c4a86c';
 const base = `name = "Default"\nuuid = "${uuid}"\ndisk = [ "tap:aio:/guests/default.img,xvda,w" ]\nvif = [ "" ] # net\n`;

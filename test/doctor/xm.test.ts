@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { withCause } from '../../src/context/diagnosis.ts';
 import { nodesOnly } from '../../src/config/nodes.ts';
-import { documentLab, freshWorld } from '../simulator/red-hat/world.ts';
+import { documentLab, freshWorld, labThatIsUp } from '../simulator/red-hat/world.ts';
 import { lookAt } from '../simulator/world.ts';
 import { theFencingTest } from '../../recipes/8-the-fencing-test.ts';
 import type { Trial } from '../../src/model/step.ts';
@@ -11,9 +11,7 @@ import { doctor, staged, told } from './help.ts';
 const lab = documentLab();
 
 test('the cookbook’s lab: the layers that it has, and their causes', async () => {
-  const world = await freshWorld();
-  const { failed } = await world.up();
-  expect(failed.map(({ id, failure }) => `${id}: ${failure?.message}`)).toEqual([]);
+  const world = await labThatIsUp();
   const healthy = await doctor(world, {}, lab);
   expect(healthy.diagnosis.allHold, told(healthy.findings)).toBe(true);
   expect(healthy.findings.map(({ layer }) => layer)).toEqual([
@@ -53,8 +51,7 @@ test('a dom0 of the cookbook’s day on which nothing was built yet', async () =
 });
 
 test('lab fence-test names the firewall of dom0, which lab doctor cannot tell without the log of fence_xvmd', async () => {
-  const world = await freshWorld();
-  await world.up();
+  const world = await labThatIsUp();
   const stage = {
     molly: { says: { fence_xvm: { code: 1, stdout: 'Timed out waiting for response\n' } } },
     dom0: { says: { 'iptables-save': '[30:4711] -A INPUT -j REJECT --reject-with icmp-host-prohibited\n' } },

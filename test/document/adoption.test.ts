@@ -8,8 +8,9 @@ import { chosenChapters } from '../../recipes/runs/up.ts';
 import { readLabFile } from '../../src/labs/lab-file.ts';
 import { lossesOf } from '../../src/model/change.ts';
 import { Declined } from '../../src/model/errors.ts';
-import { lab as labCommand, scratch, tree } from '../cli/process.ts';
-import { freshWorld, lolcats, type TestWorld } from '../simulator/red-hat/world.ts';
+import { lab as labCommand } from '../cli/in-process.ts';
+import { scratch, tree } from '../cli/process.ts';
+import { lolcats, preparedWorld, type TestWorld } from '../simulator/red-hat/world.ts';
 import { course } from '../simulator/trees.ts';
 import { type CookbookStep, cookbookSteps, guests, save, type, typeUpTo } from './by-hand.ts';
 
@@ -20,11 +21,7 @@ const lab = readLabFile({ file })();
 const adopting = readLabFile({ file, adopt: ['all'] })();
 const conf = '/etc/cluster/cluster.conf';
 
-async function typedUpTo(step: CookbookStep): Promise<TestWorld> {
-  const world = await freshWorld({}, lab);
-  await typeUpTo(world, step);
-  return world;
-}
+const typedUpTo = (step: CookbookStep) => preparedWorld(`typed up to ${step}`, lab, (world) => typeUpTo(world, step));
 
 /** Runs `lab up --adopt all`, and agrees to its list of losses. Any later question fails the run. @returns this list */
 async function adopt({ hosts }: TestWorld): Promise<string> {

@@ -5,7 +5,7 @@ import { recipes } from '../../recipes/index.ts';
 import { checksOf, diagnose } from '../../src/doctor/examine.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
 import { course } from './trees.ts';
-import { freshWorld, lookAt, type TestWorld } from './world.ts';
+import { freshWorld, lookAt, preparedWorld, type TestWorld } from './world.ts';
 
 const lab = readLab(
   'hypervisor: kvm\nguests: {molly: {}, frederick: {}}\nimage: {size: 1G}\ncluster: {stack: none}',
@@ -15,12 +15,15 @@ const lab = readLab(
 beforeEach(() => vi.stubEnv('LAB_ACCEL', undefined));
 afterEach(() => vi.unstubAllEnvs());
 
-async function hostWithKvm(wanted = lab): Promise<TestWorld> {
-  const world = await freshWorld(wanted);
+function withKvm(world: TestWorld): TestWorld {
   mkdirSync(world.at('dom0', 'dev'), { recursive: true });
   writeFileSync(world.at('dom0', 'dev/kvm'), '');
   return world;
 }
+
+const hostWithKvm = async (wanted = lab) => withKvm(await freshWorld(wanted));
+
+const guestsWithKvm = () => preparedWorld('guests with KVM', lab, (world) => up(withKvm(world)));
 
 /** As on a virtual machine with kvm_pvm: the BIOS of a guest runs, its kernel does not. */
 const breakKvm = ({ at }: TestWorld) => writeFileSync(at('', 'trouble.json'), '{"kvm": "bios-only"}');
@@ -84,8 +87,7 @@ test.each([
 ])(
   'if guests that were defined with KVM %s, lab doctor names the cause, and lab up emulates them',
   async (given, command, cause) => {
-    const world = await hostWithKvm();
-    await up(world);
+    const world = await guestsWithKvm();
     breakKvm(world);
     if (given.includes('/dev/kvm')) rmSync(world.at('dom0', 'dev/kvm'));
     if (given.includes('LAB_ACCEL')) vi.stubEnv('LAB_ACCEL', 'tcg');
@@ -103,8 +105,7 @@ test.each([
 );
 
 test('a guest that KVM stopped with an internal error is emulated; a guest that somebody paused continues with KVM', async () => {
-  const world = await hostWithKvm();
-  await up(world);
+  const world = await guestsWithKvm();
   for (const { name } of lab.guests) await world.sh('dom0', `virsh suspend ${name}`);
   // What QEMU prints in target/i386/kvm/kvm.c.
   writeFileSync(
@@ -117,8 +118,7 @@ test('a guest that KVM stopped with an internal error is emulated; a guest that 
 });
 
 test('LAB_ACCEL=tcg leaves guests alone that answer', async () => {
-  const world = await hostWithKvm();
-  await up(world);
+  const world = await guestsWithKvm();
   vi.stubEnv('LAB_ACCEL', 'tcg');
   expect(await up(world)).toEqual([]);
   expect(await typesOf(world)).toEqual(['kvm kvm', 'kvm kvm']);

@@ -1,5 +1,5 @@
 import { readFileSync, writeFileSync } from 'node:fs';
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { onTestFinished, vi } from 'vitest';
@@ -14,7 +14,7 @@ import type { Readers } from '../../src/model/step.ts';
 import type { Guest, Lab } from '../../src/config/lab.ts';
 import { hostPaths } from '../../src/config/paths.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
-import { copyModel } from '../models.ts';
+import { copyModel, removeTree } from '../models.ts';
 import type { State } from './host/state.ts';
 
 export const lab: Lab = readLab(
@@ -85,7 +85,7 @@ export function openWorld(directory: string, bootTime = 40, wanted = lab): TestW
 
 async function directoryForATest(): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 'lab-world-'));
-  onTestFinished(() => rm(directory, { recursive: true, force: true }));
+  onTestFinished(() => removeTree(directory));
   return directory;
 }
 
@@ -96,18 +96,23 @@ export async function freshWorld(wanted = lab): Promise<TestWorld> {
   return openWorld(directory, 40, wanted);
 }
 
-async function bringUp(directory: string): Promise<void> {
-  await seedSimulated(directory);
-  const { summary, failed } = await openWorld(directory).up();
-  if (summary.failed > 0) throw new Error(failed.map(({ id, failure }) => `${id}: ${failure?.message}`).join('\n'));
+/** A copy of a fresh host on which `prepare` has run. @param name tells the models apart */
+export async function preparedWorld(name: string, wanted: Lab, prepare: (world: TestWorld) => Promise<unknown>) {
+  const make = async (model: string) => {
+    await seedSimulated(model, wanted.hypervisor === 'kvm' ? { kvm: true } : {});
+    await prepare(openWorld(model, 40, wanted));
+  };
+  const directory = await directoryForATest();
+  await copyModel(name, make, directory);
+  return openWorld(directory, 40, wanted);
 }
 
 /** A copy of a lab that is up. */
-export async function labThatIsUp(): Promise<TestWorld> {
-  const directory = await directoryForATest();
-  await copyModel('the lab of the tests', bringUp, directory);
-  return openWorld(directory);
-}
+export const labThatIsUp = () =>
+  preparedWorld('the lab of the tests', lab, async (world) => {
+    const { summary, failed } = await world.up();
+    if (summary.failed > 0) throw new Error(failed.map(({ id, failure }) => `${id}: ${failure?.message}`).join('\n'));
+  });
 
 /** Starts a guest with xl instead of libvirt. */
 export async function startWithXl({ at, sh }: TestWorld, guest: Pick<Guest, 'name' | 'mac' | 'disk'> & Partial<Guest>) {

@@ -6,11 +6,17 @@ import { keptByHand } from '../../src/steps/own-file.ts';
 import { recipes } from '../../recipes/index.ts';
 import type { FileChange } from '../../src/model/change.ts';
 import { course } from '../simulator/trees.ts';
-import { lab, labThatIsUp } from '../simulator/world.ts';
+import { lab, labThatIsUp, preparedWorld } from '../simulator/world.ts';
 
 /* Files that lab wrote into a guest, and that somebody edited there. */
 
 const untilBooted = recipes(lab).filter(({ id }) => Number(id) <= 6);
+
+const labThatIsDown = () =>
+  preparedWorld('a lab that is down', lab, async ({ hosts, up }) => {
+    expect((await up()).failed).toEqual([]);
+    expect((await course(hosts, [down(lab)])).failed).toEqual([]);
+  });
 
 test.each([
   ['/etc/corosync/corosync.conf', (text: string) => text.replace(/token: \d+/, 'token: 1000')],
@@ -20,8 +26,7 @@ test.each([
   // Somebody copied their own file over it, which has no mark of lab.
   ['/etc/corosync/corosync.conf', () => 'totem {\n    version: 2\n}\n'],
 ])('an edit of %s is shown and asked about, and stays as a backup', async (path, edit) => {
-  const world = await labThatIsUp();
-  expect((await course(world.hosts, [down(lab)])).failed).toEqual([]);
+  const world = await labThatIsDown();
   const file = world.at('molly', path);
   const written = readFileSync(file, 'utf8');
   const edited = edit(written);

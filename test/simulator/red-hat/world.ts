@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
@@ -8,17 +8,20 @@ import { Journal } from '../../../src/engine/journal.ts';
 import { up } from '../../../src/engine/up.ts';
 import { type SeedOptions, SimulatedHosts, seedSimulated } from '../host/index.ts';
 import { chkconfigIn } from '../host/red-hat/chkconfig.ts';
+import { remembered } from '../host/remembered.ts';
 import { Tree } from '../host/tree.ts';
 import type { Event, StepEvent, SummaryEvent } from '../../../src/model/event.ts';
 import type { Argv } from '../../../src/model/host.ts';
 import type { Lab } from '../../../src/config/lab.ts';
 import { hostPaths } from '../../../src/config/paths.ts';
 import { readLab } from '../../../src/drivers/read-lab.ts';
-import { copyModel } from '../../models.ts';
+import { copyModel, removeTree } from '../../models.ts';
+
+const readOnce = remembered((text) => readLab(text, 'the lab of the tests'));
 
 /** The cookbook's lab. @param location what the simulated installer makes of the default image */
 export function documentLab(location = 'http://ayanami.example/rhel5/os'): Lab {
-  return readLab(
+  return readOnce(
     `name: lolcats
 toolstack: xm
 guests:
@@ -30,7 +33,6 @@ network: { bridge: xenbr0, mac: '00:16:3e:00:cf:fd' }
 cluster: { stack: cman, token: 21000, configVersion: 41, services: { test: { autostart: false } } }
 dom0Cluster: { name: londesktop, node: ayanami }
 `,
-    'the lab of the tests',
   );
 }
 
@@ -77,7 +79,7 @@ export function openWorld(directory: string, bootTime = 40, lab = documentLab())
 
 async function directoryForATest(): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 'lab-xm-'));
-  onTestFinished(() => rm(directory, { recursive: true, force: true }));
+  onTestFinished(() => removeTree(directory));
   return directory;
 }
 
@@ -88,17 +90,23 @@ export async function freshWorld(seed: SeedOptions = {}, lab = documentLab(), bo
   return openWorld(directory, bootTime, lab);
 }
 
-/** A copy of a lab of the cookbook's day that is up. */
-export async function labThatIsUp(lab = documentLab()): Promise<TestWorld> {
-  const bringUp = async (directory: string) => {
-    await seedSimulated(directory, { era: 'red-hat', hostname: 'ayanami' });
-    const { failed } = await openWorld(directory, 40, lab).up();
-    if (failed.length > 0) throw new Error(failed.map(({ id, failure }) => `${id}: ${failure?.message}`).join('\n'));
+/** A copy of a fresh dom0 on which `prepare` has run. @param name tells the models apart */
+export async function preparedWorld(name: string, lab: Lab, prepare: (world: TestWorld) => Promise<void>) {
+  const make = async (model: string) => {
+    await seedSimulated(model, { era: 'red-hat', hostname: 'ayanami' });
+    await prepare(openWorld(model, 40, lab));
   };
   const directory = await directoryForATest();
-  await copyModel(`red-hat ${hash('sha256', lab.source)}`, bringUp, directory);
+  await copyModel(`red-hat ${name}`, make, directory);
   return openWorld(directory, 40, lab);
 }
+
+/** A copy of a lab of the cookbook's day that is up. */
+export const labThatIsUp = (lab = documentLab()) =>
+  preparedWorld(hash('sha256', lab.source), lab, async (world) => {
+    const { failed } = await world.up();
+    if (failed.length > 0) throw new Error(failed.map(({ id, failure }) => `${id}: ${failure?.message}`).join('\n'));
+  });
 
 /** Two guests made by hand, as the cookbook does it, with addresses, names and no cluster. */
 export async function guestsThatRun(kind = 'rhel5', seed: SeedOptions = {}): Promise<TestWorld> {
