@@ -109,7 +109,7 @@ export default ts.config(
   // JavaScript has no types to check.
   { files: ['**/*.{js,cjs,mjs}'], extends: [ts.configs.disableTypeChecked] },
   {
-    files: ['**/*.cjs', 'bench/**', 'tools/pictures/*.mjs'],
+    files: ['**/*.cjs', 'bench/**', 'tools/**/*.mjs'],
     languageOptions: { globals: { module: 'writable', console: 'readonly', performance: 'readonly' } },
     rules: { 'no-console': 'off' },
   },

@@ -4,108 +4,90 @@ import { pageImports } from './tools/page-imports.ts';
 import { scriptImports } from './tools/script-imports.ts';
 
 /** The slow files. They start first, so that the workers end at about the same time. */
-const longFiles = [
-  'interruptions',
-  'hosts/ssh(-login)?',
-  'cli/(lab|interrupted|pty|fence-test)',
-  'document/document',
-  'doctor/(causes|fix)',
-  'lab/hostile',
+const slowest = [
+  'real/xen',
   'real/box',
+  'real/kvm-host',
+  'cli/lab',
+  'cli/interrupted',
+  'cli/pty',
+  'cli/fence-test',
+  'config/hostile',
+  'doctor/causes',
+  'doctor/fix',
+  'document/document',
+  'hosts/ssh',
+  'hosts/ssh-login',
 ];
-const long = new RegExp(`test/(${longFiles.join('|')})\\.test\\.ts$`);
 
-class LongestFirst extends BaseSequencer {
+class SlowestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const sorted = await super.sort(files);
-    return sorted.toSorted((a, b) => Number(long.test(b.moduleId)) - Number(long.test(a.moduleId)));
+    const isSlow = ({ moduleId }: TestSpecification) => slowest.some((name) => moduleId.endsWith(`/${name}.test.ts`));
+    const rank = (file: TestSpecification) => Number(file.project.name !== 'tagged' && isSlow(file));
+    return (await super.sort(files)).toSorted((a, b) => rank(b) - rank(a));
   }
 }
-
-/** `npm test` leaves out the tests with these tags. `npm run test:all` runs them, too. */
-const tags = [
-  { name: 'slow', description: 'takes seconds by its nature, such as a story of many commands' },
-  { name: 'system', description: 'needs root with all privileges, or a program that a minimal Debian lacks' },
-];
 
 /** Each project needs these, because the code of lab imports scripts and the page of a report. */
 const plugins = [scriptImports, pageImports];
 
-const real = {
-  globalSetup: 'test/real/setup.ts',
-  maxWorkers: 2,
-  testTimeout: 1_800_000,
-  hookTimeout: 1_800_000,
+const journeys = ['test/journeys/journeys.test.ts', 'test/journeys/github-actions.test.ts'];
+const xen = 'test/real/xen.test.ts';
+/** The files whose guests are emulated machines. */
+const machines = ['box', 'kvm-host', 'kvm-without-kernels', 'other-machine'].map((name) => `test/real/${name}.test.ts`);
+
+/** The files that need no guests. A tag of a test decides whether `npm test` or `npm run test:real` runs it. */
+const withoutGuests = {
+  tags: [
+    { name: 'slow', description: 'takes seconds by its nature, such as a story of many commands' },
+    { name: 'system', description: 'needs root with all privileges, or a program that a minimal Debian lacks' },
+  ],
+  globalSetup: 'test/scratch.ts',
+  include: ['test/**/*.test.ts'],
+  exclude: ['test/real/**', 'test/long/**', 'test/interruptions/**', ...journeys],
+  testTimeout: 60_000,
+  // A worker loads each module, and prepares each simulated lab, only once. No test changes them.
+  isolate: false,
 };
 
-const journeys = ['test/journeys/journeys.test.ts', 'test/journeys/github-actions.test.ts'];
+/** Each file has its own lab. */
+const withGuests = { globalSetup: 'test/real/setup.ts', testTimeout: 1_800_000, hookTimeout: 1_800_000 };
+
+/**
+ * The projects of a group share their workers, and the groups run one after the other. The emulated dom0 keeps one
+ * processor busy. Beside other emulated machines, libxl gives up before the network cards of its guests are ready.
+ */
+const group = (groupOrder: number, maxWorkers: number) => ({ sequence: { groupOrder }, maxWorkers });
+const [besideXen, withMachines, inTerminal] = [group(1, 2), group(2, 2), group(3, 1)];
+
+const projects = [
+  // More workers than the two cores of a small machine, because many tests wait for a simulated boot.
+  { name: 'fast', ...withoutGuests, tagsFilter: ['!slow && !system'], maxWorkers: 3 },
+  { name: 'xen', ...withGuests, include: [xen], ...besideXen },
+  { name: 'tagged', ...withoutGuests, tagsFilter: ['slow || system'], ...besideXen },
+  {
+    name: 'interruptions',
+    globalSetup: 'test/scratch.ts',
+    include: ['test/interruptions/**/*.test.ts'],
+    // These runs wait for simulated boots half of the time.
+    maxConcurrency: 4,
+    testTimeout: 120_000,
+    hookTimeout: 60_000,
+    ...besideXen,
+  },
+  {
+    name: 'containers',
+    ...withGuests,
+    include: ['test/real/**/*.test.ts'],
+    exclude: [xen, ...machines],
+    ...besideXen,
+  },
+  { name: 'machines', ...withGuests, include: machines, ...withMachines },
+  // The journeys run two labs at once themselves.
+  { name: 'journeys', ...withGuests, include: journeys, maxConcurrency: 2, testTimeout: 5_400_000, ...inTerminal },
+  { name: 'long', ...withGuests, include: ['test/long/**/*.test.ts'], ...withMachines },
+];
 
 export default defineConfig({
-  test: {
-    sequence: { sequencer: LongestFirst },
-    projects: [
-      {
-        plugins,
-        test: {
-          name: 'fast',
-          tags,
-          globalSetup: 'test/scratch.ts',
-          include: ['test/**/*.test.ts'],
-          exclude: ['test/real/**', 'test/long/**', 'test/interruptions/**', ...journeys],
-          testTimeout: 60_000,
-          // A worker loads each module, and prepares each simulated lab, only once. No test changes them.
-          isolate: false,
-          // More than the two cores of a small machine, because many tests wait for a simulated boot.
-          maxWorkers: 3,
-        },
-      },
-      {
-        // All cases of the properties. `fast` runs a sample.
-        plugins,
-        test: {
-          name: 'fuzz',
-          tags,
-          globalSetup: 'test/scratch.ts',
-          include: ['test/fuzz/**/*.test.ts', 'test/config/hostile.test.ts'],
-          env: { FUZZ: 'full' },
-        },
-      },
-      {
-        plugins,
-        test: {
-          name: 'interruptions',
-          globalSetup: 'test/scratch.ts',
-          include: ['test/interruptions/**/*.test.ts'],
-          // More than two cores, because these runs wait for simulated boots half of the time.
-          maxConcurrency: 4,
-          testTimeout: 120_000,
-          hookTimeout: 60_000,
-        },
-      },
-      // Each file has its own lab, and two labs run at once.
-      {
-        plugins,
-        test: { name: 'real', include: ['test/real/**/*.test.ts'], exclude: ['test/real/xen.test.ts'], ...real },
-      },
-      {
-        // The journeys run two labs at once themselves.
-        plugins,
-        test: {
-          name: 'journeys',
-          include: journeys,
-          ...real,
-          maxWorkers: 1,
-          maxConcurrency: 2,
-          testTimeout: 5_400_000,
-          sequence: { groupOrder: 2 },
-        },
-      },
-      {
-        plugins,
-        test: { name: 'long', include: ['test/long/**/*.test.ts'], ...real },
-      },
-      // Xen's guests are emulated twice. Beside other labs, libxl gives up before their network cards are ready.
-      { plugins, test: { name: 'xen', include: ['test/real/xen.test.ts'], ...real, sequence: { groupOrder: 1 } } },
-    ],
-  },
+  test: { sequence: { sequencer: SlowestFirst }, projects: projects.map((test) => ({ plugins, test })) },
 });

@@ -45,7 +45,19 @@ Commands that are compared run in turn, because the speed of a machine changes.
 Compare ratios, not seconds.
 `;
 
-const benches = { 'start-up': startUp, noop, plan, box, hosts, containers, 'own-image': ownImage, list, check, waits, before };
+const benches = {
+  'start-up': startUp,
+  noop,
+  plan,
+  box,
+  hosts,
+  containers,
+  'own-image': ownImage,
+  list,
+  check,
+  waits,
+  before,
+};
 
 const {
   _: positionals,

@@ -2,6 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
+// This import chooses one seed for all workers.
+import '../soak.ts';
 import { installed } from './machine.ts';
 
 /**
