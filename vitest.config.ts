@@ -23,7 +23,7 @@ const slowest = [
 class SlowestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const isSlow = ({ moduleId }: TestSpecification) => slowest.some((name) => moduleId.endsWith(`/${name}.test.ts`));
-    const rank = (file: TestSpecification) => Number(file.project.name !== 'tagged' && isSlow(file));
+    const rank = (file: TestSpecification) => Number(file.project.name !== 'real/tagged' && isSlow(file));
     return (await super.sort(files)).toSorted((a, b) => rank(b) - rank(a));
   }
 }
@@ -63,10 +63,10 @@ const [besideXen, withMachines, inTerminal] = [group(1, 2), group(2, 2), group(3
 const projects = [
   // More workers than the two cores of a small machine, because many tests wait for a simulated boot.
   { name: 'fast', ...withoutGuests, tagsFilter: ['!slow && !system'], maxWorkers: 3 },
-  { name: 'xen', ...withGuests, include: [xen], ...besideXen },
-  { name: 'tagged', ...withoutGuests, tagsFilter: ['slow || system'], ...besideXen },
+  { name: 'real/xen', ...withGuests, include: [xen], ...besideXen },
+  { name: 'real/tagged', ...withoutGuests, tagsFilter: ['slow || system'], ...besideXen },
   {
-    name: 'interruptions',
+    name: 'real/interruptions',
     globalSetup: 'test/scratch.ts',
     include: ['test/interruptions/**/*.test.ts'],
     // These runs wait for simulated boots half of the time.
@@ -76,15 +76,15 @@ const projects = [
     ...besideXen,
   },
   {
-    name: 'containers',
+    name: 'real/containers',
     ...withGuests,
     include: ['test/real/**/*.test.ts'],
     exclude: [xen, ...machines],
     ...besideXen,
   },
-  { name: 'machines', ...withGuests, include: machines, ...withMachines },
+  { name: 'real/machines', ...withGuests, include: machines, ...withMachines },
   // The journeys run two labs at once themselves.
-  { name: 'journeys', ...withGuests, include: journeys, maxConcurrency: 2, testTimeout: 5_400_000, ...inTerminal },
+  { name: 'real/journeys', ...withGuests, include: journeys, maxConcurrency: 2, testTimeout: 5_400_000, ...inTerminal },
   { name: 'long', ...withGuests, include: ['test/long/**/*.test.ts'], ...withMachines },
 ];
 

@@ -2,6 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, statfsSync } from 'node:fs';
 import { execFileSync } from 'node:child_process';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import type { TestProject } from 'vitest/node';
 // This import chooses one seed for all workers.
 import './soak.ts';
 
@@ -26,14 +27,15 @@ function roomInMemory(): boolean {
  * All temporary files of a run lie in one directory, which goes with it: a worker of vitest is killed,
  * so what it would remove at its end stays. The name is short, as a socket's path has at most 107 bytes.
  */
-export default function scratch(): () => void {
+export default function scratch({ config: { env } }: TestProject): () => void {
   const directory = mkdtempSync(join(roomInMemory() ? memory : tmpdir(), 'lab-'));
-  process.env.TMPDIR = directory;
+  // Only the workers of this project get these variables, because real labs need more room and the certificates.
+  env.TMPDIR = directory;
   // Node reads them at each of its hundreds of starts, which then take half as long again;
   // nothing here has use for them.
-  delete process.env.NODE_EXTRA_CA_CERTS;
+  env.NODE_EXTRA_CA_CERTS = '';
   // Tests call lab as users do who have it in PATH. Debian leaves debugfs(8) out of the PATH of ordinary users.
-  process.env.PATH = `${resolve('.')}:${process.env.PATH}:/usr/sbin:/sbin`;
+  env.PATH = `${resolve('.')}:${process.env.PATH}:/usr/sbin:/sbin`;
   return () => {
     // An ordinary user can only remove directories that he may enter.
     execFileSync('chmod', ['-R', 'u+rwX', directory]);

@@ -11,6 +11,9 @@ import { installed } from './machine.ts';
  * tests would do it at the same time.
  */
 export async function setup(): Promise<void> {
+  // Several projects of one run have this setup.
+  if (process.env.REAL_TESTS_ARE_SET_UP) return;
+  process.env.REAL_TESTS_ARE_SET_UP = 'yes';
   // Tests call lab as users do who have it in PATH.
   process.env.PATH = `${resolve('.')}:${process.env.PATH}`;
   const directory = mkdtempSync(join(tmpdir(), 'labtest-'));
