@@ -27,15 +27,16 @@ function roomInMemory(): boolean {
  * All temporary files of a run lie in one directory, which goes with it: a worker of vitest is killed,
  * so what it would remove at its end stays. The name is short, as a socket's path has at most 107 bytes.
  */
-export default function scratch({ config: { env } }: TestProject): () => void {
+export default function scratch({ config }: TestProject): () => void {
   const directory = mkdtempSync(join(roomInMemory() ? memory : tmpdir(), 'lab-'));
   // Only the workers of this project get these variables, because real labs need more room and the certificates.
-  env.TMPDIR = directory;
-  // Node reads them at each of its hundreds of starts, which then take half as long again;
-  // nothing here has use for them.
-  env.NODE_EXTRA_CA_CERTS = '';
-  // Tests call lab as users do who have it in PATH. Debian leaves debugfs(8) out of the PATH of ordinary users.
-  env.PATH = `${resolve('.')}:${process.env.PATH}:/usr/sbin:/sbin`;
+  config.env = {
+    TMPDIR: directory,
+    // Node reads them at each of its hundreds of starts, which then take half as long again.
+    NODE_EXTRA_CA_CERTS: '',
+    // Tests call lab as users do who have it in PATH. Debian leaves debugfs(8) out of the PATH of ordinary users.
+    PATH: `${resolve('.')}:${process.env.PATH}:/usr/sbin:/sbin`,
+  };
   return () => {
     // An ordinary user can only remove directories that he may enter.
     execFileSync('chmod', ['-R', 'u+rwX', directory]);
