@@ -13,7 +13,7 @@ import { type Placed, step } from './step.ts';
 /**
  * Writes what the lab uses on its host (names, addresses, files) to a file there. Each run reads the files of the other
  * labs again after writing its own. So if two labs start at the same time, at least one of them notices the other.
- * @throws OfAnotherLab (from the check) with the lines of lab.yaml to change
+ * @throws OfAnotherLab (from `missing`) with the lines of lab.yaml to change
  */
 export function claimed(placed: Placed, lab: LabOnHost, daemons: readonly DaemonClaim[]): Step {
   const path = hostPaths(lab).claims;

@@ -15,7 +15,7 @@ import { type Placed, step } from './step.ts';
  * Creating virtual machines 4 and 5).
  * @param base the default domain file
  * @param edit sets the guest's values in a domain file (HypervisorDriver.editDomain)
- * @throws Foreign (from the check) if the domain file does not belong to this lab,
+ * @throws Foreign (from `missing`) if the domain file does not belong to this lab,
  *   or if lab.yaml takes a node out of the cluster
  */
 export function domainFile(

@@ -26,7 +26,7 @@ interface Wanted {
  * Makes an image with an operating system in it. If the image needs an installer,
  * HypervisorDriver.install does this instead. lab builds a new file beside the image, and renames it last.
  * After a failure, the work directory with the log remains.
- * @throws Refused (from the check) if lab did not make the existing image, or if there is no image with `install: none`
+ * @throws Refused (from `missing`) if lab did not make the existing image, or if there is no image with `install: none`
  */
 export function installedImage(placed: Placed, wanted: Wanted): Step {
   const { owner, image } = wanted;

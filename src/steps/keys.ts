@@ -18,7 +18,7 @@ import { type Placed, step } from './step.ts';
  * Makes a key of random bytes. Only the owner can read the key, even while lab is writing it.
  * lab never replaces an existing key.
  * @param wanted `instead` tells how the user can avoid the path in lab.yaml
- * @throws Foreign (from the check) if this lab did not make the existing key and `--adopt` does not name it.
+ * @throws Foreign (from `missing`) if this lab did not make the existing key and `--adopt` does not name it.
  *   The guests get a copy of the key, so root in a guest could do whatever the key allows its other users.
  */
 export function randomKey(

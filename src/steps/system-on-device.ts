@@ -15,7 +15,7 @@ async function uuidOn(host: Reader, path: string): Promise<string> {
 /**
  * Copies the default image to a block device. An unfinished copy has the uuid of the image.
  * The copy gets the uuid of the guest last, so that lab can tell that it is complete.
- * @throws Refused (from the check) if the device contains anything else
+ * @throws Refused (from `missing`) if the device contains anything else
  */
 export function systemOnDevice(
   placed: Placed,
