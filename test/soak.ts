@@ -13,8 +13,8 @@ export const soakSize = (sample: number, full: number): number => (isFullSoak ? 
 const given = process.env.LAB_SEED ?? process.env.SEED_OF_SOAKS;
 if (given !== undefined && !/^\d+$/.test(given)) throw new Error(`LAB_SEED must be a whole number, but is "${given}"`);
 
-/** The source of all random choices of a soak. */
-export const seed = given === undefined ? randomInt(2 ** 31) : Number(given);
+/** The source of all random choices of a soak. A sample is always the same, so that a commit has one verdict. */
+export const seed = Number(given ?? (isFullSoak ? randomInt(2 ** 31) : 1));
 
 // A `lab` that finds LAB_SEED assumes that `lab test` has started it. So the workers get the seed under another name.
 delete process.env.LAB_SEED;

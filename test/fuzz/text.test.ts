@@ -132,9 +132,10 @@ fuzz(
     if (edited === undefined) return;
     // Every old line is still there, in its order: as it was, or as a comment.
     // No parser of ours decides what a line is.
-    const lines = edited.replace(/^\uFEFF/, '').split(/\r*\n/);
+    const linesOf = (whole: string) => whole.replace(/^\uFEFF|\r+$/g, '').split(/\r*\n/);
+    const lines = linesOf(edited);
     let at = 0;
-    for (const old of text.replace(/^\uFEFF/, '').split(/\r*\n/)) {
+    for (const old of linesOf(text)) {
       while (at < lines.length && ![old, `# ${old}`, `#${old}`].includes(lines[at] ?? '')) at++;
       expect(at, `the line ${JSON.stringify(old)} is still there`).toBeLessThan(lines.length);
       at++;

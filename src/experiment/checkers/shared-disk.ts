@@ -27,8 +27,12 @@ export function sharedDisk({ directory, guests, host, survivor, timeoutMs, onWor
   return {
     layer: 'shared disk',
     async prepare() {
-      // writeFile syncs the file and its directory, so a power cut must not lose the file.
-      await Promise.all(guests.map((name) => host(name).writeFile(fileOf(name), word, 0o600)));
+      const write = async (name: string) => {
+        await host(name).writeFile(fileOf(name), word, 0o600);
+        // Without sync, the file could be lost when the guest loses its power.
+        await mustRun(host(name), ['sync']);
+      };
+      await Promise.all(guests.map(write));
     },
     async meanwhile() {
       const reader = host(survivor());

@@ -12,8 +12,8 @@ const wanted = fencingOf('frederick: , molly: ');
 
 test('the first of two guests survives, and a third one needs no delay', () => {
   const three = fencingOf('frederick: , molly: , tom: ');
-  expect(wanted.match(/value="\d+s"/g)).toEqual(['value="520s"', 'value="40s"', 'value="0s"']);
-  expect(three.match(/value="\d+s"/g)).toEqual(['value="480s"', 'value="0s"', 'value="0s"', 'value="0s"']);
+  expect(wanted.match(/(?<=value=")[\w:]*\ds(?=")/g)).toEqual(['490s', 'frederick:10s', 'molly:0s']);
+  expect(three.match(/(?<=value=")[\w:]*\ds(?=")/g)).toEqual(['480s', 'frederick:0s', 'molly:0s', 'tom:0s']);
 });
 
 test('lab keeps the properties that people set', () => {
