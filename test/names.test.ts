@@ -24,11 +24,13 @@ function variablesOf({ name }: ts.VariableDeclaration | ts.BindingElement): stri
   return name.elements.flatMap((element) => (ts.isBindingElement(element) ? variablesOf(element) : []));
 }
 
+const withoutComments = { languageVersion: ts.ScriptTarget.Latest, jsDocParsingMode: ts.JSDocParsingMode.ParseNone };
+
 /** Each name that more than one file exports, with these files. @param sources the text of each file, by its path */
 function doubleNames(sources: Record<string, string>): Record<string, string[]> {
   const files = new Map<string, string[]>();
   for (const [file, text] of Object.entries(sources)) {
-    const { statements } = ts.createSourceFile(file, text, ts.ScriptTarget.Latest);
+    const { statements } = ts.createSourceFile(file, text, withoutComments);
     for (const name of new Set(statements.flatMap(namesOf))) {
       if (!isCommand(file, name)) files.set(name, [...(files.get(name) ?? []), file]);
     }
