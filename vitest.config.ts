@@ -4,8 +4,15 @@ import { pageImports } from './tools/page-imports.ts';
 import { scriptImports } from './tools/script-imports.ts';
 
 /** The slow files. They start first, so that the workers end at about the same time. */
-const long =
-  /test\/(hosts\/ssh(-login)?|cli\/(lab|interrupted|pty|fence-test)|document\/document|doctor\/(causes|fix)|lab\/hostile|real\/box)\.test\.ts$/;
+const longFiles = [
+  'hosts/ssh(-login)?',
+  'cli/(lab|interrupted|pty|fence-test)',
+  'document/document',
+  'doctor/(causes|fix)',
+  'config/hostile',
+  'real/box',
+];
+const long = new RegExp(`test/(${longFiles.join('|')})\\.test\\.ts$`);
 
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
@@ -64,7 +71,10 @@ export default defineConfig({
         },
       },
       // Each file has its own lab, and two labs run at once.
-      { plugins, test: { name: 'real', include: ['test/real/**/*.test.ts'], ...real } },
+      {
+        plugins,
+        test: { name: 'real', include: ['test/real/**/*.test.ts'], exclude: ['test/real/xen.test.ts'], ...real },
+      },
       {
         // The journeys run two labs at once themselves.
         plugins,
@@ -80,10 +90,10 @@ export default defineConfig({
       },
       {
         plugins,
-        test: { name: 'long', include: ['test/long/**/*.test.ts'], exclude: ['test/long/xen.test.ts'], ...real },
+        test: { name: 'long', include: ['test/long/**/*.test.ts'], ...real },
       },
       // Xen's guests are emulated twice. Beside other labs, libxl gives up before their network cards are ready.
-      { plugins, test: { name: 'xen', include: ['test/long/xen.test.ts'], ...real, sequence: { groupOrder: 1 } } },
+      { plugins, test: { name: 'xen', include: ['test/real/xen.test.ts'], ...real, sequence: { groupOrder: 1 } } },
     ],
   },
 });

@@ -1,7 +1,7 @@
 import { type Lab, onHost } from '../src/config/lab.ts';
 import { nodesOnly } from '../src/config/nodes.ts';
 import type { Chapter, Node } from '../src/model/step.ts';
-import { beforeYouBegin } from './0-before-you-begin.ts';
+import { beforeYouBegin, makesNetwork } from './0-before-you-begin.ts';
 import { theFencingKey } from './1-the-fencing-key.ts';
 import { images } from './2-images.ts';
 import { theDefaultImage } from './3-the-default-image.ts';
@@ -20,7 +20,8 @@ import { leaving } from './guests/leaving.ts';
 import { resourceStepsOf, usersResources } from './cluster/users-resources.ts';
 
 /**
- * What `lab up` does: the chapters of the cookbook. Chapters that the cookbook lacks are in `more/`.
+ * What `lab up` does: the chapters of the cookbook.
+ * Those that the cookbook lacks are in the folders guests/, hosts/ and cluster/.
  * Unlike the cookbook, lab gives the guests their key before they boot, and tests fencing before it starts the cluster.
  * In each file, "quoted words" are the cookbook's. A line with `$` names a command of lab, and the file that runs it.
  * @param sandbox the steps that make the sandbox, which come first
@@ -34,7 +35,8 @@ export function recipes(lab: Lab, sandbox: readonly Node[] = []): readonly Chapt
   };
 
   const ready = add(beforeYouBegin(onHost(lab), sandbox));
-  const checked = [...ready, ...add(adoption(lab, ready))];
+  // Keys and images need no network. So lab makes them while it makes the bridge.
+  const checked = [...ready.filter((step) => !makesNetwork(lab, step)), ...add(adoption(lab, ready))];
   const removed = add(leaving(lab, checked));
   const key = add(theFencingKey(lab, [...checked, ...removed]));
   const emptyImages = add(images(onHost(lab), [...checked, ...removed]));
@@ -43,8 +45,8 @@ export function recipes(lab: Lab, sandbox: readonly Node[] = []): readonly Chapt
   const guests = add(theGuests(lab, [...image, ...otherHosts]));
   const inside = add(insideEachGuest(lab, [...key, ...guests]));
   const hostCluster = add(theHostCluster(lab, inside));
-  const booted = add(boot(lab, [...guests, ...inside, ...hostCluster]));
-  const daemon = add(theFencingHost(onHost(lab), key));
+  const booted = add(boot(lab, [...ready, ...guests, ...inside, ...hostCluster]));
+  const daemon = add(theFencingHost(onHost(lab), [...ready, ...key]));
   const tested = add(theFencingTest(nodesOnly(lab), [...daemon, ...booted]));
   const resourceSteps = resourceStepsOf(nodesOnly(lab));
   const cluster = add(theCluster(nodesOnly(lab), [...booted, ...tested], resourceSteps));

@@ -2,13 +2,16 @@ import type { Question } from '../context/session.ts';
 import { badInput, Interrupted } from '../model/errors.ts';
 import { clean } from '../model/text.ts';
 import { withCursor } from './terminal.ts';
-import { wrapped } from './wrapped.ts';
+import { wrapped } from './layout.ts';
 
 export function showDetails({ details }: Question): void {
   for (const line of details) process.stderr.write(`${line}\n`);
 }
 
-/** Asks the user. Without a terminal, lab does not overwrite edits. @throws BadInput for other questions if there is no terminal */
+/**
+ * Asks the user. Without a terminal, lab does not overwrite edits.
+ * @throws BadInput for other questions if there is no terminal
+ */
 export async function answer(question: Question): Promise<boolean> {
   const { about, text, cause, beforehand } = question;
   showDetails(question);

@@ -5,23 +5,25 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
+import { writeSshConfig } from '../api/ssh-config.ts';
+import { addressOfMadeHost, type Lab, onHost } from '../config/lab.ts';
+import type { Context } from '../context/context.ts';
+import type { OpenSession } from '../context/session.ts';
 import { driversFor } from '../drivers/index.ts';
 import { quote, shellVariables } from '../hosts/quote.ts';
 import { socketOf } from '../hosts/ssh.ts';
-import { addressOfMadeHost, type Lab, onHost } from '../config/lab.ts';
+import { userName } from '../labs/maker.ts';
 import type { Argv } from '../model/host.ts';
 import { intoBox, leaderOf } from '../sandbox/box/start.ts';
-import type { Context } from '../context/context.ts';
-import { findLab } from '../labs/find-lab.ts';
-import { userName } from '../labs/maker.ts';
-import { writeSshConfig } from '../api/ssh-config.ts';
-import type { Session } from '../context/session.ts';
 import notedCall from './noted-call.sh';
 
 export interface Surroundings {
   /** The environment variables of a test. */
   readonly env: NodeJS.ProcessEnv;
-  /** Wraps the command of a test, so that it reaches the guests. If the guests are in a box here, the test runs in the box's network. */
+  /**
+   * Wraps the command of a test, so that it reaches the guests.
+   * If the guests are in a box here, the test runs in the box's network.
+   */
   readonly wrap: (argv: Argv) => Argv;
   /** A file for the calls of `lab`, `ssh` and `scp`. They are written if the variable LAB_CALLS names the file. */
   readonly calls: string;
@@ -31,8 +33,9 @@ export interface Surroundings {
 const withNames = 'mount --bind "$0" /etc/hosts && exec "$@"';
 
 /**
- * Options of ssh(1) with which all calls of a test share one connection per guest, because a new one takes seconds on an emulated guest. Each test gets
- * connections of its own, because lab resets the guests between two tests. The connection to a fenced guest ends within 15 s.
+ * Options of ssh(1) with which all calls of a test share one connection per guest, because a new one takes seconds
+ * on an emulated guest. Each test gets connections of its own, because lab resets the guests between two tests.
+ * The connection to a fenced guest ends within 15 s.
  */
 export async function sharedConnections(): Promise<readonly string[]> {
   // The machine may have no ssh. Tests can use `lab ssh` then.
@@ -45,7 +48,8 @@ export async function sharedConnections(): Promise<readonly string[]> {
 }
 
 /**
- * The text of /etc/hosts for tests in the network of a box. The first line with a name counts. So this machine has the address at which guests reach the test.
+ * The text of /etc/hosts for tests in the network of a box. The first line with a name counts.
+ * So this machine has the address at which guests reach the test.
  * @param own the user's /etc/hosts
  * @param machine the name of this machine
  */
@@ -55,7 +59,8 @@ export function hostsFile(lab: Lab, own: string, machine = hostname()): string {
 }
 
 /**
- * Prepares what tests need: `lab`, `ssh` and `scp` in PATH, variables with the names and addresses of the guests, and the network of the box.
+ * Prepares what tests need: `lab`, `ssh` and `scp` in PATH, variables with the names and addresses of the guests,
+ * and the network of the box.
  * @param sshOptions further options for `ssh` and `scp`
  */
 export async function surroundingsOf(context: Context, sshOptions: readonly string[] = []): Promise<Surroundings> {
@@ -95,8 +100,8 @@ export async function surroundingsOf(context: Context, sshOptions: readonly stri
 }
 
 /** The variables with which a test's own calls of lab use the same lab, in any directory. */
-function variablesOf(session: Session) {
-  const { file, host, isCopy } = findLab(session);
+function variablesOf(session: OpenSession) {
+  const { file, host, isCopy } = session.chosen;
   const lab = isCopy ? { LAB_NAME: session.name } : { LAB_FILE: file && resolve(file) };
   const variables = { ...lab, LAB_HOST: host, LAB_HYPERVISOR: session.hypervisor };
   return Object.fromEntries(Object.entries(variables).filter(([, value]) => value !== undefined));

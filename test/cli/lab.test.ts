@@ -5,8 +5,8 @@ import { lab } from './in-process.ts';
 import { type Line, lab as labProcess, lines, scratch, start, tree } from './process.ts';
 
 /**
- * What is changed, and how. A diff also tells what was there before, which is not known of an image that is not there yet; a wait
- * changes nothing, and what is waited for may have come by itself.
+ * What is changed, and how. A diff also tells what was there before, which is not known of an image that is not there
+ * yet; a wait changes nothing, and what is waited for may have come by itself.
  */
 const essence = ({ id, changes }: Line) => [
   id,

@@ -10,7 +10,10 @@ beforeEach(showSeedOnFailure);
 
 const emptyFile = `600 ${hash('sha256', '')}`;
 
-/** A known gap. Without the copy of lab.yaml, `lab destroy --name` does not know that the lab uses xm, whose locks have another path. */
+/**
+ * A known gap. Without the copy of lab.yaml, `lab destroy --name` does not know that the lab uses xm,
+ * whose locks have another path.
+ */
 const emptyLocksOfXm = {
   '/var/run/cluster-lab': '755 ',
   '/var/run/cluster-lab/lolcats.lock': emptyFile,

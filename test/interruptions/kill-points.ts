@@ -8,7 +8,10 @@ import { copyModel } from '../models.ts';
 /** What is made of random bytes, or of them; told by its size alone. */
 const random = /key|ed25519|_rsa|known_hosts|\.pub$|\.xml$|journal|state\.json|boot_id|\/run\//;
 
-/** What happened, not what is: fenced writes down there whom it found late, where cman was started on one guest and not yet on the other. */
+/**
+ * What happened, not what is: fenced writes down there whom it found late,
+ * where cman was started on one guest and not yet on the other.
+ */
 const history = /\/var\/log\/messages$/;
 
 /** The world that a run left, without what differs from run to run by its nature. */
@@ -106,7 +109,10 @@ const theirs = /^\/(var\/(log|lock)|var\/lib\/(dpkg|rpm)|lib\/systemd|etc\/libvi
 const dom0 = (directory: string) =>
   Object.fromEntries(Object.entries(tree(join(directory, 'dom0'))).filter(([path]) => !theirs.test(path)));
 
-/** A lab that is half built, or half destroyed, and then destroyed. @returns dom0 before and after, and whether it had the copy of lab.yaml */
+/**
+ * A lab that is half built, or half destroyed, and then destroyed.
+ * @returns dom0 before and after, and whether it had the copy of lab.yaml
+ */
 export async function destroyed(
   which: FromNothing,
   { up, destroy = [] }: { up?: string; destroy?: readonly string[] },

@@ -2,15 +2,15 @@ const ownHost = 'needs a KVM host of the user; test/real/kvm-host.test.ts makes 
 const hostCluster = 'needs a cluster of hosts, which has no journey yet; test/long/host-cluster.test.ts makes one';
 
 /**
- * Commands that no journey types, and why. They stand in --help, in a table, or in a block whose other commands run. A whole block that cannot
- * run has a comment in its page instead.
+ * Commands that no journey types, and why. They stand in --help, in a table, or in a block whose other commands run.
+ * A whole block that cannot run has a comment in its page instead.
  */
 export const notRun: Readonly<Record<string, string>> = {
   'npm ci': 'would remove the build while other journeys use it; the first hour types it before ./lab up',
   'lab up --host qemu:///system': ownHost,
   'lab up --host ssh://ada@server': 'needs a second machine; test/long/server.test.ts makes one',
-  'lab up --host ssh://root@ayanami --file mylab.yaml': 'needs a Xen dom0; test/long/xen.test.ts makes one',
-  'lab up --hypervisor xen': 'takes an hour without KVM; test/long/xen.test.ts runs it',
+  'lab up --host ssh://root@ayanami --file mylab.yaml': 'needs a Xen dom0; test/real/xen.test.ts makes one',
+  'lab up --hypervisor xen': 'takes an hour without KVM; test/real/xen.test.ts runs it',
   'virsh dumpxml --inactive Default | lab rewrite - --name molly --uuid new --disk /guests/molly.img,vda,w': ownHost,
   'git clone https://github.com/corosync/corosync': 'needs the internet; the journey takes the source from Debian',
   'lab test --repeat 100': 'is a benchmark: npm run bench containers',

@@ -1,11 +1,13 @@
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { SituationResult } from '../../src/experiment/conformance/results.ts';
+import type { SituationResult } from '../../src/experiment/conformance/conformance-run.ts';
 import { lines } from '../real/lab.ts';
 import { TouchedLab } from '../real/touched-lab.ts';
 
-/* Debian 12's unchanged agents go through `lab check`. The failures must be those of docs/reference/debian-agents.md. */
+/*
+ * Debian 12's unchanged agents go through `lab check`. The failures must be those of docs/reference/debian-agents.md.
+ */
 
 const source = 'test/long/debian-agents';
 

@@ -1,11 +1,10 @@
 import { expect, test } from 'vitest';
-import { dataOf, type Played, timeline } from '../../src/report/data.ts';
+import { dataOf, type Played, timeline, withAsides } from '../../src/report/data.ts';
 import { sayEvent } from '../../src/report/events.ts';
 import type { Lane } from '../../src/report/lanes.ts';
 import { withoutSecrets } from '../../src/report/without-secrets.ts';
 import { eventIn } from '../../src/drivers/clusters/pacemaker/events.ts';
 import { actionIn } from '../../src/drivers/clusters/pacemaker/actions.ts';
-import { withAsides } from '../../src/report/asides.ts';
 
 const ended: Played = {
   passed: true,
@@ -31,7 +30,8 @@ const controld = (text: string) => `pacemaker-controld[41]:  notice: ${text}`;
 
 /** `tally on molly: promoted 0-6, demoting 6-7` */
 const shown = ({ guest, resource, spans }: Lane) =>
-  `${resource === undefined ? '' : `${resource} on `}${guest}: ${spans.map(({ state, from, to }) => `${state} ${from / 1000}-${to / 1000}`).join(', ')}`;
+  `${resource === undefined ? '' : `${resource} on `}${guest}: ` +
+  spans.map(({ state, from, to }) => `${state} ${from / 1000}-${to / 1000}`).join(', ');
 
 test('the lanes show where a resource ran, and in which role, also before the first line of the log', () => {
   const atBegin = {

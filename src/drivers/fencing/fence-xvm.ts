@@ -20,16 +20,26 @@ export const fenceXvm = (lab: Pick<Lab, 'fencing'>, ...args: readonly string[]):
 
 export const says = 'the host itself, at the request of fence_xvm';
 
-/** The timeout is 180 s, because fence_virtd answers only after the domain has started again. On an emulated host, this takes up to 80 s. */
+/**
+ * The timeout is 180 s, because fence_virtd answers only after the domain has started again.
+ * On an emulated host, this takes up to 80 s.
+ */
 export const request: FencingDriver['request'] = (lab, guest, operation) =>
   fenceXvm(lab, '-o', operation, '-H', guest.name, '-t', '180');
 
-/** The agent for fence_virtd and fence_xvmd. `fence_xvm -o metadata` prints its options (fence-agents, agents/virt/client/options.c). */
+/**
+ * The agent for fence_virtd and fence_xvmd.
+ * `fence_xvm -o metadata` prints its options (fence-agents, agents/virt/client/options.c).
+ */
 export const xvmAgent: FenceAgent = {
   name: 'fence_xvm',
   packages: ['fence-virt'],
   programs: [{ name: 'fence_xvm', packages: ['fence-virt', 'fence-virt', 'fence-agents'] }],
   timeout: 120,
+  usualSeconds: 2,
+  // For 10 s, fence_virtd drops each request with the operation, guest and microsecond of an earlier one
+  // (agents/virt/server/mcast.c). Without a guest, the monitors of two resources can be such a pair.
+  guestOption: 'port',
   options: ({ fencing: { key, address, port } }) => ({
     key_file: key,
     multicast_address: address,
@@ -39,8 +49,8 @@ export const xvmAgent: FenceAgent = {
 };
 
 /**
- * Runs fence_xvm in a guest. While another fence_xvm there uses its TCP port, lab tries again, for a minute. The cluster's own monitor
- * uses the port for some seconds in each minute, and all the time while no daemon answers.
+ * Runs fence_xvm in a guest. While another fence_xvm there uses its TCP port, lab tries again, for a minute.
+ * The cluster's own monitor uses the port for some seconds in each minute, and all the time while no daemon answers.
  */
 export async function runFenceXvm(guest: Host, argv: Argv): Promise<Ran> {
   const end = performance.now() + 60_000;

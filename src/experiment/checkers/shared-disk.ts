@@ -17,18 +17,18 @@ export interface SharedDiskUsers {
   readonly onWorks: () => void;
 }
 
-/** Before the fault, each guest writes a word to the shared disk. Before lab repairs anything, the survivor must read all words, and write. */
+/**
+ * Before the fault, each guest writes a word to the shared disk.
+ * Before lab repairs anything, the survivor must read all words, and write.
+ */
 export function sharedDisk({ directory, guests, host, survivor, timeoutMs, onWorks }: SharedDiskUsers): Checker {
   const word = Buffer.from(randomUUID());
   const fileOf = (name: string) => `${directory}/.real-${name}`;
   return {
     layer: 'shared disk',
     async prepare() {
-      for (const name of guests) {
-        await host(name).writeFile(fileOf(name), word, 0o600);
-        // Without sync, the file could be lost when the guest loses its power.
-        await mustRun(host(name), ['sync']);
-      }
+      // writeFile syncs the file and its directory, so a power cut must not lose the file.
+      await Promise.all(guests.map((name) => host(name).writeFile(fileOf(name), word, 0o600)));
     },
     async meanwhile() {
       const reader = host(survivor());

@@ -11,18 +11,22 @@ import { junit } from '../../report/junit.ts';
 import { prepareOutput } from '../../report/output-file.ts';
 import { prepareReports } from '../../report/reports.ts';
 import { chosenClients, type ClientOptions } from '../clients/choices.ts';
-import { warnIfEmulated } from '../emulated.ts';
+import { subjectOf, warnIfEmulated } from '../subject.ts';
 import type { Stage } from '../experiment.ts';
 import { isSavable, type Saved, saveSandbox } from '../failover/saved.ts';
 import { inspectionOf, Scene } from '../failover/scene.ts';
 import { runExperiment } from '../run.ts';
-import { subjectOf } from '../subject.ts';
 import { testAlone } from '../tests/alone.ts';
 import { isFailure, NotStarted } from '../tests/fresh.ts';
 import { testAgents } from './agent-situations.ts';
-import { ConformanceRun, type Chosen, type ConformanceOptions } from './conformance-run.ts';
+import {
+  type Chosen,
+  type ConformanceOptions,
+  ConformanceRun,
+  type LeftOut,
+  type SituationResult,
+} from './conformance-run.ts';
 import { ClusterSituations } from './cluster-situations.ts';
-import type { LeftOut, SituationResult } from './results.ts';
 import { agentSituations, clusterSituations, risks, situationNames } from './situations/all.ts';
 
 export interface ConformanceChoices extends ClientOptions, Omit<ConformanceOptions, 'clients'> {
@@ -48,7 +52,10 @@ export interface Checked {
 
 const command = 'lab check';
 
-/** `lab check`: takes resources through all situations. @throws BadInput before any situation; NotStarted, Held, Declined, Interrupted */
+/**
+ * `lab check`: takes resources through all situations.
+ * @throws BadInput before any situation; NotStarted, Held, Declined, Interrupted
+ */
 export async function testConformance(session: Session, choices: ConformanceChoices): Promise<Checked> {
   const lab = writtenLab(session);
   const unknown = choices.only?.find((name) => !situationNames(lab).includes(name));
@@ -136,7 +143,8 @@ export function chosenOf(resources: readonly Resource[], ids: readonly string[])
   const known = [...new Set(resources.flatMap((one) => [one, ...one.primitives].map(({ id }) => id)))];
   if (known.length === 0) {
     const hint =
-      'add yours with cluster.resources in lab.yaml (docs/guides/resources.md); to test only the fencing: lab fence-test';
+      'add yours with cluster.resources in lab.yaml (docs/guides/resources.md); ' +
+      'to test only the fencing: lab fence-test';
     throw badInput(command, 'found no resource of yours in the cluster', hint);
   }
   const unknown = ids.find((id) => !known.includes(id));
@@ -179,7 +187,9 @@ async function testIn(
   }
 }
 
-/** @throws LabError if the cluster starts nothing. Its resources would not even come back after the guests have booted */
+/**
+ * @throws LabError if the cluster starts nothing. Its resources would not even come back after the guests have booted
+ */
 async function assertActs(scene: Scene): Promise<void> {
   const off = (await scene.view()).switchedOff?.find(({ name }) => name !== 'stonith-enabled');
   if (off) throw new LabError(`nothing can fail over: ${off.says}`, `lab ssh ${scene.nodes[0] ?? ''} -- ${off.undo}`);

@@ -2,9 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { dirname, join, resolve } from 'node:path';
 import { type Context, withContext } from '../../context/context.ts';
 import { confirm } from '../../context/questions.ts';
-import { assertOurs, type RunChoices, runChapters } from '../../context/run.ts';
-import type { Session } from '../../context/session.ts';
-import { onStartedHosts } from '../../api/started-hosts.ts';
+import { assertOurs, runChapters, type RunChoices } from '../../context/run.ts';
+import { notify, type Session } from '../../context/session.ts';
+import { onStartedHosts } from '../../api/up.ts';
 import { plan } from '../../engine/plan.ts';
 import { endOfFaults } from '../../faults/begun.ts';
 import { type LabOfNodes, nodesOnly } from '../../config/nodes.ts';
@@ -14,11 +14,11 @@ import type { Chapter, Evidence, Readers, Trial } from '../../model/step.ts';
 import { prepareReports } from '../../report/reports.ts';
 import { rightVictim } from '../checkers/right-victim.ts';
 import { sharedDisk } from '../checkers/shared-disk.ts';
-import { type Checker, Anomaly, type Stage } from '../experiment.ts';
+import { Anomaly, type Checker, type Stage } from '../experiment.ts';
 import { runExperiment } from '../run.ts';
 import { subjectOf } from '../subject.ts';
 import { disturbanceOf, type TrialChoice } from './choice.ts';
-import type { Disturbance } from './disturbance.ts';
+import { type Disturbance, sayDelay } from './disturbance.ts';
 import { clusterTimeoutMs, Witness } from './witness.ts';
 import { testsFencing } from '../../../recipes/runs/fence-test.ts';
 import { copiesMounts } from '../../../recipes/runs/mounts.ts';
@@ -87,6 +87,8 @@ export function runFenceTrial(session: Session, choices: TrialChoices): Promise<
     await context.takeLock();
     if (!isByHand) await assertComplete(context);
     prepareReports();
+    const delay = isByHand || choices.direct ? undefined : sayDelay(lab, disturbance);
+    if (delay) notify(session, delay);
     return playTrial(context, witness, { ...disturbance, isByHand }, choices.command);
   });
 }
@@ -97,7 +99,8 @@ async function clusterOfPeople(lab: Lab, readers: Readers): Promise<LabOfNodes> 
   if (found.guests.length === 0)
     throw new LabError(
       `no cluster runs on the guests of ${lab.name}, and a trial shows what a cluster does`,
-      'start yours, for example with pcs cluster start --all; without a cluster, this tests the fence device: lab fence-test',
+      'start yours, for example with pcs cluster start --all; ' +
+        'without a cluster, this tests the fence device: lab fence-test',
     );
   // Only lab's own cluster mounts the shared disk.
   return lab.storage ? { ...found, sharedDirectory: undefined } : found;
@@ -149,7 +152,8 @@ function checkersFor(witness: Witness): readonly Checker[] {
 }
 
 /**
- * Each half is a run, so that it has the lock and shows its progress. lab brings the guests back also after a first half that failed.
+ * Each half is a run, so that it has the lock and shows its progress.
+ * lab brings the guests back also after a first half that failed.
  * @param proven gets a sentence if the first half succeeds
  * @throws the first failure
  */
@@ -186,7 +190,8 @@ async function bothHalves(
 }
 
 /**
- * Starts a run in which a step calls `work`. The engine turns an error of `work` into RunFailed, but the experiment needs the error itself.
+ * Starts a run in which a step calls `work`.
+ * The engine turns an error of `work` into RunFailed, but the experiment needs the error itself.
  * @returns the error of `work`, else that of the run. Undefined if the run has succeeded
  * @throws Interrupted; errors that are bugs
  */
@@ -264,7 +269,10 @@ function asTrial(witness: Witness, id: string, title: string, work: Work): Trial
 /** In milliseconds. So long may a node take from the start of its Pacemaker until it is online. */
 const rejoinMs = 180_000;
 
-/** Checks that all guests are in the cluster, and reads their boot ids for the checker `rightVictim`. @throws Anomaly */
+/**
+ * Checks that all guests are in the cluster, and reads their boot ids for the checker `rightVictim`.
+ * @throws Anomaly
+ */
 async function rejoined(witness: Witness, { isByHand }: Disturbance): Promise<string> {
   // Nothing has waited for the nodes of a cluster that people made.
   await until(async () => (await witness.absent()).length === 0, isByHand ? rejoinMs : 0);
@@ -292,7 +300,8 @@ function sayBack({ losers, measured }: Witness): string {
 }
 
 /**
- * Checks that `lab up` has nothing to do. lab runs it after the trial to bring the fenced guest back, and it must not change anything else.
+ * Checks that `lab up` has nothing to do.
+ * lab runs it after the trial to bring the fenced guest back, and it must not change anything else.
  * @throws LabError
  */
 async function assertComplete({ lab, hosts, journal, chapters }: Context): Promise<void> {

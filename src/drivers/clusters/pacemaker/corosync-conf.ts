@@ -34,7 +34,10 @@ interface CorosyncLab {
   readonly sharesKernel?: boolean;
 }
 
-/** Settings and blocks by their names. The name of a block that may occur several times has a second word: `node molly`, `interface 0`. */
+/**
+ * Settings and blocks by their names. The name of a block that may occur several times has a second word:
+ * `node molly`, `interface 0`.
+ */
 interface Block {
   [name: string]: string | number | boolean | undefined | Block;
 }
@@ -49,19 +52,23 @@ const linesOf = (block: Block): readonly string[] =>
 /**
  * Writes corosync.conf(5) for corosync 3. two_node implies wait_for_all, and excludes auto_tie_breaker.
  *
- * corosync uses a link after two answers to its pings, and by itself sends a ping in a quarter of the token. With a long token, a node would wait
- * half a minute for its links (knet_ping_interval, knet_pong_count).
+ * corosync uses a link after two answers to its pings, and by itself sends a ping in a quarter of the token.
+ * With a long token, a node would wait half a minute for its links (knet_ping_interval, knet_pong_count).
  */
 export function corosyncConf({ name, guests, cluster, sharesKernel }: CorosyncLab): string {
   const { token, perFurtherNode: token_coefficient = perFurtherNode } = cluster;
-  const { consensus, wait_for_all, last_man_standing, auto_tie_breaker } = cluster;
+  const { wait_for_all, last_man_standing, auto_tie_breaker } = cluster;
+  const isPairOfContainers = sharesKernel === true && guests.length === 2;
+  // With two nodes, a consensus below the token is safe (corosync.conf(5)). Emulated guests pause too long for that.
+  const consensus = cluster.consensus ?? (isPairOfContainers ? Math.floor(token / 3) : undefined);
   const nodes = guests.map((node) => {
     const addresses = [node.address, ...(node.others ?? [])].map(
       (address, link) => [`ring${link}_addr`, address] as const,
     );
     return [`node ${node.name}`, { ...Object.fromEntries(addresses), name: node.name, nodeid: node.nodeId }] as const;
   });
-  const knet_ping_interval = Math.min(Math.floor(token / 4), 1000);
+  // A pair must find its link again within its short consensus, for example after `lab snapshot save`.
+  const knet_ping_interval = Math.min(Math.floor(token / 4), isPairOfContainers ? 200 : 1000);
   const numbers = [0, ...(guests[0]?.others ?? []).map((_, n) => n + 1)];
   const links = numbers.map((linknumber) => [`interface ${linknumber}`, { linknumber, knet_ping_interval }] as const);
   const crypto = { crypto_cipher: 'aes256', crypto_hash: 'sha256' };
@@ -78,8 +85,8 @@ export function corosyncConf({ name, guests, cluster, sharesKernel }: CorosyncLa
     // Root in a container cannot make socket buffers larger than net.core.rmem_max. With the 208 KiB that Linux 6.12
     // has by default, corosync starts only with this setting.
     system: sharesKernel ? { allow_knet_handle_fallback: 'yes' } : undefined,
-    // corosync ignores this block. It lists the settings that lab wrote, so that the next run can remove those that lab.yaml no longer has. pcs would
-    // lose a comment when it writes the file anew.
+    // corosync ignores this block. It lists the settings that lab wrote, so that the next run can remove those that
+    // lab.yaml no longer has. pcs would lose a comment when it writes the file anew.
     lab: wrote ? { wrote } : undefined,
   });
   return `${lines.join('\n')}\n`;
@@ -112,17 +119,33 @@ function settingsIn(text: string): Block {
 
 const blockIn = (at: Block, name: string): Block => (typeof at[name] === 'object' ? at[name] : {});
 
-/** Whether corosync can reload the file while it runs. Only two_node may differ, and nodes that come or go (corosync-cfgtool(8) -R). */
+/** Leaves out the times that are shorter for two containers, and the note in which lab lists them. */
+function withoutTimesOfPair(all: Block): Block {
+  const totem = Object.entries(blockIn(all, 'totem')).map(
+    ([name, value]) => [name, typeof value === 'object' ? { ...value, knet_ping_interval: '' } : value] as const,
+  );
+  return { ...all, lab: {}, totem: { ...Object.fromEntries(totem), consensus: '' } };
+}
+
+/**
+ * Whether corosync can reload the file while it runs (corosync-cfgtool(8) -R). Only nodes that come or go may differ,
+ * and the settings of a cluster of two.
+ */
 export function isReloadable(found: string, next: string): boolean {
   const [now, then] = [settingsIn(found), settingsIn(next)];
   const [before, after] = [blockIn(now, 'nodelist'), blockIn(then, 'nodelist')];
   // All settings that corosync cannot reload.
   const rest = (all: Block) => ({ ...all, nodelist: {}, quorum: { ...blockIn(all, 'quorum'), two_node: '' } });
+  const isPairChanged = blockIn(now, 'quorum').two_node !== blockIn(then, 'quorum').two_node;
+  const [old, wanted] = [now, then].map((all) => rest(isPairChanged ? withoutTimesOfPair(all) : all));
   const stay = Object.keys(before).filter((name) => name in after);
-  return isDeepStrictEqual(rest(now), rest(then)) && stay.every((name) => isDeepStrictEqual(before[name], after[name]));
+  return isDeepStrictEqual(old, wanted) && stay.every((name) => isDeepStrictEqual(before[name], after[name]));
 }
 
-/** Applies settings by the rule of `kubectl apply`: those that only `lastWrote` names go, and those that people added stay. */
+/**
+ * Applies settings by the rule of `kubectl apply`: those that only `lastWrote` names go,
+ * and those that people added stay.
+ */
 function applied(found: Block, wanted: Block, lastWrote: readonly string[]): Block {
   const isOfLab = (name: string) => name in wanted || lastWrote.includes(name) || /^(node .*|two_node|lab)$/.test(name);
   const ownEntries = Object.entries(wanted).map(
@@ -133,8 +156,8 @@ function applied(found: Block, wanted: Block, lastWrote: readonly string[]): Blo
 }
 
 /**
- * Merges lab's settings (`text`) into the corosync.conf of a guest (`found`), and keeps the settings that people added. The block `lab` in `found` lists
- * what lab wrote last time. Returns `found` itself if nothing changes.
+ * Merges lab's settings (`text`) into the corosync.conf of a guest (`found`), and keeps the settings that people added.
+ * The block `lab` in `found` lists what lab wrote last time. Returns `found` itself if nothing changes.
  */
 export function withOwnSettings(found: string, text: string): string {
   const now = settingsIn(found);

@@ -7,7 +7,8 @@ import { markOn, newFile } from '../../../steps/marks.ts';
 import { awaited, type Slot, step } from '../../../steps/step.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
 import type { Step } from '../../../model/step.ts';
-import type { Image, Install, Lab } from '../../../config/lab.ts';
+import type { Image, Lab } from '../../../config/lab.ts';
+import type { Install } from '../../../config/schema/image.ts';
 import { xmDomains } from './xm-list.ts';
 
 /** The name of the domain in which virt-install runs the installer. */
@@ -17,8 +18,8 @@ const name = 'Default';
 export const installerOn = async (host: Reader) => (await xmDomains(host)).find((domain) => domain.name === name);
 
 /**
- * Installs the default image with virt-install(1). The virt-install of RHEL 5 returns while the installer still runs in the domain
- * `Default`. So lab waits until this domain has ended.
+ * Installs the default image with virt-install(1). The virt-install of RHEL 5 returns while the installer still runs in
+ * the domain `Default`. So lab waits until this domain has ended.
  */
 export const xmInstall: NonNullable<HypervisorDriver['install']> = (lab, from) => ({
   start: (slot) => installerStarted(slot, lab, from),

@@ -28,7 +28,8 @@ function guestWith({ cib = wanted, running = ids, standby = false }): Host {
     ]);
   });
   const nodes = `<node name="molly" online="true" standby="${standby}"/><node name="frederick" online="true"/>`;
-  const monitor = `<pacemaker-result><nodes>${nodes}</nodes><resources>${resources.join('')}</resources></pacemaker-result>`;
+  const sections = `<nodes>${nodes}</nodes><resources>${resources.join('')}</resources>`;
+  const monitor = `<pacemaker-result>${sections}</pacemaker-result>`;
   const answers: Readonly<Record<string, string>> = { cibadmin: cib, crm_mon: monitor };
   const listed = (node = '') => ids.filter((id) => id.startsWith(`fence-${node}`)).join('\n');
   const answerTo = (argv: Argv) => (argv.includes('stonith_admin') ? listed(argv.at(-1)) : answers[argv[0]]);
@@ -69,7 +70,7 @@ test('a fencing resource that no node may run is no mistake', async () => {
 
 test.each([
   ['stonith-timeout is missing', /<nvpair id="[^"]*stonith-timeout"[^>]*>/, '', 'time-out-too-short', /waits 60 s/],
-  ['the second devices wait equally long', /(molly_2-[^"]*delay_base" [^>]*value=)"40s"/, '$1"0s"', 'no-delay', /two/],
+  ['the second devices wait equally long', /(molly_2-[^"]*delay_base" [^>]*value=)"molly:\d+s"/, '$1"molly:0s"', 'no-delay', /two/],
 ])('lab doctor notices that %s', async (_, from, to, name, says) => {
   const cib = wanted.replace(from, to);
   expect(cib).not.toBe(wanted);
