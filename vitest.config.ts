@@ -4,8 +4,16 @@ import { pageImports } from './tools/page-imports.ts';
 import { scriptImports } from './tools/script-imports.ts';
 
 /** The slow files. They start first, so that the workers end at about the same time. */
+<<<<<<< HEAD
 const slowest = [
-  'real/xen',
+=======
+const longFiles = [
+  'hosts/ssh(-login)?',
+  'cli/(lab|interrupted|pty|fence-test)',
+  'document/document',
+  'doctor/(causes|fix)',
+  'config/hostile',
+>>>>>>> fast
   'real/box',
   'real/kvm-host',
   'cli/lab',
@@ -19,6 +27,10 @@ const slowest = [
   'hosts/ssh',
   'hosts/ssh-login',
 ];
+<<<<<<< HEAD
+=======
+const long = new RegExp(`test/(${longFiles.join('|')})\\.test\\.ts$`);
+>>>>>>> fast
 
 class SlowestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
@@ -53,18 +65,15 @@ const withoutGuests = {
 /** Each file has its own lab. */
 const withGuests = { globalSetup: 'test/real/setup.ts', testTimeout: 1_800_000, hookTimeout: 1_800_000 };
 
-/**
- * The projects of a group share their workers, and the groups run one after the other. The emulated dom0 keeps one
- * processor busy. Beside other emulated machines, libxl gives up before the network cards of its guests are ready.
- */
+/** The projects of a group share their workers, and the groups run one after the other. */
 const group = (groupOrder: number, maxWorkers: number) => ({ sequence: { groupOrder }, maxWorkers });
-const [besideXen, withMachines, inTerminal] = [group(1, 2), group(2, 2), group(3, 1)];
 
 const projects = [
   // More workers than the two cores of a small machine, because many tests wait for a simulated boot.
   { name: 'fast', ...withoutGuests, tagsFilter: ['!slow && !system'], maxWorkers: 3 },
-  { name: 'real/xen', ...withGuests, include: [xen], ...besideXen },
-  { name: 'real/tagged', ...withoutGuests, tagsFilter: ['slow || system'], ...besideXen },
+  // The emulated dom0 needs both processors. Beside other work, it takes three times as long.
+  { name: 'real/xen', ...withGuests, include: [xen], ...group(1, 1) },
+  { name: 'real/tagged', ...withoutGuests, tagsFilter: ['slow || system'], ...group(2, 3) },
   {
     name: 'real/interruptions',
     globalSetup: 'test/scratch.ts',
@@ -73,19 +82,19 @@ const projects = [
     maxConcurrency: 4,
     testTimeout: 120_000,
     hookTimeout: 60_000,
-    ...besideXen,
+    ...group(2, 3),
   },
   {
     name: 'real/containers',
     ...withGuests,
     include: ['test/real/**/*.test.ts'],
     exclude: [xen, ...machines],
-    ...besideXen,
+    ...group(2, 3),
   },
-  { name: 'real/machines', ...withGuests, include: machines, ...withMachines },
+  { name: 'real/machines', ...withGuests, include: machines, ...group(3, 2) },
   // The journeys run two labs at once themselves.
-  { name: 'real/journeys', ...withGuests, include: journeys, maxConcurrency: 2, testTimeout: 5_400_000, ...inTerminal },
-  { name: 'long', ...withGuests, include: ['test/long/**/*.test.ts'], ...withMachines },
+  { name: 'real/journeys', ...withGuests, include: journeys, maxConcurrency: 2, testTimeout: 5_400_000, ...group(4, 1) },
+  { name: 'long', ...withGuests, include: ['test/long/**/*.test.ts'], ...group(3, 2) },
 ];
 
 export default defineConfig({
