@@ -4,16 +4,7 @@ import { pageImports } from './tools/page-imports.ts';
 import { scriptImports } from './tools/script-imports.ts';
 
 /** The slow files. They start first, so that the workers end at about the same time. */
-<<<<<<< HEAD
 const slowest = [
-=======
-const longFiles = [
-  'hosts/ssh(-login)?',
-  'cli/(lab|interrupted|pty|fence-test)',
-  'document/document',
-  'doctor/(causes|fix)',
-  'config/hostile',
->>>>>>> fast
   'real/box',
   'real/kvm-host',
   'cli/lab',
@@ -27,10 +18,6 @@ const longFiles = [
   'hosts/ssh',
   'hosts/ssh-login',
 ];
-<<<<<<< HEAD
-=======
-const long = new RegExp(`test/(${longFiles.join('|')})\\.test\\.ts$`);
->>>>>>> fast
 
 class SlowestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
@@ -93,7 +80,14 @@ const projects = [
   },
   { name: 'real/machines', ...withGuests, include: machines, ...group(3, 2) },
   // The journeys run two labs at once themselves.
-  { name: 'real/journeys', ...withGuests, include: journeys, maxConcurrency: 2, testTimeout: 5_400_000, ...group(4, 1) },
+  {
+    name: 'real/journeys',
+    ...withGuests,
+    include: journeys,
+    maxConcurrency: 2,
+    testTimeout: 5_400_000,
+    ...group(4, 1),
+  },
   { name: 'long', ...withGuests, include: ['test/long/**/*.test.ts'], ...group(3, 2) },
 ];
 

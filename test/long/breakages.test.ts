@@ -2,14 +2,13 @@ import { createHash } from 'node:crypto';
 import { afterAll, beforeEach, test } from 'vitest';
 import { breakableLab, breakages, breakAndRepair, expectWhole } from '../real/breakages.ts';
 import { TouchedLab } from '../real/touched-lab.ts';
+import { seed, showSeedOnFailure, soakSize } from '../soak.ts';
 
 /*
- * Breaks one lab 100 times. Each way comes once, in a random order, before any comes again.
- * LAB_SEED repeats a run, and LAB_BREAKAGES is another number of rounds.
+ * Breaks one lab again and again. Each way comes once, in a random order, before any comes again.
  */
 
-const seed = process.env.LAB_SEED ?? String(Date.now());
-const count = Number(process.env.LAB_BREAKAGES ?? 100);
+const count = soakSize(3, 100);
 const random = (what: string) => createHash('sha256').update(`${seed} ${what}`).digest().readUInt32BE();
 
 const ways = Object.entries(breakages);
@@ -23,6 +22,8 @@ const rounds = Array.from({ length: Math.ceil(count / ways.length) }, (_, pass) 
 const lab = new TouchedLab('breakages', `${breakableLab}setup: { packages: [pcs] }\n`);
 let isWhole = false;
 
+beforeEach(showSeedOnFailure);
+
 // After a round that failed, the next one gets a new lab.
 beforeEach(async () => {
   if (isWhole) return;
@@ -32,7 +33,7 @@ beforeEach(async () => {
 });
 afterAll(() => lab.must('destroy', '--yes'));
 
-test.for(rounds)(`seed ${seed}, round $n: lab up and its hints make the lab whole after $way`, async (round) => {
+test.for(rounds)('round $n: lab up and its hints make the lab whole after $way', async (round) => {
   isWhole = false;
   const seconds = await breakAndRepair(lab, round.breakage, round.victim);
   isWhole = true;

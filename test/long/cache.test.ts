@@ -2,20 +2,20 @@ import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { execa } from 'execa';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { thisMachine } from '../../src/sandbox/machines.ts';
 import { directory, environment } from '../real/lab.ts';
+import { seed, showSeedOnFailure, soakSize } from '../soak.ts';
 
 /*
- * People delete a random part of the cache, and `lab up` succeeds. LAB_ROUNDS says how often (30). The seed is printed,
- * and LAB_SEED repeats a run. The guests are containers, or what LAB_REAL_HYPERVISOR says.
+ * People delete a random part of the cache, and `lab up` succeeds.
+ * The guests are containers, or what LAB_REAL_HYPERVISOR says.
  *
  * A build takes minutes. So quick-mmdebstrap.sh stands for mmdebstrap(1), and all else is real. With LAB_REAL_BUILD=1,
  * mmdebstrap is real, too. The test only removes files, because they are hard links to those in the user's cache.
  */
 
-const rounds = Number(process.env.LAB_ROUNDS ?? 30);
-const seed = Number(process.env.LAB_SEED ?? Date.now() % 1e6);
+const rounds = soakSize(2, 30);
 const hypervisor = process.env.LAB_REAL_HYPERVISOR ?? 'container';
 const cache = join(directory, 'cache/lab');
 
@@ -67,6 +67,8 @@ async function expectWhole(name: string): Promise<void> {
 
 const names = ['first', 'second'];
 
+beforeEach(showSeedOnFailure);
+
 beforeAll(async () => {
   for (const name of names) {
     mkdirSync(join(directory, name));
@@ -76,7 +78,6 @@ beforeAll(async () => {
   // The user's cache gets the images.
   await run('first', [resolve('lab'), 'sandbox', 'up']);
   await run('first', [resolve('lab'), 'destroy', '--yes']);
-  process.stdout.write(`  LAB_SEED=${seed}\n`);
 });
 
 afterAll(async () => {

@@ -1,9 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { FaultyLab } from '../real/faulty/faulty-lab.ts';
+import { soakSize } from '../soak.ts';
 
-/* `lab check` raises no false alarm. LAB_REAL_ROUNDS says how often it checks each resource. */
+/* `lab check` raises no false alarm. */
 
-const rounds = Array.from({ length: Number(process.env.LAB_REAL_ROUNDS ?? 2) }, (_, n) => n + 1);
+const rounds = Array.from({ length: soakSize(1, 10) }, (_, n) => n + 1);
 
 describe.each(['web', 'db'] as const)('the right agent of %s', (resource) => {
   const lab = new FaultyLab(`right-${resource}`, resource);

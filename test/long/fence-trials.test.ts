@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { expectDone, expectNothingToDo, file, isGiven, lab, told } from '../real/lab.ts';
+import { soakSize } from '../soak.ts';
 
 /* box.test.ts has the usual one, and hosts.test.ts those across hosts. */
 
@@ -13,7 +14,7 @@ describe('lab fence-test', () => {
     ['--crash frederick --by panic', 'frederick was fenced'],
     ['--crash frederick --by pause', 'frederick was fenced'],
     ['--crash frederick --by destroy', 'frederick was fenced'],
-    ['--split', 'was fenced'],
+    ...Array.from({ length: soakSize(1, 5) }, () => ['--split', 'frederick was fenced']),
     ['--cut-link ring', 'nobody was fenced, and the cluster stayed quorate and wrote on'],
   ])('%s fences whom it should, and the cluster is whole afterwards', async (options, says) => {
     const run = await lab(['fence-test', '--yes', '--file', file, ...options.split(' ')]);

@@ -3,24 +3,26 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { expectDone, lab, start } from '../real/lab.ts';
+import { seed, showSeedOnFailure, soakSize } from '../soak.ts';
 
 /*
  * Interrupts the first `lab up` on a machine without images at a random moment,
- * while several steps run at the same time. LAB_REAL_FIRST_RUNS says how many first runs there are.
- * Another program reads the cache at the same time. The seed is printed, and LAB_SEED repeats a run.
+ * while several steps run at the same time.
+ * Another program reads the cache at the same time.
  */
-const seed = Number(process.env.LAB_SEED ?? Date.now() % 2 ** 31);
 const plan = fc.sample(
   fc.record({
     by: fc.constantFrom('a mistake in lab.yaml', 'SIGKILL', 'SIGTERM', 'SIGINT SIGINT', 'SIGINT SIGINT SIGINT'),
     after: fc.integer({ min: 1, max: 150 }),
   }),
-  { seed, numRuns: Number(process.env.LAB_REAL_FIRST_RUNS ?? 1) },
+  { seed, numRuns: soakSize(1, 10) },
 );
 
-describe(`the first lab up of a machine (LAB_SEED=${seed})`, () => {
+beforeEach(showSeedOnFailure);
+
+describe(`the first lab up of a machine`, () => {
   it.each(plan)('was ended by $by (signals after $after s), and the next one finishes', async ({ by, after }) => {
     const directory = mkdtempSync(join(tmpdir(), 'labfirst-'));
     const more = { XDG_CACHE_HOME: join(directory, 'cache'), XDG_STATE_HOME: join(directory, 'state') };

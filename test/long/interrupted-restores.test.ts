@@ -4,18 +4,17 @@ import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import fc from 'fast-check';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { boxPaths } from '../../src/sandbox/box/paths.ts';
 import { directory, type Ended, environment, expectDone, lab as run, start } from '../real/lab.ts';
 import { thisMachine } from '../../src/sandbox/machines.ts';
+import { seed, showSeedOnFailure, soakSize } from '../soak.ts';
 
 /*
  * Ends `lab snapshot restore` at random moments: all processes of lab and of its box are killed at once,
  * or the disk becomes full. Afterwards the guest must be as before the restore or as saved.
- * LAB_REAL_KILLS says how often. The seed is printed, and LAB_SEED repeats a run.
  */
-const rounds = Number(process.env.LAB_REAL_KILLS ?? 30);
-const seed = Number(process.env.LAB_SEED ?? Date.now() % 2 ** 31);
+const rounds = soakSize(2, 30);
 const plan = fc.sample(
   fc.record({
     end: fc.constantFrom('all processes are killed', 'all processes are killed', 'the disk becomes full'),
@@ -54,7 +53,9 @@ async function writeLater(): Promise<void> {
 const read = () =>
   inMolly('cat /root/word; dd if=/dev/vdb bs=1M skip=70 count=1 status=none | head -n 1; md5sum --quiet -c /root/sum');
 
-describe.skipIf(userInfo().uid !== 0)(`${rounds} restores that end too early (LAB_SEED=${seed})`, () => {
+beforeEach(showSeedOnFailure);
+
+describe.skipIf(userInfo().uid !== 0)(`${rounds} restores that end too early`, () => {
   let restoreMs = 0;
 
   beforeAll(async () => {

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import fc from 'fast-check';
-import { afterAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { boxPaths } from '../../src/sandbox/box/paths.ts';
 import { thisMachine } from '../../src/sandbox/machines.ts';
 import {
@@ -17,13 +17,12 @@ import {
   spec,
   start,
 } from '../real/lab.ts';
+import { seed, showSeedOnFailure, soakSize } from '../soak.ts';
 
 /*
- * Kills `lab up`, or the whole box, at random moments. LAB_REAL_KILLS says how many times.
- * The seed is printed, and LAB_SEED repeats a run.
+ * Kills `lab up`, or the whole box, at random moments.
  */
-const kills = Number(process.env.LAB_REAL_KILLS ?? 4);
-const seed = Number(process.env.LAB_SEED ?? Date.now() % 2 ** 31);
+const kills = soakSize(4, 100);
 const plan = fc.sample(
   fc.record({ victim: fc.constantFrom('lab up', 'lab up', 'the box'), after: fc.integer({ min: 1, max: 40 }) }),
   { seed, numRuns: kills },
@@ -44,7 +43,9 @@ async function world(): Promise<readonly string[]> {
   return [...(await hostTree()).filter((line) => !(random.test(line) && /^[0-9a-f]{64} /.test(line))), ...inGuests];
 }
 
-describe.skipIf(isGiven)(`lab up with ${kills} kills (LAB_SEED=${seed})`, () => {
+beforeEach(showSeedOnFailure);
+
+describe.skipIf(isGiven)(`lab up with ${kills} kills`, () => {
   let undisturbed: readonly string[];
 
   afterAll(async () => {

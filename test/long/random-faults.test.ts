@@ -3,15 +3,15 @@ import { join, resolve } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { directory as parent, environment } from '../real/lab.ts';
+import { soakSize } from '../soak.ts';
 
 /*
  * `lab fault random` on a small service that stores numbers on the shared disk.
- * LAB_REAL_MINUTES says how long faults begin.
  */
 
 const directory = join(parent, 'ledger');
 const agent = join(directory, 'ledger');
-const duration = `${process.env.LAB_REAL_MINUTES ?? 1}m`;
+const duration = `${soakSize(1, 30)}m`;
 
 const lab = (...args: readonly string[]) =>
   execa(process.execPath, [resolve('dist/lab.js'), ...args], {

@@ -8,15 +8,16 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { isRunning } from '../processes.ts';
 import { directory as parent, environment, expectDone, start } from '../real/lab.ts';
 import { bootSshServer, password } from './ssh-server.ts';
+import { soakSize } from '../soak.ts';
 
 /*
  * The box on a server with systemd, logind and an sshd with PAM: logouts, reboots, passwords, and links that go silent.
- * The tests share one lab, and build on each other. LAB_SILENCES is the number of silent links, by default 20.
+ * The tests share one lab, and build on each other.
  */
 
 const directory = join(parent, 'service');
 const file = join(directory, 'lab.yaml');
-const silences = Number(process.env.LAB_SILENCES ?? 20);
+const silences = soakSize(1, 20);
 const soon = { timeout: 120_000, interval: 500 };
 
 let server: Awaited<ReturnType<typeof bootSshServer>>;

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { isFullSoak } from '../soak.ts';
 import { type Provocation, whileItRuns, withoutCluster } from './causes.ts';
 import { type Ended, file, inGuest, lab, lines, onHost, spec, steps } from './lab.ts';
 
@@ -26,12 +27,8 @@ const told = (run: Ended) =>
     run.stderr.slice(-2000),
   ].join('\n');
 
-/** LAB_REAL_CAUSES: `all`, or a regular expression on `cause: how it is made`; without it a handful of quick ones. */
-const wanted = process.env.LAB_REAL_CAUSES;
-const chosen = (all: readonly Provocation[]) =>
-  all.filter(({ cause, by, quick }) =>
-    wanted === undefined ? quick : wanted === 'all' || new RegExp(wanted).test(`${cause}: ${by}`),
-  );
+/** The sample has the quick causes. */
+const chosen = (all: readonly Provocation[]) => all.filter(({ quick }) => isFullSoak || quick);
 
 /**
  * Tests that make each cause really, one after the other, on a lab that is up:
@@ -40,7 +37,6 @@ const chosen = (all: readonly Provocation[]) =>
 export function theDoctorNamesEachCause(): void {
   const running = chosen(whileItRuns);
   const halted = chosen(withoutCluster);
-  if (running.length + halted.length === 0) throw new Error(`LAB_REAL_CAUSES: no cause matches ${wanted}`);
   const [molly] = spec.guests;
   const pacemaker = (script: string) => inGuest(molly?.name ?? '', script);
   const maintenance = 'crm_attribute --type crm_config --name maintenance-mode';
