@@ -19,9 +19,12 @@ import { environmentIn, lab as command, labThatIsUp, lines, scratch, tree } from
 const open = (cwd: string, options: LabOptions = {}) =>
   openLab({ host: `simulated:${join(cwd, 'world')}`, ...options });
 
-test('a program goes through the life of a lab, which prints nothing, and the program ends by itself', async () => {
-  const cwd = await labThatIsUp();
-  const script = `import { openLab } from '${pathToFileURL(resolve('dist/index.js')).href}';
+test(
+  'a program goes through the life of a lab, which prints nothing, and the program ends by itself',
+  { tags: 'slow' },
+  async () => {
+    const cwd = await labThatIsUp();
+    const script = `import { openLab } from '${pathToFileURL(resolve('dist/index.js')).href}';
     const lab = await openLab({ host: 'simulated:world' });
     await lab.up();
     await lab.fault('power', 'molly');
@@ -31,13 +34,14 @@ test('a program goes through the life of a lab, which prints nothing, and the pr
     await lab.destroy();
     console.log(stdout.trim(), (await lab.status()).guests.map(({ domain }) => domain).join());`;
 
-  const run = await execa(process.execPath, ['--input-type=module', '--eval', script], {
-    cwd,
-    env: environmentIn(cwd),
-  });
+    const run = await execa(process.execPath, ['--input-type=module', '--eval', script], {
+      cwd,
+      env: environmentIn(cwd),
+    });
 
-  expect(run).toMatchObject({ stdout: 'frederick absent,absent', stderr: '' });
-});
+    expect(run).toMatchObject({ stdout: 'frederick absent,absent', stderr: '' });
+  },
+);
 
 test('the plan has the steps of lab up --dry-run --json, and no event has a secret', async () => {
   const cwd = scratch();

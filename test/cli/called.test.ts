@@ -30,7 +30,7 @@ test.each<[string, (cwd: string) => string, string?]>([
     ),
   ],
   ['node', (cwd) => quote(['node', relative(cwd, join(clone, 'dist/lab.js'))])],
-])('hints begin with what was typed: %s', async (_, called) => {
+])('hints begin with what was typed: %s', { tags: 'slow' }, async (_, called) => {
   const cwd = directory();
   const words = called(cwd);
   const run = await execa('sh', ['-c', `${words} ssh molly`], { cwd, env: environmentIn(cwd), reject: false });

@@ -33,7 +33,7 @@ async function onTerminal(
   return { code, screen: screen() };
 }
 
-test('on a terminal, chapters collapse and a summary is left', async () => {
+test('on a terminal, chapters collapse and a summary is left', { tags: 'slow' }, async () => {
   const { code, screen } = await onTerminal(['up', '--host', 'simulated:world'], scratch());
   expect(code).toBe(0);
   expect(screen).toMatch(/9 The cluster/);
@@ -44,6 +44,7 @@ test('on a terminal, chapters collapse and a summary is left', async () => {
 
 test.each(['stty rows 0 cols 0', 'stty cols 0', 'unset TERM', 'export TERM=', 'export TERM=dumb'])(
   'on a terminal after %s, each step has a line',
+  { tags: 'slow' },
   async (before) => {
     const run = await onTerminal(['up', '--only', '0', '--host', 'simulated:world'], scratch(), undefined, before);
     expect(run).toMatchObject({
