@@ -72,7 +72,9 @@ test('a run that loses its lock ends what is under way, and begins nothing', { t
 
 test('ssh passes stdout and exit code through', async () => {
   const cwd = await labThatIsUp();
-  const quorum = await labProcess(['ssh', 'molly', '--host', 'simulated:world', '--', 'corosync-quorumtool', '-s'], { cwd });
+  const quorum = await labProcess(['ssh', 'molly', '--host', 'simulated:world', '--', 'corosync-quorumtool', '-s'], {
+    cwd,
+  });
   expect(quorum).toMatchObject({ code: 0, stdout: expect.stringContaining('Quorate:          Yes') });
   const unknown = await labProcess(['ssh', 'molly', '--host', 'simulated:world', '--', 'nope'], { cwd });
   expect(unknown).toMatchObject({ code: 127 });

@@ -97,6 +97,9 @@ test(
 );
 
 test('lab works if TMPDIR is a directory that the user cannot write, as after su', async () => {
-  const run = await labProcess(['disconnect', '--host', 'ssh://127.0.0.1:1'], { cwd: scratch(), TMPDIR: '/proc/of-another' });
+  const run = await labProcess(['disconnect', '--host', 'ssh://127.0.0.1:1'], {
+    cwd: scratch(),
+    TMPDIR: '/proc/of-another',
+  });
   expect(run.code, run.stderr).toBe(0);
 });
