@@ -1,5 +1,5 @@
 import type { EventEmitter } from 'node:events';
-import { Readable, Writable } from 'node:stream';
+import { Readable, type Stream, Writable } from 'node:stream';
 import type { Command } from 'commander';
 import { vi } from 'vitest';
 import { main, program } from '../../src/cli/main.ts';
@@ -29,11 +29,10 @@ async function callNow(args: readonly string[], { cwd, ...more }: Surroundings):
   if (more.LAB_INTERRUPT?.startsWith('kill')) throw new Error('this would kill the worker; use lab of process.ts');
   const before = { cwd: process.cwd(), env: { ...process.env }, argv: process.argv, umask: process.umask(0o022) };
   const [stdout, stderr] = [recorder(), recorder()];
-  const spies = [
-    vi.spyOn(process, 'stdin', 'get').mockReturnValue(Readable.from([]) as typeof process.stdin),
-    vi.spyOn(process, 'stdout', 'get').mockReturnValue(stdout.stream as typeof process.stdout),
-    vi.spyOn(process, 'stderr', 'get').mockReturnValue(stderr.stream as typeof process.stderr),
-  ];
+  const streams = { stdin: Readable.from([]), stdout: stdout.stream, stderr: stderr.stream };
+  const spies = (['stdin', 'stdout', 'stderr'] as const).map((name) =>
+    vi.spyOn<Record<typeof name, Stream>, typeof name>(process, name, 'get').mockReturnValue(streams[name]),
+  );
   try {
     process.chdir(cwd);
     setEnvironment({ ...environmentIn(cwd), ...more });
@@ -73,6 +72,7 @@ function recorder() {
 
 /** Changes `process.env` in place, because a new object would not reach os.tmpdir() and os.homedir(). */
 function setEnvironment(wanted: NodeJS.ProcessEnv): void {
-  for (const name of Object.keys(process.env)) if (wanted[name] === undefined) delete process.env[name];
+  for (const name of Object.keys(process.env))
+    if (wanted[name] === undefined) Reflect.deleteProperty(process.env, name);
   for (const [name, value] of Object.entries(wanted)) if (value !== undefined) process.env[name] = value;
 }
