@@ -5,14 +5,15 @@ import type { Node } from '../model/step.ts';
 import { gateOf, type Overlay, type Proofs, providersOf, readersFor, type Viewpoint } from './readers.ts';
 
 /** The state of a step or trial in the plan. */
-export type Assessed = { readonly changes: readonly Change[] } & (
+export type Assessed = { readonly changes: readonly Change[] } &
   // The step is up to date. `changes` contains only notes for the user (`note` in model/change.ts).
-  | { readonly is: 'met' }
-  | { readonly is: 'change' }
-  // lab cannot check the step before `waitsFor` is done. `changes` are the changes that are certain already.
-  | { readonly is: 'later'; readonly waitsFor: string; readonly says: string; readonly hint?: string }
-  | { readonly is: 'failed'; readonly error: unknown }
-);
+  (
+    | { readonly is: 'met' }
+    | { readonly is: 'change' }
+    // lab cannot check the step before `waitsFor` is done. `changes` are the changes that are certain already.
+    | { readonly is: 'later'; readonly waitsFor: string; readonly says: string; readonly hint?: string }
+    | { readonly is: 'failed'; readonly error: unknown }
+  );
 
 export type Plan = ReadonlyMap<Node, Assessed>;
 

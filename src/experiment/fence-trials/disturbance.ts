@@ -46,7 +46,7 @@ export function rolesIn(lab: Lab, wanted = lab.guests[0]?.name): { victim: Guest
 export function sayDelay(lab: LabOfNodes, { victim, loses }: Disturbance): string | undefined {
   const { cluster, fencing } = driversFor(lab);
   const [agent] = fencing.agents(lab);
-  if (!agent || !victim || loses !== victim.name) return undefined;
+  if (!victim || loses !== victim.name) return undefined;
   const seconds = cluster.fenceDelay?.(lab, agent, victim) ?? 0;
   if (seconds === 0) return undefined;
   return `${victim.name}'s device waits ${seconds} s on purpose, so that ${victim.name} wins a split`;
