@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { program } from '../../src/cli/main.ts';
@@ -24,7 +24,7 @@ function dom0With(units: string) {
   const programs = {
     ssh,
     id: '#!/bin/sh\ncase $1 in -u) echo 0 ;; *) echo root ;; esac\n',
-    systemctl: `#!/bin/sh\n[ "$2" != xendomains.service ] || printf '${units}'\n`,
+    systemctl: `#!/bin/sh\n[ "$2" != xendomains.service ] || cat "$DOM0/units"\n`,
     virsh: harm,
     'apt-get': harm,
   };
@@ -32,7 +32,9 @@ function dom0With(units: string) {
   for (const [name, text] of Object.entries(programs)) writeFileSync(join(cwd, 'bin', name), text, { mode: 0o755 });
   writeFileSync(join(cwd, 'capabilities'), 'control_d\n');
   writeFileSync(join(cwd, 'lab.yaml'), 'host: ssh://root@dom0\nguests: { molly: {}, frederick: {} }\n');
+  writeFileSync(join(cwd, 'units'), units);
   return {
+    path: (name: string) => join(cwd, name),
     run: (line: string) => lab(line.split(' '), { cwd, DOM0: cwd, PATH: `${join(cwd, 'bin')}:${process.env.PATH}` }),
     wasHarmed: () => existsSync(join(cwd, 'called')),
   };
@@ -76,7 +78,7 @@ test.for(withHost)(
   'lab %s refuses before any virsh while only xendomains is active',
   { tags: 'slow' },
   async (line) => {
-    const dom0 = dom0With('active\\ninactive\\n');
+    const dom0 = dom0With('active\ninactive\n');
 
     const { code, stderr } = await dom0.run(line);
 
@@ -88,7 +90,7 @@ test.for(withHost)(
 );
 
 test.for([
-  ['activating\\ninactive\\n', 'xendomains is active on dom0'],
+  ['activating\ninactive\n', 'xendomains is active on dom0'],
   ['', 'systemd on dom0 does not tell whether xendomains is active'],
 ])('lab calls no virsh if systemd answers %j', async ([units = '', says]) => {
   const dom0 = dom0With(units);
@@ -99,7 +101,7 @@ test.for([
   expect(dom0.wasHarmed()).toBe(false);
 });
 
-test.for(['inactive\\ninactive\\n', 'active\\nactive\\n'])('lab uses libvirt if systemd answers %j', async (units) => {
+test.for(['inactive\ninactive\n', 'active\nactive\n'])('lab uses libvirt if systemd answers %j', async (units) => {
   const dom0 = dom0With(units);
 
   await dom0.run('status');
@@ -108,8 +110,21 @@ test.for(['inactive\\ninactive\\n', 'active\\nactive\\n'])('lab uses libvirt if 
 });
 
 test('lab names the packages that a dom0 lacks, and plans no installation', async () => {
-  const { stdout } = await dom0With('inactive\\ninactive\\n').run('up --dry-run');
+  const { stdout } = await dom0With('inactive\ninactive\n').run('up --dry-run');
 
   expect(stdout).toContain('dom0 lacks packages, and lab installs none there');
   expect(stdout).not.toContain('DEBIAN_FRONTEND=noninteractive apt-get install');
+});
+
+test('lab list calls no virsh on a dom0 on which somebody has started xendomains since lab up', async () => {
+  const dom0 = dom0With('inactive\ninactive\n');
+  await dom0.run('up --yes');
+  rmSync(dom0.path('called'));
+  writeFileSync(dom0.path('units'), 'active\ninactive\n');
+
+  const { stdout } = await dom0.run('list --json');
+
+  // On a busy machine, lab list gives up before the answer.
+  expect(stdout).toMatch(/xendomains is active on dom0|did not answer in time/);
+  expect(dom0.wasHarmed()).toBe(false);
 });

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -38,7 +39,7 @@ describe('a guest that was really fenced is brought back in', { timeout: 60_000 
   test('--real frederick --off --direct', () => fencesFrederick('--real frederick --off --direct'));
 
   // With --split, the first guest must live, because its fencing waits.
-  test.each(['--crash frederick', '--split'])('%s', { tags: 'slow' }, fencesFrederick);
+  test.each(['--crash frederick', '--split'])('%s', fencesFrederick);
 
   test('with --json, the last line has the verdict and the times', async () => {
     const run = await lab(['fence-test', '--real', 'frederick', '--yes', '--json', ...on], { cwd });

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { existsSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -7,7 +8,7 @@ import { lab as labProcess, labThatIsUp, lines, scratch, start, tree } from './p
 
 // A lab whose run is not the only one, or is broken off; and one that goes down, and goes.
 
-test('a second run is kept out with 4 and told by whom; status and dry-run are not', { tags: 'slow' }, async () => {
+test('a second run is kept out with 4 and told by whom; status and dry-run are not', async () => {
   const cwd = scratch();
   const first = start(['up', '--host', 'simulated:world'], { cwd });
   await new Promise<void>((resolve) => first.child.stdout.once('data', () => resolve()));
@@ -55,7 +56,7 @@ test('Ctrl-C ends with 130, and up goes on', async () => {
   expect(lines(rest.stdout).at(-1)).toMatchObject({ failed: 0 });
 });
 
-test('a run that loses its lock ends what is under way, and begins nothing', { tags: 'slow' }, async () => {
+test('a run that loses its lock ends what is under way, and begins nothing', async () => {
   const cwd = scratch();
   const { child, ended } = start(['up', '--json', '--host', 'simulated:world'], { cwd });
   await new Promise<void>((resolve) => child.stdout.once('data', () => resolve()));
@@ -80,7 +81,7 @@ test('ssh passes stdout and exit code through', async () => {
   expect(unknown).toMatchObject({ code: 127 });
 });
 
-test('down, up again; destroy asks, and leaves what is not ours', { tags: 'slow' }, async () => {
+test('down, up again; destroy asks, and leaves what is not ours', async () => {
   const cwd = await labThatIsUp();
   const at = ['--host', 'simulated:world'];
   expect((await lab(['down', ...at], { cwd })).code).toBe(0);

@@ -13,7 +13,7 @@ const essence = ({ id, changes }: Line) => [
   changes.filter((change) => change.is !== 'act' && change.is !== 'wait').map(({ diff: _, ...change }) => change),
 ];
 
-test('a dry-run touches nothing, and shows what up then does', async () => {
+test('a dry-run touches nothing, and shows what up then does', { tags: 'slow' }, async () => {
   const cwd = scratch();
   const world = `simulated:${join(cwd, 'world')}`;
   await lab(['status', '--host', world], { cwd }); // makes the fresh dom0
@@ -32,7 +32,7 @@ test('a dry-run touches nothing, and shows what up then does', async () => {
   for (const line of exact) expect(essence(made.get(line.id) as Line)).toEqual(essence(line));
 });
 
-test('the lines of --json are those of the contract', async () => {
+test('the lines of --json are those of the contract', { tags: 'slow' }, async () => {
   const cwd = scratch();
   const run = await lab(['up', '--json', '--host', 'simulated:world'], { cwd });
   const all = lines(run.stdout);

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { once } from 'node:events';
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -28,7 +29,7 @@ test.each([
     'ssh-config',
   ],
   ...['copy here molly:there', 'inventory', 'console molly', 'down', 'destroy --yes', 'snapshot list'],
-])('lab %s names the host while it waits for the first answer', { tags: 'slow' }, async (command) => {
+])('lab %s names the host while it waits for the first answer', async (command) => {
   const cwd = scratch();
   writeFileSync(join(cwd, 'ssh'), '#!/bin/sh\nexec cat > /dev/null\n', { mode: 0o755 });
   const args = [...command.split(' '), '--host', 'ssh://root@ayanami'];

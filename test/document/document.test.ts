@@ -11,7 +11,7 @@ import type { State } from '../simulator/host/state.ts';
 const file = resolve('examples/document.yaml');
 const on = ['--host', 'simulated:world'];
 
-test('the dry-run reads like the cookbook', async () => {
+test('the dry-run reads like the cookbook', { tags: 'slow' }, async () => {
   const run = await lab(['up', '--dry-run', '--file', file, ...on], { cwd: scratch() });
   expect(run.code, run.stderr + run.stdout).toBe(0);
   const text = run.stdout

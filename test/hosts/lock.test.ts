@@ -99,20 +99,25 @@ test('looks that are broken off leave it, and end with it', async () => {
   await expect.poll(() => isAt('endless'), { timeout: 60_000 }).toBe(false);
 });
 
-test('what a killed run began is waited for, and who looks meanwhile waits too', async () => {
-  fs.mkdirSync(at('run'));
-  const before = execa('flock', ['-s', at('run/lab.lock.work'), 'tail', '-f', at('endless')], { reject: false });
-  await expect.poll(() => isAt('endless'), { timeout: 60_000 }).toBe(true);
-  const [hosts, said] = [open(), [] as string[]];
-  const taken = lock(hosts, said);
-  const look = hosts.host('dom0').readFile(at('run/lab.lock'));
-  await expect.poll(() => said, { timeout: 60_000 }).toHaveLength(1);
-  expect(said[0]).toContain('one of its commands still runs on dom0');
-  process.kill(Number(tail()), 'SIGTERM');
-  await before;
-  await taken;
-  expect(await look).toEqual(Buffer.from('me, since noon'));
-}, 120_000);
+test(
+  'what a killed run began is waited for, and who looks meanwhile waits too',
+  { tags: 'slow' },
+  async () => {
+    fs.mkdirSync(at('run'));
+    const before = execa('flock', ['-s', at('run/lab.lock.work'), 'tail', '-f', at('endless')], { reject: false });
+    await expect.poll(() => isAt('endless'), { timeout: 60_000 }).toBe(true);
+    const [hosts, said] = [open(), [] as string[]];
+    const taken = lock(hosts, said);
+    const look = hosts.host('dom0').readFile(at('run/lab.lock'));
+    await expect.poll(() => said, { timeout: 60_000 }).toHaveLength(1);
+    expect(said[0]).toContain('one of its commands still runs on dom0');
+    process.kill(Number(tail()), 'SIGTERM');
+    await before;
+    await taken;
+    expect(await look).toEqual(Buffer.from('me, since noon'));
+  },
+  120_000,
+);
 
 test('the next run does not wait for a daemon that a command started', async () => {
   const first = open();
@@ -128,18 +133,23 @@ test('the next run does not wait for a daemon that a command started', async () 
   process.kill(Number(daemon), 'SIGTERM');
 });
 
-test('the next run waits for a command that was stopped and has not ended yet', async () => {
-  const [first, said] = [open(), [] as string[]];
-  const taken = await lock(first);
-  const stopped = first.host('dom0').run(['sh', '-c', `trap '' TERM; tail -f "$0"; true`, at('endless')]);
-  await expect.poll(tail, { timeout: 60_000 }).toBeDefined();
-  first.kill();
-  await taken.release();
-  const next = lock(open(), said);
-  await expect.poll(() => said, { timeout: 60_000 }).toHaveLength(1);
-  process.kill(Number(tail()), 'SIGKILL');
-  await Promise.all([stopped, next]);
-}, 120_000);
+test(
+  'the next run waits for a command that was stopped and has not ended yet',
+  { tags: 'slow' },
+  async () => {
+    const [first, said] = [open(), [] as string[]];
+    const taken = await lock(first);
+    const stopped = first.host('dom0').run(['sh', '-c', `trap '' TERM; tail -f "$0"; true`, at('endless')]);
+    await expect.poll(tail, { timeout: 60_000 }).toBeDefined();
+    first.kill();
+    await taken.release();
+    const next = lock(open(), said);
+    await expect.poll(() => said, { timeout: 60_000 }).toHaveLength(1);
+    process.kill(Number(tail()), 'SIGKILL');
+    await Promise.all([stopped, next]);
+  },
+  120_000,
+);
 
 /** A run behind a network, whose lock ends after so many seconds without a line on stdin. */
 async function remoteHolder(silence: number) {
@@ -149,7 +159,7 @@ async function remoteHolder(silence: number) {
   return { holder };
 }
 
-test('the next run waits for the lock of a run that has gone silent', async () => {
+test('the next run waits for the lock of a run that has gone silent', { tags: 'slow' }, async () => {
   const { holder } = await remoteHolder(3);
   await lock(open());
   expect(fs.readFileSync(at('run/lab.lock'), 'utf8')).toBe('me, since noon');

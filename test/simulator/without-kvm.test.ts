@@ -1,3 +1,4 @@
+// @module-tag slow
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { onHost } from '../../src/config/lab.ts';
@@ -128,7 +129,7 @@ test.each<readonly [string, (world: TestWorld) => void]>([
   ['LAB_ACCEL=tcg is set', () => void vi.stubEnv('LAB_ACCEL', 'tcg')],
   ['/dev/kvm is gone', ({ at }) => rmSync(at('dom0', 'dev/kvm'))],
   ['KVM starts no kernel', breakKvm],
-])('corosync.conf stays the same if %s at the next start', { tags: 'slow' }, async (_, change) => {
+])('corosync.conf stays the same if %s at the next start', async (_, change) => {
   const read = () =>
     readLab('hypervisor: kvm\nguests: {molly: {}, frederick: {}}\nimage: {size: 1G}\nstorage: none', 'lab.yaml');
   const world = await hostWithKvm(read());
