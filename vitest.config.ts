@@ -31,9 +31,11 @@ class SlowestFirst extends BaseSequencer {
 const plugins = [scriptImports, pageImports];
 
 const journeys = ['test/journeys/journeys.test.ts', 'test/journeys/github-actions.test.ts'];
-const xen = 'test/real/xen.test.ts';
+const xen = 'test/long/xen.test.ts';
 /** The files whose guests are emulated machines. */
-const machines = ['box', 'kvm-host', 'kvm-without-kernels', 'other-machine'].map((name) => `test/real/${name}.test.ts`);
+const machines = ['box', 'dom0', 'kvm-host', 'kvm-without-kernels', 'other-machine'].map(
+  (name) => `test/real/${name}.test.ts`,
+);
 
 /** The files that need no guests. A tag of a test decides whether `npm test` or `npm run test:real` runs it. */
 const withoutGuests = {
@@ -58,9 +60,7 @@ const group = (groupOrder: number, maxWorkers: number) => ({ sequence: { groupOr
 const projects = [
   // More workers than the two cores of a small machine, because many tests wait for a simulated boot.
   { name: 'fast', ...withoutGuests, tagsFilter: ['!slow && !system'], maxWorkers: 3 },
-  // The emulated dom0 needs both processors. Beside other work, it takes three times as long.
-  { name: 'real/xen', ...withGuests, include: [xen], ...group(1, 1) },
-  { name: 'real/tagged', ...withoutGuests, tagsFilter: ['slow || system'], ...group(2, 3) },
+  { name: 'real/tagged', ...withoutGuests, tagsFilter: ['slow || system'], ...group(1, 3) },
   {
     name: 'real/interruptions',
     globalSetup: 'test/scratch.ts',
@@ -69,16 +69,16 @@ const projects = [
     maxConcurrency: 4,
     testTimeout: 120_000,
     hookTimeout: 60_000,
-    ...group(2, 3),
+    ...group(1, 3),
   },
   {
     name: 'real/containers',
     ...withGuests,
     include: ['test/real/**/*.test.ts'],
-    exclude: [xen, ...machines],
-    ...group(2, 3),
+    exclude: machines,
+    ...group(1, 3),
   },
-  { name: 'real/machines', ...withGuests, include: machines, ...group(3, 2) },
+  { name: 'real/machines', ...withGuests, include: machines, ...group(2, 2) },
   // The journeys run two labs at once themselves.
   {
     name: 'real/journeys',
@@ -86,9 +86,11 @@ const projects = [
     include: journeys,
     maxConcurrency: 2,
     testTimeout: 5_400_000,
-    ...group(4, 1),
+    ...group(3, 1),
   },
-  { name: 'long', ...withGuests, include: ['test/long/**/*.test.ts'], ...group(3, 2) },
+  { name: 'long', ...withGuests, include: ['test/long/**/*.test.ts'], exclude: [xen], ...group(2, 2) },
+  // Xen's guests are emulated twice. Beside other labs, libxl gives up before their network cards are ready.
+  { name: 'xen', ...withGuests, include: [xen], ...group(4, 1) },
 ];
 
 export default defineConfig({

@@ -80,7 +80,7 @@ function addStart(recipe: Recipe, lab: LabOfNodes, how: StartSteps, after: reado
   const { membership, quorum, watchdog, quorumDaemon, manager, inGroups } = how;
   const first = firstGuest(lab).name;
 
-  // Give new containers the cluster properties (src/drivers/clusters/pacemaker/first-cib.ts).
+  // Give new nodes their first cluster properties (src/drivers/clusters/pacemaker/start.ts).
   const prepared = recipe.addOnEach(lab.guests, '9.first-cib', after, how.firstConfiguration);
 
   // "Start the cluster software in the Xen guests."

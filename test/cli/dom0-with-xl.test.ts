@@ -7,7 +7,7 @@ import { scratch } from './process.ts';
 
 /*
  * A Debian dom0 whose guests belong to xendomains. Any virsh there starts libvirtd, and systemd then stops these
- * guests. The dom0 of this file is this machine with a few fake programs. xen.test.ts has a real one.
+ * guests. The dom0 of this file is this machine with a few fake programs. real/dom0.test.ts has a real one.
  */
 
 /** Runs everything on this machine, with the two files of a dom0 in the directory of the test. */

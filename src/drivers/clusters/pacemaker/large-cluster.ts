@@ -9,11 +9,19 @@ import { allOnline } from './crm-mon.ts';
 
 export const isLarge = ({ guests }: Lab): boolean => guests.length > largeAbove;
 
+/** The dc-deadtime of `cibFile`: how long a node waits for the controller before it begins an election. */
+export const shortDeadtime = '250ms';
+
 /**
- * Values of dc-deadtime: how long a node looks for a controller before it begins an election. `cibFile` has `small`.
- * A large cluster gets `large`.
+ * The dc-deadtime of a lab whose controller cannot answer within `shortDeadtime`. Its nodes would then elect for ever.
+ * Guests in a virtual host get the 20 s of Pacemaker, because they may be emulated twice.
+ * @returns undefined if the short time is enough
  */
-export const deadtime = { small: '250ms', large: ({ guests }: Lab) => `${guests.length}s` };
+export function longDeadtime(lab: Lab): string | undefined {
+  const isNested = lab.machine !== undefined && lab.firstHost.isVirtualInSandbox === true;
+  const seconds = Math.max(isLarge(lab) ? lab.guests.length : 0, isNested ? 20 : 0);
+  return seconds > 0 ? `${seconds}s` : undefined;
+}
 
 /**
  * How a large cluster starts: first the controller, then the other nodes in groups. An election among 32 nodes takes a
@@ -33,15 +41,15 @@ export const groupSteps = (lab: Lab): GroupSteps => ({
 });
 
 function deadtimeInCluster(slot: Slot, lab: Lab): Step {
-  const update = command(['crm_attribute', '--name', 'dc-deadtime', '--update', deadtime.large(lab)]);
+  const update = command(['crm_attribute', '--name', 'dc-deadtime', '--update', longDeadtime(lab) ?? shortDeadtime]);
   return step({ ...slot, title: `Set dc-deadtime on ${slot.on}`, foreseen: [update] }, async ({ host }) =>
-    property(valuesIn(await readCib(host)), 'dc-deadtime') === deadtime.small ? [update] : [],
+    property(valuesIn(await readCib(host)), 'dc-deadtime') === shortDeadtime ? [update] : [],
   );
 }
 
 /** A new node uses its own file until it has joined. Pacemaker writes the file anew when it starts. */
-function deadtimeInFile(slot: Slot, lab: Lab): Step {
-  const update = command(['sed', '-i', `s/"${deadtime.small}"/"${deadtime.large(lab)}"/`, cibFile.path]);
+export function deadtimeInFile(slot: Slot, lab: Lab): Step {
+  const update = command(['sed', '-i', `s/"${shortDeadtime}"/"${longDeadtime(lab) ?? shortDeadtime}"/`, cibFile.path]);
   return step({ ...slot, title: `Set dc-deadtime on ${slot.on}`, foreseen: [update] }, async ({ host }) =>
     textOf(await host.readFile(cibFile.path))?.trim() === cibFile.text ? [update] : [],
   );

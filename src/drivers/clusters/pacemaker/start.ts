@@ -9,7 +9,7 @@ import { allOnline } from './crm-mon.ts';
 import { fencerKnows } from './fencer.ts';
 import { fencingConfigured, fencingStarted } from './fencing-steps.ts';
 import { firstCib } from './first-cib.ts';
-import { groupSteps, isLarge } from './large-cluster.ts';
+import { deadtimeInFile, groupSteps, isLarge, longDeadtime } from './large-cluster.ts';
 import { formerForgotten, nodesTold } from './nodes.ts';
 import { makeSbdDisk, sbdWatches } from './quorum-disk.ts';
 import { missingQuorum } from './quorum.ts';
@@ -25,7 +25,7 @@ export function startSteps(lab: Lab, agents: readonly FenceAgent[]): StartSteps 
     nodeList: (slot) => nodesTold(slot, lab),
     journals: storage && ((slot) => journalsFor(slot, lab, storage, 'skip')),
     quorumDisk: tieBreaker && ((slot) => makeSbdDisk(slot, lab, tieBreaker)),
-    firstConfiguration: isQuick ? (slot) => firstCib(slot, lab, agents) : undefined,
+    firstConfiguration: firstConfiguration(lab, agents),
     membership: unitStarted('corosync'),
     quorum: { name: 'quorate', how: (slot) => (isQuick ? quorateIfRunning : quorate)(slot, lab) },
     watchdog: tieBreaker && { name: 'sbd-watches', how: (slot) => sbdWatches(slot, tieBreaker) },
@@ -37,6 +37,13 @@ export function startSteps(lab: Lab, agents: readonly FenceAgent[]): StartSteps 
     fencing: (slot) => fencingConfigured(slot, lab, agents),
     fencingStarted: (slot) => fencingStarted(slot, lab, agents),
   };
+}
+
+/** What a new node gets before its first start. A large cluster gets it later, while it starts in groups. */
+function firstConfiguration(lab: Lab, agents: readonly FenceAgent[]): StartSteps['firstConfiguration'] {
+  if (isLarge(lab)) return undefined;
+  if (longDeadtime(lab)) return (slot) => deadtimeInFile(slot, lab);
+  return lab.firstHost.sharesKernel ? (slot) => firstCib(slot, lab, agents) : undefined;
 }
 
 const quorumSettles = ({ on }: Slot) => ({

@@ -5,7 +5,7 @@ import { textOf } from '../../../model/change.ts';
 import { BadInput, type Complaint, placeAt } from '../../../model/errors.ts';
 import type { FenceAgent } from '../../fencing/fencing-driver.ts';
 import { elementsIn, isFalse, within } from './cib.ts';
-import { deadtime, isLarge } from './large-cluster.ts';
+import { longDeadtime, shortDeadtime } from './large-cluster.ts';
 import { fenceDeviceOf, replacement, setsOfReplaced, whyOutside } from './users-devices.ts';
 import { storageIds, wantedFencing, wantedStorage } from './wanted-resources.ts';
 
@@ -92,7 +92,7 @@ export function usersConfiguration(lab: Lab, agents: readonly FenceAgent[], resu
     // With this property, Pacemaker ends on each node on which sbd does not run.
     if (name === 'stonith-watchdog-timeout' && !lab.cluster.tieBreaker) return undefined;
     // A file that was exported from a small cluster has a dc-deadtime that lab changes in a large one.
-    if (isLarge(lab) && name === 'dc-deadtime' && value === deadtime.small) return undefined;
+    if (longDeadtime(lab) && name === 'dc-deadtime' && value === shortDeadtime) return undefined;
     const complain = (message: string, hint?: string) =>
       complaints.push({ place: result === undefined ? placeAt(text, at.start, file) : { file }, message, hint });
     const stranger = Object.values(at.attributes).find((one) => strangers.includes(one));

@@ -31,7 +31,7 @@ import {
   hasEverFenced,
   sayFenced,
 } from './fenced-guests.ts';
-import { deadtime, isLarge } from './large-cluster.ts';
+import { longDeadtime } from './large-cluster.ts';
 import { type UsersCommands, usersCommands } from './users-commands.ts';
 import { fileNameOf, isXml, usersConfiguration, usersText } from './users-file.ts';
 import { configurationOfLab } from './wanted-resources.ts';
@@ -59,8 +59,8 @@ export function resourceSteps(lab: Lab, agents: readonly FenceAgent[]): Resource
   // An empty file removes what the last one had.
   const xml = text.trim() === '' ? '<configuration/>' : isXml(text) && usersConfiguration(lab, agents);
   const atFirstStart = cibFile.text.replace(/^[^]*(?=<configuration>)|<status\/>[^]*/g, '');
-  const ofLarge = configuration({ 'dc-deadtime': isLarge(lab) ? deadtime.large(lab) : undefined });
-  const defaults = combinedConfiguration(atFirstStart, ofLarge, configurationOfLab(lab, agents));
+  const ofSlowLab = configuration({ 'dc-deadtime': longDeadtime(lab) });
+  const defaults = combinedConfiguration(atFirstStart, ofSlowLab, configurationOfLab(lab, agents));
   const file: UsersFile = {
     lab,
     source: xml || usersCommands(lab, agents),

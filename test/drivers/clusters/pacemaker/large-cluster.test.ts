@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { longDeadtime } from '../../../../src/drivers/clusters/pacemaker/large-cluster.ts';
 import { readLab } from '../../../../src/drivers/read-lab.ts';
 import { theCluster } from '../../../../recipes/9-the-cluster.ts';
 import { nodesOnly } from '../../../../src/config/nodes.ts';
@@ -23,4 +24,19 @@ test.each([
   [32, { '9.deadtime-n1': 15, '9.online-16': 4, '9.online-20': 4, '9.online-24': 4, '9.online-28': 4 }],
 ])('%i nodes start in groups, and each group waits for the one before', (nodes, groups) => {
   expect(groupsOf(nodes)).toEqual({ '9.quorate': 1, ...groups });
+});
+
+test.each([
+  ['hypervisor: xen\nhost: sandbox\nguests: 2', '20s'],
+  ['hypervisor: xen\nhost: sandbox\nguests: 9', '20s'],
+  ['hypervisor: xen\nhost: ssh://root@dom0\nguests: 2', undefined],
+  ['hypervisor: kvm\nhost: sandbox\nguests: 2', undefined],
+  ['hypervisor: container\nguests: 9', '9s'],
+])('only a slow cluster has a long dc-deadtime, which its nodes get before they start: %j', (yaml, time) => {
+  const lab = nodesOnly(readLab(yaml, 'lab.yaml'));
+
+  const titles = theCluster(lab, []).nodes.map(({ title }) => title);
+
+  expect(longDeadtime(lab)).toBe(time);
+  expect(titles.includes('Set dc-deadtime on node2')).toBe(time !== undefined);
 });

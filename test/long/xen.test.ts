@@ -1,13 +1,8 @@
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { rmSync } from 'node:fs';
 import { afterAll, describe, expect, it, vi } from 'vitest';
-import { boxPaths } from '../../src/sandbox/box/paths.ts';
-import { thisMachine } from '../../src/sandbox/machines.ts';
-import { proxyIntoBox } from '../../src/sandbox/box/reach.ts';
-import { dom0Address, dom0Key } from '../../src/sandbox/dom0/image.ts';
+import { withDom0 } from '../real/dom0.ts';
 import {
   directory,
-  environment,
   expectDone,
   expectNothingToDo,
   file,
@@ -15,41 +10,14 @@ import {
   inGuest,
   isGiven,
   lab,
-  name,
   onHost,
   told,
   virsh,
-} from './lab.ts';
+} from '../real/lab.ts';
 
 vi.hoisted(() => {
   process.env.LAB_REAL_HYPERVISOR = 'xen';
 });
-
-/** The environment in which ssh reaches this dom0 as `dom0`, like a Xen host of the user. */
-function withDom0(): NodeJS.ProcessEnv {
-  const box = boxPaths(name, thisMachine(environment));
-  const key = join(box.changes, dom0Key);
-  const [config, knownHosts] = [join(directory, 'ssh_config'), join(directory, 'known_hosts')];
-  writeFileSync(knownHosts, `dom0 ${readFileSync(`${key}.pub`, 'utf8')}`);
-  writeFileSync(
-    config,
-    'Host dom0\n' +
-      `HostName ${dom0Address}\n` +
-      'HostKeyAlias dom0\n' +
-      `IdentityFile ${key}\n` +
-      `UserKnownHostsFile ${knownHosts}\n` +
-      `ProxyCommand ${proxyIntoBox(box)}\n`,
-  );
-  mkdirSync(join(directory, 'bin'), { recursive: true });
-  writeFileSync(join(directory, 'bin/ssh'), `#!/bin/sh\nexec /usr/bin/ssh -F ${config} "$@"\n`, { mode: 0o755 });
-  return { PATH: `${join(directory, 'bin')}:${process.env.PATH}` };
-}
-
-/** Starts a guest that is not lab's. It stays paused, so that it takes no processor time. */
-const startMail = `xl create -p /dev/null 'name="mail"' memory=128 'kernel="/boot/vmlinuz"'`;
-
-/** Prints the id of that guest if it exists, and the states of xendomains and libvirtd. */
-const stateOfXl = 'xl domid mail; systemctl is-active xendomains libvirtd || true';
 
 const up = ['up', '--yes', '--file', file];
 
@@ -68,29 +36,6 @@ describe.skipIf(isGiven)('a lab on a real Xen dom0', () => {
     expectDone(run);
     told('sandbox up', run);
     expect(await onHost('cat /proc/xen/capabilities')).toContain('control_d');
-  });
-
-  it('refuses while xendomains is active, and the guest of xl runs on', async () => {
-    await onHost(`systemctl start xendomains && ${startMail}`);
-    const before = await onHost(stateOfXl);
-    expect(before).toMatch(/^\d+\nactive\ninactive\n$/);
-
-    // dom0-with-xl.test.ts goes through all commands.
-    for (const command of ['up --dry-run', 'up --yes']) {
-      const run = await lab([...command.split(' '), '--file', file, '--host', 'ssh://root@dom0'], withDom0());
-      expect(run.stderr, command).toContain('xendomains is active on dom0, and libvirtd is not');
-    }
-
-    expect(await onHost(stateOfXl)).toBe(before);
-  });
-
-  it('has a reason for that: one virsh stops xendomains', async () => {
-    // xendomains would wait five minutes for a paused guest.
-    await onHost('xl destroy mail');
-
-    await onHost(`${virsh} list`);
-
-    expect(await onHost(stateOfXl)).toBe('inactive\nactive\n');
     untouched = await hostTree();
   });
 
