@@ -101,7 +101,7 @@ test('looks that are broken off leave it, and end with it', async () => {
 
 test(
   'what a killed run began is waited for, and who looks meanwhile waits too',
-  { tags: 'slow' },
+  { tags: 'slow', timeout: 120_000 },
   async () => {
     fs.mkdirSync(at('run'));
     const before = execa('flock', ['-s', at('run/lab.lock.work'), 'tail', '-f', at('endless')], { reject: false });
@@ -116,7 +116,6 @@ test(
     await taken;
     expect(await look).toEqual(Buffer.from('me, since noon'));
   },
-  120_000,
 );
 
 test('the next run does not wait for a daemon that a command started', async () => {
@@ -135,7 +134,7 @@ test('the next run does not wait for a daemon that a command started', async () 
 
 test(
   'the next run waits for a command that was stopped and has not ended yet',
-  { tags: 'slow' },
+  { tags: 'slow', timeout: 120_000 },
   async () => {
     const [first, said] = [open(), [] as string[]];
     const taken = await lock(first);
@@ -148,7 +147,6 @@ test(
     process.kill(Number(tail()), 'SIGKILL');
     await Promise.all([stopped, next]);
   },
-  120_000,
 );
 
 /** A run behind a network, whose lock ends after so many seconds without a line on stdin. */

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { longDeadtime } from '../../../../src/drivers/clusters/pacemaker/large-cluster.ts';
 import { readLab } from '../../../../src/drivers/read-lab.ts';
+import { thisMachine } from '../../../../src/sandbox/machines.ts';
 import { theCluster } from '../../../../recipes/9-the-cluster.ts';
 import { nodesOnly } from '../../../../src/config/nodes.ts';
 
@@ -33,7 +34,8 @@ test.each([
   ['hypervisor: kvm\nhost: sandbox\nguests: 2', undefined],
   ['hypervisor: container\nguests: 9', '9s'],
 ])('only a slow cluster has a long dc-deadtime, which its nodes get before they start: %j', (yaml, time) => {
-  const lab = nodesOnly(readLab(yaml, 'lab.yaml'));
+  const machine = yaml.includes('ssh://') ? undefined : thisMachine();
+  const lab = nodesOnly({ ...readLab(yaml, 'lab.yaml'), machine });
 
   const titles = theCluster(lab, []).nodes.map(({ title }) => title);
 
