@@ -27,12 +27,11 @@ export function sharedDisk({ directory, guests, host, survivor, timeoutMs, onWor
   return {
     layer: 'shared disk',
     async prepare() {
-      const write = async (name: string) => {
+      for (const name of guests) {
         await host(name).writeFile(fileOf(name), word, 0o600);
         // Without sync, the file could be lost when the guest loses its power.
         await mustRun(host(name), ['sync']);
-      };
-      await Promise.all(guests.map(write));
+      }
     },
     async meanwhile() {
       const reader = host(survivor());
