@@ -6,6 +6,9 @@ import { scriptImports } from './tools/script-imports.ts';
 /** The slow files. They start first, so that the workers end at about the same time. */
 const slowest = [
   'real/box',
+  'real/check',
+  'real/container',
+  'real/pacemaker',
   'real/kvm-host',
   'cli/lab',
   'cli/interrupted',
