@@ -1,9 +1,10 @@
-import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { program } from '../../src/cli/main.ts';
+import { pathOfLabNote, writeNote } from '../../src/labs/notes.ts';
 import { lab } from './in-process.ts';
-import { scratch } from './process.ts';
+import { environmentIn, scratch } from './process.ts';
 
 /*
  * A Debian dom0 whose guests belong to xendomains. Any virsh there starts libvirtd, and systemd then stops these
@@ -34,7 +35,7 @@ function dom0With(units: string) {
   writeFileSync(join(cwd, 'lab.yaml'), 'host: ssh://root@dom0\nguests: { molly: {}, frederick: {} }\n');
   writeFileSync(join(cwd, 'units'), units);
   return {
-    path: (name: string) => join(cwd, name),
+    cwd,
     run: (line: string) => lab(line.split(' '), { cwd, DOM0: cwd, PATH: `${join(cwd, 'bin')}:${process.env.PATH}` }),
     wasHarmed: () => existsSync(join(cwd, 'called')),
   };
@@ -117,10 +118,11 @@ test('lab names the packages that a dom0 lacks, and plans no installation', asyn
 });
 
 test('lab list calls no virsh on a dom0 on which somebody has started xendomains since lab up', async () => {
-  const dom0 = dom0With('inactive\ninactive\n');
-  await dom0.run('up --yes');
-  rmSync(dom0.path('called'));
-  writeFileSync(dom0.path('units'), 'active\ninactive\n');
+  const dom0 = dom0With('active\ninactive\n');
+  const where = 'ssh://root@dom0';
+  const source = `host: ${where}\nguests: { molly: {} }\n`;
+  const note = { name: 'lolcats', where, writtenHost: where, hypervisor: 'xen', isSandbox: false, guests: 1, source };
+  await writeNote(pathOfLabNote(note, environmentIn(dom0.cwd)), note);
 
   const { stdout } = await dom0.run('list --json');
 
