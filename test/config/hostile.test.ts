@@ -6,12 +6,12 @@ import { DEFAULT_ANSWERS, labYaml } from '../../src/config/template.ts';
 import { anyCharacter } from '../fuzz/any-character.ts';
 import { seed, showSeedOnFailure, soakSize } from '../soak.ts';
 
-/** Longer than the slowest text within the limits takes here, and far from a hang. */
+/** Processor time, because other tests may keep this one waiting. The slowest text within the limits needs less. */
 const LIMIT_MS = 8000;
 
 /** Whether `text` is a lab. Anything but a lab or a BadInput made of printable lines with a place fails. */
 function isLab(text: string): boolean {
-  const started = performance.now();
+  const started = process.cpuUsage();
   try {
     return readLab(text, 'lab.yaml').guests.length > 0;
   } catch (error) {
@@ -20,7 +20,7 @@ function isLab(text: string): boolean {
     for (const line of error.message.split('\n')) expect(line).toMatch(/^(?:lab\.yaml(?::\d+:\d+)?: | {2})[^\p{C}]+$/u);
     return false;
   } finally {
-    expect(performance.now() - started).toBeLessThan(LIMIT_MS);
+    expect(process.cpuUsage(started).user / 1000).toBeLessThan(LIMIT_MS);
   }
 }
 
