@@ -145,8 +145,6 @@ export interface LabHost {
   readonly token: number;
   /** In milliseconds. Each guest after the second adds this to the token. Undefined for the default (token.ts). */
   readonly perFurtherNode?: number;
-  /** Whether such a host is itself a virtual machine if lab makes it. */
-  readonly isVirtualInSandbox?: boolean;
   /** The fence agent that cuts the power of this host, and the options of the agent. */
   readonly fence?: { readonly agent: string; readonly [option: string]: string | number | boolean };
 }

@@ -20,7 +20,6 @@ const dom0 = {
   disks: 'xvd',
   libvirt: 'xen:///system',
   token: 21_000,
-  isVirtualInSandbox: true,
 } as const;
 
 const lan = {

@@ -19,7 +19,6 @@ export const xenHost = {
   libvirt: 'xen:///system',
   // Milliseconds without a token before the cluster counts a node as dead, as in the cookbook.
   token: 21_000,
-  isVirtualInSandbox: true,
 } as const;
 
 /** Debian starts the services of Xen with this init script. Other distributions have other names. */

@@ -14,12 +14,13 @@ export const shortDeadtime = '250ms';
 
 /**
  * The dc-deadtime of a lab whose controller cannot answer within `shortDeadtime`. Its nodes would then elect for ever.
- * Guests in a virtual host get the 20 s of Pacemaker, because they may be emulated twice.
+ * Machines in a sandbox may be emulated. They get the usual token of their host, which says how long they may pause.
  * @returns undefined if the short time is enough
  */
 export function longDeadtime(lab: Lab): string | undefined {
-  const isNested = lab.machine !== undefined && lab.firstHost.isVirtualInSandbox === true;
-  const seconds = Math.max(isLarge(lab) ? lab.guests.length : 0, isNested ? 20 : 0);
+  const { sharesKernel, token } = lab.firstHost;
+  const mayBeEmulated = lab.machine !== undefined && !sharesKernel;
+  const seconds = Math.max(isLarge(lab) ? lab.guests.length : 0, mayBeEmulated ? Math.ceil(token / 1000) : 0);
   return seconds > 0 ? `${seconds}s` : undefined;
 }
 

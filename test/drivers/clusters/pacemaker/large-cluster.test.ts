@@ -28,10 +28,11 @@ test.each([
 });
 
 test.each([
-  ['hypervisor: xen\nhost: sandbox\nguests: 2', '20s'],
-  ['hypervisor: xen\nhost: sandbox\nguests: 9', '20s'],
+  ['hypervisor: xen\nhost: sandbox\nguests: 2', '21s'],
+  ['hypervisor: xen\nhost: sandbox\nguests: 9', '21s'],
   ['hypervisor: xen\nhost: ssh://root@dom0\nguests: 2', undefined],
-  ['hypervisor: kvm\nhost: sandbox\nguests: 2', undefined],
+  ['hypervisor: kvm\nhost: sandbox\nguests: 2', '5s'],
+  ['hypervisor: container\nguests: 2', undefined],
   ['hypervisor: container\nguests: 9', '9s'],
 ])('only a slow cluster has a long dc-deadtime, which its nodes get before they start: %j', (yaml, time) => {
   const machine = yaml.includes('ssh://') ? undefined : thisMachine();
