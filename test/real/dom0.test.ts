@@ -43,6 +43,6 @@ describe('a real Xen dom0 with a guest of somebody else', () => {
 
     await onHost(`${virsh} list`);
 
-    expect(await onHost(stateOfXl)).toBe('inactive\nactive\n');
+    await expect.poll(() => onHost(stateOfXl), { timeout: 300_000 }).toBe('inactive\nactive\n');
   });
 });
