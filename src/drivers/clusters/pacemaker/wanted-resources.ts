@@ -59,7 +59,8 @@ export function wantedFencing(lab: Lab, agents: readonly FenceAgent[], cib = '<c
       pcmk_host_map: `${guest.name}:${guest.name}`,
       // Set 0s for the other guests too. If an old delay stayed there, both nodes would wait equally long.
       pcmk_delay_base: delayOption(guest.name, fenceDelay(lab, agent, guest)),
-      ...(agent.guestOption && { [agent.guestOption]: guest.name }),
+      // Without pcmk_host_argument, Pacemaker names the guest again as `plug`, and fence_xvm 4.17 refuses two names.
+      ...(agent.guestOption && { [agent.guestOption]: guest.name, pcmk_host_argument: agent.guestOption }),
       ...agent.options(lab, guest),
     };
     const notOnItself = { id: `${id}-not-on-${guest.name}`, rsc: id, node: guest.name, score: '-INFINITY' };
