@@ -27,7 +27,7 @@ export function move(lab: Lab, moves: NonNullable<HypervisorDriver['moves']>, gu
     // The old host no longer knows the guest, so the move is complete.
     if (homeIsRight && state === undefined) return [];
     if (homeIsRight && !isAlive(state)) {
-      if (await hypervisor.isOff(readers, lab, guest)) return [command(moves.off(guest))];
+      if (await hypervisor.isOff(readers, lab, guest)) return [command(hypervisor.argv('undefine', guest))];
       const says = `${guest.name} is off, and its memory is saved, or its disk is not that of lab`;
       throw new Refused(says, 'start it first: lab up');
     }

@@ -50,18 +50,18 @@ function causeOf({ argv }: Tool, guest: Guest, state: string | undefined): Cause
  * The cause if several hosts have a domain for the same guest. fence_virtd uses the first host that knows the guest.
  * If the guest is off there, fencing reports success although the guest still runs on another host.
  */
-export async function definedTwice({ on }: Readers, lab: Lab, { stateOf, moves }: HypervisorDriver) {
+export async function definedTwice({ on }: Readers, lab: Lab, { stateOf, argv }: Tool) {
   for (const guest of lab.guests) {
     const states = await Promise.all(lab.hosts.map(({ name }) => stateOf(on(name), guest)));
     const defined = lab.hosts.flatMap(({ name }, n) => (states[n] === undefined ? [] : { name, state: states[n] }));
     // Propose to remove the domain from a host on which the guest is off.
     const stale = defined.find(({ state }) => state === 'shut off' || state === 'saved') ?? defined[0];
-    if (defined.length < 2 || !stale || !moves) continue;
+    if (defined.length < 2 || !stale) continue;
     const hostNames = defined.map(({ name }) => name).join(' and ');
     const says =
       `${hostNames} both have a domain ${guest.name}, ` +
       `so fencing can report success while ${guest.name} still runs`;
-    return { name: 'defined-twice', says, cure: commandCure('remove one', stale.name, moves.off(guest)) };
+    return { name: 'defined-twice', says, cure: commandCure('remove one', stale.name, argv('undefine', guest)) };
   }
   return undefined;
 }

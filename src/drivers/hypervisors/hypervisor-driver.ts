@@ -16,7 +16,8 @@ import type { SharedSystem } from '../../steps/system-image.ts';
 /** How QEMU runs the processors of guests: with KVM, or with its much slower emulation. */
 export type Accelerator = 'kvm' | 'emulation';
 
-export type Verb = 'start' | 'pause' | 'resume' | 'dompmwakeup' | 'shutdown' | 'destroy' | 'domid' | 'console';
+export type Verb =
+  'start' | 'pause' | 'resume' | 'dompmwakeup' | 'shutdown' | 'destroy' | 'undefine' | 'domid' | 'console';
 
 export interface StopOptions {
   /**
@@ -191,8 +192,6 @@ export interface HypervisorDriver {
      * In a cluster of hosts, a guest that is off only gets its new home.
      */
     running(lab: Lab, guest: Guest, to: LabHost, accelerator: Accelerator | undefined): Change;
-    /** Removes the definition of a guest that is off. `lab up` defines it on its new host. */
-    readonly off: (guest: Guest) => Argv;
   };
 }
 

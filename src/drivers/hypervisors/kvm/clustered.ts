@@ -1,4 +1,3 @@
-import { certain } from '../../../model/certain.ts';
 import { command, described, file, textOf } from '../../../model/change.ts';
 import type { Reader } from '../../../model/host.ts';
 import { mark, owned } from '../../../steps/marks.ts';
@@ -63,7 +62,6 @@ export const clusteredKvm: HypervisorDriver = {
   moves: {
     running: (_lab, { name }, to) =>
       command(moveHome(name, to.name), { timeoutMs: moveTimeoutMs, why: `have Pacemaker move ${name} to ${to.name}` }),
-    off: certain(plain.moves, 'the moves of KVM').off,
   },
   forget: (slot, lab, only) => ({
     ...plain.forget(slot, lab, only),

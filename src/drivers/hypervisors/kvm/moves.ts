@@ -34,5 +34,4 @@ export const kvmMoves: NonNullable<HypervisorDriver['moves']> = {
           : undefined,
     });
   },
-  off: ({ name }) => libvirt.virsh('undefine', name),
 };

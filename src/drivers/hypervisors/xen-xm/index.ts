@@ -22,6 +22,7 @@ const xm: DomainTool = {
   freeMemory: (host) => freeMemoryOf(host, ['xm', 'info']),
   argv(verb, { name, domainFile }) {
     if (verb === 'start') return ['xm', 'create', domainFile];
+    if (verb === 'undefine') return ['rm', domainFile];
     return ['xm', verb === 'resume' ? 'unpause' : verb, name];
   },
   // xm lists only running domains. A domain that is off exists only as a domain file.
