@@ -37,8 +37,11 @@ export const cut: Fault = {
       throw badInput('lab fault cut', found, 'name two groups: lab fault cut GUEST,GUEST GUEST');
     }
     const there = rulesAgainst(asked, from, to ?? others);
-    const back = options.oneWay ? [] : rulesAgainst(asked, to ?? others, from);
-    const harm = packetLoss(asked, 'bridge forward', [...there, ...back]);
+    // ARP passes a one-way cut. Without its answers, the second group would soon be unable to send too (arp(7)).
+    const rules = options.oneWay
+      ? there.map((rule) => `ether type != arp ${rule}`)
+      : [...there, ...rulesAgainst(asked, to ?? others, from)];
+    const harm = packetLoss(asked, 'bridge forward', rules);
     return withLostPackets(asked, certain(from[0], 'a guest'), harm);
   },
 };

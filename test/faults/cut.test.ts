@@ -33,6 +33,12 @@ test('with --one-way, the second group can still send to the first', () => {
   expect(droppedIn('main', ['a,b', 'c'], { oneWay: true })).toBe('a>c b>c');
 });
 
+test('with --one-way, ARP passes, because the second group needs its answers to send', () => {
+  const [, table = ''] = cut.harm({ lab, id: 'cut-a', words: ['a', 'b'], options: { oneWay: true } }).begin;
+
+  expect(table).toMatch(/; ether type != arp ether saddr [^;]* drop; \}/);
+});
+
 test('with --network, the other network still works', () => {
   expect(droppedIn('ring', ['a', 'b'], { network: 'ring' })).toBe('a>b b>a');
   expect(droppedIn('main', ['a', 'b'], { network: 'ring' })).toBe('');
