@@ -5,11 +5,17 @@ import { scriptImports } from './tools/script-imports.ts';
 
 /** The slow files. They start first, so that the workers end at about the same time. */
 const slowest = [
-  'real/box',
-  'real/check',
-  'real/container',
-  'real/pacemaker',
-  'real/kvm-host',
+  'journeys/containers',
+  'journeys/machines',
+  'machines/box',
+  'containers/server',
+  'containers/resources',
+  'containers/container',
+  'containers/check-mistakes',
+  'containers/check',
+  'containers/pacemaker',
+  'containers/own-image',
+  'machines/kvm-host',
   'cli/lab',
   'cli/interrupted',
   'cli/pty',
@@ -33,12 +39,9 @@ class SlowestFirst extends BaseSequencer {
 /** Each project needs these, because the code of lab imports scripts and the page of a report. */
 const plugins = [scriptImports, pageImports];
 
-const journeys = ['test/journeys/journeys.test.ts', 'test/journeys/github-actions.test.ts'];
-const xen = 'test/long/xen.test.ts';
-/** The files whose guests are emulated machines. */
-const machines = ['box', 'dom0', 'kvm-host', 'kvm-without-kernels', 'other-machine'].map(
-  (name) => `test/real/${name}.test.ts`,
-);
+/** The files whose guests are containers, and those whose guests are emulated machines. */
+const containers = ['test/real/containers/*.test.ts', 'test/journeys/{containers,github-actions}.test.ts'];
+const machines = ['test/real/machines/*.test.ts', 'test/journeys/machines.test.ts'];
 
 /** The files that need no guests. A tag of a test decides whether `npm test` or `npm run test:real` runs it. */
 const withoutGuests = {
@@ -48,14 +51,14 @@ const withoutGuests = {
   ],
   globalSetup: 'test/scratch.ts',
   include: ['test/**/*.test.ts'],
-  exclude: ['test/real/**', 'test/long/**', 'test/interruptions/**', ...journeys],
+  exclude: ['test/real/**', 'test/interruptions/**', ...containers, ...machines],
   testTimeout: 60_000,
   // A worker loads each module, and prepares each simulated lab, only once. No test changes them.
   isolate: false,
 };
 
-/** Each file has its own lab. */
-const withGuests = { globalSetup: 'test/real/setup.ts', testTimeout: 1_800_000, hookTimeout: 1_800_000 };
+/** Each file has its own labs. A journey is one test, and some take over an hour in a full soak. */
+const withGuests = { globalSetup: 'test/real/setup.ts', testTimeout: 5_400_000, hookTimeout: 1_800_000 };
 
 /** The projects of a group share their workers, and the groups run one after the other. */
 const group = (groupOrder: number, maxWorkers: number) => ({ sequence: { groupOrder }, maxWorkers });
@@ -64,7 +67,7 @@ const projects = [
   // More workers than the two cores of a small machine, because many tests wait for a simulated boot.
   { name: 'fast', ...withoutGuests, tagsFilter: ['!slow && !system'], maxWorkers: 3 },
   // These tests share the processors with real labs, so they get more time.
-  { name: 'real/tagged', ...withoutGuests, tagsFilter: ['slow || system'], testTimeout: 300_000, ...group(1, 3) },
+  { name: 'real/tagged', ...withoutGuests, tagsFilter: ['slow || system'], testTimeout: 300_000, ...group(1, 4) },
   {
     name: 'real/interruptions',
     globalSetup: 'test/scratch.ts',
@@ -73,28 +76,12 @@ const projects = [
     maxConcurrency: 4,
     testTimeout: 120_000,
     hookTimeout: 60_000,
-    ...group(1, 3),
+    ...group(1, 4),
   },
-  {
-    name: 'real/containers',
-    ...withGuests,
-    include: ['test/real/**/*.test.ts'],
-    exclude: machines,
-    ...group(1, 3),
-  },
+  { name: 'real/containers', ...withGuests, include: containers, maxConcurrency: 2, ...group(1, 4) },
   { name: 'real/machines', ...withGuests, include: machines, ...group(2, 2) },
-  // The journeys run two labs at once themselves.
-  {
-    name: 'real/journeys',
-    ...withGuests,
-    include: journeys,
-    maxConcurrency: 2,
-    testTimeout: 5_400_000,
-    ...group(3, 1),
-  },
-  { name: 'long', ...withGuests, include: ['test/long/**/*.test.ts'], exclude: [xen], ...group(2, 2) },
   // Xen's guests are emulated twice. Beside other labs, libxl gives up before their network cards are ready.
-  { name: 'xen', ...withGuests, include: [xen], ...group(4, 1) },
+  { name: 'real/xen', ...withGuests, include: ['test/real/xen/*.test.ts'], ...group(3, 1) },
 ];
 
 export default defineConfig({

@@ -2,13 +2,21 @@ import { randomInt } from 'node:crypto';
 import type { TestContext } from 'vitest';
 
 /*
- * A soak is a test that repeats something many times. It runs a small sample, unless LAB_SOAK=full is set.
+ * A soak is a test that repeats something many times, or for each row of a long table.
+ * It runs a small sample, unless LAB_SOAK=full is set.
  * The global setup of a project must import this file, so that all workers get the same seed and no LAB_SEED.
  */
 
 export const isFullSoak = process.env.LAB_SOAK === 'full';
 
 export const soakSize = (sample: number, full: number): number => (isFullSoak ? full : sample);
+
+/** The rows of a table that run: those of the sample, and in a full soak the others too. */
+export const soakRows = <Row>(sample: readonly Row[], others: readonly Row[]): readonly Row[] =>
+  isFullSoak ? [...sample, ...others] : sample;
+
+/** The rows of a table that run if all are alike: the first one, and in a full soak the others too. */
+export const sampleOf = <Row>(rows: readonly Row[]): readonly Row[] => rows.slice(0, soakSize(1, rows.length));
 
 const given = process.env.LAB_SEED ?? process.env.SEED_OF_SOAKS;
 if (given !== undefined && !/^\d+$/.test(given)) throw new Error(`LAB_SEED must be a whole number, but is "${given}"`);

@@ -7,7 +7,7 @@ import { forwardPort } from '../../src/api/forward.ts';
 import relayProgram from '../../src/api/relay.pl';
 import { asArgument } from '../../src/model/sh.ts';
 
-/* test/real/loop.test.ts forwards a port of a real lab. */
+/* test/real/containers/loop.test.ts forwards a port of a real lab. */
 
 test.for([
   ['http', 'molly:80', 'found "http", expected a port from 0 to 65535'],

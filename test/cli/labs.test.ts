@@ -12,7 +12,7 @@ import { program } from '../../src/cli/main.ts';
 import { lab } from './in-process.ts';
 import { environmentIn, lab as labProcess, scratch } from './process.ts';
 
-/* Which lab a command means. The boxes here are only directories; test/real/labs.test.ts has labs that run. */
+/* Which lab a command means. These boxes are only directories; test/real/containers/labs.test.ts has real ones. */
 
 /** A home directory with projects. */
 function newHome(call = lab) {

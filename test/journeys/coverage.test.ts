@@ -10,7 +10,7 @@ import { blocksOf, commandsInText, commandsOf, pages, withoutComment } from './s
 
 /*
  * The journeys must cover what lab shows to people. These tests only read files.
- * journeys.test.ts proves that the files are true.
+ * containers.test.ts and machines.test.ts prove that the files are true.
  */
 
 const all = journeys();
@@ -92,6 +92,9 @@ test('not-run.txt lists all that is shown and not run', async () => {
   const lines = [
     ...blocks.flatMap(({ page, text, notRun }) => (notRun ? `${page}: ${text.split('\n')[0]} …\n  ${notRun}\n` : [])),
     ...Object.entries(notRun).map(([command, reason]) => `${command}\n  ${reason}\n`),
+    ...all.flatMap(({ name, onlyInFullSoak: reason }) =>
+      reason ? `the journey ${name}\n  only in a full soak, because ${reason}\n` : [],
+    ),
   ];
 
   expect(Object.keys(notRun).filter((command) => !shown.includes(command))).toEqual([]);
@@ -121,9 +124,9 @@ test('each command runs once with containers and once with machines in .ci/run',
   const journeyWith = (name: string, guests: Journey['guests']) =>
     all.find(
       (journey) =>
-        !journey.isLong &&
+        !journey.onlyInFullSoak &&
         journey.guests === guests &&
-        commandsIn([journey]).some((command) => `${command} `.startsWith(`lab ${name} `)),
+        commandsIn([journey]).some((command) => `${command.replace('./lab', 'lab')} `.startsWith(`lab ${name} `)),
     )?.name ?? 'MISSING';
 
   const rows = names.map((name) =>

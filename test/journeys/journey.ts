@@ -26,8 +26,8 @@ export interface Journey {
   readonly name: string;
   readonly path: string;
   readonly guests: 'containers' | 'machines' | 'none';
-  /** Whether only `npm run test:long` runs it. */
-  readonly isLong: boolean;
+  /** Set if only a full soak follows it. The reason is for the reader. */
+  readonly onlyInFullSoak?: string;
   readonly turns: readonly Turn[];
 }
 
@@ -38,7 +38,8 @@ function readTurn(text: string): Turn {
   const lines = text.split('\n');
   const head = lines.filter((line) => !line.startsWith('  '));
   const unknown = head.find(
-    (line) => !/^(#|\$ |@ (guests: |at ".*" type ".*"$|shows \/.*\/$|fails because ))/.test(line),
+    (line) =>
+      !/^(#|\$ |@ (guests: |only in a full soak, because |at ".*" type ".*"$|shows \/.*\/$|fails because ))/.test(line),
   );
   const commands = head.filter((line) => line.startsWith('$ '));
   if (unknown !== undefined || commands.length !== 1) throw new Error(`not one turn of a journey:\n${text}`);
@@ -66,16 +67,16 @@ export function readJourney(path: string): Journey {
   const guests = /^@ guests: (containers|machines|none)$/m.exec(text)?.[1] as Journey['guests'] | undefined;
   if (guests === undefined) throw new Error(`${path} does not say which guests it has`);
   const turns = text.split(/\n\n+/).map(readTurn);
-  return { name: basename(path, '.txt'), path, guests, isLong: path.includes('/long/'), turns };
+  const onlyInFullSoak = /^@ only in a full soak, because (.*)$/m.exec(text)?.[1];
+  return { name: basename(path, '.txt'), path, guests, onlyInFullSoak, turns };
 }
 
-/** All journeys, the slow ones too. */
+const directory = 'test/journeys/screens';
+
 export const journeys = (): readonly Journey[] =>
-  ['test/journeys/screens', 'test/journeys/screens/long'].flatMap((directory) =>
-    readdirSync(directory)
-      .filter((name) => name.endsWith('.txt'))
-      .map((name) => readJourney(join(directory, name))),
-  );
+  readdirSync(directory)
+    .filter((name) => name.endsWith('.txt'))
+    .map((name) => readJourney(join(directory, name)));
 
 /** A line of the screen as the file shows it. `+` marks the rows to which the terminal wraps a long line. */
 function rows(line: string, columns: number): readonly string[] {

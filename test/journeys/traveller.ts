@@ -29,6 +29,7 @@ rm -f /usr/local/bin/lab
 ln -s /home/npm/bin/npm-cli.js /usr/local/bin/npm
 ln -s /home/npm/bin/npx-cli.js /usr/local/bin/npx
 printf 'Defaults !fqdn\\nada ALL=(ALL) NOPASSWD: ALL\\n' > /etc/sudoers.d/ada
+echo 'DPkg::Lock::Timeout "600";' > /etc/apt/apt.conf.d/99journeys
 chown -R ada: "${home}"`;
 
 /** Copies the files that a clone has into ~/lab, and the blocks of the pages into ~/blocks. */
@@ -57,13 +58,26 @@ export async function bootAdasMachine() {
   return machine;
 }
 
+/** Brings Ada's machine to where the first hour ends, with the build of this clone. */
+export async function installLab(machine: AdasMachine): Promise<void> {
+  for (const built of ['dist', 'node_modules/zx'])
+    cpSync(built, join(machine.home, 'Ada Lovelace/lab', built), { recursive: true });
+  const { exitCode, all } = await machine.root(`set -e
+    apt-get update
+    apt-get install --yes mmdebstrap slirp4netns iproute2 procps openssh-client netbase uidmap
+    mkdir -p "${home}/.local/bin"
+    ln -s ../../lab/dist/lab.js "${home}/.local/bin/lab"
+    chown -R ada: "${home}"`);
+  if (exitCode !== 0) throw new Error(all);
+}
+
 /**
- * Logs Ada in. The first hour has her home directory as it is. Each other journey has a directory of its own,
- * with the state of its labs, because several journeys run at the same time with the default name of a lab.
+ * Logs Ada in. The first hour and its sequel have her home directory as it is. Each other journey has a directory of
+ * its own, with the state of its labs, because several journeys run at the same time with the default name of a lab.
  */
 export function logIn({ systemd }: AdasMachine, name: string) {
   const ownDirectory = `mkdir ${name} && cd ${name} && export XDG_STATE_HOME="$PWD/.state" &&`;
-  const script = `${name === 'first-hour' ? '' : ownDirectory} exec bash --rcfile /home/prompts`;
+  const script = `${['first-hour', 'machines'].includes(name) ? '' : ownDirectory} exec bash --rcfile /home/prompts`;
   const login = ['--uid=ada', '--property=PAMName=login', `--working-directory=${home}`, '--setenv=LANG=C.UTF-8'];
   const shell = quote(['systemd-run', '--quiet', '--pty', '--collect', ...login, 'sh', '-lc', script]);
   const environment = ['PATH=/usr/sbin:/usr/bin:/sbin:/bin', 'TERM=xterm-256color'];
@@ -75,13 +89,13 @@ export function logIn({ systemd }: AdasMachine, name: string) {
  * @throws Error at the first command with another exit code than the journey has, or without what it must show.
  *   Later commands would only fail too
  */
-export async function travel(machine: AdasMachine, { name, turns, isLong }: Journey): Promise<string> {
+export async function travel(machine: AdasMachine, { name, turns, onlyInFullSoak }: Journey): Promise<string> {
   const terminal = await logIn(machine, name);
   const seen: string[] = [];
   try {
     for (const turn of turns) {
       const began = performance.now();
-      const { screen, exitCode } = await terminal.type(turn, isLong ? 5_400_000 : 1_200_000);
+      const { screen, exitCode } = await terminal.type(turn, onlyInFullSoak ? 5_400_000 : 1_200_000);
       const seconds = (performance.now() - began) / 1000;
       if (seconds >= 5) process.stdout.write(`  ${name}: ${turn.command}: ${seconds.toFixed(0)} s\n`);
       if (exitCode !== turn.exitCode)

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { expect } from 'vitest';
 import { readLab } from '../../src/drivers/read-lab.ts';
+import { isFullSoak } from '../soak.ts';
 
 /*
  * The built command line as a process, with real guests in a new sandbox.
@@ -44,16 +45,19 @@ export const isGiven = given !== undefined;
 export const directory = given === undefined ? mkdtempSync(join(tmpdir(), 'labtest-')) : resolve(given);
 export const file = join(directory, 'lab.yaml');
 const hypervisor = process.env.LAB_REAL_HYPERVISOR ?? 'kvm';
-// Xen's guests are emulated twice.
-// One of them was once silent for 21 s and was fenced, so they have a longer token than by default.
-const token = hypervisor === 'xen' ? 'cluster: { token: 45000 }\n' : '';
+/** A line of lab.yaml. A cluster of emulated machines takes minutes, so in the sample only the journeys have one. */
+export const clusterOfMachines = isFullSoak ? '' : 'cluster: { stack: none }\n';
+// Xen's guests are emulated twice. One of them was once silent for 21 s and was fenced, so they get a longer token.
+const clusterOfXen = isFullSoak ? 'cluster: { token: 45000 }\n' : clusterOfMachines;
+const cluster = { kvm: clusterOfMachines, xen: clusterOfXen }[hypervisor] ?? '';
 const release = process.env.LAB_REAL_DEBIAN ?? 'bookworm';
-const networks = hypervisor === 'kvm' ? 'networks: { lan: { cluster: true }, ring: { cluster: true } }\n' : '';
+const networks =
+  hypervisor === 'kvm' && isFullSoak ? 'networks: { lan: { cluster: true }, ring: { cluster: true } }\n' : '';
 if (!isGiven)
   writeFileSync(
     file,
     `name: labtest\nhypervisor: ${hypervisor}\nhost: sandbox\nguests:\n  molly: {}\n` +
-      `  frederick: {}\nimage: { install: { debian: ${release} } }\n${token}${networks}`,
+      `  frederick: {}\nimage: { install: { debian: ${release} } }\n${cluster}${networks}`,
   );
 export const spec = readLab(readFileSync(file, 'utf8'), file);
 export const { name } = spec;
@@ -63,6 +67,8 @@ const state = join(directory, 'state');
 export const environment: NodeJS.ProcessEnv = {
   ...process.env,
   CI: 'true',
+  // Node reads these certificates at each start, and lab needs none of them.
+  NODE_EXTRA_CA_CERTS: '',
   ...(!isGiven || existsSync(state) ? { XDG_STATE_HOME: state } : {}),
 };
 
@@ -166,17 +172,20 @@ const changing = [
   'var/lib/xen/userdata-d.*',
 ];
 
+/** Directories that only packages write. An emulated dom0 needs a minute to list them. */
+const ofPackages = ['usr/share', 'usr/lib/modules', 'usr/lib/*-linux-gnu', 'usr/lib/python3*', 'var/lib/dpkg/info'];
+
 /**
  * Everything on the host that shows that a lab was there, a line each: files with mode, owner, link and small contents,
  * attributes, units that run, domains, networks, addresses, firewall rules, mounts and loop devices.
  */
 export async function hostTree(): Promise<readonly string[]> {
-  const prune = changing.map((path) => `-path './${path}'`).join(' -o ');
+  const prune = [...changing, ...ofPackages].map((path) => `-path './${path}'`).join(' -o ');
   const text = await onHost(
     [
       `cd / && find . -xdev \\( ${prune} \\) -prune -o -printf "%M %u %g %p %l\\n" | sort -u`,
       'find /etc /root /guests -xdev -type f -size -1M -exec sha256sum {} + | sort -k2',
-      'find /etc /guests /var/lib -print0 | sort -z | ' +
+      'find /etc /guests /var/lib -path /var/lib/dpkg -prune -o -print0 | sort -z | ' +
         'xargs -0 getfattr -h -d -m "^user" --absolute-names 2>/dev/null | grep -v "^$"',
       'systemctl list-units --type=service,socket --state=active,failed --no-legend --plain --no-pager | cut -d" " -f1',
       `${virsh} list --all --name | sort; ${virsh} net-list --all --name; ` +

@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, dirname, join, resolve } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { execa } from 'execa';
 import type { Argv } from '../../src/model/host.ts';
 import { quote } from '../../src/hosts/quote.ts';
@@ -101,17 +101,14 @@ export async function bootMachine(release: string) {
       const escaped = script.replaceAll('$', () => '$$');
       return run(['systemd-run', '--quiet', '--pipe', '--wait', '--collect', ...login, 'sh', '-lc', escaped]);
     },
-    /** Gives ada the newest images of these kinds from the cache of this machine. */
-    async giveImages(...kinds: ('box' | 'guests')[]) {
+    /** Gives ada images from the cache of this machine (`imagesOf`). */
+    async giveImages(names: readonly string[]) {
       // The images belong to the users of root's boxes. tar(1) must see them as a box does.
       // It ends with 1 if another lab links a file meanwhile.
-      const tar = sh('tar -cS --exclude="./dev/*" . || [ $? = 1 ]');
-      for (const kind of kinds) {
-        const newest = `ls -t ${thisMachine().cache}/${kind}-????????????????/digest | sed 's/digest$/root/'`;
-        // The images for containers have this directory. The guests of this machine are no containers.
-        const ofMachines = 'while read -r root; do [ -e "$root/var/lib/cluster-lab-systems" ] || echo "$root"; done';
-        const cwd = (await execa('sh', ['-c', `${newest} | ${ofMachines}`])).stdout.split('\n')[0] ?? '';
-        const name = basename(dirname(cwd));
+      const tar = sh('tar -cS --exclude="./dev/*" --exclude="./var/lib/*/root/dev/*" . || [ $? = 1 ]');
+      for (const name of names) {
+        if (existsSync(join(machine.home, basename(home), '.cache/lab', name))) continue;
+        const cwd = join(thisMachine().cache, name, 'root');
         await execa('sh', ['-c', `${quote(inUserNamespace(tar))} > "$0"`, join(machine.home, 'image.tar')], { cwd });
         const extract = quote(inUserNamespace(['tar', '-C', `.cache/lab/${name}/root`, '-xSf', '/home/image.tar']));
         const finish = quote(inUserNamespace(sh(`${wholeImage}digest_of "$1" > "$1/digest"`, `.cache/lab/${name}`)));

@@ -1,31 +1,25 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
-import { execa } from 'execa';
+import { resolve } from 'node:path';
+import type { TestProject } from 'vitest/node';
 // This import chooses one seed for all workers.
 import '../soak.ts';
+import { imagesOf } from './images.ts';
 import { installed } from './machine.ts';
+import { install } from './oci.ts';
 
-/**
- * Installs the packages for the box, and builds the images of the box and of a new machine. Without this, several
- * tests would do it at the same time.
- */
-export async function setup(): Promise<void> {
+/** The first lab installs the packages of this machine, so it comes alone. */
+async function prepareThisMachine(): Promise<void> {
   // Several projects of one run have this setup.
   if (process.env.REAL_TESTS_ARE_SET_UP) return;
   process.env.REAL_TESTS_ARE_SET_UP = 'yes';
   // Tests call lab as users do who have it in PATH.
   process.env.PATH = `${resolve('.')}:${process.env.PATH}`;
-  const directory = mkdtempSync(join(tmpdir(), 'labtest-'));
-  const file = join(directory, 'lab.yaml');
-  writeFileSync(file, 'name: labsetup\nhypervisor: kvm\nhost: sandbox\nguests: { molly: {} }\n');
-  const sandbox = (verb: string) =>
-    execa(process.execPath, [resolve('dist/lab.js'), 'sandbox', verb, '--file', file], {
-      env: { XDG_STATE_HOME: directory },
-      stdio: 'inherit',
-    });
-  await sandbox('up');
-  await sandbox('destroy');
-  await installed('bookworm');
-  rmSync(directory, { recursive: true });
+  await imagesOf('containers');
+  await install('skopeo', 'umoci');
+}
+
+/** Builds what several tests need. Without this, they would all build it at the same time. */
+export async function setup({ name }: TestProject): Promise<void> {
+  await prepareThisMachine();
+  if (name === 'real/containers') await Promise.all([installed('bookworm'), imagesOf('containersWithIpmi')]);
+  if (name === 'real/machines') await Promise.all([installed('bookworm'), imagesOf('machines')]);
 }

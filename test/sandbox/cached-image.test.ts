@@ -15,7 +15,7 @@ import { rig } from '../engine/rig.ts';
 
 // @module-tag system
 
-/* The real steps and scripts, with an image of a few files. test/long/cache.test.ts has real images. */
+/* The real steps and scripts, with an image of a few files. test/real/containers/cache.test.ts has real images. */
 
 const files = ['bin/sh', 'etc/crontab', 'var/lib/qemu/state'];
 const fill = 'mkdir "$1" && cd "$1" && shift && for f; do mkdir -p "${f%/*}" && echo "$f" > "$f"; done';

@@ -1,0 +1,20 @@
+import { afterAll, beforeAll, test } from 'vitest';
+import { imagesOf } from '../real/images.ts';
+import { chosenJourneys, expectScreens } from './chosen.ts';
+import { bootAdasMachine, installLab } from './traveller.ts';
+
+/* Follows the journeys with containers, and those without guests. Ada has lab and its images already. */
+
+let machine: Awaited<ReturnType<typeof bootAdasMachine>>;
+beforeAll(async () => {
+  machine = await bootAdasMachine();
+  await installLab(machine);
+  for (const kind of ['containers', 'containersWithIpmi'] as const) await machine.giveImages(await imagesOf(kind));
+});
+// eslint-disable-next-line @typescript-eslint/no-unnecessary-condition -- It is undefined if beforeAll failed.
+afterAll(() => machine?.end());
+
+test.concurrent.for(chosenJourneys('containers', 'none'))(
+  'the journey $name shows what its file shows',
+  (journey, { expect }) => expectScreens(machine, journey, expect),
+);

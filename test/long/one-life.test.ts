@@ -1,3 +1,0 @@
-import { oneLife } from '../real/one-life.ts';
-
-oneLife('kvm');

@@ -1,0 +1,175 @@
+import { expect } from 'vitest';
+import type { TouchedLab } from '../touched-lab.ts';
+
+/*
+ * Ways in which people break a lab of two containers, anna and berta, and a look at the lab that does not use
+ * lab's own verdicts.
+ */
+
+export const breakableLab = 'hypervisor: container\nguests: { anna: {}, berta: {} }\n';
+
+export interface Breakage {
+  /**
+   * Scripts by the place that runs them, in this order. `victim` and `other` are the two guests.
+   * VICTIM and OTHER stand for their names.
+   */
+  readonly scripts: readonly (readonly ['victim' | 'other' | 'host', string])[];
+  /** What `lab up` must say on its way. */
+  readonly says?: RegExp;
+  /**
+   * Set if the breakage is an edit of the user. This script succeeds in the victim while the edit is there.
+   * lab must ask before it goes.
+   */
+  readonly edit?: string;
+  /** Set if the breakage itself removes the user's line in corosync.conf, or the user's resource. */
+  readonly removesLines?: true;
+}
+
+/** Runs a command after the login has ended, because the command would cut the connection. */
+const later = (command: string) => `(sleep 0.2; ${command}) > /dev/null 2>&1 &`;
+
+const leave = ['victim', 'systemctl stop pacemaker corosync'] as const;
+const untilSilent = [
+  'host',
+  'while ssh-keyscan -T 1 VICTIM-ADDRESS 2> /dev/null | grep -q .; do sleep 0.2; done',
+] as const;
+const settle = ['other', 'crm_resource --wait'] as const;
+const device = 'crm_resource --resource fence-VICTIM';
+const virsh = 'virsh -c qemu:///system';
+
+const authorise = [
+  ['victim', 'echo hacluster:secret | chpasswd'],
+  ['other', 'echo hacluster:secret | chpasswd && pcs host auth anna berta -u hacluster -p secret'],
+] as const;
+
+/** The ways whose scripts call pcs need that package in the guests. */
+export const breakages: Readonly<Record<string, Breakage>> = {
+  'the power of a guest is cut': { scripts: [['host', `${virsh} destroy VICTIM`]] },
+  'the power of both guests is cut': { scripts: [['host', `${virsh} destroy anna && ${virsh} destroy berta`]] },
+  'a guest is paused': { scripts: [['host', `${virsh} suspend VICTIM`]] },
+  'a guest reboots': { scripts: [['victim', later('systemctl reboot --force')]] },
+  'corosync is killed': { scripts: [['victim', 'pkill -KILL -x corosync']] },
+  'the cluster is stopped on a guest': { scripts: [leave] },
+  'Pacemaker is masked': {
+    scripts: [leave, ['victim', 'systemctl mask pacemaker']],
+    says: /somebody masked pacemaker/,
+  },
+  'fence_virtd is stopped': { scripts: [['host', 'systemctl stop fence_virtd']] },
+  'fence_virtd hangs': { scripts: [['host', 'pkill -STOP -x fence_virtd']], says: /does not read the requests/ },
+  'a guest loses its address': {
+    scripts: [
+      leave,
+      ['victim', later('systemctl stop systemd-networkd.socket systemd-networkd; ip address flush eth0')],
+      untilSilent,
+    ],
+    says: /guest-without-address/,
+  },
+  'the network file of a guest is removed, and the guest reboots': {
+    scripts: [leave, ['victim', `rm /etc/systemd/network/10-cluster-lab.network; ${later('reboot')}`], untilSilent],
+    // The boot waits two minutes for the network. On a busy machine, it ends before lab calls it failed.
+    says: /networkd-wait-online.* \(boot-failed\)|guest-without-address/,
+  },
+  'sshd is stopped': { scripts: [['victim', 'systemctl stop ssh']], says: /guest-without-sshd/ },
+  'the keys for the login are removed': { scripts: [['victim', 'rm /root/.ssh/authorized_keys']] },
+  'the fencing key of a guest is removed': { scripts: [['victim', 'rm /etc/cluster/fence_xvm.key']] },
+  'the key of corosync is replaced': { scripts: [leave, ['victim', 'corosync-keygen']] },
+  'a route keeps the nodes apart': {
+    scripts: [leave, ['victim', 'ip route add blackhole OTHER-ADDRESS']],
+    says: /nodes-apart/,
+  },
+  '/etc/hosts is edited': {
+    scripts: [['victim', 'sed -i /OTHER/d /etc/hosts; echo 192.168.77.50 intranet >> /etc/hosts']],
+    edit: 'grep intranet /etc/hosts',
+  },
+  'a fence device of lab is deleted': { scripts: [['other', 'pcs stonith delete fence-VICTIM']] },
+  'a fence device of lab is disabled': {
+    scripts: [['other', `${device} --meta -p target-role -v Stopped`], settle],
+    says: /somebody disabled fence-\w+, so the cluster cannot fence/,
+  },
+  'a fence device of lab is banned': {
+    scripts: [['other', `${device} --ban --node OTHER`], settle],
+    says: /constraints keep fence-\w+ off all other nodes/,
+  },
+  'the delay of a fence device is changed': {
+    scripts: [['other', `${device} -p pcmk_delay_base -v 7s`]],
+    edit: 'cibadmin -Q | grep \'value="7s"\'',
+  },
+  'a fence device is pointed at the wrong guest': {
+    scripts: [['other', `${device} -p pcmk_host_map -v VICTIM:OTHER`]],
+    edit: 'cibadmin -Q | grep VICTIM:OTHER',
+  },
+  'pcs destroys the cluster on a guest': { scripts: [['victim', 'pcs cluster destroy']], removesLines: true },
+  'pcs destroys the cluster': { scripts: [...authorise, ['other', 'pcs cluster destroy --all']], removesLines: true },
+  'pcs sets up another cluster': {
+    scripts: [...authorise, ['other', 'pcs cluster destroy --all && pcs cluster setup mine anna berta --start']],
+    edit: 'grep "cluster_name: mine" /etc/corosync/corosync.conf',
+    removesLines: true,
+  },
+  'pcs changes the token': {
+    scripts: [...authorise, ['other', 'pcs cluster config update totem token=10000']],
+    edit: 'grep "token: 10000" /etc/corosync/corosync.conf',
+  },
+  'pcs removes a node': {
+    scripts: [...authorise, ['other', 'pcs cluster node remove VICTIM']],
+    removesLines: true,
+  },
+};
+
+const guests = { anna: '192.168.77.11', berta: '192.168.77.12' };
+export type Victim = keyof typeof guests;
+const otherOf = (victim: Victim): Victim => (victim === 'anna' ? 'berta' : 'anna');
+
+const usersLine = 'grep -q "syslog_priority: info" /etc/corosync/corosync.conf';
+const usersResource = 'cibadmin -Q | grep -q \'<primitive[^>]* id="mine"\'';
+
+/** Adds a line to corosync.conf and a resource to the cluster, as a user does. */
+async function addUsersLines(lab: TouchedLab): Promise<void> {
+  const addLine = `${usersLine} || sed -i '/^logging {/a syslog_priority: info' /etc/corosync/corosync.conf`;
+  const xml = '<primitive id="mine" class="ocf" provider="pacemaker" type="Dummy"/>';
+  await lab.sh('anna', addLine);
+  await lab.sh('berta', `${addLine}; ${usersResource} || cibadmin --create -o resources --xml-text '${xml}'`);
+}
+
+/** Asks the programs in each guest whether it is in the cluster, and can fence the other one. */
+export async function expectWhole(lab: TouchedLab): Promise<void> {
+  for (const name of ['anna', 'berta'] as const) {
+    const other = otherOf(name);
+    const script = [
+      'corosync-quorumtool -s | grep -E "^(Quorate|Total votes)"',
+      'crm_mon -1 | grep -E "Online|UNCLEAN|pending"',
+      `device=$(stonith_admin -l ${other} | head -n 1)`,
+      'stonith_admin -Q "$device"',
+      'crm_resource --resource "$device" --get-parameter pcmk_host_map',
+      `fence_xvm -o status -H ${other}`,
+    ];
+    const seen = await lab.sh(name, script.join(' && '));
+    expect(seen).toMatch(/^Quorate: +Yes\nTotal votes: +2\n +\* Online: \[ anna berta \]\n/);
+    expect(seen).toContain(`${other}:${other}`);
+  }
+}
+
+/**
+ * Breaks a whole lab, and follows `lab up` and its hints.
+ * Expects that the lab is whole again, and that nothing of the user went without a question.
+ */
+export async function breakAndRepair(lab: TouchedLab, breakage: Breakage, victim: Victim): Promise<void> {
+  const other = otherOf(victim);
+  const filled = (script: string) =>
+    script
+      .replaceAll('VICTIM-ADDRESS', guests[victim])
+      .replaceAll('OTHER-ADDRESS', guests[other])
+      .replaceAll('VICTIM', victim)
+      .replaceAll('OTHER', other);
+  await addUsersLines(lab);
+  for (const [place, script] of breakage.scripts) await lab.sh({ victim, other, host: 'host' }[place], filled(script));
+
+  const { printed, hasAsked } = await lab.upWithHints();
+
+  await expectWhole(lab).catch((error: unknown) => {
+    throw new Error(`lab up ended with 0, but the lab is not whole:\n${printed.slice(-6000)}`, { cause: error });
+  });
+  if (breakage.says) expect(printed).toMatch(breakage.says);
+  if (breakage.edit && !hasAsked) await lab.sh(victim, filled(breakage.edit));
+  if (!breakage.removesLines)
+    for (const name of [victim, other]) await lab.sh(name, `${usersLine} && ${usersResource}`);
+}

@@ -1,0 +1,113 @@
+import { appendFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { isFullSoak, seed, showSeedOnFailure } from '../../soak.ts';
+import { breakableLab, breakages, breakAndRepair, expectWhole } from './breakages.ts';
+import { TouchedLab } from '../touched-lab.ts';
+
+/* The tests build on each other. */
+
+const lab = new TouchedLab('by-hand', breakableLab + (isFullSoak ? 'setup: { packages: [pcs] }\n' : ''));
+beforeAll(() => lab.must('up'));
+afterAll(() => lab.must('destroy', '--yes'));
+
+const configure = (script: string) => lab.sh('anna', `${script} && crm_resource --wait`);
+const create = (xml: string) => `cibadmin --create -o resources --xml-text '${xml}'`;
+
+const sample = ['a fence device of lab is disabled', 'the delay of a fence device is changed', 'corosync is killed'];
+const ways = Object.entries(breakages)
+  .filter(([way]) => isFullSoak || sample.includes(way))
+  .map(([way, breakage], n) => ({ way, breakage, victim: (n + seed) % 2 ? 'berta' : 'anna' }) as const);
+
+describe('lab up and its hints make the lab whole', () => {
+  beforeEach(showSeedOnFailure);
+
+  test.for(ways)('after $way', ({ breakage, victim }) => breakAndRepair(lab, breakage, victim));
+});
+
+test('lab up does not wait for a Pacemaker that systemd has given up', async () => {
+  await lab.sh('berta', 'systemctl stop pacemaker && mv /usr/sbin/pacemakerd /root');
+
+  const { exitCode, all } = await lab.run('up');
+
+  expect(all).toContain('Pacemaker fails again and again on berta');
+  expect(exitCode).toBe(1);
+  await lab.sh('berta', 'mv /root/pacemakerd /usr/sbin');
+  await lab.must('up');
+});
+
+test('the cure for lines of the user that only one node has makes the files equal', async () => {
+  await lab.sh('berta', "sed -i '/^logging {/a debug: off' /etc/corosync/corosync.conf");
+
+  const [, cure = 'false'] = /^ +anna# (.*)$/m.exec((await lab.run('doctor')).stdout) ?? [];
+  await lab.sh('anna', cure);
+
+  expect(await lab.must('doctor')).toContain('all layers work');
+});
+
+describe('with a fence device of the user', () => {
+  const map = '<nvpair id="own-map" name="pcmk_host_map" value="anna:anna;berta:berta"/>';
+  const device =
+    '<primitive id="own" class="stonith" type="fence_xvm">' +
+    `<instance_attributes id="own-options">${map}</instance_attributes></primitive>`;
+
+  test('lab up names the disabled devices of lab, and goes on', async () => {
+    await configure(`${create(device)} && crm_resource -r fence-anna --meta -p target-role -v Stopped`);
+
+    expect(await lab.must('up')).toContain('somebody disabled the fence device fence-anna');
+  });
+
+  test('lab sees the device, and does not put its own ones back', async () => {
+    await configure(`cibadmin --delete-all --force --xpath '//rsc_location | //primitive[starts-with(@id, "fence-")]'`);
+
+    expect(await lab.must('status')).toMatch(/^cluster: quorate; fencing: own on \w+\nask a fence/m);
+    expect(await lab.must('doctor')).toContain('all layers work');
+    expect(await lab.must('up')).toContain('your own fence devices fence anna, berta');
+    expect(await lab.sh('anna', 'stonith_admin -L')).not.toContain('fence-');
+    await expectWhole(lab);
+  });
+
+  test('lab status warns of a node that no device can fence, and of fencing that is switched off', async () => {
+    const set = (hosts: string, enabled: boolean) =>
+      configure(`crm_resource -r own -p pcmk_host_map -v '${hosts}' && crm_attribute -n stonith-enabled -v ${enabled}`);
+    await set('anna:anna', false);
+
+    const status = await lab.must('status');
+
+    expect(status).toContain('warning: stonith-enabled is false, so the cluster fences nobody');
+    expect(status).toContain('warning: no fence device of the cluster can fence berta');
+    await set('anna:anna;berta:berta', true);
+  });
+});
+
+describe('a cluster that people made', () => {
+  test('is fenced by a trial, which leaves its configuration alone', async () => {
+    const copy = 'ssh berta "cat > /etc/corosync/authkey" < /etc/corosync/authkey';
+    await lab.sh('berta', 'systemctl stop pacemaker corosync');
+    await lab.sh('anna', `systemctl stop pacemaker corosync && corosync-keygen && ${copy}`);
+    for (const name of ['anna', 'berta']) await lab.sh(name, 'systemctl start pacemaker');
+    await lab.must('wait');
+    const key = await lab.sh('anna', 'sha256sum /etc/corosync/authkey');
+
+    await lab.must('fence-test', '--real', 'berta', '--yes');
+
+    expect(await lab.sh('berta', 'sha256sum /etc/corosync/authkey')).toBe(key);
+    await expectWhole(lab);
+  });
+
+  test('is seen by status, wait, fault and doctor with stack none, and lab up brings a node back', async () => {
+    appendFileSync(join(lab.directory, 'lab.yaml'), 'cluster: { stack: none }\n');
+    const first = (await lab.must('wait', 'mine')).trim();
+
+    await lab.must('fault', 'move', 'mine');
+    expect((await lab.must('wait', 'mine', '--not-on', first)).trim()).not.toBe(first);
+    await lab.sh('berta', 'systemctl stop pacemaker corosync');
+    expect(await lab.must('status')).toMatch(/berta .* offline\n[^]*a cluster is set up on berta, but it is stopped/);
+    expect((await lab.run('doctor')).stdout).toContain('cause: cluster-stopped: the cluster does not run on berta');
+    await lab.must('up');
+    await lab.must('wait');
+
+    await expectWhole(lab);
+    expect(await lab.must('doctor')).toContain('all layers work');
+  });
+});

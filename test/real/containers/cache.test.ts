@@ -1,0 +1,126 @@
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+import { execa } from 'execa';
+import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { thisMachine } from '../../../src/sandbox/machines.ts';
+import { directory, environment } from '../lab.ts';
+import { seed, showSeedOnFailure, soakRows, soakSize } from '../../soak.ts';
+
+/*
+ * People interrupt the build of the images, or delete a random part of the cache, and `lab up` succeeds.
+ *
+ * A build takes minutes. So quick-mmdebstrap.sh stands for mmdebstrap(1), and all else is real.
+ * The test only removes files, because they are hard links to those in the user's cache.
+ */
+
+const rounds = soakSize(1, 30);
+const cache = join(directory, 'cache/lab');
+
+let randomState = seed + 1;
+/** A number from 0 to 1 (Park and Miller, 1993). */
+const random = () => (randomState = (randomState * 48_271) % 0x7fff_ffff) / 0x7fff_ffff;
+const oneOf = <T>(items: readonly T[]) => items[Math.floor(random() * items.length)];
+
+const withQuickBuild = 'mount --bind "$0" /usr/bin/mmdebstrap && exec "$@"';
+const quick = ['unshare', '--mount', 'sh', '-c', withQuickBuild, resolve('test/real/containers/quick-mmdebstrap.sh')];
+const ownCache = { XDG_CACHE_HOME: join(directory, 'cache'), WHOLE_CACHE: thisMachine().cache };
+
+async function run(name: string, argv: readonly string[], more: NodeJS.ProcessEnv = {}): Promise<string> {
+  const options = { cwd: join(directory, name), env: { ...environment, ...more }, all: true, reject: false } as const;
+  const { exitCode, all } = await execa('env', argv, options);
+  expect(exitCode, all.slice(-4000)).toBe(0);
+  return all;
+}
+
+const lab = (name: string, ...args: readonly string[]) => run(name, [...quick, resolve('lab'), ...args], ownCache);
+
+/** Deletes a part of the cache. Errors of find(1) do not count, because lab may change the cache meanwhile. */
+async function deletePart(): Promise<string> {
+  const found = async (...tests: readonly string[]) =>
+    (await execa('find', [cache, ...tests], { reject: false, lines: true })).stdout;
+  const anyOf = async (...tests: readonly string[]) => [oneOf(await found(...tests)) ?? cache];
+  const share = async (part: number) => (await found('!', '-type', 'd')).filter(() => random() < part);
+  const ways = {
+    everything: async () => [cache],
+    'an image': () => anyOf('-mindepth', '1', '-maxdepth', '1'),
+    'a directory near the top': () => anyOf('-mindepth', '2', '-maxdepth', '4', '-type', 'd'),
+    'any directory': () => anyOf('-mindepth', '2', '-type', 'd'),
+    'one file': () => anyOf('!', '-type', 'd'),
+    'some files': () => share(random() / 2),
+    'all files': () => share(1),
+  };
+  const [what, choose] = oneOf(Object.entries(ways)) ?? ['', ways.everything];
+  const paths = await choose();
+  await execa('xargs', ['-0', 'rm', '-rf'], { input: paths.join('\0'), reject: false });
+  return `${what} (${paths.length === 1 ? paths.join().slice(cache.length) : paths.length})`;
+}
+
+/** `lab up` reads only a few files. dpkg(1) tells whether the others are there. */
+async function expectWhole(name: string): Promise<void> {
+  const missing = `cat /var/lib/dpkg/info/*.list | grep '^/usr/' | tr '\\n' '\\0' | xargs -0 ls -d > /dev/null`;
+  await Promise.all([lab(name, 'ssh', 'molly', '--', missing), lab(name, 'sandbox', 'ssh', '--', 'sh', '-c', missing)]);
+}
+
+const names = ['first', 'second'];
+
+beforeEach(showSeedOnFailure);
+
+beforeAll(async () => {
+  for (const name of names) {
+    mkdirSync(join(directory, name));
+    const text = `name: ${name}\nhypervisor: container\nguests: {molly: {}, frederick: {}}\n`;
+    writeFileSync(join(directory, name, 'lab.yaml'), text);
+  }
+});
+
+afterAll(async () => {
+  for (const name of names) await lab(name, 'destroy', '--yes');
+  rmSync(directory, { recursive: true });
+});
+
+const interruptions = soakRows(['SIGINT'], ['SIGKILL', 'SIGTERM', 'SIGINT SIGINT', 'SIGINT SIGINT SIGINT']);
+
+test.for(interruptions)('a real build is ended by %s, and the next lab up finishes', async (signals) => {
+  const options = { cwd: join(directory, 'first'), env: { ...environment, ...ownCache }, reject: false } as const;
+  const first = execa(resolve('lab'), ['up'], { ...options, stdin: 'ignore' });
+  const state = join(directory, 'state');
+  const building = () => execa('pgrep', ['-f', `mmdebstrap .*${state}`]);
+  await vi.waitFor(building, { timeout: 120_000, interval: 500 });
+  await setTimeout(soakSize(5, 90) * 1000 * random());
+
+  for (const signal of signals.split(' ')) {
+    first.kill(signal as NodeJS.Signals);
+    await setTimeout(1000);
+  }
+
+  const { exitCode } = await first;
+  if (signals === 'SIGINT') expect(exitCode).toBe(130);
+  await lab('first', 'up');
+  await expectWhole('first');
+  await lab('first', 'destroy', '--yes');
+  expect(readdirSync(cache).filter((name) => name.includes('.'))).toEqual([]);
+  rmSync(cache, { recursive: true });
+});
+
+test('two labs start at the same moment with an empty cache', async () => {
+  await Promise.all(names.map((name) => lab(name, 'up')));
+
+  for (const name of names) await expectWhole(name);
+  expect(readdirSync(cache).filter((name) => name.includes('.'))).toEqual([]);
+  await lab('second', 'destroy', '--yes');
+});
+
+test.each(Array.from({ length: rounds }, (_, n) => n + 1))('round %i', async (round) => {
+  const when = ['before a new lab', 'during lab up', 'while the lab runs', 'before a new lab', 'while the lab is off'];
+  const moment = when[round % when.length];
+  if (moment === 'while the lab is off') await lab('first', 'sandbox', 'down');
+  else if (moment !== 'while the lab runs') await lab('first', 'destroy', '--yes');
+
+  const deleted = setTimeout(moment === 'during lab up' ? 500 + 3000 * random() : 0).then(deletePart);
+  if (moment !== 'during lab up') await deleted;
+  await lab('first', 'up');
+
+  process.stdout.write(`  ${round}: ${moment}: ${await deleted}\n`);
+  await expectWhole('first');
+});

@@ -1,0 +1,432 @@
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { parseDocument } from 'yaml';
+import { hostPaths } from '../../../src/config/paths.ts';
+import { directory, file, inGuest, lab, onHost, spec, virsh } from '../lab.ts';
+
+/** A way in which fencing fails, made on the real thing. */
+export interface Provocation {
+  /** What the doctor must call it (docs/reference/doctor.md). */
+  readonly cause: string;
+  /** How it is made, in words. */
+  readonly by: string;
+  provoke(): Promise<unknown>;
+  /** What takes it away: `lab doctor --fix`, the command that the cure says, or only `undo`. */
+  readonly heals: 'fix' | 'typed' | 'undo';
+  /** The cause that the cure leaves behind on purpose. */
+  readonly leaves?: string;
+  /** Takes away every trace, also when it was healed already. */
+  undo(): Promise<unknown>;
+  /** Another lab.yaml for the doctor. */
+  readonly file?: string;
+  /** One of the few that run by default. */
+  readonly quick?: true;
+}
+
+const { network, fencing, guests } = spec;
+const { bridge, prefix, subnet } = network;
+/** lab makes the sandbox's network. */
+const hostAddress = '192.168.77.1';
+const { key, port } = fencing;
+const [first, second] = guests;
+if (!first || !second) throw new Error(`${file} has ${guests.length} guests: two are needed`);
+const conf = '/etc/fence_virt.conf';
+const { libvirt: uri } = spec.firstHost;
+const isXen = uri.startsWith('xen');
+/** The host's network card that leads to other networks. */
+const outside = isXen ? 'eth0' : 'tap0';
+/** The network card of the second guest on the host. */
+const card = `$(${virsh} domiflist ${second.name} | awk '/bridge|network/ { print $1 }')`;
+/** Where a file is kept meanwhile. */
+const aside = (path: string) => `${path}.labtest`;
+const back = (path: string) => `[ ! -e ${aside(path)} ] || mv ${aside(path)} ${path}`;
+
+const dom0 = (script: string) => () => onHost(script);
+/** In the second guest: so the path from the first one holds, where only one is harmed. */
+const guest = (script: string) => () => inGuest(second.name, script);
+
+/** Edits the configuration of fence_virtd on the host, and restarts it. */
+const configured = (edit: string, ...after: readonly string[]) =>
+  dom0(
+    [
+      `cp -a ${conf} ${aside(conf)}`,
+      `sed -i '${edit}' ${conf}`,
+      `! cmp -s ${conf} ${aside(conf)}`,
+      'systemctl restart fence_virtd',
+      ...after,
+    ].join(' && '),
+  );
+/** Waits until a command passes, for some seconds; then goes on all the same. */
+const until = (passes: string, seconds: number) =>
+  `{ n=0; until ${passes} || [ $n = ${seconds} ]; do sleep 1; n=$((n + 1)); done; }`;
+/** A daemon that ends at once is started again a few times (`Restart=on-failure`); on a slow machine for ever. */
+const givenUp = until('systemctl is-failed -q fence_virtd', 30);
+const restart = 'systemctl reset-failed fence_virtd; systemctl restart fence_virtd';
+const confBack = dom0(`${back(conf)}; ${restart}`);
+
+const nft = (rule: string, hook = 'input') =>
+  `nft 'table inet labtest { chain ${hook} { type filter hook ${hook} priority 0; ${rule}; }; }'`;
+const nftBack = 'nft delete table inet labtest 2>&1 || true';
+const lost = (protocol: string) => `protocol ip flower ip_proto ${protocol} dst_port ${port} action drop`;
+
+/** Copies nft from the host into a guest, because the guests do not have it. Both are the same Debian. */
+const { loginKey, knownHosts } = hostPaths(spec);
+const toSecond =
+  `ssh -F /dev/null -o BatchMode=yes -o ConnectTimeout=60 -i ${loginKey} ` +
+  `-o UserKnownHostsFile=${knownHosts} root@${second.address}`;
+const lend =
+  "libs=$(ldd /usr/sbin/nft | awk '/nftables|nftnl|jansson/ { print $3 }') && " +
+  `tar -chf - /usr/sbin/nft $libs | ${toSecond} 'mkdir -p /opt/labtest && tar -xf - -C /opt/labtest'`;
+const lent =
+  "printf '#!/bin/sh\\nLD_LIBRARY_PATH=/opt/labtest/lib/x86_64-linux-gnu exec " +
+  '/opt/labtest/usr/sbin/nft "$@"\\n\' > /usr/sbin/nft && chmod 755 /usr/sbin/nft';
+/** A rule in the second guest, and what takes it away. */
+const ruleInGuest = (rule: string, hook?: string) => async () => {
+  await onHost(lend);
+  await inGuest(second.name, `${lent} && ${nft(rule, hook)}`);
+};
+const ruleFromGuest = guest(`[ ! -e /opt/labtest ] || { ${nftBack}; rm -r /opt/labtest /usr/sbin/nft; }`);
+
+const libvirtUnits = 'libvirtd.socket libvirtd-ro.socket libvirtd-admin.socket libvirtd.service';
+const driver = `/usr/lib/x86_64-linux-gnu/libvirt/connection-driver/libvirt_driver_${isXen ? 'libxl' : 'qemu'}.so`;
+const routeBack = `ip route replace ${subnet} dev ${bridge} proto kernel scope link src ${hostAddress}`;
+
+/** lab.yaml with a typing error in a guest's uuid. */
+const mistyped = join(directory, 'mistyped.yaml');
+function mistype(): void {
+  const document = parseDocument(readFileSync(file, 'utf8'));
+  const own: object = (document.toJS() as { guests: Record<string, object | null> }).guests[second?.name ?? ''] ?? {};
+  document.setIn(
+    ['guests', second?.name],
+    document.createNode({ ...own, uuid: '6f2a7e0e-0000-4000-8000-000000000000' }),
+  );
+  writeFileSync(mistyped, String(document));
+}
+
+/**
+ * Drops fencing requests with tc(8).
+ * Only for Xen: a box uses the kernel of this machine, and some kernels lack tc's flower filter.
+ */
+const lostOnTheWay: Provocation = {
+  cause: 'request-lost',
+  by: 'a filter of tc(8) between a guest and the bridge',
+  provoke: dom0(`card=${card} && tc qdisc add dev $card clsact && tc filter add dev $card ingress ${lost('udp')}`),
+  heals: 'undo',
+  undo: dom0(`tc qdisc del dev ${card} clsact 2>&1 || true`),
+};
+
+/** The cluster runs throughout, and nobody notices. */
+export const whileItRuns: readonly Provocation[] = [
+  {
+    cause: 'host-firewall',
+    by: 'a rule of nft on the host',
+    provoke: dom0(nft(`iifname "${bridge}" udp dport ${port} counter drop`)),
+    heals: 'undo',
+    undo: dom0(nftBack),
+  },
+  {
+    cause: 'no-route',
+    by: 'the route to the guests deleted',
+    provoke: dom0(`ip route del ${subnet} dev ${bridge}`),
+    heals: 'fix',
+    undo: dom0(routeBack),
+  },
+  {
+    cause: 'keys-differ',
+    by: 'another key in a guest',
+    provoke: guest(`cp -a ${key} ${aside(key)} && dd if=/dev/urandom of=${key} bs=4096 count=1 conv=notrunc`),
+    heals: 'undo',
+    undo: guest(back(key)),
+    quick: true,
+  },
+  {
+    cause: 'listens-elsewhere',
+    by: 'another interface that is there',
+    provoke: configured(`s/interface = "${bridge}"/interface = "${outside}"/`),
+    heals: 'fix',
+    undo: confBack,
+    quick: true,
+  },
+  {
+    cause: 'snooping-without-querier',
+    by: 'snooping on, the querier off',
+    provoke: dom0(`ip link set dev ${bridge} type bridge mcast_snooping 1 mcast_querier 0`),
+    heals: 'fix',
+    undo: dom0(`ip link set dev ${bridge} type bridge mcast_snooping 0 mcast_querier 0`),
+    quick: true,
+  },
+  {
+    cause: 'fence_virtd-stopped',
+    by: 'stopped',
+    provoke: dom0('systemctl stop fence_virtd'),
+    heals: 'fix',
+    undo: dom0('systemctl start fence_virtd'),
+  },
+  {
+    cause: 'fence_virtd-deaf',
+    by: 'a signal after which it stands still',
+    provoke: dom0('systemctl kill --signal=STOP fence_virtd'),
+    heals: 'fix',
+    undo: dom0('systemctl kill --signal=CONT fence_virtd'),
+  },
+  {
+    cause: 'daemon-stale',
+    by: 'its configuration touched',
+    provoke: dom0(`sleep 1; touch ${conf}`),
+    heals: 'fix',
+    undo: dom0(restart),
+  },
+  {
+    cause: 'host-firewall',
+    by: 'a rule of iptables on the host',
+    provoke: dom0(`iptables -I INPUT -i ${bridge} -p udp --dport ${port} -j DROP`),
+    heals: 'typed',
+    undo: dom0(`for to in DROP ACCEPT; do iptables -D INPUT -i ${bridge} -p udp --dport ${port} -j $to; done; true`),
+    quick: true,
+  },
+  {
+    cause: 'host-firewall',
+    by: 'a last rule that rejects all, as RHEL has it',
+    provoke: dom0(
+      [
+        'iptables -N LABTEST',
+        ...['-i lo -j ACCEPT', `-i ${outside} -j ACCEPT`, '-p icmp -j ACCEPT'].map(
+          (rule) => `iptables -A LABTEST ${rule}`,
+        ),
+        'iptables -A LABTEST -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT',
+        'iptables -A LABTEST -j REJECT',
+        'iptables -A INPUT -j LABTEST',
+      ].join(' && '),
+    ),
+    heals: 'typed',
+    undo: dom0(
+      [
+        'iptables -D INPUT -j LABTEST',
+        'iptables -F LABTEST',
+        'iptables -X LABTEST',
+        `iptables -D INPUT -i ${bridge} -p udp --dport ${port} -j ACCEPT`,
+        'true',
+      ].join('; '),
+    ),
+  },
+  {
+    cause: 'host-firewall',
+    by: 'a table of nft of its own that drops, while iptables lets it in',
+    provoke: dom0(
+      `iptables -I INPUT -i ${bridge} -p udp --dport ${port} -j ACCEPT && ` +
+        nft(
+          `policy drop; iifname "${outside}" accept; iif lo accept; ` +
+            'ct state established,related accept; ip protocol icmp accept',
+        ),
+    ),
+    heals: 'undo',
+    undo: dom0(`${nftBack}; iptables -D INPUT -i ${bridge} -p udp --dport ${port} -j ACCEPT 2>&1 || true`),
+  },
+  {
+    cause: 'no-route',
+    by: 'a route to one guest over another card',
+    provoke: dom0(`ip route add ${second.address}/32 dev ${outside}`),
+    heals: 'fix',
+    undo: dom0(`ip route del ${second.address}/32 2>&1; ${routeBack}`),
+  },
+  {
+    cause: 'no-route',
+    by: 'a route that leads nowhere',
+    provoke: dom0(`ip route add blackhole ${second.address}/32`),
+    heals: 'fix',
+    undo: dom0(`ip route del ${second.address}/32 2>&1; ${routeBack}`),
+  },
+  {
+    cause: 'key-missing-in-guest',
+    by: 'no key in a guest',
+    provoke: guest(`mv ${key} ${aside(key)}`),
+    heals: 'undo',
+    undo: guest(back(key)),
+  },
+  {
+    cause: 'key-missing-on-dom0',
+    by: 'no key on the host: a new one is made, which the guests have not',
+    provoke: dom0(`mv ${key} ${aside(key)}`),
+    heals: 'fix',
+    leaves: 'keys-differ',
+    undo: dom0(`${back(key)}; ${restart}`),
+  },
+  {
+    cause: 'group-not-joined',
+    by: 'a daemon that read another interface, before its configuration was put right',
+    provoke: configured(
+      `s/interface = "${bridge}"/interface = "${outside}"/`,
+      until(`ip maddr show | grep -qF ${fencing.address}`, 60),
+      `mv ${aside(conf)} ${conf}`,
+    ),
+    heals: 'fix',
+    undo: confBack,
+  },
+  {
+    cause: 'listens-elsewhere',
+    by: 'an interface that is not there',
+    provoke: configured(`s/interface = "${bridge}"/interface = "labtest9"/`, givenUp),
+    heals: 'fix',
+    undo: confBack,
+  },
+  {
+    cause: 'wrong-family',
+    by: 'IPv6 instead of IPv4',
+    provoke: configured('s/family = "ipv4"/family = "ipv6"/', givenUp),
+    heals: 'fix',
+    undo: confBack,
+  },
+  {
+    cause: 'wrong-uri',
+    by: 'the URI of another hypervisor',
+    provoke: configured(`s,uri = "${uri}",uri = "${isXen ? 'qemu' : 'test'}:///${isXen ? 'system' : 'default'}",`),
+    heals: 'fix',
+    undo: confBack,
+  },
+  {
+    cause: 'wrong-uri',
+    by: 'a URI that nobody answers',
+    provoke: configured(`s,uri = "${uri}",uri = "lxc:///system",`, givenUp),
+    heals: 'fix',
+    undo: confBack,
+  },
+  {
+    cause: 'libvirtd-down',
+    by: 'stopped',
+    provoke: dom0(`systemctl stop ${libvirtUnits}`),
+    heals: 'fix',
+    undo: dom0('systemctl start libvirtd'),
+  },
+  {
+    cause: 'hypervisor-not-found',
+    by: 'fence_virtd started while libvirt was down',
+    provoke: dom0(
+      // The last ten seconds: so long systemd refuses to start it again.
+      `systemctl stop ${libvirtUnits} && systemctl restart fence_virtd && ${givenUp} && ` +
+        'systemctl start libvirtd && systemctl is-failed fence_virtd && sleep 10',
+    ),
+    heals: 'fix',
+    undo: dom0('systemctl start libvirtd; systemctl reset-failed fence_virtd; systemctl start fence_virtd'),
+  },
+  {
+    cause: 'libvirt-driver-missing',
+    by: 'libvirt’s driver for the hypervisor moved away',
+    provoke: dom0(`mv ${driver} ${aside(driver)} && systemctl restart libvirtd`),
+    heals: 'undo',
+    undo: dom0(`${back(driver)}; systemctl restart libvirtd; ${restart}`),
+  },
+  {
+    cause: 'uuid-differs',
+    by: 'a typing error in lab.yaml',
+    provoke: async () => mistype(),
+    heals: 'undo',
+    undo: async () => rmSync(mistyped, { force: true }),
+    file: mistyped,
+  },
+  {
+    cause: 'guest-port-taken',
+    by: 'a program that listens',
+    provoke: guest(
+      "systemd-run -q --unit=labtest-port python3 -c 'import socket, time; " +
+        `s = socket.create_server(("", ${port})); time.sleep(3600)' && ` +
+        until(`ss -Hltn | grep -q ':${port} '`, 30),
+    ),
+    heals: 'typed',
+    undo: guest('systemctl stop labtest-port; systemctl reset-failed labtest-port; true'),
+  },
+  {
+    cause: 'guest-firewall',
+    by: 'a rule of nft in a guest',
+    provoke: ruleInGuest(`tcp dport ${port} counter drop`),
+    heals: 'undo',
+    undo: ruleFromGuest,
+  },
+  {
+    cause: 'guest-firewall-out',
+    by: 'a rule of nft in a guest against its own requests',
+    provoke: ruleInGuest(`udp dport ${port} counter drop`, 'output'),
+    heals: 'undo',
+    undo: ruleFromGuest,
+  },
+  {
+    cause: 'guest-firewall-out',
+    by: 'a rule for packets that leave a guest after routing',
+    provoke: ruleInGuest(`udp dport ${port} counter drop`, 'postrouting'),
+    heals: 'undo',
+    undo: ruleFromGuest,
+  },
+  {
+    cause: 'denied-by-groups',
+    by: 'groups{} that have one guest only',
+    provoke: configured(
+      `$a groups { group { ip = "127.0.0.1"; ip = "${hostAddress}"; ip = "${first.address}"; ` +
+        `${guests.map((one) => `uuid = "${one.name}";`).join(' ')} } }\n/^groups {/,$d`,
+    ),
+    heals: 'fix',
+    undo: confBack,
+  },
+  {
+    cause: 'guest-firewall',
+    by: 'a filter of tc(8) in a guest, which no rule of nft shows',
+    provoke: guest(`tc qdisc add dev eth0 clsact && tc filter add dev eth0 ingress ${lost('tcp')}`),
+    heals: 'undo',
+    undo: guest('tc qdisc del dev eth0 clsact 2>&1 || true'),
+  },
+  {
+    cause: 'keys-differ',
+    by: 'a key longer than what counts of it, so that the path decides',
+    provoke: guest(`cp -a ${key} ${aside(key)} && dd if=/dev/urandom of=${key} bs=5000 count=1 conv=notrunc`),
+    heals: 'undo',
+    undo: guest(back(key)),
+  },
+  ...(isXen ? [lostOnTheWay] : []),
+];
+
+const up = ['up', '--file', file, '--host', 'sandbox'];
+async function whole(args: readonly string[] = up): Promise<void> {
+  const { code, stdout, stderr } = await lab(args);
+  if (code !== 0) throw new Error(`lab ${args[0]}: exit code ${code}: ${stdout.slice(-2000)}${stderr.slice(-2000)}`);
+}
+
+const madeByXl: Provocation = {
+  cause: 'made-by-xl',
+  by: 'xl create, while its domain in libvirt is off',
+  async provoke() {
+    await whole(['down', '--file', file, '--host', 'sandbox']);
+    // Paused: it is there, and writes nothing.
+    const own = `/run/${first.name}.cfg`;
+    await onHost(`${virsh} domxml-to-native xen-xl --domain ${first.name} > ${own} && xl create -p ${own}`);
+  },
+  heals: 'undo',
+  async undo() {
+    await onHost(`${virsh} list --name | grep -qx ${first.name} || xl destroy ${first.name} 2>&1 || true`);
+    await whole();
+  },
+};
+
+/**
+ * Whoever lost its address in a running cluster would be fenced: so the cluster is stopped there first,
+ * and started again.
+ */
+export const withoutCluster: readonly Provocation[] = [
+  {
+    cause: 'guest-without-address',
+    by: 'its address taken away for four minutes',
+    async provoke() {
+      const at = 'systemd-run -q --timer-property=AccuracySec=1s';
+      await inGuest(second.name, 'systemctl stop pacemaker && systemctl stop corosync');
+      await inGuest(
+        second.name,
+        `${at} --on-active=240 ip address replace ${second.address}/${prefix} dev eth0 && ` +
+          `${at} --on-active=3 ip address del ${second.address}/${prefix} dev eth0`,
+      );
+      await onHost(until(`! ping -c 1 -W 1 ${second.address}`, 60));
+    },
+    heals: 'undo',
+    async undo() {
+      await onHost(until(`ping -c 1 -W 1 ${second.address}`, 300));
+      await whole();
+    },
+  },
+  ...(isXen ? [madeByXl] : []),
+];

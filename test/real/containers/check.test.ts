@@ -1,0 +1,106 @@
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { execa } from 'execa';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { FaultyLab } from './faulty/faulty-lab.ts';
+import { environment } from '../lab.ts';
+import { soakSize } from '../../soak.ts';
+
+/* `lab check` and `lab fault random` on containers. check-mistakes.test.ts has the mistakes of the agent. */
+
+const lab = new FaultyLab('checked', 'web');
+beforeAll(() => lab.must('up'));
+afterAll(() => lab.must('destroy', '--yes'));
+
+const textOf = (path: string) => readFileSync(join(lab.directory, path), 'utf8');
+
+const rounds = Array.from({ length: soakSize(1, 10) }, (_, n) => n + 1);
+
+test.for(rounds)('a right agent passes each situation, and the guests are as before afterwards (%i)', async () => {
+  await lab.sh('molly', 'echo mine > /root/note');
+
+  const { exitCode, all, findings, results } = await lab.check();
+
+  expect(findings, all).toEqual([]);
+  expect(results.map(({ situation }) => situation)).toEqual(expect.arrayContaining(['hangs', 'way-back', 'split']));
+  expect(exitCode, all).toBe(0);
+  expect(await lab.sh('molly', 'cat /root/note; cibadmin --query --scope constraints')).not.toMatch(/^(?!mine)|lab-/);
+  expect(await lab.must('snapshot', 'list')).not.toContain('check-');
+  expect(await lab.must('status')).toMatch(/online[^]*online/);
+});
+
+test('a mistake is named, with the command that repeats it, also in JUnit and in the picture', async () => {
+  await lab.plant('leaves-workers');
+
+  const { exitCode, stdout } = await lab.run('check', 'web', '--only', 'main-process-dies', '--junit', 'results.xml');
+
+  await lab.plant();
+  const says = 'web: stop after its main process died: stop returned 0, but 1 process still runs (faultyd)';
+  expect(stdout.split('\n')).toEqual([
+    'web',
+    `  FAILED   ${says}`,
+    '           again: lab check web --only main-process-dies',
+    '1 situation: 0 ok, 1 failed',
+    'The picture: lab-report/check/report.html',
+  ]);
+  expect(exitCode).toBe(1);
+  expect(textOf('results.xml')).toContain(`<failure message="${says}"/>`);
+  expect(textOf('lab-report/check/report.html')).toContain(says);
+});
+
+test('after Ctrl-C in the middle, the cluster has its resource back', async () => {
+  const running = execa(resolve('lab'), ['check'], { cwd: lab.directory, env: environment, reject: false });
+  for await (const line of running.iterable()) if (line.includes('start twice')) running.kill('SIGINT');
+
+  expect(await running).toMatchObject({ exitCode: 130 });
+  expect(await lab.must('wait', 'web', '--within', '1m')).toMatch(/^(molly|frederick)$/);
+  expect(await lab.must('snapshot', 'list')).not.toContain('check-');
+});
+
+test('kill-resource finds a server that has lost the environment of its agent', async () => {
+  const agent = textOf('faulty');
+  writeFileSync(join(lab.directory, 'faulty'), agent.replace('setsid /usr', 'env -i setsid /usr'));
+  await lab.must('up');
+  await lab.sh('molly', 'crm_resource --restart --resource web');
+  const guest = await lab.must('wait', 'web');
+  const before = (await lab.sh(guest, 'pgrep -x faultyd')).split('\n');
+
+  expect(await lab.must('fault', 'kill-resource', 'web')).toContain('What to see');
+
+  const after = (await lab.sh(guest, 'pgrep -x faultyd || true')).split('\n');
+  expect(before.filter((pid) => after.includes(pid))).toEqual([]);
+  await lab.must('up');
+});
+
+test('a cluster in maintenance mode fails at once, and its resource runs on', async () => {
+  await lab.must('wait');
+  const guest = await lab.must('wait', 'web');
+  const before = await lab.sh(guest, 'crm_attribute --name maintenance-mode --update true; pgrep -x faultyd');
+
+  const { exitCode, all } = await lab.run('check');
+
+  const after = await lab.sh(guest, 'crm_attribute --name maintenance-mode --update false; pgrep -x faultyd');
+  expect(all).toContain('nothing can fail over: maintenance-mode is true');
+  expect({ exitCode, after }).toEqual({ exitCode: 1, after: before });
+});
+
+test('a resource that is banned from the other guest fails both commands, without clients', async () => {
+  const other = (await lab.must('wait', 'web')) === 'molly' ? 'frederick' : 'molly';
+  await lab.sh('molly', `crm_resource --ban --resource web --node ${other}`);
+  const says = `it may not run on ${other}: constraint cli-ban-web-on-${other}`;
+
+  const checked = await lab.check('--only', 'standby');
+  // The first fault of this seed is a move.
+  const random = await lab.run('fault', 'random', '--seed', '3');
+
+  expect(checked).toMatchObject({ exitCode: 1, findings: [expect.stringContaining(says)] });
+  expect(random).toMatchObject({ exitCode: 1, stdout: expect.stringContaining(says) as string });
+  expect(existsSync(join(lab.directory, 'test/random-3.sh'))).toBe(true);
+});
+
+test.for([
+  [['nobody'], 'found "nobody", expected a resource of the cluster: web'],
+  [['--only', 'flood'], 'found "flood", expected one of describes-itself'],
+] as const)('lab check %j is bad input', async ([args, says]) => {
+  expect(await lab.run('check', ...args)).toMatchObject({ exitCode: 2, all: expect.stringContaining(says) as string });
+});

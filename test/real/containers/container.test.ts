@@ -1,0 +1,144 @@
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { execa } from 'execa';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { soakSize } from '../../soak.ts';
+import { directory as parent, environment } from '../lab.ts';
+
+const directory = join(parent, 'container');
+
+const fresh = `#!/bin/sh -e
+ssh molly '! ls /shared/used && touch /shared/used'
+ssh frederick 'ls /shared/used && crm_mon -1 | grep "Online:.*frederick"'
+`;
+
+/** Five tests get one spare cluster, and twenty get two. */
+const manyTests = soakSize(5, 20);
+
+describe('a lab with containers', () => {
+  const lab = async (...args: readonly string[]) => {
+    const { exitCode, stdout, stderr } = await execa(resolve('lab'), args, {
+      cwd: directory,
+      env: environment,
+      reject: false,
+      stdin: 'ignore',
+    });
+    expect(exitCode, `${stdout}\n${stderr}`.slice(-4000)).toBe(0);
+    return stdout;
+  };
+  beforeAll(() => {
+    mkdirSync(directory, { recursive: true });
+    const client = 'client: {cluster: false, setup: {run: [touch /root/is-set-up]}}';
+    writeFileSync(join(directory, 'lab.yaml'), `name: containers\nguests: {molly: {}, frederick: {}, ${client}}\n`);
+  });
+  afterAll(async () => {
+    await lab('sandbox', 'destroy');
+  });
+
+  it('is a cluster with proven fencing', async () => {
+    await lab('up', '--hypervisor', 'container');
+    expect(await lab('status')).toMatch(/frederick +192\.168\.77\.12 +running +\w+ +online/);
+  });
+
+  it('has a guest outside the cluster', async () => {
+    expect(await lab('status')).toMatch(/client +192\.168\.77\.13 +running +\w+ +none/);
+    expect(await lab('ssh', 'client', '--', 'ls /root')).toContain('is-set-up');
+  });
+
+  /** Runs a command line of the user, in which $0 is lab. */
+  const typed = (line: string) => execa('sh', ['-c', line, resolve('lab')], { cwd: directory, env: environment });
+
+  it('gives the box none of the files to which the user redirects input and output', async () => {
+    writeFileSync(join(directory, 'input'), 'original\n');
+    const harm = 'cat; echo changed >> /proc/self/fd/0; stat -L -c %F /proc/$$/fd/[012]';
+
+    await typed(`chmod 666 input; "$0" sandbox ssh -- '${harm}' < input > output 2> errors`);
+
+    expect(readFileSync(join(directory, 'input'), 'utf8')).toBe('original\n');
+    expect(readFileSync(join(directory, 'output'), 'utf8')).toBe('original\nsocket\nsocket\nsocket\n');
+  });
+
+  it('ends a command in a guest when nobody reads its output any more', async () => {
+    expect((await typed('"$0" ssh molly -- yes | head -n 1')).stdout).toBe('y');
+  });
+
+  it('fences a guest, which comes back with what it has written, and says why that waits', async () => {
+    const { stdout, stderr } = await typed('"$0" fence-test --yes --real molly');
+
+    expect(stdout + stderr).toContain("molly's device waits 2 s on purpose, so that molly wins a split");
+    expect(await lab('ssh', 'frederick', '--', 'journalctl -u pacemaker')).toMatch(/Delaying 'reboot' .* for 2s/);
+  });
+
+  it('has logged no error of the fencer', async () => {
+    expect(await lab('ssh', '--all', '--', 'journalctl -t pacemaker-fenced')).not.toContain('error:');
+  });
+
+  it('lets the first node survive each split, and only that node', async () => {
+    for (let round = 1; round <= soakSize(1, 20); round++) {
+      const said = await lab('fence-test', '--yes', '--split');
+
+      expect(said, `round ${round}`).toContain('molly has not rebooted');
+      expect(said, `round ${round}`).toContain('frederick has rebooted');
+    }
+  });
+
+  it('fences a guest that reboots itself', async () => {
+    await lab('ssh', 'frederick', '--', 'touch /root/kept; (sleep 1; systemctl reboot) > /dev/null 2>&1 &');
+
+    await lab('wait', '--fenced', 'frederick');
+
+    await lab('up');
+    expect(await lab('ssh', 'frederick', '--', 'ls /root')).toContain('kept');
+  });
+
+  it('changes nothing with another lab up', async () => {
+    expect(await lab('up')).toContain('nothing to do');
+  });
+
+  it('gives each of many tests a fresh cluster, also on the spares', async () => {
+    writeFileSync(join(directory, 'fresh.sh'), fresh, { mode: 0o755 });
+    const said = await lab('test', 'fresh.sh', `--repeat=${manyTests}`);
+    expect(said).toMatch(new RegExp(`^(ok .*\\n?){${manyTests}}$`));
+    expect(existsSync(join(environment.XDG_STATE_HOME ?? '', 'lab/containers/jobs/2/lab/containers/box'))).toBe(true);
+  });
+
+  it('runs two tests at the same time, and ends the further cluster', async () => {
+    // Each test ends only after the other one has begun, on a cluster of its own with the same names.
+    const meet = (own: string, other: string) => `#!/bin/sh -e
+ssh molly '! ls /root/used 2> /dev/null && touch /root/used'
+touch ${own}; until [ -e ${other} ]; do sleep 0.2; done
+lab ssh molly -- ls /root/used
+`;
+    writeFileSync(join(directory, 'a.sh'), meet('a', 'b'), { mode: 0o755 });
+    writeFileSync(join(directory, 'b.sh'), meet('b', 'a'), { mode: 0o755 });
+    expect(await lab('test', 'a.sh', 'b.sh', '--jobs', '2')).toMatch(/^(ok .*\n?){2}$/);
+    const further = join(environment.XDG_STATE_HOME ?? '', 'lab/containers/jobs/2/lab/containers/box');
+    expect(existsSync(further)).toBe(true);
+    await vi.waitUntil(() => !existsSync(join(further, 'pid')), 20_000);
+  });
+
+  it('takes a third node while it runs, and has the usual consensus then', async () => {
+    const file = join(directory, 'lab.yaml');
+    const consensus = () => lab('ssh', 'molly', '--', 'corosync-cmapctl -g runtime.config.totem.consensus');
+    expect(await consensus()).toMatch(/= 1000$/);
+    writeFileSync(file, readFileSync(file, 'utf8').replace(/\}\n$/, ', kathy: {}}\n'));
+
+    await lab('up');
+
+    expect((await lab('status')).match(/running +\w+ +online/g)).toHaveLength(3);
+    expect(await consensus()).toMatch(/= 3840$/);
+  });
+
+  it('is one cluster with nine nodes too, which start in another way', async () => {
+    const guests = Array.from({ length: 9 }, (_, n) => `n${n + 1}: {}`).join(', ');
+    writeFileSync(join(directory, 'nine.yaml'), `name: nine\nhypervisor: container\nguests: {${guests}}\n`);
+    const nine = (command: string, ...args: readonly string[]) => lab(command, '--file', 'nine.yaml', ...args);
+    onTestFinished(async () => {
+      await lab('sandbox', 'destroy', '--file', 'nine.yaml');
+    });
+    await nine('up');
+    expect((await nine('status')).match(/running +\w+ +online/g)).toHaveLength(9);
+    expect(await nine('ssh', 'n9', '--', 'crm_attribute --name dc-deadtime --quiet')).toBe('9s');
+    await nine('fence-test', '--yes', '--real', 'n5');
+  });
+});

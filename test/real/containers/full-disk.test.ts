@@ -1,0 +1,71 @@
+import { mkdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { execa } from 'execa';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { directory, expectDone, lab as run } from '../lab.ts';
+
+/*
+ * The lab has an ext4 of its own, which gets full to the last block. The guests are containers, or what
+ * LAB_REAL_HYPERVISOR says.
+ */
+
+const hypervisor = process.env.LAB_REAL_HYPERVISOR ?? 'container';
+const disk = join(directory, 'disk');
+const file = join(directory, 'full.yaml');
+const lab = (...args: readonly string[]) => run([...args, '--file', file], { XDG_STATE_HOME: disk });
+const freeMiB = () => (statfsSync(disk).bavail * statfsSync(disk).bsize) / 2 ** 20;
+
+let fillers = 0;
+/** Takes all blocks but these. ext4 refuses large requests while some blocks are free, so small ones take the rest. */
+async function fill(leftMiB = 0): Promise<void> {
+  const filler = join(disk, `filler${++fillers}`);
+  const most = Math.floor(freeMiB()) - leftMiB - 1;
+  if (most > 0) await execa('fallocate', ['-l', `${most}M`, filler]);
+  if (leftMiB > 0) return;
+  await execa('sh', ['-c', 'sync -f "${0%/*}"; dd if=/dev/zero of="$0.rest" bs=4k oflag=sync', filler], {
+    reject: false,
+  });
+  expect(freeMiB()).toBe(0);
+}
+
+beforeAll(async () => {
+  mkdirSync(disk);
+  await execa('mke2fs', ['-q', '-t', 'ext4', '-m', '0', `${disk}.img`, '12G']);
+  await execa('mount', ['-o', 'loop', `${disk}.img`, disk]);
+  writeFileSync(file, `name: full\nhypervisor: ${hypervisor}\nguests: {molly: {}, frederick: {}}\n`);
+  expectDone(await lab('up'));
+  for (const name of ['one', 'two']) expectDone(await lab('snapshot', 'save', name));
+});
+
+afterAll(async () => {
+  await lab('destroy', '--yes');
+  await execa('umount', ['--lazy', disk]);
+  rmSync(directory, { recursive: true });
+});
+
+test('a snapshot that does not fit leaves nothing', async () => {
+  expectDone(
+    await run(['ssh', 'molly', '--file', file, '--', 'head -c 200M /dev/urandom > large'], { XDG_STATE_HOME: disk }),
+  );
+  await fill(100);
+
+  const saved = await lab('snapshot', 'save', 'large');
+
+  expect(saved.code).toBe(1);
+  expect(saved.stdout + saved.stderr).toContain('lab snapshot delete');
+  expect(freeMiB()).toBeGreaterThan(80);
+  expectDone(await lab('status'));
+});
+
+test.each([['snapshot delete one'], ['down'], ['snapshot delete two'], ['destroy --yes']])(
+  'lab %s works on a full disk',
+  async (command) => {
+    await fill();
+
+    expectDone(await lab(...command.split(' ')));
+  },
+);
+
+test('lab destroy has given the room back', () => {
+  expect(freeMiB()).toBeGreaterThan(500);
+});

@@ -1,0 +1,79 @@
+import { chmodSync, cpSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { execa } from 'execa';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import type { ListedLab } from '../../../src/labs/list.ts';
+import { environment } from '../lab.ts';
+import { TouchedLab } from '../touched-lab.ts';
+
+/* lab finds a lab that really runs, from wherever people ask. The tests follow each other. */
+
+const lab = new TouchedLab('listed', 'guests: { one: {}, two: {} }\n');
+beforeAll(() => lab.must('up', '--hypervisor', 'container'));
+afterAll(() => labIn('/', 'destroy', '--name', 'listed', '--yes'));
+
+const labIn = (cwd: string, ...args: readonly string[]) =>
+  execa(resolve('lab'), args, { cwd, env: environment, stdin: 'ignore' });
+
+async function listed(): Promise<ListedLab | undefined> {
+  const lines = (await labIn('/', 'list', '--json')).stdout.split('\n').filter(Boolean);
+  return lines.map((line) => JSON.parse(line) as ListedLab).find(({ name }) => name === 'listed');
+}
+
+test('lab list shows the guests, the directory and the room of a lab that runs', async () => {
+  const found = await listed();
+
+  expect(found).toMatchObject({ state: 'running', guests: 2, hypervisor: 'container', directory: lab.directory });
+  // The images alone have more than 500 MiB.
+  expect(found?.disk).toSatisfy((bytes: number) => bytes > 2 ** 20 && bytes < 400 * 2 ** 20);
+});
+
+test('commands reach the lab from a directory below its own, and by its name from anywhere', async () => {
+  const below = join(lab.directory, 'test');
+  mkdirSync(below);
+
+  expect((await labIn(below, 'ssh', 'one', '--', 'uname -n')).stdout).toBe('one');
+  expect((await labIn('/', 'ssh', 'two', '--name', 'listed', '--', 'uname -n')).stdout).toBe('two');
+});
+
+test('an ordinary user learns that root has the lab', async () => {
+  // The user may be unable to read the clone and Node.
+  const home = mkdtempSync(join(tmpdir(), 'labtest-'));
+  onTestFinished(() => rmSync(home, { recursive: true }));
+  chmodSync(home, 0o777);
+  for (const name of ['dist', 'package.json']) cpSync(name, join(home, name), { recursive: true });
+  cpSync(process.execPath, join(home, 'node'));
+  cpSync(join(lab.directory, 'lab.yaml'), join(home, 'lab.yaml'));
+  const env = { PATH: '/usr/bin:/bin', XDG_STATE_HOME: join(home, 'state'), XDG_CACHE_HOME: join(home, 'cache') };
+  const asNobody = { uid: 65_534, gid: 65_534, cwd: home, env, extendEnv: false, reject: false, all: true } as const;
+
+  for (const args of [['status'], ['ssh', 'one', '--', 'true'], ['destroy', '--yes'], ['list']]) {
+    const { all } = await execa(join(home, 'node'), ['dist/lab.js', ...args], { ...asNobody, stdin: 'ignore' });
+
+    expect(all).toMatch(
+      new RegExp(`root has a lab listed on this machine; to use it: sudo .*lab.js (${args[0]}|status)`),
+    );
+    expect(all).not.toMatch(/is down|nothing to do/);
+  }
+});
+
+test('a lab whose project is deleted goes down and up by its name, and lab list tells each state', async () => {
+  rmSync(lab.directory, { recursive: true });
+
+  await labIn('/', 'down', '--name', 'listed');
+  expect(await listed()).toMatchObject({ state: 'off', guests: 2 });
+  await labIn('/', 'up', '--name', 'listed');
+  expect(await listed()).toMatchObject({ state: 'running', guests: 2, directory: lab.directory });
+});
+
+test('a lab whose files are deleted is still listed, and lab destroy ends its processes', async () => {
+  const { stdout } = await labIn('/', 'sandbox', 'status', '--name', 'listed', '--json');
+  const { state } = JSON.parse(stdout) as { readonly state: string };
+  await execa('rm', ['-rf', '--one-file-system', join(state, '..')], { reject: false });
+
+  expect(await listed()).toMatchObject({ state: 'running' });
+  await labIn('/', 'destroy', '--name', 'listed', '--yes');
+  expect(await listed()).toBeUndefined();
+  expect((await execa('pgrep', ['-f', `${state}/`], { reject: false })).stdout).toBe('');
+});

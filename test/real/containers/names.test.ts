@@ -1,0 +1,74 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { execa } from 'execa';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+
+/**
+ * A network of its own, in which nobody answers but the DNS server of the test.
+ * `ip netns exec` gives it its own /etc/resolv.conf.
+ */
+const network = 'labnames';
+const settings = `/etc/netns/${network}`;
+const directory = mkdtempSync(join(tmpdir(), 'labnames-'));
+const within = (...argv: readonly string[]) =>
+  execa('ip', ['netns', 'exec', network, ...argv], { cwd: directory, env: { XDG_STATE_HOME: directory } });
+const lab = (...args: readonly string[]) => within(process.execPath, resolve('dist/lab.js'), ...args);
+
+/** A DNS server that answers each question for an IPv4 address with the same one. */
+const server = `
+  const socket = require('dgram').createSocket('udp4');
+  socket.on('message', (question, { address, port }) => {
+    const end = question.indexOf(0, 12) + 5;
+    const isIPv4 = question.readUInt16BE(end - 4) === 1;
+    const head = Buffer.from([question[0], question[1], 0x81, 0x80, 0, 1, 0, isIPv4 ? 1 : 0, 0, 0, 0, 0]);
+    const answer = Buffer.from([0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 60, 0, 4, 10, 66, 0, Number(process.argv[2])]);
+    socket.send([head, question.subarray(12, end), ...(isIPv4 ? [answer] : [])], port, address);
+  });
+  socket.bind(53, process.argv[1], () => console.log('ready'));
+`;
+
+/** Uses only this DNS server. Its answer is 10.66.0.NUMBER. */
+async function useServer(address: string, number: number): Promise<ChildProcess> {
+  await execa('ip', ['-n', network, 'address', 'add', `${address}/32`, 'dev', 'lo']);
+  const argv = ['netns', 'exec', network, process.execPath, '-e', server, address, String(number)];
+  const child = spawn('ip', argv, { stdio: ['ignore', 'pipe', 'inherit'] });
+  await new Promise((ready) => child.stdout.once('data', ready));
+  writeFileSync(join(settings, 'resolv.conf'), `nameserver ${address}\n`);
+  return child;
+}
+
+describe('a lab in a network with one DNS server', () => {
+  let dns: ChildProcess;
+
+  beforeAll(async () => {
+    await execa('ip', ['netns', 'add', network]);
+    await execa('ip', ['-n', network, 'link', 'set', 'lo', 'up']);
+    mkdirSync(settings, { recursive: true });
+    dns = await useServer('10.66.0.53', 1);
+    writeFileSync(join(directory, 'lab.yaml'), 'name: labnames\nhypervisor: container\nguests: { molly: {} }\n');
+    await lab('sandbox', 'up');
+  });
+  afterAll(async () => {
+    await lab('sandbox', 'destroy');
+    dns.kill();
+    await execa('ip', ['netns', 'delete', network]);
+    rmSync(settings, { recursive: true });
+    rmSync(directory, { recursive: true });
+  });
+
+  it('finds names as the machine does', async () => {
+    const { stdout } = await lab('sandbox', 'ssh', '--', 'getent', 'hosts', 'www.example.org');
+    expect(stdout).toMatch(/^10\.66\.0\.1\s/);
+  });
+
+  it('follows the machine into another network', async () => {
+    dns.kill();
+    dns = await useServer('10.66.1.53', 2);
+    // slirp4netns reads the settings of the machine at most once a second,
+    // so the first question can still go to the old server.
+    const found = async () => (await lab('sandbox', 'ssh', '--', 'getent', 'hosts', 'www.example.org')).stdout;
+    await expect.poll(found, { timeout: 60_000 }).toMatch(/^10\.66\.0\.2\s/);
+  });
+});

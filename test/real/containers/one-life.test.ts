@@ -1,0 +1,163 @@
+import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { execa } from 'execa';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { directory as parent, environment } from '../lab.ts';
+import { soakRows } from '../../soak.ts';
+
+/*
+ * The tests that machines and containers must both pass. They share one lab: examples/quorum-device, with two more
+ * commands in its setup. Each test leaves the lab whole.
+ */
+
+const conf = '/etc/corosync/corosync.conf';
+const network = '/etc/systemd/network/10-cluster-lab.network';
+const ownHost = '192.168.77.50 intranet';
+const commands = [`echo ${ownHost} >> /etc/hosts`, 'pidof corosync > /root/corosync-at-setup || true'];
+const moreSetup = `setup: { run: ${JSON.stringify(commands)} }\n`;
+
+describe.each(soakRows(['container'], ['kvm']))('one life, with hypervisor %s', (hypervisor) => {
+  const directory = join(parent, `one-life-${hypervisor}`);
+  const file = join(directory, 'lab.yaml');
+  const start = (args: readonly string[], env = {}) =>
+    execa(resolve('lab'), args, {
+      cwd: directory,
+      env: { ...environment, ...env },
+      reject: false,
+      stdin: 'ignore',
+      all: true,
+    });
+  /** @returns all that lab has printed */
+  async function endsWith(code: number, ...args: readonly string[]) {
+    const { exitCode, all } = await start(args);
+    expect(exitCode, all.slice(-4000)).toBe(code);
+    return all;
+  }
+  const lab = (...args: readonly string[]) => endsWith(0, ...args);
+  async function output(...args: readonly string[]) {
+    const { exitCode, stdout, all } = await start(args);
+    expect(exitCode, all).toBe(0);
+    return stdout;
+  }
+  const inGuest = (guest: string, script: string) => output('ssh', guest, '--', script);
+  const onHost = (script: string) => output('sandbox', 'ssh', '--', script);
+
+  async function expectThreeVotes() {
+    for (const node of ['molly', 'frederick'])
+      await expect
+        .poll(() => inGuest(node, 'corosync-quorumtool -s'), { timeout: 120_000, interval: 500 })
+        .toMatch(/Total votes: +3\n[^]*Flags: +Quorate Qdevice/);
+  }
+
+  let firstUp = '';
+  beforeAll(() => {
+    cpSync('examples/quorum-device', directory, { recursive: true });
+    writeFileSync(file, `${readFileSync(file, 'utf8')}hypervisor: ${hypervisor}\nhost: sandbox\n${moreSetup}`);
+  });
+  afterAll(async () => {
+    await lab('sandbox', 'destroy');
+  });
+
+  it('setup comes before the cluster, so the quorum device votes after the first lab up', async () => {
+    firstUp = await lab('up', '--debug');
+
+    await expectThreeVotes();
+    expect(await inGuest('molly', 'cat /root/corosync-at-setup')).toBe('');
+  });
+
+  it('no key is in what lab prints', async () => {
+    const key = await inGuest('molly', 'sed -n 4p /etc/ssh/cluster-lab_key');
+
+    expect(key).toHaveLength(70);
+    expect(firstUp.includes(key)).toBe(false);
+  });
+
+  it('a guest has the processors and the memory of lab.yaml, or lab has said that it cannot limit them', async () => {
+    expect(await inGuest('judge', 'nproc')).toBe('1');
+    expect(Number(await inGuest('judge', 'df -m --output=size /dev/shm | tail -n 1'))).toBeLessThanOrEqual(256);
+
+    const takes = (mebibytes: number) => `perl -e '$x = "a"; $x x= ${mebibytes} * 2**20; print "held "'`;
+    const held = await inGuest('judge', `${takes(100)}; ${takes(700)}; true`);
+
+    expect(held).toBe(firstUp.includes('lab cannot limit the memory') ? 'held held ' : 'held ');
+    await expectThreeVotes();
+  });
+
+  it('a running node gets its lost keys back, and the corosync.conf of the cluster', async () => {
+    const lost = `${conf} /etc/corosync/authkey /etc/cluster/fence_xvm.key`;
+    await inGuest('frederick', `systemctl stop pacemaker corosync corosync-qdevice && rm ${lost}`);
+
+    await lab('up');
+
+    expect(await inGuest('frederick', `sha256sum ${lost}`)).toBe(await inGuest('molly', `sha256sum ${lost}`));
+    await expectThreeVotes();
+  });
+
+  describe('after people have changed files of lab, and the token in lab.yaml', () => {
+    const ownKey = 'ssh-ed25519 AAAA somebody';
+
+    it('lab up names a command that goes on', async () => {
+      await inGuest('molly', `echo ${ownKey} >> /root/.ssh/authorized_keys; echo molly.example.org > /etc/hostname`);
+      // In a container, the new directory hides that of the image, and a deleted file of the image leaves a whiteout.
+      await inGuest('frederick', `rm -r ${network} /etc/hostname /etc/ssh/ssh_config.d; mkdir /etc/ssh/ssh_config.d`);
+      await onHost('mkdir /srv/of-the-host');
+      await inGuest('molly', 'rm -r /etc/cluster; ln -s /srv/of-the-host /etc/cluster');
+      writeFileSync(file, `${readFileSync(file, 'utf8')}cluster: { token: 31000 }\n`);
+
+      expect(await endsWith(1, 'up')).toContain('lab down && lab up');
+      await inGuest('judge', 'rm /root/.ssh/authorized_keys');
+      await lab('down');
+    });
+
+    it('a link of a guest does not lead to the host, and the hint removes it', async () => {
+      const [, hint = ''] = /run on the host: (.*)/.exec(await endsWith(1, 'up', '--yes')) ?? [];
+
+      await onHost(hint);
+
+      expect(hint).toContain('/etc/cluster');
+      expect(await onHost('ls -A /srv/of-the-host')).toBe('');
+    });
+
+    it('an edit is shown, and stays without an agreement', async () => {
+      const refused = await endsWith(1, 'up');
+
+      expect(refused).toContain('-molly.example.org');
+      expect(refused).toContain('molly:/etc/hostname was edited by hand');
+      expect(refused).not.toContain('frederick:/etc/hostname');
+    });
+
+    it('a run that is killed while it writes the files is finished by the next one', async () => {
+      expect((await start(['up', '--yes'], { LAB_INTERRUPT: 'kill-during:4' })).signal).toBe('SIGKILL');
+
+      await lab('up', '--yes');
+    });
+
+    it('the edit has a backup, and the lost files are back', async () => {
+      expect(await inGuest('molly', 'cat /etc/hostname /etc/hostname.by-hand-*')).toBe('molly\nmolly.example.org');
+      await inGuest('frederick', `ls ${network} /etc/hostname /etc/ssh/ssh_config.d/cluster-lab.conf`);
+      await inGuest('judge', 'ls /root/.ssh/authorized_keys');
+    });
+
+    it('the lines of people stay, among them the quorum device', async () => {
+      const lines = await inGuest('molly', 'cat /etc/hosts /root/.ssh/authorized_keys');
+
+      expect(lines.split('\n')).toEqual(expect.arrayContaining([ownHost, ownKey]));
+      expect(await inGuest('frederick', 'corosync-cmapctl -g totem.token')).toContain('= 31000');
+      await expectThreeVotes();
+    });
+  });
+
+  it('another lab up has nothing to do', async () => {
+    expect(await lab('up')).toContain('nothing to do');
+  });
+
+  it('lab destroy leaves no file and no cgroup', async () => {
+    const state = join(environment.XDG_STATE_HOME ?? '', 'lab');
+    const pid = readFileSync(join(state, 'qdevice/box/pid'), 'utf8').trim();
+
+    await lab('destroy', '--yes');
+
+    expect(readdirSync(state)).not.toContain('qdevice');
+    expect((await execa('find', ['/sys/fs/cgroup', '-name', `lab-${pid}`], { reject: false })).stdout).toBe('');
+  });
+});

@@ -1,0 +1,148 @@
+import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { execa } from 'execa';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { directory as parent, environment } from '../lab.ts';
+import { layerOf, makeImage, nodeLayer } from '../oci.ts';
+
+/* Containers from OCI images. other-machine.test.ts has an ordinary user and a registry. */
+
+const directory = join(parent, 'own-image');
+const state = join(directory, 'state');
+const inProject = (name: string) => join(directory, name);
+
+/** Runs lab, and expects an exit code. @returns what it printed */
+async function ends(code: number, ...args: readonly string[]): Promise<string> {
+  const env = { ...environment, XDG_STATE_HOME: state };
+  const { exitCode, all } = await execa(resolve('lab'), args, {
+    cwd: directory,
+    env,
+    reject: false,
+    stdin: 'ignore',
+    all: true,
+  });
+  expect(exitCode, all.slice(-4000)).toBe(code);
+  return all;
+}
+
+const writeLab = (rest: string) => writeFileSync(inProject('lab.yaml'), `name: own\nhypervisor: container\n${rest}\n`);
+const filesOfLab = () =>
+  existsSync(state) ? readdirSync(state, { recursive: true }).filter((name) => name !== 'lab') : [];
+
+/** A script that makes empty programs and units. */
+const withFiles = (programs: string) => `mkdir -p usr/bin usr/lib/systemd/system etc; cd usr
+for name in ${programs}; do install /dev/null bin/$name; done
+install /dev/null lib/systemd/systemd; \
+touch lib/systemd/system/corosync.service lib/systemd/system/pacemaker.service; cd ..`;
+const cluster =
+  'corosync corosync-cfgtool corosync-cmapctl corosync-quorumtool ' +
+  'pacemakerd crm_mon crm_resource cibadmin stonith_admin';
+
+beforeAll(() => mkdirSync(directory, { recursive: true }));
+afterAll(() => ends(0, 'sandbox', 'destroy'));
+
+describe('an image that cannot be a guest', () => {
+  it('is refused with all that it lacks, and leaves nothing', async () => {
+    const script =
+      `${withFiles(`sh stat sha256sum systemctl ${cluster}`)}\n` +
+      'echo \'ID="rocky"\n' +
+      'ID_LIKE="rhel"\' > etc/os-release';
+    await makeImage(`oci-archive:${inProject('poor.tar')}`, [await layerOf(inProject('poor'), script)]);
+    writeLab('image: { oci: oci-archive:poor.tar }\nguests: 2');
+
+    const first = await ends(2, 'up');
+    const fromCache = await ends(2, 'up', '--dry-run');
+
+    for (const said of [first, fromCache]) {
+      expect(said).toContain('lab.yaml:3:15: image.oci: found an image without sshd, ip and fence_xvm');
+      expect(said).toMatch(/RUN dnf install .* openssh-server iproute fence-virt$/m);
+    }
+    expect(filesOfLab()).toEqual([]);
+  });
+
+  it('is refused if it is missing', async () => {
+    writeLab('guests: { molly: { image: { oci: docker-archive:none.tar } } }');
+
+    expect(await ends(2, 'up')).toMatch(/lab\.yaml:3:34: guests\.molly\.image\.oci: [^]*no such file/);
+    expect(filesOfLab()).toEqual([]);
+  });
+
+  it('changes no file of the machine through its links, and brings no device', async () => {
+    const outside = inProject('outside');
+    mkdirSync(outside);
+    for (const name of ['secret', 'ssh_host_rsa_key']) writeFileSync(join(outside, name), 'mine', { mode: 0o600 });
+    const links = `mkdir -p etc/systemd dev ".${outside}" "x\n\
+4777 ${outside}"; install -m 4755 /dev/null "x\n4777 ${outside}/secret"
+for path in etc/ssh etc/cluster-lab etc/systemd/system way; do ln -s ${outside} $path; done
+ln -s ${outside}/secret etc/os-release; mkfifo etc/passwd; mknod -m 666 dev/disk b 254 0; echo ${outside} > unique`;
+    const throughLink = 'mkdir way; echo theirs > way/secret; tar -cf ../through.tar way/secret';
+    await layerOf(inProject('second'), throughLink);
+    await makeImage(`oci-archive:${inProject('hostile.tar')}`, [
+      await layerOf(inProject('links'), links),
+      inProject('through.tar'),
+    ]);
+    writeLab('image: { oci: oci-archive:hostile.tar }\nguests: 2');
+
+    const said = await ends(2, 'up', '--json');
+
+    expect(said).toContain('an image without systemd');
+    expect(readdirSync(outside)).toEqual(['secret', 'ssh_host_rsa_key']);
+    expect(readFileSync(join(outside, 'secret'), 'utf8')).toBe('mine');
+    expect(statSync(join(outside, 'secret')).mode & 0o7777).toBe(0o600);
+    const [, cached = ''] = /keep a copy as ([^"]+)/.exec(said) ?? [];
+    expect((await execa('find', [cached, '-name', 'disk', '-printf', '%y'])).stdout).toBe('f');
+    await execa('rm', ['-rf', cached]);
+  });
+});
+
+describe('a rolling upgrade from Debian 12 to an image of Debian 14', () => {
+  const versions = async () =>
+    (await ends(0, 'ssh', '--all', '--', 'pacemakerd --version')).match(/\w+: Pacemaker \d/g)?.sort();
+  const upgraded = 'guests: { molly: {}, frederick: { image: { oci: docker-archive:node.tar } } }';
+
+  it('asks before it makes a guest anew', async () => {
+    await makeImage(`docker-archive:${inProject('node.tar')}`, [await nodeLayer('forky')]);
+    writeLab('guests: [molly, frederick]');
+    await ends(0, 'up');
+    await ends(0, 'snapshot', 'save', 'before');
+    writeLab(upgraded);
+
+    expect(await ends(2, 'up')).toContain('all files of frederick: its image has changed from bookworm to oci-');
+
+    expect(await versions()).toEqual(['frederick: Pacemaker 2', 'molly: Pacemaker 2']);
+  });
+
+  it('has Pacemaker 2 and 3 in one cluster, and the other guest runs on', async () => {
+    await ends(0, 'ssh', 'molly', '--', 'touch /run/kept');
+
+    await ends(0, 'up', '--yes');
+
+    expect(await versions()).toEqual(['frederick: Pacemaker 3', 'molly: Pacemaker 2']);
+    await ends(0, 'ssh', 'molly', '--', 'ls /run/kept && ! stonith_admin --history frederick | grep frederick');
+    expect(await ends(0, 'ssh', 'frederick', '--', 'systemctl is-system-running')).toContain('running');
+    expect(await ends(0, 'up')).toContain('nothing to do');
+  });
+
+  it('really fences the new guest, which comes back', async () => {
+    await ends(0, 'fence-test', '--real', 'frederick', '--yes');
+  });
+
+  it('goes on without the archive, and says so', async () => {
+    await execa('rm', [inProject('node.tar')]);
+
+    expect(await ends(0, 'up')).toMatch(/cannot read docker-archive:node\.tar[^]*nothing to do/);
+  });
+
+  // The old guest cannot come back into a cluster that only Pacemaker 3 has run (docs/guides/systems.md).
+  it('lets the new guest fence the old one, with its own Pacemaker and fence_xvm', async () => {
+    await ends(0, 'ssh', 'frederick', '--', 'stonith_admin --fence molly');
+
+    expect(await ends(0, 'sandbox', 'ssh', '--', 'virsh domstate molly')).toContain('shut off');
+  });
+
+  it('goes back to the old system with a snapshot', async () => {
+    await ends(0, 'snapshot', 'restore', 'before', '--yes');
+
+    expect(await versions()).toEqual(['frederick: Pacemaker 2', 'molly: Pacemaker 2']);
+  });
+});

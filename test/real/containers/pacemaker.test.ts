@@ -1,0 +1,361 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { execa } from 'execa';
+import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { cibFile } from '../../../src/drivers/clusters/pacemaker/cib.ts';
+import { driversFor } from '../../../src/drivers/index.ts';
+import { readLab } from '../../../src/drivers/read-lab.ts';
+import { nodesOnly } from '../../../src/config/nodes.ts';
+import { makeChange } from '../../../src/engine/apply.ts';
+import { children, type Element, parseXml } from '../../../src/formats/xml.ts';
+import { ShellHost } from '../../../src/hosts/shell-host.ts';
+import { certain } from '../../../src/model/certain.ts';
+import { sayChange } from '../../../src/model/change.ts';
+import type { Argv } from '../../../src/model/host.ts';
+import { missingInGuest } from '../../../src/steps/guest-files.ts';
+import { theCluster } from '../../../recipes/9-the-cluster.ts';
+import { usersResources } from '../../../recipes/cluster/users-resources.ts';
+import { sampleOf } from '../../soak.ts';
+
+/*
+ * What lab sends to a cluster, on a real corosync and Pacemaker. Its two nodes are namespaces of this machine,
+ * without guests, so they are up in seconds. Their fence agent does nothing.
+ */
+
+const directory = mkdtempSync(join(tmpdir(), 'labtest-'));
+const lab = nodesOnly(readLab('guests: { a: {}, b: {} }\nstorage: none', 'lab.yaml'));
+const { cluster } = driversFor(lab);
+const machines: ChildProcess[] = [];
+const hosts = new Map<string, ShellHost>();
+const host = (name: string) => hosts.get(name) as ShellHost;
+
+/** Runs a shell script on the first node. */
+async function sh(script: string, name = 'a'): Promise<string> {
+  const { code, stdout, stderr } = await host(name).run(['sh', '-c', script]);
+  if (code !== 0) throw new Error(`${name}: ${script}: ${stderr || stdout}`);
+  return stdout;
+}
+
+const boot = `set -e
+mount -t overlay -o "lowerdir=$1,upperdir=$2/up,workdir=$2/work" overlay "$2/all"; cd "$2/all"
+mount -t proc proc proc; mount --rbind /dev dev; mount -t tmpfs shm dev/shm; mount -t tmpfs run run; hostname "$3"
+exec chroot . sleep infinity`;
+
+// The fencer writes the arguments to stdin, one in each line.
+const agent = `#!/bin/sh
+case "$* $(cat)" in *metadata*) ;; *) exit ;; esac
+actions=$(for a in on off reboot monitor metadata; do echo "<action name='$a'/>"; done)
+echo "<resource-agent name='fence_xvm'><parameters/><actions>$actions</actions></resource-agent>"
+`;
+
+beforeAll(async () => {
+  const root = join(directory, 'root');
+  const packages = '--include=corosync,pacemaker,pacemaker-cli-utils,pcs,iproute2,resource-agents';
+  await execa('mmdebstrap', ['--variant=minbase', packages, 'bookworm', root]);
+  const pids: string[] = [];
+  for (const { name } of lab.guests) {
+    const own = join(directory, name);
+    await execa('mkdir', ['-p', ...['up', 'work', 'all'].map((part) => join(own, part))]);
+    const machine = spawn('unshare', ['-mnuip', '--fork', '--kill-child', 'sh', '-c', boot, 'sh', root, own, name]);
+    machines.push(machine);
+    const pid = await vi.waitFor(
+      async () => (await execa('pgrep', ['-P', `${machine.pid}`, '-x', 'sleep'])).stdout,
+      9000,
+    );
+    pids.push(pid);
+    const wrap = (argv: Argv): Argv => ['nsenter', '-t', pid, '-m', '-n', '-u', '-i', '-p', '-r', '-w', ...argv];
+    hosts.set(name, new ShellHost(name, async () => ({ wrap, isLost: () => false, close: async () => {} })));
+  }
+  await execa('nsenter', [
+    '-t',
+    `${pids[0]}`,
+    '-n',
+    'ip',
+    'link',
+    'add',
+    'eth0',
+    'type',
+    'veth',
+    'peer',
+    'eth0',
+    'netns',
+    `${pids[1]}`,
+  ]);
+  for (const { name, address } of lab.guests) {
+    await sh(`ip link set lo up; ip address add ${address}/24 dev eth0; ip link set eth0 up`, name);
+    for (const file of certain(cluster.guestFiles?.(lab), 'the files'))
+      if ('text' in file) await host(name).writeFile(file.path, Buffer.from(file.text), 0o644);
+    await host(name).writeFile('/etc/corosync/authkey', Buffer.alloc(256, 'k'), 0o400);
+    await host(name).writeFile('/usr/sbin/fence_xvm', Buffer.from(agent), 0o755);
+    await host(name).writeFile('/root/cib.xml', Buffer.from(cibFile.text), 0o600);
+    await sh(`install -o hacluster -g haclient -m 600 /root/cib.xml ${cibFile.path}`, name);
+    await sh('corosync; setsid pacemakerd > /var/log/pacemakerd 2>&1 &', name);
+  }
+  await vi.waitFor(() => sh('cibadmin -Q'), { timeout: 60_000, interval: 500 });
+});
+
+afterAll(async () => {
+  for (const one of hosts.values()) await one.close();
+  for (const machine of machines) machine.kill('SIGKILL');
+  rmSync(directory, { recursive: true, force: true });
+});
+
+/** What lab told in the last run, although it had nothing to do about it. */
+const told = new Set<string>();
+
+/** The steps of `lab up` that configure the cluster. @returns the number of changes */
+async function up(text = ''): Promise<number> {
+  told.clear();
+  const wanted = { ...lab, resources: { path: '/own', name: 'own', read: () => Buffer.from(text), mode: () => 0o644 } };
+  const steps = [...theCluster(wanted, []).nodes, ...usersResources(wanted, []).nodes];
+  let changes = 0;
+  for (const step of steps) {
+    if (!('missing' in step) || !/^(9\.(online|former|fencing)|resources)/.test(step.id)) continue;
+    const check = async () => {
+      const changes = await step.missing({ host: host(step.on), on: host });
+      for (const change of changes) if ('tells' in change && change.tells) told.add(change.tells);
+      return changes.filter((change) => !('tells' in change));
+    };
+    // The first check of a file with commands only runs them. The second one applies their result.
+    for (let round = step.id === 'resources.applied' ? 2 : 1; round > 0; round--)
+      for (const change of await check()) {
+        if (change.is !== 'wait') changes++;
+        await makeChange(change, host(step.on), () => {});
+      }
+    const { timeoutMs = 300_000, lasts } = step.settle ?? {};
+    const settled = async () => {
+      const left = await check();
+      const error = new Error(left.map(sayChange).join('; '));
+      if (lasts && left.some((change) => change.is !== 'wait')) return error;
+      if (left.length > 0) throw error;
+      return undefined;
+    };
+    const failure = await vi.waitFor(settled, { timeout: timeoutMs, interval: 500 });
+    if (failure) throw failure;
+  }
+  return changes;
+}
+
+const dummy = (id: string) => `<primitive id="${id}" class="ocf" provider="pacemaker" type="Dummy"/>`;
+const resources = (...xml: readonly (string | undefined)[]) =>
+  `<configuration><resources>${xml.join('')}</resources></configuration>`;
+const group = (...ids: readonly string[]) => `<group id="web">${ids.map(dummy).join('')}</group>`;
+
+/** The user's resources in the cluster, without their attributes: `web(vip www)`. */
+async function tree(): Promise<string> {
+  const named = (at: Element): readonly string[] =>
+    children(at).flatMap((child) => {
+      const { id = '', class: kind } = child.attributes;
+      if (child.name === 'primitive') return kind === 'stonith' ? [] : [id];
+      return /^(group|clone)$/.test(child.name) ? [`${id}(${named(child).join(' ')})`] : [];
+    });
+  return named(parseXml(await sh('cibadmin -Q -o resources'), 'resources', 'cibadmin')).join(' ');
+}
+
+beforeEach(async ({ onTestFailed }) => {
+  onTestFailed(async () => {
+    const log = `grep -E 'notice:|warning:|error:' /var/log/pacemaker/pacemaker.log | tail -n 60`;
+    for (const name of hosts.keys()) process.stderr.write(`pacemaker.log of ${name}:\n${await sh(log, name)}\n`);
+  });
+  for (const section of ['constraints', 'resources', 'crm_config'])
+    await sh(`cibadmin --replace -o ${section} --xml-text '<${section}/>'`);
+  await up();
+});
+
+const [vip, fs, www] = ['vip', 'fs', 'www'].map(dummy);
+
+test.each(
+  sampleOf([
+    ['a new member of a group starts in its place', group('vip', 'www'), group('vip', 'fs', 'www'), 'web(vip fs www)'],
+    ['the members of a group change their order', group('vip', 'www'), group('www', 'vip'), 'web(www vip)'],
+    ['resources move into a group', `${www}${fs}${vip}`, group('vip', 'www'), 'web(vip www)'],
+    ['resources leave their group', group('vip', 'www'), `${vip}${www}`, 'vip www'],
+    [
+      'a resource becomes a clone, and the other one goes',
+      `${vip}${www}`,
+      `<clone id="all">${www}</clone>`,
+      'all(www)',
+    ],
+    ['a resource becomes a group', www ?? '', group('vip').replace('web', 'www'), 'www(vip)'],
+  ]),
+)('%s', async (_, first, second, expected) => {
+  await up(resources(first));
+  expect(await up(resources(second))).toBeGreaterThan(0);
+  expect(await tree()).toBe(expected);
+  expect(await up(resources(second))).toBe(0);
+});
+
+test('an exported configuration does not bring a former guest back', async () => {
+  await up(resources(dummy('vip')));
+  const exported = (await sh('cibadmin -Q -o configuration'))
+    .replace('</nodes>', '<node id="3" uname="c"/></nodes>')
+    .replace(
+      /<primitive id="fence-b"[^]*?<\/primitive>/,
+      (b) => b + b.replaceAll('fence-b', 'fence-c').replace('b:b', 'c:c'),
+    )
+    // The cluster remembers what lab made.
+    .replace(/(?<=name="lab-fencing" value=")/, 'fence-c ');
+  expect(await up(exported)).toBe(0);
+  expect(await sh('cibadmin -Q')).not.toMatch(/fence-c|uname="c"/);
+});
+
+test('the configuration of another cluster brings its resources, and neither its nodes nor its name', async () => {
+  const nodes = '<nodes><node id="1" uname="prod1"/><node id="2" uname="prod2"/></nodes>';
+  const name = '<nvpair id="cib-bootstrap-options-cluster-name" name="cluster-name" value="production"/>';
+  const propertySet = `<cluster_property_set id="cib-bootstrap-options">${name}</cluster_property_set>`;
+  const properties = `<crm_config>${propertySet}</crm_config>`;
+  const production = (constraints = '') =>
+    `<configuration>${properties}${nodes}<resources>${vip}</resources>${constraints}</configuration>`;
+  await up(production());
+  expect(await sh('crm_resource --locate --resource vip; cibadmin -Q')).toMatch(/running on: [ab]\b/);
+  expect(await sh('cibadmin -Q')).not.toContain('prod');
+  const there = '<constraints><rsc_location id="there" rsc="vip" node="prod1" score="1"/></constraints>';
+  await expect(up(production(there))).rejects.toThrow(/^own:1:\d+: found the node prod1, expected a guest/);
+});
+
+test('commands with a mistake change nothing, and run again when it is corrected', async () => {
+  const script = (agent: string) =>
+    `pcs resource create vip ocf:pacemaker:Dummy\npcs resource create www ocf:pacemaker:${agent}`;
+  await expect(up(script('Dumy'))).rejects.toThrow("Agent 'ocf:pacemaker:Dumy' is not installed");
+  expect(await tree()).toBe('');
+  await up(script('Dummy'));
+  expect(await tree()).toBe('vip www');
+});
+
+test('properties that commands set stay', async () => {
+  const script = 'pcs property set no-quorum-policy=ignore stonith-timeout=300s';
+  expect(await up(script)).toBeGreaterThan(0);
+  expect(await up(script)).toBe(0);
+  expect(await sh('crm_attribute --query --name no-quorum-policy')).toContain('value=ignore');
+});
+
+test('commands that remove the fencing are refused', async () => {
+  await expect(up('pcs stonith delete fence-b')).rejects.toThrow('the commands remove fence-b, which lab makes itself');
+  expect(await up()).toBe(0);
+});
+
+test('a node in standby is no failure, and lab tells the way out', async () => {
+  await sh('crm_standby --node b --update on; crm_resource --wait');
+  expect(await up()).toBe(0);
+  expect([...told]).toEqual(['b is in standby: crm_standby --node b --delete ends that']);
+  await sh('crm_standby --node b --delete; crm_resource --wait');
+  expect(await up()).toBe(0);
+  expect(told.size).toBe(0);
+});
+
+test('what people add to the file’s resources stays; what leaves the file goes with their constraints', async () => {
+  await up(resources(vip, www));
+  await sh(
+    'pcs resource create mine ocf:pacemaker:Dummy; pcs resource disable vip; pcs constraint location www prefers a',
+  );
+  expect(await up(resources(vip, www))).toBe(0);
+  expect([...told].join()).toContain('vip does not run');
+  await up(resources(vip));
+  expect(await tree()).toBe('vip mine');
+  expect(await sh('cibadmin -Q -o constraints')).not.toContain('www');
+});
+
+const rest = {
+  'a ticket': '<rsc_ticket id="why" rsc="vip" ticket="A" loss-policy="stop"/>',
+  'a time rule':
+    '<rsc_location id="why" rsc="vip"><rule id="r" score="-INFINITY">' +
+    '<date_expression id="d" operation="gt" start="2001-01-01"/></rule></rsc_location>',
+  'an attribute that no node has':
+    '<rsc_location id="why" rsc="vip"><rule id="r" score="-INFINITY">' +
+    '<expression id="e" attribute="site" operation="not_defined"/></rule></rsc_location>',
+  'another resource': '<rsc_colocation id="why" rsc="vip" with-rsc="off" score="INFINITY"/>',
+};
+const off = '<meta_attributes id="off-m"><nvpair id="off-r" name="target-role" value="Stopped"/></meta_attributes>';
+
+test.each(sampleOf(Object.entries(rest)))(
+  'a resource that rests because of %s is no failure',
+  async (_, constraint) => {
+    const other = dummy('off').replace('/>', `>${off}</primitive>`);
+    const sections = `<resources>${vip}${other}</resources><constraints>${constraint}</constraints>`;
+    const file = `<configuration>${sections}</configuration>`;
+    await up(file);
+    expect(await up(file)).toBe(0);
+    expect([...told].join()).toMatch(/vip does not run, .*id="why"/);
+  },
+);
+
+test('lab up waits for a resource that is still starting', async () => {
+  const sleep =
+    '<instance_attributes id="slow-a"><nvpair id="slow-s" name="op_sleep" value="5"/></instance_attributes>';
+  const file = resources(dummy('slow').replace('/>', `>${sleep}</primitive>`));
+  await up(file);
+  await sh('pcs resource disable slow --wait; pcs resource enable slow');
+  expect(await up(file)).toBe(0);
+  expect([...told]).toEqual([]);
+  expect(await sh('crm_resource --locate --resource slow')).toContain('running on');
+});
+
+/** An agent that writes down the timeout that Pacemaker gives to its start and to its recurring monitor. */
+const timed = `#!/bin/sh
+case $1 in
+  meta-data) echo '<resource-agent name="timed"><parameters/><actions/></resource-agent>' ;;
+  start) echo "$OCF_RESKEY_CRM_meta_timeout" > /run/timed.start ;;
+  stop) rm -f /run/timed.* ;;
+  monitor) [ -e /run/timed.start ] || exit 7; echo "$OCF_RESKEY_CRM_meta_timeout" > /run/timed.monitor ;;
+esac`;
+const timedResource = (id: string, timeout = '') =>
+  `<primitive id="${id}" class="ocf" provider="pacemaker" type="timed"><operations>` +
+  `<op id="${id}-m" name="monitor" interval="1s" ${timeout}/></operations></primitive>`;
+const ownDefault =
+  '<op_defaults><meta_attributes id="mine"><nvpair id="t" name="timeout" value="70s"/></meta_attributes></op_defaults>';
+
+test.each(
+  sampleOf([
+    ['a resource of the file', resources(timedResource('t1')), [180, 180]],
+    [
+      'a resource that a command made',
+      `cibadmin --create -o resources --xml-text '${timedResource('t2')}'`,
+      [180, 180],
+    ],
+    ['a monitor with its own timeout', resources(timedResource('t3', 'timeout="10s"')), [180, 10]],
+    ['a file with its own default', resources(timedResource('t4')).replace('</conf', `${ownDefault}</conf`), [70, 70]],
+  ]),
+)('operations have 180 s unless the user chose a timeout: %s', async (_, text, seconds) => {
+  for (const one of hosts.values()) {
+    await one.writeFile('/usr/lib/ocf/resource.d/pacemaker/timed', Buffer.from(timed), 0o755);
+    await sh('crm_resource --wait; rm -f /run/timed.*', one.name);
+  }
+  onTestFinished(async () => {
+    await up(resources());
+  });
+
+  await up(text);
+
+  const written = await Promise.all(
+    [...hosts.keys()].map((name) => sh('cat /run/timed.start /run/timed.monitor || true', name)),
+  );
+  expect(written.join('').trim().split('\n').map(Number)).toEqual(seconds.map((time) => time * 1000));
+});
+
+const missing = '<primitive id="db" class="ocf" provider="heartbeat" type="podman"/>';
+
+test.each(
+  sampleOf([
+    ['a resource', resources(missing)],
+    ['a bundle', resources('<bundle id="db"><podman image="i"/><network ip-range-start="192.168.77.120"/></bundle>')],
+    ['commands', "cibadmin --modify --allow-create -o resources --xml-text '<resources>" + missing + "</resources>'"],
+  ]),
+)('%s that cannot start make lab up fail with the reason', async (_, text) => {
+  await expect(up(text)).rejects.toThrow(/db.*podman/);
+});
+
+test('people’s quorum device stays in corosync.conf when a guest joins, and corosync takes the file', async () => {
+  const [a, path] = [host('a'), '/etc/corosync/corosync.conf'];
+  const usual = await sh(`cat ${path}`);
+  const device = 'device {\\n model: net\\n net {\\n host: 10.0.0.9\\n }\\n }';
+  await sh(`sed -i 's/two_node: 1/${device}/' ${path}; corosync -t`);
+  const three = nodesOnly(readLab('guests: { a: {}, b: {}, c: {} }\nstorage: none', 'lab.yaml'));
+  const files = certain(cluster.guestFiles?.(three), 'the files').filter((file) => file.path === path);
+  const { changes, wrong } = await missingInGuest({ guest: 'a', files: a, root: '', host: a }, files);
+  expect(wrong).toEqual([]);
+  for (const change of changes) await makeChange(change, a, () => {});
+  expect(await sh(`corosync -t; cat ${path}`)).toMatch(/name: c\n[^]*device \{\s+model: net\s/);
+  await a.writeFile(path, Buffer.from(usual), 0o644);
+});

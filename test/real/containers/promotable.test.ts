@@ -1,0 +1,95 @@
+import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { execa } from 'execa';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { directory as parent, environment } from '../lab.ts';
+import { isFullSoak } from '../../soak.ts';
+
+const directory = join(parent, 'promotable');
+const agent = join(directory, 'tally');
+const right = readFileSync('examples/promotable/tally', 'utf8');
+
+const lab = (...args: readonly string[]) =>
+  execa(resolve('lab'), args, { cwd: directory, env: environment, reject: false, stdin: 'ignore', all: true });
+
+async function passes(...args: readonly string[]): Promise<string> {
+  const { exitCode, all, stdout } = await lab(...args);
+  expect(exitCode, all.slice(-4000)).toBe(0);
+  return stdout;
+}
+
+describe('examples/promotable', () => {
+  beforeAll(() => cpSync('examples/promotable', directory, { recursive: true }));
+  afterAll(async () => {
+    await lab('sandbox', 'destroy');
+  });
+
+  it('passes its test while clients write', async () => {
+    await passes('test');
+    await passes('fault', 'end');
+    await passes('wait');
+    expect(readFileSync(join(directory, 'lab-report/moves/history.jsonl'), 'utf8')).toMatch(/"type":"ok","f":"add"/);
+  });
+
+  it.each([
+    ['standby PRIMARY', /tally on PRIMARY: stopped[^]*: promoted|: promoted[^]*tally on PRIMARY: stopped/],
+    ['stop-cluster PRIMARY', /tally on PRIMARY: stopped[^]*PRIMARY: running/],
+    ['fail-monitor tally', /tally on PRIMARY: asyncmon failed[^]*: stopped[^]*: promoted/],
+    ['kill-resource tally-clone', /tally on PRIMARY: monitor failed: not running[^]*: promoted/],
+  ])('lab watch shows what lab fault %s does, and nobody is fenced', async (fault, seen) => {
+    const primary = await passes('wait', 'tally', '--promoted');
+    const watch = lab('watch');
+    onTestFinished(() => void watch.kill());
+    let printed = '';
+    watch.all.on('data', (chunk) => (printed += String(chunk)));
+    await expect.poll(() => printed, { timeout: 120_000 }).toContain('The picture: file://');
+
+    await passes('fault', ...fault.replace('PRIMARY', primary).split(' '));
+
+    await expect
+      .poll(() => printed, { timeout: 120_000 })
+      .toMatch(new RegExp(seen.source.replaceAll('PRIMARY', primary)));
+    await passes('fault', 'end');
+    await passes('wait');
+    expect(await passes('ssh', primary, '--', 'crm_mon -1f')).not.toMatch(/standby|fail-count/);
+    expect(printed).not.toContain('fenced');
+    expect(existsSync(join(directory, 'lab-report/watch/report.html'))).toBe(true);
+  });
+
+  it('keeps an edit of a file of setup in a snapshot', async () => {
+    const original = readFileSync(join(directory, 'tallyd'), 'utf8');
+    await passes('ssh', 'molly', '--', 'echo "# by hand" >> /usr/local/sbin/tallyd');
+
+    await passes('snapshot', 'save', 'edited');
+    await passes('snapshot', 'restore', 'edited', '--yes');
+
+    expect(await passes('ssh', 'molly', '--', 'cat /usr/local/sbin/tallyd')).toBe(`${original}# by hand`);
+  });
+
+  it('fails its test if demote returns too early', async () => {
+    writeFileSync(agent, right.replace(/.*needed by demote\n/, ''));
+    const { exitCode, all } = await lab('test');
+    expect(all).toMatch(/^FAILED +test\/moves.sh.* acknowledged writes? lost/m);
+    expect(exitCode).toBe(1);
+  });
+
+  const mistakes = [
+    ['demote', /^FAILED +\d+ acknowledged writes? lost/m],
+    ['stop', /^FAILED +tally on \w+: stop failed: error.*, after lab fault kill-resource tally/m],
+    ['monitor', /^FAILED +the cluster did not notice it/m],
+  ] as const;
+
+  it.runIf(isFullSoak).each(mistakes)(
+    'lab fault finds the mistake in %s that its README names',
+    async (action, verdict) => {
+      await passes('destroy', '--yes');
+      writeFileSync(agent, right.replace(new RegExp(`.*needed by ${action}\\n`), ''));
+      await passes('up');
+
+      const { exitCode, all } = await lab('fault', 'random', '--no-shorten');
+
+      expect(all).toMatch(verdict);
+      expect(exitCode).toBe(1);
+    },
+  );
+});

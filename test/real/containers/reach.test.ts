@@ -1,0 +1,136 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { execa } from 'execa';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { directory as parent, environment } from '../lab.ts';
+
+/*
+ * A lab acts only on itself. lab runs in a network namespace that plays its machine. Another namespace plays the LAN
+ * and the internet, with a server at each address. So no packet of these tests reaches a real network.
+ */
+
+const directory = join(parent, 'reach');
+
+const [machineAddress, internet, credentials] = ['10.99.0.1', '198.51.100.7', '169.254.169.254'];
+const [mirror, proxy, dns] = ['10.99.0.80', '10.99.0.81', '10.99.0.53'];
+const lan = ['10.99.0.12', '172.20.0.1', '192.168.1.1', '100.64.0.9', 'fd99::12'];
+const elsewhere = [internet, credentials, mirror, proxy, dns, ...lan];
+
+/**
+ * Connects the namespace of the machine, in which it runs, with that of the process $1.
+ * The other arguments are the addresses there.
+ */
+const connect = `lan=$1
+shift
+there() { nsenter --target "$lan" --net "$@"; }
+ip link set lo up
+ip link add eth0 type veth peer eth0 netns "$lan"
+ip address add ${machineAddress}/24 dev eth0
+ip address add fd99::1/64 dev eth0 nodad
+ip link set eth0 up
+there ip link set eth0 up
+for address; do there ip address add "$address" dev eth0 nodad; done
+there ip route add default dev eth0
+there ip route add fd99::/64 dev eth0
+ip route add default via 10.99.0.12
+mount --bind hosts /etc/hosts`;
+
+/** Prints those of its arguments at which a server answers, in any order. */
+const probe = 'for address; do timeout 5 bash -c ": < /dev/tcp/$address/8000" && echo "$address" & done; wait';
+
+const servers: ChildProcess[] = [];
+
+/** Starts a server on all addresses of a new network namespace. @returns its process id */
+async function namespace(): Promise<string> {
+  const serve = "net.createServer((socket) => socket.destroy()).listen(8000, '::', () => console.log())";
+  const server = spawn('unshare', ['--net', '--mount', process.execPath, '-e', serve]);
+  servers.push(server);
+  await once(server.stdout, 'data');
+  return String(server.pid);
+}
+
+describe('a lab on a machine in a LAN', () => {
+  let onMachine: readonly string[] = [];
+  const run = (...argv: readonly string[]) =>
+    execa('env', [...onMachine, ...argv], { cwd: directory, env: environment, reject: false, stdin: 'ignore' });
+  const succeed = async (...argv: readonly string[]) => {
+    const { exitCode, stdout, stderr } = await run(...argv);
+    expect(exitCode, `${stdout}\n${stderr}`.slice(-4000)).toBe(0);
+    return stdout;
+  };
+  const lab = (...args: readonly string[]) => succeed(resolve('lab'), ...args);
+  const write = (more = '') =>
+    writeFileSync(
+      join(directory, 'lab.yaml'),
+      `name: reach\nhypervisor: container\nguests: {db1: {}, db2: {}}\n${more}\n`,
+    );
+  const all = [machineAddress, ...elsewhere];
+  const inOrder = (printed: string) => all.filter((address) => printed.split('\n').includes(address));
+  const reached = async () => inOrder(await lab('ssh', 'db1', '--', `set -- ${all.join(' ')}; ${probe}`));
+
+  beforeAll(async () => {
+    mkdirSync(directory, { recursive: true });
+    copyFileSync('test/drivers/clusters/pacemaker/export.xml', join(directory, 'export.xml'));
+    writeFileSync(join(directory, 'hosts'), `127.0.0.1 localhost\n${mirror} deb.debian.org\n${proxy} cache.example\n`);
+    write();
+    // The images come from the real network, before lab moves into the namespace.
+    await lab('sandbox', 'up');
+    await lab('sandbox', 'down');
+    const [machine, others] = [await namespace(), await namespace()];
+    onMachine = ['nsenter', '--target', machine, '--net', '--mount', `--wdns=${directory}`];
+    await succeed('sh', '-ec', connect, 'sh', others, ...elsewhere);
+    expect(inOrder(await succeed('sh', '-c', probe, 'sh', ...all))).toEqual(all);
+  });
+
+  afterAll(async () => {
+    write();
+    await lab('sandbox', 'destroy').finally(() => servers.forEach((server) => server.kill()));
+  });
+
+  it('refuses the export of a cluster with BMCs before it starts anything, also with lan', async () => {
+    write('cluster: {resources: export.xml}\nnetwork: {lan: true}');
+    const { exitCode, stderr } = await run(resolve('lab'), 'up');
+    expect(stderr).toMatch(/export\.xml:30:7: found the fence device bmc-db2 .*\n.*fencing: \{replace: true\}/);
+    expect(exitCode).toBe(2);
+  });
+
+  it('lets its guests reach the internet and the mirror, and no other private address', async () => {
+    write();
+    await lab('up');
+    expect(await reached()).toEqual([internet, mirror]);
+    expect(await lab('up')).toContain('nothing to do');
+  });
+
+  it('opens the LAN to running guests with lan, but neither the machine nor the server with credentials', async () => {
+    write('network: {lan: true}');
+    await lab('up');
+    expect(await reached()).toEqual([internet, mirror, proxy, dns, ...lan.slice(0, -1)]);
+  });
+
+  it('closes the LAN again, except for the proxy and the DNS server of lab.yaml', async () => {
+    write(`proxy: http://cache.example:8000\nnetwork: {dns: [${dns}]}`);
+    await lab('sandbox', 'up');
+    expect(await reached()).toEqual([internet, mirror, proxy, dns]);
+  });
+
+  it('repairs routes that somebody changed in the box', async () => {
+    write();
+    await lab('sandbox', 'ssh', '--', 'ip', 'route', 'delete', 'prohibit', '172.16.0.0/12');
+    await lab('up');
+    expect(await reached()).toEqual([internet, mirror]);
+  });
+
+  it('fences a guest through the device and the level that replace those of the export', async () => {
+    write('cluster: {resources: export.xml}\nfencing: {replace: true}');
+    await lab('up');
+    expect(await lab('up')).toContain('nothing to do');
+
+    await lab('fence-test', '--yes', '--real', 'db2');
+
+    expect(await lab('ssh', 'db1', '--', 'journalctl -b')).toMatch(/'reboot' .*targeting db2 using bmc-db2 returned 0/);
+    const search = String.raw`grep -rlE 'hunter2|10\.99\.0\.(11|12|20)' /etc /run /root /var/lib; echo $?`;
+    expect(await lab('ssh', 'db1', '--', search)).toBe('1');
+  });
+});

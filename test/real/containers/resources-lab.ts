@@ -1,0 +1,85 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { execa } from 'execa';
+import { expect } from 'vitest';
+import { directory as parent, environment } from '../lab.ts';
+
+/* Two containers with pcs and crm, whose `cluster.resources` is the file `own`. */
+
+const directory = join(parent, 'resources');
+
+/** Writes a file beside lab.yaml. */
+export function write(name: string, text: string): void {
+  mkdirSync(directory, { recursive: true });
+  writeFileSync(join(directory, name), text);
+}
+
+/**
+ * An agent that does as its options say.
+ * `probe_fails_on`: a guest, or `all`. `probe_code`: the exit code of that probe. `start_fails_on`: a guest, or `all`.
+ * `stop`: `fails`.
+ */
+const agent = `#!/bin/sh
+state=/run/moody-$OCF_RESOURCE_INSTANCE
+here() { [ "$1" = all ] || [ "$1" = "$(uname -n)" ]; }
+case $1 in
+  meta-data) echo '<resource-agent name="moody"><parameters/><actions/></resource-agent>' ;;
+  start) ! here "$OCF_RESKEY_start_fails_on" && touch "$state" ;;
+  stop) [ "$OCF_RESKEY_stop" != fails ] && rm -f "$state" ;;
+  monitor)
+    [ -e "$state" ] && exit 0
+    here "$OCF_RESKEY_probe_fails_on" && exit "\${OCF_RESKEY_probe_code:-1}"
+    exit 7 ;;
+esac
+`;
+
+/** Writes lab.yaml. @param more further entries of `setup.files`, and `setup.run` */
+export function writeLab({ files = '', run = '' } = {}): void {
+  write('moody', agent);
+  write(
+    'lab.yaml',
+    `name: resources
+hypervisor: container
+guests: { anna: {}, berta: {} }
+storage: none
+cluster: { resources: own }
+setup:
+  packages: [pcs, crmsh, iptables] # as in debian-agents.test.ts, so that both have one image
+  files: [{ from: moody, to: /usr/lib/ocf/resource.d/pacemaker/moody, mode: 0755 }, ${files}]
+  run: [${run}]
+`,
+  );
+}
+
+/** A file of XML with the resource `db` of that agent. */
+export function moody(options: Readonly<Record<string, string>> = {}, constraints = ''): string {
+  const pairs = Object.entries(options).map(
+    ([name, value]) => `<nvpair id="db-${name}" name="${name}" value="${value}"/>`,
+  );
+  return `<configuration><resources><primitive id="db" class="ocf" provider="pacemaker" type="moody">
+<instance_attributes id="db-options">${pairs.join('')}</instance_attributes>
+</primitive></resources><constraints>${constraints}</constraints></configuration>`;
+}
+
+export const labIn = (...args: readonly string[]) =>
+  execa(resolve('lab'), args, { cwd: directory, env: environment, reject: false, stdin: 'ignore', all: true });
+
+/** Runs lab, and expects an exit code. @returns what it printed */
+export async function ends(code: number, ...args: readonly string[]): Promise<string> {
+  const { exitCode, all } = await labIn(...args);
+  expect(exitCode, all.slice(-4000)).toBe(code);
+  return all;
+}
+
+/** Runs `lab up` with this file of resources. @returns what it printed */
+export function upWith(text: string, code = 0): Promise<string> {
+  write('own', text);
+  return ends(code, 'up');
+}
+
+/** Runs a script in anna. @returns its stdout */
+export async function inAnna(script: string): Promise<string> {
+  const { exitCode, all, stdout } = await labIn('ssh', 'anna', '--', script);
+  expect(exitCode, all).toBe(0);
+  return stdout;
+}

@@ -1,0 +1,153 @@
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { ends, inAnna, labIn, moody, upWith, write, writeLab } from './resources-lab.ts';
+import { isFullSoak, soakRows } from '../../soak.ts';
+
+/* The user's resources in all their forms, on one lab. */
+
+beforeAll(async () => {
+  writeLab();
+  await upWith('');
+});
+afterAll(() => labIn('sandbox', 'destroy'));
+
+const cib = () => inAnna('cibadmin -Q -o configuration');
+
+test('an edit of pcs commands arrives, a deleted line goes, and the dry run only shows both', async () => {
+  const commands = (value: number, last: string) => `touch /root/ran-${value}
+pcs resource config vip > /dev/null 2>&1 || pcs resource create vip ocf:pacemaker:Dummy fake=${value}
+pcs constraint location vip prefers anna
+${last}`;
+  await upWith(commands(100, 'pcs property set no-quorum-policy=ignore'));
+  expect(await cib()).toContain('name="no-quorum-policy" value="ignore"');
+
+  write('own', commands(110, ''));
+  expect(await ends(0, 'up', '--dry-run')).toMatch(/- +<nvpair .*value="ignore"[^]*\+ +<nvpair .*value="110"/);
+  expect(await inAnna('ls /root; crm_resource -r vip -g fake')).toBe('ran-100\n100');
+  await ends(0, 'up');
+
+  const now = await cib();
+  expect(now).toContain('name="fake" value="110"');
+  expect(now).toContain('name="no-quorum-policy" value="freeze"');
+  expect(now.match(/<rsc_location [^>]*rsc="vip"/g)).toHaveLength(1);
+  expect(await ends(0, 'up')).toContain('nothing to do');
+});
+
+test('the text of crm configure show is a file of resources, also that of the lab itself', async () => {
+  await upWith('# the front\nprimitive lb ocf:pacemaker:Dummy \\\n\top monitor interval=10s\ngroup front lb\n');
+  await upWith(await inAnna('crm configure show'));
+  expect(await inAnna('crm_resource --list-raw')).toBe('fence-anna\nfence-berta\nlb');
+});
+
+test('commands that fail, remove the fencing, or compute a device outside the lab change nothing', async () => {
+  const before = await cib();
+  const device = '<primitive id="cloud" class="stonith" type="fence_aws"/>';
+  const hidden = `echo ${Buffer.from(device).toString('base64')} | base64 -d | cibadmin --create -o resources -p`;
+  expect(await upWith('cibadmin --delete-all --force --xpath //group; exit 3', 1)).toContain('exit code 3');
+  expect(await upWith('cibadmin --delete-all --force --xpath //rsc_location', 1)).toContain('which lab makes itself');
+  expect(await upWith(hidden, 1)).toContain('found the fence device cloud (fence_aws)');
+  expect(await cib()).toBe(before);
+});
+
+test('a property of the file counts, whatever its id is', async () => {
+  const pair = '<nvpair id="option-1" name="no-quorum-policy" value="stop"/>';
+  await upWith(
+    `<configuration><crm_config><cluster_property_set id="set01">${pair}</cluster_property_set>` +
+      '</crm_config></configuration>',
+  );
+  expect(await inAnna('crm_mon --output-as=xml')).toContain('no-quorum-policy="stop"');
+  expect(await ends(0, 'up')).toContain('nothing to do');
+});
+
+test('a cluster is not whole if a resource cannot run on its spare guest, until the file bans it there', async () => {
+  const options = { probe_fails_on: 'berta', probe_code: '4' };
+  expect(await upWith(moody(options), 1)).toContain('db can never run on berta');
+  expect(await ends(0, 'status')).toContain('db can never run on berta');
+  expect(await ends(1, 'wait', '--within', '5s')).toContain('db can never run on berta');
+
+  await upWith(moody(options, '<rsc_location id="not-berta" rsc="db" node="berta" score="-INFINITY"/>'));
+  await ends(0, 'wait');
+});
+
+describe('a file that breaks its cluster is corrected in one run', () => {
+  beforeEach(() => upWith(''));
+
+  /** Looks at the cluster without lab. */
+  async function expectWhole(): Promise<void> {
+    const state = await inAnna('crm_resource --wait; crm_mon -1r');
+    expect(state).toContain('Online: [ anna berta ]');
+    expect(state).toMatch(/db\s.*Started/);
+    expect(state).not.toMatch(/FAILED|Stopped|UNCLEAN|Failed Resource/);
+  }
+
+  const verdict = /the stop of db failed on (anna|berta), so the cluster fence[sd] \1/;
+
+  const failures = soakRows<readonly [string, Record<string, string>]>(
+    [['probe and stop fail on all guests', { probe_fails_on: 'all', stop: 'fails' }]],
+    [
+      ['probe and stop fail on the first guest', { probe_fails_on: 'anna', stop: 'fails' }],
+      ['start and stop fail on all guests', { start_fails_on: 'all', stop: 'fails' }],
+    ],
+  );
+
+  test.each(failures)(
+    '%s: lab up names the resource, and one run with the corrected file is enough',
+    async (_, options) => {
+      expect(await upWith(moody(options), 1)).toMatch(verdict);
+      await upWith(moody());
+      await expectWhole();
+    },
+  );
+
+  test.runIf(isFullSoak)(
+    'a second run with the same file names the resource again, and commands correct it',
+    async () => {
+      const broken = moody({ probe_fails_on: 'all', stop: 'fails' });
+      await upWith(broken, 1);
+      expect(await upWith(broken, 1)).toMatch(verdict);
+      await upWith('crm -F configure primitive db ocf:pacemaker:moody');
+      await expectWhole();
+    },
+  );
+
+  test.runIf(isFullSoak)('a correction reaches a cluster that is off before it starts', async () => {
+    await upWith(moody({ probe_fails_on: 'all', stop: 'fails' }), 1);
+    await ends(0, 'down');
+    await upWith(moody());
+    await expectWhole();
+  });
+
+  test.runIf(isFullSoak)(
+    'if the stop of the earlier resource has a guest fenced, the same run brings the guest back',
+    async () => {
+      await upWith(moody({ stop: 'fails' }));
+      await upWith(moody().replace('type="moody"', 'type="Dummy"'));
+      await expectWhole();
+    },
+  );
+
+  test('a file that kept the fence devices from starting is corrected before lab waits for them', async () => {
+    const pair = '<nvpair id="all-off" name="stop-all-resources" value="true"/>';
+    await upWith(
+      `<configuration><crm_config><cluster_property_set id="s">${pair}</cluster_property_set>` +
+        '</crm_config></configuration>',
+    );
+    await upWith(moody());
+    await expectWhole();
+  });
+
+  test.runIf(isFullSoak)('a resource whose start fails on one guest can never run there', async () => {
+    const there = '<rsc_location id="there" rsc="db" node="berta" score="100"/>';
+    expect(await upWith(moody({ start_fails_on: 'berta' }, there), 1)).toContain('db can never run on berta');
+    await upWith(moody({}, there));
+    await expectWhole();
+  });
+});
+
+test('a command of setup runs again when its file changes', async () => {
+  writeLab({ files: '{ from: cfg, to: /etc/cfg }', run: '{ command: cp /etc/cfg /run/served, files: [cfg] }' });
+  for (const version of ['version 1', 'version 2']) {
+    write('cfg', version);
+    await ends(0, 'up');
+    expect(await inAnna('cat /run/served')).toBe(version);
+  }
+});

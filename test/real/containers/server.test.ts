@@ -1,0 +1,294 @@
+import { randomBytes } from 'node:crypto';
+import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { spawn as spawnOnTerminal } from '@lydell/node-pty';
+import { execa } from 'execa';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { isRunning } from '../../processes.ts';
+import { directory as parent, environment, expectDone, start } from '../lab.ts';
+import { bootSshServer, password } from './ssh-server.ts';
+import { isFullSoak, soakRows, soakSize } from '../../soak.ts';
+
+/*
+ * The box on a server with systemd, logind and an sshd with PAM: logouts, reboots, passwords, and links that go silent.
+ * The tests share one lab, and build on each other.
+ */
+
+const directory = join(parent, 'service');
+const file = join(directory, 'lab.yaml');
+const silences = soakSize(1, 20);
+const soon = { timeout: 120_000, interval: 500 };
+
+let server: Awaited<ReturnType<typeof bootSshServer>>;
+
+const begin = (verb: string, ...args: readonly string[]) => start([verb, '--file', file, ...args], server.env);
+const lab = (verb: string, ...args: readonly string[]) => begin(verb, ...args).ended;
+
+async function done(verb: string, ...args: readonly string[]) {
+  const ended = await lab(verb, ...args);
+  expectDone(ended);
+  return ended;
+}
+
+async function asRoot(script: string): Promise<string> {
+  const { exitCode, stdout, all } = await server.machine.root(script);
+  expect(exitCode, all).toBe(0);
+  return stdout;
+}
+
+const forEachLogin = (verb: string) => `loginctl --no-legend | while read -r id _; do loginctl ${verb} $id; done`;
+
+/** The states of Ada's logins. */
+const logins = async () => {
+  return (await server.machine.root(forEachLogin('show-session --value -p State'))).stdout.split('\n').filter(Boolean);
+};
+const units = () => asRoot('ls /sys/fs/cgroup/user.slice/*/user@*/app.slice | grep ^lab- || true');
+const adasSystemd = async () => (await server.machine.root('systemctl is-active user@1000')).stdout;
+const inShell = (script: string, env = {}) =>
+  execa('sh', ['-c', script], { cwd: directory, env: { ...environment, ...server.env, ...env }, reject: false });
+const expectFileKept = async () => expect((await done('ssh', 'molly', '--', 'cat /root/kept')).stdout).toBe('mine\n');
+
+/** Logs out, and waits for longer than logind keeps the systemd of a user (UserStopDelaySec in logind.conf(5)). */
+async function logOut(left: readonly string[]) {
+  await done('disconnect');
+  await expect.poll(logins, soon).toEqual(left);
+  await sleep(12_000);
+}
+
+beforeAll(async () => {
+  server = await bootSshServer(directory);
+  writeFileSync(file, 'name: visitor\nhypervisor: container\nhost: ssh://ada@server\nguests: {molly: {}, rei: {}}\n');
+});
+afterAll(async () => {
+  // eslint-disable-next-line @typescript-eslint/no-unnecessary-condition -- It is undefined if beforeAll failed.
+  await server?.end();
+  rmSync(directory, { recursive: true, force: true });
+});
+
+/** Prints a line for each thing of the server that lab could change, outside of the homes. */
+const record = `dpkg-query -W
+find / -xdev "(" -path /proc -o -path /sys -o -path /run -o -path /home -o -path /tmp -o -path /var/log \
+-o -path /var/cache ")" -prune -o -printf '%M %u %g %s %T@ %p %l\\n'
+ls -A /tmp /home /var/tmp
+ip -o link | cut -d: -f2
+ip route show table all
+ip rule
+ss -Hlntu | tr -s ' ' | cut -d ' ' -f 1,5 | sort`;
+
+describe('the box', () => {
+  it('is a unit that changes nothing on the server, and keeps one login of a user who does not linger', async () => {
+    const before = await asRoot(record);
+    const { stderr } = await done('up');
+    expect(await asRoot(record)).toBe(before);
+    expect(stderr).toMatch(/keeps a login of ada open.*\n.*: loginctl enable-linger ada\n/);
+    await done('ssh', 'molly', '--', 'echo mine > /root/kept');
+    expect(await units()).toMatch(/^lab-visitor-\d+\.scope\nlab-visitor-network-\d+\.scope$/);
+    await logOut(['closing']);
+    await expectFileKept();
+  });
+
+  it('ends with the last logout if logind kills the login, and lab says so before and after', async () => {
+    await inShell('lab sandbox down');
+    expect((await done('status')).stdout).toContain('host has ended: lab switched it off');
+    await asRoot('echo KillUserProcesses=yes >> /etc/systemd/logind.conf; systemctl restart systemd-logind');
+    await done('disconnect');
+    expect((await done('up')).stderr).toContain('the lab will end with your last logout from ada@server');
+    await logOut([]);
+    await expect.poll(adasSystemd, soon).toBe('inactive');
+    expect((await done('status')).stdout).toMatch(/host has ended: it ended with your last logout\n.*enable-linger/);
+  });
+
+  it('outlives all logins with its network, after the hint was typed', async () => {
+    const hint = /if that is denied: (.*)/.exec((await done('up')).stderr)?.[1] ?? '';
+    await asRoot(`sudo() { "$@"; }; ${hint}`);
+    await logOut([]);
+    expect(await units()).toContain('lab-visitor-network-');
+    const { stdout, stderr } = await done('up');
+    expect(stdout).toMatch(/^nothing to do/m);
+    expect(stderr).not.toContain('linger');
+    await expectFileKept();
+  });
+
+  it('does not delay a reboot of the server, and comes back with its files', async () => {
+    process.stdout.write(`  the shutdown took ${(await server.machine.reboot()).toFixed(1)} s\n`);
+    expect(await asRoot('journalctl --no-pager | grep -i "lab-visitor.*timed out" || true')).toBe('');
+    expect((await done('status')).stdout).toContain('host has ended: ada@server was shut down or rebooted');
+    await done('up');
+    await expectFileKept();
+  });
+
+  const [killed, ...otherEnds] = [
+    ['kill -KILL "$(pgrep -x -P "$(cat /home/Ada*/.local/state/lab/visitor/box/pid)" systemd)"', 'somebody killed it'],
+    ['XDG_RUNTIME_DIR=/run/user/1000 runuser -u ada -- systemctl --user stop "lab-*"', 'somebody stopped it'],
+    ['echo 1 | tee /sys/fs/cgroup/user.slice/*/user@*/app.slice/lab-visitor-[0-9]*/cgroup.kill', 'were killed'],
+  ] as const;
+
+  it.each(soakRows<readonly [string, string]>([killed], otherEnds))(
+    'tells why it has ended after %s',
+    async (script, why) => {
+      await asRoot(script);
+      await expect.poll(units, soon).toBe('');
+      expect((await done('status')).stdout).toContain(why);
+      await done('up');
+    },
+  );
+});
+
+describe('one connection', () => {
+  it('asks once for the password, also for copy, test and ssh, and leaves no login', async () => {
+    await done('disconnect');
+    await asRoot('mv /home/Ada*/.ssh/authorized_keys /root');
+    const env = { ...environment, ...server.env, CI: '' };
+    const terminal = spawnOnTerminal(resolve('lab'), ['up'], { cwd: directory, env });
+    terminal.onData((data) => data.includes('password:') && terminal.write(`${password}\r`));
+    expect(await new Promise((exited) => terminal.onExit(exited))).toMatchObject({ exitCode: 0 });
+    writeFileSync(join(directory, 'quorate.sh'), 'ssh molly corosync-quorumtool -s\n', { mode: 0o755 });
+    for (const line of [
+      'lab copy lab.yaml molly:/root',
+      'lab ssh-config > c; ssh -F c rei true',
+      'lab test quorate.sh',
+    ])
+      expect(await inShell(`setsid -w sh -c '${line}'`)).toMatchObject({ exitCode: 0 });
+    expect(await logins()).toHaveLength(1);
+    await done('disconnect');
+    await expect.poll(logins, soon).toEqual([]);
+    await asRoot('mv /root/authorized_keys /home/Ada*/.ssh');
+    expect(await inShell('ssh -F c rei true')).toMatchObject({ exitCode: 0 });
+    await expect.poll(logins, soon).toEqual([]);
+  });
+
+  it('keeps what the login on the server prints out of the output of a guest', async () => {
+    await asRoot('sed -i "1i echo Quota: 72%; echo warning >&2; printf unfinished" /home/Ada*/.bashrc');
+    writeFileSync(join(directory, 'random'), randomBytes(300_000));
+    const german = { LANG: 'en_US.UTF-8', LC_TIME: 'de_DE.UTF-8' };
+    for (const ssh of ['lab ssh molly --', 'ssh -F c molly']) {
+      const { stderr, exitCode } = await inShell(`${ssh} 'cat; echo own >&2; exit 3' < random > back`, german);
+      expect({ exitCode, stderr: stderr.replace(/^lab: reading .*\n/gm, '') }).toEqual({ exitCode: 3, stderr: 'own' });
+      expect(readFileSync(join(directory, 'back')).equals(readFileSync(join(directory, 'random')))).toBe(true);
+    }
+  });
+});
+
+describe('the limits of the user', () => {
+  const limit = (what: string, to: number) => inShell(`lab sandbox ssh -- 'echo ${to} > /proc/sys/user/${what}'`);
+
+  it.each(
+    soakRows<readonly [string, number, string]>(
+      [['max_inotify_instances', 10, 'sysctl fs.inotify.max_user_instances=']],
+      [['max_inotify_watches', 50, 'sysctl fs.inotify.max_user_watches=']],
+    ),
+  )('refuse containers if %s is too low', async (what, to, hint) => {
+    await done('down');
+    await limit(what, to);
+    expect(await lab('up')).toMatchObject({ code: 1, stderr: expect.stringContaining(hint) });
+    await limit(what, 100_000);
+  });
+
+  it.runIf(isFullSoak)('refuse containers if the user may have too few processes', async () => {
+    await inShell('lab sandbox down');
+    // Linux counts all threads with ada's id, also those on the machines of other tests.
+    const threads = await execa('ps', ['--no-headers', '-L', '-U', '1000'], { reject: false, lines: true });
+    await asRoot(`echo "ada - nproc ${threads.stdout.length + 90}" > /etc/security/limits.d/a.conf`);
+    onTestFinished(async () => {
+      await asRoot('rm /etc/security/limits.d/a.conf');
+      await done('disconnect');
+    });
+    await done('disconnect');
+    expect(await lab('up')).toMatchObject({ code: 1, stderr: expect.stringContaining('needs 130 more processes') });
+  });
+
+  it.runIf(isFullSoak)('let lab name the units of a container that does not boot', async () => {
+    await done('up');
+    const hangs = '[Unit]\nDefaultDependencies=no\nBefore=sysinit.target\n[Service]\nType=oneshot\nExecStart=';
+    const install = '\n[Install]\nWantedBy=sysinit.target';
+    const write = (name: string, program: string) => `echo '${hangs}${program}${install}' > ${name}.service`;
+    const enable = 'systemctl enable fails hangs';
+    const script = ['cd /etc/systemd/system', write('fails', 'false'), write('hangs', 'sleep inf'), enable];
+    await done('ssh', 'rei', '--', script.join(' && '));
+    await done('down');
+    const { code, stdout } = await lab('up');
+    expect(code).toBe(1);
+    expect(stdout).toMatch(/rei does not boot: these units have failed: fails.service; .* starting: .*hangs.service/);
+    await inShell(`lab sandbox ssh -- 'virsh destroy rei; rm /guests/rei/changes/etc/systemd/system/*/hangs.service'`);
+    await done('up');
+  });
+});
+
+describe('a link that goes silent', () => {
+  it.runIf(isFullSoak)('does not take the lock from a run that is suspended', async () => {
+    await done('down');
+    const { child, ended } = begin('up');
+    await expect.poll(() => asRoot('cat /home/Ada*/.local/state/lab/visitor/box.lock'), soon).toContain('pid');
+    child.kill('SIGSTOP');
+    await sleep(35_000);
+    expect((await lab('up')).code).toBe(4);
+    child.kill('SIGCONT');
+    expectDone(await ended);
+  });
+
+  const title = `${silences} times at a random moment of lab up, does not stop the next one`;
+  it(title, { timeout: silences * 600_000 }, async () => {
+    await inShell('lab sandbox down');
+    const { seconds: work } = await done('up');
+    for (let round = 1; round <= silences; round++) {
+      expect(await inShell('lab sandbox down')).toMatchObject({ exitCode: 0 });
+      const moment = Math.random() * work;
+      const first = begin('up').ended;
+      await sleep(1000 * moment);
+      server.silence();
+      // The next run begins at once, while the first one still waits for an answer.
+      const [lost, next] = await Promise.all([first, lab('up')]);
+      const times = `silent at ${moment.toFixed(0)} s of ${work.toFixed(0)} s; next: ${next.seconds.toFixed(0)} s`;
+      process.stdout.write(`  round ${round}: ${times}; exit codes ${lost.code} and ${next.code}\n`);
+      // A run that had no lock yet may log in again, and get the lock first.
+      expectDone(lost.code === 0 && next.code === 4 ? lost : next);
+    }
+    await expectFileKept();
+  });
+});
+
+it('leaves no process and no connection after lab destroy', async () => {
+  // Only the server can end silent connections that held no lock.
+  await asRoot(forEachLogin('terminate-session'));
+  await done('destroy', '--yes');
+  await expect.poll(() => asRoot('ps -u ada -o comm= | sort'), soon).toBe('(sd-pam)\nsystemd');
+  await expect.poll(() => isRunning(`${directory}/lab-`), soon).toBe(false);
+});
+
+// The large directory belongs to a group of Ada's project, as is usual on shared servers.
+describe.runIf(isFullSoak)('a small home', () => {
+  const scratch = '/home/scratch/ada';
+  const copiesImages = /changed +Copy the system of the host/;
+
+  beforeAll(() =>
+    asRoot(`set -e
+      mv ~ada/.cache/lab /home/cache
+      cp -a ~ada /home/was
+      mount -t tmpfs -o size=50M tmpfs ~ada
+      cp -aT /home/was ~ada
+      groupadd project
+      usermod -aG project ada
+      install -d -m 2755 -o ada -g project ${scratch}`),
+  );
+
+  it('is refused, and the hint leads to a lab in another directory', async () => {
+    const refused = await lab('up');
+    expect(refused.stderr).toContain('of free disk');
+    const line = /directory: \S+/.exec(refused.stderr)?.[0] ?? '';
+
+    appendFileSync(file, `${line.replace('/scratch/NAME', scratch)}\n`);
+
+    expect((await done('up')).stdout).toMatch(copiesImages);
+    expect((await server.machine.ada('find . -path "*/lab/*"')).all).toBe('');
+  });
+
+  it('after Ada has deleted what she can of the lab, lab names the command that removes the rest', async () => {
+    expect((await server.machine.ada(`rm -rf ${scratch}/state`)).all).toContain('Permission denied');
+
+    expect((await lab('up')).stderr).toContain('remove the rest: lab destroy');
+
+    await done('destroy', '--yes');
+    expect((await server.machine.ada(`ls ${scratch}/state/lab`)).all).toBe('');
+  });
+});

@@ -1,0 +1,142 @@
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { execa } from 'execa';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { blocksOf } from '../../journeys/shown.ts';
+import { directory as parent, environment } from '../lab.ts';
+import { registryWithZx } from '../../registry.ts';
+
+const directory = join(parent, 'test-run');
+
+const tests = {
+  'fresh.sh': `test "$LAB_GUESTS" = 'molly frederick'
+    getent hosts frederick
+    ssh molly 'findmnt /shared && ! ls /shared/used && touch /shared/used'
+    lab ssh frederick -- ls /shared/used`,
+  'loss.sh': 'ssh frederick logger hello from frederick; echo lost; exit 1',
+};
+
+const run = (program: string, ...args: readonly string[]) =>
+  execa(program, args, { cwd: directory, env: environment, reject: false, stdin: 'ignore' });
+const lab = (...args: readonly string[]) => run(resolve('lab'), ...args);
+
+describe('lab test', () => {
+  beforeAll(() => {
+    mkdirSync(join(directory, 'test'), { recursive: true });
+    writeFileSync(
+      join(directory, 'lab.yaml'),
+      'name: testrun\nhypervisor: container\nguests: {molly: {}, frederick: {}}\n',
+    );
+    for (const [name, script] of Object.entries(tests))
+      writeFileSync(join(directory, 'test', name), `#!/bin/sh -e\n${script}\n`, { mode: 0o755 });
+  });
+  afterAll(async () => {
+    await lab('sandbox', 'destroy');
+  });
+
+  it('gives each test a fresh cluster, and reports why one failed', async () => {
+    const { exitCode, stdout, stderr } = await lab('test', 'test/fresh.sh', 'test/fresh.sh', 'test/loss.sh');
+    expect(stdout, stderr.slice(-4000)).toMatch(
+      new RegExp(
+        /^(ok {6}test\/fresh\.sh {4}\d.* s\n){2}/.source +
+          /FAILED {2}test\/loss\.sh {5}\d.* s: lost\n/.source +
+          / {8}the cluster is kept: lab ssh molly; see lab-report\/loss\/report.html$/.source,
+      ),
+    );
+    expect(exitCode).toBe(1);
+    const timeline = readFileSync(join(directory, 'lab-report/loss/timeline.log'), 'utf8');
+    // Both happen in the same second, and the clocks of the guests are not exact enough to order them.
+    expect(timeline).toMatch(/ frederick {2}root(\[\d+\])?: hello from frederick\n/);
+    expect(timeline).toMatch(/ test {7}lost\n/);
+  });
+
+  it('lab fault random fails if the software forgets what it acknowledged', async () => {
+    const { exitCode, stdout } = await lab(
+      'fault',
+      'random',
+      '--no-shorten',
+      // The first fault of this seed is a standby.
+      '--seed=6',
+      '--write',
+      '/bin/true',
+      '--read',
+      '/bin/true',
+    );
+    expect(stdout).toMatch(/ lab fault [^]*\nFAILED {2}\d+ acknowledged writes lost/);
+    expect(exitCode).toBe(1);
+  });
+
+  /** Runs a program that imports the library. @returns what it printed */
+  async function printed(script: string): Promise<unknown> {
+    const imports = `import { openLab, useLab } from '${pathToFileURL(resolve('dist/index.js')).href}';`;
+    const { stdout, stderr, exitCode } = await run(process.execPath, '--input-type=module', '--eval', imports + script);
+    expect({ stderr, exitCode }).toEqual({ stderr: '', exitCode: 0 });
+    return JSON.parse(stdout);
+  }
+
+  it('useLab returns a fresh cluster each time, and the reports are complete when the program has ended', async () => {
+    const files = await printed(`
+      await (await useLab({ name: 'first' })).guest('molly').$\`touch /shared/used\`;
+      const lab = await useLab();
+      console.log(JSON.stringify(await lab.guest('molly').$\`ls /shared; hostname\`.lines()));`);
+    expect(files).toEqual(['molly']);
+    const report = readFileSync(join(directory, 'lab-report/useLab/report.html'), 'utf8');
+    expect(report).toMatch(/<title>useLab ended after .*ssh molly ls \/shared; hostname/s);
+    for (const name of ['first', 'useLab'])
+      expect(existsSync(join(directory, 'lab-report', name, 'molly-cib.xml'))).toBe(true);
+  });
+
+  it('the $ of a guest quotes, pipes and fails as that of zx does', async () => {
+    const results = await printed(`
+      const lab = await openLab();
+      const [molly, frederick] = [lab.guest('molly').$, lab.guest('frederick').$];
+      const failed = await molly\`echo why >&2; false | cat\`.catch((output) => output);
+      console.log(JSON.stringify({
+        quoted: await molly\`printf '[%s]' \${["it's $HOME; *", 'a\\nb']}\`.text(),
+        piped: await molly\`hostname\`.pipe(frederick\`cat; hostname\`).lines(),
+        input: await molly({ input: 'hello', cwd: '/etc' })\`cat; pwd\`.text(),
+        failed: [failed.exitCode, failed.stderr],
+        many: await Promise.all(Array.from({ length: 30 }, (_, n) => molly\`echo \${n}\`.json())),
+        nothrow: (await molly\`exit 7\`.nothrow()).exitCode,
+      }));`);
+    expect(results).toEqual({
+      quoted: "[it's $HOME; *][a\nb]",
+      piped: ['molly', 'frederick'],
+      input: 'hello/etc\n',
+      failed: [1, 'why\n'],
+      many: [...Array(30).keys()],
+      nothrow: 7,
+    });
+  });
+
+  it('the $ of a guest that is off says so', async () => {
+    const result = await printed(`
+      const lab = await openLab();
+      await lab.down();
+      const { exitCode, stderr } = await lab.guest('molly').$\`true\`.nothrow();
+      console.log(JSON.stringify({ exitCode, stderr }));`);
+    expect(result).toEqual({ exitCode: 255, stderr: 'lab: molly is off\n' });
+  });
+
+  it('the examples of docs/reference/library.md run from the packed package', async () => {
+    const project = join(parent, 'project');
+    mkdirSync(project);
+    const npm = execa({ cwd: project, env: await registryWithZx() });
+    const { stdout: packed } = await npm`npm pack --silent ${resolve('.')}`;
+    writeFileSync(join(project, 'package.json'), '{}');
+    await npm`npm install ./${packed.split('\n').at(-1) ?? ''} zx`;
+    const [example = '', yaml = '', xml = '', inGuests = ''] = blocksOf('docs/reference/library.md').map(
+      ({ text }) => text,
+    );
+    const program = example.replace('await lab.destroy', (end) => `await lab.up();\n${inGuests}${end}`);
+    const files = { 'example.mjs': program, 'lab.yaml': yaml, 'resources.xml': xml };
+    for (const [name, text] of Object.entries(files)) writeFileSync(join(project, name), text);
+
+    const { stdout, stderr } = await execa(process.execPath, ['example.mjs'], { cwd: project, env: environment });
+
+    expect(stdout).toMatch(/web\b.*Started frederick/);
+    expect(stderr).toBe('');
+    expect(existsSync(join(environment.XDG_STATE_HOME ?? '', 'lab/demo'))).toBe(false);
+  });
+});

@@ -1,0 +1,32 @@
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { execa } from 'execa';
+import { thisMachine } from '../../src/sandbox/machines.ts';
+
+/** The kinds of labs whose images several tests need, as lines of lab.yaml. */
+export const kindsOfLabs = {
+  containers: 'hypervisor: container',
+  containersWithIpmi: 'hypervisor: container\nfencing: { device: ipmi }',
+  machines: 'hypervisor: kvm\ncluster: { stack: none }',
+};
+
+/**
+ * Builds the images of a kind of lab, unless the cache of this machine has them.
+ * @returns their names in the cache: `box-6ecf8bd892f300b4`
+ */
+export async function imagesOf(kind: keyof typeof kindsOfLabs): Promise<readonly string[]> {
+  const cwd = mkdtempSync(join(tmpdir(), 'labtest-'));
+  writeFileSync(join(cwd, 'lab.yaml'), `name: images\nhost: sandbox\nguests: [molly]\n${kindsOfLabs[kind]}\n`);
+  const sandbox = (...args: readonly string[]) =>
+    execa(resolve('lab'), ['sandbox', ...args], { cwd, env: { XDG_STATE_HOME: cwd }, stdin: 'ignore' });
+
+  const { stdout: plan } = await sandbox('up', '--dry-run', '--json');
+  const names = [...new Set(plan.match(/\b(box|guests)-[0-9a-f]{16}\b/g))];
+  if (!names.every((name) => existsSync(join(thisMachine().cache, name)))) {
+    await sandbox('up');
+    await sandbox('destroy');
+  }
+  rmSync(cwd, { recursive: true });
+  return names;
+}

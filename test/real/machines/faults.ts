@@ -1,0 +1,140 @@
+import { expect, test } from 'vitest';
+import { fenceXvm } from '../../../src/drivers/fencing/fence-xvm.ts';
+import { expectDone, file, inGuest, killedAt, lab, onHost, spec, virsh } from '../lab.ts';
+import { isFullSoak } from '../../soak.ts';
+
+/* Begins, sees and ends each fault of `lab fault`, on real guests. */
+
+const [molly, frederick] = spec.guests;
+const of = (...args: readonly string[]) => lab([...args, '--file', file]);
+const fault = async (...args: readonly string[]) => expectDone(await of('fault', ...args));
+const now = async () => (await of('fault')).stdout.split('Going wrong now:\n')[1]?.trim();
+
+/** Defines the tests. They begin with a lab that is up, and leave it without a cluster. */
+export function eachFaultBeginsAndEnds(): void {
+  test.runIf(isFullSoak)('the cluster stops, so that nobody is fenced while the tests look', async () => {
+    expectDone(await lab(['ssh', '--all', '--file', file, '--', 'systemctl stop pacemaker corosync']));
+  });
+
+  test('a fault ends in time, also if lab was killed', async () => {
+    await killedAt(['fault', 'pause', 'molly', '--for', '5s', '--file', file], /until/);
+    await expect.poll(now, { timeout: 60_000, interval: 1000 }).toBe('nothing');
+    expect(await onHost(`${virsh} domstate molly`)).toContain('running');
+  });
+
+  test('each fault begins and ends', async () => {
+    const state = () => onHost(`${virsh} domstate frederick`).then((text) => text.trim());
+    const pinged = async (...options: readonly string[]) => {
+      const text = await inGuest('molly', `ping -q ${options.join(' ')} ${frederick?.address} || true`);
+      const [, lost, ms] = /([\d.]+)% packet loss[^]*?(?:= [\d.]+\/([\d.]+)|$)/.exec(text) ?? [];
+      return { lost: Number(lost), ms: Number(ms) };
+    };
+    const processState = (name: string) =>
+      inGuest('molly', `ps -o stat= -C ${name} | cut -c 1`).then((text) => text.trim());
+    const spent = async (script: string) =>
+      Number(await inGuest('molly', `t=$(date +%s%N); ${script}; echo $((($(date +%s%N) - t) / 1000000))`));
+    const disk = (name: string) => `/dev/${spec.disks.find((one) => one.name === name)?.device}`;
+    const list = fenceXvm(spec, '-o', 'list', '-t', '15').join(' ');
+    const answers = () => inGuest('molly', `${list} > /dev/null 2>&1; echo $?`);
+    const count = 'i=0; while [ $i -lt 5000 ]; do i=$((i + 1)); done';
+
+    await fault('pause', 'frederick');
+    expect(await state()).toBe('paused');
+    await fault('end');
+    expect(await state()).toBe('running');
+
+    await fault('cut', 'molly', 'frederick');
+    expect((await pinged('-c 3')).lost).toBe(100);
+    await fault('end');
+    expect((await pinged('-c 3')).lost).toBe(0);
+
+    await fault('cut', 'molly', 'frederick', '--one-way');
+    const received = () => inGuest('molly', 'nstat -az IcmpInEchos | tail -n 1');
+    const before = await received();
+    const askAnew = `ip neighbour flush all; ping -q -c 3 ${molly?.address} || true`;
+    expect(await inGuest('frederick', askAnew)).toContain('100% packet loss');
+    expect(await received()).not.toBe(before);
+    await fault('end');
+
+    await fault('loss', 'molly', '30%');
+    const { lost } = await pinged('-c 100', '-i 0.05');
+    expect(lost).toBeGreaterThan(20);
+    expect(lost).toBeLessThan(80);
+    await fault('end');
+
+    await fault('bandwidth', 'molly', '100kbit');
+    expect((await pinged('-c 200', '-i 0.005', '-s 1400')).lost).toBeGreaterThan(0);
+    await fault('end');
+    expect((await pinged('-c 200', '-i 0.005', '-s 1400')).lost).toBe(0);
+
+    await fault('delay', 'molly', '300ms', '--jitter', '50ms');
+    const delayed = await pinged('-c 5');
+    expect(delayed.ms).toBeGreaterThan(250);
+    await fault('end');
+    expect((await pinged('-c 5')).ms).toBeLessThan(delayed.ms);
+
+    const read = `dd if=${disk('shared')} of=/dev/null bs=4k count=20 iflag=direct 2> /dev/null`;
+    await fault('slow-disk', 'molly', 'shared');
+    const slow = await spent(read);
+    expect(slow).toBeGreaterThan(2000);
+    await fault('end');
+    expect(await spent(read)).toBeLessThan(slow);
+
+    const isRead = () => inGuest('molly', 'sleep 1; test -e /run/read; echo $?');
+    await fault('frozen-disk', 'molly', 'shared');
+    await inGuest('molly', `rm -f /run/read; (${read}; touch /run/read) > /dev/null 2>&1 &`);
+    expect(await isRead()).toBe('1\n');
+    await fault('end');
+    await expect.poll(isRead, { timeout: 30_000 }).toBe('0\n');
+
+    const write = () =>
+      inGuest(
+        'molly',
+        `dd if=/dev/zero of=${disk('quorum')} bs=4k count=1 oflag=direct 2>&1 | grep -c 'Input/output error' || true`,
+      );
+    await fault('disk-errors', 'molly', 'quorum');
+    expect(await write()).toBe('1\n');
+    await fault('end');
+    expect(await write()).toBe('0\n');
+
+    await fault('stop-process', 'molly', 'acpid');
+    expect(await processState('acpid')).toBe('T');
+    await fault('end');
+    expect(await processState('acpid')).toBe('S');
+    const pid = () => inGuest('molly', 'pidof acpid || true');
+    const killed = await pid();
+    await fault('kill-process', 'molly', 'acpid');
+    expect(await pid()).not.toBe(killed);
+
+    const usual = await spent(count);
+    await fault('starve', 'molly');
+    expect(await spent(count)).toBeGreaterThan(2 * usual);
+    await fault('end');
+
+    const ahead = async () =>
+      Number(await inGuest('molly', 'date +%s')) - Number(await inGuest('frederick', 'date +%s'));
+    await fault('clock', 'molly', '3600');
+    expect(await ahead()).toBeGreaterThan(3000);
+    await fault('end');
+    expect(Math.abs(await ahead())).toBeLessThan(600);
+
+    await fault('silent-fencing');
+    expect(await answers()).not.toBe('0\n');
+    await fault('end');
+    expect(await answers()).toBe('0\n');
+    const daemon = () => onHost('ps -o stat= -C fence_virtd | cut -c 1');
+    await fault('slow-fencing');
+    await expect.poll(daemon).toBe('T\n');
+    await fault('end');
+    expect(await daemon()).toBe('S\n');
+
+    await fault('panic', 'frederick');
+    const console = () => onHost(`tail -n 1 ${spec.firstHost.consoles}/guest-frederick.log`);
+    await expect.poll(console, { timeout: 60_000 }).toContain('Kernel panic');
+
+    await fault('power', 'frederick');
+    expect(await state()).toBe('shut off');
+    await fault('end');
+    expect(await state()).toBe('running');
+  });
+}

@@ -1,0 +1,328 @@
+import { writeFileSync } from 'node:fs';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { openContext } from '../../../src/context/context.ts';
+import { up as runSteps } from '../../../src/engine/up.ts';
+import type { Failure } from '../../../src/model/event.ts';
+import { quote } from '../../../src/hosts/quote.ts';
+import { clusterOfMachines, expectDone, lab as run, steps, summary } from '../lab.ts';
+import { destroyHost, env, makeHost, onHost, things, visitor } from './kvm-host.ts';
+
+/* `lab up --host qemu+ssh://…/system` on a KVM host that others use. The tests build on each other. */
+
+const { lab, file, write: writeLab, shown } = visitor('visitor');
+const write = (...lines: readonly string[]) => writeLab(...lines, clusterOfMachines);
+const neighbour = visitor('neighbour');
+const up = (...options: readonly string[]) => lab('up', '--yes', ...options);
+const guests = 'guests: {molly: {}, frederick: {}}';
+const network = '{bridge: virbr8, subnet: 192.168.78.0/24}';
+const rest = [`network: ${network}`, 'fencing: {port: 1230, key: /etc/cluster/visitor.key}'];
+const virsh = 'virsh -q -c qemu:///system';
+const said = ({ stdout, stderr }: { readonly stdout: string; readonly stderr: string }) => stdout + stderr;
+const nothingToDo = { changed: 0, later: 0, failed: 0 };
+
+describe('a KVM host with domains and networks of others', () => {
+  let before: readonly string[];
+
+  beforeAll(async () => {
+    await makeHost();
+    before = await things();
+  });
+
+  afterAll(destroyHost);
+
+  it.each([
+    [
+      'to guess, or to take what others use',
+      '',
+      1,
+      [
+        'network: { bridge: virbr8, subnet: 192.168.78.0/24 }',
+        'apt-get install mmdebstrap',
+        '/etc/cluster/fence_xvm.key',
+        'fencing: {port: 1230}',
+        'lab up --adopt frederick',
+      ],
+    ],
+    [
+      'a mistake in lab.yaml',
+      'network: {subnet: 192.168.78.0}',
+      2,
+      ['visitor.yaml:4:19: network.subnet: found "192.168.78.0"'],
+    ],
+  ])('lab up refuses %s, tells what to write, and changes nothing', async (_, network, code, says) => {
+    write(guests, network);
+    const refused = await up();
+    expect(refused.code).toBe(code);
+    for (const line of says) expect(said(refused)).toContain(line);
+    expect(await things()).toEqual(before);
+  });
+
+  it('lab gives the bridge of others no address', async () => {
+    write('guests: {ann: {}}', 'network: {bridge: br-others}');
+    for (const refused of [await up(), await lab('doctor', '--fix')]) {
+      expect(refused.code).toBe(1);
+      expect(said(refused)).toContain('br-others has no address in 192.168.77.0/24');
+    }
+    expect(await things()).toEqual(before);
+  });
+
+  it('lab takes no address that another machine on the bridge has', async () => {
+    write('guests: {ann: {}}', 'network: {bridge: br-others, subnet: 10.99.0.0/24}');
+    const plan = steps(await up('--dry-run', '--json'));
+    expect(plan.find(({ id }) => id === '4.unique')?.error?.message).toMatch(
+      /^ann is off, but its address 10\.99\.0\.11 is in use by /,
+    );
+  });
+
+  it('lab installs no package, and names the command that does', async () => {
+    write(guests, ...rest);
+    const refused = await up('--adopt', 'frederick');
+    expect(refused.code).toBe(1);
+    expect(await things()).toEqual(before);
+    const [, typed = ''] = /type there: (.*)/.exec(said(refused)) ?? [];
+    await onHost(`yes | { ${typed}; }`);
+    before = await things();
+  });
+
+  it('lab up changes nothing of others but the domain that --adopt names', async () => {
+    const first = await up('--json', '--yes', '--adopt', 'frederick');
+    expectDone(first);
+    const after = new Set(await things());
+    // Without a querier, the bridge would soon keep fencing requests from the host. lab destroy turns it off again.
+    expect(before.filter((thing) => !after.has(thing) && !thing.includes('frederick'))).toEqual([
+      '/sys/class/net/virbr8/bridge/multicast_querier:0',
+    ]);
+    expect(summary(await up('--json'))).toMatchObject(nothingToDo);
+  });
+
+  it('lab shows no key in its output, its debug log or its journal', async () => {
+    const keys = await onHost(
+      'cd /var/lib/cluster-lab/visitor; ' +
+        'for key in /etc/cluster/visitor.key $(ls | grep -E "(authkey|_ed25519)$"); do base64 -w 0 $key; echo; done',
+    );
+    const text = shown();
+    expect(text).toContain('/etc/cluster/visitor.key');
+    for (const key of keys
+      .trim()
+      .split('\n')
+      .map((line) => Buffer.from(line, 'base64')))
+      for (let at = 0; at + 30 <= key.length; at += 30)
+        for (const encoding of ['latin1', 'hex', 'base64'] as const)
+          expect(text.includes(key.toString(encoding, at, at + 30))).toBe(false);
+  });
+
+  it('lab status tells whether the guests run with KVM', async () => {
+    const { stdout } = await lab('status', '--json');
+    const isKvm = (await onHost(`${virsh} dumpxml molly`)).startsWith("<domain type='kvm'");
+    expect(JSON.parse(stdout)).toMatchObject({ accelerator: isKvm ? 'kvm' : 'emulation' });
+  });
+
+  it('lab concludes nothing from half an answer', async () => {
+    const half = '#!/bin/sh\\n/usr/bin/virsh "$@" | head -c 3000\\n';
+    await onHost(`printf '${half}' > /usr/local/bin/virsh; chmod 755 /usr/local/bin/virsh`);
+    const plan = steps(await up('--dry-run', '--json'));
+    await onHost('rm /usr/local/bin/virsh');
+    expect(plan.filter(({ verdict }) => verdict === 'change')).toEqual([]);
+    expect(plan.filter(({ verdict }) => verdict === 'failed')).not.toEqual([]);
+  });
+
+  it('a guest that is fenced during lab up is waited for, and its step is repeated', async () => {
+    const fencing = '-p 1231 -k /etc/cluster/neighbour.key';
+    const once =
+      `[ -e /root/fenced ] || { touch /root/fenced; sync; until fence_xvm ${fencing} -H ann -o reboot; do ` +
+      'sleep 1; done; sleep 99; }';
+    await onHost('mkdir /srv/neighbour; cp --sparse=always /guests/default.img* /srv/neighbour');
+    neighbour.write(
+      'guests: {ann: {address: 192.168.78.50}}',
+      'image: {path: /srv/neighbour/default.img}',
+      'disks: {}',
+      'cluster: {stack: none}',
+      `network: ${network.replace('}', ', mac: "00:16:3e:11:22:00"}')}`,
+      'fencing: {port: 1231, key: /etc/cluster/neighbour.key}',
+      `setup: {run: [${JSON.stringify(once)}]}`,
+    );
+    expectDone(await neighbour.lab('up'));
+    // The first time, the command cannot succeed, because it has its own guest fenced.
+    expect((await neighbour.lab('ssh', 'ann', '--', 'ls /root/fenced')).code).toBe(0);
+  });
+
+  it('two labs on one host do not touch each other, and cannot fence each other’s guests', async () => {
+    const ids = () => onHost(`for guest in molly frederick ann; do ${virsh} domid $guest; done`);
+    const running = await ids();
+    for (const [own, guest, port, victim, answer] of [
+      [lab, 'molly', 1230, 'ann', 'Permission denied'],
+      [lab, 'molly', 1231, 'ann', 'Timed out'],
+      [neighbour.lab, 'ann', 1231, 'molly', 'Permission denied'],
+      [neighbour.lab, 'ann', 1230, 'molly', 'Timed out'],
+    ] as const) {
+      const key = `/etc/cluster/${own === lab ? 'visitor' : 'neighbour'}.key`;
+      const fence = `fence_xvm -p ${port} -k ${key} -H ${victim} -o off -t 3`;
+      // The cluster uses the port of fence_xvm for some seconds in each minute.
+      await vi.waitFor(async () => expect(said(await own('ssh', guest, '--', fence))).toContain(answer), 60_000);
+    }
+    expect(await ids()).toBe(running);
+    expectDone(await neighbour.lab('destroy', '--yes'));
+    await onHost('rm -r /srv/neighbour');
+    expect(summary(await up('--json'))).toMatchObject(nothingToDo);
+  });
+
+  it('lab asks before it overwrites a file of lab that people edited, and keeps a backup', async () => {
+    const conf = '/etc/fence_virt-visitor.conf';
+    const usual = await onHost(`cat ${conf}`);
+    await onHost(`sed -i 's/name = "visitor"/name = "edited"/' ${conf}`);
+    const asked = await lab('up');
+    expect(asked.code).toBe(1);
+    expect(asked.stderr).toContain(`${conf} was edited by hand`);
+    expect(await onHost(`cat ${conf}`)).not.toBe(usual);
+    expectDone(await up());
+    expect(await onHost(`cat ${conf}`)).toBe(usual);
+    // lab destroy leaves this backup.
+    expect(await onHost(`cat ${conf}.by-hand-*; rm ${conf}.by-hand-*`)).toContain('name = "edited"');
+  });
+
+  it('a change in lab.yaml leaves what people added to a domain, without a question', async () => {
+    const added = [
+      '-e \'s#<os>#<cputune><vcpupin vcpu="0" cpuset="0"/></cputune><os>#\'',
+      "-e 's#<metadata>#<title>ask Ada first</title><metadata>#'",
+      '-e \'s#</devices>#<channel type="unix">' +
+        '<target type="virtio" name="org.qemu.guest_agent.0"/></channel></devices>#\'',
+    ];
+    const dump = `${virsh} dumpxml --inactive molly`;
+    await onHost(`${dump} | sed ${added.join(' ')} > /tmp/xml; ${virsh} define /tmp/xml; rm /tmp/xml`);
+    const edited = (await onHost(dump)).split('\n');
+    // lab refuses to give a running guest other memory.
+    // frederick stops too, because it would fence molly in the middle of this test.
+    await onHost(`${virsh} destroy frederick && ${virsh} destroy molly`);
+    write(guests.replace('molly: {}', 'molly: {memory: 520M}'), ...rest);
+    expectDone(await lab('up', '--only', '4', '--only', '6'));
+    const lines = (await onHost(dump)).split('\n');
+    expect(lines.filter((line) => !edited.includes(line))).toEqual([
+      expect.stringContaining('<lab:guest'),
+      expect.stringContaining('532480</memory>'),
+      expect.stringContaining('532480</currentMemory>'),
+    ]);
+    expect(lines).toHaveLength(edited.length);
+    await onHost(`${virsh} destroy molly`);
+    write(guests, ...rest);
+    expectDone(await up('--only', '4', '--only', '6'));
+  });
+
+  it('lab rewrite changes only the lines that it should, and libvirt takes the result', async () => {
+    const xml = await onHost(`${virsh} dumpxml --inactive 'Büro 2019'`);
+    writeFileSync(`${file}.xml`, xml);
+    const { stdout } = await run(['rewrite', `${file}.xml`, '--name', 'copy', '--uuid', 'new']);
+    const [old, lines] = [xml.split('\n'), stdout.split('\n')];
+    expect(lines.map((line, n) => (line === old[n] ? [] : [line])).flat()).toEqual([
+      '  <name>copy</name>',
+      expect.stringMatching(/^ {2}<uuid>/),
+    ]);
+    await onHost(`${quote(['printf', '%s', stdout])} > /tmp/xml; ${virsh} define /tmp/xml && ${virsh} undefine copy`);
+  });
+
+  it('a domain whose name ends in a blank is not taken for a guest', async () => {
+    const xml = "<domain type='qemu'><name>molly </name><memory>65536</memory><os><type>hvm</type></os></domain>";
+    await onHost(`echo "${xml}" | ${virsh} define /dev/stdin`);
+    const [status, plan] = [await lab('status', '--json'), await up('--dry-run', '--json')];
+    await onHost(`${virsh} undefine 'molly '`);
+    expect((JSON.parse(status.stdout) as { guests: unknown[] }).guests[0]).toMatchObject({
+      name: 'molly',
+      domain: 'running',
+    });
+    expect(steps(plan).filter(({ verdict }) => verdict === 'failed')).toEqual([]);
+  });
+
+  it('lab writes nothing to the disk of a guest that has a snapshot, or whose memory is saved', async () => {
+    const plan = async () => {
+      const run = await up('--dry-run', '--json');
+      const of = (id: string) => steps(run).find((step) => step.id === id)?.verdict;
+      return { disk: of('5.disk-molly'), define: of('6.define-molly'), boot: of('6.boot-molly') };
+    };
+    // libvirt refuses snapshots of shared disks.
+    const onlyOwn = '--diskspec vdb,snapshot=no --diskspec vdc,snapshot=no';
+    await onHost(`${virsh} snapshot-create-as molly nightly --disk-only ${onlyOwn}; ${virsh} managedsave molly`);
+    const { stdout } = await lab('status', '--json');
+    expect((JSON.parse(stdout) as { guests: unknown[] }).guests[0]).toMatchObject({ name: 'molly', domain: 'saved' });
+    // A node must not come back into its cluster with old memory.
+    expect(await plan()).toEqual({ disk: 'met', define: 'met', boot: 'failed' });
+    // For libvirt, this is the same as after `virsh save` to a file, which somebody may still restore.
+    await onHost(`${virsh} managedsave-remove molly`);
+    expect(await plan()).toEqual({ disk: 'met', define: 'met', boot: 'failed' });
+    await onHost(`${virsh} start molly; ${virsh} destroy molly`);
+    expect(await plan()).toEqual({ disk: 'met', define: 'met', boot: 'change' });
+  });
+
+  it('lab up attaches the guests again if somebody restarted their network', async () => {
+    await onHost(`for verb in net-destroy net-start; do ${virsh} $verb guests; done`);
+    expectDone(await up('--only', '0'));
+    expect(await onHost('ls /sys/class/net/virbr8/brif')).toContain('vnet');
+    // The bridge runs the spanning tree protocol, so a new port forwards nothing in its first seconds.
+    const login = async () => expect((await lab('ssh', 'frederick', '--', 'true')).code).toBe(0);
+    await vi.waitFor(login, { timeout: 120_000, interval: 500 });
+  });
+
+  it('lab asks before it overwrites a file that people edited in a guest, and keeps a backup', async () => {
+    const disk = '/guests/frederick.img';
+    const readHostname = () => onHost('cat /etc/hostname || echo none');
+    const hostname = await readHostname();
+    const link = 'ln -sf /proc/1/root/etc/hostname /etc/hostname';
+    expectDone(await lab('ssh', 'frederick', '--', `sed -i 's/localhost/& printer/' /etc/hosts; ${link}; sync`));
+    await onHost(`${virsh} destroy frederick`);
+    expect(await lab('up', '--only', '5')).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('frederick:/etc/hosts was edited by hand'),
+    });
+    expectDone(await up('--only', '5'));
+    expect(await onHost(`debugfs -R 'cat /etc/hosts' ${disk}`)).not.toContain('printer');
+    const backup = `$(debugfs -R 'ls -p /etc' ${disk} | grep -o 'hosts\\.by-hand-[0-9a-f]*')`;
+    expect(await onHost(`debugfs -R "cat /etc/${backup}" ${disk}`)).toContain('printer');
+    expect(await onHost(`debugfs -R 'cat /etc/hostname' ${disk}`)).toContain('frederick');
+    expect(await readHostname()).toBe(hostname);
+  });
+
+  it('a guest that does not boot is named, with the last lines of its console', async () => {
+    const log = '/var/log/libvirt/qemu/guest-frederick.log';
+    await onHost(
+      `mkfs.ext4 -q -F /guests/frederick.img; ${virsh} start frederick; ` +
+        `until tail -n 15 ${log} | grep -q 'Kernel panic'; do sleep 1; done`,
+    );
+    const failures = await bootsWithoutWaiting('frederick');
+    expect(failures).toMatchObject([{ message: expect.stringMatching(/^frederick has not booted after \d+ s$/) }]);
+    expect(failures[0]?.detail?.join('\n')).toMatch(/last lines of its console:[^]*Kernel panic/);
+  });
+
+  it('lab destroy leaves the host as it was, and leaves copies that people made of a guest and of a disk', async () => {
+    // What virt-clone does: another name, and libvirt chooses a uuid and a MAC.
+    const clone = "sed -e 's#<name>frederick#<name>keepme#' -e '/<uuid>/d' -e '/<mac /d'";
+    await onHost(`${virsh} dumpxml --inactive frederick | ${clone} | ${virsh} define /dev/stdin`);
+    await onHost('cp -a /guests/quorum.dsk /guests/keepme.dsk');
+    expect((await lab('destroy')).stderr).toContain('/guests/shared.dsk, also used by keepme, which lab leaves');
+    expectDone(await lab('destroy', '--yes'));
+    await onHost(`${virsh} undefine keepme && rm /guests/keepme.dsk`);
+    expect(await things()).toEqual(before);
+    expect(await onHost('ls /var/log/libvirt/qemu')).not.toContain('guest-');
+  });
+});
+
+/** Runs the step that boots a guest, with a timeout of 0 instead of four minutes. */
+async function bootsWithoutWaiting(guest: string): Promise<readonly Failure[]> {
+  for (const name of ['PATH', 'XDG_STATE_HOME', 'TMPDIR'] as const) vi.stubEnv(name, env[name]);
+  const { hosts, journal, chapters } = await openContext({ file });
+  const failures: Failure[] = [];
+  await runSteps({
+    lab: 'visitor',
+    where: '',
+    hosts,
+    journal,
+    proofs: journal,
+    slowness: async () => 0,
+    chapters: chapters().map((chapter) => ({
+      ...chapter,
+      nodes: chapter.nodes.filter(({ id }) => id === `6.boot-${guest}`),
+    })),
+    emit: (event) => {
+      if (event.event === 'step' && event.failure) failures.push(event.failure);
+    },
+  });
+  await hosts.close();
+  return failures;
+}

@@ -1,3 +1,0 @@
-import { oneLife } from './one-life.ts';
-
-oneLife('container');
