@@ -22,8 +22,8 @@ controller_v1() {
   mkdir -p "run/cgroups-v1/$1"
   if mount -t cgroup -o "$1" cgroup "run/cgroups-v1/$1"; then
     [ ! -w "run/cgroups-v1/$1" ] || return 0
-    # umount(8) would use the absolute path, which root may have closed.
-    umount --no-canonicalize "run/cgroups-v1/$1"
+    # umount(8) looks a relative path up, and uses the absolute one, which root may have closed.
+    umount --no-canonicalize "/proc/self/cwd/run/cgroups-v1/$1"
   fi
   rmdir "run/cgroups-v1/$1"
 }

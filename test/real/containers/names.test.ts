@@ -1,19 +1,20 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-/**
- * A network of its own, in which nobody answers but the DNS server of the test.
- * `ip netns exec` gives it its own /etc/resolv.conf.
- */
+/** A network of its own, in which nobody answers but the DNS server of the test. */
 const network = 'labnames';
-const settings = `/etc/netns/${network}`;
 const directory = mkdtempSync(join(tmpdir(), 'labnames-'));
+const resolvConf = join(directory, 'resolv.conf');
+
+// `ip netns exec` would mount a new /sys, which lacks the cgroups that a box needs.
+const enter = [`--net=/run/netns/${network}`, 'unshare', '--mount'];
+const withResolvConf = ['sh', '-c', 'mount --bind "$0" /etc/resolv.conf && exec "$@"', resolvConf];
 const within = (...argv: readonly string[]) =>
-  execa('ip', ['netns', 'exec', network, ...argv], { cwd: directory, env: { XDG_STATE_HOME: directory } });
+  execa('nsenter', [...enter, ...withResolvConf, ...argv], { cwd: directory, env: { XDG_STATE_HOME: directory } });
 const lab = (...args: readonly string[]) => within(process.execPath, resolve('dist/lab.js'), ...args);
 
 /** A DNS server that answers each question for an IPv4 address with the same one. */
@@ -35,7 +36,7 @@ async function useServer(address: string, number: number): Promise<ChildProcess>
   const argv = ['netns', 'exec', network, process.execPath, '-e', server, address, String(number)];
   const child = spawn('ip', argv, { stdio: ['ignore', 'pipe', 'inherit'] });
   await new Promise((ready) => child.stdout.once('data', ready));
-  writeFileSync(join(settings, 'resolv.conf'), `nameserver ${address}\n`);
+  writeFileSync(resolvConf, `nameserver ${address}\n`);
   return child;
 }
 
@@ -45,7 +46,6 @@ describe('a lab in a network with one DNS server', () => {
   beforeAll(async () => {
     await execa('ip', ['netns', 'add', network]);
     await execa('ip', ['-n', network, 'link', 'set', 'lo', 'up']);
-    mkdirSync(settings, { recursive: true });
     dns = await useServer('10.66.0.53', 1);
     writeFileSync(join(directory, 'lab.yaml'), 'name: labnames\nhypervisor: container\nguests: { molly: {} }\n');
     await lab('sandbox', 'up');
@@ -54,7 +54,6 @@ describe('a lab in a network with one DNS server', () => {
     await lab('sandbox', 'destroy');
     dns.kill();
     await execa('ip', ['netns', 'delete', network]);
-    rmSync(settings, { recursive: true });
     rmSync(directory, { recursive: true });
   });
 
