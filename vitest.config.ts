@@ -3,7 +3,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { pageImports } from './tools/page-imports.ts';
 import { scriptImports } from './tools/script-imports.ts';
 
-/** The slow files. They start first, so that the workers end at about the same time. */
+/** The slow files. They start first, in this order, so that the workers end at about the same time. */
 const slowest = [
   'journeys/containers',
   'journeys/machines',
@@ -15,6 +15,9 @@ const slowest = [
   'containers/check',
   'containers/pacemaker',
   'containers/own-image',
+  'containers/debian-agents',
+  'containers/without-pacemaker',
+  'containers/fence-devices',
   'machines/kvm-host',
   'cli/lab',
   'cli/interrupted',
@@ -30,9 +33,11 @@ const slowest = [
 
 class SlowestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const isSlow = ({ moduleId }: TestSpecification) => slowest.some((name) => moduleId.endsWith(`/${name}.test.ts`));
-    const rank = (file: TestSpecification) => Number(file.project.name !== 'real/tagged' && isSlow(file));
-    return (await super.sort(files)).toSorted((a, b) => rank(b) - rank(a));
+    const rank = ({ moduleId, project }: TestSpecification) => {
+      const place = slowest.findIndex((name) => moduleId.endsWith(`/${name}.test.ts`));
+      return place < 0 || project.name === 'real/tagged' ? slowest.length : place;
+    };
+    return (await super.sort(files)).toSorted((a, b) => rank(a) - rank(b));
   }
 }
 

@@ -4,7 +4,7 @@ import { everyNth, showSeedOnFailure, soakSize } from '../soak.ts';
 import { destroyed, fromNothing } from './kill-points.ts';
 
 // `lab destroy --name` of a lab that is half built, or half destroyed, leaves the dom0 as it was.
-// The sample interrupts three changes of `lab up`, and one of `lab destroy`.
+// The sample interrupts one change of `lab up`, and one of `lab destroy`.
 
 beforeEach(showSeedOnFailure);
 
@@ -21,7 +21,7 @@ const emptyLocksOfXm = {
 };
 
 describe.concurrent.each(fromNothing)('the %s lab', (which) => {
-  test.each(everyNth(soakSize(20, 1), 60).flatMap((n) => [`kill-during:${n}`, `kill-after:${n}`]))(
+  test.each(everyNth(soakSize(60, 1), 60).flatMap((n) => [`kill-during:${n}`, `kill-after:${n}`]))(
     'destroyed after up died by %s',
     async (up) => {
       const { code, hasCopy, before, after } = await destroyed(which, { up });

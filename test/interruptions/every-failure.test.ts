@@ -52,7 +52,7 @@ test.each(cases)('the %s lab, %s', { timeout: 14_400_000 }, async (which, how, n
   const reference = await undisturbed(which, how === 'reboot');
   const look = how.startsWith('look');
   const points = look ? reference.looks : reference.commands;
-  const stride = soakSize(Math.ceil(points / 3), 1);
+  const stride = soakSize(Math.ceil(points / 2), 1);
   expect(points).toBeGreaterThan(look ? 200 : 50);
   for (const at of everyNth(stride, points, n)) {
     const { first, between, second, world: after } = await struck(which, `${how}:${at}`);

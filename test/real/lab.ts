@@ -53,11 +53,13 @@ const cluster = { kvm: clusterOfMachines, xen: clusterOfXen }[hypervisor] ?? '';
 const release = process.env.LAB_REAL_DEBIAN ?? 'bookworm';
 const networks =
   hypervisor === 'kvm' && isFullSoak ? 'networks: { lan: { cluster: true }, ring: { cluster: true } }\n' : '';
+// Each guest of Xen needs minutes to boot, so the sample has only one.
+const guests = hypervisor === 'xen' && !isFullSoak ? '  molly: {}\n' : '  molly: {}\n  frederick: {}\n';
 if (!isGiven)
   writeFileSync(
     file,
-    `name: labtest\nhypervisor: ${hypervisor}\nhost: sandbox\nguests:\n  molly: {}\n` +
-      `  frederick: {}\nimage: { install: { debian: ${release} } }\n${cluster}${networks}`,
+    `name: labtest\nhypervisor: ${hypervisor}\nhost: sandbox\nguests:\n${guests}` +
+      `image: { install: { debian: ${release} } }\n${cluster}${networks}`,
   );
 export const spec = readLab(readFileSync(file, 'utf8'), file);
 export const { name } = spec;

@@ -14,7 +14,7 @@ afterAll(() => lab.must('destroy', '--yes'));
 const configure = (script: string) => lab.sh('anna', `${script} && crm_resource --wait`);
 const create = (xml: string) => `cibadmin --create -o resources --xml-text '${xml}'`;
 
-const sample = ['a fence device of lab is disabled', 'the delay of a fence device is changed', 'corosync is killed'];
+const sample = ['a fence device of lab is disabled'];
 const ways = Object.entries(breakages)
   .filter(([way]) => isFullSoak || sample.includes(way))
   .map(([way, breakage], n) => ({ way, breakage, victim: (n + seed) % 2 ? 'berta' : 'anna' }) as const);
@@ -25,7 +25,7 @@ describe('lab up and its hints make the lab whole', () => {
   test.for(ways)('after $way', ({ breakage, victim }) => breakAndRepair(lab, breakage, victim));
 });
 
-test('lab up does not wait for a Pacemaker that systemd has given up', async () => {
+test.runIf(isFullSoak)('lab up does not wait for a Pacemaker that systemd has given up', async () => {
   await lab.sh('berta', 'systemctl stop pacemaker && mv /usr/sbin/pacemakerd /root');
 
   const { exitCode, all } = await lab.run('up');

@@ -5,7 +5,7 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { thisMachine } from '../../../src/sandbox/machines.ts';
 import { directory, environment } from '../lab.ts';
-import { seed, showSeedOnFailure, soakRows, soakSize } from '../../soak.ts';
+import { isFullSoak, seed, showSeedOnFailure, soakSize } from '../../soak.ts';
 
 /*
  * People interrupt the build of the images, or delete a random part of the cache, and `lab up` succeeds.
@@ -79,29 +79,32 @@ afterAll(async () => {
   rmSync(directory, { recursive: true });
 });
 
-const interruptions = soakRows(['SIGINT'], ['SIGKILL', 'SIGTERM', 'SIGINT SIGINT', 'SIGINT SIGINT SIGINT']);
+const interruptions = ['SIGINT', 'SIGKILL', 'SIGTERM', 'SIGINT SIGINT', 'SIGINT SIGINT SIGINT'];
 
-test.for(interruptions)('a real build is ended by %s, and the next lab up finishes', async (signals) => {
-  const options = { cwd: join(directory, 'first'), env: { ...environment, ...ownCache }, reject: false } as const;
-  const first = execa(resolve('lab'), ['up'], { ...options, stdin: 'ignore' });
-  const state = join(directory, 'state');
-  const building = () => execa('pgrep', ['-f', `mmdebstrap .*${state}`]);
-  await vi.waitFor(building, { timeout: 120_000, interval: 500 });
-  await setTimeout(soakSize(5, 90) * 1000 * random());
+test.runIf(isFullSoak).for(interruptions)(
+  'a real build is ended by %s, and the next lab up finishes',
+  async (signals) => {
+    const options = { cwd: join(directory, 'first'), env: { ...environment, ...ownCache }, reject: false } as const;
+    const first = execa(resolve('lab'), ['up'], { ...options, stdin: 'ignore' });
+    const state = join(directory, 'state');
+    const building = () => execa('pgrep', ['-f', `mmdebstrap .*${state}`]);
+    await vi.waitFor(building, { timeout: 120_000, interval: 500 });
+    await setTimeout(90_000 * random());
 
-  for (const signal of signals.split(' ')) {
-    first.kill(signal as NodeJS.Signals);
-    await setTimeout(1000);
-  }
+    for (const signal of signals.split(' ')) {
+      first.kill(signal as NodeJS.Signals);
+      await setTimeout(1000);
+    }
 
-  const { exitCode } = await first;
-  if (signals === 'SIGINT') expect(exitCode).toBe(130);
-  await lab('first', 'up');
-  await expectWhole('first');
-  await lab('first', 'destroy', '--yes');
-  expect(readdirSync(cache).filter((name) => name.includes('.'))).toEqual([]);
-  rmSync(cache, { recursive: true });
-});
+    const { exitCode } = await first;
+    if (signals === 'SIGINT') expect(exitCode).toBe(130);
+    await lab('first', 'up');
+    await expectWhole('first');
+    await lab('first', 'destroy', '--yes');
+    expect(readdirSync(cache).filter((name) => name.includes('.'))).toEqual([]);
+    rmSync(cache, { recursive: true });
+  },
+);
 
 test('two labs start at the same moment with an empty cache', async () => {
   await Promise.all(names.map((name) => lab(name, 'up')));

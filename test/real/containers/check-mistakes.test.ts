@@ -1,18 +1,19 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { isFullSoak } from '../../soak.ts';
+import { isFullSoak, sampleOf } from '../../soak.ts';
 import { FaultyLab } from './faulty/faulty-lab.ts';
 import { ofDb, ofWeb } from './faulty/mistakes.ts';
 
 /* `lab check` and `lab fault random` name each mistake that the agent `faulty` can make. */
 
-const sample = ['monitor-trusts-file', 'starts-promoted'];
+const sample = ['monitor-trusts-file'];
+const agents = [
+  { resource: 'web', mistakes: ofWeb },
+  { resource: 'db', mistakes: ofDb },
+] as const;
 
-describe.each([
-  { resource: 'web', mistakes: ofWeb, situation: 'killed' },
-  { resource: 'db', mistakes: ofDb, situation: 'stop-promoted' },
-] as const)('the agent of $resource', ({ resource, mistakes, situation: ofSample }) => {
+describe.each(sampleOf(agents))('the agent of $resource', ({ resource, mistakes }) => {
   const lab = new FaultyLab(`wrong-${resource}`, resource);
   const chosen = mistakes.filter(([mistake]) => isFullSoak || sample.includes(mistake));
   beforeAll(() => lab.must('up'));
@@ -20,7 +21,7 @@ describe.each([
 
   // check.test.ts has the right agent of `web`.
   test.runIf(resource === 'db')('passes without a mistake', async () => {
-    const { exitCode, all, findings, results } = await lab.check(...(isFullSoak ? [] : ['--only', ofSample]));
+    const { exitCode, all, findings, results } = await lab.check();
 
     expect(findings, all).toEqual([]);
     expect(results).not.toEqual([]);

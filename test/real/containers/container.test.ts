@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { soakSize } from '../../soak.ts';
+import { isFullSoak, soakSize } from '../../soak.ts';
 import { directory as parent, environment } from '../lab.ts';
 
 const directory = join(parent, 'container');
@@ -129,7 +129,7 @@ lab ssh molly -- ls /root/used
     expect(await consensus()).toMatch(/= 3840$/);
   });
 
-  it('is one cluster with nine nodes too, which start in another way', async () => {
+  it.runIf(isFullSoak)('is one cluster with nine nodes too, which start in another way', async () => {
     const guests = Array.from({ length: 9 }, (_, n) => `n${n + 1}: {}`).join(', ');
     writeFileSync(join(directory, 'nine.yaml'), `name: nine\nhypervisor: container\nguests: {${guests}}\n`);
     const nine = (command: string, ...args: readonly string[]) => lab(command, '--file', 'nine.yaml', ...args);

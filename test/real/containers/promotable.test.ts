@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { directory as parent, environment } from '../lab.ts';
-import { isFullSoak } from '../../soak.ts';
+import { isFullSoak, sampleOf } from '../../soak.ts';
 
 const directory = join(parent, 'promotable');
 const agent = join(directory, 'tally');
@@ -31,12 +31,14 @@ describe('examples/promotable', () => {
     expect(readFileSync(join(directory, 'lab-report/moves/history.jsonl'), 'utf8')).toMatch(/"type":"ok","f":"add"/);
   });
 
-  it.each([
+  const faults = [
     ['standby PRIMARY', /tally on PRIMARY: stopped[^]*: promoted|: promoted[^]*tally on PRIMARY: stopped/],
     ['stop-cluster PRIMARY', /tally on PRIMARY: stopped[^]*PRIMARY: running/],
     ['fail-monitor tally', /tally on PRIMARY: asyncmon failed[^]*: stopped[^]*: promoted/],
     ['kill-resource tally-clone', /tally on PRIMARY: monitor failed: not running[^]*: promoted/],
-  ])('lab watch shows what lab fault %s does, and nobody is fenced', async (fault, seen) => {
+  ] as const;
+
+  it.each(sampleOf(faults))('lab watch shows what lab fault %s does, and nobody is fenced', async (fault, seen) => {
     const primary = await passes('wait', 'tally', '--promoted');
     const watch = lab('watch');
     onTestFinished(() => void watch.kill());

@@ -125,15 +125,18 @@ describe('a file that breaks its cluster is corrected in one run', () => {
     },
   );
 
-  test('a file that kept the fence devices from starting is corrected before lab waits for them', async () => {
-    const pair = '<nvpair id="all-off" name="stop-all-resources" value="true"/>';
-    await upWith(
-      `<configuration><crm_config><cluster_property_set id="s">${pair}</cluster_property_set>` +
-        '</crm_config></configuration>',
-    );
-    await upWith(moody());
-    await expectWhole();
-  });
+  test.runIf(isFullSoak)(
+    'a file that kept the fence devices from starting is corrected before lab waits for them',
+    async () => {
+      const pair = '<nvpair id="all-off" name="stop-all-resources" value="true"/>';
+      await upWith(
+        `<configuration><crm_config><cluster_property_set id="s">${pair}</cluster_property_set>` +
+          '</crm_config></configuration>',
+      );
+      await upWith(moody());
+      await expectWhole();
+    },
+  );
 
   test.runIf(isFullSoak)('a resource whose start fails on one guest can never run there', async () => {
     const there = '<rsc_location id="there" rsc="db" node="berta" score="100"/>';
@@ -143,7 +146,7 @@ describe('a file that breaks its cluster is corrected in one run', () => {
   });
 });
 
-test('a command of setup runs again when its file changes', async () => {
+test.runIf(isFullSoak)('a command of setup runs again when its file changes', async () => {
   writeLab({ files: '{ from: cfg, to: /etc/cfg }', run: '{ command: cp /etc/cfg /run/served, files: [cfg] }' });
   for (const version of ['version 1', 'version 2']) {
     write('cfg', version);

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { isRunning } from '../../processes.ts';
 import { directory as parent, environment, expectDone, start } from '../lab.ts';
 import { bootSshServer, password } from './ssh-server.ts';
-import { isFullSoak, soakRows, soakSize } from '../../soak.ts';
+import { isFullSoak, soakRows } from '../../soak.ts';
 
 /*
  * The box on a server with systemd, logind and an sshd with PAM: logouts, reboots, passwords, and links that go silent.
@@ -17,7 +17,7 @@ import { isFullSoak, soakRows, soakSize } from '../../soak.ts';
 
 const directory = join(parent, 'service');
 const file = join(directory, 'lab.yaml');
-const silences = soakSize(1, 20);
+const silences = 20;
 const soon = { timeout: 120_000, interval: 500 };
 
 let server: Awaited<ReturnType<typeof bootSshServer>>;
@@ -110,7 +110,7 @@ describe('the box', () => {
     await expectFileKept();
   });
 
-  it('does not delay a reboot of the server, and comes back with its files', async () => {
+  it.runIf(isFullSoak)('does not delay a reboot of the server, and comes back with its files', async () => {
     process.stdout.write(`  the shutdown took ${(await server.machine.reboot()).toFixed(1)} s\n`);
     expect(await asRoot('journalctl --no-pager | grep -i "lab-visitor.*timed out" || true')).toBe('');
     expect((await done('status')).stdout).toContain('host has ended: ada@server was shut down or rebooted');
@@ -215,8 +215,8 @@ describe('the limits of the user', () => {
   });
 });
 
-describe('a link that goes silent', () => {
-  it.runIf(isFullSoak)('does not take the lock from a run that is suspended', async () => {
+describe.runIf(isFullSoak)('a link that goes silent', () => {
+  it('does not take the lock from a run that is suspended', async () => {
     await done('down');
     const { child, ended } = begin('up');
     await expect.poll(() => asRoot('cat /home/Ada*/.local/state/lab/visitor/box.lock'), soon).toContain('pid');

@@ -86,7 +86,10 @@ describe.skipIf(isGiven)('a lab in the box', () => {
   });
 
   it('continues after kill -9 near the end, without its journal', async () => {
-    const run = await killedAt(up, isFullSoak ? /changed {2}Start corosync on/ : /changed {2}Start fence_virtd/);
+    const run = await killedAt(
+      up,
+      isFullSoak ? /changed {2}Start corosync on/ : /changed {2}Boot |Test that \w+ can fence/,
+    );
     expect(run.signal).toBe('SIGKILL');
     rmSync(join(directory, 'state/lab', name, 'sandbox.jsonl'));
     const last = await lab(up);

@@ -64,14 +64,17 @@ describe('two hosts that are a cluster', () => {
     },
   );
 
-  it('lab down --host frees a host without stopping its guests, and lab up brings them back', async () => {
-    const boot = async () =>
-      (await lab(['ssh', 'frederick', '--file', file, '--', 'cat', '/proc/sys/kernel/random/boot_id'])).stdout;
-    const before = await boot();
-    await run('down', '--host', 'host2');
-    expect(await places()).toEqual(['host1', 'host1']);
-    await run('up', '--yes');
-    expect(await places()).toEqual(['host1', 'host2']);
-    expect(await boot()).toBe(before);
-  });
+  it.runIf(isFullSoak)(
+    'lab down --host frees a host without stopping its guests, and lab up brings them back',
+    async () => {
+      const boot = async () =>
+        (await lab(['ssh', 'frederick', '--file', file, '--', 'cat', '/proc/sys/kernel/random/boot_id'])).stdout;
+      const before = await boot();
+      await run('down', '--host', 'host2');
+      expect(await places()).toEqual(['host1', 'host1']);
+      await run('up', '--yes');
+      expect(await places()).toEqual(['host1', 'host2']);
+      expect(await boot()).toBe(before);
+    },
+  );
 });

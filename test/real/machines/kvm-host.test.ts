@@ -6,6 +6,7 @@ import type { Failure } from '../../../src/model/event.ts';
 import { quote } from '../../../src/hosts/quote.ts';
 import { clusterOfMachines, expectDone, lab as run, steps, summary } from '../lab.ts';
 import { destroyHost, env, makeHost, onHost, things, visitor } from './kvm-host.ts';
+import { isFullSoak } from '../../soak.ts';
 
 /* `lab up --host qemu+ssh://…/system` on a KVM host that others use. The tests build on each other. */
 
@@ -126,7 +127,7 @@ describe('a KVM host with domains and networks of others', () => {
     expect(plan.filter(({ verdict }) => verdict === 'failed')).not.toEqual([]);
   });
 
-  it('a guest that is fenced during lab up is waited for, and its step is repeated', async () => {
+  it.runIf(isFullSoak)('a guest that is fenced during lab up is waited for, and its step is repeated', async () => {
     const fencing = '-p 1231 -k /etc/cluster/neighbour.key';
     const once =
       `[ -e /root/fenced ] || { touch /root/fenced; sync; until fence_xvm ${fencing} -H ann -o reboot; do ` +
@@ -146,25 +147,28 @@ describe('a KVM host with domains and networks of others', () => {
     expect((await neighbour.lab('ssh', 'ann', '--', 'ls /root/fenced')).code).toBe(0);
   });
 
-  it('two labs on one host do not touch each other, and cannot fence each other’s guests', async () => {
-    const ids = () => onHost(`for guest in molly frederick ann; do ${virsh} domid $guest; done`);
-    const running = await ids();
-    for (const [own, guest, port, victim, answer] of [
-      [lab, 'molly', 1230, 'ann', 'Permission denied'],
-      [lab, 'molly', 1231, 'ann', 'Timed out'],
-      [neighbour.lab, 'ann', 1231, 'molly', 'Permission denied'],
-      [neighbour.lab, 'ann', 1230, 'molly', 'Timed out'],
-    ] as const) {
-      const key = `/etc/cluster/${own === lab ? 'visitor' : 'neighbour'}.key`;
-      const fence = `fence_xvm -p ${port} -k ${key} -H ${victim} -o off -t 3`;
-      // The cluster uses the port of fence_xvm for some seconds in each minute.
-      await vi.waitFor(async () => expect(said(await own('ssh', guest, '--', fence))).toContain(answer), 60_000);
-    }
-    expect(await ids()).toBe(running);
-    expectDone(await neighbour.lab('destroy', '--yes'));
-    await onHost('rm -r /srv/neighbour');
-    expect(summary(await up('--json'))).toMatchObject(nothingToDo);
-  });
+  it.runIf(isFullSoak)(
+    'two labs on one host do not touch each other, and cannot fence each other’s guests',
+    async () => {
+      const ids = () => onHost(`for guest in molly frederick ann; do ${virsh} domid $guest; done`);
+      const running = await ids();
+      for (const [own, guest, port, victim, answer] of [
+        [lab, 'molly', 1230, 'ann', 'Permission denied'],
+        [lab, 'molly', 1231, 'ann', 'Timed out'],
+        [neighbour.lab, 'ann', 1231, 'molly', 'Permission denied'],
+        [neighbour.lab, 'ann', 1230, 'molly', 'Timed out'],
+      ] as const) {
+        const key = `/etc/cluster/${own === lab ? 'visitor' : 'neighbour'}.key`;
+        const fence = `fence_xvm -p ${port} -k ${key} -H ${victim} -o off -t 3`;
+        // The cluster uses the port of fence_xvm for some seconds in each minute.
+        await vi.waitFor(async () => expect(said(await own('ssh', guest, '--', fence))).toContain(answer), 60_000);
+      }
+      expect(await ids()).toBe(running);
+      expectDone(await neighbour.lab('destroy', '--yes'));
+      await onHost('rm -r /srv/neighbour');
+      expect(summary(await up('--json'))).toMatchObject(nothingToDo);
+    },
+  );
 
   it('lab asks before it overwrites a file of lab that people edited, and keeps a backup', async () => {
     const conf = '/etc/fence_virt-visitor.conf';
@@ -180,7 +184,7 @@ describe('a KVM host with domains and networks of others', () => {
     expect(await onHost(`cat ${conf}.by-hand-*; rm ${conf}.by-hand-*`)).toContain('name = "edited"');
   });
 
-  it('a change in lab.yaml leaves what people added to a domain, without a question', async () => {
+  it.runIf(isFullSoak)('a change in lab.yaml leaves what people added to a domain, without a question', async () => {
     const added = [
       '-e \'s#<os>#<cputune><vcpupin vcpu="0" cpuset="0"/></cputune><os>#\'',
       "-e 's#<metadata>#<title>ask Ada first</title><metadata>#'",
@@ -242,8 +246,8 @@ describe('a KVM host with domains and networks of others', () => {
     await onHost(`${virsh} snapshot-create-as molly nightly --disk-only ${onlyOwn}; ${virsh} managedsave molly`);
     const { stdout } = await lab('status', '--json');
     expect((JSON.parse(stdout) as { guests: unknown[] }).guests[0]).toMatchObject({ name: 'molly', domain: 'saved' });
-    // A node must not come back into its cluster with old memory.
-    expect(await plan()).toEqual({ disk: 'met', define: 'met', boot: 'failed' });
+    // A node must not come back into its cluster with old memory. In the sample, molly has no cluster.
+    expect(await plan()).toEqual({ disk: 'met', define: 'met', boot: isFullSoak ? 'failed' : 'change' });
     // For libvirt, this is the same as after `virsh save` to a file, which somebody may still restore.
     await onHost(`${virsh} managedsave-remove molly`);
     expect(await plan()).toEqual({ disk: 'met', define: 'met', boot: 'failed' });

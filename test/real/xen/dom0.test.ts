@@ -1,7 +1,19 @@
 import { rmSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { withDom0 } from './dom0.ts';
-import { directory, expectDone, expectNothingToDo, file, hostTree, inGuest, lab, onHost, told, virsh } from '../lab.ts';
+import {
+  directory,
+  expectDone,
+  expectNothingToDo,
+  file,
+  hostTree,
+  inGuest,
+  lab,
+  onHost,
+  spec,
+  told,
+  virsh,
+} from '../lab.ts';
 import { isFullSoak } from '../../soak.ts';
 
 vi.hoisted(() => {
@@ -48,14 +60,15 @@ describe('a real Xen dom0', () => {
     await expect.poll(() => onHost(stateOfXl), { timeout: 300_000 }).toBe('inactive\nactive\n');
   });
 
-  it('gets two guests that can fence each other', async () => {
+  it('gets guests that pass the fencing test', async () => {
     untouched = await hostTree();
 
     const run = await lab(['up', '--yes', '--file', file]);
 
     expectDone(run);
     told('up', run);
-    expect(await onHost('xl list')).toMatch(/^molly [^]*^frederick |^frederick [^]*^molly /m);
+    const domains = await onHost('xl list');
+    for (const { name } of spec.guests) expect(domains).toContain(name);
     await expectNothingToDo();
   });
 
@@ -82,10 +95,12 @@ describe('a real Xen dom0', () => {
     });
   });
 
-  it('cuts the power of a guest when the other one asks for it', async () => {
-    await inGuest('molly', 'fence_xvm -o off -H frederick -t 300');
+  it('cuts the power of a guest when a guest asks for it', async () => {
+    const victim = isFullSoak ? 'frederick' : 'molly';
 
-    expect(await onHost('xl list')).not.toContain('frederick');
+    await inGuest('molly', `(sleep 5; fence_xvm -o off -H ${victim} -t 300) > /dev/null 2>&1 &`);
+
+    await expect.poll(() => onHost('xl list'), { timeout: 300_000, interval: 5000 }).not.toContain(victim);
   });
 
   it('removes everything that it made from a dom0 that it did not make', async () => {
