@@ -101,6 +101,11 @@ const table: readonly (readonly [string, Partial<Attempt>, string | undefined])[
     'guest-port-taken',
   ],
   [
+    'a fence_xvm of the cluster keeps the port, because a firewall drops its request',
+    { output: 'Failed to listen: Address already in use\nUnknown response (-1)\n', code: 255, onHost: 'firewall' },
+    'host-firewall',
+  ],
+  [
     'groups deny',
     { output: passed.replace('Operation failed', 'Permission denied'), code: 3, log: request },
     'denied-by-groups',

@@ -74,14 +74,21 @@ export const guestKeepsIn = ({ fencing: { port } }: Lab, name: string): Cause =>
   cure: letThrough(name, `OUTPUT -p udp --dport ${port}`),
 });
 
+/** The program that listens on a TCP port. Undefined if there is none. */
+export async function listenerOn(guest: Reader, port: number) {
+  const { stdout } = await guest.read(['ss', '-ltnp']);
+  const line = stdout.split('\n').find((text) => new RegExp(`^LISTEN\\s.*?[:\\]]${port}\\s`).test(text));
+  const [, program, pid] = /users:\(\("([^"]+)",pid=(\d+)/.exec(line ?? '') ?? [];
+  return program === undefined ? undefined : { program, pid };
+}
+
 /** Checks that no other program in a guest uses the port on which fence_xvm waits for the host's answer. */
 export const portsFree = (lab: LabOnHost): Check =>
   check('guest ports', lab, async (readers) => {
     const { port } = lab.fencing;
-    const { answers, silent } = await readGuests(lab, readers, (guest) => guest.read(['ss', '-ltnp']));
+    const { answers, silent } = await readGuests(lab, readers, (guest) => listenerOn(guest, port));
     for (const { guest, answer } of answers) {
-      const line = answer.stdout.split('\n').find((text) => new RegExp(`^LISTEN\\s.*?[:\\]]${port}\\s`).test(text));
-      const [, program, pid] = /users:\(\("([^"]+)",pid=(\d+)/.exec(line ?? '') ?? [];
+      const { program, pid } = answer ?? {};
       // fence_xvm itself may use the port, because the cluster runs it once a minute for some seconds.
       if (program === undefined || program === 'fence_xvm') continue;
       return broken(`${guest.name}: TCP ${port} is taken by ${program}`, portTaken(lab, guest.name, program, pid));

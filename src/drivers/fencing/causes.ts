@@ -20,7 +20,10 @@ export interface Attempt extends Pair {
   readonly code: number;
   /** What the daemon logged during the request. Undefined if it does not log requests. */
   readonly log?: string;
-  /** What became of the request on the host. Only known if no answer reached the guest. */
+  /**
+   * What became of the request on the host. Only known if no answer reached the guest.
+   * If another fence_xvm in the guest kept the port, this is about the request of that one.
+   */
   readonly onHost?: RequestOnHost;
 }
 
@@ -65,7 +68,8 @@ export function causeOf(daemon: Daemon, lab: LabOnHost, attempt: Attempt): Cause
 }
 
 /** The cause that the output of fence_xvm in the guest shows. Undefined if it shows none. */
-function clientCause(daemon: Daemon, lab: LabOnHost, { from, output, code, log = '' }: Attempt): Cause | undefined {
+function clientCause(daemon: Daemon, lab: LabOnHost, attempt: Attempt): Cause | undefined {
+  const { from, output, code, log = '', onHost } = attempt;
   // The shell could not run fence_xvm (126, 127), or a signal ended it (128 and more).
   // 255 is an error of fence_xvm itself.
   if (code >= 126 && code < 255)
@@ -75,7 +79,8 @@ function clientCause(daemon: Daemon, lab: LabOnHost, { from, output, code, log =
       cure: { says: 'install its package again', command: daemon.reinstall, where: from.name },
     };
   if (/Invalid key file|trying without authentication/.test(output)) return keyMissingInGuest(lab, from);
-  if (/Failed to listen|Address already in use/.test(output)) return portTaken(lab, from.name);
+  // If another fence_xvm keeps the port, only the host can tell why that one gets no answer.
+  if (/Failed to listen|Address already in use/.test(output)) return onHost ? undefined : portTaken(lab, from.name);
   // The guest's addresses from which fence_xvm sent the request.
   const sources = output.match(/(?<=Sending to \S+ via )\S+/g);
   if (sources?.every((source) => source.startsWith('127.'))) return withoutAddress(from);

@@ -48,6 +48,9 @@ export const xvmAgent: FenceAgent = {
   }),
 };
 
+/** What fence_xvm prints if another program listens on its TCP port. */
+export const addressInUse = 'Address already in use';
+
 /**
  * Runs fence_xvm in a guest. While another fence_xvm there uses its TCP port, lab tries again, for a minute.
  * The cluster's own monitor uses the port for some seconds in each minute, and all the time while no daemon answers.
@@ -57,7 +60,7 @@ export async function runFenceXvm(guest: Host, argv: Argv): Promise<Ran> {
   for (let attempt = 1; ; attempt++) {
     const ran = await guest.run(argv, { timeoutMs: 240_000 });
     const isLast = attempt === 30 || performance.now() > end;
-    if (isLast || !`${ran.stdout}${ran.stderr}`.includes('Address already in use')) return ran;
+    if (isLast || !`${ran.stdout}${ran.stderr}`.includes(addressInUse)) return ran;
     await new Promise((wake) => setTimeout(wake, 1000));
   }
 }

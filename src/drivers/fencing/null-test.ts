@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { hintOf } from '../../doctor/checks/check.ts';
-import { requestOnHost } from '../../doctor/checks/firewall-checks.ts';
+import { listenerOn, requestOnHost } from '../../doctor/checks/firewall-checks.ts';
 import type { Lab, LabOnHost } from '../../config/lab.ts';
 import type { LabOfNodes } from '../../config/nodes.ts';
 import { command } from '../../model/change.ts';
@@ -8,7 +8,7 @@ import type { Argv, Host, HostName, Ran } from '../../model/host.ts';
 import type { Trial } from '../../model/step.ts';
 import type { Slot } from '../../steps/step.ts';
 import { causeOf, type Daemon } from './causes.ts';
-import { fenceXvm, runFenceXvm } from './fence-xvm.ts';
+import { addressInUse, fenceXvm, runFenceXvm } from './fence-xvm.ts';
 import type { FencingDriver, Pair, Tested } from './fencing-driver.ts';
 
 /** The guests in a ring: each one must be able to fence the next one, and the last one the first. */
@@ -42,7 +42,9 @@ export async function nullTest(
   const ran = await runFenceXvm(on(from.name), nullRequest(lab, pair));
   const log = await readLog?.();
   const output = `${ran.stdout}${ran.stderr}`;
-  const isUnanswered = output.includes('Timed out waiting for response');
+  // If a fence_xvm of the cluster keeps the port for so long, then that one gets no answer.
+  const listener = output.includes(addressInUse) ? await listenerOn(on(from.name), lab.fencing.port) : undefined;
+  const isUnanswered = output.includes('Timed out waiting for response') || listener?.program === 'fence_xvm';
   const onHost = isUnanswered ? await requestOnHost(on(lab.host.name), lab) : undefined;
   const attempt = { ...pair, output, code: ran.code, log: log?.join('\n'), onHost };
   return {

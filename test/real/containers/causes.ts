@@ -186,6 +186,17 @@ export const whileItRuns: readonly Provocation[] = [
   },
   {
     cause: 'host-firewall',
+    by: 'the same rule, while a fence_xvm like that of a monitor waits for its answer',
+    async provoke() {
+      await onHost(`iptables -I INPUT -i ${bridge} -p udp --dport ${port} -j DROP`);
+      const waiting = `systemd-run -q fence_xvm -o status -H ${second.name} -t 600`;
+      await inGuest(first.name, `${waiting} && ${until(`ss -Hltn | grep -q ':${port} '`, 30)}`);
+    },
+    heals: 'typed',
+    undo: dom0(`for to in DROP ACCEPT; do iptables -D INPUT -i ${bridge} -p udp --dport ${port} -j $to; done; true`),
+  },
+  {
+    cause: 'host-firewall',
     by: 'a last rule that rejects all, as RHEL has it',
     provoke: dom0(
       [

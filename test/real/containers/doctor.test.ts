@@ -48,15 +48,21 @@ const running = chosen(whileItRuns);
 const halted = chosen(withoutCluster);
 const [molly] = spec.guests;
 const pacemaker = (script: string) => inGuest(molly?.name ?? '', script);
-const monitors = 'crm_attribute --type op_defaults --name enabled';
+const hasMonitors = async () => (await pacemaker('cibadmin --query --scope status')).includes('_monitor_60000"');
+const saved = '/root/resources.xml';
 
-// A monitor that waits two minutes for its answer would keep the port that the doctor's own fence_xvm needs.
+// While fencing is broken, a monitor would fail. The doctor would then name that failure after the cure.
 it('lets the cluster’s monitors rest', async () => {
-  await pacemaker(`${monitors} --update false && crm_resource --wait --timeout=120`);
+  expect(await hasMonitors()).toBe(true);
+  await pacemaker(`cibadmin --query --scope resources > ${saved}`);
+
+  await pacemaker(`sed 's/name="monitor"/& enabled="false"/' ${saved} | cibadmin --replace --scope resources -p`);
+
+  await expect.poll(hasMonitors, { timeout: 120_000 }).toBe(false);
 });
 for (const row of running) it(`${row.cause}: ${row.by}`, () => namedAndHealed(row));
 it('wakes the cluster’s monitors', async () => {
-  await pacemaker(`${monitors} --delete && crm_resource --wait --timeout=300`);
+  await pacemaker(`cibadmin --replace --scope resources --xml-file ${saved} && crm_resource --wait --timeout=300`);
 });
 for (const row of halted) it(`${row.cause}: ${row.by}`, () => namedAndHealed(row));
 
