@@ -4,7 +4,7 @@ import { everyNth, showSeedOnFailure, soakSize } from '../soak.ts';
 import { destroyed, fromNothing } from './kill-points.ts';
 
 // `lab destroy --name` of a lab that is half built, or half destroyed, leaves the dom0 as it was.
-// The sample interrupts one change of `lab up`, and one of `lab destroy`.
+// Without LAB_SOAK=full, the tests kill `lab up` at only one of its changes, and `lab destroy` too.
 
 beforeEach(showSeedOnFailure);
 

@@ -74,7 +74,7 @@ export const guestKeepsIn = ({ fencing: { port } }: Lab, name: string): Cause =>
   cure: letThrough(name, `OUTPUT -p udp --dport ${port}`),
 });
 
-/** The program that listens on a TCP port. Undefined if there is none. */
+/** The name and the process id of the program that listens on a TCP port of a guest. Undefined if none listens. */
 export async function listenerOn(guest: Reader, port: number) {
   const { stdout } = await guest.read(['ss', '-ltnp']);
   const line = stdout.split('\n').find((text) => new RegExp(`^LISTEN\\s.*?[:\\]]${port}\\s`).test(text));

@@ -21,8 +21,8 @@ export interface Attempt extends Pair {
   /** What the daemon logged during the request. Undefined if it does not log requests. */
   readonly log?: string;
   /**
-   * What became of the request on the host. Only known if no answer reached the guest.
-   * If another fence_xvm in the guest kept the port, this is about the request of that one.
+   * What the host did with a request that got no answer. Undefined if the guest got an answer.
+   * The request can be that of the cluster's fence_xvm, if that program kept the TCP port from the fence_xvm of lab.
    */
   readonly onHost?: RequestOnHost;
 }
@@ -79,7 +79,7 @@ function clientCause(daemon: Daemon, lab: LabOnHost, attempt: Attempt): Cause | 
       cure: { says: 'install its package again', command: daemon.reinstall, where: from.name },
     };
   if (/Invalid key file|trying without authentication/.test(output)) return keyMissingInGuest(lab, from);
-  // If another fence_xvm keeps the port, only the host can tell why that one gets no answer.
+  // With `onHost`, the cluster's fence_xvm keeps the port while it waits. The host then shows why no answer comes.
   if (/Failed to listen|Address already in use/.test(output)) return onHost ? undefined : portTaken(lab, from.name);
   // The guest's addresses from which fence_xvm sent the request.
   const sources = output.match(/(?<=Sending to \S+ via )\S+/g);

@@ -160,7 +160,7 @@ describe('a KVM host with domains and networks of others', () => {
       ] as const) {
         const key = `/etc/cluster/${own === lab ? 'visitor' : 'neighbour'}.key`;
         const fence = `fence_xvm -p ${port} -k ${key} -H ${victim} -o off -t 3`;
-        // The cluster uses the port of fence_xvm for some seconds in each minute.
+        // The test tries again, because the cluster's monitor keeps the TCP port of fence_xvm now and then.
         await vi.waitFor(async () => expect(said(await own('ssh', guest, '--', fence))).toContain(answer), 60_000);
       }
       expect(await ids()).toBe(running);
@@ -246,7 +246,7 @@ describe('a KVM host with domains and networks of others', () => {
     await onHost(`${virsh} snapshot-create-as molly nightly --disk-only ${onlyOwn}; ${virsh} managedsave molly`);
     const { stdout } = await lab('status', '--json');
     expect((JSON.parse(stdout) as { guests: unknown[] }).guests[0]).toMatchObject({ name: 'molly', domain: 'saved' });
-    // A node must not come back into its cluster with old memory. In the sample, molly has no cluster.
+    // lab refuses to boot a saved node, because its cluster has gone on. molly is a node only in a full soak.
     expect(await plan()).toEqual({ disk: 'met', define: 'met', boot: isFullSoak ? 'failed' : 'change' });
     // For libvirt, this is the same as after `virsh save` to a file, which somebody may still restore.
     await onHost(`${virsh} managedsave-remove molly`);

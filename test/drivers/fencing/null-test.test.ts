@@ -1,0 +1,47 @@
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { onHost } from '../../../src/config/lab.ts';
+import { daemon } from '../../../src/drivers/fencing/fence-virtd/index.ts';
+import { nullTest } from '../../../src/drivers/fencing/null-test.ts';
+import { readLab } from '../../../src/drivers/read-lab.ts';
+import { certain } from '../../../src/model/certain.ts';
+import type { Argv, Host } from '../../../src/model/host.ts';
+
+/* The fencing test in a guest whose TCP port is in use. The firewall of the host has dropped packets. */
+
+const lab = onHost(readLab('guests: [molly, frederick]', 'lab.yaml'));
+const pair = { from: certain(lab.guests[0], 'molly'), at: certain(lab.guests[1], 'frederick') };
+const portIsBusy = { code: 255, stdout: 'Failed to listen: Address already in use\nUnknown response (-1)\n' };
+const answered = { code: 1, stdout: 'Waiting for return value from XVM host\nOperation failed\n' };
+
+/** @returns the name of the cause, if `program` keeps the port during the first `busyRuns` runs of fence_xvm */
+async function causeWith(program: string, busyRuns: number): Promise<string | undefined> {
+  let runs = 0;
+  const printed: Readonly<Record<string, string>> = {
+    'ss -ltnp': `LISTEN 0 1 0.0.0.0:1229 0.0.0.0:* users:(("${program}",pid=7,fd=3))\n`,
+    'iptables-save -c': '[5:500] -A INPUT -p udp -j DROP\n',
+  };
+  const machine: Partial<Host> = {
+    run: async (argv: Argv) => ({ argv, stderr: '', ...(runs++ < busyRuns ? portIsBusy : answered) }),
+    read: async (argv: Argv) => ({ argv, code: 0, stdout: printed[argv.join(' ')] ?? '', stderr: '' }),
+  };
+  const readLog = async () => (runs > busyRuns ? ['Request 0 seqno 1 domain frederick'] : []);
+
+  const tested = nullTest(daemon, lab, () => machine as Host, pair, readLog);
+  await vi.runAllTimersAsync();
+  return (await tested).cause?.name;
+}
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+test('the fencing test passes if the port becomes free', async () => {
+  expect(await causeWith('fence_xvm', 3)).toBeUndefined();
+});
+
+test('the firewall is the cause if a fence_xvm keeps the port', async () => {
+  expect(await causeWith('fence_xvm', Infinity)).toBe('host-firewall');
+});
+
+test('the port is the cause if another program keeps it', async () => {
+  expect(await causeWith('python3', Infinity)).toBe('guest-port-taken');
+});
