@@ -4,7 +4,7 @@ import ts from 'typescript-eslint';
 import { noProgramInString } from './tools/no-program-in-string.js';
 
 /**
- * The names of drivers follow from their folders: xen-libvirt is `libvirt` in lab.yaml,
+ * The names of drivers follow from their folders: xen-xl is `xl` in lab.yaml,
  * and fence-virtd is also fence_virtd.
  */
 const folders = ['hypervisors', 'fencing', 'systems', 'clusters'].flatMap((kind) =>

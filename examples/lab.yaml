@@ -28,7 +28,7 @@ disks:
 
 # subnet: the network of the guests. The guests get their MACs by counting up from mac.
 # networks (instead of network) defines several, such as {lan: {cluster: true}, ring: {cluster: true}}.
-# bridge: a bridge of the host. Default: with KVM, lab makes one; with Xen, xenbr0.
+# bridge: a bridge of the host. Default: lab makes one.
 # lan: true lets the guests of a sandbox reach private addresses, such as your own network.
 network: { subnet: 192.168.77.0/24, mac: "00:16:3e:00:cf:fd" }
 

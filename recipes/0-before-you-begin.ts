@@ -4,10 +4,10 @@ import { driversFor } from '../src/drivers/index.ts';
 import { diskSpace, existingDirectory } from '../src/facts/machine.ts';
 import { endFaults } from '../src/faults/begun.ts';
 import { markLine } from '../src/formats/seal.ts';
-import { type Change, command, file, textOf } from '../src/model/change.ts';
+import { type Change, command, file, note, textOf } from '../src/model/change.ts';
 import { Refused } from '../src/model/errors.ts';
 import type { Chapter, Readers, Node, Step } from '../src/model/step.ts';
-import { hasNewGuests, isDevice, type Lab, type LabOnHost, type Network } from '../src/config/lab.ts';
+import { hasNewGuests, isDevice, type Lab, type LabOnHost, makesBridge, type Network } from '../src/config/lab.ts';
 import { linesWith } from '../src/config/line.ts';
 import { nodesOnly } from '../src/config/nodes.ts';
 import { hostPaths } from '../src/config/paths.ts';
@@ -59,7 +59,11 @@ export function beforeYouBegin(lab: LabOnHost, sandbox: readonly Node[]): Chapte
   recipe.add(requirement(separate, (readers) => mixedCluster(readers, lab)));
 
   const budget = { id: '0.budget', title: 'Check memory and disk space', on, after: [ready, tools] };
-  recipe.add(requirement(budget, (readers) => overBudget(readers, lab)));
+  recipe.add(
+    step(budget, async (readers) =>
+      (await Promise.all([withinMemory(readers, lab), withinSpace(readers, lab)])).flat(),
+    ),
+  );
 
   return recipe.chapter;
 }
@@ -101,8 +105,7 @@ function addNetworks(recipe: Recipe, lab: LabOnHost, earlier: Record<'faults' | 
   const { hypervisor } = driversFor(lab);
   const on = lab.host.name;
   const bridgeStep = (id: string, network: Network) => {
-    // lab makes no bridge on the hosts of the user.
-    if (network.made && !lab.usersHosts && hypervisor.makeBridge)
+    if (makesBridge(lab, network) && hypervisor.makeBridge)
       return hypervisor.makeBridge({ id, on, after: [tools, claims] }, lab, network);
     return requirement({ id, title: `Check the bridge ${network.bridge}`, on, after: [ready] }, async ({ host }) =>
       asBroken(await brokenBridge(host, lab, network)),
@@ -110,6 +113,7 @@ function addNetworks(recipe: Recipe, lab: LabOnHost, earlier: Record<'faults' | 
   };
 
   // "fence_xvmd was designed with Xen Bridged networking in mind."
+  //   $ ip link add       src/drivers/hypervisors/xen-xl/bridge.ts
   //   $ virsh net-define  src/drivers/hypervisors/kvm/bridge.ts
   const bridge = recipe.add(withRepairs(lab, bridgeStep('0.bridge', lab.network)));
   for (const network of lab.networks.slice(1)) recipe.add(bridgeStep(`0.bridge-${network.name}`, network));
@@ -200,6 +204,8 @@ function multicastHeard(placed: Placed, lab: LabOnHost): Step {
     const [snooping, querier] = (await Promise.all(files)).map((bytes) => textOf(bytes)?.trim());
     // In a dry run, the bridge may not exist yet. Then `snooping` is undefined, and the plan shows the command.
     if (made) return snooping === '0' ? [] : [set('mcast_snooping', '0')];
+    // The doctor's check `multicast` tells why the bridge works as it is.
+    if (lab.host.hasPrivateBridges) return [];
     // Kernels before 2.6.34 do not have these files, because their bridges have no snooping.
     if ((snooping ?? '0') === '0' || querier === '1') return [];
     return [file(hostPaths(lab).querier(bridge), 0o644, `${markLine(lab.name)}\n`), set('mcast_querier', '1')];
@@ -210,44 +216,59 @@ const mib = 1024 ** 2;
 /** The assumed size of an installed image, in bytes. lab uses it until the image exists. */
 const usualImage = 1200 * mib;
 
-/** Checks that the host has enough memory for the guests that are off, and enough space for the images. */
-async function overBudget(readers: Readers, lab: Lab) {
+/**
+ * Checks that the host has enough memory for the guests that are off.
+ * @returns a note if a dom0 will give up some of its own
+ * @throws Refused
+ */
+async function withinMemory(readers: Readers, lab: Lab): Promise<readonly Change[]> {
   const { host } = readers;
+  const { hypervisor } = driversFor(lab);
+  const guests = lab.guests.filter((guest) => guest.host === host.name);
+  const [freeMiB, spareMiB = 0, running] = await Promise.all([
+    hypervisor.freeMemory(host),
+    hypervisor.spareMemory?.(host),
+    Promise.all(guests.map((guest) => hypervisor.isRunning(readers, guest))),
+  ]);
+  const neededMiB = guests.reduce((sum, { memoryMiB }, n) => sum + (running[n] ? 0 : memoryMiB), 0);
+  const missingMiB = neededMiB - freeMiB;
+  // `freeMiB` is NaN if lab cannot tell yet. Then lab continues.
+  if (!(missingMiB > 0)) return [];
+  if (missingMiB <= spareMiB)
+    return [note(`${host.name} will shrink by ${missingMiB} MiB for the guests, and does not grow back by itself`)];
+  const spare = spareMiB > 0 ? `; it can shrink by ${spareMiB} MiB, and more would starve it` : '';
+  const less = 'give them less in lab.yaml (guests.NAME.memory)';
+  throw new Refused(
+    `the guests need ${neededMiB} MiB of memory, and ${host.name} has ${freeMiB} MiB free for them${spare}`,
+    spare ? less : `${less}; a Xen dom0 can have less too (dom0_mem= on the boot line of Xen)`,
+  );
+}
+
+/** Checks that the host has enough space for the images. @throws Refused */
+async function withinSpace({ host }: Readers, lab: Lab): Promise<readonly Change[]> {
   const directory = await existingDirectory(host, directoryOf(lab.image.path));
   const exampleLine = linesWith(lab, { image: { path: '/var/lib/lab/default.img' } }).join();
-  const toolstack = driversFor(lab).hypervisor;
-  const guests = lab.guests.filter((guest) => guest.host === host.name);
-  const [freeMiB, writable, space, image, clones, running] = await Promise.all([
-    toolstack.freeMemory(host),
+  // If the hosts share the images, the disks of all guests need space in this directory.
+  const guests = lab.guests.filter((guest) => lab.image.shared || guest.host === host.name);
+  const [writable, space, image, clones] = await Promise.all([
     host.read(['test', '-w', directory]),
     diskSpace(host, directory),
     host.stat(lab.image.path),
-    // If the hosts share the images, the disks of all guests need space in this directory.
-    Promise.all((lab.image.shared ? lab.guests : guests).map(({ disk }) => host.stat(disk))),
-    Promise.all(guests.map((guest) => toolstack.isRunning(readers, guest))),
+    Promise.all(guests.map(({ disk }) => host.stat(disk))),
   ]);
-  const neededMiB = guests.reduce((sum, { memoryMiB }, n) => sum + (running[n] ? 0 : memoryMiB), 0);
-  if (neededMiB > freeMiB)
-    return {
-      says: `the guests need ${neededMiB} MiB of memory, and ${host.name} has ${freeMiB} MiB free for them`,
-      hint:
-        'give them less in lab.yaml (guests.NAME.memory); ' +
-        'a Xen dom0 can have less too (dom0_mem= on the boot line of Xen)',
-    };
   if (writable.code !== 0)
-    return {
-      says: `nobody can write in ${directory} on ${host.name}`,
-      hint: `choose another directory for the images, with this line of lab.yaml: ${exampleLine}`,
-    };
+    throw new Refused(
+      `nobody can write in ${directory} on ${host.name}`,
+      `choose another directory for the images, with this line of lab.yaml: ${exampleLine}`,
+    );
   // On XFS and btrfs, a clone shares the blocks of its image, and needs space only for changes.
   const perClone = /xfs|btrfs/.test(space.type) ? 64 * mib : image?.allocated || usualImage;
   const needed = (image?.allocated ? 0 : usualImage) + clones.filter((clone) => clone === undefined).length * perClone;
   // `space.free` is NaN if df(1) failed. Then lab continues.
-  if (!(needed > space.free)) return undefined;
-  return {
-    says:
-      `the images will take ${Math.ceil(needed / mib)} MiB in ${directory}, ` +
+  if (!(needed > space.free)) return [];
+  throw new Refused(
+    `the images will take ${Math.ceil(needed / mib)} MiB in ${directory}, ` +
       `and ${Math.floor(space.free / mib)} MiB are free`,
-    hint: `make room, or choose another directory, with this line of lab.yaml: ${exampleLine}`,
-  };
+    `make room, or choose another directory, with this line of lab.yaml: ${exampleLine}`,
+  );
 }

@@ -1,7 +1,7 @@
 import { join } from 'node:path/posix';
 import { BadInput, Foreign, Refused } from '../src/model/errors.ts';
 import type { Chapter, Readers, Node, Step } from '../src/model/step.ts';
-import { type Guest, hostOfDisks, type Lab, onHost } from '../src/config/lab.ts';
+import { type Guest, hostOfDisks, type Lab, libvirtUri, onHost } from '../src/config/lab.ts';
 import { isWithin, whyCopied } from '../src/config/mounts.ts';
 import { cardsOf } from '../src/config/networks.ts';
 import { disksOf, nodesOnly } from '../src/config/nodes.ts';
@@ -43,6 +43,7 @@ export function boot(lab: Lab, after: readonly Node[]): Chapter {
   // "Boot each domain one at a time"
   // lab boots all guests at the same time, because it has written their files before.
   //   $ xm create    src/drivers/hypervisors/xen-xm/index.ts
+  //   $ xl create    src/drivers/hypervisors/xen-xl/guest-unit.ts
   //   $ virsh start  src/drivers/hypervisors/libvirt/driver.ts
   const booted = defined.map(({ guest, definition }) => {
     const slot = { id: `6.boot-${guest.name}`, on: guest.host, after: lastOf(ready, definition) };
@@ -138,7 +139,7 @@ function refusingSavedMemory(lab: Lab, guest: Guest, step: Step): Step {
       throw new Foreign(
         `${guest.name} is saved, and must not come back into its cluster with its old memory`,
         'start it without this memory, as if its power was cut: ' +
-          `virsh -c ${lab.firstHost.libvirt} start --force-boot ${guest.name}`,
+          `virsh -c ${libvirtUri} start --force-boot ${guest.name}`,
       );
     },
   };

@@ -6,7 +6,8 @@ import { chapterIds } from './ids.ts';
 
 /**
  * Starts the daemon that powers a guest off when another guest sends a request with the right key. The cookbook's
- * daemon is fence_xvmd, and today's is fence_virtd. Each device has only the steps that it needs.
+ * daemon is fence_xvmd, and today's is fence_virtd. For xl, lab brings its own (src/drivers/fencing/fence-daemon/).
+ * Each device has only the steps that it needs.
  * @param after the steps that make the key, because the daemon reads the key when it starts
  */
 export function theFencingHost(lab: LabOnHost, after: readonly Node[]): Chapter {

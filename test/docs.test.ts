@@ -114,7 +114,7 @@ test.each([
       cookbook.replace(/^dom0Cluster:.*/m, 'dom0Cluster: none'),
     ],
   ],
-  ['libvirt + pacemaker', 3, [`${today}hypervisor: xen`, `${today}hypervisor: kvm`]],
+  ['xl + pacemaker', 3, [`${today}hypervisor: xen`, `${today}hypervisor: kvm`]],
 ])('lab up has each step that docs/internals/document.md names for %s', (_, column, texts) => {
   const ids = texts
     .flatMap((text) => recipes(readLab(text, 'lab.yaml')))

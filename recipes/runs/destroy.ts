@@ -63,7 +63,7 @@ function filesGone(lab: LabOnHost, domains: readonly Node[], allHostsAnswer: boo
   const isFirst = lab.host === lab.firstHost;
   const removesDisks = !lab.image.shared || (isFirst && allHostsAnswer);
   const remove = removerOn(lab.host.name);
-  const { fencing } = driversFor(lab);
+  const { fencing, hypervisor } = driversFor(lab);
   const service = remove('fencing-host', 'Stop the fencing daemon and remove its files', domains, async (readers) => [
     ...((await fencing.forget?.(readers, lab)) ?? []),
     ...(await withoutServices(readers.host, lab.name)),
@@ -78,7 +78,10 @@ function filesGone(lab: LabOnHost, domains: readonly Node[], allHostsAnswer: boo
   const files = remove('files', title, [...domains, service], async (readers) =>
     markedFiles(readers, lab, [...new Set((await pathsOn(readers)).map(directoryOf))]),
   );
-  const bridge = remove('bridge', 'Undo the changes to bridges', domains, ({ host }) => withoutQueriers(host, lab));
+  const bridge = remove('bridge', 'Undo the changes to bridges', domains, async ({ host }) => [
+    ...((await hypervisor.removeBridges?.(host, lab)) ?? []),
+    ...(await withoutQueriers(host, lab)),
+  ]);
   const directories = remove('directories', 'Remove empty directories that lab made', [files], async (readers) =>
     unusedDirectories(readers, lab, await pathsOn(readers), [service, files]),
   );

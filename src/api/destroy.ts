@@ -44,7 +44,7 @@ export async function destroyLab(given: Session, choices: RunChoices = {}): Prom
       await rm(path, { force: true, recursive: true });
     if (!context.isSimulated) await forgetLab({ name: lab.name, where: showHosts(lab) }, session.env);
   };
-  await withContext(session, work, { destroys: true });
+  await withContext(session, work, { destroys: true, changes: !choices.dryRun });
 }
 
 function whatIsLeft({ session, lab, silent }: Context): LabError {
@@ -81,5 +81,5 @@ export async function labOfName(name: string, session: Session): Promise<ChosenL
       throw error;
     }
   };
-  return withContext({ ...session, chosen: byDefault }, readCopy, { destroys: true });
+  return withContext({ ...session, chosen: byDefault }, readCopy, { destroys: true, changes: true });
 }

@@ -22,7 +22,7 @@ import { showHosts } from '../labs/where.ts';
 export async function doctor(session: Session, fix = false): Promise<Examination> {
   const tried = new Set<string>();
   for (;;) {
-    const examination = await withContext(session, examine);
+    const examination = await withContext(session, examine, { changes: fix });
     const { cause, layer } = examination.diagnosis;
     if (!fix || !cause || layer === undefined || tried.has(cause.name)) return examination;
     tried.add(cause.name);

@@ -20,14 +20,15 @@ import { runningPid } from '../sandbox/running-pid.ts';
  * @throws what `runChapters` throws
  */
 export async function bringDown(session: Session, choices: RunChoices = {}, hostName?: string): Promise<void> {
-  await withContext(session, async (context) => {
+  const work = async (context: Context) => {
     if (await tellIfAbsent(context)) return;
     await tellIfUnknown(context);
     const off = await boxesThatAreOff(context);
     const chapters = hostName === undefined ? await allGuests(context, off) : oneHost(context, hostName, off);
     const command = hostName === undefined ? 'lab down' : `lab down --host ${hostName}`;
     await runChapters(context, chapters, { ...choices, command });
-  });
+  };
+  await withContext(session, work, { changes: !choices.dryRun });
 }
 
 /**

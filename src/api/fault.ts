@@ -66,6 +66,8 @@ export async function beginFaultIn(
   const instance = takesResource(fault) ? await instanceOf(context, words[0] ?? '') : undefined;
   if (fault.ofMachines && hasContainers(lab))
     throw badInput(`lab fault ${name}`, 'found containers, which have neither a kernel nor disks', machinesInstead);
+  if (lacksQemu(lab, fault))
+    throw badInput(`lab fault ${name}`, `found ${lab.hypervisor}, expected a KVM host: this fault needs its QEMU`);
   const ports = fault.needsPorts && (await portsIn(context));
   const begun = await inflict(context, name, fault, { lab, id, words, options, instance, ports }, forMs);
   const isOutside = lab.guests.some((guest) => !guest.cluster && words.includes(guest.name));
@@ -73,9 +75,13 @@ export async function beginFaultIn(
   return { ...begun, see: isOutside || driversFor(lab).cluster.service ? undefined : fault.see };
 }
 
+/** On a dom0, virsh must not even be tried, because the start of libvirtd stops all guests of xendomains. */
+const lacksQemu = (lab: Lab, { needs }: Fault) => needs === 'a KVM host' && !driversFor(lab).hypervisor.accelerator;
+
 /** Why `lab check` and `lab fault random` cannot use a fault in this lab. Undefined if they can. */
 export function whyImpossible(lab: Lab, fault: Fault): string | undefined {
   if (fault.ofMachines && hasContainers(lab)) return 'needs machines';
+  if (lacksQemu(lab, fault)) return 'needs a KVM host';
   const needsPacemaker = fault.needs === 'Pacemaker' || fault.atRandom?.includes('corosync');
   return needsPacemaker && driversFor(lab).cluster.service ? 'needs Pacemaker' : undefined;
 }

@@ -47,6 +47,8 @@ export interface Found {
   readonly hypervisor?: string;
   /** Set if the hosts are the user's own, so lab does not make them. */
   readonly usersHosts?: true;
+  /** Whether one of the user's hosts is a Xen dom0. */
+  readonly hasDom0?: boolean;
   /**
    * The machine on which lab makes the hosts.
    * Such a host has no bridge yet, so lab also makes a bridge that lab.yaml names.
@@ -104,7 +106,10 @@ export function decideLab(spec: Spec, hosts: Lab['hosts'], unchecked: Found): Om
     subnet: showSubnet(subnet),
     prefix: subnet.prefix,
     bridge: bridge ?? host.bridge ?? madeBridge(subnet),
-    made: host.bridge === undefined && (bridge === undefined || found.machine) ? { internet } : undefined,
+    made:
+      host.bridge === undefined && (bridge === undefined || found.machine)
+        ? { internet: internet && !host.hasPrivateBridges }
+        : undefined,
   });
   const network = decideNetwork(spec.network);
   return {

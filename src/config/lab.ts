@@ -22,7 +22,7 @@ export interface Lab extends Pick<Spec, Written> {
   readonly firstHost: LabHost;
   /** All hosts, `firstHost` first. */
   readonly hosts: readonly [LabHost, ...LabHost[]];
-  /** Whether the hosts are the user's own. On a KVM host of the user, lab makes no bridge and installs no package. */
+  /** Whether the hosts are the user's own. lab installs no package there. */
   readonly usersHosts: boolean;
   /** The machine on which lab makes the hosts. Undefined if the hosts are the user's own. */
   readonly machine?: Machine;
@@ -127,18 +127,18 @@ export interface LabHost {
    * Whether the bridge has the host's address. If not, a network card has it, and that card is attached to the bridge.
    */
   readonly addressOnBridge: boolean;
-  /** The directory of the domain files. With xm: /etc/xen. */
+  /** The directory of the domain files. With Xen: /etc/xen. */
   readonly domainFiles: string;
   /** The directory of the guests' console logs, `guest-NAME.log`. */
   readonly consoles: string;
   /** The bridge that guests use if lab.yaml names none. Undefined: lab makes a bridge. */
   readonly bridge?: string;
+  /** Whether lab makes bridges without NAT, also on a host of the user, and changes no other bridge. */
+  readonly hasPrivateBridges?: true;
   /** How the guests' disks are called: xvda, xvdb … or vda, vdb … */
   readonly disks: 'xvd' | 'vd';
   /** Whether guests use the kernel of the host. They then share a directory instead of disks. */
   readonly sharesKernel?: true;
-  /** The URI of libvirt: qemu:///system or xen:///system. */
-  readonly libvirt: string;
   /** The host's own address in the subnet of the lab, from lab.yaml or read on the host. Undefined if unknown. */
   readonly address?: string;
   /** In milliseconds. The cluster's token if lab.yaml names none. */
@@ -170,7 +170,7 @@ export interface Guest {
   readonly disks: readonly Disk[];
   /** The image that the guest is cloned from: usually the default image. */
   readonly image: Image;
-  /** The path of the guest's domain file, which describes its machine. With xm: /etc/xen/molly. */
+  /** The path of the guest's domain file, which describes its machine. With Xen: /etc/xen/molly. */
   readonly domainFile: string;
   /** What lab adds to this guest: first what all guests get, then its own. Undefined if there is nothing. */
   readonly setup?: Setup;
@@ -312,6 +312,10 @@ export interface Storage {
 export const hostAddressIn = (lab: Pick<LabOnHost, 'host' | 'network'>, network: Network): string | undefined =>
   network === lab.network ? lab.host.address : network.address;
 
+/** Whether lab makes the bridge of a network. On a KVM host of the user, it makes none. */
+export const makesBridge = ({ usersHosts, firstHost }: Lab, { made }: Network): boolean =>
+  made !== undefined && (!usersHosts || firstHost.hasPrivateBridges === true);
+
 /** The host's address in a network that lab makes: the first one, if lab.yaml names none. */
 export const addressOfMadeHost = (lab: Pick<LabOnHost, 'host' | 'network'>, network = lab.network): string =>
   hostAddressIn(lab, network) ?? toAddress((parseSubnet(network.subnet) as Subnet).network + 1);
@@ -348,9 +352,12 @@ export const hostOfDisks = ({ hosts, image }: Lab, guest: Pick<Guest, 'host' | '
 /** lab writes this word in place of a host's address that it does not know, because the host does not answer. */
 export const unknownAddress = 'ADDRESS';
 
+/** The URI of libvirt on a host. */
+export const libvirtUri = 'qemu:///system';
+
 /** The URI with which the other hosts of the lab reach libvirt on a host: qemu+ssh://root@192.168.77.2/system. */
-export const libvirtFromOthers = ({ libvirt, address = unknownAddress }: LabHost) =>
-  libvirt.replace('://', `+ssh://root@${address}`);
+export const libvirtFromOthers = ({ address = unknownAddress }: LabHost) =>
+  libvirtUri.replace('://', `+ssh://root@${address}`);
 
 /** In a sandbox with several hosts, the network card that leads to the host `host2` is named `to-host2`. */
 export const linkPrefix = 'to-';

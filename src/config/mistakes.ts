@@ -62,7 +62,7 @@ export function mistakesOf(issues: readonly z.core.$ZodIssue[], within: Path = [
       }
       case 'invalid_value': {
         const values = issue.values.map(String);
-        const hint = input === 'xl' ? NOT_XL : typeof input === 'string' ? didYouMean(input, values) : undefined;
+        const hint = typeof input === 'string' ? didYouMean(input, values) : undefined;
         return [{ path, expected: listed(values), hint }];
       }
       case 'invalid_type':
@@ -78,6 +78,3 @@ export function mistakesOf(issues: readonly z.core.$ZodIssue[], within: Path = [
     }
   });
 }
-
-/** The reason why lab refuses `toolstack: xl`. */
-export const NOT_XL = 'fence_virtd cannot see guests that xl made, so lab needs a dom0 on which libvirtd runs already';

@@ -152,7 +152,7 @@ function* files({ guests, disks, image, fencing }: Spec): Findings {
     owned('the default image', image.path, 'image', 'path'),
     ...Object.entries(guests).flatMap(([name, { disk, disks: own }]) => [
       owned(`the image of ${name}`, disk?.device ?? beside(image.path, `${name}.img`), 'guests', name),
-      // The path with xm. With other toolstacks, the domain files have a directory of their own.
+      // The path with Xen. With libvirt, the domain files have a directory of their own.
       owned(`the domain file of ${name}`, `/etc/xen/${name}`, 'guests', name),
       ...Object.entries(own).map(([disk, { device = ownDisk(image.path, name, disk) }]) =>
         owned(`the disk ${disk} of ${name}`, device, 'guests', name, 'disks', disk),

@@ -4,7 +4,7 @@ import { withNoteOfMaker } from '../../recipes/runs/up.ts';
 import { imagesOf, type Lab, type LabHost } from '../config/lab.ts';
 import { withDigests } from '../config/oci.ts';
 import { hostPaths } from '../config/paths.ts';
-import { hasContainers } from '../drivers/index.ts';
+import { driversFor, hasContainers } from '../drivers/index.ts';
 import { Journal } from '../engine/journal.ts';
 import { loadOf } from '../facts/machine.ts';
 import { findLab } from '../labs/find-lab.ts';
@@ -71,6 +71,8 @@ export interface Context {
 export interface Opening {
   /** Whether to take the lock before reading the host, so that no other run changes the guests in between. */
   readonly locked?: boolean;
+  /** Whether the command changes the hosts, so that it may also start their daemons. `locked` implies this. */
+  readonly changes?: boolean;
   /** Whether the command builds the sandbox if there is none. */
   readonly builds?: boolean;
   /** Whether the command destroys the lab. Only then may the user name another hypervisor than the lab has. */
@@ -120,6 +122,7 @@ export async function openContext(given: Session, opening: Opening = {}): Promis
     // 4. Read which guests exist. These keep their addresses, so only now can lab log in to them.
     const answering = placed.hosts.filter(({ name }) => !reached.silent.has(name));
     const { sandbox } = reached;
+    if (!sandbox) await assertHosts(placed, hosts, answering, opening);
     const [found, tags] = await Promise.all([
       readHosts(hosts, placed, answering),
       sandbox ? tagsIn(hosts.host(sandbox.machine.name), sandbox.systems, placed) : new Map<string, string>(),
@@ -133,6 +136,14 @@ export async function openContext(given: Session, opening: Opening = {}): Promis
     await hosts.close();
     throw error;
   }
+}
+
+/** Checks the hosts that lab did not make, before it asks their hypervisor anything. @throws LabError */
+async function assertHosts(lab: Lab, hosts: Hosts, answering: readonly LabHost[], opening: Opening): Promise<void> {
+  const { assertHost, assertReadable } = driversFor(lab).hypervisor;
+  const onlyReads = lab.usersHosts && !opening.locked && !opening.changes;
+  const checks = [assertHost, onlyReads ? assertReadable : undefined];
+  await Promise.all(answering.flatMap(({ name }) => checks.map(async (check) => check?.(hosts.host(name)))));
 }
 
 type Reached = Pick<Context, 'sandbox' | 'silent' | 'isOff' | 'lock' | 'takeLock'>;

@@ -2,7 +2,7 @@ import type { Mistake } from '../config/mistakes.ts';
 import { nodesIn } from '../config/nodes.ts';
 import { firstOciKey } from '../config/oci.ts';
 import type { DriverNames, Spec, WrittenLab } from '../config/schema/index.ts';
-import { clusters, fenceDevices, fenceDevicesOf, hypervisorFor, hypervisors, known, systems } from './index.ts';
+import { clusters, fenceDevices, hypervisorFor, hypervisors, known, systems } from './index.ts';
 
 /** The names of all drivers, as they are in lab.yaml. */
 export const names: DriverNames = {
@@ -21,29 +21,43 @@ const systemsWith = (stack: string) => names.systems.filter((name) => systems[na
  * Chooses the drivers that lab.yaml does not name.
  * @param hypervisor default: the first one that supports all keys of lab.yaml
  */
-export function withDrivers(written: WrittenLab, hypervisor = usualHypervisor(written)) {
+export function withDrivers(given: WrittenLab, hypervisor = usualHypervisor(given)) {
+  const written = withToolstack(given, hypervisor);
   const count = Object.keys(nodesIn(written).guests).length;
   const { stack = known(names.stacks.find((name) => known(clusters[name]).mostNodes >= count)) } = written.cluster;
   const { system = known(systemsWith(stack)[0]) } = written;
   const { storage = known(clusters[stack]).storage ? undefined : ('none' as const) } = written;
   const hasQuorumDisk =
     written.cluster.tieBreaker === 'quorum-disk' ||
-    fenceDevicesOf(written).some(({ usesQuorumDisk }) => usesQuorumDisk);
+    written.fencing.device.some((name) => fenceDevices[name]?.[written.toolstack]?.usesQuorumDisk);
   // Containers use no disks, so they get none of the default disks.
   // Disks with settings stay, and driverRules reports them.
   const isDefault = Object.values(written.disks).every((disk) => Object.keys(disk).length === 0);
-  const disks = hypervisorFor({ ...written, hypervisor })?.isContainer && isDefault ? {} : written.disks;
-  return { ...written, hypervisor, system, storage, disks, hasQuorumDisk, cluster: { ...written.cluster, stack } };
+  const disks = hypervisorFor(written)?.isContainer && isDefault ? {} : written.disks;
+  return { ...written, system, storage, disks, hasQuorumDisk, cluster: { ...written.cluster, stack } };
 }
 
-const usualHypervisor = (written: WrittenLab): string =>
-  known(names.hypervisors.find((hypervisor) => !unsupported({ ...written, hypervisor })) ?? names.hypervisors[0]);
+const usualToolstack = (hypervisor: string) => known(Object.keys(known(hypervisors[hypervisor]))[0]);
+
+const withToolstack = (written: WrittenLab, hypervisor: string) => ({
+  ...written,
+  hypervisor,
+  toolstack: written.toolstack ?? usualToolstack(hypervisor),
+});
+
+function usualHypervisor(written: WrittenLab): string {
+  const fits = (hypervisor: string) => !unsupported(withToolstack(written, hypervisor));
+  return known(names.hypervisors.find(fits) ?? names.hypervisors[0]);
+}
 
 /** The path of a key in lab.yaml that the hypervisor does not support. Undefined if it supports all keys. */
-function unsupported(written: WrittenLab & { readonly hypervisor: string }): readonly string[] | undefined {
+function unsupported(written: ReturnType<typeof withToolstack>): readonly string[] | undefined {
   const driver = hypervisorFor(written);
   // driverRules checks the toolstack first. So without a driver, the hypervisor does not support `hostCluster`.
   if (!driver) return ['hostCluster'];
+  const { fencing, toolstack } = written;
+  const lacksDevice = fencing.device.some((name) => !fenceDevices[name]?.[toolstack]);
+  if (lacksDevice) return ['fencing', 'device'];
   return (driver.isContainer ? undefined : firstOciKey(written)) ?? driver.lacks?.(written);
 }
 
@@ -82,13 +96,12 @@ export function driverRules(spec: Spec, network: WrittenLab['network']): readonl
     const device = known(fenceDevices[name]);
     if (device[toolstack]?.stacks.includes(stack)) continue;
     // If lab.yaml uses the default toolstack, the mistake is in the stack.
-    const path = toolstack === names.toolstacks[0] ? ['cluster', 'stack'] : ['toolstack'];
-    const pairs = Object.entries(device).flatMap(([tool, { stacks }]) =>
-      stacks.map((other) => `${tool} with ${other}`),
+    const path = toolstack === usualToolstack(hypervisor) ? ['cluster', 'stack'] : ['toolstack'];
+    const pairs = Object.keys(toolstacks).flatMap(
+      (tool) => device[tool]?.stacks.map((one) => `${tool} with ${one}`) ?? [],
     );
     const hint =
-      `${toolstack} goes with ${device[toolstack]?.name ?? 'no such fence device'}, ` +
-      `which cannot fence guests with ${stack}`;
+      `${toolstack} goes with ${known(device[toolstack]).name}, ` + `which cannot fence guests with ${stack}`;
     return [{ path, found: `${toolstack} with ${stack}`, expected: pairs.join(' or '), hint }];
   }
   if (!known(systems[system]).stacks.includes(stack))

@@ -3,6 +3,7 @@ import type { ClusterDriver } from './clusters/cluster-driver.ts';
 import { cman } from './clusters/cman/index.ts';
 import { none } from './clusters/none.ts';
 import { pacemaker } from './clusters/pacemaker/index.ts';
+import { fenceDaemon } from './fencing/fence-daemon/index.ts';
 import { fenceVirtd } from './fencing/fence-virtd/index.ts';
 import { fenceXvmd } from './fencing/fence-xvmd/index.ts';
 import { type FencingDriver, inTurn } from './fencing/fencing-driver.ts';
@@ -15,7 +16,7 @@ import type { HypervisorDriver } from './hypervisors/hypervisor-driver.ts';
 import { container } from './hypervisors/container/index.ts';
 import { clusteredKvm } from './hypervisors/kvm/clustered.ts';
 import { kvm } from './hypervisors/kvm/index.ts';
-import { xenLibvirt } from './hypervisors/xen-libvirt/index.ts';
+import { xenXl } from './hypervisors/xen-xl/index.ts';
 import { xenXm } from './hypervisors/xen-xm/index.ts';
 import { debian } from './systems/debian/index.ts';
 import { redHat5 } from './systems/red-hat-5/index.ts';
@@ -31,12 +32,19 @@ import type { Program, SystemDriver } from './systems/system-driver.ts';
 
 type Named<T> = Readonly<Record<string, T>>;
 
-/** The drivers for the keys `hypervisor` (outer names) and `toolstack` (inner names) of lab.yaml. */
+/**
+ * The drivers for the keys `hypervisor` (outer names) and `toolstack` (inner names) of lab.yaml.
+ * The first toolstack of a hypervisor is its default.
+ */
 export const hypervisors: Named<Named<HypervisorDriver>> = {
-  xen: { libvirt: xenLibvirt, xm: xenXm },
+  xen: { xl: xenXl, xm: xenXm },
   kvm: { libvirt: { ...kvm, clustered: clusteredKvm } },
   container: { libvirt: container },
 };
+
+/** The driver of a hypervisor with its default toolstack. Undefined for an unknown name. */
+export const usualDriverOf = (hypervisor = ''): HypervisorDriver | undefined =>
+  Object.values(hypervisors[hypervisor] ?? {})[0];
 
 /** The hint in messages about something that containers cannot do. */
 export const machinesInstead = 'use machines: lab destroy, then lab up --hypervisor kvm';
@@ -44,15 +52,15 @@ export const machinesInstead = 'use machines: lab destroy, then lab up --hypervi
 /**
  * The drivers for the key `fencing.device` of lab.yaml (outer names), for each toolstack that the device works
  * with (inner names).
- * With xm, fence_xvmd replaces fence_virtd, because fence_virtd sees only domains that libvirt knows.
+ * Xen has other daemons than fence_virtd, because fence_virtd sees only domains that libvirt knows.
  */
 export const fenceDevices: Named<Named<FencingDriver>> = {
-  xvm: { libvirt: fenceVirtd, xm: fenceXvmd },
+  xvm: { libvirt: fenceVirtd, xl: fenceDaemon, xm: fenceXvmd },
   ipmi: { libvirt: ipmi },
   redfish: { libvirt: redfish },
   pdu: { libvirt: pdu },
   virsh: { libvirt: virsh },
-  sbd: { libvirt: sbd },
+  sbd: { libvirt: sbd, xl: sbd },
 };
 
 /**

@@ -13,7 +13,7 @@ export function rpms(placed: Placed, names: readonly Package[]): Step {
     if (code === 127) {
       return {
         says: `${host.name} has no rpm: toolstack xm is for the Red Hat systems of its day`,
-        hint: 'use toolstack libvirt, on a dom0 on which libvirtd runs already: fence_virtd cannot see guests of xl',
+        hint: 'on a dom0 of today, leave toolstack out of lab.yaml: lab then uses xl',
       };
     }
     const isMissing = (name: string) => stdout.includes(`package ${name} is not installed\n`);

@@ -1,4 +1,5 @@
 import { dirname } from 'node:path/posix';
+import { textOf } from '../model/change.ts';
 import { ifReachable } from '../model/errors.ts';
 import type { Reader } from '../model/host.ts';
 
@@ -40,4 +41,10 @@ export async function loadOf(host: Reader): Promise<number> {
 export async function bootState(host: Reader) {
   const says = (await host.read(['systemctl', 'is-system-running'])).stdout.trim();
   return { done: says === 'running' || says === 'degraded', says };
+}
+
+/** The MiB that programs can get without swapping (proc(5), MemAvailable). NaN if the kernel does not tell. */
+export async function availableMemory(host: Reader): Promise<number> {
+  const kibibytes = /^MemAvailable:\s*(\d+) kB/m.exec(textOf(await host.readFile('/proc/meminfo')) ?? '')?.[1];
+  return Math.floor(Number(kibibytes) / 1024);
 }

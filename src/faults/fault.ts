@@ -1,7 +1,7 @@
 import type { Administration, Instance } from '../drivers/clusters/cluster-driver.ts';
 import { driversFor } from '../drivers/index.ts';
 import { loginOptions } from '../drivers/guest-login.ts';
-import { type Guest, guestNamed, type Lab } from '../config/lab.ts';
+import { type Guest, guestNamed, type Lab, libvirtUri } from '../config/lab.ts';
 import { cardsOf } from '../config/networks.ts';
 import { disksOf } from '../config/nodes.ts';
 import { certain } from '../model/certain.ts';
@@ -153,10 +153,14 @@ export function domainChange(asked: Asked, begin: 'pause' | 'destroy', end: 'res
 }
 
 /** A command of virsh(1) for a guest. */
-export const virshFor = (asked: Asked, command: string, ...args: readonly string[]): Argv => {
-  const { libvirt } = asked.lab.firstHost;
-  return ['virsh', '-c', libvirt, command, guestOf(asked).name, ...args];
-};
+export const virshFor = (asked: Asked, command: string, ...args: readonly string[]): Argv => [
+  'virsh',
+  '-c',
+  libvirtUri,
+  command,
+  guestOf(asked).name,
+  ...args,
+];
 
 /** The MACs of guests as a set of nft(8). @param network only those in this network @throws BadInput */
 export function macs(lab: Lab, guests: readonly Guest[], network?: string | true): string {

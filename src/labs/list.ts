@@ -2,8 +2,7 @@ import { dirname } from 'node:path';
 import type { Lab, LabHost, Machine } from '../config/lab.ts';
 import { hostPaths } from '../config/paths.ts';
 import { isAlive } from '../drivers/hypervisors/hypervisor-driver.ts';
-import { driversFor, hypervisors } from '../drivers/index.ts';
-import { assertLibvirtIsSafe } from '../facts/xendomains.ts';
+import { driversFor, usualDriverOf } from '../drivers/index.ts';
 import { localChannel } from '../hosts/channel.ts';
 import { LabHosts } from '../hosts/lab-hosts.ts';
 import { openSshBriefly } from '../hosts/ssh.ts';
@@ -155,17 +154,17 @@ async function labInBox(host: Host, name: string, machine: Machine, note: LabNot
   const found = { name, hypervisor, host: hostOf(machine), directory };
   if (!domains) return { ...found, state: 'unknown', why: `${box.state} belongs to another user` };
   // With Xen, the only domain of the box is the dom0.
-  const guests = hypervisors[hypervisor ?? '']?.libvirt?.sandbox === 'machine' ? note?.guests : domains.count;
+  const guests = usualDriverOf(hypervisor)?.sandbox === 'machine' ? note?.guests : domains.count;
   return { ...found, state: domains.runs ? 'running' : 'off', guests };
 }
 
 /** Empty if the hosts do not have the lab. @throws LabError if a host does not answer */
 async function labOnUsersHosts(note: LabNote, access: Access, limit: AbortSignal): Promise<readonly ListedLab[]> {
   const lab = writtenLab({ chosen: copyInNote(note) });
-  const { stateOf } = driversFor(lab).hypervisor;
+  const { stateOf, assertReadable } = driversFor(lab).hypervisor;
   const hosts = openBriefly(lab, access, limit);
   return closedAfter(hosts, limit, async () => {
-    await Promise.all(lab.hosts.map(({ name }) => assertLibvirtIsSafe(hosts.host(name))));
+    await Promise.all(lab.hosts.map(async ({ name }) => assertReadable?.(hosts.host(name))));
     const first = hosts.host(lab.firstHost.name);
     // A guest may have moved to any host.
     const reads = lab.hosts.flatMap(({ name }) => lab.guests.map((guest) => stateOf(hosts.host(name), guest)));

@@ -29,13 +29,13 @@ export async function withoutServices(host: Reader, lab: string): Promise<readon
   const services = await Promise.all(
     paths.map(async (path) => {
       const unit = path.slice(units.length + 1).replace(/\.service(\.d\/.*)?$/, '');
-      const [bytes, { isOff }, removed] = await Promise.all([
+      const [bytes, { isOff, active }, removed] = await Promise.all([
         host.readFile(path),
         unitState(host, unit),
         withoutOwnFile(host, lab, path),
       ]);
       const ran = textOf(bytes)?.includes(wasLine(unit, 'active')) === true;
-      return { path, unit, bytes, ran, isOff, removed };
+      return { path, unit, bytes, ran, isOff, hasFailed: active === 'failed', removed };
     }),
   );
   const confs = names.filter((name) => /^fence_virt.*\.conf$/.test(name));
@@ -44,6 +44,8 @@ export async function withoutServices(host: Reader, lab: string): Promise<readon
   const reload = command(['systemctl', 'daemon-reload']);
   return [
     ...services.flatMap(({ unit, isOff }) => (isOff ? [] : [command(['systemctl', 'stop', unit])])),
+    // systemd would list a failed unit even after its file is gone.
+    ...services.flatMap(({ unit, hasFailed }) => (hasFailed ? [command(['systemctl', 'reset-failed', unit])] : [])),
     ...removed,
     // Remove the unit files last, because they record which services ran before lab. If lab is killed, the next run
     // still needs this record. But the settings of lab in these files must go before the services start again.

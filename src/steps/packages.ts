@@ -159,18 +159,21 @@ const sources: Readonly<Record<string, string>> = {
 async function lackingOn(host: Reader, names: readonly Package[], sudo = '') {
   const release = textOf(await host.readFile('/etc/os-release')) ?? '';
   const distribution = release.match(/^ID(_LIKE)?=.*$/gm)?.join(' ') ?? '';
-  const manager = managers.find(({ distributions }) => distributions.test(distribution));
-  const wanted = names.map((name) => ({
-    packages: manager ? namesFor(manager, name) : [],
+  const usual = managers.find(({ distributions }) => distributions.test(distribution));
+  const named = names.map((name) => ({
+    packages: usual ? namesFor(usual, name) : [],
     file: rowOf(name)?.[0] ?? debianName(name),
   }));
-  const programs = wanted.flatMap(({ file }) => (/bin\//.test(file) ? basename(file) : []));
+  const programs = named.flatMap(({ file }) => (/bin\//.test(file) ? basename(file) : []));
   const [installed, found, stats] = await Promise.all([
-    manager && host.read(manager.query(wanted.flatMap(({ packages }) => packages))),
+    usual && host.read(usual.query(named.flatMap(({ packages }) => packages))),
     host.read(['which', ...programs]),
-    Promise.all(wanted.map(async ({ file }) => (file.startsWith('/') ? host.stat(file) : undefined))),
+    Promise.all(named.map(async ({ file }) => (file.startsWith('/') ? host.stat(file) : undefined))),
   ]);
   const inPath = found.stdout.trim().split('\n');
+  // Without its package manager, only the files tell what a host has.
+  const manager = installed?.code === 127 ? undefined : usual;
+  const wanted = manager ? named : named.map(({ file }) => ({ file, packages: [] }));
   const output = installed?.stdout.split('\n') ?? [];
   // After an interrupted installation, programs of unfinished packages exist too.
   // So a program alone does not prove that its package is installed.

@@ -42,7 +42,8 @@ test.each([
   ['cut molly frederick --network ring', 'found "ring", expected a network of lolcats: lan'],
   ['cut molly,frederick', 'found all guests of lolcats in the first group'],
   ['panic molly --for 2m', 'found it with panic'],
-  ['slow-disk molly vdq', 'found "vdq", expected a disk: quorum, shared'],
+  ['slow-disk molly vdq --hypervisor kvm', 'found "vdq", expected a disk: quorum, shared'],
+  ['slow-disk molly', 'found xen, expected a KVM host'],
   ['power dom0', 'found dom0, which lab did not make'],
   ['nosuch molly', 'too many arguments'],
 ])('refuses %s', async (line, message) => {

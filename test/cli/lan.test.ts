@@ -20,24 +20,26 @@ async function dom0OnLan(yaml: string, address: string): Promise<string> {
 }
 
 test('lab takes the address that the bridge has', async () => {
-  const yaml = 'guests: {molly: {}, frederick: {}}\nnetwork: {subnet: 192.168.1.0/24}\n';
+  const yaml = 'guests: {molly: {}, frederick: {}}\nnetwork: {bridge: xenbr0, subnet: 192.168.1.0/24}\n';
   const cwd = await dom0OnLan(yaml, '192.168.1.11/24');
   const run = await lab(['up', '--json', ...on], { cwd });
   expect(run.code, run.stderr).toBe(0);
   const status = JSON.parse((await lab(['status', '--json', ...on], { cwd })).stdout);
   expect(status).toMatchObject({ guests: [{ address: '192.168.1.12' }, { address: '192.168.1.13' }] });
-  expect(readFileSync(join(cwd, 'world/dom0/etc/fence_virt.conf'), 'utf8')).toContain('ip = "192.168.1.11"');
+  expect(readFileSync(join(cwd, 'world/dom0/etc/systemd/system/lab-fence-lolcats.service'), 'utf8')).toContain(
+    '--host-address 192.168.1.11 ',
+  );
   expect((await lab(['doctor', ...on], { cwd })).code).toBe(0);
 });
 
 test('a bridge in another network is told with the line for lab.yaml, and never given the first address', async () => {
-  const cwd = await dom0OnLan('guests: {molly: {}}\n', '192.168.1.37/24');
+  const cwd = await dom0OnLan('guests: {molly: {}}\nnetwork: {bridge: xenbr0}\n', '192.168.1.37/24');
   const run = await lab(['up', '--json', ...on], { cwd });
   expect(run.code).toBe(1);
   expect(lines(run.stdout).find(({ id }) => id === '0.bridge')).toMatchObject({
     error: {
       message: expect.stringContaining('xenbr0 has no address in 192.168.77.0/24'),
-      hint: expect.stringContaining('lab.yaml: network: { bridge: xenbr0, subnet: 192.168.1.0/24 }'),
+      hint: expect.stringContaining('network: { bridge: xenbr0, subnet: 192.168.1.0/24 }'),
     },
   });
   const doctor = await lab(['doctor', '--fix', ...on], { cwd });

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { BadInput } from '../../src/model/errors.ts';
-import { NOT_XL } from '../../src/config/mistakes.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
 
 /** What readLab complains about: the message, a line for each complaint or hint. */
@@ -107,7 +106,10 @@ describe('a single value', () => {
         '  did you mean "pacemaker"?',
       ],
     ],
-    [`${guests}toolstack: xl`, ['lab.yaml:2:12: toolstack: found "xl", expected libvirt or xm', `  ${NOT_XL}`]],
+    [
+      `${guests}toolstack: xe`,
+      ['lab.yaml:2:12: toolstack: found "xe", expected xl, xm or libvirt', '  did you mean "xl"?'],
+    ],
     [
       `${guests}name: seventeen-letters`,
       ['lab.yaml:2:7: name: found "seventeen-letters", expected a text of 1 to 16 of A-Z a-z 0-9 _ -'],
@@ -163,7 +165,7 @@ describe('a single value', () => {
     ],
     [
       `${guests}image: {install: {virtInstall: {location: /x}}}`,
-      ['lab.yaml:2:19: image.install: found virtInstall with toolstack libvirt, expected debian, cloud or copy'],
+      ['lab.yaml:2:19: image.install: found virtInstall with toolstack xl, expected debian, cloud or copy'],
     ],
     [
       `${guests}image: {install: {}}`,
@@ -379,10 +381,10 @@ describe('values that do not go together', () => {
   });
   it.each([
     ['toolstack: xm', '2:12: toolstack: found xm with pacemaker', 'xm goes with fence_xvmd'],
-    ['cluster: {stack: cman}', '2:18: cluster.stack: found libvirt with cman', 'libvirt goes with fence_virtd'],
+    ['cluster: {stack: cman}', '2:18: cluster.stack: found xl with cman', 'xl goes with fence-daemon'],
   ])('toolstack and stack of different days: %j', (text, found, why) => {
     expect(complaints(guests + text)).toEqual([
-      `lab.yaml:${found}, expected libvirt with pacemaker or libvirt with none or xm with cman`,
+      `lab.yaml:${found}, expected xl with pacemaker or xl with none or xm with cman`,
       expect.stringContaining(why),
     ]);
   });

@@ -55,8 +55,8 @@ test.each([
   'guests: {a: {disk: {device: /dev/sdb}}}',
   'guests: {a: {disks: {data: 1G}}}',
   'guests: {a: {}}\ndisks: {shared: {device: /dev/sdb}}',
-])('Xen refuses %s', (text) =>
-  expect(() => readLab(`${text}\nhypervisor: xen`, 'lab.yaml')).toThrow(
+])('xm refuses %s', (text) =>
+  expect(() => readLab(`${text}\nhypervisor: xen\ntoolstack: xm`, 'lab.yaml')).toThrow(
     'with hypervisor xen, expected hypervisor: kvm',
   ),
 );

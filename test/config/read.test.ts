@@ -14,17 +14,17 @@ const dom0 = {
   runDirectory: '/run',
   sshKeyType: 'ed25519',
   addressOnBridge: true,
-  domainFiles: '/var/lib/cluster-lab/lolcats/domains',
+  domainFiles: '/etc/xen',
   consoles: '/var/log/xen/console',
-  bridge: 'xenbr0',
+  hasPrivateBridges: true,
   disks: 'xvd',
-  libvirt: 'xen:///system',
   token: 21_000,
 } as const;
 
 const lan = {
   name: 'lan',
-  bridge: 'xenbr0',
+  bridge: 'lab-c0a84d00',
+  made: { internet: false },
   subnet: '192.168.77.0/24',
   prefix: 24,
   mac: '00:16:3e:00:cf:fd',
@@ -48,7 +48,7 @@ const LOLCATS: Lab = {
   mounts: [],
   usersHosts: false,
   hypervisor: 'xen',
-  toolstack: 'libvirt',
+  toolstack: 'xl',
   system: 'debian',
   guests: [
     {
@@ -64,7 +64,7 @@ const LOLCATS: Lab = {
       disk: '/guests/molly.img',
       disks: [],
       image,
-      domainFile: '/var/lib/cluster-lab/lolcats/domains/molly',
+      domainFile: '/etc/xen/molly',
     },
     {
       name: 'frederick',
@@ -79,7 +79,7 @@ const LOLCATS: Lab = {
       disk: '/guests/frederick.img',
       disks: [],
       image,
-      domainFile: '/var/lib/cluster-lab/lolcats/domains/frederick',
+      domainFile: '/etc/xen/frederick',
     },
   ],
   image,
@@ -107,7 +107,7 @@ const LOLCATS: Lab = {
 
 const CONTRACT = `name: lolcats               # cluster name, at most 16 of [A-Za-z0-9_-]
 host: sandbox
-toolstack: libvirt          # libvirt | xm
+toolstack: xl               # xl | xm | libvirt
 guests:
   molly:     {memory: 512M, vcpus: 1, address: 192.168.77.11}
   frederick: {}
@@ -125,7 +125,8 @@ describe('defaults', () => {
   it('are the cookbook’s lab', () => expect(readLab(...DEFAULT_LAB)).toEqual(LOLCATS));
   it('are what the contract’s lab.yaml says', () => {
     const sandbox = { ...dom0, at: 'sandbox' };
-    expect(lab(CONTRACT)).toEqual({ ...LOLCATS, firstHost: sandbox, hosts: [sandbox] });
+    const network = { ...lan, bridge: 'xenbr0', made: undefined };
+    expect(lab(CONTRACT)).toEqual({ ...LOLCATS, firstHost: sandbox, hosts: [sandbox], network, networks: [network] });
   });
   it('are what examples/lab.yaml says', () => {
     expect(lab(readFileSync('examples/lab.yaml', 'utf8'))).toEqual(LOLCATS);

@@ -1,13 +1,13 @@
+// @module-tag slow
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { expect, test } from 'vitest';
 import { hostPaths } from '../../src/config/paths.ts';
-import type { Guest } from '../../src/config/lab.ts';
-import { aMoment, freshWorld, lab, labThatIsUp, loseFencer, startWithXl, type TestWorld } from '../simulator/world.ts';
+import { freshKvmWorld, kvmLab as lab, kvmLabThatIsUp } from '../simulator/kvm-world.ts';
+import { aMoment, loseFencer, type TestWorld } from '../simulator/world.ts';
 import { doctor, groups, stateOf, told } from './help.ts';
 
 const { key } = lab.fencing;
-const frederick = lab.guests[1] as Guest;
 const conf = '/etc/fence_virt.conf';
 
 function put(world: TestWorld, machine: string, path: string, text: string | Buffer): void {
@@ -28,7 +28,7 @@ const rewritten = (from: string | RegExp, to: string) => async (world: TestWorld
   await world.sh('dom0', 'systemctl restart fence_virtd');
 };
 
-const consoleOf = (name: string) => `/var/log/xen/console/guest-${name}.log`;
+const consoleOf = (name: string) => `/var/log/libvirt/qemu/guest-${name}.log`;
 const booted = `[    0.000000] Linux version 6.1.0-41-amd64\n\nDebian GNU/Linux 12 frederick hvc0\n\nfrederick login: `;
 /** The kernel of a cluster's node, below its login. */
 const chatter = `[   97.120117] dlm: Using TCP for communications
@@ -64,14 +64,13 @@ const provoked: readonly (readonly [string, string, (world: TestWorld) => unknow
       writeFileSync(status, readFileSync(status, 'utf8').replace(/^Package: fence-virt\n[^]*?\n\n/m, ''));
     },
   ],
-  ['the bridge is gone', 'bridge-missing', ({ sh }) => sh('dom0', 'rm -r /sys/class/net/xenbr0')],
-  ['its name is a network card', 'bridge-missing', ({ sh }) => sh('dom0', 'rm -r /sys/class/net/xenbr0/bridge')],
+  ['the bridge is gone', 'bridge-missing', ({ sh }) => sh('dom0', 'rm -r /sys/class/net/br0')],
+  ['its name is a network card', 'bridge-missing', ({ sh }) => sh('dom0', 'rm -r /sys/class/net/br0/bridge')],
   [
     'the bridge has no address',
     'bridge-without-address',
-    (world) => put(world, 'dom0', '/etc/network/interfaces', 'iface xenbr0 inet static\n    address 10.9.9.1/24\n'),
+    (world) => put(world, 'dom0', '/etc/network/interfaces', 'iface br0 inet static\n    address 10.9.9.1/24\n'),
   ],
-  ['this is no dom0', 'no-dom0', ({ sh }) => sh('dom0', 'rm /proc/xen/capabilities')],
   ['libvirtd is stopped', 'libvirtd-down', ({ sh }) => sh('dom0', 'systemctl stop libvirtd')],
   ['a guest is off', 'guest-off', ({ sh }) => sh('dom0', 'virsh destroy frederick')],
   [
@@ -91,22 +90,6 @@ const provoked: readonly (readonly [string, string, (world: TestWorld) => unknow
     },
   ],
   [
-    'a guest was made by xl create',
-    'made-by-xl',
-    async (world) => {
-      for (const line of ['virsh destroy frederick', 'virsh undefine frederick']) await world.sh('dom0', line);
-      await startWithXl(world, frederick);
-    },
-  ],
-  [
-    'a guest that libvirt knows was made by xl create',
-    'made-by-xl',
-    async (world) => {
-      await world.sh('dom0', 'virsh destroy frederick');
-      await startWithXl(world, frederick);
-    },
-  ],
-  [
     'a domain has another uuid',
     'uuid-differs',
     async ({ sh }) => {
@@ -123,21 +106,12 @@ const provoked: readonly (readonly [string, string, (world: TestWorld) => unknow
     'card-on-another-bridge',
     async (world) => {
       const { sh } = world;
-      put(world, 'dom0', '/sys/class/net/xenbr1/bridge/multicast_snooping', '0\n');
+      put(world, 'dom0', '/sys/class/net/br1/bridge/multicast_snooping', '0\n');
       const xml = (await sh('dom0', 'virsh dumpxml --inactive frederick')).stdout;
       await sh('dom0', 'virsh destroy frederick');
-      await sh('dom0', 'virsh define /dev/stdin', xml.replace("'xenbr0'", "'xenbr1'"));
+      await sh('dom0', 'virsh define /dev/stdin', xml.replace("'br0'", "'br1'"));
       await sh('dom0', 'virsh start frederick');
       await aMoment();
-    },
-  ],
-  [
-    'the vif of a guest left the bridge',
-    'card-on-another-bridge',
-    (world) => {
-      put(world, 'dom0', '/sys/class/net/xenbr0/brif/vif1.0/port_no', '1\n');
-      for (const port of ['vif1.0', 'vif2.0'])
-        put(world, 'dom0', `/sys/class/net/${port}/address`, 'fe:ff:ff:ff:ff:ff\n');
     },
   ],
   [
@@ -185,7 +159,7 @@ const provoked: readonly (readonly [string, string, (world: TestWorld) => unknow
     (world) => put(world, 'dom0', hostPaths(lab).knownHosts, ''),
   ],
   ['fence_virtd is stopped', 'fence_virtd-stopped', ({ sh }) => sh('dom0', 'systemctl stop fence_virtd')],
-  ['its URI is another hypervisor', 'wrong-uri', rewritten('xen:///system', 'qemu:///system')],
+  ['its URI is another hypervisor', 'wrong-uri', rewritten('qemu:///system', 'xen:///system')],
   [
     'libvirtd was not there when it was started',
     'hypervisor-not-found',
@@ -202,8 +176,8 @@ const provoked: readonly (readonly [string, string, (world: TestWorld) => unknow
     },
   ],
   ['its configuration cannot be read', 'configuration-unreadable', rewritten('";', '"')],
-  ['it listens on another interface', 'listens-elsewhere', rewritten('"xenbr0"', '"eth0"')],
-  ['it listens on an interface that is not there', 'listens-elsewhere', rewritten('"xenbr0"', '"labtest9"')],
+  ['it listens on another interface', 'listens-elsewhere', rewritten('"br0"', '"eth0"')],
+  ['it listens on an interface that is not there', 'listens-elsewhere', rewritten('"br0"', '"labtest9"')],
   ['it listens to another address family', 'wrong-family', rewritten('"ipv4"', '"ipv6"')],
   ['groups{} forget a guest', 'denied-by-groups', withGroups('127.0.0.1', '192.168.77.11')],
   ['it listens to another address', 'address-differs', rewritten('225.0.0.12', '225.0.0.13')],
@@ -247,7 +221,7 @@ const provoked: readonly (readonly [string, string, (world: TestWorld) => unknow
   [
     'the bridge snoops without a querier',
     'snooping-without-querier',
-    ({ sh }) => sh('dom0', 'ip link set dev xenbr0 type bridge mcast_querier 0'),
+    ({ sh }) => sh('dom0', 'ip link set dev br0 type bridge mcast_querier 0'),
   ],
   [
     'corosync.conf of a guest is another',
@@ -325,36 +299,36 @@ const provoked: readonly (readonly [string, string, (world: TestWorld) => unknow
 ];
 
 test.each(provoked)('%s: %s', async (_, name, provoke) => {
-  const world = await labThatIsUp();
+  const world = await kvmLabThatIsUp();
   await provoke(world);
   const { cause, findings } = await doctor(world);
   expect(cause, told(findings)).toBe(name);
 });
 
 test('a healthy lab: all layers work', async () => {
-  const { findings, diagnosis, cause } = await doctor(await labThatIsUp());
+  const { findings, diagnosis, cause } = await doctor(await kvmLabThatIsUp());
   expect(cause, told(findings)).toBeUndefined();
   expect(diagnosis).toEqual({ allHold: true, says: 'all layers work' });
   expect(findings.filter(({ state }) => state === 'unknown').map(({ layer }) => layer)).toEqual(['listener']);
 });
 
 test('groups{} that let every guest fence the others are no cause', async () => {
-  const world = await labThatIsUp();
+  const world = await kvmLabThatIsUp();
   await withGroups('127.0.0.1', '192.168.77.11', '192.168.77.12')(world);
   const { findings, diagnosis } = await doctor(world);
   expect(diagnosis.allHold, told(findings)).toBe(true);
 });
 
-test('a dom0 on which nothing was built yet', async () => {
-  const { findings, diagnosis } = await doctor(await freshWorld());
+test('a host on which nothing was built yet', async () => {
+  const { findings, diagnosis } = await doctor(await freshKvmWorld());
   expect(diagnosis.cause, told(findings)).toMatchObject({ name: 'guest-not-defined', cure: { command: 'lab up' } });
   expect(stateOf(findings, 'path')).toBe('unknown');
 });
 
 test('what comes first in causal order is the cause, whatever else is broken', async () => {
-  const world = await labThatIsUp();
+  const world = await kvmLabThatIsUp();
   put(world, 'frederick', key, Buffer.alloc(4096, 7));
-  await world.sh('dom0', 'ip link set dev xenbr0 type bridge mcast_querier 0');
+  await world.sh('dom0', 'ip link set dev br0 type bridge mcast_querier 0');
   expect((await doctor(world)).cause).toBe('keys-differ');
   await world.sh('dom0', 'systemctl stop fence_virtd');
   expect((await doctor(world)).cause).toBe('fence_virtd-stopped');

@@ -4,15 +4,13 @@ import { dirname, join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { doctorCommand } from '../../src/cli/commands/doctor.ts';
 import { hostPaths } from '../../src/config/paths.ts';
-import { freshWorld, lab, labThatIsUp, type TestWorld } from '../simulator/world.ts';
+import { freshKvmWorld, kvmLab as lab, kvmLabThatIsUp } from '../simulator/kvm-world.ts';
+import type { TestWorld } from '../simulator/world.ts';
 
 /** `lab doctor …` on a world, in this process. */
 async function run({ directory }: TestWorld, options: { fix?: boolean; json?: boolean } = {}) {
   const file = join(directory, 'lab.yaml');
-  writeFileSync(
-    file,
-    'guests: {molly: {}, frederick: {}}\nimage: {size: 1G}\ndisks: {quorum: {size: 10M}, shared: {size: 40M}}\n',
-  );
+  writeFileSync(file, lab.source);
   const told = { stdout: '', stderr: '' };
   const spies = (['stdout', 'stderr'] as const).map((stream) =>
     vi.spyOn(process[stream], 'write').mockImplementation(((text: string, done?: () => void) => {
@@ -37,9 +35,9 @@ const rewrite = (from: string, to: string) => async (world: TestWorld) => {
 const cured: readonly (readonly [string, (world: TestWorld) => unknown])[] = [
   ['fence_virtd-stopped', ({ sh }) => sh('dom0', 'systemctl stop fence_virtd')],
   ['libvirtd-down', ({ sh }) => sh('dom0', 'systemctl stop libvirtd')],
-  ['snooping-without-querier', ({ sh }) => sh('dom0', 'ip link set dev xenbr0 type bridge mcast_querier 0')],
-  ['wrong-uri', rewrite('xen:///system', 'qemu:///system')],
-  ['listens-elsewhere', rewrite('"xenbr0"', '"eth0"')],
+  ['snooping-without-querier', ({ sh }) => sh('dom0', 'ip link set dev br0 type bridge mcast_querier 0')],
+  ['wrong-uri', rewrite('qemu:///system', 'xen:///system')],
+  ['listens-elsewhere', rewrite('"br0"', '"eth0"')],
   // This ends it.
   ['wrong-family', rewrite('"ipv4"', '"ipv6"')],
   [
@@ -51,7 +49,7 @@ const cured: readonly (readonly [string, (world: TestWorld) => unknown])[] = [
 ];
 
 test.each(cured)('--fix cures %s, and all layers work', async (name, provoke) => {
-  const world = await labThatIsUp();
+  const world = await kvmLabThatIsUp();
   await provoke(world);
   const { code, stdout } = await run(world, { fix: true });
   expect(stdout).toContain(`cause: ${name}: `);
@@ -64,7 +62,7 @@ test.each([
   // One whose cluster runs is fenced by the others, and never found paused.
   ['guest-paused: frederick is paused', ['virsh suspend frederick']],
 ])('--fix cures %s, waits for it; then it cures the next cause too', async (cause, provoke) => {
-  const world = await labThatIsUp();
+  const world = await kvmLabThatIsUp();
   for (const unit of ['pacemaker', 'corosync']) await world.sh('frederick', `systemctl stop ${unit}`);
   for (const line of provoke) await world.sh('dom0', line);
   const { code, stdout } = await run(world, { fix: true });
@@ -75,7 +73,7 @@ test.each([
 });
 
 test('a cure that lab must not make is left to whoever types it', async () => {
-  const world = await labThatIsUp();
+  const world = await kvmLabThatIsUp();
   const { key } = lab.fencing;
   mkdirSync(dirname(world.at('molly', key)), { recursive: true });
   writeFileSync(world.at('molly', key), Buffer.alloc(4096, 7));
@@ -86,20 +84,20 @@ test('a cure that lab must not make is left to whoever types it', async () => {
 });
 
 test('the report: a line a layer, the cause, the cure', async () => {
-  const world = await labThatIsUp();
+  const world = await kvmLabThatIsUp();
   const healthy = await run(world);
   expect(healthy.code).toBe(0);
-  expect(healthy.stdout).toMatch(/^ {2}ok {7}bridge +xenbr0 has 192\.168\.77\.1 \(/m);
+  expect(healthy.stdout).toMatch(/^ {2}ok {7}bridge +br0 has 192\.168\.77\.1, 2 ports \(/m);
   await world.sh('dom0', 'systemctl stop fence_virtd');
   const { code, stdout } = await run(world);
   expect(code).toBe(1);
   expect(stdout).toMatch(/^ {2}broken {3}fence_virtd +it is inactive$/m);
   expect(stdout).toMatch(/^ {2}unknown {2}path +not tried: fence_virtd is broken$/m);
-  expect(stdout).toMatch(/^cause: fence_virtd-stopped: .*\ncure: {2}start it\n {7}dom0# systemctl start fence_virtd$/m);
+  expect(stdout).toMatch(/^cause: fence_virtd-stopped: .*\ncure: {2}start it\n {7}host# systemctl start fence_virtd$/m);
 });
 
 test('--json: a line a finding, the diagnosis last; no key is in it', async () => {
-  const world = await labThatIsUp();
+  const world = await kvmLabThatIsUp();
   await world.sh('dom0', 'systemctl stop fence_virtd');
   const { stdout } = await run(world, { json: true });
   const key = readFileSync(world.at('dom0', lab.fencing.key));
@@ -116,15 +114,15 @@ test('--json: a line a finding, the diagnosis last; no key is in it', async () =
     event: 'diagnosis',
     holds: false,
     layer: 'fence_virtd',
-    cause: { name: 'fence_virtd-stopped', cure: { command: 'systemctl start fence_virtd', where: 'dom0' } },
+    cause: { name: 'fence_virtd-stopped', cure: { command: 'systemctl start fence_virtd', where: 'host' } },
   });
 });
 
 test('it works on a lab that is not built, and while another run holds the lock', async () => {
-  const world = await freshWorld();
-  const lock = await world.hosts.lock('dom0', hostPaths(lab).lock, 'somebody', () => {});
+  const world = await freshKvmWorld();
+  const lock = await world.hosts.lock('host', hostPaths(lab).lock, 'somebody', () => {});
   const { code, stdout } = await run(world, { fix: true });
   await lock.release();
   expect(code).toBe(1);
-  expect(stdout).toContain('cause: guest-not-defined: dom0 has no domain molly');
+  expect(stdout).toContain('cause: guest-not-defined: host has no domain molly');
 });

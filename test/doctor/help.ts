@@ -44,9 +44,9 @@ export function staged(hosts: Hosts, stage: Readonly<Record<string, Stage>>): Ho
 
 /** What `lab doctor` finds. */
 export async function doctor(
-  { hosts }: Pick<TestWorld, 'hosts'>,
+  { hosts, lab: ofWorld = debianLab }: Pick<TestWorld, 'hosts'> & Partial<TestWorld>,
   stage: Readonly<Record<string, Stage>> = {},
-  lab: Lab = debianLab,
+  lab: Lab = ofWorld,
 ) {
   const findings = await findingsOf({ lab, hosts: staged(hosts, stage) });
   const diagnosis = diagnose(findings);

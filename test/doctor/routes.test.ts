@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { lostOnHost } from '../../src/doctor/checks/routes.ts';
 import type { Reader } from '../../src/model/host.ts';
 import type { Guest, LabOnHost } from '../../src/config/lab.ts';
-import { lab as labOfTests } from '../simulator/world.ts';
+import { kvmLab as labOfTests } from '../simulator/kvm-world.ts';
 
 const lab: LabOnHost = { ...labOfTests, host: { ...labOfTests.firstHost, address: '192.168.77.1' } };
 const frederick = lab.guests[1] as Guest;
@@ -10,10 +10,10 @@ const refused = (why: string) => ({ code: 2, stdout: '', stderr: `RTNETLINK answ
 const way = (says: string) => ({ code: 0, stdout: `${says} uid 0 \n    cache \n`, stderr: '' });
 const toEth0 = way('192.168.77.12 dev eth0 src 10.0.2.15');
 const over10 = way('192.168.77.12 via 10.0.2.2 dev eth0 src 10.0.2.15');
-const usual = '192.168.77.0/24 dev xenbr0 proto kernel scope link src 192.168.77.1 \n';
+const usual = '192.168.77.0/24 dev br0 proto kernel scope link src 192.168.77.1 \n';
 const otherwise = 'default via 10.0.2.2 dev eth0 \n';
-const replaced = 'ip route replace 192.168.77.0/24 dev xenbr0 src 192.168.77.1';
-const toGuest = 'ip route replace 192.168.77.12 dev xenbr0 src 192.168.77.1';
+const replaced = 'ip route replace 192.168.77.0/24 dev br0 src 192.168.77.1';
+const toGuest = 'ip route replace 192.168.77.12 dev br0 src 192.168.77.1';
 const search = 'ip rule show; ip route show table all';
 
 /**
@@ -21,7 +21,7 @@ const search = 'ip rule show; ip route show table all';
  * and the command that cured it; all measured.
  */
 const table: readonly (readonly [string, ReturnType<typeof refused>, string, string | undefined])[] = [
-  ['all is well', way('192.168.77.12 dev xenbr0 src 192.168.77.1'), otherwise + usual, undefined],
+  ['all is well', way('192.168.77.12 dev br0 src 192.168.77.1'), otherwise + usual, undefined],
   ['no route at all', refused('Network is unreachable'), '', replaced],
   ['only the default route', over10, otherwise, replaced],
   [

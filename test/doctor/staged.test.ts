@@ -3,7 +3,7 @@ import { findingsOf } from '../../src/context/diagnosis.ts';
 import { diagnose } from '../../src/doctor/examine.ts';
 import { NotYet, Unreachable } from '../../src/model/errors.ts';
 import type { Hosts } from '../../src/model/host.ts';
-import { lab, labThatIsUp } from '../simulator/world.ts';
+import { kvmLab as lab, kvmLabThatIsUp } from '../simulator/kvm-world.ts';
 import { doctor, type Stage, told } from './help.ts';
 
 const dropIn = '/etc/systemd/system/fence_virtd.service.d';
@@ -26,9 +26,9 @@ const stages: readonly (readonly [string, string, string | undefined, Readonly<R
   [
     'rules of Docker on dom0, which also sees bridged packets',
     'guests-apart',
-    'iptables -I FORWARD -i xenbr0 -o xenbr0 -j ACCEPT',
+    'iptables -I FORWARD -i br0 -o br0 -j ACCEPT',
     {
-      dom0: {
+      host: {
         says: {
           'iptables-save': iptables('-A FORWARD -i docker0 -j ACCEPT').replace(':FORWARD ACCEPT', ':FORWARD DROP'),
         },
@@ -40,7 +40,7 @@ const stages: readonly (readonly [string, string, string | undefined, Readonly<R
     'a printer with the address of a guest',
     'address-taken',
     'lab down && lab up',
-    { dom0: { says: { 'ssh-keyscan': '', 'ip neigh': '192.168.77.11 dev xenbr0 lladdr 86:62:00:00:00:01 DELAY \n' } } },
+    { host: { says: { 'ssh-keyscan': '', 'ip neigh': '192.168.77.11 dev br0 lladdr 86:62:00:00:00:01 DELAY \n' } } },
   ],
   [
     'a program on the port in a guest',
@@ -61,7 +61,7 @@ LISTEN 0      5            0.0.0.0:1229       0.0.0.0:*    users:(("nc",pid=4711
     'clocks-apart',
     'date -u -s @1764000000',
     {
-      dom0: { says: { date: '1764000000\n' } },
+      host: { says: { date: '1764000000\n' } },
       molly: { says: { date: '1764000001\n' } },
       frederick: { says: { date: '1764003600\n' } },
     },
@@ -70,19 +70,18 @@ LISTEN 0      5            0.0.0.0:1229       0.0.0.0:*    users:(("nc",pid=4711
     'no libvirt',
     'libvirt-missing',
     'lab up',
-    { dom0: { says: { virsh: { code: 127, stderr: 'sh: 1: virsh: not found' } } } },
+    { host: { says: { virsh: { code: 127, stderr: 'sh: 1: virsh: not found' } } } },
   ],
   [
     'a guest that crashed',
     'guest-crashed',
     'lab up --only 6',
     {
-      dom0: {
+      host: {
         says: {
-          'virsh -k 0 -c xen:///system list':
+          'virsh -k 0 -c qemu:///system domstats':
             ' Id   Name        State\n' +
             '-----------------------------\n' +
-            ' 0    Domain-0    running\n' +
             ' 1    molly       running\n' +
             ' 2    frederick   crashed\n\n',
         },
@@ -94,7 +93,7 @@ LISTEN 0      5            0.0.0.0:1229       0.0.0.0:*    users:(("nc",pid=4711
     'fence_virtd-fails',
     undefined,
     {
-      dom0: {
+      host: {
         says: {
           'systemctl show -p ActiveState':
             'ActiveState=failed\nNeedDaemonReload=no\nExecMainStartTimestamp=@1764000000\n',
@@ -111,16 +110,16 @@ LISTEN 0      5            0.0.0.0:1229       0.0.0.0:*    users:(("nc",pid=4711
     { molly: { says: { 'fence_xvm -o status -H frederick': { code: 2, stdout: 'Status: OFF\n' } } } },
   ],
   [
-    'libvirt without a driver for Xen',
+    'libvirt without a driver for QEMU',
     'libvirt-driver-missing',
     undefined,
     {
-      dom0: {
+      host: {
         says: {
-          'virsh -k 0 -c xen:///system list': {
+          'virsh -k 0 -c qemu:///system': {
             code: 1,
             stderr:
-              'error: failed to connect to the hypervisor\nerror: no connection driver available for xen:///system\n',
+              'error: failed to connect to the hypervisor\nerror: no connection driver available for qemu:///system\n',
           },
         },
       },
@@ -131,7 +130,7 @@ LISTEN 0      5            0.0.0.0:1229       0.0.0.0:*    users:(("nc",pid=4711
     'selinux',
     undefined,
     {
-      dom0: {
+      host: {
         says: {
           'systemctl show -p ActiveState':
             'ActiveState=failed\nNeedDaemonReload=no\nExecMainStartTimestamp=@1764000000\n',
@@ -161,8 +160,8 @@ LISTEN 0      5            0.0.0.0:1229       0.0.0.0:*    users:(("nc",pid=4711
     'snooping-without-querier',
     undefined,
     {
-      dom0: {
-        files: { '/sys/class/net/xenbr0/bridge/multicast_querier': '0\n' },
+      host: {
+        files: { '/sys/class/net/br0/bridge/multicast_querier': '0\n' },
       },
     },
   ],
@@ -175,7 +174,7 @@ LISTEN 0      5            0.0.0.0:1229       0.0.0.0:*    users:(("nc",pid=4711
   [
     'nothing is heard, and dom0 has rules that drop packets',
     'host-firewall',
-    'iptables -I INPUT -i xenbr0 -p udp --dport 1229 -j ACCEPT',
+    'iptables -I INPUT -i br0 -p udp --dport 1229 -j ACCEPT',
     heard('', { 'iptables-save': iptables('[30:4711] -A INPUT -j REJECT --reject-with icmp-host-prohibited') }),
   ],
   [
@@ -206,7 +205,7 @@ LISTEN 0      5            0.0.0.0:1229       0.0.0.0:*    users:(("nc",pid=4711
     heard('', { 'ss -lun': 'UNCONN 5376   0            0.0.0.0:1229       0.0.0.0:*\n' }),
   ],
   ['no route back', 'no-route', undefined, heard('connect: Network is unreachable\nFailed to call back')],
-  ['nothing is heard, and dom0 has no rules', 'request-lost', 'tcpdump -ni xenbr0 udp port 1229', heard('')],
+  ['nothing is heard, and dom0 has no rules', 'request-lost', 'tcpdump -ni br0 udp port 1229', heard('')],
   [
     'a guest that cannot send',
     'guest-firewall-out',
@@ -233,12 +232,12 @@ function heard(log: string, says: Stage['says'] = {}): Readonly<Record<string, S
   const request = log === '' ? '' : `Request 0 seqno 4711 src 192.168.77.11 target frederick\n${log}\n`;
   return {
     molly: { says: { fence_xvm: `Sending to 225.0.0.12 via 192.168.77.11\n${timedOut}` } },
-    dom0: { says: { ...says, 'journalctl -u fence_virtd -o cat --no-pager --after': request } },
+    host: { says: { ...says, 'journalctl -u fence_virtd -o cat --no-pager --after': request } },
   };
 }
 
 test.each(stages)('staged: %s: %s', async (_, name, command, stage) => {
-  const { diagnosis, findings, cause } = await doctor(await labThatIsUp(), stage);
+  const { diagnosis, findings, cause } = await doctor(await kvmLabThatIsUp(), stage);
   expect(cause, told(findings)).toBe(name);
   if (command !== undefined) expect(diagnosis.cause?.cure.command).toBe(command);
 });
@@ -260,26 +259,26 @@ test('a dom0 that is not there: nothing else can be looked at, and nothing throw
 });
 
 test('dom0 sends what is for a guest elsewhere', async () => {
-  const world = await labThatIsUp();
+  const world = await kvmLabThatIsUp();
   await world.sh('frederick', 'systemctl stop systemd-networkd');
-  const way = (says: string) => doctor(world, { dom0: { says: { 'ip route get': says } } });
+  const way = (says: string) => doctor(world, { host: { says: { 'ip route get': says } } });
   expect(await way('192.168.77.12 via 10.0.2.2 dev eth0 src 10.0.2.15 uid 0 \n    cache \n')).toMatchObject({
     cause: 'no-route',
   });
   const refused = { code: 2, stderr: 'RTNETLINK answers: Invalid argument\n' };
-  const shown = '192.168.77.0/24 dev xenbr0 proto kernel scope link src 192.168.77.1 \nblackhole 192.168.77.12 \n';
-  const blackhole = { dom0: { says: { 'ip route get': refused, 'ip route show': shown } } };
+  const shown = '192.168.77.0/24 dev br0 proto kernel scope link src 192.168.77.1 \nblackhole 192.168.77.12 \n';
+  const blackhole = { host: { says: { 'ip route get': refused, 'ip route show': shown } } };
   expect((await doctor(world, blackhole)).diagnosis.cause).toMatchObject({
     name: 'no-route',
-    cure: { command: expect.stringMatching(/^ip route replace 192.168.77.12 dev xenbr0/) },
+    cure: { command: expect.stringMatching(/^ip route replace 192.168.77.12 dev br0/) },
   });
-  expect((await way('192.168.77.12 dev xenbr0 src 192.168.77.1 uid 0 \n    cache \n')).cause).toBe(
+  expect((await way('192.168.77.12 dev br0 src 192.168.77.1 uid 0 \n    cache \n')).cause).toBe(
     'guest-without-address',
   );
 });
 
 test('a fencing resource that does not run, though the path holds', async () => {
-  const world = await labThatIsUp();
+  const world = await kvmLabThatIsUp();
   const monitor = (await world.sh('molly', 'crm_mon -1 --output-as=xml')).stdout;
   const stopped = monitor.replace(/(id="fence-molly"[^>]*role=")Started/, '$1Stopped');
   expect(stopped).not.toBe(monitor);
@@ -288,7 +287,7 @@ test('a fencing resource that does not run, though the path holds', async () => 
 });
 
 test('without its drop-in fence_virtd tells nothing, and that is said instead of a guess', async () => {
-  const world = await labThatIsUp();
+  const world = await kvmLabThatIsUp();
   for (const line of [`rm -r ${dropIn}`, 'systemctl daemon-reload', 'systemctl restart fence_virtd'])
     await world.sh('dom0', line);
   expect((await doctor(world)).diagnosis.allHold).toBe(true);

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { readdirSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
@@ -179,7 +180,7 @@ test('lab writes nothing to a disk on which a domain with another name runs', as
 
   const { failed } = await course(world.hosts, recipes(adopting));
 
-  expect(failed[0]).toContain('/guests/molly.img is in use');
+  expect(failed[0]).toContain("the domain rex that xm runs, which is not this lab's, has the disk /guests/molly.img");
   expect(tree(world.at('molly', ''))).toEqual(before);
 });
 

@@ -98,12 +98,12 @@ lab {
 
 describe('fence_virt.conf', () => {
   test('for multicast on the bridge, for the guests of the lab only', () => {
-    const conf = fenceVirtConf(onHost(readLab(...DEFAULT_LAB)));
+    const conf = fenceVirtConf(onHost(readLab('{hypervisor: kvm, guests: [molly]}', 'lab.yaml')));
     for (const line of [
       'listener = "multicast";',
-      'interface = "xenbr0";',
+      'interface = "lab-c0a84d00";',
       'family = "ipv4";',
-      'uri = "xen:///system";',
+      'uri = "qemu:///system";',
     ])
       expect(conf).toContain(line);
     expect(conf).toMatch(/groups \{\n {4}group \{\n {8}name = "lolcats";\n {8}ip = "127.0.0.1";\n/);

@@ -44,8 +44,8 @@ export const points: Readonly<Record<Which, number>> = {
   document: 88,
   'quorum disk': 144,
   'document’s quorum disk': 91,
-  adding: 43,
-  removing: 22,
+  adding: 45,
+  removing: 25,
 };
 
 /** Those that begin from nothing. */

@@ -16,15 +16,15 @@ const cases: readonly (readonly [string, Trouble, string, RegExp])[] = [
     'no memory for the next guest',
     { guests: { frederick: 'no-memory' } },
     '6.boot-frederick',
-    /libxenlight failed to create new domain/,
+    /failed to free memory for the domain/,
   ],
   [
     'less memory than the guests need',
-    { memory: 700 },
+    { memory: 700, fixedDom0: true },
     '0.budget',
     /need 1024 MiB of memory, and dom0 has 700 MiB free[^]*dom0_mem/,
   ],
-  ['a read-only /etc', { readOnly: ['/etc'] }, '0.packages', /Read-only file system/],
+  ['a read-only /etc', { readOnly: ['/etc'] }, '1.key', /Read-only file system/],
   ['a read-only /guests', { readOnly: ['/guests'] }, '2.directory', /Read-only file system/],
 ];
 

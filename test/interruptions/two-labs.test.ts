@@ -65,7 +65,7 @@ test(
         const argv = ['fence_xvm', '-a', address, '-p', String(port), '-k', key, ...args] as unknown as Argv;
         return hosts.host(from).run(argv);
       };
-      const ids = async () => (await dom0.run(['virsh', '-c', 'xen:///system', 'list'])).stdout;
+      const ids = async () => (await dom0.run(['xl', 'list'])).stdout;
       const running = await ids();
       // Through its own daemon, by name and by uuid; through the other's daemon, with its own key.
       const uuid = second.guests[0]?.uuid ?? '';
@@ -100,7 +100,7 @@ test(
         ([path, what]) => /second|ann|bob/.test(path) && !/console|log/.test(path) && !what.endsWith(' '),
       );
       expect(left).toEqual([]);
-      expect(readFileSync(join(directory, 'dom0/etc/fence_virt.conf'), 'utf8')).toContain('for lolcats');
+      expect(readFileSync(join(directory, 'dom0/etc/xen/molly'), 'utf8')).toContain('the lab lolcats');
     } finally {
       gone();
     }

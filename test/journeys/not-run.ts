@@ -12,7 +12,9 @@ export const notRun: Readonly<Record<string, string>> = {
   'lab up --host qemu:///system': ownHost,
   'lab up --host ssh://ada@server': 'needs a second machine; test/real/containers/server.test.ts makes one',
   'lab up --host ssh://root@ayanami --file mylab.yaml': 'needs a Xen dom0; test/real/xen/dom0.test.ts makes one',
-  'lab up --hypervisor xen': 'takes half an hour without KVM; test/real/xen/dom0.test.ts runs it',
+  'lab fence-test --real frederick --yes': 'is typed on a Xen dom0, by test/real/xen/dom0.test.ts in a full soak',
+  'lab up --hypervisor xen':
+    'takes half an hour without KVM; test/real/xen/dom0.test.ts boots its dom0, and makes a lab there',
   'virsh dumpxml --inactive Default | lab rewrite - --name molly --uuid new --disk /guests/molly.img,vda,w': ownHost,
   'git clone https://github.com/corosync/corosync': 'needs the internet; the journey takes the source from Debian',
   'lab test --repeat 100': 'is a benchmark: npm run bench containers',

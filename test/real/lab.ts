@@ -3,6 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { expect } from 'vitest';
+import { libvirtUri } from '../../src/config/lab.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
 import { isFullSoak } from '../soak.ts';
 
@@ -155,7 +156,7 @@ export async function inGuest(guest: string, script: string): Promise<string> {
   return stdout;
 }
 
-export const virsh = `virsh -c ${spec.firstHost.libvirt}`;
+export const virsh = `virsh -c ${libvirtUri}`;
 
 /** Directories whose contents change by themselves, or are gone after a boot. */
 const changing = [
@@ -169,13 +170,19 @@ const changing = [
   'var/tmp',
   'root/.bash_history',
   // libvirt and libxl keep directories for domains that are gone.
-  'etc/libvirt/libxl',
   'var/lib/libvirt/qemu',
   'var/lib/xen/userdata-d.*',
 ];
 
 /** Directories that only packages write. An emulated dom0 needs a minute to list them. */
-const ofPackages = ['usr/share', 'usr/lib/modules', 'usr/lib/*-linux-gnu', 'usr/lib/python3*', 'var/lib/dpkg/info'];
+const ofPackages = [
+  'usr/share',
+  'usr/local/lib',
+  'usr/lib/modules',
+  'usr/lib/*-linux-gnu',
+  'usr/lib/python3*',
+  'var/lib/dpkg/info',
+];
 
 /**
  * Everything on the host that shows that a lab was there, a line each: files with mode, owner, link and small contents,
@@ -190,8 +197,9 @@ export async function hostTree(): Promise<readonly string[]> {
       'find /etc /guests /var/lib -path /var/lib/dpkg -prune -o -print0 | sort -z | ' +
         'xargs -0 getfattr -h -d -m "^user" --absolute-names 2>/dev/null | grep -v "^$"',
       'systemctl list-units --type=service,socket --state=active,failed --no-legend --plain --no-pager | cut -d" " -f1',
-      `${virsh} list --all --name | sort; ${virsh} net-list --all --name; ` +
-        '! command -v xl > /dev/null || xl list | cut -d" " -f1 | sort',
+      hypervisor === 'xen'
+        ? 'xl list | cut -d" " -f1 | sort'
+        : `${virsh} list --all --name | sort; ${virsh} net-list --all --name`,
       'ip -o link | cut -d: -f2 | sed "s/\\(vif\\|vnet\\)[0-9]*/\\1/" | sort; ip -o address | ' +
         'grep -v " fe80:" | tr -s " " | cut -d" " -f2-4 | sort; grep -s . /sys/class/net/*/bridge/multicast_*',
       // libvirt adds the firewall rules of a network when it starts the network.

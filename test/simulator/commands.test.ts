@@ -1,6 +1,7 @@
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { freshWorld, labThatIsUp } from './world.ts';
+import { freshKvmWorld, kvmLabThatIsUp } from './kvm-world.ts';
+import { labThatIsUp } from './world.ts';
 
 test.each([
   ['nosuch --version', 127, 'sh: 1: nosuch: not found\n'],
@@ -12,19 +13,19 @@ test.each([
   ['rm /etc', 1, "rm: cannot remove '/etc': Is a directory\n"],
   ['df -P -B1 /guests', 1, 'df: /guests: No such file or directory\n'],
   ['systemctl start nosuch', 5, 'Failed to start nosuch.service: Unit nosuch.service not found.\n'],
-  ['ip -o address show dev xenbr9', 1, 'Device "xenbr9" does not exist.\n'],
+  ['ip -o address show dev br9', 1, 'Device "br9" does not exist.\n'],
   ['apt-get install --yes nosuchpackage', 100, 'E: Unable to locate package nosuchpackage\n'],
 ])('%s', async (line, code, stderr) => {
-  const { sh } = await freshWorld();
+  const { sh } = await freshKvmWorld();
   expect(await sh('dom0', line)).toMatchObject({ code, stderr });
 });
 
-test('a fresh dom0 lacks tools until they are installed', async () => {
-  const { sh } = await freshWorld();
-  const query = `dpkg-query -W -f $\{Package}\\n attr xen-system-amd64`;
+test('a fresh KVM host lacks tools until they are installed', async () => {
+  const { sh } = await freshKvmWorld();
+  const query = `dpkg-query -W -f $\{Package}\\n attr qemu-system-x86`;
   expect(await sh('dom0', query)).toEqual({
     code: 1,
-    stdout: 'xen-system-amd64\n',
+    stdout: 'qemu-system-x86\n',
     stderr: 'dpkg-query: no packages found matching attr\n',
   });
   expect(await sh('dom0', 'getfattr -n user.x /etc')).toMatchObject({ code: 127 });
@@ -36,7 +37,7 @@ test('a fresh dom0 lacks tools until they are installed', async () => {
 });
 
 test('marks go with their file, and with it they go', async () => {
-  const { sh } = await freshWorld();
+  const { sh } = await freshKvmWorld();
   await sh('dom0', 'apt-get install --yes attr');
   const mark = async (path: string) =>
     (await sh('dom0', `getfattr --only-values --absolute-names -n user.cluster-lab ${path}`)).stdout;
@@ -50,7 +51,7 @@ test('marks go with their file, and with it they go', async () => {
 });
 
 test('images: a clone has its files, and an empty one has none', async () => {
-  const { sh, hosts, at } = await labThatIsUp();
+  const { sh, hosts, at } = await kvmLabThatIsUp();
   await sh('dom0', 'cp --reflink=auto --sparse=always /guests/default.img /guests/spare.img');
   const disk = hosts.host('dom0').disk('/guests/spare.img');
   expect(String(await disk.readFile('/etc/debian_version'))).toBe('12.12\n');
@@ -66,12 +67,12 @@ test.each([
   ['too long', 'x'.repeat(300)],
   ['with a NUL', 'a\0b'],
 ])('what is %s for a name is not there', async (_, name) => {
-  const dom0 = (await freshWorld()).hosts.host('dom0');
+  const dom0 = (await freshKvmWorld()).hosts.host('dom0');
   expect([await dom0.stat(`/etc/${name}`), await dom0.readFile(`/etc/${name}`)]).toEqual([undefined, undefined]);
 });
 
 test('a link inside a tree never leads out of it', async () => {
-  const { hosts, at, sh } = await labThatIsUp();
+  const { hosts, at, sh } = await kvmLabThatIsUp();
   const wants = '/etc/systemd/system/multi-user.target.wants/ssh.service';
   expect(String(await hosts.host('molly').readFile(wants))).toContain('OpenBSD Secure Shell server');
   const { symlinkSync } = await import('node:fs');
@@ -82,7 +83,7 @@ test('a link inside a tree never leads out of it', async () => {
   expect(await sh('molly', 'cat /root/passwd')).toMatchObject({ code: 1 });
 });
 
-test('xl: the cookbook’s disk access is refused, and what it makes is unknown to libvirt', async () => {
+test('xl: the cookbook’s disk access is refused, and so is a second domain with one name', async () => {
   const { sh, at } = await labThatIsUp();
   const file = (access: string) =>
     'name = "felix"\n' +
@@ -102,17 +103,12 @@ test('xl: the cookbook’s disk access is refused, and what it makes is unknown 
     stderr: expect.stringContaining('Domain with name "felix" already exists'),
   });
   expect((await sh('dom0', 'xl list')).stdout).toMatch(/^felix +3 +128 +1 +-b---- +31\.0$/m);
-  expect(await sh('dom0', 'virsh domstate felix')).toEqual({
-    code: 1,
-    stdout: '\n',
-    stderr: "error: failed to get domain 'felix'\n",
-  });
-  expect((await sh('dom0', 'fence_xvm -o list')).stdout).not.toContain('felix');
-  expect(await sh('dom0', 'fence_xvm -H felix -o status')).toMatchObject({ code: 3, stdout: 'Permission denied\n' });
+  expect((await sh('molly', 'fence_xvm -o list')).stdout).not.toContain('felix');
+  expect(await sh('molly', 'fence_xvm -H felix -o status')).toMatchObject({ code: 3, stdout: 'Permission denied\n' });
 });
 
 test('a Reader refuses commands that may change something, and reading writes nothing', async () => {
-  const { hosts, at } = await labThatIsUp();
+  const { hosts, at } = await kvmLabThatIsUp();
   const before = readFileSync(at('', 'state.json'));
   await expect(hosts.host('dom0').read(['rm', '/etc/hostname'])).rejects.toThrow('the Reader refuses');
   await Promise.all([
@@ -123,7 +119,7 @@ test('a Reader refuses commands that may change something, and reading writes no
 });
 
 test('a read after a command sees what the command did, also together with reads that began before it', async () => {
-  const { hosts } = await labThatIsUp();
+  const { hosts } = await kvmLabThatIsUp();
   const [dom0, local] = [hosts.host('dom0'), hosts.host('local')];
   const others: Promise<unknown>[] = [];
   const after = new Promise((resolve, reject) => {

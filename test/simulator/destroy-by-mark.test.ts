@@ -7,13 +7,13 @@ import { markLine, withSeal } from '../../src/formats/seal.ts';
 import { lossesOf } from '../../src/model/change.ts';
 import { readExistingGuests } from '../../src/steps/domain-file.ts';
 import { course, dom0Tree } from './trees.ts';
-import { freshWorld, lab, labThatIsUp } from './world.ts';
+import { freshKvmWorld, kvmLab as lab, kvmLabThatIsUp } from './kvm-world.ts';
 
 test('lab destroy removes what carries the mark of the lab, although lab.yaml has changed since', async () => {
-  const yaml = 'guests: {ann: {}}\ncluster: {stack: none}\ndisks: {}\n';
+  const yaml = 'hypervisor: kvm\nguests: {ann: {}}\ncluster: {stack: none}\ndisks: {}\nnetwork: {bridge: br0}\n';
   const own = 'fencing: {port: 1230, key: /etc/cluster/own.key}\nimage: {path: /srv/own/default.img, size: 1G}\n';
   const made = readLab(yaml + own, 'lab.yaml');
-  const { at, sh, hosts } = await freshWorld(made);
+  const { at, sh, hosts } = await freshKvmWorld(made);
   const before = dom0Tree(at('dom0', ''));
   expect((await course(hosts, recipes(made))).failed).toEqual([]);
   expect((await sh('dom0', 'systemctl is-active fence_virtd@lolcats')).stdout).toBe('active\n');
@@ -30,14 +30,14 @@ test('lab destroy removes what carries the mark of the lab, although lab.yaml ha
 });
 
 test('lab destroy leaves copies of what lab made, despite their mark, and says which files a clone uses', async () => {
-  const { at, sh, hosts } = await labThatIsUp();
+  const { at, sh, hosts } = await kvmLabThatIsUp();
   const dom0 = hosts.host('dom0');
-  const xml = (await sh('dom0', 'virsh -c xen:///system dumpxml --inactive molly')).stdout;
+  const xml = (await sh('dom0', 'virsh -c qemu:///system dumpxml --inactive molly')).stdout;
   const clone = xml
     .replace('<name>molly', '<name>keepme')
     .replace(/<uuid>[^<]+/, '<uuid>54a64a64-1db9-4c32-9e0d-0e9d63c4a86c')
     .replace("'/guests/molly.img'", "'/guests/keepme.img'");
-  expect(await sh('dom0', 'virsh -c xen:///system define /dev/stdin', clone)).toMatchObject({ code: 0 });
+  expect(await sh('dom0', 'virsh -c qemu:///system define /dev/stdin', clone)).toMatchObject({ code: 0 });
   // What `cp -a` does to a disk, a unit and the configuration of the fencing daemon.
   const mark = await sh('dom0', 'getfattr --only-values -n user.cluster-lab /guests/molly.img');
   const copies = ['/guests/keepme.img', '/etc/systemd/system/keepme.service', '/etc/fence_virt-keepme.conf'];
@@ -48,14 +48,14 @@ test('lab destroy leaves copies of what lab made, despite their mark, and says w
   const { failed, steps } = await course(hosts, [destroy(lab)]);
 
   expect(failed).toEqual([]);
-  expect((await sh('dom0', 'virsh -c xen:///system list --all --name')).stdout.trim()).toBe('Domain-0\nkeepme');
+  expect((await sh('dom0', 'virsh -c qemu:///system list --all --name')).stdout.trim()).toBe('keepme');
   expect([...copies, '/guests/molly.img'].filter((path) => existsSync(at('dom0', path)))).toEqual(copies);
   const losses = steps.flatMap(({ changes }) => lossesOf(changes));
   expect(losses).toContain('/guests/shared.dsk, also used by keepme, which lab leaves');
 });
 
 test('a copy of a domain file is no guest of the lab', async () => {
-  const { at, hosts } = await labThatIsUp();
+  const { at, hosts } = await kvmLabThatIsUp();
   const path = (name: string) => at('dom0', `${lab.firstHost.domainFiles}/${name}`);
   writeFileSync(path('keepme'), readFileSync(path('molly')));
   expect([...(await readExistingGuests(hosts.host('dom0'), lab)).keys()].sort()).toEqual(['frederick', 'molly']);

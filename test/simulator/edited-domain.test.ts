@@ -1,16 +1,17 @@
+// @module-tag slow
 import { appendFileSync, cpSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { recipes } from '../../recipes/index.ts';
 import type { Guest, Lab } from '../../src/config/lab.ts';
 import { certain } from '../../src/model/certain.ts';
 import { course } from './trees.ts';
-import { lab, labThatIsUp } from './world.ts';
+import { kvmLab as lab, kvmLabThatIsUp } from './kvm-world.ts';
 
 /** What people add in virt-manager or with `virsh edit`. */
 const added: readonly (readonly [string, string])[] = [
   ['<os>', "<cputune><vcpupin vcpu='0' cpuset='1'/></cputune>\n  <os>"],
   ['<os>', '<memoryBacking><hugepages/></memoryBacking>\n  <os>'],
-  ["<source bridge='xenbr0'/>", "<source bridge='xenbr0'/>\n      <bandwidth><inbound average='1000'/></bandwidth>"],
+  ["<source bridge='br0'/>", "<source bridge='br0'/>\n      <bandwidth><inbound average='1000'/></bandwidth>"],
   ['</devices>', "<hostdev mode='subsystem' type='usb'><source><vendor id='0x1234'/></source></hostdev>\n  </devices>"],
   ['<metadata>', '<title>ask Ada first</title>\n  <metadata>'],
   ['</devices>', "<graphics type='vnc' port='5907' autoport='no'/>\n  </devices>"],
@@ -28,7 +29,7 @@ const withMemory = (memoryMiB: number): Lab => ({
 
 /** A lab whose domain molly was edited in libvirt. */
 async function editedLab(edits: readonly (readonly [string, string])[]) {
-  const { sh, hosts } = await labThatIsUp();
+  const { sh, hosts } = await kvmLabThatIsUp();
   const read = async () => (await sh('dom0', 'virsh dumpxml --inactive molly')).stdout.trim();
   let text = await read();
   for (const [from, to] of edits) text = text.replace(from, to);
@@ -85,9 +86,9 @@ test('a disk of lab.yaml does not replace a disk that somebody gave the domain',
 test.each<readonly [string, string, (guest: Guest) => Guest]>([
   ['more memory', 'memory=1024M', (guest) => ({ ...guest, memoryMiB: 1024 })],
   ['more processors', 'vcpus=2', (guest) => ({ ...guest, vcpus: 2 })],
-  ['another disk', 'xvda=/srv/molly.img', (guest) => ({ ...guest, disk: '/srv/molly.img' })],
+  ['another disk', 'vda=/srv/molly.img', (guest) => ({ ...guest, disk: '/srv/molly.img' })],
 ])('a running guest needs a restart for %s, and lab up says so until then', async (_, value, change) => {
-  const { sh, hosts } = await labThatIsUp();
+  const { sh, hosts } = await kvmLabThatIsUp();
   const changed = { ...lab, guests: lab.guests.map((guest) => (guest.name === 'molly' ? change(guest) : guest)) };
   const verified = async () => (await course(hosts, recipes(changed))).failed.filter((says) => says.includes('verify'));
   const says = [expect.stringContaining(`it needs a restart for ${value}`)];
@@ -100,10 +101,10 @@ test.each<readonly [string, string, (guest: Guest) => Guest]>([
 });
 
 test('a running guest needs a restart for another bridge, and lab up says so', async () => {
-  const { at, hosts } = await labThatIsUp();
-  cpSync(at('dom0', 'sys/class/net/xenbr0'), at('dom0', 'sys/class/net/br1'), { recursive: true });
+  const { at, hosts } = await kvmLabThatIsUp();
+  cpSync(at('dom0', 'sys/class/net/br0'), at('dom0', 'sys/class/net/br1'), { recursive: true });
   const interfaces = at('dom0', 'etc/network/interfaces');
-  appendFileSync(interfaces, readFileSync(interfaces, 'utf8').replaceAll('xenbr0', 'br1'));
+  appendFileSync(interfaces, readFileSync(interfaces, 'utf8').replaceAll('br0', 'br1'));
   const network = { ...lab.network, bridge: 'br1' };
   const changed: Lab = { ...lab, network, networks: [network] };
 

@@ -4,7 +4,7 @@ import { driversFor } from '../../src/drivers/index.ts';
 import type { Guest } from '../../src/config/lab.ts';
 import { certain } from '../../src/model/certain.ts';
 import { course } from './trees.ts';
-import { lab, labThatIsUp } from './world.ts';
+import { kvmLab as lab, kvmLabThatIsUp } from './kvm-world.ts';
 
 /**
  * What `virsh snapshot-create-as --disk-only` makes of the disk in the definition,
@@ -24,7 +24,7 @@ const exchanges: readonly [string, string][] = [
 ];
 
 test.each(exchanges)('lab keeps %s in place of its own disk, and does not write to its own', async (_, disk) => {
-  const { sh, hosts } = await labThatIsUp();
+  const { sh, hosts } = await kvmLabThatIsUp();
   const xml = async () => (await sh('dom0', 'virsh dumpxml --inactive molly')).stdout;
   const plan = async (of: typeof lab, ...ids: readonly string[]) => {
     const { steps, failed } = await course(hosts, recipes(of), { dry: true });
@@ -54,7 +54,7 @@ test.each(exchanges)('lab keeps %s in place of its own disk, and does not write 
 });
 
 test('lab does not write to a disk with which another domain runs', async () => {
-  const { sh, hosts } = await labThatIsUp();
+  const { sh, hosts } = await kvmLabThatIsUp();
   const onDisk = () =>
     driversFor(lab).hypervisor.isOff({ on: (name) => hosts.host(name) }, lab, lab.guests[0] as Guest);
   const xml = (await sh('dom0', 'virsh dumpxml --inactive molly')).stdout;
@@ -67,7 +67,7 @@ test('lab does not write to a disk with which another domain runs', async () => 
 });
 
 test('the disks of a domain that lab is about to adopt keep lab from no disk of its own', async () => {
-  const { sh, hosts } = await labThatIsUp();
+  const { sh, hosts } = await kvmLabThatIsUp();
   const xml = (await sh('dom0', 'virsh dumpxml --inactive molly')).stdout;
   const other = xml.replace(/<metadata>[^]*<\/metadata>/, '').replace('/guests/molly.img', '/srv/molly.img');
   await sh('dom0', 'virsh destroy molly');

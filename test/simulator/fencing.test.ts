@@ -1,9 +1,10 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { isAnswered } from '../../src/drivers/fencing/causes.ts';
-import { followLog } from '../../src/drivers/fencing/fence-virtd/unit.ts';
+import { followLog } from '../../src/drivers/fencing/daemon-in-unit.ts';
 import type { Argv, Host, Ran } from '../../src/model/host.ts';
-import { lab, labThatIsUp, type TestWorld } from './world.ts';
+import { kvmLab as lab, kvmLabThatIsUp } from './kvm-world.ts';
+import type { TestWorld } from './world.ts';
 
 const key = lab.fencing.key;
 const nullTest = `fence_xvm -a 225.0.0.12 -p 1229 -k ${key} -H frederick -ddd -o null`;
@@ -31,7 +32,7 @@ Operation failed
 `;
 
 test('the null test passes with exit code 1, and dom0 logs the request', async () => {
-  const { code, stdout, log, passed } = await aim(await labThatIsUp());
+  const { code, stdout, log, passed } = await aim(await kvmLabThatIsUp());
   expect({ code, stdout }).toEqual({ code: 1, stdout: transcript });
   expect(passed).toBe(true);
   expect(log).toMatch(
@@ -47,7 +48,7 @@ test('the null test passes with exit code 1, and dom0 logs the request', async (
 test.each([key, '/etc/fence_virt.conf'])(
   'fence_virtd reads %s at start: it starts again when that was made anew',
   async (path) => {
-    const { sh, at, up } = await labThatIsUp();
+    const { sh, at, up } = await kvmLabThatIsUp();
     const started = async () =>
       (await sh('dom0', 'systemctl show -p ExecMainStartTimestamp --timestamp=us+utc fence_virtd')).stdout;
     const before = await started();
@@ -58,11 +59,12 @@ test.each([key, '/etc/fence_virt.conf'])(
   },
 );
 
-/** A host whose fence_virtd logs requests, with an answer for journalctl. */
+const daemon = { unit: () => 'fence_virtd' };
+
+/** A host with an answer for journalctl. */
 const hostWithLog = (name: string, answer: () => Omit<Ran, 'argv'>) =>
   ({
     name,
-    readFile: async () => Buffer.from('ExecStart=fence_virtd -F -d2'),
     read: async (argv: Argv) => ({ argv, ...answer() }),
   }) as unknown as Host;
 
@@ -70,9 +72,9 @@ test('a log that cannot be read is an error: its silence would mean that no requ
   const stderr = 'Failed to open journal';
   let code = 1;
   const dom0 = hostWithLog('dom0', () => ({ code, stdout: '', stderr }));
-  await expect(followLog([dom0], lab)).rejects.toThrow(stderr);
+  await expect(followLog(daemon, [dom0], lab)).rejects.toThrow(stderr);
   code = 0;
-  const readLog = await followLog([dom0], lab);
+  const readLog = await followLog(daemon, [dom0], lab);
   code = 1;
   await expect(readLog?.()).rejects.toThrow(stderr);
 });
@@ -82,12 +84,12 @@ test('a request counts as received if any host of the lab logged it', async () =
   const hosts = Object.entries(logs).map(([name, stdout]) =>
     hostWithLog(name, () => ({ code: 0, stdout, stderr: '' })),
   );
-  const readLog = await followLog(hosts, lab);
+  const readLog = await followLog(daemon, hosts, lab);
   expect(await readLog?.()).toContain('Request 0 seqno 1 domain molly');
 });
 
 test('list, status and unknown names', async () => {
-  const { sh, at } = await labThatIsUp();
+  const { sh, at } = await kvmLabThatIsUp();
   const row = (name: string, uuid: string, state: string) => `${name.padEnd(32)} ${uuid} ${state}\n`;
   const [molly, frederick] = lab.guests.map(({ uuid }) => uuid) as [string, string];
   // As lab writes it, groups{} lets the guests ask about one another only.
@@ -104,10 +106,7 @@ test('list, status and unknown names', async () => {
   await sh('dom0', 'systemctl restart fence_virtd');
   expect(await sh('molly', 'fence_xvm -o list')).toMatchObject({
     code: 0,
-    stdout:
-      row('Domain-0', '00000000-0000-0000-0000-000000000000', 'on') +
-      row('frederick', frederick, 'on') +
-      row('molly', molly, 'on'),
+    stdout: row('frederick', frederick, 'on') + row('molly', molly, 'on'),
   });
   expect(await sh('molly', 'fence_xvm -H frederick -o status')).toMatchObject({ code: 0, stdout: 'Status: ON\n' });
   expect(await sh('molly', 'fence_xvm -H nosuch -o status')).toMatchObject({ code: 2, stdout: 'Status: OFF\n' });
@@ -115,7 +114,7 @@ test('list, status and unknown names', async () => {
 });
 
 test('keys that differ: a time-out, and the mismatch in the log', async () => {
-  const world = await labThatIsUp();
+  const world = await kvmLabThatIsUp();
   writeFileSync(world.at('molly', key), Buffer.alloc(4096, 7));
   const { code, stdout, log, passed } = await aim(world);
   expect(code).toBe(1);
@@ -126,14 +125,14 @@ test('keys that differ: a time-out, and the mismatch in the log', async () => {
 });
 
 test('two longer keys that differ after 4096 bytes are one key', async () => {
-  const world = await labThatIsUp();
+  const world = await kvmLabThatIsUp();
   const bytes = readFileSync(world.at('dom0', key));
   writeFileSync(world.at('molly', key), Buffer.concat([bytes, Buffer.from('more')]));
   expect((await aim(world)).passed).toBe(true);
 });
 
 test('no key in the guest: with -k a refusal, without it no authentication and a time-out', async () => {
-  const world = await labThatIsUp();
+  const world = await kvmLabThatIsUp();
   await world.sh('molly', `rm ${key}`);
   expect(await world.sh('molly', nullTest)).toMatchObject({
     code: 1,
@@ -145,18 +144,18 @@ test('no key in the guest: with -k a refusal, without it no authentication and a
 });
 
 test('a service that is down, or on the wrong bridge, does not answer; dom0 hears itself all the same', async () => {
-  const world = await labThatIsUp();
+  const world = await kvmLabThatIsUp();
   await world.sh('dom0', 'systemctl stop fence_virtd');
   expect(await aim(world)).toMatchObject({ code: 1, log: expect.not.stringContaining('Request') });
   const conf = world.at('dom0', 'etc/fence_virt.conf');
-  writeFileSync(conf, readFileSync(conf, 'utf8').replace('"xenbr0"', '"eth0"'));
+  writeFileSync(conf, readFileSync(conf, 'utf8').replace('"br0"', '"eth0"'));
   expect(await world.sh('dom0', 'systemctl start fence_virtd')).toMatchObject({ code: 0 });
   expect((await aim(world)).stdout).toContain(timedOut);
   expect(await world.sh('dom0', 'fence_xvm -o list')).toMatchObject({ code: 0 });
 });
 
 test('the daemon keeps what it read when it started', async () => {
-  const world = await labThatIsUp();
+  const world = await kvmLabThatIsUp();
   for (const machine of ['dom0', 'molly']) writeFileSync(world.at(machine, key), Buffer.alloc(4096, 7));
   expect((await aim(world)).passed).toBe(false);
   await world.sh('dom0', 'systemctl restart fence_virtd');
@@ -164,7 +163,7 @@ test('the daemon keeps what it read when it started', async () => {
 });
 
 test('without its drop-in the daemon answers, and logs no request', async () => {
-  const world = await labThatIsUp();
+  const world = await kvmLabThatIsUp();
   await world.sh('dom0', 'rm -r /etc/systemd/system/fence_virtd.service.d');
   const stale = await world.sh('dom0', 'systemctl restart fence_virtd');
   expect(stale.stderr).toContain("Run 'systemctl daemon-reload' to reload units.");
@@ -177,13 +176,13 @@ test('without its drop-in the daemon answers, and logs no request', async () => 
 });
 
 test('it does not start without a key, on a foreign hypervisor, or with an unreadable configuration', async () => {
-  const world = await labThatIsUp();
+  const world = await kvmLabThatIsUp();
   const conf = world.at('dom0', 'etc/fence_virt.conf');
   const right = readFileSync(conf, 'utf8');
   await world.sh('dom0', 'rm -r /etc/systemd/system/fence_virtd.service.d');
   await world.sh('dom0', 'systemctl daemon-reload');
   for (const wrong of [
-    right.replace('xen:///system', 'qemu:///system'),
+    right.replace('qemu:///system', 'xen:///system'),
     right.replace('key"', 'none"'),
     right.replace('";', '"'),
   ]) {
@@ -196,7 +195,7 @@ test('it does not start without a key, on a foreign hypervisor, or with an unrea
 });
 
 test('fence_xvm off and on are a power cut and a boot', async () => {
-  const { sh } = await labThatIsUp();
+  const { sh } = await kvmLabThatIsUp();
   expect(await sh('molly', 'fence_xvm -H frederick -o off')).toMatchObject({ code: 0, stdout: '' });
   expect(await sh('dom0', 'virsh domstate frederick')).toMatchObject({ stdout: 'shut off\n\n' });
   expect(await sh('molly', 'fence_xvm -H frederick -o on')).toMatchObject({ code: 0 });
@@ -204,21 +203,21 @@ test('fence_xvm off and on are a power cut and a boot', async () => {
 });
 
 test('a guest that loses its power with its cluster running is fenced by the other, which leaves it off', async () => {
-  const { sh } = await labThatIsUp();
+  const { sh } = await kvmLabThatIsUp();
   await sh('dom0', 'virsh destroy frederick');
   expect(await sh('dom0', 'virsh domstate frederick')).toMatchObject({ stdout: 'shut off\n\n' });
   expect((await sh('molly', 'stonith_admin -H frederick')).stdout).toContain("'reboot' targeting frederick");
 });
 
 test('a guest whose cluster was stopped first is not', async () => {
-  const { sh } = await labThatIsUp();
+  const { sh } = await kvmLabThatIsUp();
   for (const unit of ['pacemaker', 'corosync']) await sh('frederick', `systemctl stop ${unit}`);
   await sh('dom0', 'virsh destroy frederick');
   expect(await sh('molly', 'stonith_admin -H frederick')).toMatchObject({ code: 0, stdout: '' });
 });
 
 test('groups{}: null passes all the same, the list is empty, the rest is refused (measured)', async () => {
-  const world = await labThatIsUp();
+  const world = await kvmLabThatIsUp();
   const conf = world.at('dom0', '/etc/fence_virt.conf');
   const groups = 'groups { group { ip = "127.0.0.1"; uuid = "frederick"; } }\n';
   writeFileSync(conf, readFileSync(conf, 'utf8').replace(/^groups \{[^]*/m, groups));
@@ -233,10 +232,10 @@ test('groups{}: null passes all the same, the list is empty, the rest is refused
 });
 
 test.each([
-  ['"xenbr0"', '"labtest9"', 'Failed to bind multicast receive socket to 225.0.0.12: No such device'],
+  ['"br0"', '"labtest9"', 'Failed to bind multicast receive socket to 225.0.0.12: No such device'],
   ['"ipv4"', '"ipv6"', 'Failed to add multicast to socket 225.0.0.12: Invalid argument'],
 ])('%s turned into %s ends fence_virtd, as measured', async (from, to, says) => {
-  const world = await labThatIsUp();
+  const world = await kvmLabThatIsUp();
   const conf = world.at('dom0', '/etc/fence_virt.conf');
   writeFileSync(conf, readFileSync(conf, 'utf8').replace(from, to));
   await world.sh('dom0', 'systemctl restart fence_virtd');

@@ -1,14 +1,11 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { aMoment, clockStands, lab, labThatIsUp, openWorld, type TestWorld } from './world.ts';
-
-const failed =
-  "error: Failed to start domain 'frederick'\n" +
-  "error: internal error: libxenlight failed to create new domain 'frederick'\n";
+import { kvmLab as lab, kvmLabThatIsUp } from './kvm-world.ts';
+import { aMoment, clockStands, labThatIsUp, openWorld, type TestWorld } from './world.ts';
 
 /** Frederick, off without a word to his cluster. */
 async function withFrederickOff(): Promise<TestWorld> {
-  const world = await labThatIsUp();
+  const world = await kvmLabThatIsUp();
   await world.sh('frederick', 'systemctl stop corosync');
   await world.sh('dom0', 'virsh destroy frederick');
   return world;
@@ -20,7 +17,6 @@ test('virsh tells what a real one told', async () => {
     stdout: (
       ' Id   Name        State\n' +
       '----------------------------\n' +
-      ' 0    Domain-0    running\n' +
       ' 2    molly       running\n' +
       ' -    frederick   shut off\n\n'
     ).replace('2    molly', `${(await sh('dom0', 'virsh domid molly')).stdout.trim()}    molly`),
@@ -43,7 +39,7 @@ test('virsh tells what a real one told', async () => {
   const xml = (await sh('dom0', 'virsh dumpxml --inactive molly')).stdout;
   expect(xml).toContain("<memory unit='KiB'>524288</memory>");
   expect(xml).toContain("<vcpu placement='static'>1</vcpu>");
-  expect(xml).toContain("<controller type='xenbus' index='0'/>");
+  expect(xml).toContain("<controller type='pci' index='0' model='pci-root'/>");
   expect(await sh('dom0', 'virsh define /dev/stdin', xml)).toMatchObject({
     code: 0,
     stdout: "Domain 'molly' defined from /dev/stdin\n\n",
@@ -58,25 +54,26 @@ test('virsh tells what a real one told', async () => {
     code: 1,
     stderr: expect.stringContaining('Failed to define domain from /dev/stdin'),
   });
-  expect(await sh('dom0', 'virsh -c qemu:///system list')).toMatchObject({ code: 1 });
+  expect(await sh('dom0', 'virsh -c xen:///system list')).toMatchObject({ code: 1 });
 });
 
 test('pygrub needs a boot menu with a kernel that is there; libxl needs every disk and the bridge', async () => {
-  const world = await withFrederickOff();
-  const { sh, at } = world;
-  const start = () => sh('dom0', 'virsh start frederick');
+  const { sh, at } = await labThatIsUp();
+  await sh('dom0', 'xl destroy frederick');
+  const start = () => sh('dom0', 'xl create /etc/xen/frederick');
+  const failed = expect.stringContaining('libxl: error: ');
   const menu = at('frederick', 'boot/grub/grub.cfg');
   const right = readFileSync(menu, 'utf8');
   writeFileSync(menu, right.replace('/boot/vmlinux', '/boot/nosuch'));
-  expect(await start()).toMatchObject({ code: 1, stderr: failed });
+  expect(await start()).toMatchObject({ code: 3, stderr: failed });
   writeFileSync(menu, right);
   await sh('dom0', 'mv /guests/quorum.dsk /guests/away');
-  expect(await start()).toMatchObject({ code: 1, stderr: failed });
+  expect(await start()).toMatchObject({ code: 3, stderr: failed });
   await sh('dom0', 'mv /guests/away /guests/quorum.dsk');
-  await sh('dom0', 'mv /sys/class/net/xenbr0 /sys/class/net/xenbr1');
-  expect(await start()).toMatchObject({ code: 1, stderr: failed });
-  await sh('dom0', 'mv /sys/class/net/xenbr1 /sys/class/net/xenbr0');
-  expect(await start()).toMatchObject({ code: 0, stdout: "Domain 'frederick' started\n\n" });
+  await sh('dom0', 'mv /sys/class/net/lab-c0a84d00 /sys/class/net/br1');
+  expect(await start()).toMatchObject({ code: 3, stderr: failed });
+  await sh('dom0', 'mv /sys/class/net/br1 /sys/class/net/lab-c0a84d00');
+  expect(await start()).toMatchObject({ code: 0 });
 });
 
 test('a guest boots in layers, and takes its time', async () => {
@@ -118,7 +115,7 @@ test.each([
   ['it has no key of ours', 'root/.ssh/authorized_keys', 'Permission denied (publickey).'],
   ['its host key is no key', 'etc/ssh/ssh_host_ed25519_key', 'Connection refused'],
 ])('it cannot be reached when %s', async (_, path, words) => {
-  const { sh, at } = await labThatIsUp();
+  const { sh, at } = await kvmLabThatIsUp();
   writeFileSync(
     at('molly', path),
     readFileSync(at('molly', path), 'utf8')
@@ -130,14 +127,14 @@ test.each([
 });
 
 test('another host key than the pinned one is refused, and so is an unknown one', async () => {
-  const { sh } = await labThatIsUp();
+  const { sh } = await kvmLabThatIsUp();
   await sh('molly', 'rm /etc/ssh/ssh_host_ed25519_key');
   expect(await sh('molly', 'true')).toMatchObject({ stderr: expect.stringContaining('Connection refused') });
-  const world = await labThatIsUp();
+  const world = await kvmLabThatIsUp();
   await world.sh('molly', 'rm /etc/ssh/ssh_host_ed25519_key.pub');
   await world.sh('molly', 'mv /etc/ssh/ssh_host_ed25519_key /etc/ssh/old');
   const known = world.at('dom0', 'var/lib/cluster-lab/lolcats/known_hosts');
-  const right = await labThatIsUp();
+  const right = await kvmLabThatIsUp();
   writeFileSync(known, readFileSync(known, 'utf8').replace('192.168.77.12 ', '192.168.77.13 '));
   expect(await world.sh('frederick', 'true')).toMatchObject({
     code: 255,
@@ -149,7 +146,7 @@ test('another host key than the pinned one is refused, and so is an unknown one'
 });
 
 test('corosync needs a configuration and a key to start, equal keys to join, and two nodes for quorum', async () => {
-  const world = await labThatIsUp();
+  const world = await kvmLabThatIsUp();
   const { sh, at } = world;
   for (const name of ['molly', 'frederick']) await sh(name, 'systemctl stop corosync');
   expect(await sh('molly', 'systemctl is-active pacemaker')).toMatchObject({ code: 3, stdout: 'inactive\n' });
@@ -187,7 +184,7 @@ test('corosync needs a configuration and a key to start, equal keys to join, and
 });
 
 test('a fencing device whose key is wrong does not start', async () => {
-  const { sh, at } = await labThatIsUp();
+  const { sh, at } = await kvmLabThatIsUp();
   writeFileSync(at('molly', lab.fencing.key), Buffer.alloc(4096, 7));
   const { stdout } = await sh('frederick', 'crm_mon -1 --output-as=xml');
   expect(stdout).toMatch(/<resource id="fence-frederick"[^>]* role="Stopped"[^>]* failed="true"/);
@@ -195,7 +192,7 @@ test('a fencing device whose key is wrong does not start', async () => {
 });
 
 test('a shutdown takes a moment', async () => {
-  const { sh } = await labThatIsUp();
+  const { sh } = await kvmLabThatIsUp();
   const goOn = clockStands();
   expect(await sh('dom0', 'virsh shutdown molly')).toMatchObject({
     code: 0,

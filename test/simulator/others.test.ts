@@ -1,5 +1,5 @@
 import { chmodSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname } from 'node:path';
 import { describe, expect, test, vi } from 'vitest';
 import { destroy } from '../../recipes/runs/destroy.ts';
 import { down } from '../../recipes/runs/down.ts';
@@ -7,12 +7,13 @@ import { recipes } from '../../recipes/index.ts';
 import { labOfName } from '../../src/api/destroy.ts';
 import { writtenLab } from '../../src/labs/lab-file.ts';
 import { readMark, withSeal } from '../../src/formats/seal.ts';
-import type { Guest, Lab } from '../../src/config/lab.ts';
+import type { Lab } from '../../src/config/lab.ts';
 import { readDomain } from './host/domain-xml.ts';
 import type { State } from './host/state.ts';
 import { documentLab, freshWorld as oldWorld } from './red-hat/world.ts';
 import { type Course, course, dom0Tree } from './trees.ts';
-import { freshWorld, lab, labThatIsUp, startWithXl, type TestWorld } from './world.ts';
+import { freshKvmWorld, kvmLab as lab, kvmLabThatIsUp } from './kvm-world.ts';
+import type { TestWorld } from './world.ts';
 
 // Things of others in the way of `lab up`: an error before anything is touched, with a way to take them over.
 
@@ -28,24 +29,14 @@ async function put({ at, sh }: TestWorld, path: string, text: string, owner?: st
 const conf = (world: TestWorld) => readFileSync(world.at('dom0', 'etc/fence_virt.conf'), 'utf8');
 const tools = 'apt-get install --yes attr fence-virt fence-virtd mmdebstrap';
 const domain = (name: string, more = '') =>
-  `<domain type='xen'><name>${name}</name><uuid>6a1b6f0c-0000-4000-8000-00000000000a</uuid>${more}` +
-  "<memory unit='MiB'>128</memory><vcpu>1</vcpu><os><type arch='x86_64' machine='xenpv'>linux</type></os>" +
+  `<domain type='qemu'><name>${name}</name><uuid>6a1b6f0c-0000-4000-8000-00000000000a</uuid>${more}` +
+  "<memory unit='MiB'>128</memory><vcpu>1</vcpu><os><type arch='x86_64' machine='pc'>hvm</type></os>" +
   "<devices><interface type='bridge'><mac address='00:16:3e:77:00:01'/>" +
-  "<source bridge='xenbr0'/></interface></devices></domain>";
+  "<source bridge='br0'/></interface></devices></domain>";
 const dogs =
   "<metadata><lab:guest xmlns:lab='urn:cluster-lab' lab='dogs' guest='molly' " +
   "uuid='6a1b6f0c-0000-4000-8000-00000000000a' given=''/></metadata>";
-const name = (world: TestWorld, text: string) => world.sh('dom0', 'virsh -c xen:///system define /dev/stdin', text);
-
-/** Starts a domain of somebody else with xl. */
-async function runWithXl(world: TestWorld, name: string) {
-  const inImage = (path: string) => join(world.at('images', 'srv/other.img'), path);
-  mkdirSync(inImage('boot/grub'), { recursive: true });
-  writeFileSync(inImage('boot/grub/grub.cfg'), 'linux /vmlinuz\n');
-  writeFileSync(inImage('vmlinuz'), '');
-  await put(world, '/srv/other.img', '');
-  await startWithXl(world, { name, mac: '00:16:3e:77:00:02', disk: '/srv/other.img' });
-}
+const name = (world: TestWorld, text: string) => world.sh('dom0', 'virsh -c qemu:///system define /dev/stdin', text);
 
 /** What is put in the way, the step that says so, what it says, and what has to be adopted. */
 const foreign: readonly [string, Lab, (world: TestWorld) => Promise<unknown>, RegExp, readonly string[]][] = [
@@ -128,13 +119,6 @@ const foreign: readonly [string, Lab, (world: TestWorld) => Promise<unknown>, Re
     ['molly'],
   ],
   [
-    'a domain that xl runs',
-    lab,
-    (world) => runWithXl(world, 'molly'),
-    /^4.unique: molly was started with xl, and has the name of a guest/,
-    [],
-  ],
-  [
     'a domain of xm that is off',
     old,
     (world) => put(world, '/etc/xen/rex.cfg', 'name = "molly"\nmemory = 64\n'),
@@ -173,7 +157,7 @@ const foreign: readonly [string, Lab, (world: TestWorld) => Promise<unknown>, Re
 
 const worldOf = async (of: Lab): Promise<TestWorld> => {
   if (of === old) return await oldWorld();
-  const world = await freshWorld();
+  const world = await freshKvmWorld();
   await world.sh('dom0', tools);
   return world;
 };
@@ -216,19 +200,6 @@ test.each([
 
   expect(second.failed).not.toEqual([]);
   expect(third.failed).toEqual([]);
-});
-
-test('a guest of this lab that was started with xl stops lab up, which says how to stop it', async () => {
-  const world = await labThatIsUp();
-  await world.sh('dom0', 'virsh destroy molly');
-  await startWithXl(world, lab.guests[0] as Guest);
-  const { steps } = await course(world.hosts, recipes(lab));
-  const unique = steps.find(({ id }) => id === '4.unique');
-  expect(unique?.failure).toMatchObject({
-    message: 'molly was started with xl, and has the name of a guest: libvirt does not see it, so it cannot be fenced',
-    hint: 'stop it, then run lab up again: xl shutdown molly',
-  });
-  expect(steps.filter(({ verdict }) => verdict === 'change')).toEqual([]);
 });
 
 test('an adopted image is given back by destroy, and so are a key and a configuration', async () => {
@@ -307,7 +278,7 @@ describe('a file of ours', () => {
 
   test('that another run writes while the package’s own is being judged is not called foreign', async () => {
     const world = await worldOf(lab);
-    const dom0 = world.hosts.host('dom0');
+    const dom0 = world.hosts.host('host');
     const { readFile } = dom0;
     vi.spyOn(dom0, 'readFile').mockImplementationOnce(async (path) => {
       const bytes = await readFile(path);
@@ -325,7 +296,7 @@ describe('destroy --name', () => {
   const where = ({ directory }: TestWorld) => ({ host: `simulated:${directory}` });
 
   test('knows the lab by the copy of its lab.yaml on dom0', async () => {
-    const world = await freshWorld();
+    const world = await freshKvmWorld();
     const text = 'name: dogs\nguests: {rex: {address: 192.168.77.40}}\nimage: {path: /srv/dogs/base.img}\n';
     await put(world, '/var/lib/cluster-lab/dogs/lab.yaml', text);
     const found = writtenLab({ chosen: await labOfName('dogs', where(world)) });
@@ -333,7 +304,7 @@ describe('destroy --name', () => {
   });
 
   test('and expects its disks at the usual place if the copy is damaged', async () => {
-    const world = await freshWorld();
+    const world = await freshKvmWorld();
     await put(world, '/var/lib/cluster-lab/dogs/lab.yaml', 'name: [');
     const found = writtenLab({ chosen: await labOfName('dogs', where(world)) });
     expect([found.name, found.image.path]).toEqual(['dogs', '/guests/default.img']);
@@ -342,7 +313,7 @@ describe('destroy --name', () => {
 });
 
 test('libvirt: lab asks before it adopts a running domain with the name and uuid of a guest', async () => {
-  const world = await labThatIsUp();
+  const world = await kvmLabThatIsUp();
   const xml = (await world.sh('dom0', 'virsh dumpxml molly')).stdout.replace(/<metadata>[^]*<\/metadata>/, '');
   await course(world.hosts, [down(lab)]);
   await world.sh('dom0', 'virsh define /dev/stdin', xml);
@@ -361,7 +332,7 @@ test('libvirt: lab asks before it adopts a running domain with the name and uuid
 });
 
 test('down does not stop a domain of somebody else, whatever its name', async () => {
-  const world = await freshWorld();
+  const world = await freshKvmWorld();
   await name(world, domain('molly'));
   const path = world.at('', 'state.json');
   const state = JSON.parse(readFileSync(path, 'utf8')) as State;

@@ -4,13 +4,16 @@ import { destroy } from '../../recipes/runs/destroy.ts';
 import { recipes } from '../../recipes/index.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
 import { course } from './trees.ts';
-import { freshWorld, lab, labThatIsUp } from './world.ts';
+import { freshKvmWorld, kvmLab as lab, kvmLabThatIsUp } from './kvm-world.ts';
 
 /** The guests fence each other, but are no cluster. */
-const alone = readLab('name: alone\nguests: {molly: {}, frederick: {}}\ncluster: {stack: none}\ndisks: {}', 'lab.yaml');
+const alone = readLab(
+  'name: alone\nhypervisor: kvm\nguests: {molly: {}, frederick: {}}\ncluster: {stack: none}\ndisks: {}',
+  'lab.yaml',
+);
 
 test('lab up writes nothing to the disk of a saved guest, and continues it', async () => {
-  const { sh, at, hosts, up } = await freshWorld(alone);
+  const { sh, at, hosts, up } = await freshKvmWorld(alone);
   expect((await up()).failed).toEqual([]);
   const [hostname = '', boot = ''] = ['etc/hostname', 'proc/sys/kernel/random/boot_id'].map((path) =>
     at('molly', path),
@@ -37,7 +40,7 @@ test('lab up writes nothing to the disk of a saved guest, and continues it', asy
 });
 
 test('a cluster node does not come back with its saved memory: lab up stops before it changes anything', async () => {
-  const { sh, hosts } = await labThatIsUp();
+  const { sh, hosts } = await kvmLabThatIsUp();
   await sh('dom0', 'virsh managedsave molly');
   const { steps, failed } = await course(hosts, recipes(lab));
   expect(failed).toEqual(['6.boot-molly: molly is saved, and must not come back into its cluster with its old memory']);
@@ -45,7 +48,7 @@ test('a cluster node does not come back with its saved memory: lab up stops befo
 });
 
 test('destroy removes a saved guest', async () => {
-  const { sh, hosts } = await labThatIsUp();
+  const { sh, hosts } = await kvmLabThatIsUp();
   await sh('dom0', 'virsh managedsave molly');
   expect(await sh('dom0', 'virsh undefine molly')).toMatchObject({
     code: 1,

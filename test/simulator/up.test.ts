@@ -28,8 +28,8 @@ test('a run that changes nothing costs at most three round trips per host', asyn
 
 test('each machine is a directory tree', async () => {
   const world = await labThatIsUp();
-  const domainFile = readFileSync(world.at('dom0', 'var/lib/cluster-lab/lolcats/domains/molly'), 'utf8');
-  expect(domainFile).toContain('<name>molly</name>');
+  const domainFile = readFileSync(world.at('dom0', 'etc/xen/molly'), 'utf8');
+  expect(domainFile).toContain('name = "molly"');
   expect(readFileSync(world.at('molly', 'etc/corosync/corosync.conf'), 'utf8')).toContain('cluster_name: lolcats');
   expect(readFileSync(world.at('frederick', 'etc/hostname'), 'utf8')).toBe('frederick\n');
   expect(statSync(world.at('molly', 'etc/corosync/authkey')).mode & 0o777).toBe(0o400);
@@ -61,14 +61,13 @@ test('known_hosts and keys are those that ssh would take', async () => {
 
 test('destroy stops the cluster first, and leaves dom0 as it was before the first up', async () => {
   const [world, before] = await Promise.all([labThatIsUp(), freshWorld()]);
-  await before.sh('dom0', 'apt-get install --yes attr fence-virt fence-virtd mmdebstrap');
   writeFileSync(world.at('dom0', 'guests/foreign.img'), 'mine');
   const { steps, failed } = await course(world.hosts, [destroy(lab)]);
   expect(failed).toEqual([]);
   const done = steps.filter(({ verdict }) => verdict === 'change').map(({ id }) => id);
   expect(done.indexOf('down.corosync-molly')).toBeLessThan(done.indexOf('destroy.domains'));
-  expect((await world.sh('dom0', 'virsh list --all')).stdout).not.toMatch(/molly|frederick/);
-  expect((await world.sh('dom0', 'systemctl is-active fence_virtd')).stdout).toBe('inactive\n');
+  expect((await world.sh('dom0', 'xl list')).stdout).not.toMatch(/molly|frederick/);
+  expect((await world.sh('dom0', 'systemctl is-active lab-fence-lolcats')).stdout).toBe('inactive\n');
   // Somebody has put a file there meanwhile: the directory stays, and goes with the last lab that uses it.
   const left = dom0Tree(world.at('dom0', ''));
   expect(left['/guests/foreign.img']).toBeDefined();

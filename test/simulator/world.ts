@@ -7,7 +7,7 @@ import { recipes } from '../../recipes/index.ts';
 import { Journal } from '../../src/engine/journal.ts';
 import { up } from '../../src/engine/up.ts';
 import { certain } from '../../src/model/certain.ts';
-import { SimulatedHosts, seedSimulated } from './host/index.ts';
+import { hostOf, SimulatedHosts, seedSimulated } from './host/index.ts';
 import type { Event, StepEvent, SummaryEvent } from '../../src/model/event.ts';
 import type { Argv } from '../../src/model/host.ts';
 import type { Readers } from '../../src/model/step.ts';
@@ -37,6 +37,7 @@ export const lookAt = (hosts: SimulatedHosts, host: string): Readers => ({
 /** A world for a test; gone after it. */
 export interface TestWorld {
   readonly directory: string;
+  readonly lab: Lab;
   readonly hosts: SimulatedHosts;
   /** Where a file of a machine is. */
   readonly at: (machine: string, path: string) => string;
@@ -55,6 +56,7 @@ export function openWorld(directory: string, bootTime = 40, wanted = lab): TestW
   const hosts = new SimulatedHosts({ directory, guests: wanted.guests, login: { key, knownHosts }, bootTime });
   return {
     directory,
+    lab: wanted,
     hosts,
     at: (machine, path) => join(directory, machine, path),
     async sh(machine, line, input) {
@@ -92,14 +94,14 @@ async function directoryForATest(): Promise<string> {
 /** The fresh host of a lab. */
 export async function freshWorld(wanted = lab): Promise<TestWorld> {
   const directory = await directoryForATest();
-  await seedSimulated(directory, wanted.hypervisor === 'kvm' ? { kvm: true } : {});
+  await seedSimulated(directory, hostOf(wanted));
   return openWorld(directory, 40, wanted);
 }
 
 /** A copy of a fresh host on which `prepare` has run. @param name tells the models apart */
 export async function preparedWorld(name: string, wanted: Lab, prepare: (world: TestWorld) => Promise<unknown>) {
   const make = async (model: string) => {
-    await seedSimulated(model, wanted.hypervisor === 'kvm' ? { kvm: true } : {});
+    await seedSimulated(model, hostOf(wanted));
     await prepare(openWorld(model, 40, wanted));
   };
   const directory = await directoryForATest();
@@ -108,13 +110,13 @@ export async function preparedWorld(name: string, wanted: Lab, prepare: (world: 
 }
 
 /** A copy of a lab that is up. */
-export const labThatIsUp = () =>
-  preparedWorld('the lab of the tests', lab, async (world) => {
+export const labThatIsUp = (wanted = lab) =>
+  preparedWorld(`the lab of the tests with ${wanted.hypervisor}`, wanted, async (world) => {
     const { summary, failed } = await world.up();
     if (summary.failed > 0) throw new Error(failed.map(({ id, failure }) => `${id}: ${failure?.message}`).join('\n'));
   });
 
-/** Starts a guest with xl instead of libvirt. */
+/** Starts a domain by hand, from a file outside of /etc/xen. */
 export async function startWithXl({ at, sh }: TestWorld, guest: Pick<Guest, 'name' | 'mac' | 'disk'> & Partial<Guest>) {
   const { name, uuid, mac, disk } = guest;
   const path = `/srv/xl/${name}.cfg`;

@@ -1,6 +1,6 @@
 import { guestNamed } from '../../config/lab.ts';
 import { driversFor } from '../../drivers/index.ts';
-import { LabError } from '../../model/errors.ts';
+import { ifReachable, LabError } from '../../model/errors.ts';
 import { withContext } from '../../context/context.ts';
 import { handOver } from '../guests.ts';
 import { labCommand, type LabFlags } from '../options.ts';
@@ -11,11 +11,12 @@ export const command = labCommand()
   .action((name: string, options: LabFlags) =>
     withContext(sessionFor(options), async ({ lab, hosts }) => {
       const guest = guestNamed(lab, name);
-      if (!process.stdin.isTTY)
-        throw new LabError(
-          'a console needs a terminal',
-          `its log, on ${guest.host}: ${lab.firstHost.consoles}/guest-${name}.log`,
-        );
+      if (!process.stdin.isTTY) {
+        // By default, the Xen of Debian keeps no logs.
+        const log = `${lab.firstHost.consoles}/guest-${name}.log`;
+        const hasLog = await ifReachable(() => hosts.host(guest.host).stat(log));
+        throw new LabError('a console needs a terminal', hasLog && `its log, on ${guest.host}: ${log}`);
+      }
       process.stderr.write(`lab: the console of ${name}; leave it with Ctrl-]\n`);
       const argv = driversFor(lab).hypervisor.argv('console', guest);
       // `true` gives the command a terminal.

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { Command } from 'commander';
 import { type ListedLab, listLabs } from '../../labs/list.ts';
-import { hypervisors } from '../../drivers/index.ts';
+import { usualDriverOf } from '../../drivers/index.ts';
 import { counted, inUnits } from '../../model/text.ts';
 import { howToUse } from '../../sandbox/running-boxes.ts';
 import { typed } from '../called.ts';
@@ -35,7 +35,7 @@ function shown(labs: readonly ListedLab[]): readonly string[] {
   if (labs.length === 0) return [typed('there is no lab; to make one: lab up')];
   const rows = labs.map((lab) => {
     const { name, state, guests, hypervisor, host, owner, disk } = lab;
-    const kind = hypervisors[hypervisor ?? '']?.libvirt?.isContainer ? 'container' : 'machine';
+    const kind = usualDriverOf(hypervisor)?.isContainer ? 'container' : 'machine';
     return [
       name,
       state,

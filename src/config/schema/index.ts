@@ -39,8 +39,8 @@ export const labSchema = ({ hypervisors, toolstacks, fenceDevices, stacks, syste
       ),
     toolstack: z
       .enum(toolstacks)
-      .default(toolstacks[0] ?? '')
-      .describe('The program that manages the guests. xm is for Xen on Red Hat Enterprise Linux 5.'),
+      .optional()
+      .describe('What manages the guests. Default: xl with Xen, else libvirt. xm is for Xen on Red Hat 5.'),
     system: z.enum(systems).optional().describe('The guests’ operating system. Default: debian; with cman red-hat-5.'),
     guests: guestsSchema.describe(
       'A count (3 means node1, node2 and node3), a list of names, or a mapping from names to settings. ' +
@@ -93,6 +93,7 @@ export type WrittenLab = z.output<ReturnType<typeof labSchema>>;
  */
 export type Spec = WrittenLab & {
   readonly hypervisor: string;
+  readonly toolstack: string;
   readonly system: string;
   /** Whether the cluster software uses the disk `disks.quorum`. */
   readonly hasQuorumDisk: boolean;

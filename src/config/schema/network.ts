@@ -3,7 +3,7 @@ import { byName, flag, section } from './shapes.ts';
 import * as is from './values.ts';
 
 export const networkSchema = section({
-  bridge: is.bridge.optional().describe('A bridge of the host. Default: with KVM, lab makes one; with Xen, xenbr0.'),
+  bridge: is.bridge.optional().describe('A bridge of the host. Default: lab makes one; with xm, xenbr0.'),
   internet: flag.optional().describe('Whether guests reach other networks (NAT). Default: true for the first network.'),
   lan: flag
     .optional()

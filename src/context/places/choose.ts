@@ -1,5 +1,5 @@
 import type { Lab } from '../../config/lab.ts';
-import { driversFor, hasContainers } from '../../drivers/index.ts';
+import { driversFor, hasContainers, hypervisorOf } from '../../drivers/index.ts';
 import { fileOf } from '../../labs/find-lab.ts';
 import { readWhere, type Where } from '../../labs/where.ts';
 import { badInput } from '../../model/errors.ts';
@@ -27,13 +27,21 @@ export async function choosePlace(lab: Lab, session: OpenSession): Promise<{ whe
 export function assertPlace(lab: Lab, found: FoundPlace, session: OpenSession, destroys: boolean): void {
   const { hypervisor = lab.hypervisor, isHypervisorFixed } = found;
   if (isHypervisorFixed && hypervisor !== lab.hypervisor && !destroys) throw otherHypervisor(lab, hypervisor, session);
+  // On Debian, systemd stops xendomains when libvirtd starts, and xendomains then saves all guests of the host.
+  // One virsh is enough for that. So lab never uses libvirt on a dom0.
+  if (found.hasDom0 && lab.hypervisor !== hypervisorOf(true))
+    throw badInput(
+      session.hypervisor ? '--hypervisor' : fileOf(session.chosen),
+      `found ${lab.hypervisor}, expected xen: the host is a Xen dom0`,
+      'for other guests than those of Xen, lab makes a host of its own: lab up --host sandbox',
+    );
   const isSandbox = lab.machine !== undefined;
   // `box`: the host is a box, in namespaces of its own. `machine`: the host is a virtual machine in a box, for Xen.
   const kind = driversFor(lab).hypervisor.sandbox;
   if (isSandbox && !kind)
     throw badInput(
       fileOf(session.chosen),
-      `found toolstack ${lab.toolstack} with host sandbox, expected libvirt: the sandbox is a Debian host`,
+      `found toolstack ${lab.toolstack} with host sandbox, expected xl: the sandbox is a Debian host`,
       `use a host that has ${lab.toolstack}: --host ssh://root@HOST; or a simulated one: --host simulated:DIR`,
     );
   if (!isSandbox && hasContainers(lab))

@@ -19,7 +19,10 @@ function directoryOf({ firstHost: host }: Lab): string {
 export const simulated: Place = {
   async find(lab) {
     const { capabilitiesOf } = await simulator();
-    return { hypervisor: hypervisorOf(dom0StateIn(capabilitiesOf(directoryOf(lab))) !== 'no dom0'), silent: new Map() };
+    const capabilities = capabilitiesOf(directoryOf(lab));
+    // A host that does not exist yet gets the hypervisor that lab.yaml needs.
+    if (capabilities === undefined) return { silent: new Map() };
+    return { hypervisor: hypervisorOf(dom0StateIn(capabilities) !== 'no dom0'), silent: new Map() };
   },
   open: async (lab, { observe }) => (await simulator()).openSimulated(directoryOf(lab), lab, observe),
   proxy() {

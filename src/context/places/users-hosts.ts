@@ -3,7 +3,6 @@ import type { Lab, LabHost } from '../../config/lab.ts';
 import { hypervisorOf } from '../../drivers/index.ts';
 import { dom0StateOf } from '../../facts/dom0.ts';
 import { userUnlessRoot } from '../../facts/machine.ts';
-import { assertLibvirtIsSafe } from '../../facts/xendomains.ts';
 import { type Channel, localChannel } from '../../hosts/channel.ts';
 import { disconnect, disconnectIfUnused, openSsh, proxyThrough, sharedConnection } from '../../hosts/ssh.ts';
 import { loginOf, readWhere, showWhere } from '../../labs/where.ts';
@@ -30,14 +29,13 @@ export const usersHosts: Place = {
       if (!found) return [];
       const [state, user] = found;
       if (user !== undefined) throw notRoot(user, labHost);
-      if (state !== 'no dom0') await assertLibvirtIsSafe(host);
-      return [hypervisorOf(state !== 'no dom0')];
+      return [state !== 'no dom0'];
     };
     const found = (await Promise.all(lab.hosts.map(read)).finally(() => hosts.close())).flat();
     // If no host answered, throw now, because all later reads would fail too.
     const [error] = silent.values();
     if (error && found.length === 0) throw error;
-    return { usersHosts: true, hypervisor: found[0], silent };
+    return { usersHosts: true, hypervisor: hypervisorOf(found[0] === true), hasDom0: found.includes(true), silent };
   },
   open(lab, session) {
     const hosts = new Map(lab.hosts.map((host) => [host.name, () => open(host, session)]));

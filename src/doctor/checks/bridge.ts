@@ -1,6 +1,6 @@
 import type { Reader } from '../../model/host.ts';
 import { parseSubnet, showSubnet } from '../../config/addresses.ts';
-import { DEFAULT_LAB, hostAddressIn, type LabOnHost, type Network } from '../../config/lab.ts';
+import { DEFAULT_LAB, hostAddressIn, type LabOnHost, libvirtUri, makesBridge, type Network } from '../../config/lab.ts';
 import { linesWith, valuesOf } from '../../config/line.ts';
 import { addressesIn, cardsWithAddress } from '../../facts/host-address.ts';
 import { chapterIds } from '../../../recipes/ids.ts';
@@ -34,16 +34,15 @@ export async function brokenBridge(host: Reader, lab: LabOnHost, network: Networ
   const hasAddress =
     wanted === undefined ? addresses.length > 0 || network !== lab.network : addresses.includes(wanted);
   if (hasBridge && hasAddress) return firewallCause;
-  const cure =
-    made && !lab.usersHosts
-      ? chaptersAgain('make the bridge again', chapterIds.beforeYouBegin)
-      : await otherBridge(host, lab, network);
+  const cure = makesBridge(lab, network)
+    ? chaptersAgain('make the bridge again', chapterIds.beforeYouBegin)
+    : await otherBridge(host, lab, network);
   if (hasBridge) {
     const says = `${bridge} has no address ${wanted ?? `in ${subnet}`}, so ${host.name} cannot call guests back`;
     return { name: 'bridge-without-address', says, cure };
   }
-  // `made` is set if lab.yaml names no bridge. But lab makes none on the hosts of the user.
-  const isNamed = !(made && lab.usersHosts);
+  // `made` is set if lab.yaml names no bridge. But lab makes none on a KVM host of the user.
+  const isNamed = !made || makesBridge(lab, network);
   const none = `lab.yaml names no bridge of ${host.name}, and lab makes none there`;
   return { name: 'bridge-missing', says: isNamed ? `${host.name} has no Linux bridge ${bridge}` : none, cure };
 }
@@ -61,7 +60,13 @@ async function otherBridge(host: Reader, lab: LabOnHost, network: Network): Prom
   });
   // Without a lab.yaml, lab uses the text of its default lab.
   const file = lab.source === DEFAULT_LAB[0] ? 'lab.yaml (lab init writes that file)' : 'lab.yaml';
+  if (lab.host.hasPrivateBridges) {
+    const linux = lines.length > 0 ? `name a Linux bridge in lab.yaml: ${lines.join(' or ')}` : 'lab cannot use Open vSwitch';
+    return { says: `${linux}; for a private bridge, remove network.bridge from lab.yaml, and type`, command: 'lab up' };
+  }
   if (lines.length > 0) return { says: `choose one with this line of ${file}`, command: lines.join('\n  or: ') };
-  const command = `virsh -c ${lab.host.libvirt} net-start default`;
+  if (lab.host.bridge !== undefined)
+    return { says: 'start the bridge of xend', command: '/etc/xen/scripts/network-bridge start', where: host.name };
+  const command = `virsh -c ${libvirtUri} net-start default`;
   return { says: `${host.name} has no bridge with an address; start that of libvirt`, command, where: host.name };
 }

@@ -26,6 +26,9 @@ const multicastKept = (lab: LabOnHost): Check =>
     ]);
     // Before Linux 2.6.34, bridges had no multicast snooping, and this file did not exist.
     if ((snooping ?? '0').trim() === '0') return holds(`${bridge} does not snoop`, 'multicast goes to every port');
+    // Each kernel that runs xl and systemd floods multicast while it hears no querier (br_multicast_querier_exists).
+    // If there is a querier, the host answers it.
+    if (lab.host.hasPrivateBridges) return holds(`${bridge} snoops`, 'without a querier, it floods multicast');
     if (querier === undefined) return unknown(`${bridge} snoops; lab cannot read whether it has a querier`);
     if (querier.trim() === '1') return holds(`${bridge} snoops and is a querier`, 'it keeps forwarding multicast');
     return broken(`${bridge} snoops and has no querier`, {

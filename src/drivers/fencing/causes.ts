@@ -61,7 +61,7 @@ export function causeOf(daemon: Daemon, lab: LabOnHost, attempt: Attempt): Cause
     name: 'another-host-answers',
     says: `another host on this network answered ${from.name}’s fencing request; ${lab.host.name} did not receive it`,
     cure: {
-      says: `look for a second ${daemon.name} on this network, or set another fencing.address in lab.yaml`,
+      says: `look for a second daemon for fence_xvm on this network, or set another fencing.address in lab.yaml`,
       command: 'lab fence-test',
     },
   };
@@ -88,7 +88,7 @@ function clientCause(daemon: Daemon, lab: LabOnHost, attempt: Attempt): Cause | 
   // Only a failure with the address that the host knows matters.
   if (new RegExp(`Unable to send packet to \\S+ via ${from.address.replaceAll('.', '\\.')}$`, 'm').test(output))
     return guestKeepsIn(lab, from.name);
-  if (isDenied({ output, code })) return deniedCause(from);
+  if (isDenied({ output, code })) return deniedCause(daemon, from);
   if (output.includes('TCP Exchange + Authentication done')) return noAnswer;
   // The daemon accepted the signed request, so the keys are equal and only the hash of the challenge can differ.
   if (/Issuing TCP challenge|Unknown response \(-1\)/.test(output) && !log.includes('Key mismatch'))
@@ -145,9 +145,9 @@ export const isDenied = ({ output, code }: Pick<Attempt, 'output' | 'code'>): bo
 
 export const configuredAgain = chaptersAgain('write its configuration again and restart it', chapterIds.fencingHost);
 
-export const deniedCause = ({ name }: Guest): Cause => ({
+export const deniedCause = (daemon: Daemon, { name }: Guest): Cause => ({
   name: 'denied-by-groups',
-  says: `fence_virtd refuses ${name}: groups{} in its configuration does not let ${name} fence the next guest`,
+  says: `${daemon.name} refuses ${name}: its configuration does not let ${name} fence the next guest`,
   cure: configuredAgain,
 });
 

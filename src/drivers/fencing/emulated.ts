@@ -3,7 +3,7 @@ import { keysAreEqual } from '../../doctor/checks/keys.ts';
 import { unitState } from '../../facts/unit-state.ts';
 import { markedScript, markLine } from '../../formats/seal.ts';
 import { parseSubnet, type Subnet, toAddress } from '../../config/addresses.ts';
-import type { Guest, Lab, LabOnHost } from '../../config/lab.ts';
+import { type Guest, type Lab, type LabOnHost, libvirtUri } from '../../config/lab.ts';
 import type { Mistake } from '../../config/mistakes.ts';
 import { hostPaths } from '../../config/paths.ts';
 import type { Spec } from '../../config/schema/index.ts';
@@ -141,7 +141,7 @@ Environment=HERE=${home(device, lab)}
 Environment=FAULTS=${faultsPath(device, lab)}
 Environment=KEY=${lab.fencing.key}
 Environment=BRIDGE=${lab.network.bridge}
-Environment=LIBVIRT_DEFAULT_URI=${lab.firstHost.libvirt}
+Environment=LIBVIRT_DEFAULT_URI=${libvirtUri}
 RuntimeDirectory=${unitOf(device, lab)}
 WorkingDirectory=%t/${unitOf(device, lab)}
 ExecStart=/bin/bash ${home(device, lab)}/start \

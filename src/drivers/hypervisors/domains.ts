@@ -4,19 +4,28 @@ import { type Guest, type Lab, type LabOnHost, onHost } from '../../config/lab.t
 import { cardsOf } from '../../config/networks.ts';
 import { command, wait } from '../../model/change.ts';
 import { Foreign, ifReachable } from '../../model/errors.ts';
-import type { Reader } from '../../model/host.ts';
+import type { Argv, Reader } from '../../model/host.ts';
 import type { Readers, Settle, Step } from '../../model/step.ts';
 import { alsoAdopted, foreign } from '../../steps/marks.ts';
 import { requirement, type Slot, step } from '../../steps/step.ts';
 import type { SystemDriver } from '../systems/system-driver.ts';
-import { type HypervisorDriver, isAlive, isShutOff, isStopped, savedToFile } from './hypervisor-driver.ts';
+import {
+  beingCreated,
+  type HypervisorDriver,
+  isAlive,
+  isShutOff,
+  isStopped,
+  savedToFile,
+} from './hypervisor-driver.ts';
 
-/** The operations that differ between xm and libvirt. */
-export interface DomainTool extends Pick<HypervisorDriver, 'argv' | 'stateOf' | 'freeMemory'> {
+/** The operations that differ between the toolstacks. */
+export interface DomainTool extends Pick<HypervisorDriver, 'argv' | 'stateOf' | 'freeMemory' | 'spareMemory'> {
   /** The lab whose mark the domain has. */
   ownerOf(host: Reader, guest: Pick<Guest, 'name' | 'domainFile'>): Promise<string | undefined>;
   /** @throws Foreign if another domain has a name, uuid or MAC of this lab */
   refuseOthers(host: Reader, lab: Lab): Promise<void>;
+  /** The command that reads why a start has failed. Missing if the start prints that itself. */
+  readonly logOfStart?: (guest: Guest) => Argv;
 }
 
 type Domains = DomainTool & Pick<HypervisorDriver, 'isRunning'>;
@@ -37,19 +46,22 @@ const bootSettles = (tool: Domains, lab: LabOnHost, guest: Guest, system: System
     return state === undefined ? `${guest.address} answers; no login yet` : `logged in; boot: ${state.says}`;
   },
   async diagnose(readers) {
-    const [{ saw, cause }, console, free] = await Promise.all([
+    const [{ saw, cause }, console, free, spare = 0, ofStart] = await Promise.all([
       guestsAnswer({ ...lab, guests: [guest] }, tool).run(readers),
       readers.host.read(['tail', '-n', '15', `${lab.host.consoles}/guest-${guest.name}.log`]),
-      // The other two answers help also if lab cannot read the memory.
+      // The other answers help also if lab cannot read the memory.
       tool.freeMemory(readers.host).catch(() => Number.NaN),
+      tool.spareMemory?.(readers.host).catch(() => Number.NaN),
+      tool.logOfStart && readers.host.read(tool.logOfStart(guest)),
     ]);
     return [
       saw,
       // A cure with chapters is `lab up`, which the hint above proposes anyway.
       ...(cause && !cause.cure.chapters ? [`${cause.says}; ${hintOf(cause.cure)}`] : []),
-      ...(free < guest.memoryMiB
+      ...(free + spare < guest.memoryMiB
         ? [`${lab.host.name} has ${free} MiB of memory free; ${guest.name} wants ${guest.memoryMiB}`]
         : []),
+      ...(ofStart?.code === 0 ? ['last lines of its start:', ...ofStart.stdout.trimEnd().split('\n')] : []),
       ...(console.code === 0 ? ['last lines of its console:', ...console.stdout.trimEnd().split('\n')] : []),
     ];
   },
@@ -69,6 +81,7 @@ function bootStep(tool: Domains, slot: Slot, lab: Lab, guest: Guest, system: Sys
         `continue it: virsh restore FILE; or start it without its memory: ${start.argv.join(' ')}`,
       );
     if (isStopped(state)) return [start];
+    if (state === beingCreated) return [wait(`${name} has not begun to run`, `wait until ${name} runs`)];
     if (state === 'paused') return [command(argv('resume', guest))];
     if (state === 'pmsuspended') return [command(argv('dompmwakeup', guest))];
     if (state === 'crashed') return [command(argv('destroy', guest)), start];
@@ -95,7 +108,8 @@ function stopStep(tool: DomainTool, ...[slot, lab, guest, options]: Parameters<H
     if (!isOwn && !options?.toAdopt) throw foreign(`a domain ${name}`, owner, name);
     const loss = (how: string) => (isOwn ? undefined : `what runs in ${name}: lab ${how}, and boots it again`);
     // A paused or crashed domain does not react to a shutdown.
-    if (state === 'paused' || state === 'crashed') return [command(powerOff, { destroys: loss('cuts its power') })];
+    if (state === 'paused' || state === 'crashed' || state === beingCreated)
+      return [command(powerOff, { destroys: loss('cuts its power') })];
     return [
       ...(state === 'pmsuspended' ? [command(argv('dompmwakeup', guest))] : []),
       // virsh waits for ever if QEMU itself is frozen.
@@ -104,7 +118,7 @@ function stopStep(tool: DomainTool, ...[slot, lab, guest, options]: Parameters<H
   });
 }
 
-/** The parts of a driver that xm and libvirt have in common. */
+/** The parts of a driver that all toolstacks have in common. */
 export function domainsBy(tool: DomainTool) {
   const { argv, stateOf } = tool;
   const isRunning: HypervisorDriver['isRunning'] = async ({ on }, guest) =>
@@ -151,8 +165,9 @@ export interface Identity {
  */
 export function refuseClash(lab: Lab, { name, uuid, macs }: Identity, owner: string | undefined, shown = name): void {
   const hasMac = ({ mac }: { mac: string }) => macs.some((other) => other.toLowerCase() === mac.toLowerCase());
+  const isItsUuid = (guest: Guest) => guest.uuid.toLowerCase() === uuid?.toLowerCase();
   const guest = lab.guests.find((guest) =>
-    guest.name === name ? !lab.adopt?.includes(name) : guest.uuid === uuid || cardsOf(lab, guest).some(hasMac),
+    guest.name === name ? !lab.adopt?.includes(name) : isItsUuid(guest) || cardsOf(lab, guest).some(hasMac),
   );
   if (!guest) return;
   const whose = owner === undefined ? "which is not this lab's" : `which belongs to the lab ${owner}`;
@@ -164,6 +179,6 @@ export function refuseClash(lab: Lab, { name, uuid, macs }: Identity, owner: str
       `${has} the name of a guest`,
       `${hint}; or take it over: lab up --adopt ${alsoAdopted(lab.adopt, name)}`,
     );
-  if (guest.uuid === uuid) throw new Foreign(`${has} the uuid of ${guest.name} (${guest.uuid})`, hint);
+  if (isItsUuid(guest)) throw new Foreign(`${has} the uuid of ${guest.name} (${guest.uuid})`, hint);
   throw new Foreign(`${has} the MAC of ${guest.name} (${cardsOf(lab, guest).find(hasMac)?.mac ?? guest.mac})`, hint);
 }

@@ -70,6 +70,10 @@ export interface HypervisorDriver {
   readonly sandbox?: 'box' | 'machine';
   /** The first key of a lab.yaml that this hypervisor does not support, as a path. Missing if it supports all. */
   lacks?(written: WrittenLab): readonly string[] | undefined;
+  /** Runs before each command, on a host that lab did not make. @throws LabError if lab must leave the host alone */
+  readonly assertHost?: (host: Reader) => Promise<void>;
+  /** Runs before a command that only reads a host of the user. @throws LabError if a read would start a daemon */
+  readonly assertReadable?: (host: Reader) => Promise<void>;
   /** Checks that the host can run guests with this hypervisor. */
   readonly ready: NamedHow;
   /** Packages on the host, by their names in Debian (steps/package-names.ts). */
@@ -78,6 +82,8 @@ export interface HypervisorDriver {
   tools(placed: Placed, names: readonly Package[], lab: Lab): Step;
   /** MiB that the host has left for guests. NaN if lab cannot tell yet. */
   freeMemory(host: Reader): Promise<number>;
+  /** MiB that the host gives up if the free memory is not enough. Missing if the host never shrinks. */
+  readonly spareMemory?: (host: Reader) => Promise<number>;
   /**
    * Whether the system of a running guest has finished its boot, without a login. Missing if only its console tells.
    */
@@ -86,8 +92,10 @@ export interface HypervisorDriver {
   readonly bootReport?: (host: Reader, guest: Guest) => Promise<BootReport>;
   /** What `lab doctor` checks of the host and its guests, in causal order. */
   checks(lab: LabOnHost): readonly Check[];
-  /** Makes a bridge on a host that lab made. Missing if the host must have a bridge. */
+  /** Makes the bridge of a network (see `makesBridge`). Missing if the host must have a bridge. */
   makeBridge?(slot: Slot, lab: LabOnHost, network: Network): Step;
+  /** Removes the bridges that lab made. Missing if it makes none on a host of the user. */
+  readonly removeBridges?: (host: Reader, lab: Lab) => Promise<readonly Change[]>;
   /** The driver for `hostCluster: pacemaker`. Missing if the hosts cannot be a cluster. */
   readonly clustered?: HypervisorDriver;
   /** A cluster of the hosts, which runs the guests. Missing if each guest stays on its host. */
@@ -201,7 +209,10 @@ export interface HypervisorDriver {
  */
 export const isShutOff = (state: string | undefined): boolean => state === undefined || state === 'shut off';
 
-/** The state after somebody has run `virsh save`. libvirt does not know where the file with the guest's memory is. */
+/** The state while `xl create` builds a domain. */
+export const beingCreated = 'being created';
+
+/** The state after `virsh save`, or after xendomains has saved a guest. A start would not restore its memory. */
 export const savedToFile = 'saved to a file';
 
 /**

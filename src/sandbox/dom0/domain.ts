@@ -2,21 +2,17 @@ import { dirname } from 'node:path';
 import { type Guest, guestsMemory, type Lab } from '../../config/lab.ts';
 import { boxAddress } from './image.ts';
 
-/** The memory of dom0, in MiB. */
+/** The memory that dom0 keeps, in MiB. It begins with all memory, and xl takes that of the guests from it. */
 const dom0Memory = 2048;
 
 const xenOptions =
-  `dom0_mem=${dom0Memory}M,max:${dom0Memory}M loglvl=warning ucode=no ` +
-  'spec-ctrl=no bootscrub=no smt=1 dom0_max_vcpus=2 com1=115200,8n1 console=com1';
+  'loglvl=warning ucode=no spec-ctrl=no bootscrub=no smt=1 dom0_max_vcpus=2 com1=115200,8n1 console=com1';
 const linuxOptions =
   'root=/dev/vda rw console=hvc0 net.ifnames=0 ' +
   'mitigations=off norandmaps cryptomgr.notests systemd.default_timeout_start_sec=900';
 
-/**
- * The memory of the virtual machine that runs Xen, in MiB: for dom0, 1 GiB for Xen itself,
- * and at least 2 GiB for the guests.
- */
-export const machineMemory = (lab: Lab): number => dom0Memory + 1024 + Math.max(2048, guestsMemory(lab));
+/** The memory of the virtual machine that runs Xen, in MiB: for dom0, and at least 2 GiB for the guests. */
+export const machineMemory = (lab: Lab): number => dom0Memory + Math.max(2048, guestsMemory(lab));
 
 /**
  * The virtual machine in which Xen and dom0 run (libvirt, Domain XML format).

@@ -6,8 +6,10 @@ import { buildImage, ext4Of, imageKey } from '../../steps/system-image.ts';
 import { type Build, imageName } from '../cached-image.ts';
 import { withOwnMounts } from '../namespaces.ts';
 
-/** The packages of dom0, except those for the hypervisor. */
+/** The packages of dom0, besides those that the recipes need. */
 const basics = [
+  'xen-system-amd64',
+  'qemu-system-xen',
   'systemd-sysv',
   'udev',
   'dbus',
@@ -52,7 +54,7 @@ const exchange = 'KexAlgorithms curve25519-sha256';
 
 const sshd = `PasswordAuthentication no\nUsePAM no\nHostKey ${dom0Key}\n${exchange}\n`;
 
-/** Describes dom0 with Xen, libvirt and fence_virtd. This image is the same for every lab. */
+/** Describes dom0. Xen has Debian's defaults, so xendomains is enabled. This image is the same for every lab. */
 export function dom0Image(packages: readonly string[], archive: Archive): DebianImage {
   return {
     suite: 'bookworm',
@@ -67,7 +69,7 @@ export function dom0Image(packages: readonly string[], archive: Archive): Debian
       { path: '/etc/ssh/sshd_config.d/cluster-lab.conf', mode: 0o644, text: sshd },
       { path: '/etc/ssh/ssh_config.d/cluster-lab.conf', mode: 0o644, text: `${exchange}\n` },
     ],
-    disable: ['libvirt-guests.service', 'fence_virtd.service', 'xendomains.service'],
+    disable: [],
     enable: [],
     // Do not record logins and boots in utmp, because nobody reads it in dom0.
     mask: ['systemd-update-utmp.service', 'systemd-update-utmp-runlevel.service'],

@@ -1,6 +1,6 @@
 import { dirname, join } from 'node:path';
 import { guestAlive } from '../../hosts/ssh.ts';
-import { addressOfMadeHost, type Lab, onHost } from '../../config/lab.ts';
+import type { Lab } from '../../config/lab.ts';
 import { certain } from '../../model/certain.ts';
 import { command, described, file, textOf, wait } from '../../model/change.ts';
 import { NotYet } from '../../model/errors.ts';
@@ -96,21 +96,12 @@ export function dom0Steps(lab: Lab, outer: Lab, after: readonly Node[]): readonl
 
 /** The files that dom0 needs for this lab. All labs share an image of dom0 without them. */
 function filesOf(lab: Lab): readonly GuestFile[] {
-  const { bridge } = lab.network;
   // On a busy machine without KVM, dom0 may need longer than systemd's 90 s to find its disk.
   const options = 'rw,noatime,X-mount.mkdir,x-systemd.device-timeout=900';
   const fstab = `/dev/vda / ext4 rw,noatime 0 1\n/dev/vdb ${dirname(lab.image.path)} ext4 ${options} 0 0\n`;
-  // Without a querier, a bridge with snooping forgets its multicast listeners. So this bridge has no snooping.
-  const stanza = `auto ${bridge}
-iface ${bridge} inet static
-	address ${addressOfMadeHost(onHost(lab))}/${lab.network.prefix}
-	pre-up ip link add name ${bridge} type bridge forward_delay 0 mcast_snooping 0
-	post-down ip link delete ${bridge}
-`;
   return [
     { path: '/etc/hostname', mode: 0o644, text: `${lab.name.toLowerCase().replaceAll('_', '-')}-dom0\n` },
     { path: '/etc/fstab', mode: 0o644, text: fstab },
-    { path: '/etc/network/interfaces.d/bridge', mode: 0o644, text: stanza },
     { path: dom0Key, mode: 0o600, from: dom0Key },
     { path: '/root/.ssh/authorized_keys', mode: 0o600, from: `${dom0Key}.pub` },
   ];

@@ -10,7 +10,10 @@ import type { Argv, Ran, Reader } from '../../../src/model/host.ts';
 import { eventsAtBegin, eventsIn, sayEvent } from '../../../src/report/events.ts';
 
 const labWith = (cluster: string) =>
-  readLab(`guests: { e1: {}, e2: {}, e3: {}, client: { cluster: false } }\ncluster: { ${cluster} }`, 'lab.yaml');
+  readLab(
+    `hypervisor: kvm\nguests: { e1: {}, e2: {}, e3: {}, client: { cluster: false } }\ncluster: { ${cluster} }`,
+    'lab.yaml',
+  );
 const lab = labWith('stack: none, health: health.sh, units: [etcd.service, proxy]');
 const { cluster } = driversFor(lab);
 const service = certain(cluster.service, 'the service');

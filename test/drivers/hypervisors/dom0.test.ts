@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { xenDriver } from '../../../src/drivers/hypervisors/xen.ts';
+import { dom0Ready } from '../../../src/drivers/hypervisors/xen/dom0.ts';
 import { dom0StateIn } from '../../../src/facts/dom0.ts';
 import { sayChange } from '../../../src/model/change.ts';
 import type { Reader } from '../../../src/model/host.ts';
@@ -23,7 +23,7 @@ test.each([
 async function changesOn(files: Readonly<Record<string, string>>) {
   const read = async (path: string) => (path in files ? Buffer.from(files[path] ?? '') : undefined);
   const host = { name: 'dom0', readFile: read, stat: read } as unknown as Reader;
-  const step = xenDriver('xl').ready.how(slotOn('dom0'));
+  const step = dom0Ready(slotOn('dom0'));
   return (await step.missing({ host, on: () => host })).map(sayChange);
 }
 

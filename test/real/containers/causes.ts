@@ -31,12 +31,8 @@ const { key, port } = fencing;
 const [first, second] = guests;
 if (!first || !second) throw new Error(`${file} has ${guests.length} guests: two are needed`);
 const conf = '/etc/fence_virt.conf';
-const { libvirt: uri } = spec.firstHost;
-const isXen = uri.startsWith('xen');
 /** The host's network card that leads to other networks. */
-const outside = isXen ? 'eth0' : 'tap0';
-/** The network card of the second guest on the host. */
-const card = `$(${virsh} domiflist ${second.name} | awk '/bridge|network/ { print $1 }')`;
+const outside = 'tap0';
 /** Where a file is kept meanwhile. */
 const aside = (path: string) => `${path}.labtest`;
 const back = (path: string) => `[ ! -e ${aside(path)} ] || mv ${aside(path)} ${path}`;
@@ -88,7 +84,7 @@ const ruleInGuest = (rule: string, hook?: string) => async () => {
 const ruleFromGuest = guest(`[ ! -e /opt/labtest ] || { ${nftBack}; rm -r /opt/labtest /usr/sbin/nft; }`);
 
 const libvirtUnits = 'libvirtd.socket libvirtd-ro.socket libvirtd-admin.socket libvirtd.service';
-const driver = `/usr/lib/x86_64-linux-gnu/libvirt/connection-driver/libvirt_driver_${isXen ? 'libxl' : 'qemu'}.so`;
+const driver = '/usr/lib/x86_64-linux-gnu/libvirt/connection-driver/libvirt_driver_qemu.so';
 const routeBack = `ip route replace ${subnet} dev ${bridge} proto kernel scope link src ${hostAddress}`;
 
 /** lab.yaml with a typing error in a guest's uuid. */
@@ -107,14 +103,6 @@ function mistype(): void {
  * Drops fencing requests with tc(8).
  * Only for Xen: a box uses the kernel of this machine, and some kernels lack tc's flower filter.
  */
-const lostOnTheWay: Provocation = {
-  cause: 'request-lost',
-  by: 'a filter of tc(8) between a guest and the bridge',
-  provoke: dom0(`card=${card} && tc qdisc add dev $card clsact && tc filter add dev $card ingress ${lost('udp')}`),
-  heals: 'undo',
-  undo: dom0(`tc qdisc del dev ${card} clsact 2>&1 || true`),
-};
-
 /** The cluster runs throughout, and nobody notices. */
 export const whileItRuns: readonly Provocation[] = [
   {
@@ -290,14 +278,14 @@ export const whileItRuns: readonly Provocation[] = [
   {
     cause: 'wrong-uri',
     by: 'the URI of another hypervisor',
-    provoke: configured(`s,uri = "${uri}",uri = "${isXen ? 'qemu' : 'test'}:///${isXen ? 'system' : 'default'}",`),
+    provoke: configured('s,uri = "qemu:///system",uri = "test:///default",'),
     heals: 'fix',
     undo: confBack,
   },
   {
     cause: 'wrong-uri',
     by: 'a URI that nobody answers',
-    provoke: configured(`s,uri = "${uri}",uri = "lxc:///system",`, givenUp),
+    provoke: configured('s,uri = "qemu:///system",uri = "lxc:///system",', givenUp),
     heals: 'fix',
     undo: confBack,
   },
@@ -390,7 +378,6 @@ export const whileItRuns: readonly Provocation[] = [
     heals: 'undo',
     undo: guest(back(key)),
   },
-  ...(isXen ? [lostOnTheWay] : []),
 ];
 
 const up = ['up', '--file', file, '--host', 'sandbox'];
@@ -398,22 +385,6 @@ async function whole(args: readonly string[] = up): Promise<void> {
   const { code, stdout, stderr } = await lab(args);
   if (code !== 0) throw new Error(`lab ${args[0]}: exit code ${code}: ${stdout.slice(-2000)}${stderr.slice(-2000)}`);
 }
-
-const madeByXl: Provocation = {
-  cause: 'made-by-xl',
-  by: 'xl create, while its domain in libvirt is off',
-  async provoke() {
-    await whole(['down', '--file', file, '--host', 'sandbox']);
-    // Paused: it is there, and writes nothing.
-    const own = `/run/${first.name}.cfg`;
-    await onHost(`${virsh} domxml-to-native xen-xl --domain ${first.name} > ${own} && xl create -p ${own}`);
-  },
-  heals: 'undo',
-  async undo() {
-    await onHost(`${virsh} list --name | grep -qx ${first.name} || xl destroy ${first.name} 2>&1 || true`);
-    await whole();
-  },
-};
 
 /**
  * Whoever lost its address in a running cluster would be fenced: so the cluster is stopped there first,
@@ -439,5 +410,4 @@ export const withoutCluster: readonly Provocation[] = [
       await whole();
     },
   },
-  ...(isXen ? [madeByXl] : []),
 ];

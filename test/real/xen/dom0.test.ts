@@ -1,115 +1,126 @@
-import { rmSync } from 'node:fs';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { withDom0 } from './dom0.ts';
-import {
-  directory,
-  expectDone,
-  expectNothingToDo,
-  file,
-  hostTree,
-  inGuest,
-  lab,
-  onHost,
-  spec,
-  told,
-  virsh,
-} from '../lab.ts';
+import { readFileSync, rmSync } from 'node:fs';
+import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { isFullSoak } from '../../soak.ts';
+import { directory, expectDone, file, hostTree, lab, onHost, told } from '../lab.ts';
+import { expectMailUndisturbed, history, liveInDom0, login, typed } from './lived-in.ts';
 
 vi.hoisted(() => {
   process.env.LAB_REAL_HYPERVISOR = 'xen';
 });
 
-/** Starts a guest that is not lab's. It stays paused, so that it takes no processor time. */
-const startMail = `xl create -p /dev/null 'name="mail"' memory=128 'kernel="/boot/vmlinuz"'`;
+/** Each guest of Xen needs minutes to boot. So only the full soak has the default lab, which needs no lab.yaml. */
+const smallLab = '{ guests: [molly], cluster: { stack: none } }';
+const victim = isFullSoak ? 'frederick' : 'molly';
 
-/** Prints the id of that guest if it exists, and the states of xendomains and libvirtd. */
-const stateOfXl = 'xl domid mail; systemctl is-active xendomains libvirtd || true';
+/** Runs a script in molly with ssh, which starts much faster on this dom0 than lab does. */
+const inMolly = (script: string) =>
+  onHost(
+    'cd /var/lib/cluster-lab/lolcats && ' +
+      `ssh -i login_ed25519 -o UserKnownHostsFile=known_hosts 192.168.77.11 '${script}' 2>&1 < /dev/null`,
+  );
 
-// Each test continues where the one before ended. box.test.ts has the details of a lab's life.
-describe('a real Xen dom0', () => {
+/** Reads a block that is in no cache of the guest. */
+const readsDisk = 'timeout 120 dd if=/dev/xvda of=/dev/null bs=4k count=1 iflag=direct';
+
+// Each test continues where the one before ended.
+describe('lab on a real dom0 that has xl, and a guest of somebody else', () => {
   let untouched: readonly string[];
+  const stateOfDom0 = async () => [
+    // lab keeps its journal and its reports in the home of the user.
+    ...(await hostTree()).filter((line) => !/\/root\/(\.local|\.cache|lab-report)/.test(line)),
+    ...(await onHost('sha256sum /var/lib/dpkg/status; systemctl list-units --failed --no-legend')).split('\n'),
+  ];
 
   beforeAll(async () => {
     expectDone(await lab(['sandbox', 'up', '--file', file]));
-    expect(await onHost('cat /proc/xen/capabilities')).toContain('control_d');
+    await liveInDom0();
+    if (!isFullSoak) await onHost(`echo '${smallLab}' > /root/lab.yaml`);
+    expect(await onHost('xl info; which virsh || true')).not.toMatch(/dom0_mem|virsh/);
+    untouched = await stateOfDom0();
   });
+  afterEach(expectMailUndisturbed);
   afterAll(async () => {
     await lab(['sandbox', 'destroy', '--file', file]);
     rmSync(directory, { recursive: true, force: true });
   });
 
-  it('lab refuses while xendomains is active, and the guest of xl runs on', async () => {
-    await onHost(`systemctl start xendomains && ${startMail}`);
-    const before = await onHost(stateOfXl);
-    expect(before).toMatch(/^\d+\nactive\ninactive\n$/);
+  it('shows in the dry run that it makes a bridge, and that dom0 shrinks', async () => {
+    const run = await typed('lab up --dry-run');
 
-    // dom0-with-xl.test.ts goes through all commands.
-    const run = await lab(['up', '--yes', '--file', file, '--host', 'ssh://root@dom0'], withDom0());
-
-    expect(run.stderr).toContain('xendomains is active on dom0, and libvirtd is not');
-    expect(await onHost(stateOfXl)).toBe(before);
+    expectDone(run);
+    told('dry run', run);
+    expect(run.stdout).toContain('ip link add name lab-c0a84d00');
+    expect(run.stdout).toMatch(/dom0 will shrink by \d+ MiB/);
   });
 
-  it('lab has a reason for that: one virsh stops xendomains', async () => {
-    // xendomains would wait five minutes for a paused guest.
-    await onHost('xl destroy mail');
+  it('resumes after kill -9 while xl creates a guest, and proves fencing', async () => {
+    const killed = typed('exec lab up');
+    await onHost('until systemctl is-active lab-guest-molly | grep -q ^activ; do sleep 3; done');
+    await onHost(`systemctl kill --signal=KILL --kill-who=main ${login}`);
+    expect((await killed).code).not.toBe(0);
 
-    await onHost(`${virsh} list`);
-
-    await expect.poll(() => onHost(stateOfXl), { timeout: 300_000 }).toBe('inactive\nactive\n');
-  });
-
-  it('gets guests that pass the fencing test', async () => {
-    untouched = await hostTree();
-
-    const run = await lab(['up', '--yes', '--file', file]);
+    const run = await typed('lab up');
 
     expectDone(run);
     told('up', run);
-    const domains = await onHost('xl list');
-    for (const { name } of spec.guests) expect(domains).toContain(name);
-    await expectNothingToDo();
+    expect(run.stdout).toContain(`molly can fence ${victim}`);
+  });
+
+  it('has guests that read their disks after the logout, and after a restart of the fence daemon', async () => {
+    await onHost('systemctl restart lab-fence-lolcats');
+
+    expect(await inMolly(readsDisk)).toContain('1+0 records out');
+  });
+
+  it('lets no guest fence mail or Domain-0', async () => {
+    const answers = await inMolly('for name in mail Domain-0; do fence_xvm -o off -H $name -t 120; echo $?; done');
+
+    expect(answers).toBe('Permission denied\n3\nPermission denied\n3\n');
   });
 
   describe.runIf(isFullSoak)('with a cluster', () => {
-    it('is quorate without any fencing', async () => {
-      expect(await inGuest('molly', 'corosync-quorumtool -s')).toMatch(/Quorate:\s+Yes/);
-      expect(await inGuest('molly', "stonith_admin --history '*'")).toMatch(/0 events found/);
-    });
+    it('really fences a guest through Pacemaker, and brings it back', async () => {
+      const run = await typed('lab fence-test --real frederick --yes');
 
-    it('really fences a guest, and brings it back', async () => {
-      const run = await lab(['fence-test', '--file', file, '--real', 'frederick', '--yes']);
       expectDone(run);
       told('fence-test --real', run);
       expect(run.stdout).toContain('frederick was fenced, molly stayed quorate and wrote on');
     });
 
-    it('returns to a snapshot with the cluster quorate', async () => {
-      expectDone(await lab(['snapshot', 'save', 'clean', '--file', file]));
-      await inGuest('molly', 'echo later > /shared/later && sync');
-      const back = await lab(['snapshot', 'restore', 'clean', '--yes', '--file', file]);
-      expectDone(back);
-      told('snapshot restore', back);
-      expect(await inGuest('molly', 'ls /shared; corosync-quorumtool -s')).toMatch(/^(?!later)[^]*Quorate:\s+Yes/);
+    it('has one file system in both nodes, also in the guest that the daemon has started', async () => {
+      await onHost('systemctl restart lab-fence-lolcats');
+      await inMolly('echo molly > /shared/both');
+
+      expectDone(await typed(`lab ssh frederick -- '${readsDisk} && echo frederick >> /shared/both'`));
+
+      expect(await inMolly('cat /shared/both; findmnt -no FSTYPE /shared')).toBe('molly\nfrederick\ngfs2\n');
     });
   });
 
   it('cuts the power of a guest when a guest asks for it', async () => {
-    const victim = isFullSoak ? 'frederick' : 'molly';
+    await inMolly(`(sleep 5; fence_xvm -o off -H ${victim} -t 300) > /dev/null 2>&1 &`);
 
-    await inGuest('molly', `(sleep 5; fence_xvm -o off -H ${victim} -t 300) > /dev/null 2>&1 &`);
-
-    await expect.poll(() => onHost('xl list'), { timeout: 300_000, interval: 5000 }).not.toContain(victim);
+    const log = () => onHost('journalctl -u lab-fence-lolcats -o cat');
+    await expect.poll(log, { timeout: 300_000, interval: 5000 }).toContain(`Answer to off for ${victim}: off`);
+    expect(await onHost('xl list')).not.toContain(victim);
   });
 
-  it('removes everything that it made from a dom0 that it did not make', async () => {
-    expectDone(await lab(['destroy', '--yes', '--file', file, '--host', 'ssh://root@dom0'], withDom0()));
-    expect(await onHost(`${virsh} list --all --name`)).not.toMatch(/molly|frederick/);
-    const left = await hostTree();
+  it('leaves packages, units, files, links and firewall as they were', async () => {
+    const run = await typed('lab destroy --yes');
+
+    expectDone(run);
+    told('destroy', run);
+    const left = await stateOfDom0();
     expect({
       more: left.filter((line) => !untouched.includes(line)),
       less: untouched.filter((line) => !left.includes(line)),
     }).toEqual({ more: [], less: [] });
+  });
+
+  it.runIf(isFullSoak)('has typed each command of the guide', () => {
+    const shown = readFileSync('docs/guides/dom0.md', 'utf8').match(/(?<=^\$ ).*/gm) ?? [];
+
+    expect(shown.length).toBeGreaterThan(0);
+    expect(history).toEqual(expect.arrayContaining(shown));
   });
 });

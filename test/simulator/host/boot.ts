@@ -12,15 +12,24 @@ import type { World } from './world.ts';
 const totalMemory = 8192;
 const taken = 3072 + 230;
 
+/** MiB: the available memory of a dom0 that has not shrunk, and the least that it needs. */
+const [ofDom0, leastOfDom0] = [2600, 128];
+
+/** Negative if dom0 has shrunk. */
 export function freeMemory({ state, trouble }: World): number {
   const guests = Object.values(state.running).map(({ domain }) => domain.maxMemoryKiB / 1024 + 2);
   return Math.floor(guests.reduce((free, memory) => free - memory, trouble.memory ?? totalMemory - taken));
 }
 
 /** /proc/meminfo, with the line that lab reads. */
-export const procMeminfo = (world: World) => `MemAvailable:   ${freeMemory(world) * 1024} kB\n`;
+export function procMeminfo(world: World): string {
+  const available = world.isXen ? ofDom0 + Math.min(0, freeMemory(world)) : freeMemory(world);
+  return `MemAvailable:   ${available * 1024} kB\n`;
+}
 
-/** Why libxl or QEMU cannot create a domain; undefined if it can. libvirt hides the reason of libxl. */
+const balloons = ({ isXen, trouble, dom0 }: World) => isXen && !trouble.fixedDom0 && !isRedHat(dom0.tree);
+
+/** Why libxl or QEMU cannot create a domain; undefined if it can. */
 export function cannotStart(world: World, xml: string): string | undefined {
   const { name, hardware, maxMemoryKiB, bootloader, bootFiles, vcpus } = readDomain(xml);
   const { disks, cards } = hardware;
@@ -31,7 +40,8 @@ export function cannotStart(world: World, xml: string): string | undefined {
   const absent = disks.find((disk) => !tree.has(disk));
   if (absent !== undefined)
     return says(`failed to stat: ${absent}: ${noFile}`, `Cannot access storage file '${absent}': ${noFile}`);
-  if (maxMemoryKiB / 1024 > freeMemory(world) || world.trouble.guests?.[name] === 'no-memory')
+  const room = freeMemory(world) + (balloons(world) ? ofDom0 - leastOfDom0 : 0);
+  if (maxMemoryKiB / 1024 > room || world.trouble.guests?.[name] === 'no-memory')
     return says('failed to free memory for the domain', "cannot set up guest memory 'pc.ram': Cannot allocate memory");
   if (vcpus < 1) return 'no vcpus';
   const bridge = cards.find((card) => !tree.has(`/sys/class/net/${card.bridge}/bridge`))?.bridge;
@@ -112,6 +122,6 @@ export function boot(world: World, name: string, at = Date.now()): void {
   const panic = '[    1.204411] Kernel panic - not syncing: VFS: Unable to mount root fs on unknown-block(202,0)\n';
   const console = loading + (trouble === 'panics' ? panic : trouble === 'never-boots' ? '' : login);
   const log = running.domain.consoleLog ?? `/var/log/xen/console/guest-${name}.log`;
-  world.dom0.tree.write(log, console, 0o640);
-  logEntry(world, 'dom0', 'libvirtd', 'libvirtd[812]', `Domain ${name} started`);
+  if (world.changing) world.dom0.tree.write(log, console, 0o640);
+  if (!world.isXen) logEntry(world, 'dom0', 'libvirtd', 'libvirtd[812]', `Domain ${name} started`);
 }

@@ -75,7 +75,7 @@ export function readDomain(xml: string): Domain {
 
 /**
  * The XML of `virsh dumpxml` after `virsh define`. libvirt converts memory to KiB, and adds missing elements and
- * devices. Measured on libvirt 9.0 with a paravirtualized guest of Xen, and a guest of QEMU.
+ * devices. Measured on libvirt 9.0 with a guest of QEMU.
  * @throws Error like readDomain
  */
 export function asLibvirtKeepsIt(xml: string): string {
@@ -92,7 +92,6 @@ export function asLibvirtKeepsIt(xml: string): string {
     parent.children.splice(at < 0 ? parent.children.length : at, 0, child);
     return child;
   };
-  const isXen = root.attributes.type === 'xen';
   if (children(root, 'currentMemory').length === 0) make(root, 'currentMemory', {}, children(root, 'vcpu')[0]);
   for (const name of ['memory', 'currentMemory']) {
     const element = children(root, name)[0];
@@ -109,14 +108,12 @@ export function asLibvirtKeepsIt(xml: string): string {
     const tail = randomBytes(3).toString('hex').match(/../g)?.join(':');
     if (children(card, 'mac').length === 0) make(card, 'mac', { address: `00:16:3e:${tail}` }, children(card)[0]);
   }
-  const controller: Record<string, string> = isXen
-    ? { type: 'xenbus', index: '0' }
-    : { type: 'pci', index: '0', model: 'pci-root' };
+  const controller = { type: 'pci', index: '0', model: 'pci-root' };
   if (!children(devices, 'controller').some(({ attributes }) => attributes.type === controller.type))
     make(devices, 'controller', controller, children(devices, 'interface')[0]);
   if (children(devices, 'input').length === 0)
-    for (const type of ['mouse', 'keyboard']) make(devices, 'input', { type, bus: isXen ? 'xen' : 'ps2' });
-  if (children(devices, 'memballoon').length === 0) make(devices, 'memballoon', { model: isXen ? 'xen' : 'virtio' });
+    for (const type of ['mouse', 'keyboard']) make(devices, 'input', { type, bus: 'ps2' });
+  if (children(devices, 'memballoon').length === 0) make(devices, 'memballoon', { model: 'virtio' });
   return `${print(root, '')}\n`;
 }
 

@@ -1,7 +1,8 @@
 import { sha256 } from './bytes.ts';
 import { cardsOf } from './guests.ts';
 import { logEntry } from './journal.ts';
-import { fence, libvirtDomains } from './libvirt.ts';
+import { fence } from './fence.ts';
+import { libvirtDomains } from './libvirt.ts';
 import { addressesOf } from './net.ts';
 import { answerXvmd } from './red-hat/xvmd-requests.ts';
 import { tell } from './red-hat/xvmd.ts';
@@ -65,7 +66,9 @@ export function request(world: World, machine: Machine, asked: Request): Answer 
   log('Plain TCP request');
   log(`${line} src ${from} target ${domain}`);
   const may = (...as: readonly string[]) => mayFence(listener, from, as);
-  return perform(world, { operation, target: domain, may }, log);
+  const runs = (name: string) => world.state.running[name] !== undefined;
+  const domains = listener.guests?.map((guest) => ({ ...guest, running: runs(guest.name) })) ?? libvirtDomains(world);
+  return perform(world, { operation, target: domain, may, domains }, log);
 }
 
 /** The daemon that receives a request. It must run, and listen where the machine's packets arrive. */
@@ -112,14 +115,15 @@ const mayFence = ({ groups }: FenceListener, from: string, domain: readonly stri
 interface Wanted {
   readonly operation: string;
   readonly target: string;
+  /** The domains that the daemon knows. */
+  readonly domains: ReturnType<typeof libvirtDomains>;
   /** Whether the client may fence the domain with one of these names. */
   readonly may: (...as: readonly string[]) => boolean;
 }
 
-/** Executes a request through libvirt, as fence_virtd does. libvirt does not know domains that `xl create` made. */
-function perform(world: World, { operation, target, may }: Wanted, log: (text: string) => void): Answer {
+/** Executes a request as fence_virtd and lab's own daemon do. */
+function perform(world: World, { operation, target, may, domains }: Wanted, log: (text: string) => void): Answer {
   if (operation === 'monitor') return { lines: [], code: 0 };
-  const domains = libvirtDomains(world);
   const found = domains.find(({ name, uuid }) => name === target || uuid === target);
   const failed = { lines: ['Operation failed'], code: 1 };
   if (operation === 'list') {
@@ -140,6 +144,6 @@ function perform(world: World, { operation, target, may }: Wanted, log: (text: s
   // fence_virtd reports an unknown domain as off.
   if (operation === 'status')
     return found?.running ? { lines: ['Status: ON'], code: 0 } : { lines: ['Status: OFF'], code: 2 };
-  if (!found || found.name === 'Domain-0') return failed;
+  if (!found) return failed;
   return fence(world, found.name, operation) ? { lines: [], code: 0 } : failed;
 }

@@ -140,4 +140,14 @@ const ln: Handler = ({ world, machine: { name, tree }, args }) => {
   return ok();
 };
 
-export const files: Readonly<Record<string, Handler>> = { chmod, install, ln, mkdir, mv, rm, rmdir, touch };
+/** sed(1) with `-i s/TEXT/TEXT/ FILE`. */
+const sed: Handler = ({ machine: { tree }, args: [flag, script = '', path = ''] }) => {
+  const [, from, to = ''] = /^s\/([\w"]+)\/([\w"]+)\/$/.exec(script) ?? [];
+  if (flag !== '-i' || from === undefined) throw new BadUsage('only -i s/TEXT/TEXT/ is simulated');
+  const text = tree.text(path);
+  if (text === undefined) return fail(2, `sed: can't read ${path}: No such file or directory`);
+  tree.write(path, text.replaceAll(from, to), (tree.stat(path)?.mode ?? 0) & 0o777);
+  return ok();
+};
+
+export const files: Readonly<Record<string, Handler>> = { sed, chmod, install, ln, mkdir, mv, rm, rmdir, touch };

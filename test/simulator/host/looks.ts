@@ -92,6 +92,11 @@ const ls: Handler = ({ machine: { tree }, args }) => {
   );
 };
 
+const readlink: Handler = ({ machine: { tree }, args: [flag, path = ''] }) => {
+  if (flag !== '-m') throw new BadUsage('only -m is simulated');
+  return ok(`${tree.resolved(path)}\n`);
+};
+
 const id: Handler = ({ args }) => {
   const options = getopt(args, ['-u', '-n']);
   if (options.has('-u')) return ok(options.has('-n') ? 'root\n' : '0\n');
@@ -159,6 +164,7 @@ export const looks: Readonly<Record<string, Handler>> = {
   grep,
   id,
   ls,
+  readlink,
   sha256sum,
   stat,
   tail,

@@ -3,7 +3,7 @@ import { BadUsage, type Call, fail, getopt, type Handler, ok } from './call.ts';
 import type { Card } from './domain-xml.ts';
 import { bootLayer, cardsOf, guestsOf } from './guests.ts';
 import { addressFor } from './red-hat/ifcfg.ts';
-import { networksOf } from './networks.ts';
+import { addBridge, addressFile, bridgeDirectory, networksOf } from './networks.ts';
 import { isRedHat, releaseOf } from './red-hat/release.ts';
 import { hostKeyOf, keyTypesOf } from './ssh-keys.ts';
 import type { Machine, World } from './world.ts';
@@ -23,7 +23,8 @@ function interfacesOf(machine: Machine): readonly Card[] {
     bridge: machine.tree.has(`${directory}/${device}/bridge`) ? device : '',
     address: isRedHat(machine.tree)
       ? addressFor(machine.tree, device, '')
-      : (networks.find(({ bridge }) => bridge === device)?.address ??
+      : ((machine.tree.text(addressFile(device)) || undefined) ??
+        networks.find(({ bridge }) => bridge === device)?.address ??
         new RegExp(`^iface ${device} inet static\\n(?:\\s.*\\n)*?\\s+address (\\S+)`, 'm').exec(configuration)?.[1]),
   }));
 }
@@ -41,12 +42,14 @@ export function guestAt(world: World, address: string): Machine | undefined {
 }
 
 /**
- * ip(8): `[-o] [-4] address show [dev X]`, `-4 route show table all`, and `link set dev X type bridge mcast_querier 1`.
+ * ip(8): the commands of `changeBridge`, `link set dev X up`,
+ * `[-o] [-4] address show [dev X]`, `-4 route show table all`, and `link set dev X type bridge mcast_querier 1`.
  */
 const ip: Handler = (call) => {
   const { machine, args } = call;
   const [object, verb, ...rest] = args.filter((arg) => !arg.startsWith('-'));
   if (object === 'link' && verb === 'set') return setLink(call, rest);
+  if (verb === 'add' || verb === 'delete') return changeBridge(call);
   // Nobody else has an address of a guest.
   if (object === 'neigh' && verb === 'show') return ok();
   if (args.join(' ') === '-4 route show table all') return ok(routesOf(machine));
@@ -83,8 +86,30 @@ function routesOf(machine: Machine): string {
   return lines.join('');
 }
 
+/** `link add name X address MAC type bridge`, `address add ADDRESS dev X` and `link delete dev X`. */
+function changeBridge({ machine: { tree }, args }: Call) {
+  const line = args.join(' ');
+  const made = /^link add name (\S+) address \S+ type bridge$/.exec(line)?.[1];
+  if (made !== undefined) {
+    if (tree.has(bridgeDirectory(made))) return fail(2, 'RTNETLINK answers: File exists');
+    tree.write(addressFile(made), '');
+    addBridge(tree, made, false);
+    return ok();
+  }
+  const [, address, device] = /^(?:address add (\S+)|link delete) dev (\S+)$/.exec(line) ?? [];
+  if (device === undefined) throw new BadUsage(`ip ${line} is not simulated`);
+  if (!tree.has(bridgeDirectory(device))) return fail(1, `Cannot find device "${device}"`);
+  if (address === undefined) tree.remove(bridgeDirectory(device));
+  else tree.write(addressFile(device), address);
+  return ok();
+}
+
 function setLink({ machine }: Call, words: readonly string[]) {
   const [dev, device = '', type, bridge, option = '', value = ''] = words;
+  if (words.join(' ') === `dev ${device} up` && machine.tree.has(bridgeDirectory(device))) {
+    machine.tree.write(`${bridgeDirectory(device)}/flags`, '0x1003\n');
+    return ok();
+  }
   if (dev !== 'dev' || type !== 'type' || bridge !== 'bridge' || !/^mcast_(querier|snooping)$/.test(option))
     throw new BadUsage(`ip link set ${words.join(' ')} is not simulated`);
   const directory = `/sys/class/net/${device}/bridge`;

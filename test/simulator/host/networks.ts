@@ -25,6 +25,8 @@ function readNetwork(xml: string): Network {
 
 export const networkFile = (name: string) => `${directory}/${name}.xml`;
 export const autostartLink = (name: string) => `${directory}/autostart/${name}.xml`;
+/** The address that ip(8) gave a bridge. The file exists as long as the bridge, if ip(8) has made it. */
+export const addressFile = (name: string) => `${bridgeDirectory(name)}/ip-address`;
 export const bridgeDirectory = (name: string) => `/sys/class/net/${name}`;
 
 export function networksOf(tree: Tree): readonly Network[] {
@@ -40,7 +42,8 @@ export function defineNetwork(tree: Tree, xml: string): Network {
 }
 
 /** Makes a bridge. By default, Linux snoops multicast on it, but has no querier. */
-export function addBridge(tree: Tree, name: string): void {
+export function addBridge(tree: Tree, name: string, isUp = true): void {
+  tree.write(`${bridgeDirectory(name)}/flags`, isUp ? '0x1003\n' : '0x1002\n');
   tree.write(`${bridgeDirectory(name)}/address`, '5e:1c:0a:0e:00:01\n');
   tree.write(`${bridgeDirectory(name)}/bridge/multicast_snooping`, '1\n');
   tree.write(`${bridgeDirectory(name)}/bridge/multicast_querier`, '0\n');

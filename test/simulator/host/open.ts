@@ -18,13 +18,12 @@ export async function openSimulated(directory: string, lab: Lab, observe?: Obser
 
 /** The fresh host that a lab needs. */
 export function hostOf(lab: Lab): SeedOptions {
-  const { made, bridge } = lab.network;
+  const { made, bridge, prefix } = lab.network;
   const hostname = lab.dom0Cluster === 'none' ? undefined : lab.dom0Cluster.node;
   return {
-    ...(!made && { bridge }),
+    ...(!made && { bridge, address: `${addressOfMadeHost(onHost(lab))}/${prefix}` }),
     ...(lab.hypervisor === 'kvm' && { kvm: true }),
     ...(lab.toolstack === 'xm' && { era: 'red-hat' }),
     ...(hostname !== undefined && { hostname }),
-    address: addressOfMadeHost(onHost(lab)),
   };
 }

@@ -2,7 +2,7 @@ import { fail, getopt, type Handler, ok } from './call.ts';
 import { isSection } from './cib.ts';
 import { clusterOf, deviceFor, tellFenced } from './cluster.ts';
 import { monitorText, monitorXml } from './crm-mon.ts';
-import { fence } from './libvirt.ts';
+import { fence } from './fence.ts';
 
 /** The tools of pacemaker 2.1.5. Their messages while pacemaker is stopped were measured on a real guest. */
 

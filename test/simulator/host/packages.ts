@@ -91,7 +91,7 @@ const known = new Set([
   'gfs2-utils',
   'initramfs-tools',
   'kmod',
-  'libvirt-daemon-driver-xen',
+  'python3',
   'tiny-initramfs',
   'xz-utils',
   'acpid',

@@ -1,3 +1,4 @@
+import { addressFile, bridgeDirectory } from './networks.ts';
 import { bootRedHat } from './red-hat/boot.ts';
 import { isRedHat } from './red-hat/release.ts';
 import { startEnabled } from './units.ts';
@@ -16,6 +17,8 @@ export function rebootDom0(options: SimulatedOptions): void {
   const { services, loaded } = dom0.state;
   for (const unit of Object.keys(services)) delete services[unit];
   for (const unit of Object.keys(loaded)) delete loaded[unit];
+  for (const device of dom0.tree.list('/sys/class/net') ?? [])
+    if (dom0.tree.has(addressFile(device))) dom0.tree.remove(bridgeDirectory(device));
   for (const directory of ['/run', '/tmp', '/var/run'])
     for (const name of dom0.tree.list(directory) ?? []) dom0.tree.remove(`${directory}/${name}`);
   for (const device of dom0.tree.list('/sys/class/net') ?? []) {

@@ -8,9 +8,7 @@ import { freshState } from './state.ts';
 import { Tree } from './tree.ts';
 import { saveState } from './world.ts';
 
-/**
- * The packages of a fresh host. The hypervisor and libvirt are installed, but some tools that lab needs are missing.
- */
+/** The packages of each fresh host. */
 const hostPackages = [
   'coreutils',
   'dpkg',
@@ -20,19 +18,19 @@ const hostPackages = [
   'openssh-client',
   'openssh-server',
   'systemd-sysv',
-  'libvirt-daemon-system',
-  'libvirt-clients',
 ];
-const xenPackages = ['xen-system-amd64', 'libvirt-daemon-driver-xen', 'qemu-system-xen'];
+/** lab installs the other tools on a KVM host, as on one that it made. On a dom0, it installs nothing. */
+const kvmPackages = ['libvirt-daemon-system', 'libvirt-clients', 'qemu-system-x86'];
+const xenPackages = ['xen-system-amd64', 'qemu-system-xen', 'attr', 'curl', 'mmdebstrap', 'python3', 'qemu-utils'];
 
 export interface SeedOptions {
-  /** Debian 12 with libvirt, or RHEL 5.1 with xend and cman 2.x. Default: debian. */
+  /** Debian 12 with xl or libvirt, or RHEL 5.1 with xend and cman 2.x. Default: debian. */
   readonly era?: 'debian' | 'red-hat';
   /** Whether the host runs QEMU instead of Xen (only debian). */
   readonly kvm?: true;
   /** Packages to install in addition to the usual ones. */
   readonly packages?: readonly string[];
-  /** Usual packages that are not installed (only red-hat). */
+  /** Usual packages that are not installed. */
   readonly without?: readonly string[];
   /** The name of dom0 (only red-hat). */
   readonly hostname?: string;
@@ -40,7 +38,7 @@ export interface SeedOptions {
   readonly fenceXvmd?: 'old' | 'new';
   /** Default: xenbr0, and none with `kvm`. */
   readonly bridge?: string;
-  /** The address of the host on the bridge. */
+  /** The address of the host on the bridge. Default: in a LAN for the xenbr0 of xl, else 192.168.77.1. */
   readonly address?: string;
 }
 
@@ -48,7 +46,8 @@ export interface SeedOptions {
 export async function seedSimulated(directory: string, options: SeedOptions = {}): Promise<void> {
   if (existsSync(join(directory, 'state.json'))) return;
   const { kvm, bridge = kvm ? undefined : 'xenbr0', packages = [], era = 'debian' } = options;
-  const { address = '192.168.77.1/24' } = options;
+  const isInLan = era === 'debian' && options.bridge === undefined;
+  const { address = isInLan ? '10.20.0.5/24' : '192.168.77.1/24', without = [] } = options;
   try {
     mkdirSync(directory, { recursive: true });
   } catch (error) {
@@ -70,14 +69,18 @@ export async function seedSimulated(directory: string, options: SeedOptions = {}
   setPackages(local, ['coreutils', 'dpkg', 'openssh-client', 'systemd-sysv'], 'installed');
   const state = freshState(clock);
   if (era === 'red-hat' && bridge !== undefined) {
-    const { hostname = 'dom0', fenceXvmd = 'new', without = [] } = options;
+    const { hostname = 'dom0', fenceXvmd = 'new' } = options;
     seedRedHat(dom0, { bridge, address, packages, without, hostname, fenceXvmd });
     seedServices(dom0, state.machines.dom0, clock);
     saveState(directory, state);
     return;
   }
-  const hypervisor = kvm ? ['qemu-system-x86'] : xenPackages;
-  setPackages(dom0, [...new Set([...hostPackages, ...hypervisor, ...packages])], 'installed');
+  const all = new Set([...hostPackages, ...(kvm ? kvmPackages : xenPackages), ...packages]);
+  setPackages(
+    dom0,
+    [...all].filter((name) => !without.includes(name)),
+    'installed',
+  );
   if (kvm) dom0.write('/etc/hostname', 'host\n');
   else {
     dom0.makeDirectory('/etc/xen');
@@ -87,19 +90,17 @@ export async function seedSimulated(directory: string, options: SeedOptions = {}
   dom0.write('/sys/class/net/eth0/address', '52:54:00:12:34:56\n');
   if (bridge !== undefined) addBridge(dom0, bridge);
   for (const [unit, pid] of [
-    ['libvirtd', 812],
+    [kvm ? 'libvirtd' : 'xendomains', 812],
     ['ssh', 640],
   ] as const)
     state.machines.dom0.services[unit] = { active: 'active', pid, started: clock, since: 0 };
   saveState(directory, state);
 }
 
-/**
- * The content of /proc/xen/capabilities, if the host runs Xen. A host that does not exist yet will run Xen by default.
- */
+/** The content of /proc/xen/capabilities. Empty if the host runs no Xen. Undefined if it does not exist yet. */
 export function capabilitiesOf(directory: string): string | undefined {
-  if (!existsSync(join(directory, 'state.json'))) return 'control_d\n';
-  return new Tree(join(directory, 'dom0'), () => 0).text('/proc/xen/capabilities');
+  if (!existsSync(join(directory, 'state.json'))) return undefined;
+  return new Tree(join(directory, 'dom0'), () => 0).text('/proc/xen/capabilities') ?? '';
 }
 
 const eth0 = `auto eth0

@@ -137,6 +137,8 @@ export interface FenceListener {
   readonly verbose: boolean;
   /** undefined: every client may fence every domain. */
   readonly groups?: readonly FenceGroup[];
+  /** The guests that lab's own daemon knows. The others ask their hypervisor. */
+  readonly guests?: readonly { readonly name: string; readonly uuid: string }[];
 }
 
 export interface Ring {

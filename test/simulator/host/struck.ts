@@ -1,7 +1,7 @@
 import { type Call, fail, getopt, type Handler, ok, type Result } from './call.ts';
 import { losersOfSplit, survivorsFence } from './cluster.ts';
 import { cardsOf, guestsOf } from './guests.ts';
-import { fence } from './libvirt.ts';
+import { fence } from './fence.ts';
 import { guestAt } from './net.ts';
 
 /** How faults harm guests: a kernel panic, and a cut network. */

@@ -112,7 +112,10 @@ const verbs: Readonly<Record<string, Verb>> = {
   'is-active': isActive,
   'is-system-running': isSystemRunning,
   // The simulated systemd has no start limit.
-  'reset-failed': changing('reset-failed', () => ok()),
+  'reset-failed': changing('reset-failed', ({ machine: { state } }, unit) => {
+    if (state.services[unit]?.active === 'failed') delete state.services[unit];
+    return ok();
+  }),
   restart: changing('restart', (call, unit) => start(call, unit, { again: true })),
   show,
   start: changing('start', (call, unit) => start(call, unit)),

@@ -62,6 +62,11 @@ export class Tree {
     return this.#locate(`${this.#resolve(directory, 0)}/${name}`);
   }
 
+  /** The path without links, as `readlink -m` prints it. */
+  resolved(path: string): string {
+    return this.#resolve(path, 0) || '/';
+  }
+
   /** Resolves links, `.` and `..`. The root is ''. */
   #resolve(path: string, links: number): string {
     if (path === '' || path === '/') return '';

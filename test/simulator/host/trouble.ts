@@ -13,8 +13,10 @@ export interface Trouble {
    * The host has a KVM only if it has the file /dev/kvm.
    */
   readonly kvm?: 'bios-only';
-  /** The memory that Xen has for guests (MiB). */
+  /** The memory that is free for guests (MiB). xl takes more from dom0. */
   readonly memory?: number;
+  /** Xen was started with dom0_mem, so xl takes no memory from dom0. */
+  readonly fixedDom0?: true;
   /** Directories of dom0 on a file system that is mounted read-only, e.g. `/etc`. */
   readonly readOnly?: readonly string[];
   /** How long each answer to reads takes (ms). */

@@ -28,6 +28,7 @@ export interface Unit {
 export const units: Readonly<Record<string, Unit>> = {
   fence_virtd: { package: 'fence-virtd', description: 'Fence-Virt system host daemon' },
   libvirtd: { package: 'libvirt-daemon-system', description: 'Virtualization daemon', enabled: true },
+  xendomains: { package: 'xen-utils-common', description: 'LSB: Start/stop secondary xen domains', enabled: true },
   ssh: { package: 'openssh-server', description: 'OpenBSD Secure Shell server', enabled: true },
   'systemd-networkd': { package: 'systemd', description: 'Network Configuration' },
   'console-getty': { package: 'systemd', description: 'Console Getty' },
@@ -53,17 +54,21 @@ export const units: Readonly<Record<string, Unit>> = {
   dlm: { package: 'dlm-controld', description: 'dlm control daemon', enabled: true, requires: ['corosync'] },
 };
 
-/** A second fence_virtd, with a unit file of its own. */
-const beside = /^fence_virtd@[\w-]+$/;
+/** The units with a file of their own: a second fence_virtd, and those of lab-units.ts. */
+const beside = /^(fence_virtd@|lab-guest-|lab-fence-)[\w-]+$/;
 const unitFile = (unit: string) => `/etc/systemd/system/${unit}.service`;
 
-/** A unit that the simulator knows, or a second fence_virtd. */
+/** A unit that the simulator knows, or one with a file of its own. */
 export function unitOf(tree: Tree, unit: string): Unit | undefined {
-  if (beside.test(unit)) return tree.has(unitFile(unit)) ? units.fence_virtd : undefined;
+  if (beside.test(unit)) {
+    const description = /^Description=(.*)$/m.exec(tree.text(unitFile(unit)) ?? '')?.[1];
+    if (description === undefined) return undefined;
+    return unit.startsWith('lab-') ? { package: 'systemd', description } : units.fence_virtd;
+  }
   return Object.hasOwn(units, unit) ? units[unit] : undefined;
 }
 
-/** The text of a unit's drop-ins. For a second fence_virtd, the text of its unit file (systemd.unit(5)). */
+/** The text of a unit's drop-ins. For a unit with a file of its own, the text of that (systemd.unit(5)). */
 export function dropIns(tree: Tree, unit: string): string {
   if (beside.test(unit)) return tree.text(unitFile(unit)) ?? '';
   const directory = `/etc/systemd/system/${unit}.service.d`;

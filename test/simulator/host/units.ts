@@ -2,6 +2,7 @@ import { fail, ok, type Result } from './call.ts';
 import { startCorosync, wasSeen } from './corosync.ts';
 import { startListener } from './fence-daemon.ts';
 import { logEntry } from './journal.ts';
+import { startFenceDaemon, startGuest, stopGuest } from './lab-units.ts';
 import { isEnabled, isInstalled } from './packages.ts';
 import { startSbd } from './sbd.ts';
 import type { Started } from './state.ts';
@@ -11,6 +12,8 @@ import type { Machine, World } from './world.ts';
 const starters: Readonly<Record<string, (world: World, machine: Machine, unit: string) => Started>> = {
   corosync: startCorosync,
   fence_virtd: startListener,
+  'lab-fence': startFenceDaemon,
+  'lab-guest': startGuest,
   sbd: startSbd,
 };
 
@@ -48,7 +51,7 @@ export function startUnit(world: World, machine: Machine, unit: string, midway: 
   said(`Starting ${title}...`);
   world.save();
   midway();
-  const outcome = starters[unit.replace(/@.*/, '')]?.(world, machine, unit) ?? { is: 'running' };
+  const outcome = starters[unit.replace(/@.*|(?<=^lab-\w+)-.*/, '')]?.(world, machine, unit) ?? { is: 'running' };
   if (outcome.is === 'skipped') {
     delete state.services[unit];
     said(`${title} was skipped because of an unmet condition check (${outcome.why}).`);
@@ -77,6 +80,7 @@ export function stopUnit(world: World, machine: Machine, unit: string): void {
   for (const [other, { requires, partOf }] of Object.entries(units))
     if (requires?.includes(unit) || partOf === unit) stopUnit(world, machine, other);
   if (!state.services[unit]) return;
+  stopGuest(world, unit);
   if (unit === 'pacemaker') logEntry(world, name, unit, 'pacemaker-fenced[901]', "Caught 'Terminated' signal");
   delete state.services[unit];
   logEntry(world, name, unit, 'systemd[1]', `Stopped ${unit}.service - ${unitOf(machine.tree, unit)?.description}.`);

@@ -2,17 +2,8 @@ import { boot, cannotStart } from './boot.ts';
 import { BadUsage, type Call, fail, getopt, type Handler, type Options, ok, type Result } from './call.ts';
 import { survivorsFence } from './cluster.ts';
 import { asLibvirtKeepsIt, readDomain } from './domain-xml.ts';
-import {
-  definition,
-  dropDefinition,
-  fence,
-  type Known,
-  keepDefinition,
-  known,
-  nil,
-  savedFile,
-  start,
-} from './libvirt.ts';
+import { fence } from './fence.ts';
+import { definition, dropDefinition, type Known, keepDefinition, known, savedFile, start } from './libvirt.ts';
 import {
   addBridge,
   autostartLink,
@@ -26,9 +17,8 @@ import type { Running } from './state.ts';
 import type { Tree } from './tree.ts';
 
 /**
- * virsh(1) of libvirt 9.0 on xen:///system and qemu:///system, as measured on real hosts.
+ * virsh(1) of libvirt 9.0 on qemu:///system, as measured on real hosts.
  * Errors come with an empty line on stdout.
- * libvirt does not know domains that `xl create` made.
  */
 export const virsh: Handler = (call) => {
   const [uri, args] = connection(call.args);
@@ -86,19 +76,14 @@ function table(rows: readonly (readonly string[])[]): Result {
 }
 
 const list: Verb = ({ world }, options) => {
-  const dom0 = { id: '0', name: 'Domain-0', uuid: nil, state: 'running' };
   const all = known(world).map(({ name, uuid, running }) => ({
     id: running ? String(running.id) : '-',
     name,
     uuid,
-    state: options.has('--managed-save') && world.dom0.tree.has(savedFile(world, name)) ? 'saved' : stateWord(running),
+    state: options.has('--managed-save') && world.dom0.tree.has(savedFile(name)) ? 'saved' : stateWord(running),
   }));
   const active = all.filter(({ id }) => id !== '-').sort((a, b) => Number(a.id) - Number(b.id));
-  const shown = [
-    ...(world.isXen ? [dom0] : []),
-    ...active,
-    ...(options.has('--all') ? all.filter(({ id }) => id === '-') : []),
-  ];
+  const shown = [...active, ...(options.has('--all') ? all.filter(({ id }) => id === '-') : [])];
   if (options.has('--uuid')) return done(shown.map(({ uuid }) => uuid).join('\n'));
   if (options.has('--name')) return done(shown.map(({ name }) => name).join('\n'));
   return table([['Id', 'Name', 'State'], ...shown.map(({ id, name, state }) => [id, name, state])]);
@@ -170,19 +155,19 @@ const verbs: Readonly<Record<string, Verb>> = {
   // With `--list-shutoff --state`. Reason 1: shut down, 5: saved.
   domstats: ({ world }) => {
     const off = known(world).filter(({ running }) => !running);
-    const reason = (name: string) => (world.dom0.tree.has(savedFile(world, name)) ? 5 : 1);
+    const reason = (name: string) => (world.dom0.tree.has(savedFile(name)) ? 5 : 1);
     return ok(off.map(({ name }) => `Domain: '${name}'\n  state.state=5\n  state.reason=${reason(name)}\n\n`).join(''));
   },
   dumpxml: about(({ world }, { name, running }, options) => {
     const xml = definition(world, name) ?? running?.xml ?? '';
     if (!running || options.has('--inactive')) return ok(`${xml}\n`);
-    const card = world.isXen ? '' : `\n      <target dev='vnet${running.id}'/>`;
+    const card = `\n      <target dev='vnet${running.id}'/>`;
     const current = xml.replace(/^<domain type='\w+'/, `$& id='${running.id}'`);
     return ok(`${current.replace(/<source bridge='[^']*'\/>/, `$&${card}`)}\n`);
   }),
   list,
   managedsave: aboutRunning('save', ({ world }, name, running) => {
-    world.dom0.tree.write(savedFile(world, name), JSON.stringify(running), 0o600);
+    world.dom0.tree.write(savedFile(name), JSON.stringify(running), 0o600);
     delete world.state.running[name];
     // The cluster also loses a saved node, and fences it.
     survivorsFence(world, running);
@@ -229,9 +214,7 @@ const verbs: Readonly<Record<string, Verb>> = {
   start: about(({ world, midway }, { name, running }) => {
     if (running) return error('Domain is already active');
     if (start(world, name, midway)) return done(`Domain '${name}' started`);
-    const why = world.isXen
-      ? `internal error: libxenlight failed to create new domain '${name}'`
-      : cannotStart(world, definition(world, name) ?? '');
+    const why = cannotStart(world, definition(world, name) ?? '');
     return error(`Failed to start domain '${name}'\nerror: ${why}`);
   }),
   suspend: aboutRunning('suspend', ({ world }, name, running) => {
@@ -242,11 +225,9 @@ const verbs: Readonly<Record<string, Verb>> = {
   }),
   undefine: about(({ world }, { name }, options) => {
     if (definition(world, name) === undefined) return invalid('undefine', name, 'cannot undefine transient domain');
-    if (world.isXen && options.has('--snapshots-metadata', '--nvram'))
-      throw new BadUsage('libvirt refuses these options for Xen');
-    if (world.dom0.tree.has(savedFile(world, name)) && !options.has('--managed-save'))
+    if (world.dom0.tree.has(savedFile(name)) && !options.has('--managed-save'))
       return error('Refusing to undefine while domain managed save image exists');
-    world.dom0.tree.remove(savedFile(world, name));
+    world.dom0.tree.remove(savedFile(name));
     dropDefinition(world, name);
     return done(`Domain '${name}' has been undefined`);
   }),

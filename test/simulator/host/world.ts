@@ -54,7 +54,7 @@ export class World {
 
   /** Whether the host's libvirt has a driver for this URI. */
   hasDriver(uri: string): boolean {
-    return (this.isXen ? /^xen:\/\/(\/|\/system)?$/ : /^qemu:\/\/\/system$/).test(uri);
+    return uri === 'qemu:///system';
   }
 
   /** Simulated time, in seconds since 1970. */

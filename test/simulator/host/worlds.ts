@@ -1,6 +1,7 @@
 import { exclusively } from './exclusively.ts';
 import { settleMounts } from './gfs2.ts';
 import { guestsOf } from './guests.ts';
+import { endUnitsOfGoneGuests } from './lab-units.ts';
 import type { SimulatedOptions } from './options.ts';
 import { startupFencing } from './red-hat/fence-domain.ts';
 import { wakeXvmd } from './red-hat/xvmd.ts';
@@ -44,6 +45,7 @@ export class Worlds {
         (installs && installs.until < Date.now())
       )
         delete world.state.running[name];
+    endUnitsOfGoneGuests(world);
     if (changing) world.images.mend();
     finishStarts(world, [world.dom0, ...guestsOf(world)]);
     whileReading(() => settleMounts(world), changing ? undefined : world.reads);

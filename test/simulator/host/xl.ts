@@ -1,18 +1,23 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { boot, cannotStart, freeMemory, powerOn } from './boot.ts';
-import { type Call, fail, getopt, type Handler, ok, type Result } from './call.ts';
+import { type Call, fail, type Handler, ok, type Result } from './call.ts';
+import { survivorsFence } from './cluster.ts';
+import { fence } from './fence.ts';
+import type { Running } from './state.ts';
+import type { World } from './world.ts';
 
 /** xl(1) of Xen 4.17. */
 export const xl: Handler = (call) => {
   const [verb = '', ...args] = call.args;
   if (!Object.hasOwn(verbs, verb)) return fail(1, `command "${verb}" is not simulated, or not implemented`);
-  const { rest } = getopt(args, ['-f', '-p', '-l', '-v', '-F', '-w']);
   if (call.args.join(' ') === 'list -l') return listLong(call);
-  if (rest.length < args.length) return fail(1, `xl ${verb}: options are not simulated`);
-  return (verbs[verb] as Verb)(call, rest);
+  if (args.some((arg) => arg.startsWith('-'))) return fail(1, `xl ${verb}: options are not simulated`);
+  return (verbs[verb] as Verb)(call, args);
 };
 
 type Verb = (call: Call, args: readonly string[]) => Result;
+
+const unknown = (name: string) => fail(2, `${name} is an invalid domain identifier (rc=-6)`);
 
 const list: Verb = ({ world }, [only]) => {
   const rows = Object.entries(world.state.running).map(([name, { id, state, domain }]) => ({
@@ -25,7 +30,7 @@ const list: Verb = ({ world }, [only]) => {
   }));
   const dom0 = { name: 'Domain-0', id: 0, memory: 3072, vcpus: 2, letters: 'r-----', time: '536.9' };
   const found = [dom0, ...rows].filter(({ name, id }) => only === undefined || name === only || String(id) === only);
-  if (found.length === 0) return fail(1, `${only} is an invalid domain identifier (rc=-6)`);
+  if (found.length === 0) return unknown(only ?? '');
   const lines = found.map(
     ({ name, id, memory, vcpus, letters, time }) =>
       `${name.padEnd(40)} ${String(id).padStart(5)} ${String(memory).padStart(5)} ` +
@@ -34,23 +39,30 @@ const list: Verb = ({ world }, [only]) => {
   return ok(`${['Name                                        ID   Mem VCPUs\tState\tTime(s)', ...lines].join('\n')}\n`);
 };
 
-/** All domains as JSON, including those of libvirt. */
+/** All domains as JSON. */
 function listLong({ world }: Call): Result {
   const domains = Object.entries(world.state.running).map(([name, { id, domain }]) => {
-    const { uuid, hardware } = domain;
+    const { uuid, hardware, maxMemoryKiB, vcpus } = domain;
     const nics = hardware.cards.map(({ mac, bridge }, devid) => ({ devid, mac, bridge }));
-    return { domid: id, config: { c_info: { type: 'pv', name, uuid }, b_info: { type: 'pv' }, nics } };
+    const disks = Object.entries(hardware.images).map(([vdev, path]) => ({ pdev_path: path, vdev, format: 'raw' }));
+    const b_info = { max_vcpus: vcpus, max_memkb: maxMemoryKiB };
+    return { domid: id, config: { c_info: { type: 'pv', name, uuid }, b_info, disks, nics } };
   });
   const dom0 = { domid: 0, config: { c_info: { type: 'pv', name: 'Domain-0' }, b_info: { type: 'pv' } } };
   return ok(`${JSON.stringify([dom0, ...domains], null, 4)}\n`);
 }
 
-/** Prints only the line that lab reads. */
-const info: Verb = ({ world }) => ok(`free_memory            : ${freeMemory(world)}\n`);
+/** Prints only the lines that lab reads. */
+const info: Verb = ({ world }) =>
+  ok(
+    `free_memory            : ${Math.max(0, freeMemory(world))}\n` +
+      'xen_caps               : xen-3.0-x86_64 hvm-3.0-x86_32 hvm-3.0-x86_32p hvm-3.0-x86_64\n' +
+      `xen_commandline        : placeholder${world.trouble.fixedDom0 ? ' dom0_mem=3072M,max:3072M' : ''}\n`,
+  );
 
-/** libvirt and fence_virtd do not know domains that `xl create` made. */
-const create: Verb = ({ world, machine: { tree } }, [path = '']) => {
-  const text = tree.text(path);
+/** `xl create`. @param at when the boot began (real time in ms) */
+export function xlCreate(world: World, path: string, at?: number): Result {
+  const text = world.dom0.tree.text(path);
   if (text === undefined) return fail(2, `Can't open ${path}: No such file or directory`);
   const parsing = `Parsing config from ${path}`;
   const value = (key: string) =>
@@ -70,9 +82,9 @@ const create: Verb = ({ world, machine: { tree } }, [path = '']) => {
   const xml = xmlOf(value, disks, listOf(text, 'vif'));
   if (cannotStart(world, xml) !== undefined) return fail(3, `${parsing}\nlibxl: error: ${cannotStart(world, xml)}`);
   powerOn(world, name, { by: 'xl', xml });
-  boot(world, name);
+  boot(world, name, at);
   return ok('', `${parsing}\n`);
-};
+}
 
 /** The strings in `key = [ "…", "…" ]`. Comments are ignored. */
 function listOf(text: string, key: string): readonly string[] {
@@ -86,9 +98,10 @@ const randomMac = () => `00:16:3e:${randomBytes(3).toString('hex').match(/../g)?
 function xmlOf(value: (key: string) => string | undefined, disks: readonly string[], cards: readonly string[]): string {
   const pathOf = (disk: string) =>
     /target=(.*)$/.exec(disk)?.[1] ?? disk.split(',')[0]?.replace(/^([a-z0-9]+:)*/, '') ?? '';
+  const deviceOf = (disk: string) => /(?:vdev=|,)(xvd[a-z])\b/.exec(disk)?.[1] ?? '';
   const part = (card: string, key: string, usual: string) => new RegExp(`${key}=([^,]*)`).exec(card)?.[1] ?? usual;
   const devices = [
-    ...disks.map((disk) => `<disk><source file='${pathOf(disk)}'/></disk>`),
+    ...disks.map((disk) => `<disk><source file='${pathOf(disk)}'/><target dev='${deviceOf(disk)}'/></disk>`),
     ...cards.map(
       (card) =>
         `<interface><mac address='${part(card, 'mac', randomMac())}'/>` +
@@ -103,8 +116,39 @@ function xmlOf(value: (key: string) => string | undefined, disks: readonly strin
   );
 }
 
+/** A verb for one running domain. */
+const about =
+  (act: (world: World, name: string, running: Running) => void): Verb =>
+  ({ world }, [name = '']) => {
+    const running = world.state.running[name];
+    if (!running) return unknown(name);
+    act(world, name, running);
+    return ok();
+  };
+
 const verbs: Readonly<Record<string, Verb>> = {
-  create,
+  create: ({ world }, [path = '']) => xlCreate(world, path),
+  destroy: about((world, name, running) => {
+    delete world.state.running[name];
+    // The domain loses its power, so its cluster fences it.
+    survivorsFence(world, running);
+  }),
+  domid({ world }, [name = '']) {
+    const id = world.state.running[name]?.id;
+    if (id !== undefined) return ok(`${id}\n`);
+    return fail(1, `Can't get domid of domain name '${name}', maybe this domain does not exist.`);
+  },
   info,
   list,
+  pause: about((world, name, running) => {
+    running.state = 'paused';
+    // The cluster also loses a paused node, and fences it.
+    if (survivorsFence(world, running)) fence(world, name, 'reboot');
+  }),
+  shutdown: about((_world, _name, running) => {
+    running.stopping ??= Date.now();
+  }),
+  unpause: about((_world, _name, running) => {
+    running.state = 'running';
+  }),
 };

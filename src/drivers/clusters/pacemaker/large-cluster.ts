@@ -14,13 +14,12 @@ export const shortDeadtime = '250ms';
 
 /**
  * The dc-deadtime of a lab whose controller cannot answer within `shortDeadtime`. Its nodes would then elect for ever.
- * Machines in a sandbox may be emulated. They get the usual token of their host, which says how long they may pause.
+ * Any machine may be slow or emulated. Machines get the usual token of their host, which says how long they may pause.
  * @returns undefined if the short time is enough
  */
 export function longDeadtime(lab: Lab): string | undefined {
   const { sharesKernel, token } = lab.firstHost;
-  const mayBeEmulated = lab.machine !== undefined && !sharesKernel;
-  const seconds = Math.max(isLarge(lab) ? lab.guests.length : 0, mayBeEmulated ? Math.ceil(token / 1000) : 0);
+  const seconds = Math.max(isLarge(lab) ? lab.guests.length : 0, sharesKernel ? 0 : Math.ceil(token / 1000));
   return seconds > 0 ? `${seconds}s` : undefined;
 }
 

@@ -1,4 +1,4 @@
-import { type LabOnHost, libvirtFromOthers } from '../../../config/lab.ts';
+import { type LabOnHost, libvirtFromOthers, libvirtUri } from '../../../config/lab.ts';
 import { usual } from '../fence-xvm.ts';
 
 /**
@@ -18,10 +18,7 @@ export function fenceVirtConf(lab: LabOnHost): string {
   ];
   // Every host gets each request, and answers it for any guest. So its fence_virtd must ask the libvirt of all hosts.
   const others = hosts.filter((other) => other.name !== host.name);
-  const uris = [
-    `uri = "${host.libvirt}";`,
-    ...others.map((other, n) => `uri${n + 1} = "${libvirtFromOthers(other)}";`),
-  ];
+  const uris = [`uri = "${libvirtUri}";`, ...others.map((other, n) => `uri${n + 1} = "${libvirtFromOthers(other)}";`)];
   return `fence_virtd {
     listener = "multicast";
     backend = "libvirt";

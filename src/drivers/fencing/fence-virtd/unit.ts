@@ -1,8 +1,5 @@
 import { commandCure, type Cure } from '../../../doctor/checks/check.ts';
 import type { Lab, LabOnHost } from '../../../config/lab.ts';
-import type { Reader } from '../../../model/host.ts';
-import { mustRead } from '../../../model/must-run.ts';
-import { textOf } from '../../../model/change.ts';
 import { usual } from '../fence-xvm.ts';
 
 /**
@@ -44,32 +41,3 @@ export const systemctl = (lab: LabOnHost, verb: 'start' | 'restart', says: strin
 
 /** fence_virtd reads its configuration and key only when it starts. */
 export const restartVirtd = (lab: LabOnHost): Cure => systemctl(lab, 'restart', 'start fence_virtd again');
-
-/**
- * Starts to follow the log of fence_virtd on all hosts, because a request goes to all of them,
- * and the first one that calls back answers.
- * @returns a function that reads what was logged since this call.
- *   Undefined if a fence_virtd does not log requests, because somebody removed what lab wrote for its unit
- * @throws CommandFailed if a log cannot be read, because an empty one would mean that no request arrived
- */
-export async function followLog(hosts: readonly Reader[], lab: Lab) {
-  const { unit, unitFile } = virtdOf(lab);
-  const logs = await Promise.all(
-    hosts.map(async (host) => {
-      const [end, file] = await Promise.all([
-        mustRead(host, ['journalctl', '-u', unit, '-n', '0', '--show-cursor']),
-        host.readFile(unitFile),
-      ]);
-      const cursor = /^-- cursor: (\S+)/m.exec(end.stdout)?.[1];
-      return { host, since: cursor === undefined ? [] : [`--after-cursor=${cursor}`], text: textOf(file) };
-    }),
-  );
-  if (!logs.every(({ text }) => text?.includes('-d2'))) return undefined;
-  return async () => {
-    const read = logs.map(async ({ host, since }) => {
-      const { stdout } = await mustRead(host, ['journalctl', '-u', unit, '-o', 'cat', '--no-pager', ...since]);
-      return stdout.trimEnd().split('\n').slice(-40);
-    });
-    return (await Promise.all(read)).flat();
-  };
-}

@@ -1,12 +1,13 @@
 import { hostAnswers } from '../../../doctor/checks/addresses.ts';
 import { holds } from '../../../doctor/checks/check.ts';
+import { availableMemory } from '../../../facts/machine.ts';
 import { processorOf, wrongProcessor } from '../../../facts/processor.ts';
-import { textOf } from '../../../model/change.ts';
 import { type How, requirement } from '../../../steps/step.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
 import { libvirtChecks } from '../libvirt/checks.ts';
 import { libvirtOfKvm as libvirt } from '../libvirt/connection.ts';
-import { hostPackages, type LibvirtSpecial, libvirtDriver, libvirtHost } from '../libvirt/driver.ts';
+import { hostPackages } from '../host-packages.ts';
+import { type LibvirtSpecial, libvirtDriver, libvirtHost } from '../libvirt/driver.ts';
 import { makeBridge } from './bridge.ts';
 import { bootFiles, defaultDomainXml } from './default-domain.ts';
 import { usesKvm } from './emulation.ts';
@@ -25,13 +26,7 @@ export const hostCanRunGuests =
 
 /** The driver for KVM. On hosts without KVM, QEMU emulates the guests. `own` replaces commands of virsh(1). */
 export function kvmWith(special: Pick<LibvirtSpecial, 'cluster' | 'own'> = {}): HypervisorDriver {
-  const driver = libvirtDriver(libvirt, {
-    ...special,
-    async freeMemory(host) {
-      const kibibytes = /^MemAvailable:\s*(\d+) kB/m.exec(textOf(await host.readFile('/proc/meminfo')) ?? '')?.[1];
-      return Math.floor(Number(kibibytes) / 1024);
-    },
-  });
+  const driver = libvirtDriver(libvirt, { ...special, freeMemory: availableMemory });
   return {
     ...driver,
     host: (spec) => ({
@@ -39,7 +34,6 @@ export function kvmWith(special: Pick<LibvirtSpecial, 'cluster' | 'own'> = {}): 
       name: 'host',
       consoles: '/var/log/libvirt/qemu',
       disks: 'vd',
-      libvirt: libvirt.uri,
       // In milliseconds. Emulated guests pause longer than corosync's default of 3000 allows.
       // Guests with KVM have the same token, because a host may lose KVM or get it later.
       token: 5000,

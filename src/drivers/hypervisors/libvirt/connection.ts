@@ -1,3 +1,4 @@
+import { libvirtUri } from '../../../config/lab.ts';
 import { type DomainFacts, readDomainXml } from '../../../formats/domain-facts.ts';
 import { LabError } from '../../../model/errors.ts';
 import type { Argv, Reader } from '../../../model/host.ts';
@@ -40,11 +41,7 @@ function exactNames(list: string): (shown: string) => string {
 }
 
 export class Libvirt {
-  readonly uri: string;
-
-  constructor(uri: 'xen:///system' | 'qemu:///system') {
-    this.uri = uri;
-  }
+  readonly uri = libvirtUri;
 
   /** A virsh command. `-k 0` turns the keepalive off, because a busy libvirtd can take longer than 30 s to answer. */
   virsh(...args: readonly [string, ...string[]]): Argv {
@@ -52,17 +49,15 @@ export class Libvirt {
   }
 
   /**
-   * Returns the output of four virsh commands: why each domain is off (only for QEMU), a table of the states,
+   * Returns the output of four virsh commands: why each domain is off, a table of the states,
    * the uuids, and the names.
    * lab needs the uuids to name domains in commands, because names may have spaces,
    * and the table changes names that are not ASCII.
    */
   async #list(host: Reader): Promise<Listed> {
     // Without --managed-save, virsh prints `shut off` for saved domains.
-    const reasons = this.uri.startsWith('qemu') ? 'domstats --list-shutoff --state; ' : '';
-    const ran = await host.read(
-      this.virsh(`${reasons}list --all --managed-save; list --all --uuid; list --all --name`),
-    );
+    const lists = 'list --all --managed-save; list --all --uuid; list --all --name';
+    const ran = await host.read(this.virsh(`domstats --list-shutoff --state; ${lists}`));
     // Exit code 127: virsh is not installed yet, so libvirt has no domains.
     const listed = ran.code === 0 || ran.code === 127 ? partsOf(ran.stdout) : undefined;
     if (listed) return listed;
@@ -85,8 +80,7 @@ export class Libvirt {
     const rows = [...table.matchAll(/^ *(\d+|-) +(\S.*?) +(\S+(?: \S+)?) *$/gm)];
     const stateOf = (id: string, name: string, state: string) => {
       if (state !== 'shut off') return state;
-      // A domain that is shut off but still has an id is dying: Xen still uses its disks and its bridge port
-      // (seen with libvirt 9.0).
+      // A domain that is shut off but still has an id is dying, and may still use its disks (seen with libvirt 9.0).
       if (id !== '-') return 'dying';
       return saved.includes(name) ? savedToFile : state;
     };
@@ -99,11 +93,9 @@ export class Libvirt {
     );
   }
 
-  /** Each domain except dom0, by name. One virsh process prints them all, because starting virsh is slow. */
+  /** Each domain, by name. One virsh process prints them all, because starting virsh is slow. */
   async definitions(host: Reader, which: 'defined' | 'running' = 'defined'): Promise<ReadonlyMap<string, Definition>> {
-    const uuids = (await this.#list(host)).uuids.match(/^[\da-f]{8}-[\da-f-]{27}$/gm) ?? [];
-    // The uuid of dom0 has only zeros.
-    const guests = uuids.filter((uuid) => /[1-9a-f]/.test(uuid));
+    const guests = (await this.#list(host)).uuids.match(/^[\da-f]{8}-[\da-f-]{27}$/gm) ?? [];
     if (guests.length === 0) return new Map();
     const dumps = guests.map((uuid) => `dumpxml ${which === 'defined' ? '--inactive ' : ''}${uuid}`);
     const { stdout, stderr } = await host.read(this.virsh(dumps.join('; ')));
@@ -118,5 +110,4 @@ export class Libvirt {
   }
 }
 
-export const libvirtOfKvm = new Libvirt('qemu:///system');
-export const libvirtOfXen = new Libvirt('xen:///system');
+export const libvirtOfKvm = new Libvirt();

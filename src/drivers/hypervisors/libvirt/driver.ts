@@ -1,8 +1,7 @@
 import { refuseHalfRestored } from '../../../facts/unfinished-restore.ts';
 import { readDomainXml } from '../../../formats/domain-facts.ts';
 import { editDomainXml, withLabMark } from '../../../formats/domain-xml.ts';
-import { type Guest, imagesOf, type Lab } from '../../../config/lab.ts';
-import type { Install } from '../../../config/schema/image.ts';
+import { type Guest, type Lab } from '../../../config/lab.ts';
 import { hostPaths, labsDirectory } from '../../../config/paths.ts';
 import { type Change, command, file, textOf } from '../../../model/change.ts';
 import { Foreign, NotYet } from '../../../model/errors.ts';
@@ -15,14 +14,13 @@ import { domainsBy, type DomainTool, refuseClash } from '../domains.ts';
 import { changedHardware, exchangedDisk, givenTo, hardwareOf } from '../hardware.ts';
 import { type HypervisorDriver, isShutOff, isStopped, type Verb } from '../hypervisor-driver.ts';
 import { stepIds } from '../../../../recipes/ids.ts';
+import { refuseSleepingLibvirt } from './asleep.ts';
 import type { Libvirt } from './connection.ts';
 
 /** What differs between the hypervisors that libvirt manages. */
 export interface LibvirtSpecial extends Pick<DomainTool, 'freeMemory'> {
   /** Commands to use instead of virsh(1), for example because a container shuts down in another way. */
   readonly own?: Readonly<Partial<Record<Verb, (name: string) => Argv>>>;
-  /** @throws Foreign if a domain that libvirt does not know is in the way */
-  readonly refuseUnknown?: (host: Reader, lab: Lab) => Promise<void>;
   /** The cluster of the hosts, if it starts and stops the guests. Without it, lab does this with virsh. */
   readonly cluster?: GuestsCluster;
 }
@@ -45,30 +43,12 @@ export const libvirtHost = ({ name }: Parameters<HypervisorDriver['host']>[0]) =
     domainFiles: `${labsDirectory}/${name}/domains`,
   }) as const;
 
-/** The packages that the host needs for each value of `install` in lab.yaml. */
-const installPackages: Readonly<Partial<Record<Install['by'], readonly string[]>>> = {
-  debian: ['mmdebstrap'],
-  // The same, so that all labs of containers share one system for their box.
-  oci: ['mmdebstrap'],
-  cloud: ['curl', 'qemu-utils'],
-  copy: ['curl'],
-};
-
-/** What every host with libvirt needs besides the hypervisor, by the names of Debian's packages. */
-export const hostPackages = (lab: Lab): readonly string[] => [
-  'attr',
-  'e2fsprogs',
-  'iproute2',
-  'iputils-ping',
-  'openssh-client',
-  ...new Set(imagesOf(lab).flatMap(({ install }) => installPackages[install.by] ?? [])),
-];
-
 /** The parts of a driver that every hypervisor with libvirt has in common. Domain files are libvirt XML. */
 export function libvirtDriver(libvirt: Libvirt, special: LibvirtSpecial) {
   const { cluster } = special;
   return {
     ...domainsBy(toolOf(libvirt, special)),
+    assertReadable: refuseSleepingLibvirt,
     tools: (placed, names, { usersHosts }) => (usersHosts ? packagesThere : packages)(placed, names),
     /** libvirt names the cards vnet0, vnet1 … */
     async cards(host) {
@@ -116,7 +96,7 @@ export function libvirtDriver(libvirt: Libvirt, special: LibvirtSpecial) {
 }
 
 /** How libvirt does the operations on domains. */
-const toolOf = (libvirt: Libvirt, { freeMemory, refuseUnknown, cluster, own = {} }: LibvirtSpecial): DomainTool => ({
+const toolOf = (libvirt: Libvirt, { freeMemory, cluster, own = {} }: LibvirtSpecial): DomainTool => ({
   freeMemory,
   argv: (verb, { name }) =>
     cluster && (verb === 'start' || verb === 'shutdown')
@@ -125,7 +105,7 @@ const toolOf = (libvirt: Libvirt, { freeMemory, refuseUnknown, cluster, own = {}
   stateOf: async (host, { name }) => (await libvirt.states(host)).get(name),
   ownerOf: async (host, { name }) => (await libvirt.definitions(host)).get(name)?.mark?.lab,
   async refuseOthers(host, lab) {
-    const [definitions] = await Promise.all([libvirt.definitions(host), refuseUnknown?.(host, lab)]);
+    const definitions = await libvirt.definitions(host);
     for (const { name, uuid, interfaces, mark } of definitions.values())
       if (mark?.lab !== lab.name) refuseClash(lab, { name, uuid, macs: interfaces.map(({ mac }) => mac) }, mark?.lab);
   },
@@ -184,9 +164,8 @@ async function missingDefinition(
 /** The changes that power a domain off, and remove it with its console log. */
 function removal(libvirt: Libvirt, name: string, xml: string, state: string | undefined): readonly Change[] {
   const log = /<log file='([^']+)'/.exec(xml)?.[1];
-  // Without these options, libvirt refuses if the domain has saved memory, snapshots or UEFI variables. On Xen, it
-  // knows only the first one.
-  const options = ['--managed-save', ...(libvirt.uri.startsWith('qemu') ? ['--snapshots-metadata', '--nvram'] : [])];
+  // Without these options, libvirt refuses if the domain has saved memory, snapshots or UEFI variables.
+  const options = ['--managed-save', '--snapshots-metadata', '--nvram'];
   return [
     ...(isStopped(state) ? [] : [command(libvirt.virsh('destroy', name), { destroys: `what runs in ${name}` })]),
     // libvirt renames a full console log to LOG.0, and keeps up to three old ones.

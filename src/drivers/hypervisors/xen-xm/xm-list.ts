@@ -1,6 +1,6 @@
 import { LabError } from '../../../model/errors.ts';
 import type { Reader } from '../../../model/host.ts';
-import type { Identity } from '../domains.ts';
+import type { XenDomain } from '../xen/others.ts';
 
 /**
  * The letters in the column State of `xm list`. A domain can have several, such as `s` and `c` if it crashed.
@@ -31,12 +31,14 @@ export function readXmList(stdout: string): ReadonlyMap<string, string> {
  * The domains of `xm list --long`: `(domain (domid 1) (uuid …) (name molly) … (device (vif (mac …) …)) …)`,
  * one after the other.
  */
-export function readXmLong(stdout: string): readonly Identity[] {
+export function readXmLong(stdout: string): readonly XenDomain[] {
   const domains = stdout.split(/^\(domain\b/m).slice(1);
   return domains.flatMap((domain) => {
     const [name, uuid] = ['name', 'uuid'].map((key) => new RegExp(`\\(${key} ([^\\s()]+)\\)`).exec(domain)?.[1]);
     const macs = [...domain.matchAll(/\(mac ([^\s()]+)\)/g)].map(([, mac = '']) => mac);
-    return name === undefined ? [] : [{ name, macs, uuid }];
+    // A disk is `(uname tap:aio:PATH)`.
+    const disks = [...domain.matchAll(/\(uname '?(?:\w+:)*(\/[^()']+)/g)].map(([, path = '']) => path);
+    return name === undefined ? [] : [{ name, macs, uuid, disks }];
   });
 }
 

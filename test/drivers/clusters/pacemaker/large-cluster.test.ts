@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { longDeadtime } from '../../../../src/drivers/clusters/pacemaker/large-cluster.ts';
 import { readLab } from '../../../../src/drivers/read-lab.ts';
-import { thisMachine } from '../../../../src/sandbox/machines.ts';
 import { theCluster } from '../../../../recipes/9-the-cluster.ts';
 import { nodesOnly } from '../../../../src/config/nodes.ts';
 
@@ -30,13 +29,12 @@ test.each([
 test.each([
   ['hypervisor: xen\nhost: sandbox\nguests: 2', '21s'],
   ['hypervisor: xen\nhost: sandbox\nguests: 9', '21s'],
-  ['hypervisor: xen\nhost: ssh://root@dom0\nguests: 2', undefined],
+  ['hypervisor: xen\nhost: ssh://root@dom0\nguests: 2', '21s'],
   ['hypervisor: kvm\nhost: sandbox\nguests: 2', '5s'],
   ['hypervisor: container\nguests: 2', undefined],
   ['hypervisor: container\nguests: 9', '9s'],
 ])('only a slow cluster has a long dc-deadtime, which its nodes get before they start: %j', (yaml, time) => {
-  const machine = yaml.includes('ssh://') ? undefined : thisMachine();
-  const lab = nodesOnly({ ...readLab(yaml, 'lab.yaml'), machine });
+  const lab = nodesOnly(readLab(yaml, 'lab.yaml'));
 
   const titles = theCluster(lab, []).nodes.map(({ title }) => title);
 

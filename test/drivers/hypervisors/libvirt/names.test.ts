@@ -5,7 +5,7 @@ import type { Reader } from '../../../../src/model/host.ts';
 
 /** A host where virsh prints this for `list --all --managed-save; list --all --uuid; list --all --name`. */
 const hostWith = (stdout: string) => ({ read: async () => ({ code: 0, stdout, stderr: '' }) }) as unknown as Reader;
-const libvirt = new Libvirt('qemu:///system');
+const libvirt = new Libvirt();
 
 test('names of domains may have spaces', async () => {
   const states = await libvirt.states(

@@ -84,11 +84,12 @@ const long = `(domain
 describe('xm list --long', () => {
   test('of dom0 and a guest', () => {
     expect(readXmLong(long)).toEqual([
-      { name: 'Domain-0', uuid: '00000000-0000-0000-0000-000000000000', macs: [] },
+      { name: 'Domain-0', uuid: '00000000-0000-0000-0000-000000000000', macs: [], disks: [] },
       {
         name: 'molly',
         uuid: '8d1a8210-69de-4c55-8cf8-deb2356fc7b2',
         macs: ['00:16:3e:00:cf:fe', '00:16:3E:00:CF:FF'],
+        disks: ['/guests/molly.img'],
       },
     ]);
   });

@@ -1,0 +1,112 @@
+import { randomUUID } from 'node:crypto';
+import { chapterIds } from '../../../recipes/ids.ts';
+import type { Lab, LabOnHost } from '../../config/lab.ts';
+import { chaptersAgain } from '../../doctor/checks/check.ts';
+import type { Reader } from '../../model/host.ts';
+import { mustRead } from '../../model/must-run.ts';
+import type { Readers, Trial } from '../../model/step.ts';
+import { type Daemon, deniedCause, isDenied } from './causes.ts';
+import { fenceXvm, request, runFenceXvm, says, xvmAgent } from './fence-xvm.ts';
+import { agentFor, type FencingDriver, type Pair } from './fencing-driver.ts';
+import { nullRequest, nullTest, pathTrial, transcriptOf } from './null-test.ts';
+
+/** A daemon that answers fence_xvm, and that systemd runs. */
+interface DaemonInUnit extends Daemon {
+  unit(lab: Lab): string;
+  /** The files on the host on which the result of the fencing test depends. */
+  readonly settings: (lab: Lab) => readonly string[];
+  /** Whether the daemon logs its requests on this host. Default: it does. */
+  readonly logsRequests?: (host: Reader, lab: Lab) => Promise<boolean>;
+}
+
+/** The part of a driver that fence_virtd and lab's own fence daemon have in common. */
+export function daemonInUnit(daemon: DaemonInUnit) {
+  /**
+   * The daemon answers a null request even if it does not know the guest or would refuse to fence it.
+   * So lab also asks for the status.
+   */
+  const test: FencingDriver['test'] = async (lab, on, pair) => {
+    const { from, at } = pair;
+    const hosts = lab.hosts.map(({ name }) => on(name));
+    const tested = await nullTest(daemon, lab, on, pair, await followLog(daemon, hosts, lab));
+    if (tested.cause) return tested;
+    const status = await runFenceXvm(on(from.name), request(lab, at, 'status'));
+    const { code, stdout: output } = status;
+    const unknown = code === 0 ? undefined : notListed(daemon, at.name);
+    const cause = isDenied({ output, code }) ? deniedCause(daemon, from) : unknown;
+    return { cause, transcript: [...tested.transcript, ...transcriptOf(from.name, status)] };
+  };
+  return {
+    name: daemon.name,
+    says,
+    // systemctl prints the process id 0 if the daemon does not run.
+    daemonPid: (lab) => `systemctl show --value -p MainPID ${daemon.unit(lab)} | grep -v '^0$'`,
+    stacks: ['pacemaker', 'none'],
+    agents: (lab) => [agentFor(lab, xvmAgent)],
+    claims: ({ fencing: { port } }) => [
+      { what: `the port ${port} of ${daemon.name}`, instead: (port) => ({ fencing: { port } }) },
+    ],
+    request,
+    run: runFenceXvm,
+    powersOn: true,
+    test,
+    trials: {
+      trial(slot, lab, pair) {
+        const trial = pathTrial(slot, lab, pair, { test, files: daemon.settings, request: nullRequest(lab, pair) });
+        return { ...trial, basis: (readers) => whileAnswered(trial, readers, lab, pair) };
+      },
+    },
+  } satisfies Partial<FencingDriver>;
+}
+
+/**
+ * The basis of a trial, as long as the daemon answers the guest.
+ * Otherwise a random text, so that the trial runs again and finds the cause.
+ * No file shows a new rule of a firewall, or a daemon that hangs. An answer takes 10 ms in a container.
+ */
+async function whileAnswered(trial: Trial, readers: Readers, lab: LabOnHost, { at }: Pair): Promise<string> {
+  // Each guest asks about another one, because fence_virtd drops the second of two equal requests from the
+  // same microsecond.
+  const asked = readers.host.read(['timeout', '10', ...fenceXvm(lab, '-o', 'status', '-H', at.name)]);
+  const [basis, { code }] = await Promise.all([trial.basis(readers), asked]);
+  // The exit code is 2 if the other guest is off.
+  return code === 0 || code === 2 ? basis : randomUUID();
+}
+
+const notListed = ({ name }: Daemon, guest: string) => ({
+  name: 'not-listed',
+  says: `${name} does not know that ${guest} runs`,
+  cure: chaptersAgain('define and start the guests', chapterIds.boot, chapterIds.fencingHost),
+});
+
+/**
+ * Starts to follow the log of the daemon on all hosts, because a request goes to all of them,
+ * and the first one that calls back answers.
+ * @returns a function that reads what was logged since this call. Undefined if a daemon does not log requests
+ * @throws CommandFailed if a log cannot be read, because an empty one would mean that no request arrived
+ */
+export async function followLog(
+  daemon: Pick<DaemonInUnit, 'unit' | 'logsRequests'>,
+  hosts: readonly Reader[],
+  lab: Lab,
+) {
+  const unit = daemon.unit(lab);
+  const logs = await Promise.all(
+    hosts.map(async (host) => {
+      const [end, isLogging = true] = await Promise.all([
+        mustRead(host, ['journalctl', '-u', unit, '-n', '0', '--show-cursor']),
+        daemon.logsRequests?.(host, lab),
+      ]);
+      const cursor = /^-- cursor: (\S+)/m.exec(end.stdout)?.[1];
+      return { host, since: cursor === undefined ? [] : [`--after-cursor=${cursor}`], isLogging };
+    }),
+  );
+  if (!logs.every(({ isLogging }) => isLogging)) return undefined;
+  return async () => {
+    const read = logs.map(async ({ host, since }) => {
+      const { stdout } = await mustRead(host, ['journalctl', '-u', unit, '-o', 'cat', '--no-pager', ...since]);
+      return stdout.trimEnd().split('\n').slice(-40);
+    });
+    return (await Promise.all(read)).flat();
+  };
+}

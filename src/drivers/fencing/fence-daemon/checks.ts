@@ -1,0 +1,44 @@
+import type { LabOnHost } from '../../../config/lab.ts';
+import { broken, type Check, check, commandCure, holds } from '../../../doctor/checks/check.ts';
+import { keyMissingOnHost } from '../../../doctor/checks/keys.ts';
+import { multicastPath } from '../../../doctor/checks/multicast.ts';
+import { unitState } from '../../../facts/unit-state.ts';
+import { textOf } from '../../../model/change.ts';
+import { configuredAgain } from '../causes.ts';
+import { fenceDaemonOf, listenOptions, restartFenceDaemon } from './unit.ts';
+
+export const fenceDaemonChecks = (lab: LabOnHost): readonly Check[] => [
+  fenceDaemonRuns(lab),
+  ...multicastPath(lab, restartFenceDaemon(lab), fenceDaemonOf(lab).unit),
+];
+
+/** Checks that the daemon runs with the values of lab.yaml. */
+const fenceDaemonRuns = (lab: LabOnHost): Check =>
+  check('daemon', lab, async ({ host }) => {
+    const { unit, unitFile, program } = fenceDaemonOf(lab);
+    const [text, hasProgram, key, { active, reload }] = await Promise.all([
+      host.readFile(unitFile).then(textOf),
+      host.stat(program),
+      host.stat(lab.fencing.key),
+      unitState(host, unit),
+    ]);
+    if (text === undefined || !hasProgram) {
+      const says = `the fence daemon is not set up on ${host.name}`;
+      const saw = `there is no ${hasProgram ? unitFile : program}`;
+      return broken(saw, { name: 'daemon-not-set-up', says, cure: { says: 'set it up', command: 'lab up' } });
+    }
+    const missing = listenOptions(lab).find((option) => !text.includes(` ${option} `));
+    if (missing !== undefined || reload) {
+      const saw = missing === undefined ? `systemd has not read ${unitFile}` : `${unitFile} lacks ${missing}`;
+      const says = `the fence daemon does not have the settings of the lab: ${saw}`;
+      return broken(saw, { name: 'daemon-settings-differ', says, cure: configuredAgain });
+    }
+    if (active === 'active') return holds(`${unit} runs`);
+    if (!key) return broken(`${unit} is ${active}`, keyMissingOnHost(lab));
+    const why = active === 'inactive' ? '' : `; see journalctl -u ${unit}`;
+    return broken(`${unit} is ${active}`, {
+      name: 'daemon-stopped',
+      says: `the fence daemon does not run on ${host.name}${why}`,
+      cure: commandCure('start it', host.name, ['systemctl', 'start', unit]),
+    });
+  });

@@ -1,0 +1,303 @@
+#!/usr/bin/env python3
+# Answers fence_xvm(8) for guests that xl runs. This is the job of the cookbook's fence_xvmd.
+#
+# A guest sends a signed request to a multicast group. The daemon connects to that guest over TCP. Both sides prove that
+# they have the key. Then the daemon does what was asked, and answers with one byte.
+# The format is that of fence-agents 4.12 (agents/virt/include/xvm.h, common/simple_auth.c), with SHA-256 and IPv4.
+# causes.ts looks for some words of the log, which are those of fence_virtd.
+import argparse
+import collections
+import hashlib
+import hmac
+import os
+import re
+import socket
+import struct
+import subprocess
+import threading
+import time
+
+OPERATIONS = NULL, OFF, REBOOT, ON, STATUS, MONITOR, LIST = 'null', 'off', 'reboot', 'on', 'status', 'monitor', 'list'
+SWITCHES = OFF, REBOOT, ON
+SUCCESS, FAILURE, IS_OFF, DENIED, LIST_FOLLOWS = b'\0', b'\1', b'\2', b'\3', b'\xfd'
+
+# Operation, hash type, domain, address and port of the client, number of the request, signature.
+PACKET = struct.Struct('<BB2x64s4s24xH6xI4x64s')
+# Name, uuid, and 1 if the guest runs.
+LIST_ENTRY = struct.Struct('64s64sBx')
+SHA256, HASH_BYTES, KEY_BYTES = 2, 64, 4096
+# Options of Linux sockets for which Python has no name (socket(7), ip(7)).
+SO_TIMESTAMP, IP_MULTICAST_ALL = 29, 49
+TIMEVAL = struct.Struct('ll')
+
+# Times in seconds. fence_xvm sends its request every 2 s until the daemon calls back. So an older packet is of no use,
+# and its answer might reach a later fence_xvm, which has asked something else.
+FRESH_FOR, REPEATED_FOR, CLIENT_TIMEOUT, COMMAND_TIMEOUT = 5, 60, 20, 600
+# A replayed question changes nothing, so the daemon remembers only so many. It forgets no request that switches.
+REMEMBERED_QUESTIONS = 100_000
+
+Guest = collections.namedtuple('Guest', 'name uuid address unit')
+Request = collections.namedtuple('Request', 'operation domain address port number')
+
+
+class Refusal(Exception):
+    """The reason why a request gets no answer."""
+
+
+class Failure(Exception):
+    """The reason why the daemon could not do what was asked."""
+
+
+def log(text):
+    os.write(1, f'{text}\n'.encode())
+
+
+def printable(name):
+    return re.sub(r'[^\w.-]', '?', name, flags=re.ASCII) or '-'
+
+
+def run(*command):
+    try:
+        ran = subprocess.run(command, capture_output=True, text=True, errors='replace', timeout=COMMAND_TIMEOUT)
+    except (OSError, subprocess.TimeoutExpired) as error:
+        raise Failure(f'{" ".join(command)}: {error}') from error
+    if ran.returncode != 0:
+        raise Failure(f'{" ".join(command)}: exit code {ran.returncode}: {" ".join(ran.stderr.split())}')
+    return ran.stdout
+
+
+def domain_id(guest, listing):
+    """The id of the guest's domain in the output of `xl list -v`. None if the guest is off."""
+    rows = re.findall(r'^(.+?) +(\d+) +\d+ +\d+ +[a-z-]{6} +[\d.]+ *([\da-f-]{36})?', listing, re.MULTILINE)
+    # A list without dom0 is incomplete, so it proves nothing.
+    if not any(number == '0' for _, number, _ in rows):
+        raise Failure('xl list does not show dom0')
+    for name, number, uuid in rows:
+        # A dying domain has lost its name, but not its uuid.
+        if number != '0' and (uuid == guest.uuid or (name == guest.name and not uuid)):
+            return number
+    if any(name == guest.name for name, _, _ in rows):
+        raise Failure(f'the domain {guest.name} has another uuid than the guest of this lab')
+    return None
+
+
+def running_id(guest):
+    return domain_id(guest, run('xl', 'list', '-v'))
+
+
+def power_off(guest, patience):
+    """Returns only after it has seen that the domain is gone. Tells whether the guest ran."""
+    number = running_id(guest)
+    if number is None:
+        return False
+    end = time.monotonic() + patience
+    while number is not None:
+        # xl fails if the domain is dying already. Only the next list counts.
+        try:
+            run('xl', 'destroy', number)
+        except Failure as failure:
+            log(failure)
+        number = running_id(guest)
+        if number is not None:
+            if time.monotonic() > end:
+                raise Failure(f'the domain of {guest.name} is still there')
+            time.sleep(0.5)
+    return True
+
+
+class Seen:
+    """The signatures of earlier packets. Each packet has random bytes, so an equal signature is a replay."""
+
+    def __init__(self, path):
+        self.file = open(path, 'a+', buffering=1)
+        self.file.seek(0)
+        self.switches = set(self.file.read().split())
+        self.questions = collections.OrderedDict()
+
+    def add(self, signature, operation):
+        if signature in self.switches or signature in self.questions:
+            raise Refusal('Replayed request; dropping packet')
+        if operation not in SWITCHES:
+            self.questions[signature] = None
+            if len(self.questions) > REMEMBERED_QUESTIONS:
+                self.questions.popitem(last=False)
+            return
+        self.switches.add(signature)
+        # Fencing must go on if the disk is full.
+        try:
+            self.file.write(f'{signature}\n')
+        except OSError as error:
+            log(f'Cannot note the request for the next start: {error}')
+
+
+class Daemon:
+    def __init__(self, options):
+        self.options = options
+        self.guests = [Guest(*words.split(',')) for words in options.guest]
+        self.senders = {options.host_address, *(guest.address for guest in self.guests)}
+        with open(options.key, 'rb') as file:
+            self.key = file.read(KEY_BYTES)
+        if not self.key:
+            raise SystemExit(f'Could not read key file {options.key}: it is empty')
+        self.seen = Seen(options.seen)
+        # When the daemon began to serve each request.
+        self.served = {}
+        # One guest goes off at a time. If two guests ask for each other, one must survive.
+        self.power = threading.Lock()
+        # When the daemon last powered off the guest with each address.
+        self.fenced = {}
+
+    def digest(self, data):
+        return hashlib.sha256(self.key + data).digest().ljust(HASH_BYTES, b'\0')
+
+    def read_request(self, packet):
+        if len(packet) != PACKET.size:
+            raise Refusal(f'No request: {len(packet)} bytes; dropping packet')
+        code, hash_type, domain, address, port, number, signature = PACKET.unpack(packet)
+        if hash_type < SHA256:
+            raise Refusal(f'Hash type not strong enough ({hash_type} < {SHA256})')
+        if not hmac.compare_digest(signature, self.digest(packet[:-HASH_BYTES] + bytes(HASH_BYTES))):
+            raise Refusal('Key mismatch; dropping packet')
+        if code >= len(OPERATIONS):
+            raise Refusal(f'Unknown operation {code}; dropping packet')
+        name = domain.split(b'\0')[0].decode('latin-1')
+        request = Request(OPERATIONS[code], name, socket.inet_ntoa(address), port, number)
+        if request.address not in self.senders:
+            raise Refusal(f'{request.address} is not in this lab; dropping packet')
+        self.seen.add(signature[:32].hex(), request.operation)
+        return request
+
+    def receive(self, packet, sender, age):
+        try:
+            request = self.read_request(packet)
+            if age > FRESH_FOR:
+                raise Refusal(f'The packet has waited {age:.0f} s; dropping packet')
+        except Refusal as refusal:
+            log(f'From {sender}: {refusal}')
+            return
+        now = time.monotonic()
+        for earlier, began in list(self.served.items()):
+            if now - began > REPEATED_FOR:
+                self.served.pop(earlier, None)
+        if request in self.served:
+            return
+        self.served[request] = now
+        log(f'Request {request.operation} from {request.address} for {printable(request.domain)}')
+        threading.Thread(target=self.serve, args=(request, now), daemon=True).start()
+
+    def serve(self, request, asked_at):
+        about = f'{request.operation} for {printable(request.domain)}'
+        try:
+            client = self.call_back(request)
+        except (OSError, Refusal) as error:
+            log(f'Failed to call back {request.address}: {error}')
+            # The next packet of this client gets a new try.
+            self.served.pop(request, None)
+            return
+        with client:
+            try:
+                answer, says = self.perform(request, asked_at)
+            except Failure as failure:
+                answer, says = FAILURE, f'failed: {failure}'
+            log(f'Answer to {about}: {says}')
+            try:
+                client.sendall(answer)
+            except OSError as error:
+                log(f'{request.address} did not take the answer to {about}: {error}')
+
+    def call_back(self, request):
+        """Connects to the client. Each side sends random bytes, and the other one signs them."""
+        client = socket.create_connection((request.address, request.port), CLIENT_TIMEOUT)
+        try:
+            with client.makefile('rb') as incoming:
+                client.sendall(self.digest(incoming.read(HASH_BYTES)))
+                challenge = os.urandom(HASH_BYTES)
+                client.sendall(challenge)
+                if not hmac.compare_digest(incoming.read(HASH_BYTES), self.digest(challenge)):
+                    raise Refusal('wrong response to the challenge')
+        except (OSError, Refusal):
+            client.close()
+            raise
+        return client
+
+    def perform(self, request, asked_at):
+        """Returns the bytes of the answer, and words for the log."""
+        if request.operation == NULL:
+            return FAILURE, 'nothing to do'
+        if request.operation in (MONITOR, LIST):
+            listing = run('xl', 'list', '-v')
+            states = [(guest, domain_id(guest, listing) is not None) for guest in self.guests]
+            if request.operation == MONITOR:
+                return SUCCESS, 'xl answers'
+            entries = [LIST_ENTRY.pack(guest.name.encode(), guest.uuid.encode(), runs) for guest, runs in states]
+            return b''.join([LIST_FOLLOWS, *entries, bytes(LIST_ENTRY.size)]), f'{len(entries)} guests'
+        guest = next((one for one in self.guests if request.domain in (one.name, one.uuid)), None)
+        if guest is None:
+            return DENIED, 'denied, because it is no guest of this lab'
+        if request.operation == STATUS:
+            return (IS_OFF, 'off') if running_id(guest) is None else (SUCCESS, 'on')
+        if request.operation == ON:
+            if running_id(guest) is None:
+                run('systemctl', 'start', guest.unit)
+            if running_id(guest) is None:
+                raise Failure(f'{guest.name} has not started')
+            return SUCCESS, 'on'
+        return SUCCESS, self.fence(guest, request, asked_at)
+
+    def fence(self, guest, request, asked_at):
+        with self.power:
+            if self.fenced.get(request.address, 0) > asked_at:
+                raise Failure(f'{request.address} has been fenced since it asked')
+            ran = power_off(guest, self.options.patience)
+            self.fenced[guest.address] = time.monotonic()
+        # As with fence_virtd, a reboot leaves a guest off that was off.
+        if request.operation == OFF or not ran:
+            return 'off'
+        # The cluster may go on as soon as the guest is off. So the daemon does not wait for the start, and a start that
+        # fails is no failed fencing.
+        try:
+            run('systemctl', 'restart', '--no-block', guest.unit)
+        except Failure as failure:
+            return f'off, and it stays off: {failure}'
+        return 'off, and it starts again'
+
+
+def listen(options):
+    """A socket that gets only the packets of this group which arrive on the bridge."""
+    udp = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+    udp.setsockopt(socket.SOL_SOCKET, socket.SO_BINDTODEVICE, options.bridge.encode())
+    udp.setsockopt(socket.SOL_SOCKET, SO_TIMESTAMP, 1)
+    udp.setsockopt(socket.IPPROTO_IP, IP_MULTICAST_ALL, 0)
+    udp.bind((options.group, options.port))
+    membership = struct.pack('4s4xi', socket.inet_aton(options.group), socket.if_nametoindex(options.bridge))
+    udp.setsockopt(socket.IPPROTO_IP, socket.IP_ADD_MEMBERSHIP, membership)
+    return udp
+
+
+def tell_systemd():
+    """Ends the start of the unit (sd_notify(3))."""
+    path = os.environ.pop('NOTIFY_SOCKET', None)
+    if path:
+        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
+            systemd.sendto(b'READY=1', re.sub('^@', '\0', path))
+
+
+def main():
+    parser = argparse.ArgumentParser()
+    for name in 'key', 'bridge', 'group', 'host-address', 'seen':
+        parser.add_argument(f'--{name}', required=True)
+    parser.add_argument('--port', type=int, required=True)
+    parser.add_argument('--patience', type=float, default=60, help='seconds until a destroyed domain must be gone')
+    parser.add_argument('guest', nargs='+', help='NAME,UUID,ADDRESS,UNIT')
+    options = parser.parse_args()
+    daemon = Daemon(options)
+    udp = listen(options)
+    log(f'Listening to {options.group}:{options.port} on {options.bridge}')
+    tell_systemd()
+    while True:
+        packet, [(_, _, stamp)], _, (sender, _) = udp.recvmsg(2048, socket.CMSG_SPACE(TIMEVAL.size))
+        seconds, microseconds = TIMEVAL.unpack(stamp)
+        daemon.receive(packet, sender, time.time() - seconds - microseconds / 1e6)
+
+
+main()

@@ -1,0 +1,46 @@
+import { addressOfMadeHost, type Lab, type LabOnHost } from '../../../config/lab.ts';
+import { hostPaths } from '../../../config/paths.ts';
+import { commandCure, type Cure } from '../../../doctor/checks/check.ts';
+import { markLine } from '../../../formats/seal.ts';
+import { unitFileOf } from '../../../steps/unit-file.ts';
+import { guestUnit } from '../../hypervisors/xen-xl/guest-unit.ts';
+
+/** The unit of the fence daemon, and its files on the host. Each lab has a daemon of its own. */
+export function fenceDaemonOf(lab: Lab) {
+  const unit = `lab-fence-${lab.name}`;
+  const { state } = hostPaths(lab);
+  return { unit, unitFile: unitFileOf(unit), program: `${state}/fence-daemon`, seen: `${state}/fence-requests` };
+}
+
+/** The options of daemon.py that tell where it listens, and with which key. */
+export const listenOptions = ({ fencing, network }: Lab): readonly string[] => [
+  `--key ${fencing.key}`,
+  `--bridge ${network.bridge}`,
+  `--group ${fencing.address}`,
+  `--port ${fencing.port}`,
+];
+
+/** The unit is not enabled, because the bridge and the guests do not come back by themselves after a reboot either. */
+export function fenceDaemonUnit(lab: LabOnHost): string {
+  const { program, seen } = fenceDaemonOf(lab);
+  const words = [
+    `python3 -I ${program}`,
+    ...listenOptions(lab),
+    `--host-address ${addressOfMadeHost(lab)}`,
+    `--seen ${seen}`,
+    ...lab.guests.map((guest) => [guest.name, guest.uuid.toLowerCase(), guest.address, guestUnit(guest)].join(',')),
+  ];
+  return `${markLine(lab.name)}
+[Unit]
+Description=Fence daemon of the lab ${lab.name}
+
+[Service]
+Type=notify
+ExecStart=${words.join(' \\\n  ')}
+Restart=on-failure
+`;
+}
+
+/** The daemon reads its key only when it starts. */
+export const restartFenceDaemon = (lab: LabOnHost): Cure =>
+  commandCure('start the fence daemon again', lab.host.name, ['systemctl', 'restart', fenceDaemonOf(lab).unit]);

@@ -1,0 +1,46 @@
+import type { LabOnHost } from '../../config/lab.ts';
+import { broken, type Check, check, commandCure, holds, namesOf, unknown } from '../../doctor/checks/check.ts';
+import type { Reader } from '../../model/host.ts';
+import type { HypervisorDriver } from './hypervisor-driver.ts';
+
+/** The network cards with which each running domain was started, by the name of the domain. */
+type Definitions = ReadonlyMap<string, { readonly interfaces: readonly { mac: string; bridge: string }[] }>;
+
+/** Checks that the first card of each running guest is a port of the lab's bridge. */
+export const cardsOnBridge = (
+  lab: LabOnHost,
+  { cards }: Pick<HypervisorDriver, 'cards'>,
+  definitionsOn: (host: Reader) => Promise<Definitions>,
+): Check =>
+  check('cards', lab, async ({ host }) => {
+    const { bridge } = lab.network;
+    const [definitions, running, ports, devices] = await Promise.all([
+      definitionsOn(host),
+      cards(host),
+      host.list(`/sys/class/net/${bridge}/brif`),
+      host.list('/sys/class/net'),
+    ]);
+    const alive = lab.guests.filter(({ name }) => running.has(name));
+    for (const { name, mac } of alive) {
+      const interfaces = definitions.get(name)?.interfaces;
+      // If the toolstack does not describe the domain, lab cannot tell its bridge, and assumes the right one.
+      const card = interfaces ? interfaces.find((one) => one.mac === mac.toLowerCase()) : { bridge };
+      if (card?.bridge !== bridge) {
+        const says = card
+          ? `${name} was started with its card on ${card.bridge}, not on ${bridge}`
+          : `${name} was started with no card with the MAC ${mac}`;
+        const cure = { says: 'define its domain again while it is off', command: 'lab down && lab up' };
+        return broken(says, { name: 'card-on-another-bridge', says, cure });
+      }
+      const port = running.get(name)?.[0] ?? '';
+      // With `vifname`, a Xen guest's card has another name on the host.
+      // lab does not know that name, so it skips the card.
+      if (ports && devices?.includes(port) && !ports.includes(port)) {
+        const cure = commandCure('attach it', host.name, ['ip', 'link', 'set', 'dev', port, 'master', bridge]);
+        const says = `${port}, the card of ${name}, is not attached to ${bridge}`;
+        return broken(says, { name: 'card-on-another-bridge', says, cure });
+      }
+    }
+    if (alive.length === 0) return unknown('no guest runs');
+    return holds(`${namesOf(alive)} on ${bridge}`, 'their requests reach the bridge');
+  });

@@ -1,0 +1,116 @@
+import { isIn, parseSubnet, type Subnet, toAddress } from '../../../config/addresses.ts';
+import { addressOfMadeHost, type Lab, type LabOnHost, type Network } from '../../../config/lab.ts';
+import { linesWith, valuesOf } from '../../../config/line.ts';
+import { hostPaths, labsDirectory } from '../../../config/paths.ts';
+import { asBroken } from '../../../doctor/checks/check.ts';
+import { guestsApart } from '../../../doctor/checks/firewall-checks.ts';
+import { cardsWithAddress } from '../../../facts/host-address.ts';
+import { markLine } from '../../../formats/seal.ts';
+import { filterAsync, flatMapAsync } from '../../../model/at-once.ts';
+import { type Change, command, file, note, textOf } from '../../../model/change.ts';
+import { Foreign, Refused } from '../../../model/errors.ts';
+import type { Reader } from '../../../model/host.ts';
+import { step } from '../../../steps/step.ts';
+import type { HypervisorDriver } from '../hypervisor-driver.ts';
+
+/*
+ * A private bridge has no port besides the guests, and no NAT. It is in no configuration file, so a reboot removes it.
+ * Each lab that uses it has a file bridge-NAME in its directory. These files are the mark of the bridge.
+ */
+
+const noteOf = (lab: string, bridge: string) => `${labsDirectory}/${lab}/bridge-${bridge}`;
+
+async function labsUsing(host: Reader, bridge: string): Promise<readonly string[]> {
+  return filterAsync((await host.list(labsDirectory)) ?? [], (lab) => host.stat(noteOf(lab, bridge)));
+}
+
+/** @throws Foreign (from `missing`) if somebody else has made the bridge, or if the host uses its subnet otherwise */
+export const privateBridge: NonNullable<HypervisorDriver['makeBridge']> = (slot, lab, network) => {
+  const { bridge, prefix } = network;
+  const address = `${addressOfMadeHost(lab, network)}/${prefix}`;
+  return step({ ...slot, title: `Make the private bridge ${bridge}` }, async ({ host }) => {
+    const [flags, isNoted, cards, firewall] = await Promise.all([
+      host.readFile(`/sys/class/net/${bridge}/flags`),
+      host.stat(noteOf(lab.name, bridge)),
+      cardsWithAddress(host),
+      guestsApart(host, bridge).then(asBroken),
+      refuseUsedSubnet(host, lab, network),
+    ]);
+    if (flags && !isNoted && (await labsUsing(host, bridge)).length === 0)
+      throw new Foreign(
+        `${bridge} is there already, and lab did not make it`,
+        `to use it as it is, write into lab.yaml: ${linesWith(lab, valuesOf(lab, network, { bridge })).join()}`,
+      );
+    if (firewall) throw new Refused(firewall.says, firewall.hint);
+    // IFF_UP is the lowest bit (netdevice(7)).
+    const isUp = Number(textOf(flags)) % 2 === 1;
+    const hasAddress = cards.some((one) => one.card === bridge && one.address === address);
+    return [
+      ...(isNoted ? [] : [file(noteOf(lab.name, bridge), 0o644, `${markLine(lab.name)}\n`)]),
+      ...(flags ? [] : [command(['ip', 'link', 'add', 'name', bridge, 'address', macOf(network), 'type', 'bridge'])]),
+      ...(hasAddress ? [] : [command(['ip', 'address', 'add', address, 'dev', bridge])]),
+      ...(isUp ? [] : [command(['ip', 'link', 'set', 'dev', bridge, 'up'])]),
+    ];
+  });
+};
+
+/** Without a MAC of its own, a bridge takes that of a port, and changes it when guests come and go. */
+function macOf({ subnet }: Network): string {
+  const bytes = toAddress((parseSubnet(subnet) as Subnet).network).split('.');
+  return ['02', '00', ...bytes.map((byte) => Number(byte).toString(16).padStart(2, '0'))].join(':');
+}
+
+/**
+ * The subnets in the output of `ip -4 route show table all`, with their devices. A single address counts as the
+ * smallest subnet. `parseSubnet` leaves out the default route, and its two halves that VPNs set.
+ */
+function routesIn(stdout: string) {
+  const routes = [...stdout.matchAll(/^(?:local )?([\d.]+)(?:\/(\d+))? (?:.* )?dev (\S+)/gm)];
+  return routes.flatMap(([, start = '', prefix = '32', card = '']) => {
+    const subnet = parseSubnet(`${start}/${Math.min(30, Number(prefix))}`);
+    return subnet ? [{ subnet, card }] : [];
+  });
+}
+
+/**
+ * The bridge would take the traffic of another network away from the host. A wider route over a gateway counts too,
+ * because machines may be behind it.
+ * @throws Foreign
+ */
+async function refuseUsedSubnet(host: Reader, lab: LabOnHost, network: Network): Promise<void> {
+  const { stdout } = await host.read(['ip', '-4', 'route', 'show', 'table', 'all']);
+  const routes = routesIn(stdout).filter(({ card }) => card !== network.bridge);
+  const clashWith = (own: Subnet) =>
+    routes.find(({ subnet }) => isIn(subnet, toAddress(own.network)) || isIn(own, toAddress(subnet.network)));
+  const clash = clashWith(parseSubnet(network.subnet) as Subnet);
+  if (!clash) return;
+  const free = ['192.168.177.0/24', '172.29.77.0/24', '10.177.77.0/24'].find(
+    (subnet) => !clashWith(parseSubnet(subnet) as Subnet),
+  );
+  const line = linesWith(lab, valuesOf(lab, network, { subnet: free ?? 'SUBNET' })).join();
+  throw new Foreign(
+    `${host.name} uses addresses of ${network.subnet} on ${clash.card} already`,
+    `choose another subnet with this line of lab.yaml (lab init writes that file): ${line}\n` +
+      'or name a bridge of the host there: network.bridge',
+  );
+}
+
+/** Removes the private bridges of a lab, unless another lab or the domain of somebody else uses them. */
+export async function withoutPrivateBridges(host: Reader, lab: Lab, domainsOn: DomainsOn): Promise<readonly Change[]> {
+  const files = (await host.list(hostPaths(lab).state)) ?? [];
+  const bridges = files.flatMap((name) => /^bridge-(.+)$/.exec(name)?.[1] ?? []);
+  return flatMapAsync(bridges, async (bridge): Promise<readonly Change[]> => {
+    const [exists, labs, domains] = await Promise.all([
+      host.stat(`/sys/class/net/${bridge}`),
+      labsUsing(host, bridge),
+      domainsOn(bridge),
+    ]);
+    if (!exists || labs.some((name) => name !== lab.name)) return [];
+    const remove = ['ip', 'link', 'delete', 'dev', bridge] as const;
+    if (domains.length === 0) return [command(remove)];
+    return [note(`${bridge} stays, because ${domains.join(' and ')} uses it; to remove it: ${remove.join(' ')}`)];
+  });
+}
+
+/** The names of the running domains of others that have a card on a bridge. */
+type DomainsOn = (bridge: string) => Promise<readonly string[]>;

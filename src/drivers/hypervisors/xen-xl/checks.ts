@@ -1,0 +1,62 @@
+import type { Guest, LabOnHost } from '../../../config/lab.ts';
+import { bridgeThere } from '../../../doctor/checks/bridge.ts';
+import type { Cause, Check } from '../../../doctor/checks/check.ts';
+import { unitState } from '../../../facts/unit-state.ts';
+import type { Reader } from '../../../model/host.ts';
+import { cardsOnBridge } from '../cards-on-bridge.ts';
+import { guestsRun } from '../guests-run.ts';
+import { type HypervisorDriver, isAlive, savedToFile } from '../hypervisor-driver.ts';
+import { dom0Answers } from '../xen/dom0.ts';
+import { guestUnit, savedMemory } from './guest-unit.ts';
+import { xlDomains } from './xl-list.ts';
+
+export const xlChecks = (
+  lab: LabOnHost,
+  tool: Pick<HypervisorDriver, 'argv' | 'stateOf' | 'cards'>,
+): readonly Check[] => [
+  dom0Answers(lab),
+  bridgeThere(lab),
+  guestsRun(lab, tool, (host) => causesOfXl(host, lab)),
+  cardsOnBridge(lab, tool, async (host) => new Map((await xlDomains(host)).map((domain) => [domain.name, domain]))),
+];
+
+/** Causes that only guests of xl have. */
+async function causesOfXl(host: Reader, { guests }: LabOnHost) {
+  const [domains, ...units] = await Promise.all([
+    xlDomains(host),
+    ...guests.map((guest) => unitState(host, guestUnit(guest))),
+  ]);
+  return (guest: Guest, state: string | undefined): Cause | undefined => {
+    const { name, uuid } = guest;
+    if (state === savedToFile) return savedByXendomains(guest);
+    if (!isAlive(state)) return undefined;
+    const found = domains.find((domain) => domain.name === name)?.uuid ?? uuid;
+    if (found.toLowerCase() !== uuid.toLowerCase())
+      return {
+        name: 'uuid-differs',
+        says: `the domain ${name} has the uuid ${found}, and lab.yaml says ${uuid}`,
+        cure: {
+          says: 'shut it down, if it is yours; then run lab up',
+          command: `xl shutdown ${name}`,
+          where: host.name,
+        },
+      };
+    return units[guests.indexOf(guest)]?.isOff ? outsideItsUnit(guest) : undefined;
+  };
+}
+
+export const outsideItsUnit = ({ name }: Guest): Cause => ({
+  name: 'outside-its-unit',
+  says: `${name} was started by hand, so a logout can take its disks away, and xendomains would save it`,
+  cure: { says: 'start it in its unit', command: 'lab down && lab up' },
+});
+
+export const savedByXendomains = (guest: Guest): Cause => ({
+  name: 'guest-saved',
+  says: `xendomains has saved ${guest.name}, which must not come back with its old memory`,
+  cure: {
+    says: 'remove this memory, as if the power was cut; then run lab up',
+    command: `rm ${savedMemory(guest)}`,
+    where: guest.host,
+  },
+});

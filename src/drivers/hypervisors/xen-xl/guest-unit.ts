@@ -1,0 +1,36 @@
+import type { Guest, Lab } from '../../../config/lab.ts';
+import { markLine } from '../../../formats/seal.ts';
+
+/*
+ * `xl create` leaves two processes behind: a monitor, and the QEMU that serves the disks. If they stayed in the cgroup
+ * of their caller, the end of a login or of the fence daemon would kill them, and the guest would lose its disks.
+ * So each guest has a systemd unit. The unit is active as long as these processes live, that is, as long as the domain.
+ */
+
+/** The name has no dot, because systemctl would take the end of `db.target` for the type of the unit. */
+export const guestUnit = ({ name }: Pick<Guest, 'name'>): string => `lab-guest-${name.replaceAll('.', '_')}`;
+
+/** The file in which xendomains saves the memory of a domain (XENDOMAINS_SAVE in /etc/default/xendomains). */
+export const savedMemory = ({ name }: Pick<Guest, 'name'>): string => `/var/lib/xen/save/${name}`;
+
+/**
+ * When xendomains stops, it saves all domains, and it restores them when it starts. A node must never come back so,
+ * because its cluster has gone on without it. So the unit stops with xendomains, and before it.
+ * With a single `-w`, xl would return before the domain is gone. A guest that does not shut down loses its power.
+ */
+export const guestUnitText = (lab: Lab, guest: Guest): string => `${markLine(lab.name)}
+[Unit]
+Description=Guest ${guest.name} of the lab ${lab.name}
+After=xendomains.service
+PartOf=xendomains.service
+AssertPathExists=!${savedMemory(guest)}
+StartLimitIntervalSec=0
+
+[Service]
+Type=forking
+GuessMainPID=no
+ExecStart=xl create ${guest.domainFile}
+ExecStop=-timeout 120 xl shutdown -w -w ${guest.name}
+ExecStop=-xl destroy ${guest.name}
+TimeoutSec=600
+`;

@@ -1,0 +1,171 @@
+import { type Guest, isDevice, type Lab } from '../../../config/lab.ts';
+import { hintOf } from '../../../doctor/checks/check.ts';
+import { unitState } from '../../../facts/unit-state.ts';
+import type { DiskSpec } from '../../../formats/disk-spec.ts';
+import { writeVif } from '../../../formats/vif-spec.ts';
+import { command, note } from '../../../model/change.ts';
+import { Foreign, Refused } from '../../../model/errors.ts';
+import type { Reader } from '../../../model/host.ts';
+import type { Step } from '../../../model/step.ts';
+import { withoutOwnFile } from '../../../steps/own-file.ts';
+import { packagesThere } from '../../../steps/packages.ts';
+import { type Slot, step } from '../../../steps/step.ts';
+import { missingUnitFile, unitFileOf, unitFileSettles } from '../../../steps/unit-file.ts';
+import { hostPackages } from '../host-packages.ts';
+import { type HypervisorDriver, isAlive, savedToFile } from '../hypervisor-driver.ts';
+import { dom0Ready, xenHost } from '../xen/dom0.ts';
+import { foreignDomains } from '../xen/others.ts';
+import { domainFiles, type Toolstack, xenDriver } from '../xen/toolstack.ts';
+import { spareMemoryOfDom0 } from './balloon.ts';
+import { privateBridge, withoutPrivateBridges } from './bridge.ts';
+import { outsideItsUnit, savedByXendomains, xlChecks } from './checks.ts';
+import { guestUnit, guestUnitText, savedMemory } from './guest-unit.ts';
+import { xlDomains, xlStates } from './xl-list.ts';
+
+/**
+ * Writes a disk for xl. xl refuses the `w!` of xm, and its default backend refuses a block device that another domain
+ * has. QEMU (qdisk) serves a disk to several domains, and a file without a loop device (xl-disk-configuration(5)).
+ */
+function xlDisk({ path, device, shared }: DiskSpec): string {
+  const backend = isDevice(path) && !shared ? 'phy' : 'qdisk';
+  return `format=raw,vdev=${device},access=rw,backendtype=${backend},target=${path}`;
+}
+
+const xl: Toolstack = {
+  program: 'xl',
+  start: (guest) => ['systemctl', 'start', guestUnit(guest)],
+  logOfStart: (guest) => ['journalctl', '-u', guestUnit(guest), '-n', '12', '-o', 'cat', '--no-pager'],
+  spareMemory: spareMemoryOfDom0,
+  states: xlStates,
+  domains: xlDomains,
+  isSaved: async (host, guest) => (await host.stat(savedMemory(guest))) !== undefined,
+  disk: xlDisk,
+};
+
+const shared = xenDriver(xl);
+
+/** The QEMU that serves the disks. Only Debian has a package for it alone; elsewhere it comes with Xen. */
+const qemuOfXen = {
+  name: 'qemu-system-xen',
+  elsewhere: ['/usr/libexec/xen-qemu-system-i386', 'xen-runtime', 'qemu-x86', ''],
+} as const;
+const otherQemus = ['/usr/local/lib/xen', '/usr/lib/xen', '/usr/libexec/xen'].map((at) => `${at}/bin/qemu-system-i386`);
+
+/** Today's toolstack of Xen. Each guest runs in a systemd unit (guest-unit.ts). */
+export const xenXl: HypervisorDriver = {
+  ...shared,
+  host: () => ({
+    ...xenHost,
+    domainFiles,
+    runDirectory: '/run',
+    sshKeyType: 'ed25519',
+    addressOnBridge: true,
+    hasPrivateBridges: true,
+  }),
+  sandbox: 'machine',
+  ready: { name: 'dom0', how: (slot) => dom0Ready(slot, refuseUnfitDom0) },
+  packages: (lab) => [...hostPackages(lab), ...(lab.guests.some(({ disk }) => isDevice(disk)) ? ['qemu-utils'] : [])],
+  // The dom0 of a sandbox has all packages in its image.
+  tools: (placed, names) =>
+    step(packagesThere(placed, names), async (readers) => {
+      const { host } = readers;
+      // `packagesThere` begins with this file. Reading it now saves a round trip.
+      const [, ...qemus] = await Promise.all([
+        host.readFile('/etc/os-release'),
+        ...otherQemus.map((path) => host.stat(path)),
+      ]);
+      return packagesThere(placed, qemus.some(Boolean) ? names : [...names, qemuOfXen]).missing(readers);
+    }),
+  checks: (lab) => xlChecks(lab, shared),
+  makeBridge: privateBridge,
+  removeBridges: (host, lab) =>
+    withoutPrivateBridges(host, lab, async (bridge) => {
+      const others = await foreignDomains(host, lab, xlDomains);
+      return others
+        .filter(({ interfaces }) => interfaces.some((card) => card.bridge === bridge))
+        .map(({ name }) => name);
+    }),
+  copy: ['--reflink=auto', '--sparse=always'],
+
+  /**
+   * lab copies this file for each guest. With `tsc_mode = "native"`, a guest reads the processor's clock directly.
+   * Otherwise Xen may trap each read, and a boot takes an eighth longer.
+   */
+  defaultDomainFile: async (_readers, { image, network }) => `name = "Default"
+uuid = "${image.uuid}"
+maxmem = 256
+memory = 256
+vcpus = 1
+bootloader = "pygrub"
+tsc_mode = "native"
+on_poweroff = "destroy"
+on_reboot = "restart"
+on_crash = "restart"
+disk = [ "${xlDisk({ path: image.path, device: 'xvda' })}" ]
+vif = [ "${writeVif(network)}" ]
+`,
+
+  async startedWith(host, { name }) {
+    const domain = (await xlDomains(host)).find((one) => one.name === name);
+    if (domain?.memoryMiB === undefined) return undefined;
+    const { memoryMiB, vcpus = 1, interfaces, devices } = domain;
+    // The format of `givenTo` (hardware.ts).
+    const bridges = `bridges=${interfaces.map(({ bridge }) => bridge).join(',')}`;
+    const disks = devices.map(({ device, path }) => `${device}=${path}`);
+    return [`memory=${memoryMiB}M`, `vcpus=${vcpus}`, bridges, ...disks].join(' ');
+  },
+
+  define: guestDefined,
+
+  forget(slot, lab, only) {
+    const domains = shared.forget(slot, lab, only);
+    // `lab destroy` removes all units of the lab later (steps/own-services.ts).
+    if (!only) return domains;
+    const unit = guestUnit(only);
+    return step(domains, async (readers) => {
+      const [changes, removed] = await Promise.all([
+        domains.missing(readers),
+        withoutOwnFile(readers.host, lab.name, unitFileOf(unit)),
+      ]);
+      if (removed.length === 0) return changes;
+      return [...changes, command(['systemctl', 'stop', unit]), ...removed, command(['systemctl', 'daemon-reload'])];
+    });
+  },
+};
+
+/** @throws Refused if lab cannot run guests on this dom0 */
+async function refuseUnfitDom0(host: Reader): Promise<void> {
+  const [systemd, info] = await Promise.all([host.read(['systemctl', 'is-system-running']), host.read(['xl', 'info'])]);
+  const elsewhere = 'run lab in a guest of this host, or on another machine';
+  if (systemd.code === 127 || systemd.stdout.trim() === 'offline')
+    throw new Refused(`${host.name} does not run systemd, and lab needs it for its guests and its daemon`, elsewhere);
+  // `xen-3.0-x86_64` stands for paravirtualized guests.
+  const kinds = /^xen_caps\s*:(.*)/m.exec(info.stdout)?.[1];
+  if (kinds?.includes('xen-3.0-x86_64') === false)
+    throw new Refused(`the Xen of ${host.name} runs no PV guests of x86_64, and lab makes no others`, elsewhere);
+}
+
+/**
+ * Writes the unit of a guest. The guest boots next, so this step also checks that it may.
+ * @throws Foreign (from `missing`) if another domain is in the way, or if xendomains has saved the guest
+ */
+function guestDefined(slot: Slot, lab: Lab, guest: Guest): Step {
+  const unit = guestUnit(guest);
+  const placed = { ...slot, title: `Write the unit that runs ${guest.name}`, settle: unitFileSettles(unit) };
+  return step(placed, async (readers) => {
+    const { host } = readers;
+    const [changes, state, { active, isOff }] = await Promise.all([
+      missingUnitFile(readers, lab, { unit, text: guestUnitText(lab, guest) }),
+      shared.stateOf(host, guest),
+      unitState(host, unit),
+      shared.refuseOthers(host, lab),
+    ]);
+    const saved = savedByXendomains(guest);
+    if (state === savedToFile) throw new Foreign(saved.says, hintOf(saved.cure));
+    // A process has outlived the domain. `systemctl start` would do nothing.
+    if (!isAlive(state) && active === 'active') return [...changes, command(['systemctl', 'stop', unit])];
+    const { says, cure } = outsideItsUnit(guest);
+    const isByHand = isAlive(state) && isOff && !lab.adopt?.includes(guest.name);
+    return isByHand ? [...changes, note(`${says}; ${hintOf(cure)}`)] : changes;
+  });
+}

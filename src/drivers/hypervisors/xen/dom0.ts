@@ -1,0 +1,106 @@
+import { broken, type Cause, chaptersAgain, type Check, hintOf, holds } from '../../../doctor/checks/check.ts';
+import { hostAnswers } from '../../../doctor/checks/addresses.ts';
+import { capabilitiesFile, dom0StateOf } from '../../../facts/dom0.ts';
+import type { LabOnHost } from '../../../config/lab.ts';
+import { LabError, Refused } from '../../../model/errors.ts';
+import type { Argv, Reader } from '../../../model/host.ts';
+import { command, textOf } from '../../../model/change.ts';
+import type { Step } from '../../../model/step.ts';
+import { type Slot, step } from '../../../steps/step.ts';
+import { chapterIds } from '../../../../recipes/ids.ts';
+
+export const xenHost = {
+  name: 'dom0',
+  consoles: '/var/log/xen/console',
+  disks: 'xvd',
+  // Milliseconds without a token before the cluster counts a node as dead, as in the cookbook.
+  token: 21_000,
+} as const;
+
+/** Debian starts the services of Xen with this init script. Other distributions have other names. */
+const initScript = '/etc/init.d/xen';
+
+/** systemd makes the unit from the init script while it boots. On a very slow machine, it may give that up. */
+const startServices = [command(['systemctl', 'daemon-reload']), command(['systemctl', 'start', 'xen'])];
+
+async function missingDom0(host: Reader): Promise<Cause | undefined> {
+  const state = await dom0StateOf(host);
+  if (state === 'ready') return undefined;
+  if (state === 'without services') {
+    const says = `${host.name} is a Xen dom0, but the services of Xen do not run: there is no ${capabilitiesFile}`;
+    const cure = (await host.stat(initScript))
+      ? chaptersAgain('start them', chapterIds.beforeYouBegin)
+      : { says: 'start them', command: 'service xencommons start', where: host.name };
+    return { name: 'xen-not-started', says, cure };
+  }
+  const cure = {
+    says: 'boot it under Xen, use KVM (--hypervisor kvm), or a sandbox',
+    command: 'lab up --host sandbox',
+  };
+  const says = `${host.name} is not a Xen dom0: ${capabilitiesFile} does not say control_d`;
+  return { name: 'no-dom0', says, cure };
+}
+
+/**
+ * Checks that the host is a dom0, and starts the services of Xen if its boot has left them out.
+ * @param refuseUnfit throws if the toolstack cannot work on this dom0
+ */
+export function dom0Ready(slot: Slot, refuseUnfit?: (host: Reader) => Promise<void>): Step {
+  const settle = { timeoutMs: 60_000, hint: `on ${slot.on}: journalctl -u xen` };
+  return step({ ...slot, title: 'Check that this is a Xen dom0', settle, unsettles: true }, async ({ host }) => {
+    const cause = await missingDom0(host);
+    if (cause?.cure.chapters) return startServices;
+    if (cause) throw new Refused(cause.says, hintOf(cause.cure));
+    await refuseUnfit?.(host);
+    return [];
+  });
+}
+
+/** Systems on which a program of their own manages all domains. Each is known by a file, or by its ID in os-release. */
+const appliances = [
+  {
+    name: 'XCP-ng or XenServer',
+    owner: 'xapi',
+    file: '/etc/xensource-inventory',
+    id: /xenenterprise|xcp-ng|xenserver/,
+  },
+  { name: 'Qubes OS', owner: 'qubesd', file: '/etc/qubes-release', id: /qubes/ },
+  { name: 'Oracle VM', owner: 'ovs-agent', file: '/etc/ovs-release', id: /ovs/ },
+];
+
+/** @throws LabError if the host is such a system */
+export async function refuseAppliance(host: Reader): Promise<void> {
+  const [release, ...files] = await Promise.all([
+    host.readFile('/etc/os-release'),
+    ...appliances.map(({ file }) => host.stat(file)),
+  ]);
+  const id = /^ID=(.*)/m.exec(textOf(release) ?? '')?.[1] ?? '';
+  const found = appliances.find((one, n) => files[n] !== undefined || one.id.test(id));
+  if (!found) return;
+  throw new LabError(
+    `${host.name} is ${found.name}, whose guests belong to ${found.owner}, so lab cannot make guests there`,
+    'run lab in a guest of it',
+  );
+}
+
+export const dom0Answers = (lab: LabOnHost): Check =>
+  hostAnswers(lab, async (host) => {
+    const cause = await missingDom0(host);
+    return cause ? broken(`it answers, but ${cause.says}`, cause) : holds('answers, and is a Xen dom0');
+  });
+
+/**
+ * The memory that the host has left for guests, in MiB.
+ * NaN if xl or xm is not installed, because the step that checks the tools reports that.
+ * @param info the command `xl info` or `xm info`
+ * @throws LabError if the command does not print free_memory
+ */
+export async function freeMemoryOf(host: Reader, info: Argv): Promise<number> {
+  const { code, stdout, stderr } = await host.read(info);
+  const free = /^free_memory\s*:\s*(\d+)\s*$/m.exec(stdout)?.[1];
+  if (free === undefined && code !== 127) {
+    const why = code === 0 ? 'tells no free_memory' : `exit code ${code}: ${stderr.trim()}`;
+    throw new LabError(`${info.join(' ')}: ${why}`, 'try it by hand: is this the dom0, and do its Xen tools work?');
+  }
+  return Number(free);
+}

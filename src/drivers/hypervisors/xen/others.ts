@@ -1,0 +1,182 @@
+import { type Guest, isDevice, type Lab } from '../../../config/lab.ts';
+import { readDomainXml } from '../../../formats/domain-facts.ts';
+import { readMark } from '../../../formats/seal.ts';
+import { filterAsync, flatMapAsync } from '../../../model/at-once.ts';
+import { textOf } from '../../../model/change.ts';
+import { Foreign } from '../../../model/errors.ts';
+import type { Reader } from '../../../model/host.ts';
+import { markOn } from '../../../steps/marks.ts';
+import { type Identity, refuseClash } from '../domains.ts';
+
+/*
+ * The domains of others on a dom0: those that run, and those that a file describes. lab takes none of their names,
+ * uuids and MACs. It never writes to, boots from or removes one of their disks.
+ */
+
+/**
+ * The directory of the domain files. It also contains Xen's own configuration, examples, and lab's backups,
+ * which `notDomains` matches.
+ */
+export const xenDirectory = '/etc/xen';
+const notDomains = /\.(sxp|conf|rpmnew|rpmsave|before-lab|by-hand-\w+)$|^xmexample|\.?example$|^Default(_|$)/;
+
+/** The links in auto/ may lead to files anywhere. lab reads libvirt's files, because virsh would start libvirtd. */
+const directories = [xenDirectory, `${xenDirectory}/auto`, '/etc/libvirt/libxl'];
+
+export interface XenDomain extends Identity {
+  /** The paths of its disks on the host. */
+  readonly disks: readonly string[];
+}
+
+export type RunningDomains<D extends XenDomain = XenDomain> = (dom0: Reader) => Promise<readonly D[]>;
+
+interface Lister {
+  readonly program: string;
+  readonly domains: RunningDomains;
+}
+
+/** The value of a key in a domain file, if it is a text. */
+const valueIn = (text: string, key: string) => new RegExp(`^\\s*${key}\\s*=\\s*["']([^"']+)`, 'm').exec(text)?.[1];
+
+/**
+ * The lab whose mark the domain file of a guest has. Undefined if a domain runs under this name with another uuid,
+ * because somebody has started that one from another file.
+ */
+export async function ownerOfDomain(
+  dom0: Reader,
+  { name, domainFile }: Pick<Guest, 'name' | 'domainFile'>,
+  runningOn: RunningDomains,
+) {
+  const [domains, bytes] = await Promise.all([runningOn(dom0), dom0.readFile(domainFile)]);
+  const text = textOf(bytes) ?? '';
+  const running = domains.find((domain) => domain.name === name);
+  if (running && running.uuid?.toLowerCase() !== valueIn(text, 'uuid')?.toLowerCase()) return undefined;
+  return readMark(text, domainFile)?.lab;
+}
+
+/**
+ * The running domains that are no guests of this lab. Name and uuid do not tell, because people copy both from the
+ * cookbook. The mark of the disk counts too, so that lab can write a lost domain file again.
+ */
+export async function foreignDomains<D extends XenDomain>(dom0: Reader, lab: Lab, runningOn: RunningDomains<D>) {
+  const all = await runningOn(dom0);
+  const isOwn = async ({ name, uuid }: Identity) => {
+    const guest = [...lab.guests, ...lab.leaving].find((one) => one.name === name);
+    if (!guest) return false;
+    const hasItsUuid = lab.guests.some((one) => one.name === name && one.uuid === uuid);
+    const owners = [ownerOfDomain(dom0, guest, async () => all), ...(hasItsUuid ? [markOn(dom0, guest.disk)] : [])];
+    return (await Promise.all(owners)).includes(lab.name);
+  };
+  return filterAsync(all, async (domain) => !(await isOwn(domain)));
+}
+
+/** All domains of others. `shown` is the domain in messages. */
+async function othersOn(dom0: Reader, lab: Lab, { program, domains }: Lister) {
+  const [running, inFiles] = await Promise.all([foreignDomains(dom0, lab, domains), domainsInFiles(dom0, lab)]);
+  return [
+    ...running.map((domain) => ({ ...domain, owner: undefined, shown: `${domain.name} that ${program} runs` })),
+    ...inFiles.map((domain) => ({ ...domain, shown: `${domain.name} in ${domain.path}` })),
+  ];
+}
+
+/** @throws Foreign if another domain has a name, uuid, MAC or disk of this lab */
+export async function refuseOthers(dom0: Reader, lab: Lab, lister: Lister): Promise<void> {
+  const others = await othersOn(dom0, lab, lister);
+  for (const domain of others) refuseClash(lab, domain, domain.owner, domain.shown);
+  await refuseUsers(dom0, lab, others, disksOfLab(lab));
+}
+
+/**
+ * @param paths `marked`: all that `lab destroy` removes or clears, also if lab.yaml no longer names it
+ * @throws Foreign if another domain has one of these disks
+ */
+export async function refuseUsedDisks(dom0: Reader, lab: Lab, lister: Lister, paths: readonly string[] | 'marked') {
+  const others = await othersOn(dom0, lab, lister);
+  if (paths !== 'marked') return refuseUsers(dom0, lab, others, paths);
+  const used = await resolved(
+    dom0,
+    others.flatMap(({ disks }) => disks),
+  );
+  const files = await filterAsync(
+    [...new Set([...used, ...disksOfLab(lab)])],
+    // An adopted disk only loses its mark.
+    async (path) => (await markOn(dom0, path)) === lab.name && (await markOn(dom0, path, 'before')) === undefined,
+  );
+  return refuseUsers(dom0, lab, others, [...files, ...lab.guests.map(({ disk }) => disk).filter(isDevice)]);
+}
+
+const disksOfLab = ({ guests, disks }: Lab): readonly string[] => [
+  ...guests.map(({ disk }) => disk),
+  ...[...disks, ...guests.flatMap((guest) => guest.disks)].map(({ path }) => path),
+];
+
+/** The paths without links. A logical volume has at least three names, such as /dev/mapper/vg0-molly. */
+async function resolved(dom0: Reader, paths: readonly string[]): Promise<readonly string[]> {
+  // One command for each path, because readlink(1) of Red Hat 5 takes only one.
+  const read = async (path: string) => (await dom0.read(['readlink', '-m', path])).stdout.replace(/\n$/, '') || path;
+  return Promise.all(paths.map(read));
+}
+
+type Shown = XenDomain & { readonly shown: string };
+
+async function refuseUsers(dom0: Reader, lab: Lab, all: readonly Shown[], paths: readonly string[]): Promise<void> {
+  // The chapter `adopt` stops a domain that `--adopt` names, before lab touches its disks.
+  const others = all.filter(({ name, disks }) => disks.length > 0 && !lab.adopt?.includes(name));
+  if (others.length === 0) return;
+  const [own, ...theirs] = await Promise.all([
+    resolved(dom0, paths),
+    ...others.map(({ disks }) => resolved(dom0, disks)),
+  ]);
+  for (const [n, { name, shown }] of others.entries()) {
+    const path = paths.find((_, at) => theirs[n]?.includes(own[at] ?? ''));
+    if (path === undefined) continue;
+    throw new Foreign(
+      `the domain ${shown}, which is not this lab's, has the disk ${path}`,
+      `lab does not write to, boot from or remove this disk, until ${name} is off and no domain file names the disk`,
+    );
+  }
+}
+
+/**
+ * Reads the domain files that do not belong to this lab.
+ * Skips the domain files of the guests, because the step that writes them checks who owns them.
+ */
+async function domainsInFiles(dom0: Reader, lab: Lab) {
+  const pathsIn = async (directory: string) =>
+    ((await dom0.list(directory)) ?? []).filter((name) => !notDomains.test(name)).map((name) => `${directory}/${name}`);
+  const all = await flatMapAsync(directories, pathsIn);
+  const paths = all.filter((path) => !lab.guests.some(({ domainFile }) => domainFile === path));
+  return flatMapAsync(paths, async (path) => {
+    const stat = await dom0.stat(path);
+    // A domain file is small, so lab does not read large files.
+    if (stat?.kind !== 'file' || stat.size >= 65_536) return [];
+    const text = textOf(await dom0.readFile(path)) ?? '';
+    // A link in auto/ to the file of a guest has the same name as that file.
+    const owner = readMark(text, path.replace('/auto/', '/'))?.lab;
+    const domain = path.startsWith(xenDirectory) ? readOthersFile(text) : readLibvirtsFile(text);
+    return domain === undefined || owner === lab.name ? [] : [{ ...domain, owner, path }];
+  });
+}
+
+/**
+ * What a domain file of somebody else names. The file may have any syntax of xm or xl, also Python code. So each path
+ * in a string counts as a disk.
+ * @returns undefined if the text describes no domain
+ */
+export function readOthersFile(text: string): XenDomain | undefined {
+  const name = valueIn(text, 'name');
+  if (name === undefined) return undefined;
+  const strings = (text.match(/"[^"\n]*"|'[^'\n]*'|#.*/g) ?? []).filter((part) => !part.startsWith('#'));
+  const parts = strings.flatMap((string) => string.slice(1, -1).split(','));
+  const macs = parts.flatMap((part) => /^\s*mac\s*=\s*([\da-f:]+)/i.exec(part)?.[1] ?? []);
+  // xm allows `phy:vg0/mail` for /dev/vg0/mail.
+  const withDev = parts.map((part) => part.trim().replace(/^phy:(?!\/)/, '/dev/'));
+  const disks = withDev.flatMap((part) => /^(?:target=)?(?:\w+:)*(\/.*)/.exec(part)?.[1] ?? []);
+  return { name, uuid: valueIn(text, 'uuid'), macs, disks };
+}
+
+function readLibvirtsFile(text: string): XenDomain | undefined {
+  if (!text.includes('<domain ')) return undefined;
+  const { name, uuid, interfaces, disks } = readDomainXml(text);
+  return { name, uuid, macs: interfaces.map(({ mac }) => mac), disks: disks.flatMap(({ path }) => path || []) };
+}

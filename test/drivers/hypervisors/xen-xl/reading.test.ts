@@ -1,0 +1,37 @@
+import { expect, test } from 'vitest';
+import { balloons } from '../../../../src/drivers/hypervisors/xen-xl/balloon.ts';
+import { readXlList, readXlLong } from '../../../../src/drivers/hypervisors/xen-xl/xl-list.ts';
+import { readOthersFile } from '../../../../src/drivers/hypervisors/xen/others.ts';
+
+test('a domain that xl still builds does not count as paused', () => {
+  const states = readXlList(`Name                                        ID   Mem VCPUs\tState\tTime(s)
+Domain-0                                     0  2900     2     r-----     536.9
+molly                                        2     0     0     --p---       0.0
+frederick                                    3   512     1     --p---      10.0
+`);
+
+  expect(Object.fromEntries(states)).toEqual({ 'Domain-0': 'running', molly: 'being created', frederick: 'paused' });
+});
+
+test.each(['', '[{"domid": 1', '{}', '[{"domid": 1}]'])('%j is no list of domains, and not an empty one', (text) => {
+  expect(readXlLong(text)).toBeUndefined();
+});
+
+test.each([
+  ['#autoballoon="off"', 'placeholder', true],
+  ['autoballoon="auto"', 'placeholder dom0_mem=2G', false],
+  ['autoballoon = "on"', 'dom0_mem=2G', true],
+  ['autoballoon="off"', '', false],
+  ['autoballoon=0', '', false],
+])('with %j in xl.conf and %j for Xen, dom0 balloons: %s', (conf, options, expected) => {
+  expect(balloons(conf, `xen_commandline        : ${options}\n`)).toBe(expected);
+});
+
+test.each([
+  [`disk = [ 'phy:/dev/vg0/a,xvda2,w', "tap:aio:/srv/b c.img,xvdb,w" ]`, ['/dev/vg0/a', '/srv/b c.img']],
+  [`disk = [ 'phy:vg0/a,xvda,w' ]`, ['/dev/vg0/a']],
+  [`disk = [ 'vdev=xvda, target=/srv/a' ] # '/srv/old'`, ['/srv/a']],
+  [`root = '/srv/a'\ndisk = [ 'file:' + root + ',xvda,w' ]`, ['/srv/a']],
+])('the disks in %j', (lines, disks) => {
+  expect(readOthersFile(`name = "mail"\n${lines}\n`)?.disks).toEqual(disks);
+});

@@ -1,0 +1,152 @@
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { setTimeout } from 'node:timers/promises';
+import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { isAnswered } from '../../../src/drivers/fencing/causes.ts';
+import { seed, showSeedOnFailure, soakSize } from '../../soak.ts';
+import { dom0WithDaemons, guests, withFenceXvm } from './fence-daemon/network.ts';
+
+beforeEach(showSeedOnFailure);
+
+const [success, failure] = ['00', '01'];
+
+describe.each(['bookworm', 'trixie'])('the fence_xvm of Debian %s', (release) => {
+  let root: string;
+  beforeAll(async () => {
+    root = await withFenceXvm(release);
+  });
+
+  test('gets the answers of fence_virtd to each operation', async () => {
+    const dom0 = await dom0WithDaemons();
+    const ask = (args: string) => dom0.fenceXvm(root, 'molly', args);
+
+    const { code = -1, says: output } = await ask('-H frederick -ddd -o null');
+    expect(isAnswered({ code, output })).toBe(true);
+    expect(await ask('-o monitor')).toEqual({ code: 0, says: '' });
+    expect(await ask('-H frederick -o status')).toEqual({ code: 0, says: 'Status: ON' });
+    expect(dom0.changes()).toEqual([]);
+
+    expect(await ask('-H frederick -o off')).toEqual({ code: 0, says: '' });
+    expect(await ask('-H frederick -o status')).toEqual({ code: 2, says: 'Status: OFF' });
+    expect((await ask('-o list')).says).toMatch(/^molly +\S+ on\nfrederick +\S+ off$/);
+    for (const operation of ['reboot', 'on', 'on', 'reboot'])
+      expect(await ask(`-H frederick -o ${operation}`)).toEqual({ code: 0, says: '' });
+
+    expect(dom0.changes()).toEqual(['destroy 2', 'start frederick', 'destroy 9', 'start frederick']);
+    expect(dom0.log()).toContain('Request off from 192.168.77.11 for frederick\n');
+  });
+
+  test('cannot fence a domain of somebody else, dom0, or the guest of another lab', async () => {
+    const dom0 = await dom0WithDaemons();
+
+    for (const name of ['mail', 'Domain-0', '0', '2', 'rex', '00000000-0000-4000-8000-000000000004'])
+      expect(await dom0.fenceXvm(root, 'molly', `-H ${name} -o off`)).toEqual({ code: 3, says: 'Permission denied' });
+
+    expect(dom0.changes()).toEqual([]);
+  });
+
+  test('gets no answer with another key', async () => {
+    const dom0 = await dom0WithDaemons();
+
+    const { says } = await dom0.fenceXvm(root, 'molly', '-H frederick -o off -t 2', 'other-key');
+
+    expect(says).toContain('Timed out waiting for response');
+    await dom0.expectInLog('Key mismatch; dropping packet');
+    expect(dom0.changes()).toEqual([]);
+  });
+});
+
+describe('the fence daemon', () => {
+  test.for([
+    ['the domain stays', 'immortal', '', 'is still there'],
+    ['xl fails', 'xl-fails', '', 'cannot init xl context'],
+    ['the list of xl is incomplete', 'xl-stops', '', 'does not show dom0'],
+    ['the name belongs to another domain', 'domains/2', `frederick ${'1'.repeat(36)}\n`, 'has another uuid'],
+  ])('does not say off if %s', async ([, file = '', text = '', why = '']) => {
+    const dom0 = await dom0WithDaemons();
+    writeFileSync(dom0.at(file), text);
+
+    const { stdout } = await dom0.clientIn('molly', 'send', 'key', await dom0.packet('molly', 'off', 'frederick'));
+
+    expect(stdout).toBe(failure);
+    await dom0.expectInLog(why);
+    if (file !== 'immortal') expect(dom0.changes()).toEqual([]);
+  });
+
+  test('refuses a replayed request, also after its own restart', async () => {
+    const dom0 = await dom0WithDaemons();
+    const packet = await dom0.packet('molly', 'reboot', 'frederick');
+    expect((await dom0.clientIn('molly', 'send', 'key', packet)).stdout).toBe(success);
+
+    await dom0.restartDaemon();
+    void dom0.clientIn('molly', 'send', 'key', packet);
+
+    await dom0.expectInLog('Replayed request');
+    expect(dom0.changes()).toEqual(['destroy 2', 'start frederick']);
+  });
+
+  test('does nothing for a client that has a signed request, but not the key', async () => {
+    const dom0 = await dom0WithDaemons();
+
+    const { stdout } = await dom0.clientIn(
+      'molly',
+      'send',
+      'other-key',
+      await dom0.packet('molly', 'off', 'frederick'),
+    );
+
+    expect(stdout).toBe('nothing');
+    expect(dom0.changes()).toEqual([]);
+  });
+
+  test('does not hear a request that arrives on another bridge', async () => {
+    const dom0 = await dom0WithDaemons();
+
+    void dom0.clientIn('rex', 'send', 'key', await dom0.packet('molly', 'off', 'frederick'));
+
+    // Only the daemon of rex hears it.
+    await dom0.expectInLog('From 192.168.78.11: 192.168.77.11 is not in this lab');
+    await dom0.clientIn('molly', 'send', 'key', await dom0.packet('molly', 'status', 'frederick'));
+    expect(dom0.log()).not.toContain('Request off');
+  });
+
+  test('serves a guest while another one is slow, and lets only one of two guests fence the other', async () => {
+    const dom0 = await dom0WithDaemons();
+    const slow = dom0.clientIn('frederick', 'send', 'key', await dom0.packet('frederick', 'off', 'molly'), 'hold');
+    await once(slow.stdout, 'data');
+
+    const quick = await dom0.clientIn('molly', 'send', 'key', await dom0.packet('molly', 'off', 'frederick'));
+    slow.stdin.end('go on\n');
+
+    expect([quick.stdout, (await slow).stdout]).toEqual([success, `called\n${failure}`]);
+    expect(dom0.changes()).toEqual(['destroy 2']);
+  });
+
+  test('drops a request that has waited while the daemon stood still', async () => {
+    const dom0 = await dom0WithDaemons();
+    dom0.signalDaemon('SIGSTOP');
+    void dom0.clientIn('molly', 'send', 'key', await dom0.packet('molly', 'off', 'frederick'));
+
+    // The age of the packet is what this test is about. The daemon allows 5 s.
+    await setTimeout(15_000);
+    dom0.signalDaemon('SIGCONT');
+
+    await dom0.expectInLog('The packet has waited');
+    expect(dom0.changes()).toEqual([]);
+  });
+
+  test('survives rubbish, switches nothing for it, and logs only printable lines', async () => {
+    const dom0 = await dom0WithDaemons();
+    const count = String(soakSize(2000, 100_000));
+
+    const { stdout } = await dom0.clientIn('molly', 'fuzz', 'key', guests.molly.address, String(seed), count);
+
+    expect(stdout).toBe('no call');
+    const status = await dom0.packet('molly', 'status', 'frederick');
+    expect((await dom0.clientIn('molly', 'send', 'key', status)).stdout).toBe(success);
+    expect(dom0.changes()).toEqual([]);
+    for (const words of ['No request', 'Key mismatch', 'Unknown operation', 'Failed to call back'])
+      expect(dom0.log()).toContain(words);
+    expect(dom0.log()).not.toMatch(/Traceback|[^\n -~]/);
+  });
+});

@@ -1,0 +1,23 @@
+#!/bin/sh
+# Stands in for xl and for systemctl. $DOM0/domains has a file for each domain: its id is the name, and it contains the
+# name and the uuid. $DOM0/log gets each change.
+# The files `immortal`, `xl-fails` and `xl-stops` make xl misbehave.
+cd "$DOM0" || exit
+case "${0##*/} $1" in
+  'xl list')
+    [ ! -e xl-fails ] || { echo 'cannot init xl context' >&2; exit 1; }
+    printf 'Name                                        ID   Mem VCPUs\tState\tTime(s)   UUID\tReason-Code\n'
+    [ ! -e xl-stops ] || exit 0
+    for domain in domains/*; do
+      read -r name uuid < "$domain"
+      printf '%-40s %5d %5d %5d     %s  %8.1f %s        -\n' "$name" "${domain#*/}" 512 1 -b---- 31 "$uuid"
+    done ;;
+  'xl destroy')
+    echo "destroy $2" >> log
+    [ -e immortal ] || rm "domains/$2" ;;
+  'systemctl start' | 'systemctl restart')
+    for unit; do :; done
+    echo "start $unit" >> log
+    cp "units/$unit" domains/9 ;;
+  *) exit 1 ;;
+esac

@@ -1,0 +1,41 @@
+#!/bin/sh
+# Usage: move-in.sh, in a directory with node, busybox and the npm packages of lab and zx
+# Makes a dom0 look like one that somebody uses: a xenbr0 in a LAN, and a guest `mail`, which dom0 pings each second.
+# Also installs lab.
+set -e
+mv node /usr/local/bin/node
+for package in cluster-lab zx; do
+  mkdir -p "/usr/local/lib/node_modules/$package"
+  tar -xzf "$package"-*.tgz --strip-components=1 -C "/usr/local/lib/node_modules/$package"
+done
+ln -s /usr/local/lib/node_modules/cluster-lab/dist/lab.js /usr/local/bin/lab
+
+ip link add xenbr0 type bridge
+ip address add 10.20.0.5/24 dev xenbr0
+ip link set xenbr0 up
+
+# mail only answers pings, so that it takes no processor time from the lab.
+mkdir mail /srv/mail
+cp busybox "$(modinfo -n xen-netfront)" mail
+cat > mail/init << 'END'
+#!/busybox sh
+/busybox insmod /xen-netfront.ko
+until /busybox ip link set eth0 up; do /busybox sleep 1; done
+/busybox ip address add 10.20.0.25/24 dev eth0
+exec /busybox sleep 1000000
+END
+chmod +x mail/init
+(cd mail && find . | ./busybox cpio -o -H newc > /srv/mail/initrd)
+truncate -s 8M /srv/mail/disk.img
+cat > /etc/xen/mail.cfg << 'END'
+name = 'mail'
+memory = 160
+kernel = '/boot/vmlinuz'
+ramdisk = '/srv/mail/initrd'
+extra = 'quiet cryptomgr.notests'
+disk = [ 'file:/srv/mail/disk.img,xvda,w' ]
+vif = [ 'mac=00:16:3e:10:00:01,bridge=xenbr0' ]
+END
+xl create /etc/xen/mail.cfg
+until ping -c 1 -W 2 10.20.0.25; do :; done
+systemd-run --unit ping-mail --property StandardOutput=file:/run/pings ping -n 10.20.0.25

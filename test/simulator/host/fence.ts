@@ -1,0 +1,17 @@
+import { endUnitsOfGoneGuests } from './lab-units.ts';
+import { start } from './libvirt.ts';
+import { startUnit } from './units.ts';
+import type { World } from './world.ts';
+
+/**
+ * Fences a domain as fence_virtd does (fence-agents, agents/virt/server/libvirt.c). lab's own daemon does the same.
+ * @returns whether it succeeded
+ */
+export function fence(world: World, name: string, operation: string): boolean {
+  const wasRunning = world.state.running[name] !== undefined;
+  if (operation !== 'on') delete world.state.running[name];
+  if (operation === 'off' || (operation === 'reboot' && !wasRunning)) return true;
+  if (!world.isXen) return start(world, name);
+  endUnitsOfGoneGuests(world);
+  return startUnit(world, world.dom0, `lab-guest-${name.replaceAll('.', '_')}`).code === 0;
+}

@@ -1,0 +1,56 @@
+import { sha256 } from './bytes.ts';
+import type { Started } from './state.ts';
+import type { Machine, World } from './world.ts';
+import { xlCreate } from './xl.ts';
+
+/** The units that lab writes on a dom0: one for each guest, and one for its fence daemon. */
+
+const guestOfUnit = (unit: string) => /^lab-guest-(.+)$/.exec(unit)?.[1]?.replaceAll('_', '.');
+
+/** Runs `xl create`. */
+export function startGuest(world: World, { state, tree }: Machine, unit: string): Started {
+  const text = state.loaded[unit] ?? '';
+  const saved = /^AssertPathExists=!(.+)$/m.exec(text)?.[1];
+  if (saved !== undefined && tree.has(saved)) return { is: 'failed', lines: ['Assertion failed'] };
+  const path = /^ExecStart=xl create (\S+)$/m.exec(text)?.[1] ?? '';
+  const { code, stderr = '' } = xlCreate(world, path, state.services[unit]?.since);
+  return code === 0 ? { is: 'running' } : { is: 'failed', lines: stderr.trimEnd().split('\n') };
+}
+
+/** The commands of ExecStop= end the domain. */
+export function stopGuest(world: World, unit: string): void {
+  const name = guestOfUnit(unit);
+  if (name !== undefined && world.dom0.state.services[unit]?.active === 'active') delete world.state.running[name];
+}
+
+/** The unit of a guest ends with the processes of its domain. */
+export function endUnitsOfGoneGuests({ dom0: { state }, state: { running } }: World): void {
+  for (const [unit, { active }] of Object.entries(state.services)) {
+    const name = guestOfUnit(unit);
+    if (name !== undefined && active === 'active' && !running[name]) delete state.services[unit];
+  }
+}
+
+/** Starts src/drivers/fencing/fence-daemon/daemon.py, or tells why it cannot start. */
+export function startFenceDaemon(world: World, { state, tree }: Machine, unit: string): Started {
+  const text = state.loaded[unit] ?? '';
+  const option = (name: string) => new RegExp(`--${name} (\\S+)`).exec(text)?.[1] ?? '';
+  const fails = (line: string): Started => ({ is: 'failed', lines: [line] });
+  const program = /^ExecStart=python3 -I (\S+)/m.exec(text)?.[1] ?? '';
+  // Files that were edited by hand get the current simulated time, so that they are not newer than this start.
+  if (world.changing) tree.adopt('/etc');
+  const [key, bridge, port] = [tree.read(option('key')), option('bridge'), Number(option('port'))];
+  if (!tree.has(program)) return fails(`python3: can't open file '${program}'`);
+  if (!key?.length) return fails(`Could not read key file ${option('key')}`);
+  if (!tree.has(`/sys/class/net/${bridge}`)) return fails('OSError: [Errno 19] No such device');
+  if (Object.values(state.services).some(({ listener }) => listener?.port === port))
+    return fails('OSError: [Errno 98] Address already in use');
+  const guests = [...text.matchAll(/^ +([^\s,]+),([^\s,]+),([^\s,]+),/gm)].map(([, name = '', uuid = '', ip = '']) => ({
+    name,
+    uuid,
+    ip,
+  }));
+  const group = { ips: ['127.0.0.1', ...guests.map(({ ip }) => ip)], domains: guests.map(({ name }) => name) };
+  const listener = { address: option('group'), port, interface: bridge, key: sha256(key.subarray(0, 4096)) };
+  return { is: 'running', listener: { ...listener, verbose: true, groups: [group], guests } };
+}
