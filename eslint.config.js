@@ -80,7 +80,7 @@ export default ts.config(
   },
   {
     files: ['src/drivers/**'],
-    ignores: ['src/drivers/hypervisors/xen*', 'src/drivers/hypervisors/xen-*/**'],
+    ignores: ['src/drivers/hypervisors/xen*/**'],
     rules: { 'no-restricted-syntax': ['error', xenHost] },
   },
   {

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { corosyncConf, isReloadable } from '../../src/drivers/clusters/pacemaker/corosync-conf.ts';
 import { fenceVirtConf, settingsIn } from '../../src/drivers/fencing/fence-virtd/fence-virt-conf.ts';
 import { labReader, readLab } from '../../src/drivers/read-lab.ts';
-import { DEFAULT_LAB, onHost } from '../../src/config/lab.ts';
+import { onHost } from '../../src/config/lab.ts';
 import { labelOn } from '../../src/drivers/clusters/cman/quorum-disk.ts';
 import {
   readSbdHeader,

@@ -10,10 +10,9 @@ import { readMark, withSeal } from '../../src/formats/seal.ts';
 import type { Lab } from '../../src/config/lab.ts';
 import { readDomain } from './host/domain-xml.ts';
 import type { State } from './host/state.ts';
-import { documentLab, freshWorld as oldWorld } from './red-hat/world.ts';
+import { documentLab, freshWorld as oldWorld, type TestWorld } from './red-hat/world.ts';
 import { type Course, course, dom0Tree } from './trees.ts';
 import { freshKvmWorld, kvmLab as lab, kvmLabThatIsUp } from './kvm-world.ts';
-import type { TestWorld } from './world.ts';
 
 // Things of others in the way of `lab up`: an error before anything is touched, with a way to take them over.
 

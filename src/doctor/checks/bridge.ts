@@ -61,7 +61,8 @@ async function otherBridge(host: Reader, lab: LabOnHost, network: Network): Prom
   // Without a lab.yaml, lab uses the text of its default lab.
   const file = lab.source === DEFAULT_LAB[0] ? 'lab.yaml (lab init writes that file)' : 'lab.yaml';
   if (lab.host.hasPrivateBridges) {
-    const linux = lines.length > 0 ? `name a Linux bridge in lab.yaml: ${lines.join(' or ')}` : 'lab cannot use Open vSwitch';
+    const linux =
+      lines.length > 0 ? `name a Linux bridge in lab.yaml: ${lines.join(' or ')}` : 'lab cannot use Open vSwitch';
     return { says: `${linux}; for a private bridge, remove network.bridge from lab.yaml, and type`, command: 'lab up' };
   }
   if (lines.length > 0) return { says: `choose one with this line of ${file}`, command: lines.join('\n  or: ') };

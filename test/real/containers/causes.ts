@@ -2,7 +2,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseDocument } from 'yaml';
 import { hostPaths } from '../../../src/config/paths.ts';
-import { directory, file, inGuest, lab, onHost, spec, virsh } from '../lab.ts';
+import { directory, file, inGuest, lab, onHost, spec } from '../lab.ts';
 
 /** A way in which fencing fails, made on the real thing. */
 export interface Provocation {

@@ -20,7 +20,7 @@ export async function liveInDom0(): Promise<void> {
   copyFileSync(process.execPath, join(luggage, 'node'));
   await execa('npm', ['pack', '--ignore-scripts', '--pack-destination', luggage, '.', './node_modules/zx']);
   const unpack = `cd $(mktemp -d) && tar -x && ${quote(['sh', '-c', moveIn])}`;
-  await execa('tar', ['-c', '.'], { cwd: luggage }).pipe(
+  await execa('tar', ['-c', '.'], { cwd: luggage, buffer: false }).pipe(
     resolve('lab'),
     ['sandbox', 'ssh', '--file', file, '--', 'sh', '-c', unpack],
     { env: environment },

@@ -6,6 +6,7 @@ import { recipes } from '../../../../recipes/index.ts';
 import { destroy } from '../../../../recipes/runs/destroy.ts';
 import { down } from '../../../../recipes/runs/down.ts';
 import type { Guest } from '../../../../src/config/lab.ts';
+import { hostPaths } from '../../../../src/config/paths.ts';
 import { readLab } from '../../../../src/drivers/read-lab.ts';
 import { sayChange } from '../../../../src/model/change.ts';
 import { setPackages } from '../../../simulator/host/packages.ts';
@@ -223,7 +224,9 @@ describe('the bridge', () => {
 });
 
 describe('after a reboot of dom0', () => {
-  const reboot = ({ directory }: TestWorld) => rebootDom0({ directory, guests: lab.guests });
+  const { loginKey: key, knownHosts } = hostPaths(lab);
+  const reboot = ({ directory }: TestWorld) =>
+    rebootDom0({ directory, guests: lab.guests, login: { key, knownHosts } });
 
   test('lab up brings the bridge, the daemon and the cluster back', async () => {
     const world = await labThatIsUp();
