@@ -17,8 +17,8 @@ ip link set xenbr0 up
 # mail only answers pings, so that it takes no processor time from the lab.
 mkdir mail /srv/mail
 cp busybox "$(modinfo -n xen-netfront)" mail
-cat > mail/init << 'END'
-#!/busybox sh
+echo '#!/busybox sh' > mail/init
+cat >> mail/init << 'END'
 /busybox insmod /xen-netfront.ko
 until /busybox ip link set eth0 up; do /busybox sleep 1; done
 /busybox ip address add 10.20.0.25/24 dev eth0
@@ -37,5 +37,6 @@ disk = [ 'file:/srv/mail/disk.img,xvda,w' ]
 vif = [ 'mac=00:16:3e:10:00:01,bridge=xenbr0' ]
 END
 xl create /etc/xen/mail.cfg
-until ping -c 1 -W 2 10.20.0.25; do :; done
+# xl domid ends the wait if mail has crashed.
+until ping -c 1 -W 2 10.20.0.25; do xl domid mail; done
 systemd-run --unit ping-mail --property StandardOutput=file:/run/pings ping -n 10.20.0.25
