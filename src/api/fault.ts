@@ -6,6 +6,7 @@ import { commandsOf, faultsOn } from '../faults/begun.ts';
 import { type Asked, type Fault, takesResource } from '../faults/fault.ts';
 import { badInput, CommandFailed, ifReachable, LabError } from '../model/errors.ts';
 import { mustRun } from '../model/must-run.ts';
+import { foreign } from '../steps/marks.ts';
 import { type Context, withContext } from '../context/context.ts';
 import { assertOurs } from '../context/run.ts';
 import type { Session } from '../context/session.ts';
@@ -43,8 +44,21 @@ export async function beginFault(session: Session, name: string, words: readonly
   faultFor(name, words, given);
   return withContext(session, async (context) => {
     await assertOurs(context);
+    await assertOwnDomains(context, words);
     return beginFaultIn(context, name, words, given);
   });
+}
+
+/** A fault finds a domain by its name. @throws Foreign if somebody else has a domain with the name of such a guest */
+async function assertOwnDomains({ lab, hosts, sandbox }: Context, words: readonly string[]): Promise<void> {
+  if (sandbox) return;
+  const { stateOf, ownerOf } = driversFor(lab).hypervisor;
+  const names = words.flatMap((word) => word.split(','));
+  for (const guest of lab.guests.filter(({ name }) => names.includes(name))) {
+    const host = hosts.host(guest.host);
+    const [state, owner] = await Promise.all([stateOf(host, guest), ownerOf(host, guest)]);
+    if (state !== undefined && owner !== lab.name) throw foreign(`a domain ${guest.name}`, owner, guest.name);
+  }
 }
 
 /** The same in a lab that is open. */

@@ -19,9 +19,10 @@ import {
 } from './hypervisor-driver.ts';
 
 /** The operations that differ between the toolstacks. */
-export interface DomainTool extends Pick<HypervisorDriver, 'argv' | 'stateOf' | 'freeMemory' | 'spareMemory'> {
-  /** The lab whose mark the domain has. */
-  ownerOf(host: Reader, guest: Pick<Guest, 'name' | 'domainFile'>): Promise<string | undefined>;
+export interface DomainTool extends Pick<
+  HypervisorDriver,
+  'argv' | 'stateOf' | 'ownerOf' | 'freeMemory' | 'spareMemory'
+> {
   /** @throws Foreign if another domain has a name, uuid or MAC of this lab */
   refuseOthers(host: Reader, lab: Lab): Promise<void>;
   /** The command that reads why a start has failed. Missing if the start prints that itself. */

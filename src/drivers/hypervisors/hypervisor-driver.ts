@@ -151,6 +151,8 @@ export interface HypervisorDriver {
    * knows no such domain.
    */
   readonly stateOf: (host: Reader, guest: Pick<Guest, 'name'>) => Promise<string | undefined>;
+  /** The lab whose mark the domain has. */
+  readonly ownerOf: (host: Reader, guest: Pick<Guest, 'name' | 'domainFile'>) => Promise<string | undefined>;
   /** Whether the guest runs. Reads this from its host. */
   readonly isRunning: (readers: Pick<Readers, 'on'>, guest: Pick<Guest, 'name' | 'host'>) => Promise<boolean>;
   /**

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { isAnswered } from '../../../src/drivers/fencing/causes.ts';
@@ -71,6 +71,24 @@ describe('the fence daemon', () => {
     expect(stdout).toBe(failure);
     await dom0.expectInLog(why);
     if (file !== 'immortal') expect(dom0.changes()).toEqual([]);
+  });
+
+  test('cuts the power of a guest whose unit is about to make its domain', async () => {
+    const dom0 = await dom0WithDaemons();
+    renameSync(dom0.at('domains/2'), dom0.at('starting'));
+
+    const { stdout } = await dom0.clientIn('molly', 'send', 'key', await dom0.packet('molly', 'off', 'frederick'));
+
+    expect([stdout, dom0.changes()]).toEqual([success, ['destroy 8']]);
+  });
+
+  test("leaves a domain of somebody else alone that has a guest's uuid", async () => {
+    const dom0 = await dom0WithDaemons();
+    writeFileSync(dom0.at('domains/5'), readFileSync(dom0.at('domains/2'), 'utf8').replace('frederick', 'copy'));
+
+    const { stdout } = await dom0.clientIn('molly', 'send', 'key', await dom0.packet('molly', 'off', 'frederick'));
+
+    expect([stdout, dom0.changes()]).toEqual([failure, ['destroy 2']]);
   });
 
   test('refuses a replayed request, also after its own restart', async () => {

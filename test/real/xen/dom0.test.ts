@@ -105,6 +105,16 @@ describe('lab on a real dom0 that has xl, and a guest of somebody else', () => {
     expect(await onHost('xl list')).not.toContain(victim);
   });
 
+  it.runIf(isFullSoak)('does not start a guest while another domain has its disk', async () => {
+    const disk = `disk=["format=raw,vdev=xvda,backendtype=qdisk,target=/guests/${victim}.img"]`;
+    await onHost(`xl create -p /dev/null 'name="rescue"' memory=160 'kernel="/boot/vmlinuz"' '${disk}'`);
+
+    const domains = await onHost(`systemctl start lab-guest-${victim}; xl list; xl destroy rescue`);
+
+    expect(domains).toContain('rescue');
+    expect(domains).not.toMatch(new RegExp(`^${victim} `, 'm'));
+  });
+
   it('leaves packages, units, files, links and firewall as they were', async () => {
     const run = await typed('lab destroy --yes');
 

@@ -74,8 +74,11 @@ def domain_id(guest, listing):
         raise Failure('xl list does not show dom0')
     for name, number, uuid in rows:
         # A dying domain has lost its name, but not its uuid.
-        if number != '0' and (uuid == guest.uuid or (name == guest.name and not uuid)):
+        if number != '0' and (name, uuid) in ((guest.name, guest.uuid), (guest.name, ''), ('(null)', guest.uuid)):
             return number
+    # This may be a copy of somebody else, or the guest after `xl rename`.
+    if any(uuid == guest.uuid for _, _, uuid in rows):
+        raise Failure(f'a domain with another name has the uuid of {guest.name}')
     if any(name == guest.name for name, _, _ in rows):
         raise Failure(f'the domain {guest.name} has another uuid than the guest of this lab')
     return None
@@ -85,7 +88,7 @@ def running_id(guest):
     return domain_id(guest, run('xl', 'list', '-v'))
 
 
-def power_off(guest, patience):
+def destroy_domain(guest, patience):
     """Returns only after it has seen that the domain is gone. Tells whether the guest ran."""
     number = running_id(guest)
     if number is None:
@@ -103,6 +106,14 @@ def power_off(guest, patience):
                 raise Failure(f'the domain of {guest.name} is still there')
             time.sleep(0.5)
     return True
+
+
+def power_off(guest, patience):
+    """Returns only if the guest is off, and stays off. Tells whether it ran."""
+    ran = destroy_domain(guest, patience)
+    # While a guest starts or reboots, it has no domain for a moment. But its unit is about to make one.
+    run('systemctl', 'stop', guest.unit)
+    return destroy_domain(guest, patience) or ran
 
 
 class Seen:
@@ -256,7 +267,7 @@ class Daemon:
         # The cluster may go on as soon as the guest is off. So the daemon does not wait for the start, and a start that
         # fails is no failed fencing.
         try:
-            run('systemctl', 'restart', '--no-block', guest.unit)
+            run('systemctl', 'start', '--no-block', guest.unit)
         except Failure as failure:
             return f'off, and it stays off: {failure}'
         return 'off, and it starts again'

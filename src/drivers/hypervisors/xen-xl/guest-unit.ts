@@ -16,6 +16,8 @@ export const savedMemory = ({ name }: Pick<Guest, 'name'>): string => `/var/lib/
 /**
  * When xendomains stops, it saves all domains, and it restores them when it starts. A node must never come back so,
  * because its cluster has gone on without it. So the unit stops with xendomains, and before it.
+ * The unit does not start while another domain runs on the guest's disk. `xl list -l` shows that path in quotes.
+ * It stops only a domain with the guest's uuid, because somebody else may have taken the name.
  * With a single `-w`, xl would return before the domain is gone. A guest that does not shut down loses its power.
  */
 export const guestUnitText = (lab: Lab, guest: Guest): string => `${markLine(lab.name)}
@@ -29,8 +31,9 @@ StartLimitIntervalSec=0
 [Service]
 Type=forking
 GuessMainPID=no
+ExecStartPre=sh -c '! xl list -l | grep -F "$$0"' '"${guest.disk}"'
 ExecStart=xl create ${guest.domainFile}
-ExecStop=-timeout 120 xl shutdown -w -w ${guest.name}
-ExecStop=-xl destroy ${guest.name}
+ExecStop=-sh -c 'xl list -v ${guest.name} | grep -qi ${guest.uuid} && \\
+  (timeout 120 xl shutdown -w -w ${guest.name} || xl destroy ${guest.name})'
 TimeoutSec=600
 `;

@@ -18,7 +18,7 @@ import { type Identity, refuseClash } from '../domains.ts';
  * which `notDomains` matches.
  */
 export const xenDirectory = '/etc/xen';
-const notDomains = /\.(sxp|conf|rpmnew|rpmsave|before-lab|by-hand-\w+)$|^xmexample|\.?example$|^Default(_|$)/;
+const notDomains = /\.(sxp|rpmnew|rpmsave|before-lab|by-hand-\w+)$|^xmexample|\.?example$|^Default(_|$)/;
 
 /** The links in auto/ may lead to files anywhere. lab reads libvirt's files, because virsh would start libvirtd. */
 const directories = [xenDirectory, `${xenDirectory}/auto`, '/etc/libvirt/libxl'];
@@ -56,7 +56,7 @@ export async function ownerOfDomain(
 
 /**
  * The running domains that are no guests of this lab. Name and uuid do not tell, because people copy both from the
- * cookbook. The mark of the disk counts too, so that lab can write a lost domain file again.
+ * cookbook. If the domain file is lost, the mark of the disk counts, so that lab can write the file again.
  */
 export async function foreignDomains<D extends XenDomain>(dom0: Reader, lab: Lab, runningOn: RunningDomains<D>) {
   const all = await runningOn(dom0);
@@ -64,24 +64,34 @@ export async function foreignDomains<D extends XenDomain>(dom0: Reader, lab: Lab
     const guest = [...lab.guests, ...lab.leaving].find((one) => one.name === name);
     if (!guest) return false;
     const hasItsUuid = lab.guests.some((one) => one.name === name && one.uuid === uuid);
-    const owners = [ownerOfDomain(dom0, guest, async () => all), ...(hasItsUuid ? [markOn(dom0, guest.disk)] : [])];
-    return (await Promise.all(owners)).includes(lab.name);
+    const [owner, file, ownerOfDisk] = await Promise.all([
+      ownerOfDomain(dom0, guest, async () => all),
+      dom0.readFile(guest.domainFile),
+      hasItsUuid ? markOn(dom0, guest.disk) : undefined,
+    ]);
+    return (file === undefined ? ownerOfDisk : owner) === lab.name;
   };
   return filterAsync(all, async (domain) => !(await isOwn(domain)));
 }
 
-/** All domains of others. `shown` is the domain in messages. */
-async function othersOn(dom0: Reader, lab: Lab, { program, domains }: Lister) {
-  const [running, inFiles] = await Promise.all([foreignDomains(dom0, lab, domains), domainsInFiles(dom0, lab)]);
+/** All domains of others. `shown` is the domain in messages. @param skipped the paths of domain files */
+async function othersOn(dom0: Reader, lab: Lab, { program, domains }: Lister, skipped: readonly string[]) {
+  const [running, inFiles] = await Promise.all([
+    foreignDomains(dom0, lab, domains),
+    domainsInFiles(dom0, lab, skipped),
+  ]);
   return [
     ...running.map((domain) => ({ ...domain, owner: undefined, shown: `${domain.name} that ${program} runs` })),
     ...inFiles.map((domain) => ({ ...domain, shown: `${domain.name} in ${domain.path}` })),
   ];
 }
 
+/** `lab up` skips these files, because the step that writes them checks who owns them. */
+const filesOfGuests = ({ guests }: Lab) => guests.map(({ domainFile }) => domainFile);
+
 /** @throws Foreign if another domain has a name, uuid, MAC or disk of this lab */
 export async function refuseOthers(dom0: Reader, lab: Lab, lister: Lister): Promise<void> {
-  const others = await othersOn(dom0, lab, lister);
+  const others = await othersOn(dom0, lab, lister, filesOfGuests(lab));
   for (const domain of others) refuseClash(lab, domain, domain.owner, domain.shown);
   await refuseUsers(dom0, lab, others, disksOfLab(lab));
 }
@@ -91,7 +101,7 @@ export async function refuseOthers(dom0: Reader, lab: Lab, lister: Lister): Prom
  * @throws Foreign if another domain has one of these disks
  */
 export async function refuseUsedDisks(dom0: Reader, lab: Lab, lister: Lister, paths: readonly string[] | 'marked') {
-  const others = await othersOn(dom0, lab, lister);
+  const others = await othersOn(dom0, lab, lister, paths === 'marked' ? [] : filesOfGuests(lab));
   if (paths !== 'marked') return refuseUsers(dom0, lab, others, paths);
   const used = await resolved(
     dom0,
@@ -121,7 +131,8 @@ type Shown = XenDomain & { readonly shown: string };
 
 async function refuseUsers(dom0: Reader, lab: Lab, all: readonly Shown[], paths: readonly string[]): Promise<void> {
   // The chapter `adopt` stops a domain that `--adopt` names, before lab touches its disks.
-  const others = all.filter(({ name, disks }) => disks.length > 0 && !lab.adopt?.includes(name));
+  const adopted = lab.guests.map(({ name }) => name).filter((name) => lab.adopt?.includes(name));
+  const others = all.filter(({ name, disks }) => disks.length > 0 && !adopted.includes(name));
   if (others.length === 0) return;
   const [own, ...theirs] = await Promise.all([
     resolved(dom0, paths),
@@ -137,15 +148,12 @@ async function refuseUsers(dom0: Reader, lab: Lab, all: readonly Shown[], paths:
   }
 }
 
-/**
- * Reads the domain files that do not belong to this lab.
- * Skips the domain files of the guests, because the step that writes them checks who owns them.
- */
-async function domainsInFiles(dom0: Reader, lab: Lab) {
+/** Reads the domain files that do not belong to this lab. */
+async function domainsInFiles(dom0: Reader, lab: Lab, skipped: readonly string[]) {
   const pathsIn = async (directory: string) =>
     ((await dom0.list(directory)) ?? []).filter((name) => !notDomains.test(name)).map((name) => `${directory}/${name}`);
   const all = await flatMapAsync(directories, pathsIn);
-  const paths = all.filter((path) => !lab.guests.some(({ domainFile }) => domainFile === path));
+  const paths = all.filter((path) => !skipped.includes(path));
   return flatMapAsync(paths, async (path) => {
     const stat = await dom0.stat(path);
     // A domain file is small, so lab does not read large files.

@@ -11,7 +11,14 @@ import { type DomainTool, domainsBy } from '../domains.ts';
 import { hardwareOf } from '../hardware.ts';
 import { type HypervisorDriver, isShutOff, savedToFile } from '../hypervisor-driver.ts';
 import { freeMemoryOf, refuseAppliance } from './dom0.ts';
-import { ownerOfDomain, refuseOthers, refuseUsedDisks, type RunningDomains, xenDirectory } from './others.ts';
+import {
+  foreignDomains,
+  ownerOfDomain,
+  refuseOthers,
+  refuseUsedDisks,
+  type RunningDomains,
+  xenDirectory,
+} from './others.ts';
 
 export const domainFiles = xenDirectory;
 
@@ -98,18 +105,23 @@ export function xenDriver(toolstack: Toolstack) {
       return editDomainFile(text, edits, { file, annotate: lab.annotate, notes: notesOn(guest, toolstack) });
     },
 
-    /** Powers off only domains whose domain file has the mark of this lab. Their disks go next. */
+    /** Powers off only the domains of this lab, also those that lab.yaml no longer names. Their disks go next. */
     forget(slot, lab, only) {
       const title = only ? `Power off ${only.name}` : 'Power off its domains';
       return step({ ...slot, title }, async ({ host }) => {
-        const [states] = await Promise.all([toolstack.states(host), refuseUsedDisks(host, lab, toolstack, 'marked')]);
+        const [states, others] = await Promise.all([
+          toolstack.states(host),
+          foreignDomains(host, lab, toolstack.domains),
+          refuseUsedDisks(host, lab, toolstack, 'marked'),
+        ]);
+        const isGuest = (name: string) =>
+          lab.guests.some((guest) => guest.name === name) && !others.some((other) => other.name === name);
+        const hasMark = async (name: string) =>
+          (await tool.ownerOf(host, { name, domainFile: `${domainFiles}/${name}` })) === lab.name;
         // Skip names with other characters, because the names become parts of paths below.
         const running = [...states.keys()].filter((name) => /^[\w.-]+$/.test(name));
         const names = running.filter((name) => (only ? name === only.name : name !== 'Domain-0'));
-        const own = await filterAsync(
-          names,
-          async (name) => (await tool.ownerOf(host, { name, domainFile: `${domainFiles}/${name}` })) === lab.name,
-        );
+        const own = await filterAsync(names, async (name) => isGuest(name) || hasMark(name));
         return own.map((name) => command([toolstack.program, 'destroy', name], { destroys: `what runs in ${name}` }));
       });
     },

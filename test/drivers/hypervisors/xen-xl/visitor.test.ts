@@ -40,6 +40,7 @@ const fileOfRescue = (lines: string) => `name = 'rescue'\nmemory = 128\n${lines}
 const usersOfDisk: readonly [string, (world: TestWorld) => unknown][] = [
   ['runs', (world) => startWithXl(world, { name: 'rescue', mac: otherMac, disk: molly.disk })],
   ['has a file', (world) => put(world, '/etc/xen/rescue.cfg', fileOfRescue(`disk = ['file:${molly.disk},xvda,w']`))],
+  ['has a .conf', (world) => put(world, '/etc/xen/rescue.conf', fileOfRescue(`disk = ['file:${molly.disk},xvda,w']`))],
   [
     'has the shared disk',
     (world) => put(world, '/etc/xen/rescue.cfg', fileOfRescue('disk = ["vdev=xvdb, target=/guests/shared.dsk"]')),
@@ -79,6 +80,38 @@ describe.each(usersOfDisk)('a domain of somebody else that %s', (_, plant) => {
     expect(dom0Tree(world.at('dom0', ''))).toEqual(before);
     expect((await world.sh('dom0', 'xl list')).stdout).not.toContain('molly');
   });
+});
+
+test('lab destroy --name does not take a domain with the name of the lab for its own', async () => {
+  const world = await labThatIsDown();
+  await startWithXl(world, { name: lab.name, mac: otherMac, disk: molly.disk });
+
+  const { failed } = await course(world.hosts, [destroy({ ...lab, adopt: [lab.name] })]);
+
+  expect(failed[0]).toContain(`has the disk ${molly.disk}`);
+});
+
+test.each([
+  ['runs', labThatIsUp],
+  ['is off', labThatIsDown],
+])('lab destroy keeps the disk of a guest that %s, if somebody has made the domain file their own', async (_, make) => {
+  const world = await make();
+  put(world, molly.domainFile, `name = "molly"\nuuid = "${molly.uuid}"\ndisk = [ "file:${molly.disk},xvda,w" ]\n`);
+
+  const { failed } = await course(world.hosts, [destroy(lab)]);
+
+  expect(failed[0]).toMatch(/the domain molly .*, which is not this lab's, has the disk/);
+  expect(existsSync(world.at('dom0', molly.disk))).toBe(true);
+});
+
+test('lab destroy powers off a guest whose domain file is lost', async () => {
+  const world = await labThatIsUp();
+  await world.sh('dom0', `rm ${molly.domainFile}`);
+
+  const destroyed = await course(world.hosts, [destroy(lab)]);
+
+  expect(destroyed.failed).toEqual([]);
+  expect(planOf(destroyed)).toContain('xl destroy molly');
 });
 
 test('lab up --only 5 does not write into a disk on which another domain runs', async () => {

@@ -2,6 +2,7 @@
 # Stands in for xl and for systemctl. $DOM0/domains has a file for each domain: its id is the name, and it contains the
 # name and the uuid. $DOM0/log gets each change.
 # The files `immortal`, `xl-fails` and `xl-stops` make xl misbehave.
+# The file `starting` is a domain that its unit makes in the last moment before it stops.
 cd "$DOM0" || exit
 case "${0##*/} $1" in
   'xl list')
@@ -15,7 +16,9 @@ case "${0##*/} $1" in
   'xl destroy')
     echo "destroy $2" >> log
     [ -e immortal ] || rm "domains/$2" ;;
-  'systemctl start' | 'systemctl restart')
+  'systemctl stop')
+    [ ! -e starting ] || mv starting domains/8 ;;
+  'systemctl start')
     for unit; do :; done
     echo "start $unit" >> log
     cp "units/$unit" domains/9 ;;
