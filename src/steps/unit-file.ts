@@ -7,7 +7,10 @@ import { missingOwnFile } from './own-file.ts';
 /** The file of a service that the administrator of a host has written (systemd.unit(5)). */
 export const unitFileOf = (unit: string): string => `/etc/systemd/system/${unit}.service`;
 
-/** Repeats the changes once, because systemd may notice late that a unit file has changed. */
+/**
+ * How lab waits until systemd has read a unit file.
+ * lab repeats the step's changes once, because systemd may notice a changed file late.
+ */
 export const unitFileSettles = (unit: string): Settle => ({
   timeoutMs: 30_000,
   repeats: 1,

@@ -70,7 +70,7 @@ const withHost = [
   'move molly dom0',
 ];
 
-/** These commands read no dom0 that lab.yaml names. */
+/** These commands never log in to the host of lab.yaml, so they cannot harm it. */
 const withoutHost = ['list', 'init', 'sandbox', 'prune', 'disconnect', 'rewrite', 'schema', 'completion'];
 
 test('this file knows each command', async () => {

@@ -14,8 +14,10 @@ export const guestUnit = ({ name }: Pick<Guest, 'name'>): string => `lab-guest-$
 export const savedMemory = ({ name }: Pick<Guest, 'name'>): string => `/var/lib/xen/save/${name}`;
 
 /**
- * When xendomains stops, it saves all domains, and it restores them when it starts. A node must never come back so,
- * because its cluster has gone on without it. So the unit stops with xendomains, and before it.
+ * The text of a guest's unit.
+ * xendomains saves the memory of all domains when it stops. It restores them when it starts.
+ * A node must not come back with its old memory, because its cluster has gone on without it.
+ * So the unit shuts the guest down before xendomains stops.
  * The unit does not start while another domain runs on the guest's disk. `xl list -l` shows that path in quotes.
  * It stops only a domain with the guest's uuid, because somebody else may have taken the name.
  * With a single `-w`, xl would return before the domain is gone. A guest that does not shut down loses its power.

@@ -29,7 +29,7 @@ export interface Toolstack extends Pick<DomainTool, 'spareMemory' | 'logOfStart'
   /** The state of each running domain, by its name. */
   states(host: Reader): Promise<ReadonlyMap<string, string>>;
   readonly domains: RunningDomains;
-  /** Whether a file has the memory of a guest that is off. */
+  /** Whether xendomains has saved the memory of this guest to a file. Missing for xm. */
   isSaved?(host: Reader, guest: Pick<Guest, 'name'>): Promise<boolean>;
   /** A string of `disk = [ … ]`. */
   readonly disk: (disk: DiskSpec) => string;
