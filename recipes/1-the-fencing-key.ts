@@ -1,6 +1,7 @@
 import type { Lab } from '../src/config/lab.ts';
+import { $ } from '../src/model/change.ts';
 import type { Chapter, Node } from '../src/model/step.ts';
-import { randomKey } from '../src/steps/keys.ts';
+import { fencingKey } from '../src/steps/keys.ts';
 import { Recipe } from '../src/steps/recipe.ts';
 import { chapterIds } from './ids.ts';
 
@@ -10,10 +11,14 @@ export function theFencingKey(lab: Lab, after: readonly Node[]): Chapter {
 
   // "Now, we need to create a key file which we will give to the guests"
   // "dd if=/dev/urandom of=/etc/cluster/fence_xvm.key bs=4k count=1"
-  //   $ dd if=/dev/urandom  src/steps/keys.ts
-  const placed = { id: '1.key', title: 'Make the fencing key', on: lab.firstHost.name, after };
-  const instead = `write fencing: {key: /etc/cluster/${lab.name}.key} in lab.yaml`;
-  recipe.add(randomKey(placed, { path: lab.fencing.key, bytes: 4096, mode: 0o600, owner: lab, instead }));
+  recipe.make({
+    id: '1.key',
+    title: 'Make the fencing key',
+    on: lab.firstHost.name,
+    after,
+    file: fencingKey(lab),
+    by: (path) => $`dd if=/dev/urandom of=${path} bs=4096 count=1 conv=notrunc,fsync`,
+  });
 
   return recipe.chapter;
 }

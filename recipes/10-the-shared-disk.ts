@@ -14,19 +14,16 @@ export function theSharedDisk(lab: LabOfNodes, after: readonly Node[]): Chapter 
   const others = lab.guests.filter((guest) => guest !== first);
 
   // "Now you can make a GFS file system on /dev/xvdc"
-  //   $ mkfs.gfs2 -p lock_dlm  src/drivers/clusters/gfs2.ts
+  // Both stacks use `mkfs.gfs2` for this.
   const made = recipe.addOn(first.name, '10.file-system', after, how.fileSystem);
 
   // "and mount it from both nodes"
   // The first node mounts the disk before the others, because lab can add their journals only to a mounted GFS2.
-  //   $ service gfs2 start  src/drivers/clusters/cman/storage.ts
-  //   $ cibadmin --replace  src/drivers/clusters/pacemaker/cib.ts
   const fstab = recipe.addOnEach(lab.guests, '10.fstab', made, how.byNode?.fstab);
   const onFirst = recipe.addOnEach([first], '10.mounted', fstab, how.byNode?.mount);
   const resources = recipe.addOn(first.name, '10.resources', made, how.byCluster?.resources);
 
   // A node that came after the file system needs a journal.
-  //   $ gfs2_jadd  src/drivers/clusters/gfs2.ts
   const journals = recipe.addOn(first.name, '10.journals', [...onFirst, ...resources], how.journals);
 
   // Mount the disk on the other nodes, or wait until Pacemaker has mounted it.

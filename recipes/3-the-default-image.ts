@@ -25,14 +25,12 @@ export function theDefaultImage(lab: LabOnHost, after: readonly Node[]): Chapter
 
     // "Install the default image."
     // "virt-install"
-    //   $ virt-install --paravirt  src/drivers/hypervisors/xen-xm/install.ts
     const started = recipe.addOn(on, `3.install${suffix}`, after, installer?.start);
     const ended = recipe.addOn(on, `3.install${suffix}-ended`, started, installer?.ended);
     const finished = recipe.addOn(on, `3.install${suffix}-finished`, ended, installer?.finished);
 
-    // Without an installer, lab builds the system itself, or copies a finished image. The image gets the cluster
-    // packages, which are turned off at boot.
-    //   $ mmdebstrap  src/steps/debian-image.ts
+    // Without an installer, lab builds the system with `mmdebstrap`, or copies a finished image.
+    // The image gets the cluster packages, which are turned off at boot.
     // The sandbox has brought the systems of containers.
     if (!installer && !hypervisor.sharedSystems) {
       const placed = { id: `3.install${suffix}`, title: `Install ${path}`, on, after };

@@ -6,7 +6,7 @@ import { chapterIds } from './ids.ts';
 
 /**
  * Starts the daemon that powers a guest off when another guest sends a request with the right key. The cookbook's
- * daemon is fence_xvmd, and today's is fence_virtd. For xl, lab brings its own (src/drivers/fencing/fence-daemon/).
+ * daemon is fence_xvmd, and today's is fence_virtd. For xl, lab brings its own.
  * Each device has only the steps that it needs.
  * @param after the steps that make the key, because the daemon reads the key when it starts
  */
@@ -21,8 +21,7 @@ export function theFencingHost(lab: LabOnHost, after: readonly Node[]): Chapter 
     const version = recipe.addOn(host, '7.version', after, how.version);
 
     // "Until 5.2 is out, if you wish to use fence_xvmd, you must create a cluster of one"
-    // Write /etc/cluster/cluster.conf of dom0 (src/drivers/fencing/fence-xvmd/index.ts), or /etc/fence_virt.conf
-    // (src/drivers/fencing/fence-virtd/index.ts).
+    // Write /etc/cluster/cluster.conf of dom0, or /etc/fence_virt.conf.
     const configuration = recipe.addOn(host, '7.configuration', after, how.configuration);
 
     // Let fence_virtd log its requests, so that the fencing test can read them.
@@ -30,15 +29,12 @@ export function theFencingHost(lab: LabOnHost, after: readonly Node[]): Chapter 
 
     // "On domain-0, start the cluster software"
     // "/etc/init.d/cman start"
-    //   $ service cman start    src/drivers/clusters/cman/init-service.ts
-    //   $ systemctl start UNIT  src/steps/service.ts
     const service = recipe.addOn(host, '7.service', [...after, ...configuration, ...unit], how.service);
 
     // "Restart fence_xvmd in the background on dom0"
-    //   $ fence_xvmd  src/drivers/fencing/fence-xvmd/index.ts
     recipe.addOn(host, '7.listening', [...version, ...service], how.listening);
 
-    // lab emulates the devices ipmi, redfish, pdu and virsh (src/drivers/fencing/emulated.ts).
+    // lab emulates the devices ipmi, redfish, pdu and virsh.
     const files = recipe.addOn(host, `7.${device.name}-files`, after, how.emulation?.files);
     recipe.addOn(host, `7.${device.name}`, [...after, ...files], how.emulation?.start);
   }

@@ -15,31 +15,30 @@ export function theFencingTest(lab: LabOfNodes, after: readonly Node[]): Chapter
   const recipe = new Recipe(chapterIds.fencingTest, 'The fencing test');
   const ready = [...after];
 
-  // If two hosts knew a guest, one of them could report it as fenced while it runs on the other.
+  // Not in the cookbook: if two hosts knew a guest, one of them could report it as fenced while it runs on the other.
   if (lab.hosts.length > 1) {
     const placed = { id: '8.once', title: 'Check that only one host knows each guest', on: lab.firstHost.name, after };
     const once = requirement(placed, async (readers) => asBroken(await definedTwice(readers, lab, hypervisor)));
     ready.push(recipe.add(once));
   }
 
-  for (const { trials } of fenceDevicesOf(lab)) {
-    if (!trials) continue;
-    const device = trials.device === undefined ? '' : `${trials.device}-`;
+  // The cookbook has one fence device, fence_xvm. lab.yaml may name several.
+  for (const { trials: device } of fenceDevicesOf(lab)) {
+    if (!device) continue;
+    const prefix = device.name === undefined ? '' : `${device.name}-`;
     let previous: readonly Node[] = [];
 
     // "Test fence_xvm fencing."
     // "killall fence_xvmd"
     // "fence_xvmd -fdddd"
-    //   $ fence_xvmd -fdddd  src/drivers/fencing/fence-xvmd/process.ts
     // "Run a test to see if fence_xvmd gets the request and processes it from one of the domUs."
     // "fence_xvm -H frederick -ddd -o null"
-    //   $ fence_xvm -H GUEST -ddd -o null  src/drivers/fencing/null-test.ts
-    // Today, lab reads the log of fence_virtd instead of stopping it. The agents of other devices ask for the status.
-    for (const pair of pairsOf(lab)) {
-      const { from, at } = pair;
-      const slot = { id: `8.${device}${from.name}-at-${at.name}`, on: from.name, after: [...ready, ...previous] };
-      const trial = recipe.add(trials.trial(slot, onHost(lab), pair));
-      if (trials.oneAtATime) previous = [trial];
+    // lab runs the test from each guest: molly asks for frederick, and frederick for molly.
+    // Only the cookbook's daemon must run in the foreground for that. Today's daemons write a log, which lab reads.
+    for (const { from, at } of pairsOf(lab)) {
+      const slot = { id: `8.${prefix}${from.name}-at-${at.name}`, on: from.name, after: [...ready, ...previous] };
+      const test = recipe.add(device.askWithoutFencing(slot, onHost(lab), { from, at }));
+      if (device.oneAtATime) previous = [test];
     }
   }
 

@@ -6,6 +6,7 @@ import type { Chapter, Node } from '../src/model/step.ts';
 import { lastOf, Recipe } from '../src/steps/recipe.ts';
 import { step } from '../src/steps/step.ts';
 import { chapterIds } from './ids.ts';
+import { addFencing } from './cluster/fencing.ts';
 import { addInGroups } from './cluster/large-cluster.ts';
 
 /**
@@ -22,7 +23,6 @@ export function theCluster(lab: LabOfNodes, after: readonly Node[], resources?: 
     const title = 'Install no cluster software, because stack is none';
     recipe.add(step({ id: '9.none', title, on: lab.firstHost.name, after }, () => Promise.resolve([])));
     // People may have made a cluster by hand, which has fenced a guest.
-    //   $ systemctl start corosync pacemaker  src/drivers/clusters/pacemaker/rejoin.ts
     // Or lab.yaml names a service without Pacemaker. lab starts its units, and waits for its leader.
     const { rejoin, healthy } = cluster;
     const started = recipe.addOn(lab.firstHost.name, '9.rejoin', after, rejoin && ((slot) => rejoin(slot, lab)));
@@ -34,7 +34,6 @@ export function theCluster(lab: LabOfNodes, after: readonly Node[], resources?: 
   const first = firstGuest(lab).name;
 
   // Correct the user's resources first, because the cluster may never become whole with the old ones.
-  //   $ cibadmin --replace  src/drivers/clusters/pacemaker/cib.ts
   const corrected = recipe.addOn(first, '9.resources-corrected', [...after, ...configured], resources?.corrected);
   const started = addStart(recipe, lab, how, [...after, ...configured, ...corrected]);
   const joined = recipe.addOn(first, '9.resources-joined', started, resources?.joined);
@@ -48,28 +47,22 @@ function addConfiguration(recipe: Recipe, lab: LabOfNodes, how: StartSteps, afte
 
   // "Install the cluster packages on the Xen domains if this has not already been done"
   // On Red Hat 5, the installer did that, and lab only checks it. Today's packages are in the default image.
-  //   $ rpm -q  src/drivers/rpms.ts
   const packages = recipe.addOnEach(lab.guests, '9.packages', after, how.packages);
 
   // "Configure the cluster. Be sure to use fence_xvm as the agent."
-  // Write /etc/cluster/cluster.conf (src/drivers/clusters/cman/configuration.ts). corosync.conf is in the disk already.
+  // Write /etc/cluster/cluster.conf. corosync.conf is in the disk already.
   const configuration = recipe.addOnEach(lab.guests, '9.configuration', lastOf(after, packages), how.configuration);
 
   // Tell a running cluster about new nodes before they join, because it refuses a node with a newer configuration.
-  //   $ ccs_tool update      src/drivers/clusters/cman/configuration.ts
-  //   $ corosync-cfgtool -R  src/drivers/clusters/pacemaker/nodes.ts
   const version = recipe.addOn(first, '9.version', lastOf(after, configuration), how.version);
   const told: Node[] = [];
   for (const { name } of lab.guests)
     told.push(...recipe.addOn(name, `9.nodes-${name}`, [...after, ...told.slice(-1)], how.nodeList));
 
   // Add the journals before a new node joins, because its mount would fail without a journal.
-  //   $ gfs2_jadd  src/drivers/clusters/gfs2.ts
   const journals = recipe.addOn(first, '9.journals', lastOf(after, told), how.journals);
 
   // "If you want to play with a quorum disk, be sure to include that."
-  //   $ mkqdisk -c DEVICE     src/drivers/clusters/cman/quorum-disk.ts
-  //   $ sbd -d DEVICE create  src/drivers/clusters/pacemaker/quorum-disk.ts
   const quorumDisk = recipe.addOn(first, '9.quorum-disk', lastOf(after, packages), how.quorumDisk);
 
   return [...version, ...told, ...journals, ...quorumDisk];
@@ -80,13 +73,11 @@ function addStart(recipe: Recipe, lab: LabOfNodes, how: StartSteps, after: reado
   const { membership, quorum, watchdog, quorumDaemon, manager, inGroups } = how;
   const first = firstGuest(lab).name;
 
-  // Give new nodes their first cluster properties (src/drivers/clusters/pacemaker/start.ts).
+  // Give new nodes their first cluster properties.
   const prepared = recipe.addOnEach(lab.guests, '9.first-cib', after, how.firstConfiguration);
 
   // "Start the cluster software in the Xen guests."
   // All nodes start at the same time, because the cluster would fence a guest that joins late: 9.cman, 9.corosync.
-  //   $ service cman start    src/drivers/clusters/cman/init-service.ts
-  //   $ systemctl start UNIT  src/steps/service.ts
   const joined = recipe.addOnEach(lab.guests, `9.${membership.name}`, [...after, ...prepared], membership.how);
 
   // Wait until all nodes are members, and have quorum: 9.members, 9.quorate.
@@ -98,30 +89,8 @@ function addStart(recipe: Recipe, lab: LabOfNodes, how: StartSteps, after: reado
   const votes = recipe.addOn(first, '9.quorum-votes', voting, how.quorumVotes);
 
   // Start the resource manager: 9.rgmanager, 9.pacemaker. cman needs none if lab.yaml has no services.
-  //   $ service NAME start    src/drivers/clusters/cman/init-service.ts
-  //   $ systemctl start UNIT  src/steps/service.ts
   const ready = [...quorate, ...watched, ...votes];
   if (!manager) return ready;
   if (inGroups) return addInGroups(recipe, lab, manager, inGroups, ready);
   return recipe.addOnEach(lab.guests, `9.${manager.name}`, ready, manager.how);
-}
-
-/**
- * Pacemaker gets its fencing while it runs. cman has none of these steps, because cluster.conf contains its fencing.
- */
-function addFencing(recipe: Recipe, lab: LabOfNodes, how: StartSteps, after: readonly Node[]): void {
-  const first = firstGuest(lab).name;
-
-  // Wait until all nodes are online, and their fencers have read the configuration.
-  const online = recipe.addOn(first, '9.online', after, how.online);
-  const fencers = recipe.addOnEach(lab.guests, '9.fencer', online, how.fencer);
-
-  // Remove the nodes that are no longer in lab.yaml.
-  //   $ crm_node --remove  src/drivers/clusters/pacemaker/nodes.ts
-  const former = recipe.addOn(first, '9.former', fencers, how.formerNodes);
-
-  // "Be sure to use fence_xvm as the agent."
-  //   $ cibadmin --replace  src/drivers/clusters/pacemaker/cib.ts
-  const fencing = recipe.addOn(first, '9.fencing', former, how.fencing);
-  recipe.addOn(first, '9.fencing-started', fencing, how.fencingStarted);
 }

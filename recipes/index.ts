@@ -1,7 +1,7 @@
 import { type Lab, onHost } from '../src/config/lab.ts';
 import { nodesOnly } from '../src/config/nodes.ts';
 import type { Chapter, Node } from '../src/model/step.ts';
-import { beforeYouBegin, makesNetwork } from './0-before-you-begin.ts';
+import { beforeYouBegin } from './0-before-you-begin.ts';
 import { theFencingKey } from './1-the-fencing-key.ts';
 import { images } from './2-images.ts';
 import { theDefaultImage } from './3-the-default-image.ts';
@@ -16,6 +16,7 @@ import { adoption } from './guests/adoption.ts';
 import { anotherHost } from './hosts/another-host.ts';
 import { backHome } from './hosts/back-home.ts';
 import { theHostCluster } from './hosts/host-cluster.ts';
+import { makesNetwork } from './hosts/networks.ts';
 import { leaving } from './guests/leaving.ts';
 import { resourceStepsOf, usersResources } from './cluster/users-resources.ts';
 
@@ -23,7 +24,12 @@ import { resourceStepsOf, usersResources } from './cluster/users-resources.ts';
  * What `lab up` does: the chapters of the cookbook.
  * Those that the cookbook lacks are in the folders guests/, hosts/ and cluster/.
  * Unlike the cookbook, lab gives the guests their key before they boot, and tests fencing before it starts the cluster.
- * In each file, "quoted words" are the cookbook's. A line with `$` names a command of lab, and the file that runs it.
+ *
+ * How to read a chapter:
+ * - "Quoted words" in a comment are the cookbook's. The step for them is right below.
+ * - A step has an `id`, a `title`, the host that it runs `on`, and the steps that it comes `after`.
+ * - $`cp ${from} ${to}` is a command. lab runs it only if its result is missing.
+ * - Where systems differ, the step names what a driver does, such as `hypervisor.boot`.
  * @param sandbox the steps that make the sandbox, which come first
  */
 export function recipes(lab: Lab, sandbox: readonly Node[] = []): readonly Chapter[] {

@@ -17,9 +17,12 @@ import type { Argv, Host, Hosts } from '../src/model/host.ts';
 import type { Readers, Step } from '../src/model/step.ts';
 import { dom0Image } from '../src/sandbox/dom0/image.ts';
 import { type Lab, onHost } from '../src/config/lab.ts';
-import { randomKey, sshKeyPair } from '../src/steps/keys.ts';
+import { corosyncKey, sshKeyPair } from '../src/steps/keys.ts';
 import { documentLab, freshWorld as freshDocument } from './simulator/red-hat/world.ts';
 import { freshWorld, lab as defaultLab } from './simulator/world.ts';
+import { theFencingKey } from '../recipes/1-the-fencing-key.ts';
+import { readLab } from '../src/drivers/read-lab.ts';
+import { expanded } from '../src/engine/expand.ts';
 
 /** Every file of a world that is a key: the fencing key, authkey, private ssh keys. */
 function keysIn(directory: string): readonly string[] {
@@ -163,11 +166,12 @@ describe('keys made for real, by somebody whose umask is 0', { tags: 'system' },
   beforeAll(() => {
     readers = { host, on: () => host };
   });
+  const labWithKey = (key: string) => readLab(`{guests: [molly], fencing: {key: ${key}}}`, 'lab.yaml');
   const placed = { id: '1.key', title: '', on: 'local', after: [] };
 
   test.each([
-    ['the fencing key', (path: string) => randomKey(placed, { path, bytes: 4096, mode: 0o600, owner: { name: 'l' } })],
-    ['authkey', (path: string) => randomKey(placed, { path, bytes: 256, mode: 0o400, owner: { name: 'l' } })],
+    ['the fencing key', (path: string) => theFencingKey(labWithKey(path), []).nodes[0] as Step],
+    ['authkey', (path: string) => corosyncKey(placed, path, { name: 'l' })],
     ['an ssh key', (path: string) => sshKeyPair(placed, { path, comment: 'c', type: 'ed25519' })],
   ])('%s is private at every instant', async (_, step) => {
     const directory = fs.mkdtempSync(join(tmpdir(), 'lab-key-'));
@@ -186,7 +190,7 @@ describe('keys made for real, by somebody whose umask is 0', { tags: 'system' },
     };
     const timer = setInterval(watch, 1);
     onTestFinished(() => clearInterval(timer));
-    for (const change of await step(path).missing(readers)) {
+    for (const change of expanded(await step(path).missing(readers))) {
       // Not every temporary directory takes extended attributes.
       if (change.is !== 'command' || change.argv[0] === 'setfattr') continue;
       expect(await host.run(change.argv)).toMatchObject({ code: 0 });

@@ -25,7 +25,6 @@ export function addInGroups(
   const controller = recipe.addOn(first.name, '9.controller', started, how.controller);
 
   // Give the other nodes more time to find the controller.
-  //   $ crm_attribute --name dc-deadtime  src/drivers/clusters/pacemaker/large-cluster.ts
   const others = guests.filter((guest) => guest !== first);
   let ready: readonly Node[] = [
     ...recipe.addOnEach([first], '9.deadtime', controller, how.deadtime.inCluster),

@@ -36,11 +36,9 @@ export function clusterStopped(
   }
 
   // Stop rgmanager or Pacemaker. Pacemaker also unmounts the shared disk.
-  //   $ service NAME stop    src/drivers/clusters/cman/init-service.ts
-  //   $ systemctl stop UNIT  src/steps/service.ts
   const managers = onEachNode(cluster.stop.manager, after);
 
-  //   $ service gfs2 stop  src/drivers/clusters/cman/storage.ts
+  // With cman, each node unmounts the shared disk itself.
   const unmounted = onEachNode(cluster.stop.sharedDisk, lastOf(after, managers));
 
   // Stop qdiskd. sbd stops together with corosync.

@@ -19,7 +19,7 @@ export function usersResources(lab: LabOfNodes, after: readonly Node[], how = re
   const first = firstGuest(lab).name;
   const recipe = new Recipe('resources', 'Your own resources');
 
-  // Apply the XML of the file, or the result of its commands (src/drivers/clusters/pacemaker/users-resources.ts).
+  // Apply the XML of the file, or the result of its commands.
   const applied = recipe.addOn(first, 'resources.applied', after, how?.apply);
   // This step also follows `after`, so that lab checks it again if chapter 9 has applied the file.
   recipe.addOn(first, 'resources.started', [...after, ...applied], how?.started);

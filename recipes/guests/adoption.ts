@@ -6,7 +6,7 @@ import type { Chapter, Node, Step } from '../../src/model/step.ts';
 import { adoptedFiles } from '../../src/steps/adopted-files.ts';
 import { isForeignFile } from '../../src/steps/marks.ts';
 import { Recipe } from '../../src/steps/recipe.ts';
-import { guestDiskOf, guestFiles } from '../5-inside-each-guest.ts';
+import { guestDiskOf, guestFiles } from './files.ts';
 
 /**
  * Prepares the guests that `--adopt` names, before lab changes anything of them: stops them, and keeps copies of their

@@ -4,7 +4,7 @@ import type { Chapter, Node } from '../../src/model/step.ts';
 import { Recipe } from '../../src/steps/recipe.ts';
 
 /**
- * Makes a cluster of the hosts, which runs the guests (src/drivers/hypervisors/kvm/host-cluster.ts).
+ * Makes a cluster of the hosts, which runs the guests.
  * "If you wish to migrate a clustered domU between physical hosts, those physical hosts must be clustered together."
  * @param after the steps that prepare the disks, because this cluster may start the guests at once
  */
@@ -24,7 +24,6 @@ export function theHostCluster(lab: Lab, after: readonly Node[]): Chapter {
     const guestAgent = recipe.addOn(on, `hosts.agent-${on}`, after, how.guestAgent);
 
     // Start corosync, and then Pacemaker.
-    //   $ systemctl start UNIT  src/steps/service.ts
     const joined = recipe.addOn(on, `hosts.${membership.name}-${on}`, [key, ...copied, ...configured], membership.how);
     const ready = [...joined, ...guestAgent, ...fenceAgents];
     const started = recipe.addOn(on, `hosts.${manager.name}-${on}`, ready, manager.how);
@@ -34,7 +33,6 @@ export function theHostCluster(lab: Lab, after: readonly Node[]): Chapter {
   const online = recipe.addOn(first, 'hosts.online', onHosts, how.online);
 
   // Let the hosts fence each other.
-  //   $ cibadmin --modify  src/drivers/clusters/pacemaker/cib.ts
   recipe.addOn(first, 'hosts.fencing', online, how.fencing);
 
   return recipe.chapter;

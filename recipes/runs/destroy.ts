@@ -5,10 +5,11 @@ import { endFaults } from '../../src/faults/begun.ts';
 import { filterAsync, flatMapAsync } from '../../src/model/at-once.ts';
 import { type Change, command, textOf } from '../../src/model/change.ts';
 import type { HostName, Reader } from '../../src/model/host.ts';
+import { unfinished } from '../../src/model/mark.ts';
 import type { Chapter, Node, Readers, Step } from '../../src/model/step.ts';
 import { sandboxDestroyed } from '../../src/sandbox/box/stop.ts';
 import { readClaims } from '../../src/steps/claims.ts';
-import { directoriesTo, directoryOf, markOn, unfinished, withoutMarked } from '../../src/steps/marks.ts';
+import { directoriesTo, directoryOf, markOn, withoutMarked } from '../../src/steps/marks.ts';
 import { isCopy, withoutOwnFile } from '../../src/steps/own-file.ts';
 import { withoutServices } from '../../src/steps/own-services.ts';
 import { placesOn, step } from '../../src/steps/step.ts';
@@ -39,8 +40,6 @@ export function destroy(lab: Lab, silent: ReadonlyMap<HostName, unknown> = new M
   const ended = onEach((view) => [endFaults({ id: endOfFaults, on: view.host.name, after: [] }, view)]);
   const cluster = clusterStopped(lab, [...lab.guests, ...lab.leaving], ended);
   // One host after the other, because in a cluster of hosts, each host would remove the same guests.
-  //   $ xm destroy      src/drivers/hypervisors/xen-xm/index.ts
-  //   $ virsh undefine  src/drivers/hypervisors/libvirt/driver.ts
   const domains = onEach((view, before) => [
     toolstack.forget({ id: 'destroy.domains', on: view.host.name, after: [...cluster, ...before] }, view),
   ]);

@@ -20,7 +20,7 @@ export function down(lab: Lab, withoutLogin: readonly string[] = []): Chapter {
   const silent = all.filter(({ name }) => withoutLogin.includes(name));
   const others = all.filter((guest) => !silent.includes(guest));
 
-  // Run `xm shutdown` or `virsh shutdown` (src/drivers/hypervisors/domains.ts).
+  // Run `xm shutdown` or `virsh shutdown`.
   const stop = (name: string, guest: (typeof all)[number], after: readonly Node[]) => {
     const slot = { id: `down.${name}-${guest.name}`, on: guest.host, after };
     return hypervisor.stop(slot, lab, guest, { mayPowerOff: silent.includes(guest) });

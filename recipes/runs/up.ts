@@ -1,11 +1,11 @@
 import type { Lab } from '../../src/config/lab.ts';
 import { badInput } from '../../src/model/errors.ts';
 import type { HostName } from '../../src/model/host.ts';
-import type { Chapter, Step } from '../../src/model/step.ts';
+import type { Chapter, Node, Step } from '../../src/model/step.ts';
 import { withoutGuests } from './without.ts';
 
 /*
- * `lab up` runs all chapters of ../index.ts. The functions here take that list, and choose from it.
+ * `lab up` runs all chapters of the cookbook. The functions here take that list, and choose from it.
  */
 
 /**
@@ -42,7 +42,29 @@ export function chosenChapters(chapters: readonly Chapter[], only?: readonly str
   const adopts = ({ id }: Chapter) => id === 'adopt' && (only.includes('4') || only.includes('6'));
   const needed = (chapter: Chapter) => only.includes(chapter.id) || ownsKey(chapter) || adopts(chapter);
   if (unknown === undefined) return chapters.filter(needed);
-  throw badInput('--only', `found "${unknown}", expected a chapter: ${ids.join(', ')}`);
+  const titles = chapters.map(({ id, title }) => `${id}: ${title}`).join('\n  ');
+  throw badInput('--only', `found "${unknown}", expected a chapter: ${ids.join(', ')}`, titles);
+}
+
+/** The steps of some chapters, with all steps that they wait for, in the order of all chapters. */
+export function withEarlierSteps(chapters: readonly Chapter[], chosen: readonly Chapter[]): readonly Node[] {
+  const steps = new Set(chosen.flatMap(({ nodes }) => nodes));
+  for (const step of steps) for (const earlier of step.after) steps.add(earlier);
+  return chapters.flatMap(({ nodes }) => nodes.filter((node) => steps.has(node)));
+}
+
+/**
+ * The ids of the chapters that must come before the chosen ones.
+ * @param left the earlier steps that still have something to do
+ */
+export function chaptersFirst(chapters: readonly Chapter[], chosen: readonly Chapter[], left: readonly Node[]) {
+  // Of chapter 0, others need only lab's directory and the bridge. The chapters 1 to 4 need neither.
+  const needsHost = chosen.some(({ id }) => !/^[1-4]$/.test(id));
+  const isNeeded = ({ id }: Node) => !id.startsWith('0.') || (needsHost && /^0\.(state|bridge)/.test(id));
+  const needed = left.filter(isNeeded);
+  return chapters
+    .filter((chapter) => !chosen.includes(chapter) && chapter.nodes.some((node) => needed.includes(node)))
+    .map(({ id }) => id);
 }
 
 /** `lab sandbox up`: builds and starts the hosts. */

@@ -33,7 +33,6 @@ export function withoutGuests(lab: Lab, names: readonly string[], after: readonl
   const joined = recipe.addOnEach(nodes, `9.${how.membership.name}`, booted, how.membership.how);
 
   // End the wait for the absent nodes.
-  //   $ corosync-cmapctl -s quorum.cancel_wait_for_all  src/drivers/clusters/pacemaker/start-without.ts
   const quorate = recipe.addOn(on, 'without.quorum', joined, how.quorum);
   const started = recipe.addOnEach(nodes, `9.${how.manager.name}`, quorate, how.manager.how);
   const online = recipe.addOn(on, 'without.online', started, how.online);

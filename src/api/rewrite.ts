@@ -1,8 +1,10 @@
 import { NIL, v4 } from 'uuid';
-import { partsOnlyForXl, readDisk } from '../formats/disk-spec.ts';
-import { editDomainFile } from '../formats/domain-file.ts';
+import { diskForXml, withDisk } from '../formats/disk-edit.ts';
+import { readDisk } from '../formats/disk-spec.ts';
+import { isXmlText, newMacFor, renewedInXenFile, sharedWithOriginal } from '../formats/domain-copy.ts';
+import { domainValues, editDomainFile } from '../formats/domain-file.ts';
 import { editDomainXml } from '../formats/domain-xml.ts';
-import { readVif } from '../formats/vif-spec.ts';
+import { readVif, withPairs } from '../formats/vif-spec.ts';
 import { mac as macSchema, uuid as uuidSchema } from '../config/schema/values.ts';
 import { quoted } from '../config/words.ts';
 import { badInput } from '../model/errors.ts';
@@ -18,33 +20,57 @@ export interface RewriteOptions {
 const diskOf = (spec: string) => readDisk(spec, '--disk');
 const vifOf = (spec: string) => readVif(spec, '--vif');
 
-/** @throws BadInput if the disk has a part that lab cannot write into libvirt XML */
-function diskForXml(spec: string) {
-  const [part] = partsOnlyForXl(spec);
-  if (part === undefined) return diskOf(spec);
-  throw badInput('--disk', `found ${part}, expected only target, format, vdev, access and devtype for libvirt XML`);
-}
-
 /**
- * Edits a Xen domain file or libvirt XML. Keeps the encoding, because comments in old files are often not UTF-8.
+ * Edits a Xen domain file or libvirt XML. What the options do not name stays as it was. But with a new name, the result
+ * is a copy, which gets its own of what only one domain can have.
+ * Keeps the encoding, because comments in old files are often not UTF-8.
+ * @returns `shared` names what a copy still shares with its original, such as a writable disk
  * @throws BadInput
  */
-export function rewritten(bytes: Buffer, options: RewriteOptions, file: string): Buffer {
-  const { name, uuid, disk, vif, annotate = false } = options;
+export function rewritten(bytes: Buffer, options: RewriteOptions, file: string) {
   const isUtf8 =
     bytes.equals(Buffer.from(bytes.toString())) && !/^<\?xml [^>]*encoding=.(?!utf-8)/i.test(bytes.toString());
   const encoding = isUtf8 ? 'utf8' : 'latin1';
   const text = bytes.toString(encoding);
-  if (/^\s*</.test(text)) {
-    const edited = editDomainXml(text, { name, uuid, disks: disk?.map(diskForXml), vifs: vif?.map(vifOf) }, file);
-    // XML can name a character that the encoding lacks: &#8364; is €.
-    const written = isUtf8 ? edited : edited.replace(/[^\0-\xff]/gu, (char) => `&#${String(char.codePointAt(0))};`);
-    return Buffer.from(written, encoding);
-  }
+  const edited = isXmlText(text) ? editedXml(text, options, file) : editedXenFile(text, options, file, encoding);
+  // XML can name a character that the encoding lacks: &#8364; is €.
+  const written = isUtf8 ? edited : edited.replace(/[^\0-\xff]/gu, (char) => `&#${String(char.codePointAt(0))};`);
+  return { bytes: Buffer.from(written, encoding), shared: sharedWithOriginal(text, edited, file) };
+}
+
+/** The values of one `--vif`, with a MAC for `mac=new`. */
+function cardOf(spec: string, text: string, file: string) {
+  const card = vifOf(spec);
+  return card.mac === 'new' ? { ...card, mac: newMacFor(text, file) } : card;
+}
+
+const keysOfXmlCards = ['mac', 'bridge', 'model', 'vifname', 'script'];
+
+function editedXml(text: string, { name, uuid, disk, vif }: RewriteOptions, file: string): string {
+  const disks = disk?.map((spec) => diskForXml(diskOf(spec), text, file));
+  const vifs = vif?.map((spec) => cardOf(spec, text, file));
+  const other = vifs?.flatMap((card) => Object.keys(card)).find((key) => !keysOfXmlCards.includes(key));
+  if (other !== undefined)
+    throw badInput('--vif', `found ${other}, expected only ${keysOfXmlCards.join(', ')} for libvirt XML`);
+  if (vifs?.some(({ bridge }) => bridge === ''))
+    throw badInput('--vif', 'found an empty bridge, expected a name for libvirt XML');
+  return editDomainXml(text, { name, uuid, disks, vifs, surplus: { disks: [], cards: 0 } }, file);
+}
+
+function editedXenFile(text: string, options: RewriteOptions, file: string, encoding: BufferEncoding): string {
+  const { name, uuid, disk, vif, annotate = false } = options;
+  const renewed = name === undefined ? {} : renewedInXenFile(text, name, file);
+  const listOf = (key: string) => [renewed[key] ?? domainValues(text, file).get(key) ?? []].flat().map(String);
   // If the file is not in UTF-8, this keeps the UTF-8 bytes of the new values.
-  const encoded = (specs?: readonly string[]) => specs?.map((spec) => Buffer.from(spec).toString(encoding));
-  const values = { name, uuid, disk: encoded(disk), vif: encoded(vif) };
-  return Buffer.from(editDomainFile(text, values, { file, annotate }), encoding);
+  const encoded = (spec: string) => Buffer.from(spec).toString(encoding);
+  const disks = disk?.map(encoded).map(diskOf).reduce(withDisk, listOf('disk'));
+  const cards = vif?.map((spec, n) => withPairs(listOf('vif')[n] ?? '', cardOf(encoded(spec), text, file)));
+  const vifs = cards ? [...cards, ...listOf('vif').slice(cards.length)] : renewed.vif;
+  return editDomainFile(
+    text,
+    { ...renewed, name, uuid: uuid ?? renewed.uuid, disk: disks, vif: vifs },
+    { file, annotate },
+  );
 }
 
 /** Checks that a name is valid for xl, for xm, and for a file in /etc/xen. xl would read a number as a domain id. */
@@ -79,7 +105,7 @@ export function addDisk(spec: string, others: readonly string[] = []): readonly 
 /** Adds the value of one `--vif` to those of the earlier ones. @throws BadInput */
 export function addVif(spec: string, others: readonly string[] = []): readonly string[] {
   const { mac } = vifOf(spec);
-  if (mac !== undefined && !macSchema.safeParse(mac).success)
-    throw badInput('--vif', `found ${quoted(mac)}, expected a unicast MAC`);
+  if (mac && mac !== 'new' && !macSchema.safeParse(mac).success)
+    throw badInput('--vif', `found ${quoted(mac)}, expected a unicast MAC, or new`);
   return [...others, spec];
 }

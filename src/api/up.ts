@@ -1,13 +1,14 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { chosenChapters, hostsRun, withoutRun } from '../../recipes/runs/up.ts';
+import { chaptersFirst, chosenChapters, hostsRun, withEarlierSteps, withoutRun } from '../../recipes/runs/up.ts';
 import type { Lab } from '../config/lab.ts';
 import { type Context, withContext } from '../context/context.ts';
 import { withPulledImages } from '../context/oci-images.ts';
 import { askForOutsideFiles } from '../context/outside-files.ts';
 import { assertOurs, runChapters, type RunChoices } from '../context/run.ts';
-import { notify, type Session } from '../context/session.ts';
+import { notify, resumeCommand, type Session } from '../context/session.ts';
+import { plan } from '../engine/plan.ts';
 import { readLabFile } from '../labs/lab-file.ts';
 import { here, isSameMachine } from '../labs/machines.ts';
 import {
@@ -23,6 +24,8 @@ import {
 import { showHosts } from '../labs/where.ts';
 import { badInput, messageOf } from '../model/errors.ts';
 import type { StepEvent } from '../model/event.ts';
+import type { Chapter } from '../model/step.ts';
+import { withAnd } from '../model/text.ts';
 import { logoutWarning } from '../sandbox/box/logout.ts';
 import { interruptedRestore, restoreIn } from './snapshot.ts';
 
@@ -48,15 +51,45 @@ export async function bringUp(
     const { lab } = context;
     const all = context.chapters();
     const chapters = without ? withoutRun(lab, all, without) : chosenChapters(all, only);
+    const among = only && withEarlierSteps(all, chapters);
+    if (among && !choices.dryRun) await assertEarlierDone(context, all, chapters, command);
     const leaving = lab.leaving.map(({ name }) => name).join(', ');
     const why = leaving === '' ? '' : `lab.yaml no longer has ${leaving}: `;
     // Without `losses`, lab does not ask. The user has named the guests that lose their power.
     const losses = without ? undefined : `${why}lab up removes from ${lab.name}`;
     return {
       lab,
-      steps: await runChapters(context, chapters, { ...choices, losses, command, mends: !without, mayBeAbsent: true }),
+      steps: await runChapters(context, chapters, {
+        ...choices,
+        losses,
+        command,
+        among,
+        mends: !without,
+        mayBeAbsent: true,
+      }),
     };
   });
+}
+
+/** @throws BadInput if `--only` leaves out a chapter that the chosen ones need, and that is not done */
+async function assertEarlierDone(
+  context: Context,
+  all: readonly Chapter[],
+  chosen: readonly Chapter[],
+  command: string,
+) {
+  const { hosts, journal, session } = context;
+  const planned = await plan(withEarlierSteps(all, chosen), { hosts, proofs: journal });
+  const left = [...planned].flatMap(([node, { is }]) => (is === 'change' || is === 'later' ? node : []));
+  const first = chaptersFirst(all, chosen, left);
+  if (first.length === 0) return;
+  const named = (ids: readonly string[]) => `${ids.length > 1 ? 'chapters' : 'chapter'} ${withAnd(ids)}`;
+  const ids = chosen.map(({ id }) => id);
+  throw badInput(
+    '--only',
+    `${named(ids)} ${ids.length > 1 ? 'need' : 'needs'} ${named(first)} first`,
+    resumeCommand([command, ...first.map((id) => `--only ${id}`)].join(' '), session),
+  );
 }
 
 /**

@@ -14,6 +14,7 @@ export interface LabFlags extends Pick<
   'file' | 'name' | 'host' | 'hypervisor' | 'hosts' | 'adopt' | 'cookbook'
 > {
   readonly json?: boolean;
+  readonly full?: boolean;
   readonly debug?: boolean;
 }
 
@@ -86,6 +87,8 @@ function addServer(text: string, before: readonly MachineNote[] = []): readonly 
   if (where.is === 'ssh' || where.is === 'sandbox') return [...before, { where: showWhere(where) }];
   throw badInput('--host', `found "${text}", expected a server: ssh://[user@]host[:port]`);
 }
+
+export const full = () => new Option('--full', 'a dry run with every command and file').implies({ dryRun: true });
 
 export const json = () => new Option('--json', 'print JSON, one object per line');
 

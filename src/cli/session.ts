@@ -32,12 +32,13 @@ export function sessionFor(flags: LabFlags, { steps = process.stdout, onEvent }:
   const note = (says: string) => (run ? run.reporter.note(says) : void process.stderr.write(`lab: ${says}\n`));
   const interruptions = new Interruptions(note, () => run !== undefined);
 
-  function begin({ resume, dryRun, isBrief }: Extract<SessionEvent, { event: 'run-began' }>): void {
+  function begin({ resume, options, dryRun, isBrief }: Extract<SessionEvent, { event: 'run-began' }>): void {
     // Do not overwrite lines in a dry run, because people scroll and search its output.
     // With --debug, log lines would break the display.
     const tty = canOverwrite(steps) && !dryRun && !debug;
     const streams = { stdout: withColours(steps), stderr: withColours(process.stderr) };
-    const reporter = reporterFor({ ...streams, json, tty, colours: showsColours(steps), brief: isBrief, resume });
+    const looks = { json, tty, colours: showsColours(steps), brief: isBrief, short: flags.full ? undefined : dryRun };
+    const reporter = reporterFor({ ...streams, ...looks, resume, options });
     run = { reporter, stopListening: interruptions.listen() };
   }
 

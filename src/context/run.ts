@@ -1,4 +1,6 @@
+import { dirname } from 'node:path/posix';
 import { testsFencing } from '../../recipes/runs/fence-test.ts';
+import { hostPaths } from '../config/paths.ts';
 import { readInterruption } from '../engine/apply.ts';
 import type { Unfinished } from '../engine/journal.ts';
 import type { RunOptions } from '../engine/run-options.ts';
@@ -7,11 +9,11 @@ import { lockLost } from '../hosts/lock.ts';
 import { fileOf } from '../labs/find-lab.ts';
 import { showHosts } from '../labs/where.ts';
 import { badInput, NotYet, RunFailed } from '../model/errors.ts';
-import type { StepEvent } from '../model/event.ts';
+import type { DryRunFacts, StepEvent } from '../model/event.ts';
 import type { Lock } from '../model/host.ts';
-import type { Chapter } from '../model/step.ts';
+import type { Chapter, Node } from '../model/step.ts';
+import { failuresOf } from '../report/failures.ts';
 import { boxesGetKvm } from '../sandbox/box/kvm.ts';
-import { runningPid } from '../sandbox/running-pid.ts';
 import type { Context } from './context.ts';
 import { stallsOf, withCause } from './diagnosis.ts';
 import { assertExists } from './no-lab.ts';
@@ -40,13 +42,27 @@ interface Run extends RunChoices {
   readonly mayBeAbsent?: boolean;
   /** Whether to run trials again that have already succeeded. */
   readonly again?: boolean;
+  /** For a dry run with `--only` (`RunOptions.among`). */
+  readonly among?: readonly Node[];
   /** Whether a wait without progress repeats earlier steps. Set this only if no step of the run undoes another one. */
   readonly mends?: boolean;
 }
 
-function failureOf(failed: readonly StepEvent[]): RunFailed {
-  const lines = failed.map(({ title, id, failure }) => `${title} (${id}): ${failure?.message ?? 'failed'}`);
-  return new RunFailed(lines.join('\n'), failed[0]?.failure?.hint);
+function failureOf(failed: readonly StepEvent[], options: string): RunFailed {
+  const failures = failuresOf(failed, options);
+  const lines = failures.flatMap(({ steps, failure, isList }) =>
+    isList ? [failure.message] : steps.map(({ title, id }) => `${title} (${id}): ${failure.message}`),
+  );
+  return new RunFailed(lines.join('\n'), failures[0]?.failure.hint);
+}
+
+function factsOf({ lab, sandbox, journal }: Context): DryRunFacts {
+  return {
+    guests: lab.guests,
+    directory: hostPaths(lab).state,
+    sandbox: sandbox && { machine: sandbox.machine.name, directory: dirname(sandbox.state) },
+    stoppedAt: journal.lastRun()?.ids ?? [],
+  };
 }
 
 /**
@@ -67,15 +83,22 @@ export async function runChapters(context: Context, chapters: readonly Chapter[]
   const options = await engineOptions(context, chapters, run, steps);
   const lock = isDry ? undefined : await context.takeLock();
   const resume = resumeCommand(run.command, session);
+  const which = resumeCommand('', session);
   const kill = () => hosts.kill();
   session.broken?.addEventListener('abort', kill);
   let isLabDeleted = false;
   try {
-    emit(session, { event: 'run-began', resume, dryRun: isDry, isBrief });
+    emit(session, {
+      event: 'run-began',
+      resume,
+      options: which,
+      dryRun: isDry ? factsOf(context) : undefined,
+      isBrief,
+    });
     if (!isDry) await journal.begin(resume);
     await (isDry ? dryRun : up)({ ...options, signal: stopSignal(context, lock) });
     const failed = steps.filter(({ verdict }) => verdict === 'failed');
-    if (failed.length > 0) throw failureOf(failed);
+    if (failed.length > 0) throw failureOf(failed, which);
     isLabDeleted = run.last === true;
     return steps as readonly StepEvent[];
   } finally {
@@ -90,11 +113,13 @@ async function engineOptions(context: Context, chapters: readonly Chapter[], run
   const { session, lab, hosts, journal, sandbox } = context;
   const { yes = false, losses: heading } = run;
   const machine = run.dryRun && sandbox && hosts.host(sandbox.machine.name);
-  const isBoxOff = machine && (await runningPid(machine, sandbox)) === undefined;
+  // A box that has run has a log. lab cannot know what is in such a box while it is off.
+  const isNewBox = machine && !(await machine.stat(sandbox.serial));
   return {
     lab: lab.name,
     where: showHosts(lab),
     chapters,
+    among: run.among,
     hosts,
     journal,
     proofs: run.again ? { evidence: () => Promise.resolve(undefined) } : journal,
@@ -102,8 +127,8 @@ async function engineOptions(context: Context, chapters: readonly Chapter[], run
       if (event.event === 'step') steps.push(event);
       emit(session, event);
     },
-    // A dry run shows what lab will do in a sandbox that does not run yet.
-    foresee: isBoxOff ? newBox(lab, await boxesGetKvm(machine)) : undefined,
+    // A dry run shows what lab will do in a sandbox that it has still to make.
+    foresee: isNewBox ? newBox(lab, await boxesGetKvm(machine)) : undefined,
     slowness: context.slowness,
     pause: context.pause,
     // For tests of lab: LAB_INTERRUPT=HOW:N makes the N-th change of a run fail.

@@ -3,7 +3,7 @@ import { quoteWord } from '../hosts/quote.ts';
 import type { Choice, ChosenLab } from '../labs/find-lab.ts';
 import type { Access } from '../labs/machines.ts';
 import { Interrupted } from '../model/errors.ts';
-import type { Event } from '../model/event.ts';
+import type { DryRunFacts, Event } from '../model/event.ts';
 
 /** A question whose answer is yes or no. lab has changed nothing that the question is about. */
 export interface Question {
@@ -41,7 +41,10 @@ export interface RunBegan {
   readonly event: 'run-began';
   /** The command that resumes the run after a failure: `lab up --file x.yaml`. */
   readonly resume: string;
-  readonly dryRun: boolean;
+  /** The options that choose this lab, each after a blank: ` --file x.yaml`. */
+  readonly options: string;
+  /** Set for a dry run. */
+  readonly dryRun?: DryRunFacts;
   /** Whether only the steps that change something matter. For repairs, and for a run that continues another one. */
   readonly isBrief: boolean;
 }

@@ -1,4 +1,4 @@
-import { type Change, type CommandChange, sayChange } from '../model/change.ts';
+import { type BasicChange, type CommandChange, sayChange } from '../model/change.ts';
 import { badInput, brief, CommandFailed, LabError } from '../model/errors.ts';
 import type { Host } from '../model/host.ts';
 
@@ -31,7 +31,7 @@ const die = () => void process.kill(process.pid, 'SIGKILL');
  * @throws CommandFailed if the command fails
  */
 export async function makeChange(
-  change: Change,
+  change: BasicChange,
   host: Host,
   says: (text: string) => void,
   slowness = 1,

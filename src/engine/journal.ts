@@ -107,12 +107,16 @@ export class Journal {
 
   /** The last run, if it has not ended and this process did not begin it. */
   async unfinished(): Promise<Unfinished | undefined> {
+    return this.#read().at(-1)?.is === 'ended' ? undefined : this.lastRun();
+  }
+
+  /** The last run, unless this process has begun one. */
+  lastRun(): Unfinished | undefined {
     const entries = this.#read();
     const lastRun = entries.findLast((one) => one.is === 'run');
     if (!lastRun || this.#hasBegun) return undefined;
     const unfinishedIds = new Set<string>();
     for (const one of entries.slice(entries.indexOf(lastRun))) {
-      if (one.is === 'ended') return undefined;
       if (one.is === 'started') unfinishedIds.add(one.id);
       if (one.is === 'done') unfinishedIds.delete(one.id);
     }

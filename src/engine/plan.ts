@@ -1,11 +1,12 @@
-import type { Change } from '../model/change.ts';
+import type { BasicChange } from '../model/change.ts';
 import { NotYet } from '../model/errors.ts';
 import type { HostName, Hosts } from '../model/host.ts';
 import type { Node } from '../model/step.ts';
+import { expanded } from './expand.ts';
 import { gateOf, type Overlay, type Proofs, providersOf, readersFor, type Viewpoint } from './readers.ts';
 
 /** The state of a step or trial in the plan. */
-export type Assessed = { readonly changes: readonly Change[] } &
+export type Assessed = { readonly changes: readonly BasicChange[] } &
   // The step is up to date. `changes` contains only notes for the user (`note` in model/change.ts).
   (
     | { readonly is: 'met' }
@@ -87,15 +88,15 @@ export async function judge(node: Node, viewpoint: Viewpoint): Promise<Assessed>
     // Only trials have `run`. Steps have `missing`.
     if ('run' in node) {
       const evidence = await viewpoint.proofs.evidence(node.id, await node.basis(readers));
-      return evidence?.passed ? { is: 'met', changes: [] } : { is: 'change', changes: node.changes };
+      return evidence?.passed ? { is: 'met', changes: [] } : { is: 'change', changes: expanded(node.changes) };
     }
-    const changes = await node.missing(readers);
+    const changes = expanded(await node.missing(readers));
     // A `wait` with `tells` is only a note (`note` in model/change.ts).
     const isMet = changes.every((change) => change.is === 'wait' && change.tells !== undefined);
     return { is: isMet ? 'met' : 'change', changes };
   } catch (error) {
     if (!(error instanceof NotYet)) return { is: 'failed', error, changes: [] };
-    const certainChanges = 'run' in node ? node.changes : (node.foreseen ?? []);
+    const certainChanges = expanded('run' in node ? node.changes : (node.foreseen ?? []));
     return { is: 'later', waitsFor: error.waitsFor, says: error.message, hint: error.hint, changes: certainChanges };
   }
 }

@@ -1,24 +1,33 @@
+import { NotYet } from '../model/errors.ts';
 import type { Hosts } from '../model/host.ts';
 import { sh } from '../model/sh.ts';
 import type { Node, RunIsolated } from '../model/step.ts';
+import { expanded } from './expand.ts';
 import isolated from './isolated.sh';
 import type { Assessed } from './plan.ts';
-import { readersFor } from './readers.ts';
+import { readersFor, type Viewpoint } from './readers.ts';
 
 const namespaces = ['--mount', '--net', '--ipc', '--uts', '--pid', '--fork', '--kill-child'];
 
 /** In milliseconds. */
 const timeoutMs = 600_000;
 
-/** Adds the `preview` of a step to the changes that its check has found. Returns an error instead of throwing it. */
-export async function withPreview(node: Node, judged: Assessed, hosts: Pick<Hosts, 'host'>): Promise<Assessed> {
-  if (judged.is !== 'change' || !('missing' in node) || !node.preview) return judged;
+/** Adds what only a dry run reads: the `preview` of a step, or what it can `foresee`. Returns an error instead of throwing it. */
+export async function withPreview(
+  node: Node,
+  judged: Assessed,
+  hosts: Pick<Hosts, 'host'>,
+  gate: Viewpoint['gate'],
+): Promise<Assessed> {
+  if (!('missing' in node)) return judged;
+  const readers = readersFor(node, { hosts, gate });
   const run: RunIsolated = (argv, input) =>
     hosts.host(node.on).run(['unshare', ...namespaces, ...sh(isolated, ...argv)], { input, timeoutMs });
   try {
-    const further = await node.preview(readersFor(node, { hosts, gate: () => Promise.resolve() }), run);
-    return { is: 'change', changes: [...judged.changes, ...further] };
+    if (judged.is === 'later' && node.foresee) return { ...judged, changes: expanded(await node.foresee(readers)) };
+    if (judged.is !== 'change' || !node.preview) return judged;
+    return { is: 'change', changes: [...judged.changes, ...expanded(await node.preview(readers, run))] };
   } catch (error) {
-    return { is: 'failed', error, changes: [] };
+    return judged.is === 'later' && error instanceof NotYet ? judged : { is: 'failed', error, changes: [] };
   }
 }

@@ -1,7 +1,7 @@
 import type { FileChange } from '../model/change.ts';
 import type { Emit } from '../model/event.ts';
 import type { Hosts } from '../model/host.ts';
-import type { Chapter, Evidence, Trial } from '../model/step.ts';
+import type { Chapter, Evidence, Node, Trial } from '../model/step.ts';
 import type { Interruption } from './apply.ts';
 import type { Journal } from './journal.ts';
 import type { Foresight } from './plan.ts';
@@ -13,6 +13,8 @@ export interface RunOptions {
   /** The places of the hosts, for messages (`showHosts` in labs/where.ts). */
   readonly where: string;
   readonly chapters: readonly Chapter[];
+  /** The steps of `chapters`, with the earlier steps that `--only` leaves out. A dry run assumes that these come first. */
+  readonly among?: readonly Node[];
   readonly hosts: Hosts;
   readonly journal: Journal;
   /** Finds the results of earlier trials. If it finds none, all trials run again. */

@@ -19,10 +19,14 @@ const nodesOf = ({ chapters }: RunOptions) => chapters.flatMap(({ nodes }) => no
 
 /** Reports what `up` would do, and changes nothing. */
 export async function dryRun(options: RunOptions): Promise<SummaryEvent> {
-  const planned = await plan(nodesOf(options), options);
+  const shown = nodesOf(options);
+  const nodes = options.among ?? shown;
+  const planned = await plan(nodes, options);
+  const gate = gateOf(providersOf(nodes), (step) => planned.get(step)?.is === 'met');
   const report = beginReport(options, true);
   for (const [node, verdict] of planned) {
-    const judged = await withPreview(node, verdict, options.hosts);
+    if (!shown.includes(node)) continue;
+    const judged = await withPreview(node, verdict, options.hosts, gate);
     const waitsFor = judged.is === 'later' ? judged.waitsFor : undefined;
     const failure = judged.is === 'failed' ? failureOf(judged.error) : undefined;
     report.finished(node, { verdict: judged.is, changes: judged.changes, waitsFor, failure });
@@ -175,5 +179,6 @@ function failureOf(error: unknown): Failure {
   // An error that is not a LabError is a bug in lab, so the report includes the stack.
   const stackLines = error instanceof LabError ? undefined : error.stack?.split('\n').slice(1, 6);
   const lasts = hint !== undefined && (error instanceof Refused || error instanceof NotYet) ? true : undefined;
-  return { name: error.name, message: error.message, hint, detail: detail ?? stackLines, lasts };
+  const adoptable = error instanceof Foreign ? error.adoptable : undefined;
+  return { name: error.name, message: error.message, hint, detail: detail ?? stackLines, lasts, adoptable };
 }

@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import { type Change, sayChange } from '../model/change.ts';
+import { type BasicChange, sayChange } from '../model/change.ts';
 import { brief, DidNotSettle, LabError, messageOf, Unreachable } from '../model/errors.ts';
 import type { HostName } from '../model/host.ts';
 import type { Node, Readers, Settle, Step } from '../model/step.ts';
@@ -37,7 +37,7 @@ export async function untilMet(
   run: Waiting,
   step: Step,
   says: Says,
-  again: (changes: readonly Change[]) => Promise<void>,
+  again: (changes: readonly BasicChange[]) => Promise<void>,
   judgeNow = () => judge(step, run.viewpoint),
 ): Promise<void> {
   const { signal, stalls, repeatEarlier, pause: shortestPause = 50 } = run;

@@ -1,8 +1,9 @@
-import { type Change, editedFiles, type EditedFile, lossesOf, sayChange } from '../model/change.ts';
+import { type BasicChange, editedFiles, type EditedFile, lossesOf, sayChange } from '../model/change.ts';
 import { CommandFailed, DidNotSettle, Interrupted, LabError, messageOf, NotYet, Unreachable } from '../model/errors.ts';
 import type { StepEvent } from '../model/event.ts';
 import type { Evidence, Node, Step, Trial } from '../model/step.ts';
 import { makeChange } from './apply.ts';
+import { expanded } from './expand.ts';
 import { judge } from './plan.ts';
 import { breakable, readersFor, withRetries } from './readers.ts';
 import type { RunOptions } from './run-options.ts';
@@ -25,7 +26,7 @@ export interface CurrentRun extends RunOptions, Waiting {
 export async function work(
   run: CurrentRun,
   node: Node,
-  planned: readonly Change[],
+  planned: readonly BasicChange[],
   says: Says = (text) => run.emit({ event: 'doing', id: node.id, says: text }),
 ): Promise<StepResult> {
   try {
@@ -38,7 +39,7 @@ export async function work(
   }
 }
 
-async function workOnce(run: CurrentRun, node: Node, planned: readonly Change[], says: Says): Promise<StepResult> {
+async function workOnce(run: CurrentRun, node: Node, planned: readonly BasicChange[], says: Says): Promise<StepResult> {
   const judged = await judge(node, run.viewpoint);
   if (judged.is === 'met') return { verdict: 'met', changes: judged.changes };
   if (judged.is === 'failed') throw judged.error;
@@ -64,7 +65,7 @@ async function cleanUp({ hosts, signal }: CurrentRun, step: Step, error: unknown
   const isLockLost = signal?.reason instanceof LabError && !(signal.reason instanceof Interrupted);
   if (isLockLost || error instanceof Unreachable) return;
   try {
-    for (const change of step.cleanUp ?? [])
+    for (const change of expanded(step.cleanUp ?? []))
       await makeChange(change, hosts.host(('on' in change && change.on) || step.on), says);
   } catch (another) {
     if (error instanceof Error) error.message += `\nlab could not remove what is unfinished: ${messageOf(another)}`;
@@ -72,7 +73,7 @@ async function cleanUp({ hosts, signal }: CurrentRun, step: Step, error: unknown
 }
 
 /** @returns the changes that lab made */
-async function makeChangesOrLastResort(run: CurrentRun, step: Step, changes: readonly Change[], says: Says) {
+async function makeChangesOrLastResort(run: CurrentRun, step: Step, changes: readonly BasicChange[], says: Says) {
   try {
     await makeChanges(run, step, changes, says);
     return changes;
@@ -86,9 +87,9 @@ async function makeChangesOrLastResort(run: CurrentRun, step: Step, changes: rea
   }
 }
 
-async function makeChanges(run: CurrentRun, step: Step, changes: readonly Change[], says: Says) {
+async function makeChanges(run: CurrentRun, step: Step, changes: readonly BasicChange[], says: Says) {
   const slowness = await run.slowness();
-  const applyAll = async (missing: readonly Change[]) => {
+  const applyAll = async (missing: readonly BasicChange[]) => {
     for (const change of missing) {
       run.signal?.throwIfAborted();
       await applyChange(run, step, change, { isOnlyChange: missing.length === 1, slowness }, says);
@@ -109,7 +110,7 @@ async function makeChanges(run: CurrentRun, step: Step, changes: readonly Change
 async function applyChange(
   run: CurrentRun,
   step: Step,
-  change: Change,
+  change: BasicChange,
   { isOnlyChange, slowness }: { readonly isOnlyChange: boolean; readonly slowness: number },
   says: Says,
 ): Promise<void> {
@@ -158,7 +159,12 @@ async function runTrial(run: CurrentRun, trial: Trial, says: Says): Promise<Evid
 /**
  * @throws LabError if a change would destroy something or overwrite an edited file, and the user has not agreed to this
  */
-async function assertAgreed(run: CurrentRun, step: Step, changes: readonly Change[], planned: readonly Change[]) {
+async function assertAgreed(
+  run: CurrentRun,
+  step: Step,
+  changes: readonly BasicChange[],
+  planned: readonly BasicChange[],
+) {
   // The name of a backup contains a digest of the edited file. So another edit after the plan needs a new agreement.
   const agreed = editedFiles(planned).map((change) => change.byHand.backup);
   for (const change of editedFiles(changes))

@@ -51,8 +51,14 @@ export function clusterConf(input: ClusterConfInput, existing?: string): string 
   };
 
   xml.set(root, { name, config_version: version });
+  const nodeElements = () => children(descend(root, 'clusternodes'), 'clusternode');
+  useNamesOfGuests(xml, nodes);
+  // People may have given a node more votes. With two_node, cman takes only one for each.
+  const votesOf = (node: string) =>
+    twoNode ? 1 : Number(nodeElements().find(({ attributes }) => attributes.name === node)?.attributes.votes ?? 1);
+  const votes = nodes.reduce((sum, node) => sum + votesOf(node.name), quorumd?.votes ?? 0);
   if (twoNode) xml.put(root, 'cman', { expected_votes: 1, two_node: 1 });
-  else if (quorumd) xml.put(root, 'cman', { expected_votes: nodes.length + quorumd.votes, two_node: 0 });
+  else if (quorumd) xml.put(root, 'cman', { expected_votes: votes, two_node: 0 });
   // Without expected_votes, cman adds up the votes of the nodes.
   else for (const cman of children(root, 'cman')) xml.set(cman, { expected_votes: undefined, two_node: undefined });
   if (token !== undefined) xml.put(root, 'totem', { token });
@@ -60,23 +66,53 @@ export function clusterConf(input: ClusterConfInput, existing?: string): string 
   else for (const former of children(root, 'quorumd')) xml.remove(former);
 
   const nodeList = xml.put(root, 'clusternodes');
-  useNamesOfGuests(xml, nodes);
-  for (const node of children(nodeList, 'clusternode'))
-    if (!nodes.some((one) => one.name === node.attributes.name)) xml.remove(node);
+  for (const node of nodeElements()) if (!nodes.some((one) => one.name === node.attributes.name)) xml.remove(node);
   for (const node of nodes.toSorted((a, b) => a.id - b.id)) {
-    const element = putNamed(nodeList, 'clusternode', { name: node.name, nodeid: node.id, votes: 1 });
-    if (!fencing || hasOwnDevice(root, element, agentOptions)) continue;
-    const method = putNamed(xml.put(element, 'fence'), 'method', { name: 1 });
-    putNamed(method, 'device', { domain: node.name, name: 'xvm' });
-    putNamed(xml.put(root, 'fencedevices'), 'fencedevice', { agent: fencing, name: 'xvm', ...agentOptions });
+    const element = putNamed(nodeList, 'clusternode', { name: node.name, nodeid: node.id, votes: votesOf(node.name) });
+    if (fencing && !hasOwnDevice(root, element, agentOptions)) addFencing(xml, element, agentOptions);
   }
   if (input.fenceXvmd) xml.put(root, 'fence_xvmd');
   // <rm> configures the resource manager, rgmanager.
   if (services && children(root, 'rm').length === 0)
     for (const part of ['failoverdomains', 'resources']) xml.put(xml.put(root, 'rm'), part);
-  for (const [name, { autostart }] of Object.entries(services ?? {}))
-    putNamed(xml.put(root, 'rm'), 'service', { name, autostart: autostart ? 1 : 0 });
+  for (const [name, { autostart }] of Object.entries(services ?? {})) {
+    const service = putNamed(xml.put(root, 'rm'), 'service', { name });
+    // lab's services are empty. One with resources belongs to people.
+    if (children(service).length === 0) xml.set(service, { autostart: autostart ? 1 : 0 });
+  }
   return xml.toString();
+}
+
+/** The first of the names `nameOf(1)`, `nameOf(2)` … that none of these elements has. */
+function freeName(elements: readonly Element[], nameOf: (n: number) => string): string {
+  let n = 1;
+  while (elements.some(({ attributes }) => attributes.name === nameOf(n))) n++;
+  return nameOf(n);
+}
+
+/** The name of lab's fence device: xvm, unless a device with another agent has that name. */
+function nameOfDevice(root: Element): string {
+  const devices = children(descend(root, 'fencedevices'), 'fencedevice');
+  const others = devices.filter(({ attributes }) => attributes.agent !== 'fence_xvm');
+  return freeName(others, (n) => (n === 1 ? 'xvm' : `xvm${n}`));
+}
+
+/**
+ * Gives a node lab's fence device, in a method of its own.
+ * The device never joins a method of people, because all devices of a method must succeed (cluster.conf(5)).
+ */
+function addFencing(xml: XmlEditor, node: Element, options: Attributes = {}): void {
+  const name = nameOfDevice(xml.root);
+  const fence = xml.put(node, 'fence');
+  const methods = children(fence, 'method');
+  const named = (elements: readonly Element[]) => elements.find(({ attributes }) => attributes.name === name);
+  const newMethod = () => xml.add(fence, new XmlElement('method', { name: freeName(methods, String) }));
+  const device =
+    named(methods.flatMap((method) => children(method, 'device'))) ?? xml.add(newMethod(), new XmlElement('device'));
+  xml.set(device, { domain: node.attributes.name, name });
+  const devices = xml.put(xml.root, 'fencedevices');
+  const agent = named(children(devices, 'fencedevice')) ?? xml.add(devices, new XmlElement('fencedevice'));
+  xml.set(agent, { agent: 'fence_xvm', name, ...options });
 }
 
 const withoutDomain = (name = '') => name.replace(/\..*/, '');
@@ -107,7 +143,7 @@ function useNamesOfGuests(xml: XmlEditor, guests: ClusterConfInput['nodes']): vo
 function hasOwnDevice(root: Element, node: Element, options: Attributes = {}): boolean {
   const isLikeLabs = ({ attributes }: Element) =>
     attributes.agent === 'fence_xvm' &&
-    attributes.name !== 'xvm' &&
+    attributes.name !== nameOfDevice(root) &&
     Object.entries(options).every(([name, value]) => attributes[name] === value);
   const agents = children(descend(root, 'fencedevices'), 'fencedevice').filter(isLikeLabs);
   return children(descend(node, 'fence'), 'method')

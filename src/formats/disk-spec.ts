@@ -16,70 +16,106 @@ export interface DiskSpec {
   readonly serial?: string;
 }
 
-const FORMATS = ['raw', 'qcow2', 'qcow', 'vhd', 'qed', 'vmdk'];
-const ACCESS = ['r', 'ro', 'r!', 'w', 'rw', 'w!'];
-/** What xm writes before a path: `tap:aio:`, `phy:`, `file:`. */
-const PREFIXES = /^(?:(?:tap2?|aio|tapdisk|ioemu|file|phy|raw|qcow2?|vhd|qed|vmdk):)*/;
+/** A string of `disk = [ … ]`, or the value of `--disk`. What the text does not name is undefined. */
+export interface WrittenDisk {
+  /** The parts between the commas, in their order. */
+  readonly parts: readonly Part[];
+  /** What xm writes before a path: `tap:aio:`, `phy:`, `file:`. */
+  readonly prefix: string;
+  readonly path: string;
+  readonly device: string;
+  readonly format?: string;
+  readonly access?: string;
+  readonly isCdrom: boolean;
+}
 
+/** The text of a part is `before` and `value`: ` format=` and `raw`. `name` is `format` also if only its place tells. */
+export interface Part {
+  readonly name: string;
+  readonly before: string;
+  readonly value: string;
+}
+
+export const diskFormats = ['raw', 'qcow2', 'qcow', 'vhd', 'qed', 'vmdk'];
+const ACCESS = ['r', 'ro', 'r!', 'w', 'rw', 'w!'];
+const PREFIXES = /^(?:(?:tap2?|aio|tapdisk|ioemu|file|phy|raw|qcow2?|vhd|qed|vmdk|drbd|e?nbd|iscsi):)*/;
+
+/** The names of the parts that may stand without a key, in their order (xl-disk-configuration(5)). */
+export const mainParts = ['target', 'format', 'vdev', 'access'];
 /** The words of xl that stand alone, without a value. */
 const FLAGS = ['cdrom', 'direct-io-safe', 'discard', 'no-discard', 'colo', 'no-colo', 'trusted', 'untrusted'];
+const KEYS = [...mainParts, 'devtype', 'backend', 'backendtype', 'script', 'specification'];
+/** The values that xl takes for a key. */
+const VALUES: Readonly<Record<string, readonly string[]>> = {
+  format: [...diskFormats, 'empty'],
+  access: ACCESS,
+  devtype: ['disk', 'cdrom'],
+  backendtype: ['phy', 'qdisk', 'tap', 'standalone'],
+  specification: ['xen', 'virtio'],
+};
 
-/** The parts of a disk, by how they are written (xl-disk-configuration(5)). */
-function partsOf(text: string) {
+function partsOf(text: string): readonly Part[] {
   // The value of `target=` is the rest of the text, so that a path may contain commas.
-  const [before = '', target] = text.split(/(?:^|,)\s*target=(.*)/s);
-  const parts = before === '' ? [] : before.split(',').map((part) => part.trim());
-  const named = new Map(target === undefined ? [] : [['target', target]]);
-  const positional: string[] = [];
-  for (const part of parts) {
-    const [, key, value = ''] = /^([a-z][\w-]*)=(.*)/s.exec(part) ?? [];
-    if (key !== undefined) named.set(key, value);
-    else if (FLAGS.includes(part)) named.set(part, '');
-    else positional.push(part);
-  }
-  return { named, positional };
+  const at = text.search(/(?<=^|,)[ \t]*target=/);
+  const texts = at < 0 ? text.split(',') : [...text.slice(0, at).split(',').slice(0, -1), text.slice(at)];
+  const parts = texts.map((part) => {
+    const [, before = '', key, value = ''] = /^(\s*(?:([a-z][\w-]*)=)?)(.*)/s.exec(part) ?? [];
+    return { name: key ?? FLAGS.find((flag) => flag === value.trim()), before, value };
+  });
+  const free = mainParts.filter((name) => !parts.some((part) => part.name === name));
+  return parts.map((part) => {
+    // Only xl has a place for the format.
+    if (part.name === undefined && free[0] === 'format' && !['', 'empty', ...diskFormats].includes(part.value.trim()))
+      free.shift();
+    return { ...part, name: part.name ?? free.shift() ?? '' };
+  });
 }
 
 /**
- * Reads one string of a `disk = [ … ]`: xm's `tap:aio:/guests/molly.img,xvda,w!`,
+ * Reads a disk: xm's `tap:aio:/guests/molly.img,xvda,w!`,
  * or xl's `/guests/molly.img,raw,xvda,rw` and `vdev=xvda, target=/guests/molly.img`.
- * @param where the option that contains the string, for messages
- * @throws BadInput if the device is missing, or a part has a wrong value
  */
-export function readDisk(text: string, where: string): DiskSpec {
-  const bad = (message: string) =>
-    badInput(where, `disk \`${text}\`: ${message}`, 'e.g. tap:aio:/guests/molly.img,xvda,w');
-  const { named, positional } = partsOf(text);
-  const written = named.get('target') ?? positional.shift() ?? '';
-  const prefix = PREFIXES.exec(written)?.[0] ?? '';
-  // Only xl has a position for the format.
-  const format = named.get('format') ?? (isFormat(positional[0]) ? positional.shift() : undefined);
-  if (format !== undefined && !isFormat(format)) throw bad(`format \`${format}\` is none of ${FORMATS.join(', ')}`);
+export function writtenDisk(text: string): WrittenDisk {
+  const parts = partsOf(text);
+  const valueOf = (name: string) => parts.find((part) => part.name === name)?.value.trim() || undefined;
+  const target = valueOf('target') ?? '';
+  const prefix = PREFIXES.exec(target)?.[0] ?? '';
   // xm writes `ioemu:hda` for a disk that QEMU emulates.
-  const [device, type] = (named.get('vdev') ?? positional.shift() ?? '').replace(/^ioemu:/, '').split(':');
-  if (!device) throw bad('the device is missing');
-  const cdrom = named.has('cdrom') || (named.get('devtype') ?? type) === 'cdrom';
-  const access = (named.get('access') ?? positional.shift()) || (cdrom ? 'r' : 'w');
-  if (!ACCESS.includes(access)) throw bad(`access \`${access}\` is none of ${ACCESS.join(', ')}`);
-  const unknown = positional.find((part) => part !== '');
-  if (unknown !== undefined) throw bad(`lab does not know \`${unknown}\``);
+  const [device = '', type] = (valueOf('vdev') ?? '').replace(/^ioemu:/, '').split(':');
+  const formats = [valueOf('format'), ...prefix.replace('aio', 'raw').split(':')];
   return {
-    path: written.slice(prefix.length),
+    parts,
+    prefix,
+    path: target.slice(prefix.length),
     device,
-    format: [format, ...prefix.split(':')].find((part = '') => FORMATS.includes(part)) ?? 'raw',
-    readOnly: access.startsWith('r') && access !== 'rw',
-    shared: access.endsWith('!'),
-    cdrom,
+    format: formats.find((word = '') => diskFormats.includes(word)),
+    access: valueOf('access'),
+    isCdrom: [valueOf('cdrom'), valueOf('devtype'), type].includes('cdrom'),
   };
 }
 
-const isFormat = (part: string | undefined) => part !== undefined && ['', 'empty', ...FORMATS].includes(part);
+export const isReadOnly = ({ access, isCdrom }: WrittenDisk): boolean =>
+  access === undefined ? isCdrom : ['r', 'ro', 'r!'].includes(access);
 
 /**
- * The names of the parts of a disk that `readDisk` leaves out, because they mean something only to xl:
- * `backendtype`, `discard` …
+ * Reads the value of `--disk`.
+ * @param where the option that contains the string, for messages
+ * @throws BadInput if the device is missing, or a part is wrong
  */
-export function partsOnlyForXl(text: string): readonly string[] {
-  const known = ['target', 'format', 'vdev', 'access', 'devtype', 'cdrom'];
-  return [...partsOf(text).named.keys()].filter((key) => !known.includes(key));
+export function readDisk(text: string, where: string): WrittenDisk {
+  const bad = (message: string) => badInput(where, `disk \`${text}\`: ${message}`, 'e.g. /guests/molly.img,xvda');
+  const disk = writtenDisk(text);
+  if (disk.device === '') throw bad('the device is missing');
+  if (!/^\w+$/.test(disk.device)) throw bad(`\`${disk.device}\` is no device, such as xvda`);
+  for (const [n, { name, before, value }] of disk.parts.entries()) {
+    const word = value.trim();
+    if (name === '' && word === '') continue;
+    const isKnown = before.endsWith('=') ? KEYS.includes(name) : name !== '';
+    if (!isKnown) throw bad(`lab does not know \`${name || word}\``);
+    if (disk.parts.findIndex((part) => part.name === name) < n) throw bad(`it has ${name} twice`);
+    const values = VALUES[name];
+    if (word !== '' && values?.includes(word) === false)
+      throw bad(`${name} \`${word}\` is none of ${values.join(', ')}`);
+  }
+  return disk;
 }

@@ -3,8 +3,8 @@ import { badInput, BadInput, type Complaint, placeAt } from '../model/errors.ts'
 
 /*
  * Xen domain files. xm runs them as Python; xl has its own parser.
- * lab reads and edits only lines that mean the same to both: `key = value`, where the value is a string,
- * a whole number, or a list of strings. lab never changes anything else.
+ * lab reads and edits only statements that mean the same to both: `key = value`, where the value is a string,
+ * a whole number, or a list of strings, and `key += list`. lab never changes anything else.
  */
 
 const STRING = String.raw`"[^"\\\n]*(?:\\[^\n][^"\\\n]*)*"|'[^'\\\n]*(?:\\[^\n][^'\\\n]*)*'`;
@@ -18,14 +18,14 @@ const LIST = String.raw`\[${GAP}(?:(?:${STRING})${GAP},${GAP})*(?:(?:${STRING})$
 const VALUE = String.raw`${STRING}|0[0-7]*|0[xX][\da-fA-F]+|[1-9]\d*|${LIST}`;
 
 /**
- * Matches `key = value` up to the end of the line.
+ * Matches `key = value` up to the end of the line, or up to a semicolon with a further statement.
  * A byte order mark (\uFEFF) may be before the first line. The expression does not use the flag `m`, because with it,
  * JavaScript also ends lines at characters that do not end a line in Python.
  */
 const ASSIGNMENT = [
-  String.raw`(?<before>(?<=^\uFEFF?|\n)(?<indent>[ \t]*)(?<key>[A-Za-z_]\w*)${SPACE}=${SPACE})`,
+  String.raw`(?<before>(?<=^\uFEFF?|[\n;])(?<indent>[ \t]*)(?<key>[A-Za-z_]\w*)${SPACE}(?<adds>\+)?=${SPACE})`,
   String.raw`(?<source>${VALUE})`,
-  String.raw`(?:${SPACE};)?${SPACE}(?:#[^\n]*?)?(?=\r*(?:\n|$))`,
+  String.raw`(?:(?:${SPACE};)?${SPACE}(?:#[^\n]*?)?(?=\r*(?:\n|$))|(?=${SPACE};))`,
 ].join('');
 /** A Python string with three quotes, which may have several lines. */
 const LONG_STRING = String.raw`"""[^]*?"""|'''[^]*?'''`;
@@ -49,13 +49,15 @@ export type Value = string | number | readonly string[];
 interface Entry {
   /** The offset in the text. */
   readonly start: number;
-  /** The whole assignment, with its comments. */
-  readonly whole: string;
+  /** The offsets of its lines. Statements with a semicolon between them share this. */
+  readonly lines: { readonly start: number; end: number };
   /** Undefined if the key is not set by a plain `key = value`. */
   readonly value: Value | undefined;
   /** The parts of the assignment: `name = ` and `"molly"`. */
   readonly before: string;
   readonly source: string;
+  /** For `+=`: the assignment that this one adds to. `value` has the items of both. */
+  readonly earlier?: Entry;
 }
 
 /** @param file the name of the file, for messages @throws BadInput if the text has another format */
@@ -69,19 +71,36 @@ export function readDomainFile(text: string, file: string): ReadonlyMap<string, 
   const entries = new Map<string, Entry>();
   // The offset of the last code that may set any key. It may change all values that are assigned above it.
   let lastCode = 0;
+  let previous: { readonly lines: Entry['lines']; readonly runs: boolean } | undefined;
   for (const { 0: whole, index: start, groups = {} } of text.matchAll(PARTS)) {
-    const { key, name, indent, before = '', source = '' } = groups;
+    const { key, name, indent, adds, before = '', source = '' } = groups;
+    // After a semicolon, a statement runs if the assignment before it does. After other code, lab cannot tell.
+    const isFurther = key !== undefined && text[start - 1] === ';';
+    const lines = (isFurther ? previous?.lines : undefined) ?? { start, end: start };
+    const runs = isFurther ? previous?.runs === true : !hasBlocks || indent === '';
+    previous = key === undefined ? undefined : { lines, runs };
+    lines.end = start + whole.length;
     if (key !== undefined) {
-      const value = hasBlocks && indent !== '' ? undefined : valueOf(source);
-      entries.set(key, { start, whole, value, before, source });
+      const own = runs ? valueOf(source) : undefined;
+      const earlier = adds ? entries.get(key) : undefined;
+      // Python code between the two may have changed the earlier list.
+      const value = adds ? joined(earlier && earlier.start >= lastCode ? earlier.value : undefined, own) : own;
+      entries.set(key, { start, lines, value, before, source, earlier });
     } else if (name !== undefined) {
       if (SETS_ANY.test(text.slice(start, start + 20))) lastCode = start;
-      entries.set(name, { start, whole, value: undefined, before, source });
+      entries.set(name, { start, lines, value: undefined, before, source });
     }
   }
   for (const [key, entry] of entries) if (entry.start < lastCode) entries.set(key, { ...entry, value: undefined });
   return entries;
 }
+
+const joined = (first?: Value, second?: Value) =>
+  typeof first === 'object' && typeof second === 'object' ? [...first, ...second] : undefined;
+
+/** The values of a domain file. The value of a key that Python code sets is undefined. @throws as `readDomainFile` */
+export const domainValues = (text: string, file: string): ReadonlyMap<string, Value | undefined> =>
+  new Map([...readDomainFile(text, file)].map(([key, { value }]) => [key, value]));
 
 function valueOf(source: string): Value {
   // In Python 2, 010 is octal. JavaScript reads it as octal only if it is written 0o10.
@@ -113,6 +132,8 @@ export function editDomainFile(text: string, edits: DomainEdits, { file, annotat
   const lineBreak = /\r(?:\n|$)/.test(text) ? '\r\n' : '\n';
   const complaints: Complaint[] = [];
   const splices: { start: number; end: number; text: string }[] = [];
+  /** The comments to write above a line, by its offset. */
+  const comments = new Map<number, readonly string[]>();
   const added: string[] = [];
   for (const [key, value] of Object.entries(edits)) {
     const entry = entries.get(key);
@@ -126,14 +147,20 @@ export function editDomainFile(text: string, edits: DomainEdits, { file, annotat
       const hint = `Write it as \`${key} = …\` with its final value, ${where}.`;
       complaints.push({ place: placeAt(text, entry.start, file), message, hint });
     } else {
-      const { start, whole, before, source } = entry;
-      const oldLines = annotate ? whole.split(/\r?\n/).map(commented) : commentsIn(source);
-      const newLine = before + sourceOf(value, file, source).replaceAll('\n', lineBreak);
-      const end = start + before.length + source.length;
-      splices.push({ start, end, text: [...oldLines, ...remarks, newLine].join(lineBreak) });
+      for (const [{ start, lines, before, source }, part] of shares(entry, value)) {
+        if (isDeepStrictEqual(valueOf(source), part)) continue;
+        const inPlace = annotate ? undefined : editedList(source, part, file, lineBreak);
+        const old = comments.get(lines.start) ?? (annotate ? linesAt(text, lines).map(commented) : []);
+        comments.set(lines.start, [...old, ...(annotate || inPlace ? remarks : commentsIn(source))]);
+        const at = start + before.length;
+        const written = inPlace ?? sourceOf(part, file, source).replaceAll('\n', lineBreak);
+        splices.push({ start: at, end: at + source.length, text: written });
+      }
     }
   }
   if (complaints.length > 0) throw new BadInput(complaints);
+  for (const [start, lines] of comments)
+    splices.push({ start, end: start, text: lines.map((line) => line + lineBreak).join('') });
 
   // Begin with the last change, because the offsets are those of the old text.
   let edited = splices
@@ -143,6 +170,40 @@ export function editDomainFile(text: string, edits: DomainEdits, { file, annotat
   const lacksLineBreak = edited !== '' && (!edited.endsWith('\n') || /\\\r?\n$/.test(edited));
   if (added.length > 0 && lacksLineBreak) edited += lineBreak;
   return edited + added.map((line) => line + lineBreak).join('');
+}
+
+/** Divides a value among `key = …` and each `key += …`. The last one gets all items that are new. */
+function shares(entry: Entry, value: Value): readonly (readonly [Entry, Value])[] {
+  const { earlier } = entry;
+  if (typeof earlier?.value !== 'object' || typeof value !== 'object') return [[entry, value]];
+  const { length } = earlier.value;
+  return [...shares(earlier, value.slice(0, length)), [entry, value.slice(length)]];
+}
+
+/**
+ * Changes and adds items of a list. Its layout, its comments and the other items stay.
+ * @returns undefined unless the old value is a list with items, and the new one has at least as many
+ */
+function editedList(source: string, value: Value, file: string, lineBreak: string): string | undefined {
+  const old = valueOf(source);
+  if (typeof old !== 'object' || typeof value !== 'object' || old.length === 0 || value.length < old.length)
+    return undefined;
+  let count = 0;
+  return source.replace(STRINGS_AND_COMMENTS, (part, at: number) => {
+    if (part.startsWith('#')) return part;
+    const n = count++;
+    const item = value[n] === old[n] ? part : sourceOf(value[n] ?? '', file);
+    if (count < old.length) return item;
+    const indent = source.slice(source.lastIndexOf('\n', at) + 1, at);
+    const gap = indent.trim() === '' ? lineBreak + indent : ' ';
+    return [item, ...value.slice(count).map((added) => sourceOf(added, file))].join(`,${gap}`);
+  });
+}
+
+/** The lines between two offsets, with the rest of the last one. */
+function linesAt(text: string, { start, end }: Entry['lines']): readonly string[] {
+  const [rest = ''] = /^[^\n]*?(?=\r*(?:\n|$))/.exec(text.slice(end)) ?? [];
+  return (text.slice(start, end) + rest).split(/\r?\n/);
 }
 
 const commented = (line: string) => (line.trim() === '' ? `#${line}` : `# ${line}`);

@@ -1,6 +1,7 @@
 import { badInput } from '../model/errors.ts';
 import type { DiskSpec } from './disk-spec.ts';
 import { LAB_NAMESPACE, type LabMark, mebibytes } from './domain-facts.ts';
+import { renewInXml } from './domain-copy.ts';
 import type { Vif } from './vif-spec.ts';
 import { copyOf, XmlEditor } from './xml-editor.ts';
 import { children, descend, type Element, XmlElement } from './xml.ts';
@@ -26,7 +27,7 @@ export interface Hardware {
  * Edits the libvirt XML of a domain, as `virsh dumpxml` prints it. Changes only values that are wrong.
  * - Disks are found by their device. Disks that are not wanted are removed. CD and floppy drives stay.
  * - Network cards are found by their order. Surplus ones are removed. A new one is like the last one.
- * - With another name or uuid, the domain is a copy. It does not share what only one domain can have (`separateCopy`).
+ * - With another name, the domain is a copy. It gets its own of what only one domain can have (domain-copy.ts).
  * @throws BadInput for malformed XML, for another root element than `<domain>`,
  *   and for a disk that is a CD or floppy drive now
  */
@@ -42,13 +43,13 @@ export function editDomainXml(text: string, wanted: Hardware, file: string): str
   const oldName = descend(xml.root, 'name');
   const oldUuid = descend(xml.root, 'uuid')?.text ?? '';
   const isRenamed = name !== undefined && name !== oldName?.text;
-  const hasNewUuid = uuid !== undefined && digitsOf(uuid) !== digitsOf(oldUuid);
-  if (isRenamed || hasNewUuid) separateCopy(xml, (isRenamed ? name : uuid) ?? '');
-  if (hasNewUuid) setSmbiosUuid(xml, oldUuid, uuid);
+  if (isRenamed) renewInXml(xml, name);
   // Blanks are part of a name, and `put` would keep them.
   if (isRenamed && oldName) oldName.children = [];
   put('name', name);
   put('uuid', uuid);
+  const newUuid = descend(xml.root, 'uuid')?.text.trim() ?? '';
+  if (digitsOf(newUuid) !== digitsOf(oldUuid)) setSmbiosUuid(xml, oldUuid, newUuid);
   putMemory('memory', maxmem);
   // Without <currentMemory>, a domain gets all of <memory>.
   if (memory !== maxmem || descend(xml.root, 'currentMemory')) putMemory('currentMemory', memory);
@@ -73,48 +74,6 @@ function setSmbiosUuid(xml: XmlEditor, oldUuid: string, uuid: string): void {
   const entries = children(xml.root, 'sysinfo').flatMap((info) => children(descend(info, 'system'), 'entry'));
   for (const entry of entries)
     if (entry.attributes.name === 'uuid' && digitsOf(entry.text) === digitsOf(oldUuid)) xml.set(entry, {}, uuid);
-}
-
-/**
- * Changes what a copy must not share with the original domain: UEFI variables, the generation id,
- * ports of displays, sockets, logs and lab's mark.
- * If <nvram> or <genid> is empty, libvirt makes a new one (https://libvirt.org/formatdomain.html).
- * @param suffix for the paths of the copy
- */
-function separateCopy(xml: XmlEditor, suffix: string): void {
-  for (const genid of children(xml.root, 'genid')) genid.children = [];
-  for (const device of children(descend(xml.root, 'devices'))) {
-    if (device.name === 'graphics') chooseFreePorts(xml, device);
-    if (['serial', 'console', 'parallel', 'channel'].includes(device.name)) separatePath(xml, device, suffix);
-  }
-  for (const nvram of children(descend(xml.root, 'os'), 'nvram')) {
-    nvram.children = [];
-    xml.set(nvram, { type: undefined });
-  }
-  const logs = children(descend(xml.root, 'devices')).flatMap((device) => children(device, 'log'));
-  const marks = children(descend(xml.root, 'metadata'), 'lab:guest');
-  for (const one of [...logs, ...marks]) xml.remove(one);
-}
-
-/** Lets libvirt choose the ports of a display with fixed ports. The port -1 means any free one. */
-function chooseFreePorts(xml: XmlEditor, graphics: Element): void {
-  const { autoport, port, tlsPort, websocket } = graphics.attributes;
-  if (Number(websocket) > 0) xml.set(graphics, { websocket: -1 });
-  if (autoport !== 'yes' && (Number(port) > 0 || Number(tlsPort) > 0))
-    xml.set(graphics, { port: port && -1, tlsPort: tlsPort && -1, autoport: 'yes' });
-}
-
-/** Gives a character device another path if the domain makes a socket or writes a file there. */
-function separatePath(xml: XmlEditor, device: Element, suffix: string): void {
-  const source = descend(device, 'source');
-  const { path, mode } = source?.attributes ?? {};
-  const { type } = device.attributes;
-  const isOwn = type === 'file' || (type === 'unix' && mode === 'bind');
-  if (!source || path === undefined || path.startsWith('/dev/') || !isOwn) return;
-  // libvirt chooses a path itself only for the socket of a virtio channel.
-  const isChosen =
-    type === 'unix' && device.name === 'channel' && descend(device, 'target')?.attributes.type === 'virtio';
-  xml.set(source, { path: isChosen ? undefined : `${path}.${suffix}` });
 }
 
 const deviceOf = (disk: Element) => descend(disk, 'target')?.attributes.dev;
@@ -168,6 +127,9 @@ function setDisk(xml: XmlEditor, disk: Element, { path, format = 'raw', readOnly
   if (path !== '') setSource(xml, disk, type, { [key]: path });
   else if (source) xml.remove(source);
   if ((descend(disk, 'driver')?.attributes.type ?? 'raw') !== format) xml.put(disk, 'driver', { type: format });
+  // The drivers phy and file of Xen read only raw disks.
+  if (format !== 'raw' && ['phy', 'file'].includes(descend(disk, 'driver')?.attributes.name ?? ''))
+    xml.put(disk, 'driver', { name: 'qemu' });
   for (const [name, isWanted] of Object.entries({ readonly: readOnly, shareable: shared })) {
     const flag = descend(disk, name);
     if (isWanted) xml.put(disk, name);
@@ -197,13 +159,20 @@ const UNIQUE = ['mac', 'alias', 'target', 'address', 'boot'];
 function setInterfaces(xml: XmlEditor, devices: Element, vifs: readonly Vif[], surplus = Infinity): void {
   const end = vifs.length + Math.max(0, surplus);
   for (const card of children(devices, 'interface').slice(vifs.length, end)) xml.remove(card);
-  for (const [n, { mac, bridge }] of vifs.entries()) {
+  for (const [n, { mac, bridge, model, vifname, script }] of vifs.entries()) {
     const present = children(devices, 'interface');
     const card = present[n] ?? addInterface(xml, devices, present.at(-1));
+    const set = (child: string, attribute: string, value: string | undefined) => {
+      const found = descend(card, child);
+      if (value) xml.put(card, child, { [attribute]: value });
+      else if (value === '' && found) xml.remove(found);
+    };
     const address = mac?.toLowerCase();
-    if (address !== undefined && descend(card, 'mac')?.attributes.address?.toLowerCase() !== address)
-      xml.put(card, 'mac', { address });
+    if (descend(card, 'mac')?.attributes.address?.toLowerCase() !== address) set('mac', 'address', address);
     if (bridge !== undefined) setSource(xml, card, 'bridge', { bridge });
+    set('model', 'type', model);
+    set('target', 'dev', vifname);
+    set('script', 'path', script);
   }
 }
 

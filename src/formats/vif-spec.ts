@@ -1,24 +1,52 @@
 import { badInput } from '../model/errors.ts';
 
+/** The keys of a network card that libvirt's XML has too. An empty value removes a key. */
 export interface Vif {
   readonly mac?: string;
   readonly bridge?: string;
+  readonly model?: string;
+  /** The name of the card on the host. */
+  readonly vifname?: string;
+  readonly script?: string;
+}
+
+/** All keys of a card (xl-network-configuration(5)). Only xm has `accel`. */
+const vifKeys = 'mac bridge model vifname script ip type gatewaydev backend rate devid mtu vlan accel'.split(' ');
+
+/** Matches `KEY=VALUE` in a list with commas. Groups: all before the value, the key, and the value. */
+const PAIR = /^(\s*([\w-]+)\s*=\s*)(.*)$/s;
+
+/** The values in a string of `vif = [ … ]` or `vfb = [ … ]`, such as `mac=00:16:3e:00:cf:fe,bridge=xenbr0`. */
+export function pairsIn(text: string): Readonly<Record<string, string>> {
+  const pairs = text.split(',').map((part) => PAIR.exec(part));
+  return Object.fromEntries(pairs.flatMap((pair) => (pair ? [[pair[2] ?? '', pair[3]?.trim() ?? '']] : [])));
+}
+
+/** Sets values in such a string. An empty value removes its key. All other parts stay as they are. */
+export function withPairs(text: string, values: Readonly<Record<string, string | undefined>>): string {
+  const kept = (text === '' ? [] : text.split(',')).flatMap((part) => {
+    const [, before = '', key = '', old] = PAIR.exec(part) ?? [];
+    const value = Object.hasOwn(values, key) ? values[key] : undefined;
+    if (value === undefined || value === old) return part;
+    return value === '' ? [] : before + value;
+  });
+  const added = Object.entries(values).filter(([key, value]) => value && !Object.hasOwn(pairsIn(text), key));
+  return [...kept, ...added.map((pair) => pair.join('='))].join(',');
 }
 
 /**
- * Reads one string of a `vif = [ … ]`, such as `mac=00:16:3e:00:cf:fe,bridge=xenbr0`.
- * An empty string is a card with default values.
+ * Reads the value of `--vif`. An empty string changes nothing.
  * @param where the option that contains the string, for messages
- * @throws BadInput if a part is not KEY=VALUE
+ * @throws BadInput if a part is not KEY=VALUE, or has an unknown key
  */
-export function readVif(text: string, where: string): Vif {
-  const parts = text.split(',').flatMap((part) => part.trim() || []);
-  // Splits only at the first `=`. Because of the group, the result contains the value.
-  const pairs = parts.map((part) => part.split(/\s*=\s*(.*)/s));
-  const wrong = pairs.find(([, value]) => value === undefined);
-  if (!wrong) return Object.fromEntries(pairs.map(([key = '', value = '']) => [key, value]));
-  const message = `vif \`${text}\`: \`${wrong.join('')}\` is not KEY=VALUE`;
-  throw badInput(where, message, 'e.g. mac=00:16:3e:00:cf:fe,bridge=xenbr0');
+export function readVif(text: string, where: string): Readonly<Record<string, string>> {
+  const wrong = text.split(',').find((part) => part.trim() !== '' && !PAIR.test(part));
+  const example = 'e.g. mac=00:16:3e:00:cf:fe,bridge=xenbr0';
+  if (wrong !== undefined) throw badInput(where, `vif \`${text}\`: \`${wrong.trim()}\` is not KEY=VALUE`, example);
+  const values = pairsIn(text);
+  const unknown = Object.keys(values).find((key) => !vifKeys.includes(key));
+  if (unknown !== undefined) throw badInput(where, `found the key ${unknown}, expected one of ${vifKeys.join(', ')}`);
+  return values;
 }
 
 export const writeVif = ({ mac, bridge }: { readonly mac: string; readonly bridge: string }): string =>

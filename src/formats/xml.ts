@@ -83,6 +83,6 @@ export function children(parent: Element | undefined, name?: string): readonly E
 }
 
 /** Follows a path of element names. If several children have the same name, takes the first. */
-export function descend(parent: Element, ...names: readonly string[]): Element | undefined {
+export function descend(parent: Element | undefined, ...names: readonly string[]): Element | undefined {
   return names.reduce<Element | undefined>((at, name) => children(at, name)[0], parent);
 }

@@ -3,11 +3,52 @@ import type { Argv, Host, HostName, LargeContent, Ran } from './host.ts';
 import { sayCommand } from './sh.ts';
 
 /** A change that lab has to make, as data. `--dry-run` prints the same objects that `lab up` executes. */
-export type Change = FileChange | CommandChange | ActChange | Wait;
+export type Change = BasicChange | NewFile;
+
+/** A change that lab makes in one go. */
+export type BasicChange = FileChange | CommandChange | ActChange | Wait;
 
 interface Placeable {
   /** The host that the change is for. Default: the host of the step. */
   readonly on?: HostName;
+  /** The new file for which the engine has made up this change (engine/expand.ts). */
+  readonly partOf?: NewFile;
+}
+
+/**
+ * What a command does, for the sum below a dry run.
+ * If neither this nor the command tells, the sum warns that the command may change something that exists.
+ */
+interface Effect {
+  /** The new thing that the command makes or sets up: `the bridge br0`. It touches nothing else. */
+  readonly makes?: string;
+  /** The packages that the command installs. */
+  readonly installs?: readonly string[];
+  /** The guest or the daemon that the command starts. */
+  readonly starts?: string;
+  /** The guest or the daemon that the command stops. */
+  readonly stops?: string;
+  /** About how many bytes of the disk the result takes at first, and how many more a sparse file can take later. */
+  readonly room?: { readonly atFirst: number; readonly later?: number };
+}
+
+/**
+ * Makes a file or a directory of a lab. The engine has it written under a temporary name, marks it, and renames it.
+ * So the path has a whole file with its mark, or nothing.
+ */
+export interface NewFile extends Placeable {
+  readonly is: 'new';
+  readonly path: string;
+  /** The name of the lab. */
+  readonly lab: string;
+  /** Returns the changes that write the file at a path. */
+  readonly write: (path: string) => readonly Change[];
+  /** Set if only root may read the file, also while it is written. */
+  readonly mode?: 0o400 | 0o600;
+  readonly isDirectory?: true;
+  /** Set if the file takes the place of one that the same lab has made. */
+  readonly replaces?: true;
+  readonly destroys?: string;
 }
 
 interface Told {
@@ -23,6 +64,8 @@ export interface FileChange extends Told, Placeable {
   /** The present content of the file. Undefined if the file does not exist, or if lab does not know the content yet. */
   readonly before?: Uint8Array;
   readonly after: Uint8Array;
+  /** The file of which this new file is an edited copy. The dry run shows only the difference. */
+  readonly from?: { readonly path: string; readonly text: string };
   /** The new content if lab does not keep it in memory. `after` is then empty, and the plan shows no diff. */
   readonly large?: LargeContent;
   readonly secret?: true;
@@ -39,11 +82,13 @@ export interface EditedFile {
 }
 
 /** Runs a command. The step fails if the exit code is not 0. */
-export interface CommandChange extends Told, Placeable {
+export interface CommandChange extends Told, Placeable, Effect {
   readonly is: 'command';
   readonly argv: Argv;
   /** The input for stdin. It must not be a secret, because the plan shows it. */
   readonly input?: string;
+  /** The text that `input` replaces, such as the XML of a domain. The dry run shows only the difference. */
+  readonly before?: string;
   /** An input that the plan does not show, instead of `input`. `why` must tell what it contains. */
   readonly stream?: LargeContent['stream'];
   /** The purpose of the command. Set if the command itself does not show it. */
@@ -59,7 +104,7 @@ export interface CommandChange extends Told, Placeable {
 }
 
 /** Runs code. Use this only if neither a file nor a command can make the change. */
-interface ActChange extends Placeable {
+interface ActChange extends Placeable, Effect {
   readonly is: 'act';
   readonly says: string;
   readonly destroys?: string;
@@ -92,7 +137,12 @@ export const note = (tells: string): Wait => ({ ...wait('', tells), tells });
  * Describes a change for the dry run, if its exact file or command depends on something that does not exist yet.
  * It does nothing, because `missing` returns the real change when the step runs.
  */
-export const described = (says: string): Change => ({ is: 'act', says, act: () => Promise.resolve() });
+export const described = (says: string, effect?: Effect): BasicChange => ({
+  is: 'act',
+  says,
+  act: () => Promise.resolve(),
+  ...effect,
+});
 
 /** The same changes, for another host than that of their step. */
 export const madeOn = (on: HostName, changes: readonly Change[]): readonly Change[] =>
@@ -116,8 +166,24 @@ export function command(argv: Argv, more: Omit<CommandChange, 'is' | 'argv'> = {
   return { is: 'command', argv, ...more };
 }
 
+/**
+ * A command as people type it: $`cp ${from} ${to}`. No shell reads it, so a value is never split.
+ * A list of values becomes several words.
+ */
+export function $(texts: TemplateStringsArray, ...values: readonly (string | number | readonly string[])[]) {
+  const left = values.map((value) => (typeof value === 'number' ? String(value) : value));
+  const next = () => left.shift() ?? '';
+  // A zero byte stands for a value, because no command has one.
+  const words = texts.join('\0').split(' ');
+  const [program = '', ...args] = words.flatMap((word) =>
+    word === '\0' ? next() : word.replaceAll('\0', () => String(next())),
+  );
+  return command([program, ...args]);
+}
+
 /** Describes a change in one line. */
 export function sayChange(change: Change): string {
+  if (change.is === 'new') return `make ${change.path}`;
   if (change.is === 'file') return `write ${change.path}`;
   if (change.is === 'act' || change.is === 'wait') return change.says;
   return change.why ?? sayCommand(change.argv);
@@ -137,6 +203,7 @@ export function editedFiles(changes: readonly Change[]): readonly (FileChange & 
 
 /** A text that identifies a change. Two changes with the same text do the same thing. */
 export function showable(change: Change): string {
+  if (change.is === 'new') return change.write(change.path).map(showable).join('\n');
   if (change.is === 'file') return `${change.path} ${change.mode} ${change.large?.digest() ?? textOf(change.after)}`;
   return change.is === 'act' || change.is === 'wait' ? change.says : JSON.stringify([change.argv, change.input]);
 }

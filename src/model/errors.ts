@@ -93,7 +93,14 @@ export class NotYet extends LabError {
 export class Refused extends LabError {}
 
 /** Something that lab did not make is in the way. */
-export class Foreign extends Refused {}
+export class Foreign extends Refused {
+  /** Its name in a list, if no lab has made it and `--adopt all` takes it over: `a domain molly`. */
+  readonly adoptable: string | undefined;
+  constructor(message: string, hint?: string, adoptable?: string) {
+    super(message, hint);
+    this.adoptable = adoptable;
+  }
+}
 
 /**
  * Something of another lab is in the way.

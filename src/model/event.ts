@@ -1,4 +1,4 @@
-import type { Change } from './change.ts';
+import type { BasicChange } from './change.ts';
 import type { HostName } from './host.ts';
 import type { Evidence, StepId } from './step.ts';
 
@@ -22,6 +22,8 @@ export interface Failure {
   readonly detail?: readonly string[];
   /** Set if the same command must fail again, until somebody has followed the hint. */
   readonly lasts?: true;
+  /** What is in the way, if `lab up --adopt all` takes it over. */
+  readonly adoptable?: string;
 }
 
 /** A step or trial has finished. `changes` are the changes that were made, or in a dry run the missing ones. */
@@ -29,7 +31,7 @@ export interface StepEvent extends NodeInfo {
   readonly event: 'step';
   /** `met`: up to date. `later`: lab could not check the step yet, or the run ended before the step began. */
   readonly verdict: 'met' | 'change' | 'later' | 'failed';
-  readonly changes: readonly Change[];
+  readonly changes: readonly BasicChange[];
   readonly ms: number;
   readonly waitsFor?: string;
   readonly failure?: Failure;
@@ -42,6 +44,22 @@ export interface SummaryEvent {
   readonly changed: number;
   readonly later: number;
   readonly failed: number;
+}
+
+/** What a dry run tells besides its steps. */
+export interface DryRunFacts {
+  readonly guests: readonly {
+    readonly name: string;
+    readonly address: string;
+    readonly memoryMiB: number;
+    readonly disk: string;
+  }[];
+  /** lab's own directory on each host. */
+  readonly directory: string;
+  /** The machine of a sandbox, and its directory there. */
+  readonly sandbox?: { readonly machine: HostName; readonly directory: string };
+  /** The steps that the last run began, and did not finish. */
+  readonly stoppedAt: readonly StepId[];
 }
 
 /** All events that the engine reports. */

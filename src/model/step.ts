@@ -1,4 +1,4 @@
-import type { Change } from './change.ts';
+import type { BasicChange, Change } from './change.ts';
 import type { Argv, Host, HostName, Ran, Reader } from './host.ts';
 
 export type StepId = string;
@@ -27,7 +27,7 @@ export interface Settle {
    */
   readonly lasts?: boolean;
   /** The change that lab makes if the others fail, or have no effect within the timeout. lab then waits once more. */
-  readonly lastResort?: Change;
+  readonly lastResort?: BasicChange;
   /** Tells the user what to do if a command fails, or after a timeout. */
   readonly hint: string;
   /** Describes the present state in a few words. lab shows it during the wait. */
@@ -55,6 +55,8 @@ export interface Step extends Work {
    * for each step that changes something in a guest. Use `described` for a change whose exact form is not known yet.
    */
   readonly foreseen?: readonly Change[];
+  /** Returns the changes that a dry run shows instead of `foreseen`, if it can read them from the guest's disk. */
+  readonly foresee?: (readers: Readers) => Promise<readonly Change[]>;
   /**
    * Returns the changes that a dry run shows after those of `missing`. Set this if only a program of the user can tell
    * them. A run does not call it.

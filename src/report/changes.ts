@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { createTwoFilesPatch, FILE_HEADERS_ONLY } from 'diff';
 import { quote } from '../hosts/quote.ts';
-import { type Change, digestAfter, type FileChange } from '../model/change.ts';
+import { type BasicChange, digestAfter, type FileChange } from '../model/change.ts';
 import { clean, indented } from '../model/text.ts';
 import type { Failure, StepEvent } from '../model/event.ts';
 
@@ -10,10 +10,12 @@ const showMode = (mode: number) => mode.toString(8).padStart(4, '0');
 /** Undefined if the bytes are not text. */
 const textOf = (bytes: Uint8Array) => (isUtf8(bytes) && !bytes.includes(0) ? Buffer.from(bytes).toString() : undefined);
 
-/** Hides the values of passwords in XML for Pacemaker. */
+/** Hides the values of passwords in XML for Pacemaker, and in cluster.conf. */
 function withoutPasswords(text: string): string {
   const secret = /<nvpair\b[^>]*\bname="[^"]*(passw|secret|token)[^"]*"[^>]*>/gi;
-  return text.replace(secret, (pair) => pair.replace(/\bvalue="[^"]*"/, 'value="(secret)"'));
+  return text
+    .replace(secret, (pair) => pair.replace(/\bvalue="[^"]*"/, 'value="(secret)"'))
+    .replace(/(<(?:fence)?device\b[^>]*\bpassw(?:or)?d=)("[^"]*"|'[^']*')/g, '$1"(secret)"');
 }
 
 /**
@@ -37,7 +39,7 @@ export function diffOf({ path, before, after, secret, large }: FileChange): stri
 /** A change as `--json` prints it. Of a secret, it contains only the digest. */
 export interface ShownChange {
   /** `file`: lab writes `path`. `command`: lab runs `argv`. `act` and `wait`: `says` tells what happens. */
-  readonly is: Change['is'];
+  readonly is: BasicChange['is'];
   /** The host of the change, if it is not that of the step. */
   readonly on?: string;
   readonly path?: string;
@@ -69,7 +71,7 @@ export const shownStep = ({ failure, changes, ...step }: StepEvent): ShownStep =
   error: failure,
 });
 
-export function changeAsJson(change: Change): ShownChange {
+export function changeAsJson(change: BasicChange): ShownChange {
   if (change.is === 'file') {
     const { is, on, path, mode, secret, destroys } = change;
     const sha256 = digestAfter(change);
@@ -81,12 +83,12 @@ export function changeAsJson(change: Change): ShownChange {
   return { is, on, argv, input: input && withoutPasswords(input), why, destroys };
 }
 
-export function changeAsText(change: Change): string {
+export function changeAsText(change: BasicChange): string {
   const loss = 'destroys' in change && change.destroys !== undefined ? `\n! destroys ${change.destroys}` : '';
   return clean(changeInWords(change) + loss);
 }
 
-function changeInWords(change: Change): string {
+function changeInWords(change: BasicChange): string {
   if (change.is === 'file') return fileInWords(change);
   if (change.is !== 'command') return `* ${change.says}`;
   const why = change.why === undefined ? '' : `# ${change.why}\n`;

@@ -14,6 +14,7 @@ import finishImage from './finish-image.sh';
 import { inUserNamespace, removal, toBoxes, withOwnMounts } from './namespaces.ts';
 import sendImage from './send-image.sh';
 import takeImage from './take-image.sh';
+import { usualSystemBytes } from '../steps/debian-image.ts';
 
 /*
  * People may delete the cache at any time. So lab builds each image in the directory of a lab, and the lab uses only
@@ -92,7 +93,10 @@ function made({ machine, own, cached, unfinished }: Copies, filled: readonly Cha
     ...filled,
     ...asRootOf(machine, [
       ...toBoxes(machine, fresh).map((argv) => command(argv, { why: `give ${fresh} to root's boxes` })),
-      command(sh(finishImage, own, cached, unfinished), { why: `finish ${own}, and keep a copy as ${cached}` }),
+      command(sh(finishImage, own, cached, unfinished), {
+        why: `finish ${own}, and keep a copy as ${cached}`,
+        room: { atFirst: usualSystemBytes },
+      }),
     ]),
   ];
 }

@@ -37,6 +37,8 @@ interface Difference {
   readonly path: string;
   /** The new text. Empty if nothing of the file stays. Undefined if the file may be a secret. */
   readonly after: string | undefined;
+  /** Set if lab asks also if it only adds lines, because they change what the other lines do. */
+  readonly isEdit?: true;
 }
 
 type Place = Required<GuestPlace>;
@@ -105,11 +107,11 @@ async function differenceAfter(files: FileReader, { path, edit }: LaterEdit): Pr
   const found = textOf(await files.readFile(path));
   if (found === undefined) return [];
   const after = edit(found);
-  return after === found ? [] : [{ path, after }];
+  return after === found ? [] : [{ path, after, isEdit: true }];
 }
 
 /** The change that writes the copy of a file below `root`, with its loss. [] if the guest has this copy. */
-async function copyIfMissing({ guest, files, root }: Place, { path, after }: Difference) {
+async function copyIfMissing({ guest, files, root }: Place, { path, after, isEdit }: Difference) {
   const [hasCopy, bytes, digest] = await Promise.all([
     hasAdoptedCopy(files, path),
     files.readFile(path),
@@ -118,7 +120,8 @@ async function copyIfMissing({ guest, files, root }: Place, { path, after }: Dif
   if (hasCopy || bytes === undefined || digest === undefined) return [];
   // The words have no digest. They must stay the same if a running guest changes a comment before it is off.
   const name = `${guest}:${path} (copy in ${adoptedCopies})`;
-  const destroys = after === undefined ? name : lostLines(name, textOf(bytes), after);
+  const ifOnlyAdded = isEdit && `the present version of ${name}: lab adds lines`;
+  const destroys = after === undefined ? name : (lostLines(name, textOf(bytes), after) ?? ifOnlyAdded);
   const write = { ...file(root + adoptedCopy(path, digest), 0o600, bytes), secret: true as const, destroys };
   return [{ path, write }];
 }

@@ -106,6 +106,9 @@ function whyNotInstalled(output: string, suite: string): string | undefined {
   );
 }
 
+/** About how many bytes an installed system has. lab assumes this until the system exists. */
+export const usualSystemBytes = 900 * 1024 ** 2;
+
 export interface BuildDirectories {
   /** A directory for temporary files, which only this build uses. */
   readonly work: string;

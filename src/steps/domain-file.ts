@@ -1,3 +1,4 @@
+import { isXmlText, sharedWithOriginal } from '../formats/domain-copy.ts';
 import { readMark, withoutSeal } from '../formats/seal.ts';
 import { Foreign, NotYet } from '../model/errors.ts';
 import type { Reader } from '../model/host.ts';
@@ -5,7 +6,7 @@ import type { Step } from '../model/step.ts';
 import type { ExistingGuests, GuestIdentity } from '../config/existing-guests.ts';
 import type { Guest, Lab } from '../config/lab.ts';
 import { guestName } from '../config/schema/values.ts';
-import { textOf } from '../model/change.ts';
+import { note, textOf } from '../model/change.ts';
 import { alsoAdopted, foreign, type Owner } from './marks.ts';
 import { isCopy, missingOwnFile } from './own-file.ts';
 import { type Placed, step } from './step.ts';
@@ -50,7 +51,12 @@ export function domainFile(
     const wanted = edit(marked, text === undefined ? base : path);
     // Do not write the file only because its seal does not match: people may edit the lines that lab does not set.
     if (isOwn && withoutSeal(text) === wanted) return [];
-    return missingOwnFile(readers, { name: owner.name, adopt }, { path, mode: 0o644, text: wanted });
+    const from = text === undefined ? { path: base, text: source } : undefined;
+    const shared = from ? sharedWithOriginal(source, wanted, base) : [];
+    return [
+      ...(await missingOwnFile(readers, { name: owner.name, adopt }, { path, mode: 0o644, text: wanted, from })),
+      ...shared.map((thing) => note(`each guest gets ${thing} from ${base}, but only one domain can have that`)),
+    ];
   });
 }
 
@@ -63,7 +69,7 @@ export function ownerLine(lab: string, text: string, guest?: GuestIdentity): str
   const identity = guest ? `: ${guest.cluster ? 'node' : 'guest'} ${guest.nodeId}, ${guest.address}, ${guest.mac}` : '';
   // An XML comment cannot contain `--`.
   const words = `This guest belongs to the lab ${lab.replace(/-(?=-)/g, '- ')}${identity}.`;
-  return /^\s*</.test(text) ? `<!-- ${words} -->\n` : `# ${words}\n`;
+  return isXmlText(text) ? `<!-- ${words} -->\n` : `# ${words}\n`;
 }
 
 /** Matches the line of ownerLine. Groups: the lab, `node` or `guest`, the node id, the address and the MAC. */

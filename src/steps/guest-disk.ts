@@ -99,7 +99,7 @@ export function filesOnGuestDisk(placed: Placed, { guest, disk, staging, files, 
       refuseLinks(place, disk, files),
     ]);
     // Without /etc, an earlier step has still to put the system on the disk.
-    const foreseen = etc === undefined ? files.flatMap(foreseenIn) : [];
+    const foreseen = etc === undefined ? foreseenIn(files) : [];
     return [
       ...(unfinished ? [command(['rm', '-rf', staging])] : []),
       command(['install', '-d', '-m', '0700', staging]),

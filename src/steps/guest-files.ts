@@ -156,11 +156,14 @@ export async function unwantedIn({ files, original }: GuestPlace, file: GuestFil
 }
 
 /** What `unwantedIn` may find on a disk that does not exist yet, for the dry run. */
-export function foreseenIn(file: GuestFile): readonly Change[] {
-  if (!('absent' in file)) return [];
-  const { path, absent } = file;
-  if (absent === true) return [described(`foreseen: remove ${path}, if the image has it`)];
-  return [described(`foreseen: turn off at boot, in ${path}: ${absent.join(', ')}`)];
+export function foreseenIn(files: readonly GuestFile[]): readonly Change[] {
+  const unwanted = files.filter((file) => 'absent' in file);
+  const removed = unwanted.filter(({ absent }) => absent === true).map(({ path }) => path);
+  const services = new Set(unwanted.flatMap(({ absent }) => (absent === true ? [] : absent)));
+  return [
+    ...(removed.length > 0 ? [described(`remove, if the image has them: ${removed.join(', ')}`)] : []),
+    ...(services.size > 0 ? [described(`turn off at boot: ${[...services].join(', ')}`)] : []),
+  ];
 }
 
 /** The text of a file without the lines that people added below lab's own lines. */

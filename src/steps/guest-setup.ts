@@ -27,7 +27,9 @@ export function guestSetup(placed: Placed, { packages, packageFiles, files, run 
   const names = [...packages, ...packageFiles.map(({ name }) => name)];
   const foreseen = [
     ...debs.map(({ upload }) => upload),
-    ...(names.length > 0 ? [described(`install these packages, if they are missing: ${names.join(' ')}`)] : []),
+    ...(names.length > 0
+      ? [described(`install these packages, if they are missing: ${names.join(' ')}`, { installs: names })]
+      : []),
     ...copies.flatMap((copy) => copy.foreseen),
     ...uniqueCommands(run).map(changeOf),
     ...(debs.length + copies.length + run.length > 0 ? [described(`record in ${record} what is done`)] : []),

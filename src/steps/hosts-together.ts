@@ -1,9 +1,9 @@
 import { filterAsync } from '../model/at-once.ts';
-import { command, described, textOf } from '../model/change.ts';
+import { $, command, described, textOf } from '../model/change.ts';
 import { NotYet } from '../model/errors.ts';
 import type { Node, Step } from '../model/step.ts';
 import { type Lab, type LabOnHost, linkPrefix } from '../config/lab.ts';
-import { directoryOf, newFile } from './marks.ts';
+import { directoryOf } from './marks.ts';
 import { type Placed, requirement, type Slot, step } from './step.ts';
 
 /* The conditions under which several hosts can run the guests of one lab. */
@@ -41,7 +41,7 @@ export function probeWritten(slot: Slot, lab: Lab): Step {
   const settle = { timeoutMs: 10_000, hint: `${directory} must support extended attributes, as NFS 4.2 does` };
   return step({ ...slot, title, settle }, async ({ host }) => {
     if (await host.stat(path)) return [];
-    return newFile(path, lab.name, (fresh) => [command(['cp', '/proc/sys/kernel/random/uuid', fresh])]);
+    return [{ is: 'new', path, lab: lab.name, write: (at) => [$`cp /proc/sys/kernel/random/uuid ${at}`] }];
   });
 }
 

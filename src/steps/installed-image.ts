@@ -1,12 +1,14 @@
 import { holdsData } from '../facts/holds-data.ts';
-import { type Change, command } from '../model/change.ts';
+import { $, type Change, command, type NewFile } from '../model/change.ts';
 import { Foreign, Refused } from '../model/errors.ts';
 import type { Stat } from '../model/host.ts';
+import { workDirectory } from '../model/mark.ts';
 import type { Readers, Step } from '../model/step.ts';
 import type { Image } from '../config/lab.ts';
 import { fetchFile } from './cloud-image.ts';
-import { buildImage, type SystemImage } from './system-image.ts';
-import { mark, markOn, newFile, type Owner, owned, unfinished } from './marks.ts';
+import { usualSystemBytes } from './debian-image.ts';
+import { ext4Of, installSystem, type SystemImage } from './system-image.ts';
+import { markOn, type Owner, owned } from './marks.ts';
 import { type Placed, step } from './step.ts';
 import type { OciImage } from './oci-image/index.ts';
 
@@ -40,7 +42,7 @@ export function installedImage(placed: Placed, wanted: Wanted): Step {
     }
     if (install.by === 'copy') {
       if (stat) return owned(readers.host, path, owner);
-      return newFile(path, owner.name, (fresh) => fetchFile(install, fresh));
+      return [{ is: 'new', path, lab: owner.name, write: (at) => fetchFile(install, at) }];
     }
     // An earlier step made an empty sparse file. As long as the file takes no space on the disk, it contains no system.
     if (stat && stat.allocated > 0 && (await isInstalled(readers, image, stat))) return [];
@@ -75,15 +77,17 @@ async function isInstalled(readers: Readers, image: Image, { size }: Stat): Prom
   return size === image.bytes && (await readers.host.disk(image.path).readFile(imageMark)) !== undefined;
 }
 
-function build({ owner: { name }, image: { path, bytes }, system, bootFiles }: Wanted): readonly Change[] {
+function build({ owner: { name: lab }, image: { path, bytes }, system, bootFiles }: Wanted): readonly Change[] {
   if (!system || 'source' in system) throw new Error('nothing to install was given');
-  const keep = bootFiles.map(([from, to]) => [from, unfinished(to, name)] as const);
-  const finalPaths = [...bootFiles.map(([, to]) => to), path];
+  const work = workDirectory(path, lab);
+  const root = `${work}/root`;
+  const replaced = (path: string, write: NewFile['write']): Change => ({ is: 'new', path, lab, replaces: true, write });
   return [
-    ...buildImage(system, { work: `${path}.${name}-work`, output: unfinished(path, name), bytes, keep }),
-    ...finalPaths.flatMap((to) => [
-      mark(to, name, 'owner', unfinished(to, name)),
-      command(['mv', '-T', unfinished(to, name), to]),
+    replaced(path, (at) => [
+      ...installSystem(system, { work, root }),
+      ...bootFiles.map(([from, to]) => replaced(to, (copy) => [$`cp ${root + from} ${copy}`])),
+      command(ext4Of(root, at, bytes), { room: { atFirst: usualSystemBytes } }),
+      $`rm -rf --one-file-system ${work}`,
     ]),
   ];
 }

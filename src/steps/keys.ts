@@ -1,49 +1,27 @@
-import { type Change, command, described } from '../model/change.ts';
+import type { Lab } from '../config/lab.ts';
+import { $, type Change, command, described } from '../model/change.ts';
 import { NotYet } from '../model/errors.ts';
+import { mark } from '../model/mark.ts';
 import type { Node, Readers, Step } from '../model/step.ts';
-import {
-  alsoAdopted,
-  directoryOf,
-  foreign,
-  missingDirectories,
-  mark,
-  markOn,
-  newFile,
-  type Owner,
-  owned,
-} from './marks.ts';
+import { madeFile, type WantedFile } from './made-file.ts';
+import { directoryOf, missingDirectories, type Owner, owned } from './marks.ts';
 import { type Placed, step } from './step.ts';
 
-/**
- * Makes a key of random bytes. Only the owner can read the key, even while lab is writing it.
- * lab never replaces an existing key.
- * @param wanted `instead` tells how the user can avoid the path in lab.yaml
- * @throws Foreign (from `missing`) if this lab did not make the existing key and `--adopt` does not name it.
- *   The guests get a copy of the key, so root in a guest could do whatever the key allows its other users.
- */
-export function randomKey(
-  placed: Placed,
-  wanted: { path: string; bytes: number; mode: 0o400 | 0o600; owner: Owner; instead?: string },
-): Step {
-  const { path, bytes, mode, owner, instead } = wanted;
-  const octal = `0${mode.toString(8)}`;
-  return step(placed, async ({ host }) => {
-    const [stat, whose] = await Promise.all([host.stat(path), markOn(host, path)]);
-    const isUsable = stat?.kind === 'file' && (whose === owner.name || owner.adopt?.includes(path));
-    if (stat && !isUsable) throw foreign(path, whose, alsoAdopted(owner.adopt, path), instead);
-    const modeChanges = stat?.mode === mode ? [] : [command(['chmod', octal, path])];
-    if (stat) return [...(await owned(host, path, owner)), ...modeChanges];
-    return [
-      ...(await missingDirectories(host, directoryOf(path), owner.name)),
-      ...newFile(path, owner.name, (fresh) => [
-        // install(1) sets the mode before dd writes the key.
-        command(['install', '-D', '-m', '0600', '/dev/null', fresh]),
-        command(['dd', 'if=/dev/urandom', `of=${fresh}`, `bs=${bytes}`, 'count=1', 'conv=notrunc,fsync']),
-        command(['chmod', octal, fresh]),
-      ]),
-    ];
-  });
-}
+/** lab takes no fencing key of others unasked, because root in each guest gets a copy of it. */
+export const fencingKey = (lab: Lab): WantedFile => ({
+  path: lab.fencing.key,
+  owner: lab,
+  keyMode: 0o600,
+  instead: `write fencing: {key: /etc/cluster/${lab.name}.key} in lab.yaml`,
+});
+
+/** Makes a key for corosync. corosync-keygen(8) takes 256 bytes too. */
+export const corosyncKey = (placed: Placed, path: string, owner: Owner): Step =>
+  madeFile(
+    placed,
+    { path, owner, keyMode: 0o400 },
+    (at) => $`dd if=/dev/urandom of=${at} bs=256 count=1 conv=notrunc,fsync`,
+  );
 
 /**
  * Copies keys from the host where the step `made` wrote them. They pass only through lab's memory.
@@ -64,16 +42,17 @@ export function copiedKeys(
       {
         is: 'act',
         says: `copy ${path} from ${made.on}`,
+        makes: found === undefined ? path : undefined,
         async act(to) {
           const key = await on(made.on).readFile(path);
           if (key === undefined) throw new NotYet(made.id);
           await to.writeFile(path, key, 0o600);
         },
       },
-      mark(path, owner.name),
+      { ...mark(path, owner.name), makes: found === undefined ? path : undefined },
     ];
   }
-  const foreseen = paths.map((path) => described(`copy ${path} from ${made.on}`));
+  const foreseen = paths.map((path) => described(`copy ${path} from ${made.on}`, { makes: path }));
   return step({ ...placed, foreseen }, async (readers) =>
     (await Promise.all(paths.map((path) => missing(readers, path)))).flat(),
   );

@@ -230,12 +230,12 @@ export async function missingPackages(
   const keepOthers = inGuest ? undefined : manager.keepOthers;
   const install: Argv = [...manager.unattended, ...(again ?? keepOthers ?? []), ...missing, ...files];
   const explain = (ran: Ran) => manager.explain?.(ran, typed);
-  const timeoutMs = 1_800_000;
-  if (!manager.update) return [command(install, { timeoutMs, explain })];
+  const more = { timeoutMs: 1_800_000, explain, installs: [...missing, ...files] };
+  if (!manager.update) return [command(install, more)];
   // Update the package lists only if the installation fails, because an update takes two minutes in an emulated guest.
   // Then try again even if the update fails, because the reason may be a repository that lab does not need.
   const script = `"$@" || { ${manager.update.join(' ')}; "$@"; }`;
-  return [command(['sh', '-c', script, 'sh', ...install], { why: install.join(' '), timeoutMs, explain })];
+  return [command(['sh', '-c', script, 'sh', ...install], { ...more, why: install.join(' ') })];
 }
 
 /**

@@ -1,6 +1,15 @@
+import type { CommandChange } from '../model/change.ts';
 import type { HostName } from '../model/host.ts';
-import type { Chapter, Node, StepId } from '../model/step.ts';
-import type { How } from './step.ts';
+import type { Chapter, Node, Step, StepId } from '../model/step.ts';
+import { madeFile, type WantedFile } from './made-file.ts';
+import type { How, Placed } from './step.ts';
+
+/** A step that makes a key or a disk. */
+interface Making extends Placed {
+  readonly file: WantedFile;
+  /** Returns the command that writes the file at a path. */
+  readonly by: (path: string) => CommandChange;
+}
 
 /** Collects the steps of a chapter. lab lists them in the order in which the recipe adds them. */
 export class Recipe {
@@ -15,6 +24,11 @@ export class Recipe {
   add<N extends Node>(node: N): N {
     this.#nodes.push(node);
     return node;
+  }
+
+  /** Adds a step that makes a file, if it is missing. */
+  make({ file, by, ...placed }: Making): Step {
+    return this.add(madeFile(placed, file, by));
   }
 
   /**

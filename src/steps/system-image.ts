@@ -23,11 +23,15 @@ interface ImageFiles extends Pick<BuildDirectories, 'work'> {
   readonly keep?: readonly (readonly [string, string])[];
 }
 
+/** The commands that put the files of a system into a directory. */
+export const installSystem = (image: SystemImage, directories: BuildDirectories): readonly Change[] =>
+  'suite' in image ? installDebian(image, directories) : installCloudImage(image, directories);
+
 /** The commands that build a bootable ext4 image. lab renames the finished image last. */
 export function buildImage(image: SystemImage, { work, output, bytes, keep = [] }: ImageFiles): readonly Change[] {
   const root = `${work}/root`;
   return [
-    ...('suite' in image ? installDebian(image, { work, root }) : installCloudImage(image, { work, root })),
+    ...installSystem(image, { work, root }),
     command(ext4Of(root, `${output}.new`, bytes)),
     ...keep.map(([from, to]) => command(['cp', root + from, to])),
     command(['mv', '-T', `${output}.new`, output]),

@@ -32,9 +32,10 @@ export function systemOnDevice(
       const hint = `if nobody needs it: ${clear(device).join(' ')}`;
       throw new Refused(`${device} is not empty, and lab did not write what is there`, hint);
     }
+    const makes = `a system on ${device}`;
     return [
-      command(['qemu-img', 'convert', '-n', '-f', 'raw', '-O', 'raw', from, device], { timeoutMs: 1_800_000 }),
-      command(['tune2fs', '-U', uuid, device]),
+      command(['qemu-img', 'convert', '-n', '-f', 'raw', '-O', 'raw', from, device], { timeoutMs: 1_800_000, makes }),
+      command(['tune2fs', '-U', uuid, device], { makes }),
     ];
   });
 }

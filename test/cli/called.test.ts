@@ -100,6 +100,6 @@ test('only hints are rewritten, not what programs print', async () => {
   const cwd = scratch();
   link(cwd);
   const env = environmentIn(cwd);
-  const { stdout } = await execa('./lab', ['up', '--dry-run', '--host', 'simulated:world'], { cwd, env });
+  const { stdout } = await execa('./lab', ['up', '--dry-run', '--full', '--host', 'simulated:world'], { cwd, env });
   expect(stdout).toContain('; lab up writes it again');
 });

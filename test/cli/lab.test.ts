@@ -108,7 +108,7 @@ test('a home in which no directory can be made does not keep lab from dom0', { t
 
 test('lab up --only 5 copies no fencing key of others into the guests', async () => {
   const cwd = scratch();
-  await lab(['up', '--only', '0', '--host', 'simulated:world'], { cwd });
+  await lab(['up', ...['0', '2', '3', '4'].flatMap((id) => ['--only', id]), '--host', 'simulated:world'], { cwd });
   mkdirSync(join(cwd, 'world/dom0/etc/cluster'), { recursive: true });
   writeFileSync(join(cwd, 'world/dom0/etc/cluster/fence_xvm.key'), 'secret', { mode: 0o600 });
   const { code, stderr } = await lab(['up', '--only', '5', '--host', 'simulated:world'], { cwd });

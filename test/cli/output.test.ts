@@ -9,7 +9,7 @@ test('a long dry-run arrives whole, however slowly it is read', { tags: 'slow' }
   const cwd = scratch();
   const guests = Array.from({ length: 16 }, (_, n) => `g${n + 1}: { memory: 128M }`).join(', ');
   writeFileSync(join(cwd, 'lab.yaml'), `guests: {${guests}}\n`);
-  const lab = `"${process.execPath}" "${resolve('dist/lab.js')}" up --dry-run --host simulated:world`;
+  const lab = `"${process.execPath}" "${resolve('dist/lab.js')}" up --dry-run --full --host simulated:world`;
   const sh = (script: string) => promisify(execFile)('sh', ['-c', script], { cwd, env: environmentIn(cwd) });
   const read = (name: string) => readFileSync(join(cwd, name), 'utf8').replace(/ *(after |in )?[\d.]+ s\b/g, '');
 

@@ -14,13 +14,12 @@ const base =
   'vif = [ "" ] # net\n';
 
 const edited = (text: string | Buffer, options: RewriteOptions) =>
-  rewritten(Buffer.from(text as string), options, '/etc/xen/Default');
+  rewritten(Buffer.from(text as string), options, '/etc/xen/Default').bytes;
 
 it('edits what is asked for and nothing else', () => {
   const disk = ['tap:aio:/guests/molly.img,xvda,w', 'tap:aio:/guests/quorum.dsk,xvdb,w!'];
   const text = edited(base, { name: 'molly', disk, vif: ['mac=00:16:3e:00:cf:fe,bridge=xenbr0'] }).toString();
   expect(text).toContain('name = "molly"\n');
-  expect(text).toContain(`uuid = "${uuid}"\n`);
   expect(text).toContain('quorum.dsk,xvdb,w!');
   expect(text).toContain('vif = [ "mac=00:16:3e:00:cf:fe,bridge=xenbr0" ] # net\n');
 });
@@ -67,6 +66,7 @@ const refused: readonly (readonly [readonly string[], string])[] = [
   [['--disk', '/a'], '--disk: disk `/a`: the device is missing'],
   [['--disk', '/b,raw,xvda', '--disk', '/c,raw,xvda'], '--disk: found xvda twice, expected a device for each disk'],
   [['--vif', 'mac=01:00:5e:0:0:0'], '01:00:5e'],
+  [['--vif', 'brigde=br0'], '--vif: found the key brigde'],
   [['/nowhere'], '/nowhere: cannot be read: ENOENT'],
   [['a\0b'], 'cannot be read'],
   [['/tmp'], '/tmp: cannot be read: EISDIR'],
@@ -114,12 +114,19 @@ it('refuses other XML', () => {
   expect(() => edited('<network/>', { name: 'molly' })).toThrow(message);
 });
 
-it.each([',empty,hdc:cdrom,r', '/dev/vg/guest,raw,xvda,rw'])('writes the disk %s as it is', (disk) => {
-  expect(edited(base, { disk: [disk] }).toString()).toContain(`disk = [ "${disk}" ]`);
+it('names on stderr what the copy still shares, and ends with 0', async () => {
+  const cwd = scratch();
+  writeFileSync(join(cwd, 'web.cfg'), base);
+
+  const { code, stderr } = await lab(['rewrite', 'web.cfg', '--name', 'molly', '--vif', 'mac=new'], { cwd });
+
+  expect(code).toBe(0);
+  expect(stderr).toBe('lab: the copy still shares the writable disk /guests/default.img with the original\n');
 });
 
 it.each([
   [['--disk', 'format=qcow2, vdev=xvda, access=rw, backendtype=qdisk, target=/srv/web2.qcow2']],
+  [['--disk', ',hdc:cdrom,r']],
   [['--disk', 'file:/srv/a.img,ioemu:hda,w', '--disk', 'phy:/dev/cdrom,ioemu:hdc:cdrom,r']],
   [['--uuid', '46fcd834-e5b5-17ba-c3df-a4091fd62955']],
 ])('writes %j into a domain file, because Xen takes it', async (words) => {

@@ -206,3 +206,39 @@ test('down and destroy leave a domain that has only the name of a guest', { tags
   expect(failed).toEqual([expect.stringContaining('a domain frederick is there already, and lab did not make it')]);
   expect(steps.find(({ id }) => id === 'destroy.domains')).toMatchObject({ verdict: 'met' });
 });
+
+/** A cluster.conf whose nodes are fenced over ssh, in a method with the name that the cookbook uses. */
+const fencedOverSsh = lolcats()
+  .replaceAll(/<device domain="(\w+)" name="xvm"\/>/g, '<device name="dom0-ssh" port="$1"/>')
+  .replace(/<fencedevice agent.*?>/, '<fencedevice name="dom0-ssh" agent="fence_virsh" passwd="horse"/>');
+
+test('lab gives its fence device a method of its own, asks for it, and shows the real diff first', async () => {
+  const world = await typedUpTo('machines 6, one at a time');
+  for (const name of guests) save(world, name, conf, fencedOverSsh);
+
+  const preview = await labCommand(
+    ['up', '--adopt', 'all', '--dry-run', '--file', file, '--host', `simulated:${world.directory}`],
+    { cwd: scratch() },
+  );
+  const losses = await adopt(world);
+
+  expect(preview.stdout).toMatch(/~ \/etc\/cluster\/cluster.conf\n[^]*dom0-ssh[^]*\+ *<method name="2">/);
+  expect(preview.stdout).not.toContain('horse');
+  expect(losses).toContain(`molly:${conf}`);
+  expect(textIn(world, 'molly', conf)).toMatch(
+    /<method name="1">\s*<device name="dom0-ssh" port="molly"\/>\s*<\/method>\s*<method name="2">\s*<device domain="molly" name="xvm"\/>/,
+  );
+});
+
+test('one message names all that is in the way, and its hint leads to --adopt all', async () => {
+  const { directory } = await typedUpTo('machines 6, one at a time');
+  const on = ['--file', file, '--host', `simulated:${directory}`];
+
+  const { code, stderr } = await labCommand(['up', ...on], { cwd: scratch() });
+
+  expect(code).toBe(1);
+  expect(stderr.match(/^Failed/gm)).toHaveLength(1);
+  expect(stderr).toMatch(/\/etc\/cluster\/fence_xvm.key\n[^]*\/guests\/shared.dsk\n[^]*\/etc\/xen\/frederick\n/);
+  expect(stderr).toContain(`lab up --adopt all --dry-run ${on.join(' ')}\n`);
+  expect(await labCommand(['up', '--adopt', 'all', '--dry-run', ...on], { cwd: scratch() })).toMatchObject({ code: 0 });
+});

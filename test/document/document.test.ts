@@ -12,7 +12,7 @@ const file = resolve('examples/document.yaml');
 const on = ['--host', 'simulated:world'];
 
 test('the dry-run reads like the cookbook', { tags: 'slow' }, async () => {
-  const run = await lab(['up', '--dry-run', '--file', file, ...on], { cwd: scratch() });
+  const run = await lab(['up', '--dry-run', '--full', '--file', file, ...on], { cwd: scratch() });
   expect(run.code, run.stderr + run.stdout).toBe(0);
   const text = run.stdout
     .replaceAll(/simulated:\S+\/world/g, 'simulated:world')

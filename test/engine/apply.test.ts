@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type Interruption, makeChange, readInterruption } from '../../src/engine/apply.ts';
-import { type Change, command, file, wait } from '../../src/model/change.ts';
+import { type BasicChange, command, file, wait } from '../../src/model/change.ts';
 import type { CommandOptions, Host, Ran } from '../../src/model/host.ts';
 
 /** A host on which the commands end as `results` say, one after the other. Further commands succeed. */
@@ -91,7 +91,7 @@ describe('LAB_INTERRUPT', () => {
         await work(midway);
       },
     };
-    const changes: Record<typeof kind, Change> = {
+    const changes: Record<typeof kind, BasicChange> = {
       file: file('/etc/hosts', 0o644, ''),
       command: command(['true']),
       act: {

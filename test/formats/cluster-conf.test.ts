@@ -223,3 +223,30 @@ test('a file of thousands of levels, which libxml2 refuses too, is not read', ()
   const deep = `<cluster name="a" config_version="1">${'<a>'.repeat(9000)}${'</a>'.repeat(9000)}</cluster>`;
   expect(() => readClusterConf(deep, 'f')).toThrow('not well-formed XML: too many elements, one within another');
 });
+
+describe('lab does not take an element of people for its own, because it has the usual name', () => {
+  const wanted = {
+    name: 'c',
+    version: 2,
+    nodes: ['a', 'b', 'c'].map((name, n) => ({ name, id: n + 1 })),
+    fencing: 'fence_xvm',
+  } as const;
+  const node =
+    '<clusternode name="a" nodeid="1" votes="2"><fence><method name="1"><device name="xvm" port="a"/></method></fence></clusternode>';
+  const device = '<fencedevice name="xvm" agent="fence_virsh"/>';
+  const service = '<service name="test" autostart="1"><ip address="10.0.0.9"/></service>';
+  const theirs = `<cluster name="c" config_version="1"><clusternodes>${node}</clusternodes><fencedevices>${device}</fencedevices><rm>${service}</rm></cluster>`;
+  const merged = (text: string) => clusterConf({ ...wanted, services: { test: { autostart: false } } }, text);
+
+  test.each([
+    [
+      'a method',
+      '<method name="1"><device name="xvm" port="a"/></method><method name="2"><device domain="a" name="xvm2"/></method>',
+    ],
+    ['a fence device', `${device}<fencedevice agent="fence_xvm" name="xvm2"/>`],
+    ['a service', service],
+    ['the votes of a node', 'name="a" nodeid="1" votes="2"'],
+  ])('%s', (_, text) => expect(merged(theirs)).toContain(text));
+
+  test('and finds its own elements again', () => expect(merged(merged(theirs))).toBe(merged(theirs)));
+});

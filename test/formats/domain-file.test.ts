@@ -46,7 +46,7 @@ describe('reading', () => {
     'x = [["a"]]',
     'x = "a',
     'x = 1\nx += 1',
-    'y = 1; x = 1',
+    'f(); x = 1',
     'x = 1\nif y: x = 2',
     'x = 1\nif y: z = 0; x = 2',
     'x = 1\nif y:\n  z = 0;x = 2',
@@ -81,9 +81,9 @@ describe('editing keeps', () => {
     expect(edit('', { name: 'm' })).toBe('name = "m"\n');
   });
 
-  test('comments inside a list, above it', () => {
+  test('comments inside a list', () => {
     expect(edit('  disk = [ # one\n    "a", # two\n ] # three\n', { disk: ['m'] })).toBe(
-      '# one\n# two\n  disk = [\n  "m",\n] # three\n',
+      '  disk = [ # one\n    "m", # two\n ] # three\n',
     );
   });
 
@@ -161,7 +161,7 @@ describe('refuses', () => {
   test.each<[string, DomainEdits, string]>([
     ['name = "a%d" % 1', { name: 'm' }, '1:1: `name`'],
     ['\n\n  name = "a" "b"', { name: 'm' }, '3:3: `name`'],
-    ['disk = []\ndisk += ["x"]', { disk: ['x'] }, '2:1: `disk`'],
+    ['disk = f()\ndisk += ["x"]', { disk: ['x'] }, '2:1: `disk`'],
     ['memory = 5\nif x: memory = 6', { memory: 5 }, '2:7: `memory`'],
     ['memory = 5; disk.append("x")', { disk: ['x'] }, '1:13: `disk`'],
     ['name =', { name: 'a' }, '1:1: `name`'],
@@ -189,9 +189,7 @@ describe('refuses', () => {
 test('long texts do not exhaust the stack', () => {
   const long = 'x'.repeat(1e6);
   expect(edit(`# ${long}\nname = "${'\\"'.repeat(5e5)}"\n${' '.repeat(1e6)}`, { name: 'm' })).toContain('name = "m"\n');
-  expect(edit(`disk = [${'# x\n'.repeat(150_000)}"a"]\n`, { disk: ['b'] }).endsWith('disk = [\n  "b",\n]\n')).toBe(
-    true,
-  );
+  expect(edit(`disk = [${'# x\n'.repeat(150_000)}"a"]\n`, { disk: ['b'] }).endsWith('# x\n"b"]\n')).toBe(true);
 });
 
 test('a byte order mark stays, and does not hide the first line', () => {

@@ -123,8 +123,7 @@ test('a running domain of virt-manager becomes a guest; everything else stays', 
         <interface type='bridge'>
           <mac address='52:54:00:00:cf:fe'/>
           <source bridge='br0'/>
-          <target dev='vnet2'/>
-          <model type='virtio'/>
+            <model type='virtio'/>
           <alias name='net0'/>
           <address type='pci' domain='0x0000' bus='0x01' slot='0x00' function='0x0'/>
         </interface>
@@ -277,10 +276,8 @@ test('a copy gets UEFI variables of its own, and writes no log of the original',
   const original = running
     .replace("<boot dev='hd'/>", nvram)
     .replace("<serial type='pty'>", `<serial type='pty'>${log}`);
-  for (const copy of [{ name: 'molly' }, { uuid: '54a64a64-1db9-4c32-9e0d-0e9d63c4a86c' }]) {
-    const edited = editDomainXml(original, copy, 'Default');
-    expect(edited).toContain("<nvram template='/usr/share/OVMF/VARS.fd'></nvram>");
-    expect(edited).not.toContain('<log');
-  }
+  const edited = editDomainXml(original, { name: 'molly' }, 'Default');
+  expect(edited).toContain("<nvram template='/usr/share/OVMF/VARS.fd'></nvram>");
+  expect(edited).toContain("<log file='/var/log/default.log.molly'/>");
   expect(editDomainXml(original, { name: 'Default' }, 'Default')).toBe(original);
 });

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { type DiskSpec, readDisk } from '../../src/formats/disk-spec.ts';
+import { type DiskSpec, isReadOnly, readDisk } from '../../src/formats/disk-spec.ts';
 import { readVif, writeVif } from '../../src/formats/vif-spec.ts';
 import { BadInput } from '../../src/model/errors.ts';
 import { anyCharacter } from '../fuzz/any-character.ts';
@@ -30,7 +30,12 @@ describe('a disk', () => {
     ...['phy:/a.iso,ioemu:hdc:cdrom,r', '/a.iso,,hdc,cdrom', '/a.iso,,hdc,,cdrom', '/a.iso,raw,hdc,devtype=cdrom'].map(
       (text): [string, DiskSpec] => [text, { ...plain, path: '/a.iso', device: 'hdc', readOnly: true, cdrom: true }],
     ),
-  ])('%s', (text, spec) => expect(readDisk(text, where)).toEqual(spec));
+  ])('%s', (text, spec) => {
+    const disk = readDisk(text, where);
+
+    const { path, device, format = 'raw', access = '', isCdrom: cdrom } = disk;
+    expect({ path, device, format, cdrom, readOnly: isReadOnly(disk), shared: access.endsWith('!') }).toEqual(spec);
+  });
 
   test.each([
     ['/guests/a.img', 'the device is missing'],

@@ -15,7 +15,7 @@ export const notRun: Readonly<Record<string, string>> = {
   'lab fence-test --real frederick --yes': 'is typed on a Xen dom0, by test/real/xen/dom0.test.ts in a full soak',
   'lab up --hypervisor xen':
     'takes half an hour without KVM; test/real/xen/dom0.test.ts boots its dom0, and makes a lab there',
-  'virsh dumpxml --inactive Default | lab rewrite - --name molly --uuid new --disk /guests/molly.img,vda,w': ownHost,
+  'virsh dumpxml --inactive Default | lab rewrite - --name molly --disk /guests/molly.img,vda': ownHost,
   'git clone https://github.com/corosync/corosync': 'needs the internet; the journey takes the source from Debian',
   'lab test --repeat 100': 'is a benchmark: npm run bench containers',
   'lab test --within 1h': 'takes 30 minutes; the journey runs one test of CTS',

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { recipes } from '../../recipes/index.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
@@ -64,20 +64,10 @@ test('in the cookbook’s lab, each of these steps does what the cookbook says',
   expect(cookbook.filter(([, id, shown]) => !isShown(id, shown))).toEqual([]);
 });
 
-/** Lines such as `//   $ service cman start  src/…/init-service.ts`. A word in capitals stands for any value. */
-const commandLines = recipeTexts.flatMap((text) => text.match(/(?<=\/\/ +\$ ).*/g) ?? []);
-
-test.each([...new Set(commandLines)])('the command is one jump away: %s', (line) => {
-  const words = line.split(/[ =]+/);
-  const source = readFileSync(words.pop() ?? '', 'utf8');
-  const code = source.replaceAll(/^\s*(\/\/|\/?\*).*/gm, '').replaceAll('fenceXvm(', 'fence_xvm ');
-
-  expect(words.filter((word) => !/^[A-Z]{2,}$/.test(word) && !code.includes(word))).toEqual([]);
+test('no comment of a recipe points at a file', () => {
+  expect(recipeTexts.flatMap((text) => text.match(/(\/\/|^ *\/?\*).*(src\/|\w\.ts\b).*/gm) ?? [])).toEqual([]);
 });
 
-test('the files that the comments of the recipes name exist', () => {
-  const named = recipeTexts.flatMap((text) => text.match(/(?<=[ (])src\/[\w/.-]+\w/g) ?? []);
-
-  expect(commandLines.length).toBeGreaterThan(20);
-  expect(named.filter((path) => !existsSync(path))).toEqual([]);
+test.each(files.filter((name) => /^\d/.test(name)))('the chapter %s fits on two screens', (name) => {
+  expect(readFileSync(`recipes/${name}`, 'utf8').trimEnd().split('\n').length).toBeLessThanOrEqual(100);
 });

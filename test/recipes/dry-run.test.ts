@@ -1,5 +1,4 @@
 import { readFileSync } from 'node:fs';
-import { dirname } from 'node:path/posix';
 import { expect, test } from 'vitest';
 import { recipes } from '../../recipes/index.ts';
 import { destroy } from '../../recipes/runs/destroy.ts';
@@ -7,7 +6,7 @@ import { down } from '../../recipes/runs/down.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
 import type { Lab } from '../../src/config/lab.ts';
 import { hostPaths } from '../../src/config/paths.ts';
-import { type Change, sayChange } from '../../src/model/change.ts';
+import { type BasicChange, sayChange } from '../../src/model/change.ts';
 import type { Chapter } from '../../src/model/step.ts';
 import { readExistingGuests } from '../../src/steps/domain-file.ts';
 import { scratch } from '../cli/process.ts';
@@ -17,7 +16,7 @@ import { course } from '../simulator/trees.ts';
 /* The dry run must show each change of the real run, in the same step. */
 
 /** The lines that name a change: its command or path, or each part of what it says. */
-function linesOf(change: Change): readonly string[] {
+function linesOf(change: BasicChange): readonly string[] {
   if (change.is === 'wait') return [];
   if (change.is === 'file') return [change.path];
   if (change.is === 'command') return [change.argv.join(' ')];
@@ -30,13 +29,13 @@ function wordsOf(line: string): readonly string[] {
   const [program = '', argument = ''] = line.split(' ');
   // /etc/rc.d/rc3.d/S21cman is the link that starts cman at boot.
   const service = /^\/etc\/rc\.d\/.*\/[SK]\d\d(.+)/.exec(argument)?.[1];
-  if (service !== undefined) return [dirname(argument), service];
+  if (service !== undefined) return ['turn off at boot', service];
   if (line.includes('apt-get install')) return ['install', line.slice(line.lastIndexOf(' '))];
   if (line.startsWith('wait until')) return [];
   return program === 'rm' ? ['remove', argument] : [program];
 }
 
-function isShown(line: string, planned: readonly Change[]): boolean {
+function isShown(line: string, planned: readonly BasicChange[]): boolean {
   const exact = planned.flatMap(linesOf);
   const descriptions = planned.filter(({ is }) => is === 'act').map(sayChange);
   // The options at the end of this command depend on the installed version, as its comment in the dry run says.
@@ -79,8 +78,8 @@ test('the dry run of the cookbook’s lab shows the changes inside disks and gue
   expect(notShown).toEqual([]);
   expect(planned('5.disk-molly').map(sayChange)).toEqual(
     expect.arrayContaining([
-      'foreseen: remove /etc/udev/rules.d/70-persistent-net.rules, if the image has it',
-      'foreseen: turn off at boot, in /etc/rc.d/rc3.d: cman, clvmd, gfs2, rgmanager, qdiskd, NetworkManager',
+      expect.stringMatching(/^remove, if the image has them: .*\/etc\/udev\/rules.d\/70-persistent-net.rules/),
+      'turn off at boot: cman, clvmd, gfs2, rgmanager, qdiskd, NetworkManager',
     ]),
   );
   expect(planned('10.fstab-molly').map(sayChange)).toContain(

@@ -8,6 +8,7 @@ import { localChannel } from '../../src/hosts/channel.ts';
 import { ShellHost } from '../../src/hosts/shell-host.ts';
 import { filesOnGuestDisk, imageDisk } from '../../src/steps/guest-disk.ts';
 import type { GuestFile } from '../../src/steps/guest-files.ts';
+import { expanded } from '../../src/engine/expand.ts';
 
 // @module-tag system
 
@@ -62,7 +63,7 @@ const stepFor = (image: string, files = wanted) =>
 
 async function write(image: string, files = wanted) {
   const changes = await stepFor(image, files).missing(readers);
-  for (const change of changes) await makeChange(change, host, () => {});
+  for (const change of expanded(changes)) await makeChange(change, host, () => {});
   expect(await stepFor(image, files).missing(readers)).toEqual([]);
   expect(fs.existsSync(join(directory, 'staging'))).toBe(false);
   fsck(image);
@@ -126,7 +127,7 @@ test('the file system is clean after each write that only replaces files', async
 test('a run that was killed is completed by the next one', async () => {
   const image = imageWith(() => {});
   const changes = await stepFor(image).missing(readers);
-  for (const change of changes.slice(0, -1)) await makeChange(change, host, () => {});
+  for (const change of expanded(changes).slice(0, -1)) await makeChange(change, host, () => {});
   fs.writeFileSync(join(directory, 'staging/etc/stale'), '');
   // debugfs was killed before it marked the inode of /etc as used.
   execFileSync('debugfs', ['-w', '-R', 'freei /etc', image], { stdio: 'pipe' });

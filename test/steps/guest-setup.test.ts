@@ -11,6 +11,7 @@ import { runScript } from '../../src/steps/script.ts';
 import type { Change } from '../../src/model/change.ts';
 import { sayChange } from '../../src/model/change.ts';
 import { labThatIsUp, lookAt, type TestWorld } from '../simulator/world.ts';
+import { expanded } from '../../src/engine/expand.ts';
 
 let [world, directory] = [{} as TestWorld, ''];
 /** A lab that is up, and local files. */
@@ -118,7 +119,7 @@ it.each([
   const changes = await setupOfMolly(yaml).missing(lookAt(world.hosts, 'molly'));
   const secrets = changes.filter((change) => change.is === 'file' && change.secret);
   expect(secrets).toMatchObject([{ mode }]);
-  expect(changes.map(changeAsText).join('\n')).not.toContain('PRIVATE');
+  expect(expanded(changes).map(changeAsText).join('\n')).not.toContain('PRIVATE');
 });
 
 it('a fence agent that everybody may read is a program for everybody', async () => {

@@ -7,7 +7,7 @@ import { scratch } from '../cli/process.ts';
 // what goes into a guest's disk for it, and chapter 9.
 test.each(['quorum-disk', 'document-quorum-disk'])('the dry-run of %s', async (name) => {
   const file = resolve(`test/interruptions/labs/${name}.yaml`);
-  const run = await lab(['up', '--dry-run', '--host', 'simulated:world', '--file', file], { cwd: scratch() });
+  const run = await lab(['up', '--dry-run', '--full', '--host', 'simulated:world', '--file', file], { cwd: scratch() });
   expect(run.code).toBe(0);
   const text = run.stdout.replaceAll(/ +[\d.]+ m?s$/gm, '');
   const [inside = ''] =

@@ -16,6 +16,7 @@ import type { Step } from '../../src/model/step.ts';
 import { changeAsJson, changeAsText } from '../../src/report/changes.ts';
 import { guestSetup } from '../../src/steps/guest-setup.ts';
 import { mountsCopied } from '../../src/steps/mounts/copied.ts';
+import { expanded } from '../../src/engine/expand.ts';
 
 /** A guest whose root directory is `root`. The real programs of this machine do its work. */
 function guestIn(root: string): Host {
@@ -63,7 +64,7 @@ function given(yaml: string) {
     },
     up: async (): Promise<readonly Change[]> => {
       const changes = await plan();
-      for (const change of changes) await makeChange(change, host, () => {});
+      for (const change of expanded(changes)) await makeChange(change, host, () => {});
       return changes;
     },
   };
@@ -89,7 +90,10 @@ describe('setup.files', () => {
 
       const [change] = await up();
 
-      expect(change && changeAsJson(change)).toMatchObject({ is: 'file', sha256: hash('sha256', bytes) });
+      expect(change?.is === 'file' && changeAsJson(change)).toMatchObject({
+        is: 'file',
+        sha256: hash('sha256', bytes),
+      });
       expect(fs.readFileSync(path('guest/usr/local/bin/etcd')).equals(bytes)).toBe(true);
       expect(await up()).toEqual([]);
     }
@@ -115,7 +119,11 @@ describe('setup.files', () => {
     fs.mkdirSync(path('here/app/empty'));
     fs.symlinkSync('/etc/passwd', path('here/app/link'));
 
-    expect((await up()).map(changeAsText).join()).not.toContain('PRIVATE');
+    expect(
+      expanded(await up())
+        .map(changeAsText)
+        .join(),
+    ).not.toContain('PRIVATE');
 
     expect(oddNames.map((name) => read(`guest/opt/app/${name}`))).toEqual(oddNames);
     expect(['run', 'key', 'empty'].map((name) => modeOf(path(`guest/opt/app/${name}`)))).toEqual([0o755, 0o600, 0o755]);

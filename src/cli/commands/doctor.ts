@@ -2,7 +2,7 @@ import { doctor } from '../../api/doctor.ts';
 import type { Examination } from '../../doctor/examine.ts';
 import { resumeCommand, type SessionEvent } from '../../context/session.ts';
 import { type Finding, typedCommand } from '../../doctor/checks/check.ts';
-import type { Change } from '../../model/change.ts';
+import type { BasicChange } from '../../model/change.ts';
 import { tidy } from '../../model/text.ts';
 import { changeAsJson } from '../../report/changes.ts';
 import { typed } from '../called.ts';
@@ -44,7 +44,8 @@ function asJson({ findings, diagnosis: { cause, layer, says, allHold } }: Examin
     { event: 'diagnosis', holds: allHold, layer, says, cause: cause ?? null },
   ];
   // A change may contain a secret file. changeAsJson prints only its digest.
-  const plain = (key: string, value: unknown) => (key === 'change' && value ? changeAsJson(value as Change) : value);
+  const plain = (key: string, value: unknown) =>
+    key === 'change' && value ? changeAsJson(value as BasicChange) : value;
   return lines.map((line) => `${JSON.stringify(line, plain)}\n`).join('');
 }
 

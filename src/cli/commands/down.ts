@@ -1,6 +1,6 @@
 import { bringDown } from '../../api/down.ts';
 import type { RunChoices } from '../../context/run.ts';
-import { json, labCommand, type LabFlags, splitHost } from '../options.ts';
+import { full, json, labCommand, type LabFlags, splitHost } from '../options.ts';
 import { sessionFor } from '../session.ts';
 
 export const command = labCommand(`
@@ -11,6 +11,7 @@ Examples:
   lab down
   lab down --host host2`)
   .option('--dry-run', 'print what would be done, change nothing')
+  .addOption(full())
   .addOption(json())
   .action((options: LabFlags & RunChoices) => {
     const { which, hostName } = splitHost(options);

@@ -6,7 +6,7 @@ import { runFenceTrial, type TrialSummary } from '../../experiment/fence-trials/
 import { crashes } from '../../experiment/scenarios/crash.ts';
 import { quote } from '../../hosts/quote.ts';
 import { typed } from '../called.ts';
-import { json, labCommand, type LabFlags, splitHost } from '../options.ts';
+import { full, json, labCommand, type LabFlags, splitHost } from '../options.ts';
 import { sessionFor } from '../session.ts';
 import { wrapped } from '../layout.ts';
 
@@ -36,6 +36,7 @@ Examples:
   .option('--split-hosts', 'cut the network between two hosts; the first must have the second fenced')
   .option('--yes', 'do not ask before a guest is powered off')
   .option('--dry-run', 'print what would be done, change nothing')
+  .addOption(full())
   .addOption(json())
   .action(async (given: LabFlags & RunChoices & TrialChoice) => {
     const { which, hostName } = splitHost(given);

@@ -1,6 +1,6 @@
 import { moveGuest } from '../../api/move.ts';
 import type { RunChoices } from '../../context/run.ts';
-import { json, labCommand, type LabFlags } from '../options.ts';
+import { full, json, labCommand, type LabFlags } from '../options.ts';
 import { sessionFor } from '../session.ts';
 
 export const command = labCommand(`
@@ -11,6 +11,7 @@ Example:
   .argument('<guest>')
   .argument('<host>')
   .option('--dry-run', 'print what would be done, change nothing')
+  .addOption(full())
   .addOption(json())
   .action(async (guest: string, host: string, options: LabFlags & RunChoices) => {
     const { wasThere, pauseMs } = await moveGuest(sessionFor(options), guest, host, options);

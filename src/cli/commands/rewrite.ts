@@ -9,26 +9,32 @@ export const command = new Command()
   .argument('<file>', 'a Xen domain file, or the libvirt XML of a domain; - for stdin')
   .option('--name <name>', 'the new name of the domain', domainName)
   .option('--uuid <uuid|new>', 'the new uuid; new: a random one', domainUuid)
-  .option('--disk <spec>', 'a disk, e.g. tap:aio:/guests/molly.img,xvda,w (repeatable)', addDisk)
-  .option('--vif <spec>', 'a network card, e.g. mac=00:16:3e:00:cf:fe,bridge=xenbr0 (repeatable)', addVif)
+  .option('--disk <spec>', 'change or add the disk with this device: /guests/molly.img,xvda (repeatable)', addDisk)
+  .option('--vif <spec>', 'change these keys of the next card: mac=new,bridge=xenbr0 (repeatable)', addVif)
   .option('--annotate', 'keep the old lines of a domain file as comments')
   .addHelpText(
     'after',
     `
---disk takes the forms of xm and xl. In libvirt XML, it replaces the hard
-disks. CD drives stay. With another name or uuid, the XML describes a copy,
-which gets its own UEFI variables, display port and sockets.
+What you do not name stays as it was: the format of a disk, the bridge of a
+card, further disks and cards, comments. --disk takes the forms of xm and xl.
+
+With a new name, the result is a copy. It gets its own uuid, MACs, names of
+cards, display ports, logs and sockets. lab names on stderr each writable disk
+and each address that is still that of the original.
 
 Examples:
-  lab rewrite /etc/xen/Default --name molly --uuid new --annotate
-  virsh dumpxml --inactive Default | lab rewrite - --name molly --uuid new --disk /guests/molly.img,vda,w`,
+  lab rewrite /etc/xen/Default --name molly --disk /guests/molly.img,xvda --annotate
+  lab rewrite /etc/xen/Default --name molly --vif mac=00:16:3e:00:cf:fe
+  virsh dumpxml --inactive Default | lab rewrite - --name molly --disk /guests/molly.img,vda`,
   )
   .action(async (file: string, options: RewriteOptions) => {
     const shown = file === '-' ? 'stdin' : file;
     const bytes = await (file === '-' ? stdin() : readFile(file)).catch((error: unknown) => {
       throw badInput(shown, `cannot be read: ${(error as Error).message}`);
     });
-    process.stdout.write(rewritten(bytes, options, shown));
+    const result = rewritten(bytes, options, shown);
+    process.stdout.write(result.bytes);
+    for (const thing of result.shared) process.stderr.write(`lab: the copy still shares ${thing} with the original\n`);
   });
 
 async function stdin(): Promise<Buffer> {

@@ -2,13 +2,14 @@ import { Command } from 'commander';
 import type { RunChoices } from '../../context/run.ts';
 import { sandboxDestroy, sandboxDown, sandboxStatus, sandboxUp, withSandbox } from '../../api/sandbox.ts';
 import { shellOn } from '../guests.ts';
-import { json, type LabFlags, subcommand } from '../options.ts';
+import { full, json, type LabFlags, subcommand } from '../options.ts';
 import { sessionFor } from '../session.ts';
 
 export const command = new Command();
 
 subcommand(command, 'up', 'build and start the host')
   .option('--dry-run', 'print what would be done, change nothing')
+  .addOption(full())
   .addOption(json())
   .action((options: LabFlags & RunChoices) => sandboxUp(sessionFor(options), options));
 

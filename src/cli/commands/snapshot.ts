@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import type { RunChoices } from '../../context/run.ts';
 import { deleteSnapshot, listSnapshots, restoreSnapshot, saveSnapshot } from '../../api/snapshot.ts';
-import { json, type LabFlags, subcommand } from '../options.ts';
+import { full, json, type LabFlags, subcommand } from '../options.ts';
 import { sessionFor } from '../session.ts';
 
 export const command = new Command().addHelpText(
@@ -30,6 +30,7 @@ subcommand(command, 'list', 'list what was saved, the oldest first')
 forOneSnapshot('restore', 'go back to what was saved; everything that happened since is lost')
   .option('--yes', 'do not ask')
   .option('--dry-run', 'print what would be done, change nothing')
+  .addOption(full())
   .action((name: string, options: LabFlags & RunChoices) => restoreSnapshot(sessionFor(options), name, options));
 
 forOneSnapshot('delete', 'delete what was saved').action((name: string, options: LabFlags) =>

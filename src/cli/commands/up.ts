@@ -7,18 +7,23 @@ import type { Lab } from '../../config/lab.ts';
 import { nodesOnly } from '../../config/nodes.ts';
 import { badInput } from '../../model/errors.ts';
 import { typed } from '../called.ts';
-import { json, labCommand, type LabFlags, repeated } from '../options.ts';
+import { full, json, labCommand, type LabFlags, repeated } from '../options.ts';
 import { sessionFor } from '../session.ts';
 
 export const command = labCommand(`
+Chapters:
+${chapterList()}
+
 Examples:
-  lab up --cookbook --dry-run  # every command and file of the cookbook's own lab
+  lab up --cookbook --dry-run  # the commands of the cookbook's own lab
+  lab up --cookbook --dry-run --full --only ${chapterIds.guests}
   lab up --dry-run --host simulated:/tmp/world
   lab up --only ${chapterIds.fencingHost} --only ${chapterIds.fencingTest}
   lab up --host ssh://root@ayanami --file mylab.yaml
   lab up --adopt molly --adopt /guests/molly.img
   lab up --adopt all --yes     # what somebody made by hand, as in the cookbook`)
-  .option('--dry-run', 'print every command and file, change nothing')
+  .option('--dry-run', 'print what would be done, change nothing')
+  .addOption(full())
   .option(
     '--yes',
     'agree to losses that the plan shows, and to files from outside the project; ' +
@@ -47,6 +52,17 @@ Examples:
     const { lab } = await bringUp(sessionFor(options), options);
     if (!dryRun && !isJson && !only && !brief) printNext(lab, options);
   });
+
+/** `4 guests`, from the names in `chapterIds`. */
+function chapterList(): string {
+  const inWords = (name: string) => name.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
+  const items = Object.entries(chapterIds).map(([name, id]) => `${id.padStart(4)} ${inWords(name)}`.padEnd(23));
+  return items
+    .map((item, n) => (n % 3 === 0 ? `\n${item}` : item))
+    .join('')
+    .replace(/ +$/gm, '')
+    .slice(1);
+}
 
 /** @throws BadInput */
 function hostCount(text: string): number {

@@ -1,8 +1,9 @@
-import type { Event } from '../../model/event.ts';
+import type { DryRunFacts, Event } from '../../model/event.ts';
 import type { Output } from '../terminal.ts';
 import { shownStep } from '../../report/changes.ts';
+import { dryRunScreen } from '../dry-run/screen.ts';
 import { PlainView } from './plain.ts';
-import { History, summaryOf } from './summary.ts';
+import { failuresInWords, History, summaryOf } from './summary.ts';
 import { TerminalView } from './terminal-view.ts';
 import { painter } from './words.ts';
 
@@ -18,6 +19,10 @@ interface ReporterOptions {
   readonly stderr: Output;
   /** The command that resumes the run after a failure: `lab up --file x.yaml`. */
   readonly resume: string;
+  /** The options that choose the lab, each after a blank. */
+  readonly options?: string;
+  /** Set for the short form of a dry run. */
+  readonly short?: DryRunFacts;
 }
 
 interface View {
@@ -27,12 +32,21 @@ interface View {
 }
 
 /** Shows a run to the user. */
-export function reporterFor({ json, tty, colours, brief = false, stdout, stderr, resume }: ReporterOptions) {
+export function reporterFor(chosen: ReporterOptions) {
+  const { json, tty, colours, brief = false, stdout, stderr, resume, options = '', short } = chosen;
   const paint = painter(colours);
   const history = new History();
   const textView = () =>
     tty && isTerminal(stdout) ? new TerminalView(history, paint, stdout) : new PlainView(history, paint, stdout, brief);
-  const view: View = json ? jsonView(stdout) : textView();
+  const shortView = (facts: DryRunFacts): View => ({
+    tell() {},
+    close() {
+      if (!history.outline) return;
+      for (const failure of failuresInWords(history, options, paint)) stderr.write(`${failure}\n\n`);
+      stdout.write(dryRunScreen({ ...facts, outline: history.outline, steps: history.ended }, paint));
+    },
+  });
+  const view: View = json ? jsonView(stdout) : short ? shortView(short) : textView();
   return {
     emit(event: Event): void {
       history.note(event);
@@ -46,7 +60,7 @@ export function reporterFor({ json, tty, colours, brief = false, stdout, stderr,
     /** Prints the summary. Resolves when all output is written. */
     async end(): Promise<void> {
       await view.close?.();
-      const summary = json ? undefined : summaryOf(history, resume, paint);
+      const summary = json || short ? undefined : summaryOf(history, { resume, options }, paint);
       if (summary) (summary.wentWell ? stdout : stderr).write(`\n${summary.text}\n`);
       await Promise.all([flushed(stdout), flushed(stderr)]);
     },

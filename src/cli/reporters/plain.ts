@@ -14,7 +14,7 @@ const FEW = 3;
 const withoutNumbers = (says: string) => says.replace(/\d+/g, '');
 
 /**
- * The output for pipes, logs and dry runs: a heading for each chapter, and a line for each step.
+ * The output for pipes, logs and `--dry-run --full`: a heading for each chapter, and a line for each step.
  * Steps run side by side, but their lines come in the order of the outline:
  * the line of a step waits until all steps before it have ended.
  */

@@ -1,4 +1,6 @@
 import type { Event, NodeInfo, StepEvent } from '../../model/event.ts';
+import type { RunBegan } from '../../context/session.ts';
+import { failuresOf, type Reason } from '../../report/failures.ts';
 import { typed } from '../called.ts';
 import { counted, elapsed, indented, tidy } from '../../model/text.ts';
 import { heading, type Outline, type Paint, titleAndHost } from './words.ts';
@@ -51,15 +53,10 @@ export class History {
  * The end of a run. If not all went well, it tells what failed, what remains, and how to resume.
  * If the same command must fail again, only the hint tells how to go on.
  */
-export function summaryOf(history: History, resume: string, paint: Paint) {
+export function summaryOf(history: History, { resume, options }: Pick<RunBegan, 'resume' | 'options'>, paint: Paint) {
   if (!history.outline) return undefined;
   const failed = history.of('failed');
-  // Print each reason once, because many steps fail for the same reason if a host does not answer.
-  const alike = (step: StepEvent) => failed.filter(({ failure }) => failure?.message === step.failure?.message);
-  const failures = failed.flatMap((step) => {
-    const [first, ...others] = alike(step);
-    return first === step ? failureInWords(step, others.length, paint) : [];
-  });
+  const failures = failuresInWords(history, options, paint);
   const remaining = history.outline.dryRun ? [] : history.remaining();
   const wentWell = failures.length === 0 && remaining.length === 0;
   const changes = [...history.of('met'), ...history.of('change')].flatMap((step) => step.changes);
@@ -77,15 +74,19 @@ export function summaryOf(history: History, resume: string, paint: Paint) {
   return { wentWell, text: lines.join('\n') };
 }
 
-/** @param others how many other steps failed for the same reason */
-function failureInWords(step: StepEvent, others: number, paint: Paint): string {
-  const { id, ms, failure } = step;
+/** Tells each reason why steps have failed, with its hint. */
+export const failuresInWords = (history: History, options: string, paint: Paint): readonly string[] =>
+  failuresOf(history.of('failed'), options).map((reason) => reasonInWords(reason, paint));
+
+function reasonInWords({ steps: [step, ...others], failure, isList }: Reason, paint: Paint): string {
+  const time = step.ms >= 100 ? `, after ${elapsed(step.ms)}` : '';
+  const what = isList ? `Something is in the way on ${step.host}` : `${titleAndHost(step)}${time} (${step.id})`;
   return [
-    paint(['red', 'bold'], `Failed: ${titleAndHost(step)}${ms >= 100 ? `, after ${elapsed(ms)}` : ''} (${id})`),
-    indented(tidy(failure?.message ?? 'for an unknown reason'), 2),
-    ...(failure?.detail ?? []).map((line) => paint('dim', indented(tidy(line), 4))),
-    ...(failure?.hint ? [`  ${paint('yellow', 'Hint:')} ${indented(tidy(typed(failure.hint)), 8).trimStart()}`] : []),
-    ...(others > 0 ? [`  ${counted(others, 'more step')} failed for the same reason`] : []),
+    paint(['red', 'bold'], `Failed: ${what}`),
+    indented(tidy(failure.message), 2),
+    ...(failure.detail ?? []).map((line) => paint('dim', indented(tidy(line), 4))),
+    ...(failure.hint ? [`  ${paint('yellow', 'Hint:')} ${indented(tidy(typed(failure.hint)), 8).trimStart()}`] : []),
+    ...(others.length > 0 && !isList ? [`  ${counted(others.length, 'more step')} failed for the same reason`] : []),
   ].join('\n');
 }
 

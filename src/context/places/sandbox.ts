@@ -30,6 +30,7 @@ import { imageMark } from '../../steps/installed-image.ts';
 import { debianName } from '../../steps/package-names.ts';
 import { type OpenSession, resumeCommand, type Session } from '../session.ts';
 import { connectionsOver, type Place } from './place.ts';
+import { usualSystemBytes } from '../../steps/debian-image.ts';
 
 /**
  * The hosts that lab makes on a machine. Usually each host is a box, in namespaces of its own.
@@ -203,7 +204,7 @@ export function newBox(lab: Lab, hasKvm: boolean): Foresight {
     const isThere = bytes !== undefined || directories.includes(path) || isKernel || isKvm;
     if (!isThere) return undefined;
     const kind = bytes === undefined ? 'directory' : 'file';
-    return { kind, size: bytes ?? 0, allocated: 1, mode: 0o755, modified: 0 };
+    return { kind, size: bytes ?? 0, allocated: usualSystemBytes, mode: 0o755, modified: 0 };
   };
   const readsNothing = async () => undefined;
   const emptyFiles: FileReader = { readFile: readsNothing, stat, digest: readsNothing, list: readsNothing };

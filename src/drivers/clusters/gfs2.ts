@@ -178,10 +178,7 @@ export function storageProof(slot: Slot, lab: Lab, { directory, table, disk }: S
   return {
     ...slot,
     title: 'Test the shared disk: write on each guest, read on the others',
-    // For the dry run, one command stands for all that `run` does with a file.
-    changes: names.map((name) =>
-      command(['cat', fileOf(name)], { why: `write ${fileOf(name)} on ${name}, read it on the others, remove it` }),
-    ),
+    changes: [described(`each guest writes ${fileOf('NAME')}, the others read it, and lab removes it`)],
     async basis(readers) {
       const superblock = await superblockOn(readers.host, `/dev/${disk.device}`);
       const basis = [table, directory, superblock?.uuid, lab.guests.map((guest) => guest.uuid)];

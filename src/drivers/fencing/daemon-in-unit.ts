@@ -51,7 +51,7 @@ export function daemonInUnit(daemon: DaemonInUnit) {
     powersOn: true,
     test,
     trials: {
-      trial(slot, lab, pair) {
+      askWithoutFencing(slot, lab, pair) {
         const trial = pathTrial(slot, lab, pair, { test, files: daemon.settings, request: nullRequest(lab, pair) });
         return { ...trial, basis: (readers) => whileAnswered(trial, readers, lab, pair) };
       },

@@ -107,8 +107,8 @@ export function emulated(device: EmulatedDevice): FencingDriver {
       return { cause: deviceCause(ran, pair, fault), transcript: transcriptOf(from.name, ran) };
     },
     trials: {
-      device: name,
-      trial: (slot, lab, pair) =>
+      name,
+      askWithoutFencing: (slot, lab, pair) =>
         pathTrial(slot, lab, pair, { ...driver, request: driver.request(lab, pair.at, 'status'), device: name }),
     },
 

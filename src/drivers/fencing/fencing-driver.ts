@@ -64,10 +64,11 @@ export interface FenceDeviceSteps {
 /** How lab proves that a guest can fence another one with a device. */
 export interface FencingTrials {
   /** The name of the device in the ids of the trials. Missing for fence_xvm. */
-  readonly device?: string;
+  readonly name?: string;
   /** Set if two trials must not run at the same time. */
   readonly oneAtATime?: true;
-  trial(slot: Slot, lab: LabOnHost, pair: Pair): Trial;
+  /** One guest sends a request for another one, with an operation that does nothing. */
+  askWithoutFencing(slot: Slot, lab: LabOnHost, pair: Pair): Trial;
 }
 
 /** What powers a guest off when another guest asks for it. */

@@ -75,7 +75,7 @@ function bootStep(tool: Domains, slot: Slot, lab: Lab, guest: Guest, system: Sys
   const settle = bootSettles(tool, onHost(lab, on), guest, system);
   return step({ ...slot, title: `Boot ${name}`, provides: name, settle }, async (readers) => {
     const state = await stateOf(readers.host, guest);
-    const start = command(argv('start', guest));
+    const start = command(argv('start', guest), { starts: name });
     if (state === savedToFile)
       throw new Foreign(
         `${name} is off since somebody saved its memory (virsh save)`,
@@ -110,11 +110,11 @@ function stopStep(tool: DomainTool, ...[slot, lab, guest, options]: Parameters<H
     const loss = (how: string) => (isOwn ? undefined : `what runs in ${name}: lab ${how}, and boots it again`);
     // A paused or crashed domain does not react to a shutdown.
     if (state === 'paused' || state === 'crashed' || state === beingCreated)
-      return [command(powerOff, { destroys: loss('cuts its power') })];
+      return [command(powerOff, { stops: name, destroys: loss('cuts its power') })];
     return [
       ...(state === 'pmsuspended' ? [command(argv('dompmwakeup', guest))] : []),
       // virsh waits for ever if QEMU itself is frozen.
-      command(argv('shutdown', guest), { timeoutMs: 10_000, destroys: loss('shuts it down') }),
+      command(argv('shutdown', guest), { timeoutMs: 10_000, stops: name, destroys: loss('shuts it down') }),
     ];
   });
 }
@@ -179,6 +179,7 @@ export function refuseClash(lab: Lab, { name, uuid, macs }: Identity, owner: str
     throw new Foreign(
       `${has} the name of a guest`,
       `${hint}; or take it over: lab up --adopt ${alsoAdopted(lab.adopt, name)}`,
+      owner === undefined ? `a domain ${name}` : undefined,
     );
   if (isItsUuid(guest)) throw new Foreign(`${has} the uuid of ${guest.name} (${guest.uuid})`, hint);
   throw new Foreign(`${has} the MAC of ${guest.name} (${cardsOf(lab, guest).find(hasMac)?.mac ?? guest.mac})`, hint);

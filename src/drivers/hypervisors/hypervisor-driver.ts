@@ -12,6 +12,8 @@ import type { How, NamedHow, Placed, Slot } from '../../steps/step.ts';
 import type { Package } from '../../steps/package-names.ts';
 import type { BootReport } from '../../doctor/checks/addresses.ts';
 import type { SharedSystem } from '../../steps/system-image.ts';
+import type { EditOptions } from '../../formats/domain-file.ts';
+import type { hardwareOf } from './hardware.ts';
 
 /** How QEMU runs the processors of guests: with KVM, or with its much slower emulation. */
 export type Accelerator = 'kvm' | 'emulation';
@@ -129,7 +131,7 @@ export interface HypervisorDriver {
   /** The files of a guest that is off. Missing if they are in the guest's image. */
   diskOf?(guest: Guest): GuestDisk;
   /** Options of the host's cp(1) for a cheap and sparse copy. */
-  readonly copy: readonly string[];
+  readonly sparseOptions: readonly string[];
   /** Files in an image that the host needs to boot guests, and the paths of their copies on the host. */
   readonly bootFiles?: (image: Image) => readonly (readonly [string, string])[];
   /** Runs the distribution's installer in the default image, unattended. Missing if `virtInstall` is not supported. */
@@ -138,10 +140,10 @@ export interface HypervisorDriver {
   defaultDomainFile(readers: Readers, machine: Pick<Lab, 'image' | 'network'>): Promise<string>;
   /**
    * Gives a domain file the values of a guest. Everything else stays.
-   * @param file its name in messages
+   * With another name, the file describes a copy, which shares nothing that only one domain can have.
    * @throws BadInput
    */
-  editDomain(text: string, lab: Lab, guest: Guest, file: string): string;
+  editDomain(text: string, hardware: ReturnType<typeof hardwareOf>, options: Omit<EditOptions, 'notes'>): string;
 
   // The guests.
 

@@ -213,7 +213,7 @@ async function failureOf(work: Work, run: (work: Work) => Promise<unknown>): Pro
 
 function firstHalf(witness: Witness, { name, title, says, loses, begin }: Disturbance, work: Work): Chapter {
   const why = { why: says, destroys: loses && `what runs in ${loses}` };
-  const changes = begin.map(([, argv]) => command(argv, why));
+  const changes = begin.map(([on, argv]) => command(argv, { ...why, on }));
   return { id: 'real', title: 'A real fencing', nodes: [{ ...asTrial(witness, name, title, work), changes }] };
 }
 

@@ -12,11 +12,12 @@ import type { Box } from './paths.ts';
 import shareProgram from './share.pl';
 import { intoBox, leaderOf } from './start.ts';
 
+const mountOf = ({ to }: Mount) => `the mount ${to}`;
 const says = (mount: Mount) => `let the guests mount ${sayMount(mount)}`;
 
 /** Mounts directories of this machine in a running box, and removes former ones. @throws BadInput */
 export function directoriesShared(placed: Placed, box: Box, mounts: readonly Mount[]): Step {
-  const foreseen = sharesOf(mounts).map((share) => described(says(share)));
+  const foreseen = sharesOf(mounts).map((share) => described(says(share), { makes: mountOf(share) }));
   return step({ ...placed, foreseen }, async (readers) => {
     const inside = readers.on(box.name);
     const shares = sharesOf(mounts);
@@ -50,7 +51,10 @@ function sharing({ name, machine }: Box, leader: number, share: Share): readonly
   const argv: Argv = machine.isRoot
     ? [...program, ...idsOfBoxes]
     : ['nsenter', ...intoBox(machine, leader), ...program];
-  return [command(['mkdir', '-p', inBox], { on: name }), command(argv, { why: says(share), explain })];
+  return [
+    command(['mkdir', '-p', inBox], { on: name }),
+    command(argv, { why: says(share), makes: mountOf(share), explain }),
+  ];
 }
 
 function explain({ stderr }: Ran): string | undefined {

@@ -119,10 +119,13 @@ export function boxStarted(placed: Placed, box: Box, { images, copied, others }:
         const shared =
           others.length > 0 ? [box.ssh, '/root/.ssh', box.names, '/etc/hosts', box.power, powerDirectory] : [];
         const binds = [box.images, images, ...shared, ...copies.flatMap(({ binds }) => binds)];
-        const why = `start systemd in namespaces of its own, with ${join(box.host, 'root')} and ${box.changes}`;
+        const why = 'start the box: a systemd in namespaces of its own';
         return [
           ...copies.flatMap(({ changes }) => changes),
-          command(systemdIn(box.unit, box.state, box.name, binds, inNamespace, box.machine.isRoot), { why }),
+          command(systemdIn(box.unit, box.state, box.name, binds, inNamespace, box.machine.isRoot), {
+            why,
+            starts: 'the box',
+          }),
         ];
       }
       if (await hasBooted(readers, box.name)) return [];

@@ -16,7 +16,7 @@ import removeMost from './remove-most.sh';
 
 /** Ends a box at once. For its guests, this is like a power failure. */
 export const powerCut = ({ state }: Pick<BoxPaths, 'state'>) =>
-  command(sh(cutPower, `${state}/`), { why: `end the box in ${state}` });
+  command(sh(cutPower, `${state}/`), { why: `end the box in ${state}`, stops: 'the box' });
 
 /** Ends all boxes of a lab, and those of its further clusters. For running guests, this is like a power failure. */
 export function boxesStopped(lab: Lab): Step {

@@ -18,6 +18,7 @@ import { missingInGuest } from '../../../src/steps/guest-files.ts';
 import { theCluster } from '../../../recipes/9-the-cluster.ts';
 import { usersResources } from '../../../recipes/cluster/users-resources.ts';
 import { sampleOf } from '../../soak.ts';
+import { expanded } from '../../../src/engine/expand.ts';
 
 /*
  * What lab sends to a cluster, on a real corosync and Pacemaker. Its two nodes are namespaces of this machine,
@@ -120,7 +121,7 @@ async function up(text = ''): Promise<number> {
     };
     // The first check of a file with commands only runs them. The second one applies their result.
     for (let round = step.id === 'resources.applied' ? 2 : 1; round > 0; round--)
-      for (const change of await check()) {
+      for (const change of expanded(await check())) {
         if (change.is !== 'wait') changes++;
         await makeChange(change, host(step.on), () => {});
       }
@@ -355,7 +356,7 @@ test('people’s quorum device stays in corosync.conf when a guest joins, and co
   const files = certain(cluster.guestFiles?.(three), 'the files').filter((file) => file.path === path);
   const { changes, wrong } = await missingInGuest({ guest: 'a', files: a, root: '', host: a }, files);
   expect(wrong).toEqual([]);
-  for (const change of changes) await makeChange(change, a, () => {});
+  for (const change of expanded(changes)) await makeChange(change, a, () => {});
   expect(await sh(`corosync -t; cat ${path}`)).toMatch(/name: c\n[^]*device \{\s+model: net\s/);
   await a.writeFile(path, Buffer.from(usual), 0o644);
 });

@@ -6,6 +6,7 @@ import {
   readClusterConf,
 } from '../../../formats/cluster-conf.ts';
 import type { Lab } from '../../../config/lab.ts';
+import { filesIn } from '../../../facts/image-root.ts';
 import { command, file, textOf } from '../../../model/change.ts';
 import { ifReachable } from '../../../model/errors.ts';
 import type { Readers, Step } from '../../../model/step.ts';
@@ -50,7 +51,18 @@ function wantedConf(lab: Lab) {
 export function clusterConfOn(slot: Slot, lab: Lab): Step {
   const { configVersion = 1 } = lab.cluster;
   const foreseen = [file(confPath, 0o640, clusterConf({ ...wantedConf(lab), version: configVersion }))];
-  return step({ ...slot, title: `Write ${confPath} on ${slot.on}`, foreseen }, async (readers) => {
+  /** The guest is off, or does not let lab in yet. Its disk may have the file. */
+  async function foresee({ on }: Readers) {
+    const found = await Promise.all(lab.guests.map(({ host, disk }) => filesIn(on(host), disk).readFile(confPath)));
+    const own = found[lab.guests.findIndex(({ name }) => name === slot.on)];
+    const text = nextClusterConf(
+      wantedConf(lab),
+      found.map((bytes) => textOf(bytes)),
+      configVersion,
+    );
+    return textOf(own) === text ? [] : [file(confPath, 0o640, text, own)];
+  }
+  return step({ ...slot, title: `Write ${confPath} on ${slot.on}`, foreseen, foresee }, async (readers) => {
     const confOf = async (name: string) => textOf(await readers.on(name).readFile(confPath));
     const [ownBytes, ...texts] = await Promise.all([
       readers.host.readFile(confPath),

@@ -221,10 +221,11 @@ interface UsersFile {
 /**
  * The changes that apply a `<configuration>` to the cluster of the guests.
  * The cluster remembers its elements in the property `lab-NAME`.
- * @param cib output of `cibadmin -Q`
+ * @param present output of `cibadmin -Q`. Missing if lab cannot read it yet
  * @throws BadInput if it is no CIB
  */
-export function apply(name: string, wanted: string, cib = '<cib/>', users: UsersFile = {}): readonly Change[] {
+export function apply(name: string, wanted: string, present?: string, users: UsersFile = {}): readonly Change[] {
+  const cib = present ?? '<cib/>';
   const { defaults, secret, onDisk } = users;
   const { attributes } = parseCib(cib);
   const found = configurationOf(cib);
@@ -238,8 +239,9 @@ export function apply(name: string, wanted: string, cib = '<cib/>', users: Users
   const replace = 'cibadmin --replace -o configuration --xml-file "$0" || { crm_verify --xml-file "$0"; exit 1; }';
   // With this path in CIB_file, cibadmin also writes the digest that Pacemaker checks at its start.
   const script = onDisk ? `CIB_file=${cibFile.path} ${replace}` : replace;
-  const changes = [{ ...file(path, 0o600, after, Buffer.from(before)), secret }, command(['sh', '-c', script, path])];
-  return before === after ? [] : changes;
+  const written = { ...file(path, 0o600, after, present === undefined ? undefined : Buffer.from(before)), secret };
+  const why = `cibadmin --replace -o configuration --xml-file ${path}  (${name})`;
+  return before === after ? [] : [written, command(['sh', '-c', script, path], { why })];
 }
 
 /** The output of `cibadmin -Q`. @param online the step after which pacemaker runs. @throws NotYet if it does not run */

@@ -1,4 +1,4 @@
-import { type Change, command, note, wait } from '../../../model/change.ts';
+import { type BasicChange, type Change, command, note, wait } from '../../../model/change.ts';
 import { CommandFailed, LabError } from '../../../model/errors.ts';
 import type { Host, Reader } from '../../../model/host.ts';
 import type { Step } from '../../../model/step.ts';
@@ -184,7 +184,7 @@ export async function isIdle(host: Reader): Promise<boolean> {
 }
 
 /** Waits until Pacemaker has acted on all changes. Before that, crm_mon(8) shows the old state. */
-export const settled: Change = {
+export const settled: BasicChange = {
   is: 'act',
   says: 'wait until the cluster has started and stopped its resources',
   act: untilSettled,

@@ -1,7 +1,7 @@
 import { hostPaths } from '../../../config/paths.ts';
 import { MiB } from '../../../config/sizes.ts';
 import { textOf } from '../../../model/change.ts';
-import { randomKey } from '../../../steps/keys.ts';
+import { corosyncKey } from '../../../steps/keys.ts';
 import type { ClusterDriver } from '../cluster-driver.ts';
 import { quorumKept } from '../quorum.ts';
 import { gfs2Rules } from '../gfs2.ts';
@@ -92,11 +92,7 @@ export const pacemaker: ClusterDriver = {
     return found.some((key) => key !== undefined) && !found.includes(own);
   },
 
-  authkey: (slot, lab) =>
-    randomKey(
-      { ...slot, title: 'Make the key of corosync' },
-      { path: hostPaths(lab).authkey, bytes: 256, mode: 0o400, owner: lab },
-    ),
+  authkey: (slot, lab) => corosyncKey({ ...slot, title: 'Make the key of corosync' }, hostPaths(lab).authkey, lab),
 
   guestFiles(lab) {
     const text = corosyncConfOf(lab);

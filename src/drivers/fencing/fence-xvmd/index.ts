@@ -1,7 +1,7 @@
 import { clusterConf, readClusterConf } from '../../../formats/cluster-conf.ts';
 import { markWords, withoutSeal } from '../../../formats/seal.ts';
 import type { Lab, LabOnHost } from '../../../config/lab.ts';
-import { type Change, command, textOf } from '../../../model/change.ts';
+import { $, type Change, command, madeOn, textOf } from '../../../model/change.ts';
 import { Refused } from '../../../model/errors.ts';
 import type { Readers, Step, Trial } from '../../../model/step.ts';
 import { keptBefore, missingOwnFile, withoutOwnFile } from '../../../steps/own-file.ts';
@@ -61,7 +61,7 @@ export const fenceXvmd: FencingDriver = {
   run: runFenceXvm,
   test: (lab, on, pair) => nullTest(daemon, lab, on, pair),
   // The trials run one after the other, because dom0 has only one fence_xvmd.
-  trials: { oneAtATime: true, trial },
+  trials: { oneAtATime: true, askWithoutFencing },
 
   /**
    * Stops cman, or the fence_xvmd that runs without cman.
@@ -76,7 +76,10 @@ export const fenceXvmd: FencingDriver = {
       withoutRoute(host),
     ]);
     if (lab.dom0Cluster === 'none')
-      return [...(found?.line === wanted.join(' ') ? [command(['kill', '-TERM', found.pid])] : []), ...route];
+      return [
+        ...(found?.line === wanted.join(' ') ? [command(['kill', '-TERM', found.pid], { stops: daemon.name })] : []),
+        ...route,
+      ];
     if (removed.length === 0) return route;
     const stop = command(['service', 'cman', 'stop'], { timeoutMs: 300_000 });
     return [stop, ...route, ...removed, ...(confBefore ? [startCman] : [])];
@@ -99,16 +102,15 @@ function steps(lab: LabOnHost): FenceDeviceSteps {
 }
 
 /** Sends a null request while fence_xvmd runs in the foreground. */
-function trial(slot: Slot, lab: LabOnHost, pair: Pair): Trial {
+function askWithoutFencing(slot: Slot, lab: LabOnHost, pair: Pair): Trial {
   const test: FencingDriver['test'] = (_, on) =>
     inForeground(on(lab.host.name), lab, (readLog) => nullTest(daemon, lab, on, pair, readLog));
   const nullTrial = pathTrial(slot, lab, pair, { ...fenceXvmd, test, request: nullRequest(lab, pair) });
   // A dry run shows these commands. `inForeground` (process.ts) runs them.
   const changes = [
-    command(['killall', 'fence_xvmd'], { why: 'on dom0: killall fence_xvmd' }),
-    command(['fence_xvmd', '-fdddd'], { why: 'on dom0: fence_xvmd -fdddd' }),
+    ...madeOn(lab.host.name, [$`killall fence_xvmd`, { ...$`fence_xvmd -fdddd`, starts: daemon.name }]),
     ...nullTrial.changes,
-    command(['fence_xvmd'], { why: 'on dom0: end it, and run fence_xvmd in the background again' }),
+    ...madeOn(lab.host.name, [{ ...$`fence_xvmd`, starts: daemon.name, why: 'end it, and run it in the background' }]),
   ];
   return { ...nullTrial, changes };
 }
@@ -156,7 +158,7 @@ function inBackground(slot: Slot, lab: LabOnHost): Step {
     const { found, wanted, route, isRight } = await daemonOn(host, lab);
     if (isRight) return [];
     await needKey(host, lab);
-    return [...route, ...(found ? [command(['killall', 'fence_xvmd'])] : []), command(wanted)];
+    return [...route, ...(found ? [command(['killall', 'fence_xvmd'])] : []), command(wanted, { starts: daemon.name })];
   });
 }
 

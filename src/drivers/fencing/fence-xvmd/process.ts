@@ -22,9 +22,12 @@ const labOptions = (lab: Lab) => [...(lab.dom0Cluster === 'none' ? ['-LX'] : [])
 
 /** How lab will start fence_xvmd, for a dry run before the key exists. */
 export const foreseenStart = (lab: Lab): readonly Change[] => [
-  described(`if fence_xvmd does not know -I: ip route replace ${lab.fencing.address}, to the card of the guests`),
-  described('if fence_xvmd runs with other options: killall fence_xvmd'),
+  described(`if fence_xvmd does not know -I: ip route replace ${lab.fencing.address} dev CARD`, {
+    makes: 'perhaps a route',
+  }),
+  described('if fence_xvmd runs with other options: killall fence_xvmd', { starts: 'fence_xvmd' }),
   command(['fence_xvmd', ...labOptions(lab)], {
+    starts: 'fence_xvmd',
     why: `also with -I ${lab.network.bridge} and -U xen:///, if fence_xvmd knows these options`,
   }),
 ];

@@ -49,6 +49,7 @@ export function systemLinked(slot: Slot, guest: Guest): Step {
     const target = atStart === undefined || atStart.includes(wanted) ? directory : later;
     const link = command(sh('mkdir -p "$1" && ln -s "$2" "$1/host"', home, target), {
       why: `link ${home}/host to ${target}`,
+      makes: home,
     });
     if (found === undefined) return [link];
     const isOci = [nameOf(found), wanted].some((one) => one.startsWith(ociPrefix));

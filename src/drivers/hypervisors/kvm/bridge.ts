@@ -35,13 +35,14 @@ ${made?.internet ? `  ${forward}/>\n` : ''}  <bridge name='${bridge}' stp='off' 
     // libvirt names the network cards of running guests vnet0, vnet1 …
     if (ports?.some((port) => port.startsWith('vnet')))
       throw new Refused(`guests use ${bridge}, which lab.yaml changes`, 'stop them first: lab down, then lab up');
+    const makes = `the bridge ${bridge}`;
     return [
       ...(ports ? [command(libvirt.virsh('net-destroy', bridge))] : []),
-      command(libvirt.virsh('net-define', '/dev/stdin'), { input: xml }),
-      command(libvirt.virsh('net-autostart', bridge)),
+      command(libvirt.virsh('net-define', '/dev/stdin'), { input: xml, makes }),
+      command(libvirt.virsh('net-autostart', bridge), { makes }),
       // This makes the bridge.
       // It comes last, because the next run takes the bridge as the sign that the network is complete.
-      command(libvirt.virsh('net-start', bridge)),
+      command(libvirt.virsh('net-start', bridge), { makes }),
     ];
   });
 };

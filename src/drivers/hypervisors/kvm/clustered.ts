@@ -1,6 +1,7 @@
 import { command, described, file, textOf } from '../../../model/change.ts';
 import type { Reader } from '../../../model/host.ts';
-import { mark, owned } from '../../../steps/marks.ts';
+import { mark } from '../../../model/mark.ts';
+import { owned } from '../../../steps/marks.ts';
 import { cibFile, configure, missingConfiguration, readCib } from '../../clusters/pacemaker/cib.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
 import type { GuestsCluster } from '../libvirt/driver.ts';

@@ -3,7 +3,7 @@ import type { Lab, LabHost } from '../../../config/lab.ts';
 import { filterAsync } from '../../../model/at-once.ts';
 import { type Change, command } from '../../../model/change.ts';
 import type { Readers, Step } from '../../../model/step.ts';
-import { copiedKeys, randomKey } from '../../../steps/keys.ts';
+import { copiedKeys, corosyncKey } from '../../../steps/keys.ts';
 import { withoutMarked } from '../../../steps/marks.ts';
 import { ownFile, withoutOwnFile } from '../../../steps/own-file.ts';
 import { service } from '../../../steps/service.ts';
@@ -39,9 +39,8 @@ export function hostClusterSteps(lab: Lab): HostClusterSteps {
   const corosyncText = corosyncConf({ name: `${lab.name}-hosts`, guests: nodes, cluster: { token: hostsToken } });
   const confFile = { path: conf, mode: 0o644, text: `${markLine(lab.name)}\n${corosyncText}`, broughtBy: 'corosync' };
   const agentFile = { path: agentPath, mode: 0o755, text: markedScript(lab.name, agentScript) };
-  const key = { path: authkey, bytes: 256, mode: 0o400, owner: lab } as const;
   return {
-    key: (slot) => randomKey({ ...slot, title: 'Make the key of the hosts’ corosync' }, key),
+    key: (slot) => corosyncKey({ ...slot, title: 'Make the key of the hosts’ corosync' }, authkey, lab),
     copiedKey: (made) => (slot) =>
       copiedKeys({ ...slot, title: `Copy the key to ${slot.on}` }, { paths: [authkey], made, owner: lab }),
     configuration: (slot) => ownFile({ ...slot, title: `Write ${conf}` }, lab, confFile),

@@ -11,7 +11,7 @@ import { alsoAdopted, foreign } from '../../../steps/marks.ts';
 import { packages, packagesThere } from '../../../steps/packages.ts';
 import { step } from '../../../steps/step.ts';
 import { domainsBy, type DomainTool, refuseClash } from '../domains.ts';
-import { changedHardware, exchangedDisk, givenTo, hardwareOf } from '../hardware.ts';
+import { changedHardware, exchangedDisk, givenTo } from '../hardware.ts';
 import { type HypervisorDriver, isShutOff, isStopped, type Verb } from '../hypervisor-driver.ts';
 import { stepIds } from '../../../../recipes/ids.ts';
 import { refuseSleepingLibvirt } from './asleep.ts';
@@ -64,8 +64,8 @@ export function libvirtDriver(libvirt: Libvirt, special: LibvirtSpecial) {
       return new Map(paths.map((path) => [path, usersOf(path).map(({ name }) => name)]));
     },
     startedWith: async (host, { name }) => (await libvirt.definitions(host, 'running')).get(name)?.mark?.given,
-    copy: ['--reflink=auto', '--sparse=always'],
-    editDomain: (text, lab, guest, path) => editDomainXml(text, hardwareOf(lab, guest), path),
+    sparseOptions: ['--reflink=auto', '--sparse=always'],
+    editDomain: (text, hardware, { file }) => editDomainXml(text, hardware, file),
 
     async isOff({ on }, lab, guest) {
       const { name, disk } = guest;
@@ -132,14 +132,15 @@ async function missingDefinition(
   const log = `<log file='${lab.firstHost.consoles}/guest-${name}.log' append='on'/>`;
   const wanted = withLabMark(text, mark).replace("<serial type='pty'/>", `<serial type='pty'>${log}</serial>`);
   if (cluster) return cluster.missing(host, lab, guest, wanted);
-  const define = (input: string, why?: string) => command(libvirt.virsh('define', '/dev/stdin'), { input, why });
-  if (current === undefined) return [define(wanted)];
+  const define = (input: string) => command(libvirt.virsh('define', '/dev/stdin'), { input, before: current?.xml });
+  if (current === undefined) return [{ ...define(wanted), makes: name }];
   if (current.mark?.lab === lab.name) {
     const { xml } = current;
     const hardware = changedHardware(lab, guest, current, current.mark.given);
     const edited = withLabMark(editDomainXml(xml, hardware, name), mark);
     const changedLines = edited.split('\n').filter((line) => !xml.includes(line));
-    return edited === xml ? [] : [define(edited, `change ${changedLines.map((line) => line.trim()).join(' ')}`)];
+    const why = `change ${changedLines.map((line) => line.trim()).join(' ')}`;
+    return edited === xml ? [] : [{ ...define(edited), why }];
   }
   if (!lab.adopt?.includes(name)) throw foreign(`a domain ${name}`, current.mark?.lab, alsoAdopted(lab.adopt, name));
   const state = (await libvirt.states(host)).get(name);

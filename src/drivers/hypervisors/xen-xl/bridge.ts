@@ -7,7 +7,7 @@ import { guestsApart } from '../../../doctor/checks/firewall-checks.ts';
 import { cardsWithAddress } from '../../../facts/host-address.ts';
 import { markLine } from '../../../formats/seal.ts';
 import { filterAsync, flatMapAsync } from '../../../model/at-once.ts';
-import { type Change, command, file, note, textOf } from '../../../model/change.ts';
+import { $, type Change, command, file, note, textOf } from '../../../model/change.ts';
 import { Foreign, Refused } from '../../../model/errors.ts';
 import type { Reader } from '../../../model/host.ts';
 import { step } from '../../../steps/step.ts';
@@ -45,11 +45,14 @@ export const privateBridge: NonNullable<HypervisorDriver['makeBridge']> = (slot,
     // IFF_UP is the lowest bit (netdevice(7)).
     const isUp = Number(textOf(flags)) % 2 === 1;
     const hasAddress = cards.some((one) => one.card === bridge && one.address === address);
+    const commands = [
+      ...(flags ? [] : [$`ip link add name ${bridge} address ${macOf(network)} type bridge`]),
+      ...(hasAddress ? [] : [$`ip address add ${address} dev ${bridge}`]),
+      ...(isUp ? [] : [$`ip link set dev ${bridge} up`]),
+    ];
     return [
       ...(isNoted ? [] : [file(noteOf(lab.name, bridge), 0o644, `${markLine(lab.name)}\n`)]),
-      ...(flags ? [] : [command(['ip', 'link', 'add', 'name', bridge, 'address', macOf(network), 'type', 'bridge'])]),
-      ...(hasAddress ? [] : [command(['ip', 'address', 'add', address, 'dev', bridge])]),
-      ...(isUp ? [] : [command(['ip', 'link', 'set', 'dev', bridge, 'up'])]),
+      ...commands.map((one) => ({ ...one, makes: `the bridge ${bridge}` })),
     ];
   });
 };

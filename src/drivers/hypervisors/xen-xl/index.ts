@@ -85,7 +85,7 @@ export const xenXl: HypervisorDriver = {
         .filter(({ interfaces }) => interfaces.some((card) => card.bridge === bridge))
         .map(({ name }) => name);
     }),
-  copy: ['--reflink=auto', '--sparse=always'],
+  sparseOptions: ['--reflink=auto', '--sparse=always'],
 
   /**
    * lab copies this file for each guest. With `tsc_mode = "native"`, a guest reads the processor's clock directly.

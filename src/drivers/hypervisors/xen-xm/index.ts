@@ -74,7 +74,7 @@ export const xenXm: HypervisorDriver = {
     return memory && `memory=${memory}M vcpus=${vcpus}`;
   },
   // cp(1) of RHEL 5 has no --reflink.
-  copy: ['--sparse=always'],
+  sparseOptions: ['--sparse=always'],
   install: xmInstall,
 
   /** lab copies this file for each guest. It never starts the domain `Default` from this file. */

@@ -1,15 +1,16 @@
-import { command } from '../../../model/change.ts';
+import { $ } from '../../../model/change.ts';
 import { Foreign } from '../../../model/errors.ts';
 import type { Reader } from '../../../model/host.ts';
 import { holdsData } from '../../../facts/holds-data.ts';
 import { rootOffset } from '../../../facts/image-root.ts';
-import { markOn, newFile } from '../../../steps/marks.ts';
+import { alsoAdopted, foreign, markOn } from '../../../steps/marks.ts';
 import { awaited, type Slot, step } from '../../../steps/step.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
 import type { Step } from '../../../model/step.ts';
 import type { Image, Lab } from '../../../config/lab.ts';
 import type { Install } from '../../../config/schema/image.ts';
 import { xmDomains } from './xm-list.ts';
+import { usualSystemBytes } from '../../../steps/debian-image.ts';
 
 /** The name of the domain in which virt-install runs the installer. */
 const name = 'Default';
@@ -54,7 +55,8 @@ function installerStarted(slot: Slot, { image, network }: Lab, from: Extract<Ins
     const machine = Object.entries({ name, ram: '256', file, uuid, bridge: network.bridge, mac: network.mac });
     const options = machine.flatMap(([key, value]) => [`--${key}`, value]);
     const source = ['--location', location, ...(extraArgs.length > 0 ? ['--extra-args', extraArgs.join(' ')] : [])];
-    return [command(['virt-install', '--paravirt', ...options, '--nographics', '--noautoconsole', ...source])];
+    const install = $`virt-install --paravirt ${options} --nographics --noautoconsole ${source}`;
+    return [{ ...install, makes: file, room: { atFirst: usualSystemBytes } }];
   });
 }
 
@@ -77,9 +79,9 @@ function installationFinished(slot: Slot, { name: lab, image, adopt = [] }: Lab)
     ]);
     if (done === lab) return [];
     if (isWritten && owner !== lab && !adopt.includes(image.path))
-      throw new Foreign(`${image.path} is not this lab's`, 'image: {install: none} in lab.yaml uses it as it is');
+      throw foreign(image.path, owner, alsoAdopted(adopt, image.path), 'use it as it is with image: {install: none}');
     // Throws if the image has no root file system.
     if (isWritten && !installer) await rootOffset(host, image.path);
-    return newFile(finishedFile(image), lab, (fresh) => [command(['touch', fresh])]);
+    return [{ is: 'new', path: finishedFile(image), lab, write: (at) => [$`touch ${at}`] }];
   });
 }

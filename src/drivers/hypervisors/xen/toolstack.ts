@@ -2,13 +2,13 @@ import type { Guest } from '../../../config/lab.ts';
 import type { WrittenLab } from '../../../config/schema/index.ts';
 import type { DiskSpec } from '../../../formats/disk-spec.ts';
 import { editDomainFile } from '../../../formats/domain-file.ts';
+import { renewedInXenFile } from '../../../formats/domain-copy.ts';
 import { writeVif } from '../../../formats/vif-spec.ts';
 import { filterAsync } from '../../../model/at-once.ts';
 import { command } from '../../../model/change.ts';
 import type { Argv, Reader } from '../../../model/host.ts';
 import { step } from '../../../steps/step.ts';
 import { type DomainTool, domainsBy } from '../domains.ts';
-import { hardwareOf } from '../hardware.ts';
 import { type HypervisorDriver, isShutOff, savedToFile } from '../hypervisor-driver.ts';
 import { freeMemoryOf, refuseAppliance } from './dom0.ts';
 import {
@@ -42,7 +42,7 @@ export interface Toolstack extends Pick<DomainTool, 'spareMemory' | 'logOfStart'
  * lab writes them only with `annotate: true` in lab.yaml.
  * `uuid[14]` is the version of the uuid (RFC 9562). lab makes uuids of version 5, and uuidgen makes others.
  */
-const notesOn = ({ uuid }: Guest, { diskNotes = [] }: Toolstack) => ({
+const notesOn = (uuid: string, { diskNotes = [] }: Toolstack) => ({
   name: ['Must match domain file name'],
   uuid: [
     uuid[14] === '5'
@@ -99,10 +99,10 @@ export function xenDriver(toolstack: Toolstack) {
       return true;
     },
 
-    editDomain(text, lab, guest, file) {
-      const { disks, vifs, ...hardware } = hardwareOf(lab, guest);
-      const edits = { ...hardware, disk: disks.map(toolstack.disk), vif: vifs.map(writeVif) };
-      return editDomainFile(text, edits, { file, annotate: lab.annotate, notes: notesOn(guest, toolstack) });
+    editDomain(text, { disks, vifs, ...hardware }, options) {
+      const own = { ...hardware, disk: disks.map(toolstack.disk), vif: vifs.map(writeVif) };
+      const edits = { ...renewedInXenFile(text, hardware.name, options.file), ...own };
+      return editDomainFile(text, edits, { ...options, notes: notesOn(hardware.uuid, toolstack) });
     },
 
     /** Powers off only the domains of this lab, also those that lab.yaml no longer names. Their disks go next. */

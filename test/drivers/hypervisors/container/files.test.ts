@@ -8,6 +8,7 @@ import { makeChange } from '../../../../src/engine/apply.ts';
 import { localChannel } from '../../../../src/hosts/channel.ts';
 import { ShellHost } from '../../../../src/hosts/shell-host.ts';
 import { textOf } from '../../../../src/model/change.ts';
+import { expanded } from '../../../../src/engine/expand.ts';
 
 // @module-tag system
 
@@ -34,7 +35,7 @@ function containerAfter(script: string) {
     read: async (path: string) => textOf(await disk.files(host).readFile(path)),
     write: async (path: string, text: string) => {
       put(`staging${path}`, text);
-      for (const change of await disk.copy(host, join(directory, 'staging'), []))
+      for (const change of expanded(await disk.copy(host, join(directory, 'staging'), [])))
         await makeChange(change, host, () => {});
     },
     ofHost: () => fs.readFileSync(join(directory, 'host/key'), 'utf8'),

@@ -1,0 +1,40 @@
+import type { Guest, Lab } from '../../src/config/lab.ts';
+import { nodesOnly } from '../../src/config/nodes.ts';
+import { hostPaths } from '../../src/config/paths.ts';
+import { driversFor } from '../../src/drivers/index.ts';
+import { NotYet } from '../../src/model/errors.ts';
+import type { Readers, Step } from '../../src/model/step.ts';
+import { filesOnGuestDisk, type GuestDisk, imageDisk } from '../../src/steps/guest-disk.ts';
+import type { GuestFile } from '../../src/steps/guest-files.ts';
+import { isForeignFile } from '../../src/steps/marks.ts';
+import type { Slot } from '../../src/steps/step.ts';
+import { stepIds } from '../ids.ts';
+
+/**
+ * The files that lab writes into a guest: its own settings, and the cluster's files, which are the same in all nodes.
+ */
+export function guestFiles(lab: Lab): (guest: Guest) => readonly GuestFile[] {
+  const { system, cluster } = driversFor(lab);
+  const shared = cluster.guestFiles?.(nodesOnly(lab)) ?? [];
+  return (guest) => [...system.identity(lab, guest), ...(guest.cluster ? shared : [])];
+}
+
+/** The files of a guest that is off: in the image of a machine, or in the directory of a container. */
+export const guestDiskOf = (lab: Lab, guest: Guest): GuestDisk =>
+  driversFor(lab).hypervisor.diskOf?.(guest) ?? imageDisk(guest.name, guest.disk, guest.image.path);
+
+/** Writes files into the disk of a guest, if the guest is off. */
+export function filesWritten(slot: Slot, lab: Lab, guest: Guest, files: readonly GuestFile[]): Step {
+  const disk = guestDiskOf(lab, guest);
+  const placed = { ...slot, title: `Write the files of ${guest.name} into ${disk.path}` };
+  async function isOff(readers: Readers) {
+    const [off, isForeign] = await Promise.all([
+      driversFor(lab).hypervisor.isOff(readers, lab, guest),
+      isForeignFile(readers.host, guest.disk, lab.name),
+    ]);
+    // The files on a disk of people are no edits of lab's files. The chapter `adopt` asks about them.
+    if (isForeign) throw new NotYet(stepIds.clone(guest.name), `${guest.disk} is not this lab's`);
+    return off;
+  }
+  return filesOnGuestDisk(placed, { guest: guest.name, disk, files, isOff, staging: hostPaths(lab).staging(guest) });
+}

@@ -1,0 +1,65 @@
+import { type Guest, hostOfDisks, type Lab } from '../../src/config/lab.ts';
+import { whyCopied } from '../../src/config/mounts.ts';
+import { cardsOf } from '../../src/config/networks.ts';
+import { disksOf, nodesOnly } from '../../src/config/nodes.ts';
+import { changedSince } from '../../src/drivers/hypervisors/hardware.ts';
+import { driversFor } from '../../src/drivers/index.ts';
+import { Refused } from '../../src/model/errors.ts';
+import type { Readers, Step } from '../../src/model/step.ts';
+import { type GuestFile, missingInGuest } from '../../src/steps/guest-files.ts';
+import { withoutFormerCopies } from '../../src/steps/mounts/copied.ts';
+import { type Slot, step } from '../../src/steps/step.ts';
+import { guestDiskOf } from './files.ts';
+
+/** Checks that a running guest is as lab.yaml says, and writes the files that may change while it runs. */
+export function verified(slot: Slot, lab: Lab, guest: Guest, files: readonly GuestFile[]): Step {
+  return step({ ...slot, title: `Check name, address and files of ${guest.name}` }, async (readers) => {
+    const { missingMounts } = driversFor(lab).hypervisor;
+    const [{ wrong, changes }, mounts] = await Promise.all([
+      wrongIdentity(readers, lab, guest, files),
+      missingMounts && whyCopied(lab) === undefined
+        ? missingMounts(readers, guest, lab.mounts)
+        : withoutFormerCopies(readers.host, lab.mounts),
+    ]);
+    if (wrong.length === 0) return [...mounts, ...changes];
+    const isReplaced = await driversFor(lab).cluster.isReplaced?.(readers, nodesOnly(lab));
+    const keep = isReplaced
+      ? '\nor keep the cluster that you made, with only this under the key cluster in lab.yaml: ' +
+        'cluster: { stack: none }'
+      : '';
+    throw new Refused(
+      `${guest.name} runs, and is not as lab.yaml says: ${wrong.join('; ')}`,
+      'lab writes these only to a guest that is off and has no snapshot of libvirt, ' +
+        `and asks before it overwrites an edit: lab down && lab up${keep}`,
+    );
+  });
+}
+
+/** Compares a running guest with lab.yaml. The changes are for files that lab may write while the guest runs. */
+async function wrongIdentity(readers: Readers, lab: Lab, guest: Guest, wanted: readonly GuestFile[]) {
+  const { host } = readers;
+  // This step runs in the guest. So `host` is the guest, and `machine` is the host that has its disk.
+  const machine = readers.on(hostOfDisks(lab, guest));
+  const original = guestDiskOf(lab, guest).original(machine);
+  const place = { guest: guest.name, files: host, root: '', host: machine, original };
+  const wantedDisks = disksOf(lab, guest);
+  const [valuesAtStart = '', disks, cards, uname, files] = await Promise.all([
+    driversFor(lab).hypervisor.startedWith(readers.on(guest.host), guest),
+    Promise.all(wantedDisks.map(({ device }) => host.stat(`/dev/${device}`))),
+    host.read(['ip', 'address', 'show']),
+    host.read(['uname', '-n']),
+    missingInGuest(place, wanted),
+  ]);
+  const changed = [...changedSince(valuesAtStart, lab, guest)].map((value) => value.join('='));
+  const wrong = [
+    ...(changed.length > 0 ? [`it needs a restart for ${changed.join(' ')}`] : []),
+    ...cardsOf(lab, guest).flatMap(({ mac, address }) => [
+      ...(cards.stdout.toLowerCase().includes(` ${mac.toLowerCase()} `) ? [] : [`no network card with the MAC ${mac}`]),
+      ...(cards.stdout.includes(` ${address}/`) ? [] : [`the address ${address} is not there`]),
+    ]),
+    ...wantedDisks.flatMap((disk, n) => (disks[n] ? [] : [`the disk ${disk.name} (/dev/${disk.device}) is not there`])),
+    ...(uname.stdout.trim() === guest.name ? [] : [`its host name is ${uname.stdout.trim()}`]),
+    ...files.wrong.map((path) => `${path} differs`),
+  ];
+  return { wrong, changes: files.changes };
+}

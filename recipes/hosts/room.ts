@@ -1,0 +1,96 @@
+import { isDevice, type Lab, type LabOnHost } from '../../src/config/lab.ts';
+import { linesWith } from '../../src/config/line.ts';
+import { driversFor } from '../../src/drivers/index.ts';
+import { diskSpace, existingDirectory } from '../../src/facts/machine.ts';
+import { type Change, note } from '../../src/model/change.ts';
+import { Refused } from '../../src/model/errors.ts';
+import type { Readers, Step } from '../../src/model/step.ts';
+import { directoryOf } from '../../src/steps/marks.ts';
+import { type How, type Placed, requirement, step } from '../../src/steps/step.ts';
+
+const mib = 1024 ** 2;
+/** The room that lab wants for an installed image, in bytes, until the image exists. */
+const usualImage = 1200 * mib;
+
+/** Checks that the host has memory and disk space for the guests. */
+export const withinBudget = (placed: Placed, lab: Lab): Step =>
+  step(placed, async (readers) => (await Promise.all([withinMemory(readers, lab), withinSpace(readers, lab)])).flat());
+
+/** Checks that the block devices of the guests exist. Undefined if they have none. */
+export function devicesThere(lab: LabOnHost): How | undefined {
+  const devices = devicesOn(lab);
+  if (devices.length === 0) return undefined;
+  const title = `Check the block devices ${devices.join(', ')}`;
+  return (slot) => requirement({ ...slot, title }, (readers) => missingDevices(readers, devices));
+}
+
+/**
+ * Checks that the host has enough memory for the guests that are off.
+ * @returns a note if a dom0 will give up some of its own
+ * @throws Refused
+ */
+async function withinMemory(readers: Readers, lab: Lab): Promise<readonly Change[]> {
+  const { host } = readers;
+  const { hypervisor } = driversFor(lab);
+  const guests = lab.guests.filter((guest) => guest.host === host.name);
+  const [freeMiB, spareMiB = 0, running] = await Promise.all([
+    hypervisor.freeMemory(host),
+    hypervisor.spareMemory?.(host),
+    Promise.all(guests.map((guest) => hypervisor.isRunning(readers, guest))),
+  ]);
+  const neededMiB = guests.reduce((sum, { memoryMiB }, n) => sum + (running[n] ? 0 : memoryMiB), 0);
+  const missingMiB = neededMiB - freeMiB;
+  // `freeMiB` is NaN if lab cannot tell yet. Then lab continues.
+  if (!(missingMiB > 0)) return [];
+  if (missingMiB <= spareMiB)
+    return [note(`${host.name} will shrink by ${missingMiB} MiB for the guests, and does not grow back by itself`)];
+  const spare = spareMiB > 0 ? `; it can shrink by ${spareMiB} MiB, and more would starve it` : '';
+  const less = 'give them less in lab.yaml (guests.NAME.memory)';
+  throw new Refused(
+    `the guests need ${neededMiB} MiB of memory, and ${host.name} has ${freeMiB} MiB free for them${spare}`,
+    spare ? less : `${less}; a Xen dom0 can have less too (dom0_mem= on the boot line of Xen)`,
+  );
+}
+
+/** Checks that the host has enough space for the images. @throws Refused */
+async function withinSpace({ host }: Readers, lab: Lab): Promise<readonly Change[]> {
+  const directory = await existingDirectory(host, directoryOf(lab.image.path));
+  const exampleLine = linesWith(lab, { image: { path: '/var/lib/lab/default.img' } }).join();
+  // If the hosts share the images, the disks of all guests need space in this directory.
+  const guests = lab.guests.filter((guest) => lab.image.shared || guest.host === host.name);
+  const [writable, space, image, clones] = await Promise.all([
+    host.read(['test', '-w', directory]),
+    diskSpace(host, directory),
+    host.stat(lab.image.path),
+    Promise.all(guests.map(({ disk }) => host.stat(disk))),
+  ]);
+  if (writable.code !== 0)
+    throw new Refused(
+      `nobody can write in ${directory} on ${host.name}`,
+      `choose another directory for the images, with this line of lab.yaml: ${exampleLine}`,
+    );
+  // On XFS and btrfs, a clone shares the blocks of its image, and needs space only for changes.
+  const perClone = /xfs|btrfs/.test(space.type) ? 64 * mib : image?.allocated || usualImage;
+  const needed = (image?.allocated ? 0 : usualImage) + clones.filter((clone) => clone === undefined).length * perClone;
+  // `space.free` is NaN if df(1) failed. Then lab continues.
+  if (!(needed > space.free)) return [];
+  throw new Refused(
+    `the images will take ${Math.ceil(needed / mib)} MiB in ${directory}, ` +
+      `and ${Math.floor(space.free / mib)} MiB are free`,
+    `make room, or choose another directory, with this line of lab.yaml: ${exampleLine}`,
+  );
+}
+
+/** The block devices that the guests of a host use as disks. */
+function devicesOn({ disks, guests, host }: LabOnHost): readonly string[] {
+  const guestsHere = guests.filter((guest) => guest.host === host.name);
+  const otherDisks = [...disks, ...guestsHere.flatMap((guest) => guest.disks)].map(({ path }) => path);
+  return [...guestsHere.map(({ disk }) => disk), ...otherDisks].filter(isDevice);
+}
+
+async function missingDevices({ host }: Readers, paths: readonly string[]) {
+  const stats = await Promise.all(paths.map((path) => host.stat(path)));
+  const missing = paths.filter((_, n) => stats[n]?.kind !== 'block').join(', ');
+  if (missing === '') return undefined;
+  return { says: `${host.name} has no block device ${missing}`, hint: 'make it, or correct lab.yaml' };
+}

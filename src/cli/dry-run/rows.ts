@@ -1,0 +1,121 @@
+import { basename } from 'node:path/posix';
+import { diffLines } from 'diff';
+import wrapAnsi from 'wrap-ansi';
+import { isXmlText } from '../../formats/domain-copy.ts';
+import { quote } from '../../hosts/quote.ts';
+import { type CommandChange, file, type FileChange, textOf } from '../../model/change.ts';
+import type { HostName } from '../../model/host.ts';
+import { sayCommand } from '../../model/sh.ts';
+import { clean, counted } from '../../model/text.ts';
+import { diffOf } from '../../report/changes.ts';
+import { isNeverFolded, type ShownAs } from './plan.ts';
+
+/** The width of the screen, and of its left column with the hosts, in characters. */
+export const [screenWidth, hostWidth] = [100, 13];
+const room = screenWidth - hostWidth;
+
+/** The lines for one change, or for several new files. Each line that is not indented begins with a sign. */
+export interface Row {
+  readonly on: HostName;
+  readonly lines: readonly string[];
+  readonly isNeverFolded?: boolean;
+}
+
+/** Breaks a text between words. Its further lines begin below its first one. */
+export function flowed(prefix: string, text: string, width = room): readonly string[] {
+  const lines = wrapAnsi(clean(text), width - prefix.length, { hard: true }).split('\n');
+  return lines.map((line, n) => (n === 0 ? prefix : ' '.repeat(prefix.length)) + line);
+}
+
+/** As `flowed`, but a text of more than two lines is cut after the first one. */
+function cutIfLong(prefix: string, text: string): readonly string[] {
+  const lines = flowed(prefix, text);
+  return lines.length <= 2 ? lines : [`${flowed(prefix, text, room - 2)[0] ?? ''} …`];
+}
+
+const isPlainNewFile = (change: ShownAs) => change.is === 'file' && !change.from && !isNeverFolded(change);
+
+/** The rows for the changes of a step. Several new files share a row. */
+export function rowsOf(changes: readonly ShownAs[]): readonly Row[] {
+  const files = changes.filter((change) => change.is === 'file').filter(isPlainNewFile);
+  return changes.flatMap((change): Row | [] => {
+    const { on } = change;
+    const together = files.filter((other) => other.on === on);
+    if (together.length > 1 && isPlainNewFile(change))
+      return change === together[0] ? { on, lines: flowed('+ ', listOf(together)) } : [];
+    return { on, lines: [...linesOf(change), ...lossOf(change)], isNeverFolded: isNeverFolded(change) };
+  });
+}
+
+/** Of many files, only their names. */
+function listOf(files: readonly FileChange[]): string {
+  const paths = files.map(({ path }) => path);
+  return paths.length <= 4
+    ? paths.join(', ')
+    : `${paths.length} files: ${paths.map((path) => basename(path)).join(', ')}`;
+}
+
+function linesOf(change: ShownAs): readonly string[] {
+  if (change.is === 'file') return fileLines(change);
+  const write = isNeverFolded(change) ? flowed : cutIfLong;
+  if (change.is !== 'command') return write('* ', change.says);
+  const { argv, why, input, before } = change;
+  const text = commandText(change);
+  const isReadable = !argv.includes('-c') && !text.includes('\n') && text.length <= room - 2;
+  const isScript = argv.some((word) => word.includes('\n'));
+  const line = why !== undefined && !isReadable ? write('* ', why) : write('$ ', isScript ? sayCommand(argv) : text);
+  return before === undefined ? line : [...line, ...diffLinesOf(file('', 0, input ?? '', Buffer.from(before)))];
+}
+
+const linesIn = (text: string) => counted(text.trimEnd().split('\n').length, 'line');
+
+const commandText = ({ argv, input }: CommandChange) =>
+  quote(argv) + (input === undefined ? '' : `  (reads ${linesIn(input)})`);
+
+function lossOf(change: ShownAs): readonly string[] {
+  if (change.is === 'wait' || change.destroys === undefined) return [];
+  const [first = '', ...details] = change.destroys.split('\n');
+  // `rm -f PATH` says it already.
+  if (change.is === 'command' && change.argv[0] === 'rm' && change.argv.includes(change.destroys)) return [];
+  return [...flowed('! ', `destroys ${first}`), ...details.map(clean)];
+}
+
+function fileLines(change: FileChange): readonly string[] {
+  const { path, before, after, from, secret, large } = change;
+  if (before !== undefined) return [...flowed('~ ', path), ...diffLinesOf(change)];
+  if (from)
+    return [
+      ...flowed('+ ', `${path}: a copy of ${basename(from.path)}, with`),
+      ...valuesOfCopy(from.text, textOf(after)),
+    ];
+  if (secret || large || after.includes(0)) return flowed('+ ', path);
+  // The file of a unit is known by its command.
+  const words = /^ExecStart=(.+)/m.exec(textOf(after))?.[1]?.split(' ');
+  if (!words) return flowed('+ ', `${path} (${linesIn(textOf(after))})`);
+  return flowed('+ ', `${path}: ${words.slice(0, 3).join(' ')}${words.length > 3 ? ' …' : ''}`);
+}
+
+/** A unified diff without its heading. Its lines are never broken. */
+function diffLinesOf(change: FileChange): readonly string[] {
+  const diff = diffOf(change);
+  if (diff === undefined) return ['  (no diff: a secret, a large file, or no text)'];
+  const lines = diff.trimEnd().replace(/^--- .*\n\+\+\+ .*\n?/, '');
+  return lines === ''
+    ? [`  (only its mode changes, to ${change.mode.toString(8)})`]
+    : clean(lines)
+        .split('\n')
+        .map((line) => `  ${line}`);
+}
+
+/** The lines that a copy has and its original has not, without comments. */
+function valuesOfCopy(original: string, copy: string): readonly string[] {
+  const added = diffLines(original, copy).flatMap(({ added, value }) => (added ? value.trimEnd().split('\n') : []));
+  const lines = added.map((line) => line.trim()).filter((line) => !/^(#|<!--|$)/.test(line));
+  if (!isXmlText(copy)) return lines.flatMap((line) => flowed('    ', line));
+  // A disk takes seven lines of XML. Only the line with its path tells something.
+  const telling = lines.filter((line) => /^<(name|uuid|memory|vcpu|source|mac)\b/.test(line));
+  const more = lines.length - telling.length;
+  // A blank that never breaks keeps each element on one line.
+  const text = [...telling, ...(more > 0 ? [`(+${more} lines)`] : [])].map((one) => one.replaceAll(' ', '\u00a0'));
+  return flowed('    ', text.join(' ')).map((line) => line.replaceAll('\u00a0', ' '));
+}

@@ -1,0 +1,158 @@
+import { badInput } from '../model/errors.ts';
+import {
+  diskFormats,
+  type DiskSpec,
+  isReadOnly,
+  mainParts,
+  type Part,
+  type WrittenDisk,
+  writtenDisk,
+} from './disk-spec.ts';
+import { children, descend, parseXml } from './xml.ts';
+
+/*
+ * `lab rewrite --disk` changes the disk with the same device, or adds one. What it does not name stays as it was.
+ */
+
+const refused = (message: string, hint?: string) => badInput('--disk', message, hint);
+
+/**
+ * The format that a disk gets.
+ * @throws BadInput if the name of the file says another one, because a guest that writes to it would destroy it
+ */
+function formatOf({ path, device, format: named }: WrittenDisk, oldFormat = 'raw'): string {
+  const format = named ?? oldFormat;
+  const byName = diskFormats.find((one) => path.toLowerCase().endsWith(`.${one}`));
+  if (byName === undefined || byName === format) return format;
+  throw refused(
+    `${path} would be used as ${format}, but its name says ${byName}`,
+    `name its format: ${path},${byName},${device}`,
+  );
+}
+
+/** The parts that mean something only to xl, such as `backendtype`. */
+const furtherParts = ({ parts }: WrittenDisk) => parts.filter(({ name }) => name !== '' && !mainParts.includes(name));
+
+/** A disk for libvirt's XML. @throws BadInput if lab cannot write it there */
+export function diskForXml(given: WrittenDisk, text: string, file: string): DiskSpec {
+  const { path, prefix, device, access } = given;
+  const other = furtherParts(given).find(({ name }) => name !== 'devtype' && name !== 'cdrom');
+  if (other)
+    throw refused(`found ${other.name}, expected only target, format, vdev, access and devtype for libvirt XML`);
+  const disks = children(descend(parseXml(text, 'domain', file), 'devices'), 'disk');
+  const old = disks.find((disk) => descend(disk, 'target')?.attributes.dev === device);
+  const cdrom = given.isCdrom || old?.attributes.device === 'cdrom';
+  if (!path.startsWith('/') && !(cdrom && path === ''))
+    throw refused(`found "${prefix}${path}", expected an absolute path for libvirt XML`);
+  return {
+    path,
+    device,
+    cdrom,
+    format: formatOf(given, descend(old, 'driver')?.attributes.type),
+    readOnly:
+      access === undefined && old ? descend(old, 'readonly') !== undefined : isReadOnly({ ...given, isCdrom: cdrom }),
+    shared: access?.endsWith('!') === true || descend(old, 'shareable') !== undefined,
+  };
+}
+
+/**
+ * The strings of `disk = [ … ]` with one disk changed or added. It is written as the disks of the file are.
+ * @throws BadInput if xl would no longer take the file
+ */
+export function withDisk(texts: readonly string[], given: WrittenDisk): readonly string[] {
+  const disks = texts.map(writtenDisk);
+  const at = disks.findIndex(({ device }) => device === given.device);
+  const old = disks[at];
+  refuseForXl(given, disks, old);
+  const model = old ?? disks.find(({ isCdrom }) => !isCdrom) ?? given;
+  const wanted = merged(given, old);
+  // The form of xm has no place for the further parts of xl, and none for a comma in a path.
+  const fitsXm = furtherParts(wanted).length === 0 && !wanted.path.includes(',');
+  const parts =
+    (model.prefix !== '' && fitsXm) || needsPrefix(given)
+      ? forXm(wanted, model)
+      : forXl(wanted, model.prefix === '' ? model : given);
+  const text = parts.map(({ before, value }) => before + value).join(',');
+  return old ? texts.with(at, text) : [...texts, text];
+}
+
+/** Whether the prefix of a disk names a script that finds it: `drbd:r0`. */
+const needsPrefix = ({ prefix }: WrittenDisk) => /drbd|nbd|iscsi/.test(prefix);
+
+/** @throws BadInput for a disk that xl does not take, unless the disks of the file show that it is for xm */
+function refuseForXl(given: WrittenDisk, disks: readonly WrittenDisk[], old?: WrittenDisk): void {
+  const { path, access = '', format } = given;
+  const parts = [...given.parts, ...(old?.parts ?? [])];
+  const isFoundOtherwise = needsPrefix(given) || parts.some(({ name }) => name === 'script' || name === 'backend');
+  const isEmptyDrive = path === '' && (given.isCdrom || old?.isCdrom === true);
+  if (!path.startsWith('/') && !isFoundOtherwise && !isEmptyDrive)
+    throw refused(`found "${path}", expected an absolute path`);
+  if (disks.some((disk) => disk.prefix.startsWith('tap') || disk.access?.endsWith('!'))) return;
+  if (access.endsWith('!'))
+    throw refused(
+      `found ${access}, which only xm takes, and this file may be for xl`,
+      `with xl, guests share a disk like this: ${path},raw,${given.device},rw,backendtype=qdisk`,
+    );
+  if (format === 'vmdk') throw refused('found vmdk, which only xm takes, and this file may be for xl');
+}
+
+/** The given disk, with what it does not name from the old one. `parts` has only the device and the further parts. */
+function merged(given: WrittenDisk, old?: WrittenDisk): WrittenDisk {
+  const format = formatOf(given, old?.format);
+  const named = (disk?: WrittenDisk) => disk?.parts.filter(({ name }) => name === 'vdev') ?? [];
+  const all = [
+    ...named(given),
+    ...(given.isCdrom ? [] : named(old)),
+    ...(old ? furtherParts(old) : []),
+    ...furtherParts(given),
+  ];
+  // Only QEMU reads other formats than raw.
+  const parts = [...new Map(all.map((part) => [part.name, part])).values()].map((part) =>
+    part.name === 'backendtype' && part.value === 'phy' && format !== 'raw' ? { ...part, value: 'qdisk' } : part,
+  );
+  const access = given.access ?? (old ? old.access : isReadOnly(given) ? 'r' : 'w');
+  return { ...given, parts, format, access };
+}
+
+const vdevOf = ({ parts }: WrittenDisk) => parts.find(({ name }) => name === 'vdev')?.value.trim() ?? '';
+
+/** `phy:/dev/vg/molly,xvda,w`. The prefix tells xm the format, and whether the disk is a file. */
+function forXm(wanted: WrittenDisk, model: WrittenDisk): readonly Pick<Part, 'before' | 'value'>[] {
+  const { path, format = 'raw', access = isReadOnly(wanted) || model.isCdrom ? 'r' : 'w' } = wanted;
+  const usual = path.startsWith('/dev/') ? 'phy:' : model.prefix.startsWith('tap') ? 'tap:aio:' : 'file:';
+  const ofRaw = path === '' ? '' : wanted.prefix || usual;
+  const keepsPrefix = model.format === format && wanted.prefix === '';
+  const prefix = format === 'raw' || needsPrefix(wanted) ? ofRaw : keepsPrefix ? model.prefix : `tap:${format}:`;
+  const values = [prefix + path, vdevOf(wanted), { rw: 'w', ro: 'r' }[access] ?? access];
+  return [...values.map((value) => ({ before: '', value })), ...furtherParts(wanted)];
+}
+
+/** `/guests/molly.img,raw,xvda,rw`, or with keys. The parts have the order and the blanks of those of the model. */
+function forXl(wanted: WrittenDisk, model: WrittenDisk): readonly Part[] {
+  const format = wanted.path === '' ? 'empty' : wanted.format;
+  const values = new Map([
+    ...wanted.parts.map(({ name, value }) => [name, value] as const),
+    ['target', wanted.path],
+    ['format', format],
+    ['access', wanted.access],
+  ]);
+  // A part without a key is known by its place. That fails if the format has no place, or the path has a comma.
+  const isByPlace = (part?: Part) => part !== undefined && !part.before.endsWith('=');
+  const hasPlaces = ['target', 'format'].every((name) => isByPlace(model.parts.find((part) => part.name === name)));
+  const keepsPlaces = hasPlaces && !wanted.path.includes(',');
+  const blank = /^\s*/.exec(model.parts[1]?.before ?? '')?.[0] ?? '';
+  const names = [...new Set([...model.parts.map(({ name }) => name), ...values.keys()])];
+  const parts = names.flatMap((name): Part | [] => {
+    const [own, value] = [model.parts.find((part) => part.name === name), values.get(name)];
+    const isDefault = name === 'format' && ['raw', 'empty'].includes(value ?? '');
+    if (keepsPlaces && own && isByPlace(own) && mainParts.includes(name))
+      return { ...own, value: isDefault && own.value === '' ? '' : (value ?? '') };
+    if (value === undefined || (isDefault && !own)) return [];
+    return { name, before: name === value.trim() ? blank : `${blank}${name}=`, value };
+  });
+  // `target=` takes the rest of the text.
+  const isLast = (part: Part) => Number(part.before.endsWith('target='));
+  return parts
+    .toSorted((a, b) => isLast(a) - isLast(b))
+    .map((part, n) => (n === 0 ? { ...part, before: part.before.trimStart() } : part));
+}

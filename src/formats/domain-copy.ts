@@ -1,0 +1,285 @@
+import { hash, randomBytes } from 'node:crypto';
+import { v4 } from 'uuid';
+import { isReadOnly, writtenDisk } from './disk-spec.ts';
+import { type DomainEdits, domainValues, type Value } from './domain-file.ts';
+import { pairsIn, withPairs } from './vif-spec.ts';
+import type { XmlEditor } from './xml-editor.ts';
+import { children, descend, type Element, parseXml } from './xml.ts';
+
+/*
+ * What only one domain can have, in Xen's files (xl.cfg(5)) and in libvirt's XML (https://libvirt.org/formatdomain.html).
+ * `lab rewrite` and `lab up` both make their copies with these lists.
+ */
+
+type XenValues = ReadonlyMap<string, Value | undefined>;
+
+/** The names of the original and of its copy. */
+interface Names {
+  readonly old: string;
+  readonly name: string;
+}
+
+/** Something that lab makes anew for a copy. */
+interface Renewed {
+  readonly xen?: (values: XenValues, names: Names) => DomainEdits;
+  readonly xml: (xml: XmlEditor, names: Names) => void;
+}
+
+/** Something that lab cannot make up. Each function returns all that a domain has of it. */
+interface Kept {
+  readonly what: string;
+  readonly xen: (values: XenValues) => readonly (string | undefined)[];
+  readonly xml: (domain: Element) => readonly (string | undefined)[];
+}
+
+const renewed: Readonly<Record<string, Renewed>> = {
+  uuid: {
+    xen: (values) => ({ uuid: values.get('uuid') ? v4() : undefined }),
+    xml(xml) {
+      for (const uuid of children(xml.root, 'uuid')) xml.set(uuid, {}, v4());
+      for (const genid of children(xml.root, 'genid')) genid.children = [];
+    },
+  },
+  'MACs and names of cards': {
+    xen: (values, names) =>
+      eachString(values, 'vif', (vif) => {
+        const { mac, vifname } = pairsIn(vif);
+        return withPairs(vif, { mac: mac && randomMac(xenPrefix), vifname: vifname && newCardName(vifname, names) });
+      }),
+    xml(xml, names) {
+      for (const mac of partsOfDevices(xml.root, ['interface'], 'mac'))
+        xml.set(mac, { address: randomMac(prefixFor(xml.root)) });
+      for (const target of partsOfDevices(xml.root, ['interface'], 'target').filter((one) => !isMadeByOthers(one))) {
+        const dev = newCardName(target.attributes.dev ?? '', names);
+        if (dev === '') xml.remove(target);
+        else xml.set(target, { dev });
+      }
+    },
+  },
+  'ports of displays': {
+    xen: (values, { name }) => ({
+      ...withNumbers(newVncDisplay(Object.fromEntries(values))),
+      ...eachString(values, 'vfb', (vfb) => withPairs(vfb, newVncDisplay(pairsIn(vfb)))),
+      // xl cannot search a free port for SPICE. So each name moves the ports by another distance.
+      ...Object.fromEntries(['spiceport', 'spicetls_port'].map((key) => [key, movedPort(values.get(key), name)])),
+    }),
+    xml(xml) {
+      // The port -1 means any free one.
+      for (const graphics of devicesIn(xml.root, ['graphics'])) {
+        const { autoport, port, tlsPort, websocket } = graphics.attributes;
+        if (Number(websocket) > 0) xml.set(graphics, { websocket: -1 });
+        if (autoport !== 'yes' && (Number(port) > 0 || Number(tlsPort) > 0))
+          xml.set(graphics, { port: port && -1, tlsPort: tlsPort && -1, autoport: 'yes' });
+      }
+    },
+  },
+  'logs and sockets': {
+    xen: (values, names) => ({
+      ...eachString(values, 'serial', (serial) =>
+        serial.replace(/(?<=^file:)(?!\/dev\/).+|(?<=^unix:)[^,]+(?=.*,server)/, (path) => newPath(path, names)),
+      ),
+      ...eachString(values, 'channel', (channel) => {
+        const { path } = pairsIn(channel);
+        return withPairs(channel, { path: path && newPath(path, names) });
+      }),
+    }),
+    xml(xml, names) {
+      for (const device of devicesIn(xml.root, characterDevices)) renewSource(xml, device, names);
+      for (const log of partsOfDevices(xml.root, characterDevices, 'log'))
+        xml.set(log, { file: newPath(log.attributes.file ?? '', names) });
+    },
+  },
+  // libvirt makes a new file for the variables if the element is empty.
+  'variables of UEFI': {
+    xml(xml) {
+      for (const nvram of children(descend(xml.root, 'os'), 'nvram')) {
+        nvram.children = [];
+        xml.set(nvram, { type: undefined });
+      }
+    },
+  },
+  'the mark of lab': {
+    xml(xml) {
+      for (const mark of children(descend(xml.root, 'metadata'), 'lab:guest')) xml.remove(mark);
+    },
+  },
+};
+
+const kept: readonly Kept[] = [
+  {
+    what: 'the writable disk',
+    xen: (values) =>
+      stringsIn(values, 'disk')
+        .map(writtenDisk)
+        .map((disk) => (isReadOnly(disk) ? '' : disk.path)),
+    xml: (domain) =>
+      devicesIn(domain, ['disk'])
+        .filter((disk) => disk.attributes.device !== 'cdrom' && !descend(disk, 'readonly'))
+        .map((disk) => descend(disk, 'source')?.attributes ?? {})
+        .map(({ file, dev, dir, volume, name }) => file ?? dev ?? dir ?? volume ?? name),
+  },
+  {
+    what: 'the address',
+    xen: (values) => [
+      ...stringsIn(values, 'vif').flatMap((vif) => pairsIn(vif).ip?.split(' ')),
+      ...stringsIn(values, 'ip'),
+      ...['extra', 'cmdline'].flatMap((key) => stringsIn(values, key)).map(addressOfKernel),
+    ],
+    xml: (domain) => [
+      ...partsOfDevices(domain, ['interface'], 'ip').map(({ attributes }) => attributes.address),
+      ...partsOfDevices(domain, ['interface'], 'filterref')
+        .flatMap((filter) => children(filter, 'parameter'))
+        .map(({ attributes: { name, value } }) => (name === 'IP' ? value : '')),
+      addressOfKernel(descend(domain, 'os', 'cmdline')?.text ?? ''),
+    ],
+  },
+  {
+    what: 'the device of the host',
+    xen: (values) => ['pci', 'usbdev'].flatMap((key) => stringsIn(values, key)),
+    xml: (domain) => [
+      ...partsOfDevices(domain, ['hostdev'], 'source').map((source) =>
+        children(source)
+          .flatMap(({ attributes }) => Object.values(attributes))
+          .join(':'),
+      ),
+      ...partsOfDevices(domain, ['interface'], 'target')
+        .filter(isMadeByOthers)
+        .map(({ attributes }) => attributes.dev),
+    ],
+  },
+  {
+    what: 'the TCP port',
+    xen: (values) =>
+      stringsIn(values, 'serial').map((serial) => /^(?:tcp|telnet):.*?:(\d+),.*server/.exec(serial)?.[1]),
+    xml: (domain) =>
+      partsOfDevices(domain, characterDevices, 'source').map(({ attributes: { mode, service } }) =>
+        mode === 'bind' ? service : '',
+      ),
+  },
+  {
+    what: 'what Python code sets as',
+    xen: (values) => ['uuid', 'vif', 'disk', 'vfb'].filter((key) => values.has(key) && values.get(key) === undefined),
+    xml: () => [],
+  },
+];
+
+/** The values that a Xen file needs if it gets this name. None if it has the name already. @throws BadInput */
+export function renewedInXenFile(text: string, name: string, file: string): DomainEdits {
+  const values = domainValues(text, file);
+  const old = String(values.get('name') ?? '');
+  if (old === name) return {};
+  const edits = Object.values(renewed).flatMap(({ xen }) => Object.entries(xen?.(values, { old, name }) ?? {}));
+  return Object.fromEntries(edits.filter(([, value]) => value !== undefined));
+}
+
+/** Gives the XML of a domain its own of everything, before it gets this name. */
+export function renewInXml(xml: XmlEditor, name: string): void {
+  const old = descend(xml.root, 'name')?.text ?? '';
+  for (const thing of Object.values(renewed)) thing.xml(xml, { old, name });
+}
+
+export const isXmlText = (text: string): boolean => /^\s*</.test(text);
+
+/**
+ * What a copy still shares with its original: `the writable disk /srv/web.img`. Nothing if both have the same name.
+ * @throws BadInput
+ */
+export function sharedWithOriginal(original: string, copy: string, file: string): readonly string[] {
+  const [before, after] = [original, copy].map((text) => {
+    if (isXmlText(text)) {
+      const domain = parseXml(text, 'domain', file);
+      return { name: descend(domain, 'name')?.text, things: listed(({ xml }) => xml(domain)) };
+    }
+    const values = domainValues(text, file);
+    return { name: values.get('name'), things: listed(({ xen }) => xen(values)) };
+  });
+  if (!before || !after || before.name === after.name) return [];
+  return [...new Set(after.things)].filter((thing) => before.things.includes(thing));
+}
+
+const listed = (find: (thing: Kept) => readonly (string | undefined)[]) =>
+  kept.flatMap((thing) => find(thing).flatMap((value) => (value ? `${thing.what} ${value}` : [])));
+
+/** The first three bytes of the MACs of Xen. */
+const xenPrefix = '00:16:3e';
+
+const prefixFor = (domain: Element) => (domain.attributes.type === 'xen' ? xenPrefix : '52:54:00');
+
+const randomMac = (prefix: string) => prefix + randomBytes(3).toString('hex').replace(/../g, ':$&');
+
+/** A random MAC for a card of this domain. @throws BadInput */
+export const newMacFor = (text: string, file: string): string =>
+  randomMac(isXmlText(text) ? prefixFor(parseXml(text, 'domain', file)) : xenPrefix);
+
+/** Replaces the name of the original in a word, or returns undefined: `web-lan` becomes `web2-lan`. */
+function renamed(word: string, { old, name }: Names): string | undefined {
+  const at = old === '' ? -1 : word.indexOf(old);
+  const isPartOfWord = /[a-z]/i.test(word.charAt(at - 1) + word.charAt(at + old.length));
+  return at < 0 || isPartOfWord ? undefined : word.slice(0, at) + name + word.slice(at + old.length);
+}
+
+/** Empty if the hypervisor must choose. Linux takes 15 characters, and Xen adds `-emu` to some. */
+function newCardName(card: string, names: Names): string {
+  const name = renamed(card, names) ?? '';
+  return name.length <= 11 ? name : '';
+}
+
+/** A path in the same directory, because no other directory may exist. */
+const newPath = (path: string, names: Names) =>
+  path.replace(/[^/]*$/, (file) => renamed(file, names) ?? `${file}.${names.name}`);
+
+/** With `vncunused`, Xen takes the first free display from `vncdisplay` on. `vnclisten` may end with a display too. */
+function newVncDisplay({ vncdisplay, vncunused, vnclisten }: Readonly<Record<string, Value | undefined>>) {
+  const next = (display: string) => String(Number(display) + 1);
+  const listen = typeof vnclisten === 'string' ? vnclisten.replace(/(?<=^[^:]*:)\d+$/, next) : undefined;
+  return {
+    vncdisplay: vncdisplay === undefined ? undefined : next(String(vncdisplay)),
+    vncunused: vncunused === undefined || Number(vncunused) !== 0 ? undefined : '1',
+    vnclisten: listen,
+  };
+}
+
+/** Outside of `vfb`, a number has no quotes. */
+const withNumbers = (values: Readonly<Record<string, string | undefined>>): DomainEdits =>
+  Object.fromEntries(
+    Object.entries(values).map(([key, value]) => [key, /^\d+$/.test(value ?? '') ? Number(value) : value]),
+  );
+
+const movedPort = (port: Value | undefined, name: string) =>
+  Number(port) > 0 ? Number(port) + 10 + hash('sha256', name, 'buffer').readUInt8() : undefined;
+
+/** The address in `ip=…` on the command line of a kernel. */
+const addressOfKernel = (line: string) => /\bip=([\d.]+)/.exec(line)?.[1];
+
+const stringsIn = (values: XenValues, key: string) => [values.get(key) ?? []].flat().map(String);
+
+/** Edits a string, or each string of a list. */
+function eachString(values: XenValues, key: string, edit: (text: string) => string): DomainEdits {
+  const value = values.get(key);
+  if (typeof value === 'string') return { [key]: edit(value) };
+  return typeof value === 'object' ? { [key]: value.map(edit) } : {};
+}
+
+const characterDevices = ['serial', 'console', 'parallel', 'channel'];
+
+const devicesIn = (domain: Element, kinds: readonly string[]) =>
+  children(descend(domain, 'devices')).filter(({ name }) => kinds.includes(name));
+
+const partsOfDevices = (domain: Element, kinds: readonly string[], part: string) =>
+  devicesIn(domain, kinds).flatMap((device) => children(device, part));
+
+/** Whether somebody else than libvirt makes the card with the name in this `<target>`. */
+const isMadeByOthers = ({ attributes }: Element) => attributes.managed === 'no';
+
+/** Gives a character device another path if the domain makes a socket or writes a file there. */
+function renewSource(xml: XmlEditor, device: Element, names: Names): void {
+  const source = descend(device, 'source');
+  const { path, mode } = source?.attributes ?? {};
+  const { type } = device.attributes;
+  const isOwn = type === 'file' || (type === 'unix' && mode === 'bind');
+  if (!source || path === undefined || path.startsWith('/dev/') || !isOwn) return;
+  // libvirt chooses a path itself only for the socket of a virtio channel.
+  const isChosen =
+    type === 'unix' && device.name === 'channel' && descend(device, 'target')?.attributes.type === 'virtio';
+  xml.set(source, { path: isChosen ? undefined : newPath(path, names) });
+}

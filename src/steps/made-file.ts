@@ -1,0 +1,72 @@
+import type { Guest } from '../config/lab.ts';
+import { type Change, command, type CommandChange, textOf } from '../model/change.ts';
+import { Refused } from '../model/errors.ts';
+import type { Readers, Step } from '../model/step.ts';
+import { directoryOf, missingDirectories, type Owner, owned } from './marks.ts';
+import { type Placed, step } from './step.ts';
+
+/** A key or a disk. Only root can read it, because disks contain keys too. */
+export interface WantedFile {
+  readonly path: string;
+  readonly owner: Owner;
+  /** Set for a key. lab makes its directory, and gives an existing key this mode. */
+  readonly keyMode?: 0o400 | 0o600;
+  /** The size that an existing file must have. */
+  readonly bytes?: number;
+  /** The guests that may use the file as a disk. */
+  readonly users?: readonly Pick<Guest, 'name' | 'host' | 'domainFile'>[];
+  /** Whether lab may use an existing file as it is, although it has no mark. */
+  readonly isUsable?: (readers: Readers) => Promise<boolean>;
+  /** How the user can avoid the path in lab.yaml. */
+  readonly instead?: string;
+  /** Reads how much of the host's disk the new file takes. */
+  readonly room?: (readers: Readers) => Promise<CommandChange['room']>;
+}
+
+/** In milliseconds. The copy of an image may take this long. */
+const timeoutMs = 1_800_000;
+
+/**
+ * Makes a file that is missing. lab never replaces an existing one.
+ * @param by returns the command that writes the file at a path
+ * @throws Foreign (from `missing`) if this lab did not make the existing file, and `--adopt` does not name it
+ * @throws Refused (from `missing`) if the file has another size, because it may contain data
+ */
+export function madeFile(placed: Placed, wanted: WantedFile, by: (path: string) => CommandChange): Step {
+  const { path, owner, keyMode, bytes } = wanted;
+  return step(placed, async (readers): Promise<readonly Change[]> => {
+    const { host } = readers;
+    const [found, isUsable] = await Promise.all([host.stat(path), wanted.isUsable?.(readers)]);
+    if (isUsable) return [];
+    if (!found) {
+      const [directories, destroys, room] = await Promise.all([
+        keyMode ? missingDirectories(host, directoryOf(path), owner.name) : [],
+        lostData(readers, wanted),
+        wanted.room?.(readers),
+      ]);
+      const write = (at: string) => [{ ...by(at), timeoutMs, room }];
+      return [...directories, { is: 'new', path, lab: owner.name, mode: keyMode ?? 0o600, write, destroys }];
+    }
+    const adopted = await owned(host, path, owner, wanted.instead);
+    if (found.kind !== 'file') throw new Refused(`${path} is a ${found.kind}, not a file`, 'move it away');
+    if (bytes !== undefined && found.size !== bytes)
+      throw new Refused(
+        `${path} has ${found.size} bytes, not the ${bytes} that lab.yaml says`,
+        `change its size in lab.yaml, or move ${path} away`,
+      );
+    return keyMode && found.mode !== keyMode
+      ? [...adopted, command(['chmod', `0${keyMode.toString(8)}`, path])]
+      : adopted;
+  });
+}
+
+/**
+ * lab writes a domain file only after the disks exist.
+ * So if a domain file already names a missing disk, the disk was lost, and lab asks before it makes an empty one.
+ */
+async function lostData({ on }: Readers, { path, users = [] }: WantedFile): Promise<string | undefined> {
+  const files = await Promise.all(users.map(({ host, domainFile }) => on(host).readFile(domainFile)));
+  const name = path.slice(path.lastIndexOf('/'));
+  const user = users.find((_, n) => textOf(files[n])?.includes(name));
+  return user && `what ${user.name} had on ${path}: this file is missing, and lab would make a new one`;
+}

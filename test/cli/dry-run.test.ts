@@ -1,0 +1,95 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { lab } from './in-process.ts';
+import { scratch } from './process.ts';
+
+/* The short form of a dry run, as the command line prints it. dry-run-screen.test.ts has its rules. */
+
+const world = ['--host', 'simulated:world'];
+const cookbook = ['--file', join(process.cwd(), 'examples/document.yaml'), ...world];
+const guests = (count: number) =>
+  `guests: {${Array.from({ length: count }, (_, n) => `node${n + 1}: {memory: 128M}`).join()}}`;
+
+async function dryRun(args: readonly string[], text?: string) {
+  const cwd = scratch();
+  if (text) writeFileSync(join(cwd, 'lab.yaml'), text);
+  const { code, stdout, stderr } = await lab(['up', '--dry-run', ...args], { cwd });
+  expect({ code, stderr }).toMatchObject({ code: 0 });
+  return stdout;
+}
+
+test.each([
+  ['cookbook', cookbook],
+  ['dom0', world],
+])('the first dry run for a %s is this screen', async (name, args) => {
+  const screen = await dryRun(args);
+
+  await expect(screen.replace(/^[^]*?touched/, 'Lab lolcats')).toMatchFileSnapshot(`golden/dry-run-${name}.txt`);
+});
+
+test.each([
+  ['the cookbook', cookbook, undefined, 80],
+  ['a dom0', world, undefined, 80],
+  ['a KVM host', [...world, '--hypervisor', 'kvm'], undefined, 80],
+  ['16 guests on a dom0', world, guests(16), 120],
+])('the first dry run of %s is short, and at most 100 columns wide', async (_, args, text, most) => {
+  const lines = (await dryRun(args, text)).trimEnd().split('\n');
+
+  expect(lines.length).toBeLessThanOrEqual(most);
+  expect(lines.filter((line) => line.length > 100)).toEqual([]);
+});
+
+test.each([
+  ['machines', 'hypervisor: kvm\nguests: 2', 80],
+  ['containers', 'hypervisor: container\nguests: 2', 80],
+  ['16 machines', `hypervisor: kvm\n${guests(16)}`, 120],
+  ['16 containers', 'hypervisor: container\nguests: 16', 120],
+])('the first dry run on a laptop is short too, with %s', { tags: 'system' }, async (_, text, most) => {
+  const lines = (await dryRun(['--host', 'sandbox'], text)).trimEnd().split('\n');
+
+  expect(lines).toContain('On this machine:');
+  expect(lines.length).toBeLessThanOrEqual(most);
+  expect(lines.filter((line) => line.length > 100)).toEqual([]);
+});
+
+test('--full --only 4 shows every command and file of that chapter, although the earlier ones have not run', async () => {
+  const screen = await dryRun([...cookbook, '--full', '--only', '4']);
+
+  expect(screen).toContain('$ mv -i /guests/molly.img.lolcats-new /guests/molly.img');
+  expect(screen).toContain('+name = "frederick"');
+  expect(screen).not.toContain('dd if=');
+});
+
+test('--full alone changes nothing', async () => {
+  const { stdout } = await lab(['up', '--full', ...cookbook], { cwd: scratch() });
+
+  expect(stdout).toContain('nothing was touched');
+});
+
+test('the dry run of a lab that is half built begins with what is done, and shows only what is left', async () => {
+  const cwd = scratch();
+  await lab(['up', ...cookbook], { cwd, LAB_INTERRUPT: 'fail:17' });
+
+  const { stdout } = await lab(['up', '--dry-run', ...cookbook], { cwd });
+
+  expect(stdout).toMatch(
+    /touched\n\nDone: 0 Before you begin; 1 The fencing key\nThe last run stopped at: Create \/guests\/\w+\.dsk\n/,
+  );
+  expect(stdout).not.toMatch(/urandom|mkdir -p \/guests|of=\/guests\/default.img/);
+  expect(stdout).toContain('of=/guests/shared.dsk');
+});
+
+test('--only names the chapters that must come first, and the command for them works', async () => {
+  const cwd = scratch();
+
+  const early = await lab(['up', '--only', '4', ...cookbook], { cwd });
+  const first = await lab(['up', '--only', '2', '--only', '3', ...cookbook], { cwd });
+  const again = await lab(['up', '--only', '4', ...cookbook], { cwd });
+
+  expect(early).toMatchObject({ code: 2, stdout: '' });
+  expect(early.stderr).toMatch(
+    /chapter 4 needs chapters 2 and 3 first\n.*lab up --only 2 --only 3 --file .* --host simulated:world\n/,
+  );
+  expect([first.code, again.code]).toEqual([0, 0]);
+});

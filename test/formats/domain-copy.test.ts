@@ -1,0 +1,144 @@
+import { describe, expect, test } from 'vitest';
+import { type RewriteOptions, rewritten } from '../../src/api/rewrite.ts';
+import { readLab } from '../../src/drivers/read-lab.ts';
+import { hardwareOf } from '../../src/drivers/hypervisors/hardware.ts';
+import { driversFor } from '../../src/drivers/index.ts';
+import { firstGuest } from '../../src/config/lab.ts';
+import { type Domain, libvirtDomains, optionsForCopy, xenDomains } from './thirty-domains.ts';
+
+/* The two rules of `lab rewrite`. test/real/containers/rewrite.test.ts gives the same results to xl and to libvirt. */
+
+const domains = [...xenDomains, ...libvirtDomains];
+const run = (text: string, options: RewriteOptions) => {
+  const { bytes, shared } = rewritten(Buffer.from(text), options, 'web');
+  return { text: bytes.toString(), shared };
+};
+const named = (words: string) => (domains.find(({ style }) => style.includes(words)) as Domain).text;
+
+/** What only one domain can have, as the files write it. */
+const unique = [
+  /[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}/g,
+  /\b[\da-f]{2}(:[\da-f]{2}){5}\b/gi,
+  /,vifname=[\w-]+|\s*<target dev=.(web|vnet)[^>]*>/g,
+  /(vncdisplay|spiceport|spicetls_port) ?= ?\d+|vncunused ?= ?0|vnclisten=.*|port=.5907. autoport=.no./g,
+  /[^"':]+\.(log|sock)\b|<nvram>.*<\/nvram>| path=.\/run\/libvirt[^"']*./g,
+];
+/** What stands in their place if the hypervisor is to choose. */
+const chosen = /vncunused ?= ?1|port=.-1. autoport=.yes.|<nvram><\/nvram>|<nvram\/>/g;
+
+const withoutUnique = (text: string) =>
+  [...unique, chosen].reduce((rest, pattern) => rest.replace(pattern, ''), text).replaceAll('"', "'");
+
+test('there are thirty files', () => expect(domains).toHaveLength(30));
+
+describe.each(domains)('$style', (domain) => {
+  const { text, firstDisk } = domain;
+
+  test('what the options do not name stays as it was', () => {
+    const copy = run(text, optionsForCopy(domain)).text;
+
+    const wanted = text
+      .replace(firstDisk.path, firstDisk.path.replace('web', 'web2'))
+      .replace(/(?<=name *= *.|<name>)web(?=['"<])/, 'web2');
+    expect(withoutUnique(copy)).toBe(withoutUnique(wanted));
+  });
+
+  test('the copy shares nothing that only one domain can have', () => {
+    const copy = run(text, optionsForCopy(domain)).text;
+
+    const valuesIn = (file: string) =>
+      unique.flatMap((pattern) => file.toLowerCase().replaceAll('"', "'").match(pattern) ?? []);
+    expect(valuesIn(copy).filter((value) => valuesIn(text).includes(value))).toEqual([]);
+  });
+
+  test('lab names the first disk while it is that of the original', () => {
+    const disk = `the writable disk ${firstDisk.path}`;
+
+    expect(run(text, { name: 'web2' }).shared).toContain(disk);
+    expect(run(text, optionsForCopy(domain)).shared).not.toContain(disk);
+  });
+
+  test('with its own name, nothing changes', () => expect(run(text, { name: 'web' })).toEqual({ text, shared: [] }));
+});
+
+test.each([
+  ['logical volumes', ['the writable disk /dev/vg0/web-swap', 'the address 192.0.2.25']],
+  ['xen-tools, a disk that it only reads', ['the writable disk /dev/vg0/web-swap', 'the address 192.0.2.25']],
+  ['CD drives', []],
+  ['a device of the host', ['the device of the host 0000:03:00.0']],
+  ['a CD', []],
+  ['a shared disk', ['the writable disk /srv/shared.img']],
+  ['a filter', ['the address 192.0.2.25']],
+])('of the file with %s, lab names %j', (words, things) => {
+  const domain = domains.find(({ style }) => style.includes(words)) as Domain;
+
+  expect(run(domain.text, optionsForCopy(domain)).shared).toEqual(things);
+});
+
+test('lab says that it cannot renew what Python code sets', () => {
+  expect(run('name = "web"\nvif = cards()\n', { name: 'web2' }).shared).toEqual(['what Python code sets as vif']);
+});
+
+test('lab up renews the same things in the copy of a default domain file', () => {
+  const lab = readLab('{hypervisor: xen, guests: [molly]}', 'lab.yaml');
+
+  const text = driversFor(lab).hypervisor.editDomain(named('HVM'), hardwareOf(lab, firstGuest(lab)), {
+    file: 'Default',
+    annotate: false,
+  });
+
+  expect(text).toContain('vncdisplay = 8\nvncunused = 1\nserial = "file:/var/log/xen/molly-serial.log"');
+});
+
+describe('--disk', () => {
+  test.each([
+    ['HVM', 'file:/srv/web2.qcow2,xvda,w', '"/srv/web2.qcow2,qcow2,xvda,w", \'/srv/web-data'],
+    ['HVM', '/srv/new.img,xvdc', ', "/srv/new.img,raw,xvdc,w" ]'],
+    ['HVM', 'vdev=xvda,target=/srv/a,b', '"format=qcow2,vdev=xvda,access=rw,target=/srv/a,b"'],
+    ['HVM', '/srv/web2.qcow2,xvda,r', '"/srv/web2.qcow2,qcow2,xvda,r"'],
+    ['logical volumes', '/dev/vg0/web2-disk,xvda2,w', '"phy:/dev/vg0/web2-disk,xvda2,w",\n'],
+    ['logical volumes', '/srv/web2.img,xvda2', '"file:/srv/web2.img,xvda2,w"'],
+    ['logical volumes', 'drbd:r0,xvda2,w', '"drbd:r0,xvda2,w"'],
+    ['logical volumes', '/dev/s,raw,xvdb,rw,backendtype=qdisk', '"/dev/s,raw,xvdb,rw,backendtype=qdisk",\n'],
+    ['PVH', '/dev/vg0/web2,raw,xvda,rw', '[ "format=raw, vdev=xvda, access=rw, target=/dev/vg0/web2" ]'],
+    ['the prefix of xm', 'tap:aio:/guests/quorum.dsk,xvdb,w!', '"tap:aio:/guests/quorum.dsk,xvdb,w!" ]'],
+    ['its defaults', '/srv/web2.qcow2,vda,w', 'type="qcow2"'],
+    ['a shared disk', '/srv/other.img,vdb,w', '<shareable/>'],
+    ['virt-manager, a disk that it only reads', '/srv/other.img,vdb', '<readonly/>'],
+  ])('in the file with %s, %s gives %s', (words, disk, wanted) => {
+    expect(run(named(words), { disk: [disk] }).text).toContain(wanted);
+  });
+
+  test.each([
+    ['logical volumes', '/srv/web2.qcow2,xvda2,w', 'would be used as raw, but its name says qcow2'],
+    ['a raw file', '/srv/web2.qcow2,vda,w', 'would be used as raw, but its name says qcow2'],
+    ['logical volumes', 'phy:/dev/shared,xvdb,w!', 'found w!, which only xm takes'],
+    ['HVM', '/srv/a.vmdk,vmdk,xvda', 'found vmdk, which only xm takes'],
+    ['HVM', 'web2.qcow2,xvda', 'expected an absolute path'],
+    ['HVM', '/a,raw,xvda,backendtpye=phy', 'lab does not know `backendtpye`'],
+    ['a raw file', 'drbd:db2,vda,w', 'expected an absolute path for libvirt XML'],
+  ])('in the file with %s, %s is refused', (words, disk, message) => {
+    expect(() => run(named(words), { disk: [disk] })).toThrow(message);
+  });
+});
+
+describe('--vif', () => {
+  test.each([
+    ['logical volumes', ['mac=00:16:3e:10:00:02'], /\[ "ip=192.0.2.25 ,mac=00:16:3e:10:00:02,bridge=br0" \]/],
+    ['logical volumes', ['ip='], /\[ "mac=00:16:3E:10:00:01,bridge=br0" \]/],
+    ['HVM', ['mac=00:16:3e:aa:00:11'], /00:11,bridge=br0,vifname=web-lan", 'mac=00:16:3e:aa:00:02,bridge=br1/],
+    ['HVM', ['', 'bridge=br2'], /bridge=br0,vifname=web-lan', "mac=00:16:3e:aa:00:02,bridge=br2,/],
+    ['HVM', ['mac=new'], /"mac=00:16:3e:(?!aa:00:01)[\da-f:]{8},bridge=br0/],
+    ['two bridges', ['mac=new'], /52:54:00:(?!aa:00:01)[^]*"br0"[^]*52:54:00:aa:00:02[^]*"br1"/],
+    ['two bridges', ['model=e1000,vifname=lan2'], /<model type='e1000'\/><target dev='lan2'\/>/],
+  ])('in the file with %s, %j changes only these keys', (words, vif, wanted) => {
+    expect(run(named(words), { vif }).text).toMatch(wanted);
+  });
+
+  test.each([
+    ['HVM', 'mac=00:16:3e:aa:00:11,brigde=br0', 'found the key brigde, expected one of mac, bridge'],
+    ['two bridges', 'rate=10Mb/s', 'found rate, expected only mac, bridge'],
+  ])('in the file with %s, %s is refused', (words, vif, message) => {
+    expect(() => run(named(words), { vif: [vif] })).toThrow(message);
+  });
+});

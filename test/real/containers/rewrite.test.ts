@@ -1,0 +1,92 @@
+import { execa } from 'execa';
+import { beforeAll, expect, test } from 'vitest';
+import { type RewriteOptions, rewritten } from '../../../src/api/rewrite.ts';
+import { BadInput } from '../../../src/model/errors.ts';
+import { libvirtDomains, optionsForCopy, xenDomains } from '../../formats/thirty-domains.ts';
+import { install } from '../oci.ts';
+
+/* The parsers of xl and of libvirt read what `lab rewrite` writes. Neither needs a hypervisor. */
+
+beforeAll(() => install('libxen-dev', 'libvirt-clients', 'python3'));
+
+const edited = (text: string, options: RewriteOptions) => rewritten(Buffer.from(text), options, 'web').bytes.toString();
+
+/** The disks of each file as xl reads them, or null if xl refuses the file. */
+async function readByXl(...texts: readonly string[]) {
+  const { stdout } = await execa('python3', [`${import.meta.dirname}/parse-with-xl.py`], {
+    input: JSON.stringify(texts),
+  });
+  return JSON.parse(stdout) as readonly (readonly { readonly path: string; readonly device: string }[] | null)[];
+}
+
+test('xl refuses what only xm takes, so this test can fail', async () => {
+  expect(await readByXl('disk = [ "/a,xvda,w" ]', 'disk = [ "phy:/a,xvda,w!" ]', 'name = web()')).toEqual([
+    null,
+    null,
+    null,
+  ]);
+});
+
+test.each(xenDomains)('xl reads the same disks in the copy, but for one path: $style', async (domain) => {
+  const { text, firstDisk } = domain;
+  const options = optionsForCopy(domain);
+
+  const [before, after, annotated] = await readByXl(
+    text,
+    edited(text, options),
+    edited(text, { ...options, annotate: true }),
+  );
+
+  expect(before?.[0]).toMatchObject(firstDisk);
+  expect(after).toEqual(
+    before?.map((disk, n) => (n === 0 ? { ...disk, path: disk.path.replace('web', 'web2') } : disk)),
+  );
+  expect(annotated).toEqual(after);
+});
+
+const forms = [
+  '/dev/vg/new,DEVICE',
+  '/srv/new.img,DEVICE,w',
+  '/srv/new.img,DEVICE,ro',
+  'file:/srv/new.img,DEVICE,w',
+  'tap:aio:/srv/new.img,DEVICE,w',
+  'phy:/dev/vg/new,DEVICE,r',
+  '/srv/new.qcow2,qcow2,DEVICE,rw',
+  '/srv/new.img,,DEVICE',
+  '/srv/new.img,raw,DEVICE,rw,backendtype=qdisk,discard',
+  'format=vhd, vdev=DEVICE, target=/srv/new,er.vhd',
+  'vdev=DEVICE,target=/srv/new,er.img',
+  'drbd:new,DEVICE,w',
+  '/srv/new.iso,DEVICE:cdrom,r',
+  '/srv/new.iso,,DEVICE,cdrom',
+];
+
+test.each(xenDomains)('whichever form --disk has, xl finds the disk: $style', async ({ text, firstDisk }) => {
+  const cases = forms.flatMap((form) =>
+    [firstDisk.device, 'xvdz'].flatMap((device) => {
+      try {
+        return { device, text: edited(text, { disk: [form.replace('DEVICE', device)] }) };
+      } catch (error) {
+        if (error instanceof BadInput) return [];
+        throw error;
+      }
+    }),
+  );
+
+  const read = await readByXl(...cases.map((one) => one.text));
+
+  expect(cases.length).toBeGreaterThan(forms.length);
+  const isFound = (n: number) =>
+    read[n]?.some(({ device, path }) => device === cases[n]?.device && /(^|\/)new[\w.,]*$/.test(path));
+  expect(cases.filter((_, n) => !isFound(n)).map((one) => one.text.match(/.*new.*/g)?.join())).toEqual([]);
+});
+
+test.each(libvirtDomains)('libvirt defines the copy beside its original: $style', async (domain) => {
+  const copy = edited(domain.text, { ...optionsForCopy(domain), vif: ['mac=new'] });
+  const script = 'virsh -c test:///default "define /dev/fd/3; define /dev/fd/4; list --all --name" 3<<< "$1" 4<<< "$2"';
+
+  const { stdout, stderr } = await execa('bash', ['-c', script, 'bash', domain.text, copy]);
+
+  expect(stderr).toBe('');
+  expect(stdout).toMatch(/^web\nweb2$/m);
+});
