@@ -58,7 +58,8 @@ function failureOf(failed: readonly StepEvent[], options: string): RunFailed {
 
 function factsOf({ lab, sandbox, journal }: Context): DryRunFacts {
   return {
-    guests: lab.guests,
+    guests: [...lab.guests, ...lab.leaving.map((guest) => ({ ...guest, memoryMiB: 0 }))],
+    disks: lab.disks,
     directory: hostPaths(lab).state,
     sandbox: sandbox && { machine: sandbox.machine.name, directory: dirname(sandbox.state) },
     stoppedAt: journal.lastRun()?.ids ?? [],

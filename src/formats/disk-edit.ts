@@ -44,14 +44,19 @@ export function diskForXml(given: WrittenDisk, text: string, file: string): Disk
   const cdrom = given.isCdrom || old?.attributes.device === 'cdrom';
   if (!path.startsWith('/') && !(cdrom && path === ''))
     throw refused(`found "${prefix}${path}", expected an absolute path for libvirt XML`);
+  if (!/^(fd|hd|sd|vd|xvd)[a-z]+\d*$/.test(device))
+    throw refused(`found ${device}, expected a device such as vda or sda`);
+  // With the driver tap of Xen, `aio` means raw.
+  const format = formatOf(given, descend(old, 'driver')?.attributes.type?.replace('aio', 'raw'));
   return {
     path,
     device,
     cdrom,
-    format: formatOf(given, descend(old, 'driver')?.attributes.type),
+    format,
     readOnly:
       access === undefined && old ? descend(old, 'readonly') !== undefined : isReadOnly({ ...given, isCdrom: cdrom }),
-    shared: access?.endsWith('!') === true || descend(old, 'shareable') !== undefined,
+    // libvirt lets guests share only raw disks.
+    shared: access?.endsWith('!') === true || (format === 'raw' && descend(old, 'shareable') !== undefined),
   };
 }
 
@@ -66,15 +71,19 @@ export function withDisk(texts: readonly string[], given: WrittenDisk): readonly
   refuseForXl(given, disks, old);
   const model = old ?? disks.find(({ isCdrom }) => !isCdrom) ?? given;
   const wanted = merged(given, old);
-  // The form of xm has no place for the further parts of xl, and none for a comma in a path.
-  const fitsXm = furtherParts(wanted).length === 0 && !wanted.path.includes(',');
+  // The form of xm has no place for the further parts of xl, and none for a comma in a path. xl knows no `tap:qed:`.
+  const fitsXm = furtherParts(wanted).length === 0 && !wanted.path.includes(',') && wanted.format !== 'qed';
   const parts =
-    (model.prefix !== '' && fitsXm) || needsPrefix(given)
+    (isOfXm(model) && fitsXm) || needsPrefix(given)
       ? forXm(wanted, model)
-      : forXl(wanted, model.prefix === '' ? model : given);
+      : forXl(wanted, isOfXm(model) ? given : model);
   const text = parts.map(({ before, value }) => before + value).join(',');
   return old ? texts.with(at, text) : [...texts, text];
 }
+
+/** xm writes a prefix, unless a CD drive is empty: `,hdc:cdrom,r`. */
+const isOfXm = ({ prefix, parts }: WrittenDisk) =>
+  prefix !== '' || (parts[0]?.value === '' && parts[1]?.name === 'vdev');
 
 /** Whether the prefix of a disk names a script that finds it: `drbd:r0`. */
 const needsPrefix = ({ prefix }: WrittenDisk) => /drbd|nbd|iscsi/.test(prefix);
@@ -82,12 +91,13 @@ const needsPrefix = ({ prefix }: WrittenDisk) => /drbd|nbd|iscsi/.test(prefix);
 /** @throws BadInput for a disk that xl does not take, unless the disks of the file show that it is for xm */
 function refuseForXl(given: WrittenDisk, disks: readonly WrittenDisk[], old?: WrittenDisk): void {
   const { path, access = '', format } = given;
-  const parts = [...given.parts, ...(old?.parts ?? [])];
-  const isFoundOtherwise = needsPrefix(given) || parts.some(({ name }) => name === 'script' || name === 'backend');
+  // xm looks for `phy:vg/molly` in /dev. QEMU reads `rbd:pool/molly`.
+  const hasFinder = [...given.parts, ...(old?.parts ?? [])].some(({ name }) => name === 'script' || name === 'backend');
+  const isFoundOtherwise = needsPrefix(given) || hasFinder || given.prefix === 'phy:' || /^\w+:/.test(path);
   const isEmptyDrive = path === '' && (given.isCdrom || old?.isCdrom === true);
   if (!path.startsWith('/') && !isFoundOtherwise && !isEmptyDrive)
     throw refused(`found "${path}", expected an absolute path`);
-  if (disks.some((disk) => disk.prefix.startsWith('tap') || disk.access?.endsWith('!'))) return;
+  if (disks.some((disk) => disk.prefix === 'tap:aio:' || disk.access?.endsWith('!'))) return;
   if (access.endsWith('!'))
     throw refused(
       `found ${access}, which only xm takes, and this file may be for xl`,
@@ -103,7 +113,8 @@ function merged(given: WrittenDisk, old?: WrittenDisk): WrittenDisk {
   const all = [
     ...named(given),
     ...(given.isCdrom ? [] : named(old)),
-    ...(old ? furtherParts(old) : []),
+    // A script that has found the old disk cannot find a path.
+    ...(old ? furtherParts(old).filter(({ name }) => name !== 'script' || isPath(old) || !isPath(given)) : []),
     ...furtherParts(given),
   ];
   // Only QEMU reads other formats than raw.
@@ -113,6 +124,8 @@ function merged(given: WrittenDisk, old?: WrittenDisk): WrittenDisk {
   const access = given.access ?? (old ? old.access : isReadOnly(given) ? 'r' : 'w');
   return { ...given, parts, format, access };
 }
+
+const isPath = ({ path }: WrittenDisk) => path.startsWith('/');
 
 const vdevOf = ({ parts }: WrittenDisk) => parts.find(({ name }) => name === 'vdev')?.value.trim() ?? '';
 
@@ -140,6 +153,11 @@ function forXl(wanted: WrittenDisk, model: WrittenDisk): readonly Part[] {
   const isByPlace = (part?: Part) => part !== undefined && !part.before.endsWith('=');
   const hasPlaces = ['target', 'format'].every((name) => isByPlace(model.parts.find((part) => part.name === name)));
   const keepsPlaces = hasPlaces && !wanted.path.includes(',');
+  // After `vdev=`, xl would take `hdc:cdrom` for the name of the device.
+  if (!keepsPlaces || !isByPlace(model.parts.find(({ name }) => name === 'vdev'))) {
+    values.set('vdev', wanted.device);
+    if (vdevOf(wanted).endsWith(':cdrom')) values.set('devtype', 'cdrom');
+  }
   const blank = /^\s*/.exec(model.parts[1]?.before ?? '')?.[0] ?? '';
   const names = [...new Set([...model.parts.map(({ name }) => name), ...values.keys()])];
   const parts = names.flatMap((name): Part | [] => {

@@ -49,6 +49,11 @@ const renewed: Readonly<Record<string, Renewed>> = {
     xml(xml, names) {
       for (const mac of partsOfDevices(xml.root, ['interface'], 'mac'))
         xml.set(mac, { address: randomMac(prefixFor(xml.root)) });
+      // libvirt fills these in itself: the MAC for a filter, and the id of a port of Open vSwitch.
+      for (const filter of partsOfDevices(xml.root, ['interface'], 'filterref'))
+        for (const one of children(filter, 'parameter')) if (one.attributes.name === 'MAC') xml.remove(one);
+      for (const port of partsOfDevices(xml.root, ['interface'], 'virtualport'))
+        for (const parameters of children(port, 'parameters')) xml.set(parameters, { interfaceid: undefined });
       for (const target of partsOfDevices(xml.root, ['interface'], 'target').filter((one) => !isMadeByOthers(one))) {
         const dev = newCardName(target.attributes.dev ?? '', names);
         if (dev === '') xml.remove(target);
@@ -56,7 +61,7 @@ const renewed: Readonly<Record<string, Renewed>> = {
       }
     },
   },
-  'ports of displays': {
+  ports: {
     xen: (values, { name }) => ({
       ...withNumbers(newVncDisplay(Object.fromEntries(values))),
       ...eachString(values, 'vfb', (vfb) => withPairs(vfb, newVncDisplay(pairsIn(vfb)))),
@@ -64,6 +69,7 @@ const renewed: Readonly<Record<string, Renewed>> = {
       ...Object.fromEntries(['spiceport', 'spicetls_port'].map((key) => [key, movedPort(values.get(key), name)])),
     }),
     xml(xml) {
+      for (const cid of partsOfDevices(xml.root, ['vsock'], 'cid')) xml.set(cid, { auto: 'yes', address: undefined });
       // The port -1 means any free one.
       for (const graphics of devicesIn(xml.root, ['graphics'])) {
         const { autoport, port, tlsPort, websocket } = graphics.attributes;
@@ -85,6 +91,11 @@ const renewed: Readonly<Record<string, Renewed>> = {
     }),
     xml(xml, names) {
       for (const device of devicesIn(xml.root, characterDevices)) renewSource(xml, device, names);
+      const displays = [...devicesIn(xml.root, ['graphics']), ...partsOfDevices(xml.root, ['graphics'], 'listen')];
+      for (const display of displays) {
+        const { socket } = display.attributes;
+        xml.set(display, { socket: socket && newPath(socket, names) });
+      }
       for (const log of partsOfDevices(xml.root, characterDevices, 'log'))
         xml.set(log, { file: newPath(log.attributes.file ?? '', names) });
     },
@@ -106,6 +117,18 @@ const renewed: Readonly<Record<string, Renewed>> = {
 };
 
 const kept: readonly Kept[] = [
+  // lab renews the uuid and the MACs. But the user may name those of the original.
+  {
+    what: 'the uuid',
+    xen: (values) => [...stringsIn(values, 'uuid'), ...stringsIn(values, 'vtpm').map((tpm) => pairsIn(tpm).uuid)],
+    xml: (domain) => [descend(domain, 'uuid')?.text],
+  },
+  {
+    what: 'the MAC',
+    xen: (values) => stringsIn(values, 'vif').map((vif) => pairsIn(vif).mac?.toLowerCase()),
+    xml: (domain) =>
+      partsOfDevices(domain, ['interface'], 'mac').map(({ attributes }) => attributes.address?.toLowerCase()),
+  },
   {
     what: 'the writable disk',
     xen: (values) =>
@@ -135,13 +158,15 @@ const kept: readonly Kept[] = [
   },
   {
     what: 'the device of the host',
-    xen: (values) => ['pci', 'usbdev'].flatMap((key) => stringsIn(values, key)),
+    xen: (values) => [
+      ...['pci', 'usbdev'].flatMap((key) => stringsIn(values, key)),
+      ...['usbdevice', 'serial']
+        .flatMap((key) => stringsIn(values, key))
+        .filter((one) => /^(host:|pipe:|\/dev\/)/.test(one)),
+    ],
     xml: (domain) => [
-      ...partsOfDevices(domain, ['hostdev'], 'source').map((source) =>
-        children(source)
-          .flatMap(({ attributes }) => Object.values(attributes))
-          .join(':'),
-      ),
+      ...devicesIn(domain, ['hostdev', 'interface', ...characterDevices]).map(thingOfHost),
+      ...partsOfDevices(domain, ['tpm'], 'backend').map((backend) => descend(backend, 'device')?.attributes.path),
       ...partsOfDevices(domain, ['interface'], 'target')
         .filter(isMadeByOthers)
         .map(({ attributes }) => attributes.dev),
@@ -267,6 +292,17 @@ const devicesIn = (domain: Element, kinds: readonly string[]) =>
 
 const partsOfDevices = (domain: Element, kinds: readonly string[], part: string) =>
   devicesIn(domain, kinds).flatMap((device) => children(device, part));
+
+/** The device, pipe or socket of the host that a device of the domain takes for itself. */
+function thingOfHost(device: Element): string | undefined {
+  const source = descend(device, 'source');
+  const { type = '' } = device.attributes;
+  if (['vhostuser', 'dev', 'pipe'].includes(type)) return source?.attributes.path;
+  if (device.name !== 'hostdev' && type !== 'hostdev') return undefined;
+  return children(source)
+    .flatMap(({ attributes }) => Object.values(attributes))
+    .join(':');
+}
 
 /** Whether somebody else than libvirt makes the card with the name in this `<target>`. */
 const isMadeByOthers = ({ attributes }: Element) => attributes.managed === 'no';

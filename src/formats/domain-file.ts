@@ -189,15 +189,24 @@ function editedList(source: string, value: Value, file: string, lineBreak: strin
   if (typeof old !== 'object' || typeof value !== 'object' || old.length === 0 || value.length < old.length)
     return undefined;
   let count = 0;
-  return source.replace(STRINGS_AND_COMMENTS, (part, at: number) => {
+  let last = { start: 0, end: 0 };
+  const edited = source.replace(STRINGS_AND_COMMENTS, (part, start: number) => {
     if (part.startsWith('#')) return part;
     const n = count++;
-    const item = value[n] === old[n] ? part : sourceOf(value[n] ?? '', file);
-    if (count < old.length) return item;
-    const indent = source.slice(source.lastIndexOf('\n', at) + 1, at);
-    const gap = indent.trim() === '' ? lineBreak + indent : ' ';
-    return [item, ...value.slice(count).map((added) => sourceOf(added, file))].join(`,${gap}`);
+    last = { start, end: start + part.length };
+    return value[n] === old[n] ? part : sourceOf(value[n] ?? '', file);
   });
+  const added = value.slice(old.length).map((item) => sourceOf(item, file));
+  if (added.length === 0) return edited;
+  const rest = source.slice(last.end);
+  const head = edited.slice(0, -rest.length);
+  const indent = source.slice(source.lastIndexOf('\n', last.start) + 1, last.start);
+  const gap = indent.trim() === '' ? lineBreak + indent : ' ';
+  // A comment after the last item stays with it.
+  const [, comma, comment] = /^(?:[ \t]*(,))?([ \t]*#[^\r\n]*)/.exec(rest) ?? [];
+  if (comment === undefined) return [head, ...added].join(`,${gap}`) + rest;
+  const below = gap === ' ' ? `${lineBreak}  ` : gap;
+  return `${head},${comment}${below}${added.join(`,${below}`)}${comma ?? ''}${rest.slice(rest.indexOf(comment) + comment.length)}`;
 }
 
 /** The lines between two offsets, with the rest of the last one. */

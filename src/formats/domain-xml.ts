@@ -93,7 +93,7 @@ function setDisks(
     const kind = disk.cdrom ? 'cdrom' : 'disk';
     const present = children(devices, 'disk');
     const found = present.find((one) => deviceOf(one) === disk.device);
-    if (found && kindOf(found) !== kind)
+    if (found && kindOf(found).replace('lun', 'disk') !== kind)
       throw badInput(file, `disk ${disk.device}: the domain has a ${kindOf(found)} with this device`);
     setDisk(xml, found ?? addDisk(xml, devices, kind, disk, present.at(-1)), disk);
   }
@@ -104,7 +104,10 @@ const BUSES: Readonly<Record<string, string>> = { hd: 'ide', sd: 'scsi', vd: 'vi
 
 /** Adds a disk with the driver qemu, because qemu lets guests share a file. */
 function addDisk(xml: XmlEditor, devices: Element, kind: string, { device, shared }: DiskSpec, below?: Element) {
-  const bus = BUSES[device.slice(0, 2)];
+  const letters = device.slice(0, 2);
+  // `sda` may be on SATA, SCSI or USB.
+  const similar = children(devices, 'disk').find((other) => letters === 'sd' && deviceOf(other)?.startsWith(letters));
+  const bus = descend(similar, 'target')?.attributes.bus ?? BUSES[letters];
   const disk = xml.add(devices, new XmlElement('disk', { type: 'file', device: kind }), below);
   // The host must not cache a disk that guests share. Xen's disks have no `bus` here, and get no cache mode.
   xml.put(disk, 'driver', { name: 'qemu', type: 'raw', cache: shared && bus ? 'none' : undefined });
@@ -124,11 +127,15 @@ function setDisk(xml: XmlEditor, disk: Element, { path, format = 'raw', readOnly
   if (serial !== undefined && !keepsSerial) xml.put(disk, 'serial', {}, serial);
   // The XML of a running domain also lists the backing files of its image. They do not belong to the new image.
   if (source?.attributes[key] !== path) for (const backing of children(disk, 'backingStore')) xml.remove(backing);
+  // A file needs no login to a server.
+  for (const auth of children(disk, 'auth')) xml.remove(auth);
   if (path !== '') setSource(xml, disk, type, { [key]: path });
   else if (source) xml.remove(source);
-  if ((descend(disk, 'driver')?.attributes.type ?? 'raw') !== format) xml.put(disk, 'driver', { type: format });
-  // The drivers phy and file of Xen read only raw disks.
-  if (format !== 'raw' && ['phy', 'file'].includes(descend(disk, 'driver')?.attributes.name ?? ''))
+  if ((descend(disk, 'driver')?.attributes.type?.replace('aio', 'raw') ?? 'raw') !== format)
+    xml.put(disk, 'driver', { type: format });
+  // The drivers phy and file of Xen read only raw disks, and phy only block devices.
+  const driver = descend(disk, 'driver')?.attributes.name;
+  if ((driver === 'phy' && type === 'file') || (format !== 'raw' && (driver === 'phy' || driver === 'file')))
     xml.put(disk, 'driver', { name: 'qemu' });
   for (const [name, isWanted] of Object.entries({ readonly: readOnly, shareable: shared })) {
     const flag = descend(disk, name);
@@ -154,7 +161,7 @@ function setSource(xml: XmlEditor, device: Element, type: string, attributes: Re
 /**
  * Elements of an <interface> that a copy must not have, because each interface needs its own. libvirt adds new ones.
  */
-const UNIQUE = ['mac', 'alias', 'target', 'address', 'boot'];
+const UNIQUE = ['mac', 'alias', 'target', 'address', 'boot', 'ip', 'acpi'];
 
 function setInterfaces(xml: XmlEditor, devices: Element, vifs: readonly Vif[], surplus = Infinity): void {
   const end = vifs.length + Math.max(0, surplus);
@@ -181,6 +188,7 @@ function addInterface(xml: XmlEditor, devices: Element, last: Element | undefine
   if (last) {
     const card = xml.add(devices, copyOf(last), last);
     for (const part of children(card).filter(({ name }) => UNIQUE.includes(name))) xml.remove(part);
+    for (const port of children(card, 'virtualport')) port.children = [];
     return card;
   }
   const card = xml.add(devices, new XmlElement('interface', { type: 'network' }));

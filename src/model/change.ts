@@ -87,8 +87,13 @@ export interface CommandChange extends Told, Placeable, Effect {
   readonly argv: Argv;
   /** The input for stdin. It must not be a secret, because the plan shows it. */
   readonly input?: string;
-  /** The text that `input` replaces, such as the XML of a domain. The dry run shows only the difference. */
+  /**
+   * The text that `input` replaces, such as the XML of a domain. The dry run shows only the difference.
+   * Empty if the command replaces a secret.
+   */
   readonly before?: string;
+  /** The condition under which lab will run a command that it only foresees: `the disk is empty`. */
+  readonly onlyIf?: string;
   /** An input that the plan does not show, instead of `input`. `why` must tell what it contains. */
   readonly stream?: LargeContent['stream'];
   /** The purpose of the command. Set if the command itself does not show it. */

@@ -54,6 +54,8 @@ export interface DryRunFacts {
     readonly memoryMiB: number;
     readonly disk: string;
   }[];
+  /** The shared disks, with their paths on the host and their devices in the guests. */
+  readonly disks: readonly { readonly path: string; readonly device: string }[];
   /** lab's own directory on each host. */
   readonly directory: string;
   /** The machine of a sandbox, and its directory there. */

@@ -10,12 +10,13 @@ const showMode = (mode: number) => mode.toString(8).padStart(4, '0');
 /** Undefined if the bytes are not text. */
 const textOf = (bytes: Uint8Array) => (isUtf8(bytes) && !bytes.includes(0) ? Buffer.from(bytes).toString() : undefined);
 
-/** Hides the values of passwords in XML for Pacemaker, and in cluster.conf. */
+/** Hides the values of passwords in XML for Pacemaker, in cluster.conf and in lab.yaml. */
 function withoutPasswords(text: string): string {
   const secret = /<nvpair\b[^>]*\bname="[^"]*(passw|secret|token)[^"]*"[^>]*>/gi;
   return text
     .replace(secret, (pair) => pair.replace(/\bvalue="[^"]*"/, 'value="(secret)"'))
-    .replace(/(<(?:fence)?device\b[^>]*\bpassw(?:or)?d=)("[^"]*"|'[^']*')/g, '$1"(secret)"');
+    .replace(/(<(?:fence)?device\b[^>]*\bpassw(?:or)?d=)("[^"]*"|'[^']*')/g, '$1"(secret)"')
+    .replace(/((?:[{,] *|^[-+ ] +)passw(?:or)?d: +)("[^"]*"|'[^']*'|[^,}\n]+)/gm, '$1(secret)');
 }
 
 /**

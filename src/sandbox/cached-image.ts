@@ -82,8 +82,11 @@ const whenDiskIsFull = ({ stderr }: Ran) =>
     ? 'make room: lab prune; or name a directory on a larger disk in lab.yaml: directory: /scratch/NAME'
     : undefined;
 
+/** The copy takes no room, because its files are hard links. */
 const taken = ({ machine, cached, own }: Copies) =>
-  asRootOf(machine, [command(sh(takeImage, cached, own), { why: `take ${cached}, or remove it if it is damaged` })]);
+  asRootOf(machine, [
+    command(sh(takeImage, cached, own), { why: `take ${cached}, or remove it if it is damaged`, room: { atFirst: 0 } }),
+  ]);
 
 /** @param filled the changes that put the files of the image into OWN.new/root */
 function made({ machine, own, cached, unfinished }: Copies, filled: readonly Change[]): readonly Change[] {

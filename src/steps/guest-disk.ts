@@ -83,12 +83,11 @@ async function refuseLinks({ guest, host, files }: GuestPlace, disk: GuestDisk, 
  * @throws Refused (from `missing`) if a guest has replaced a directory by a link
  */
 export function filesOnGuestDisk(placed: Placed, { guest, disk, staging, files, isOff }: FilesForGuest): Step {
-  return step(placed, async (readers) => {
-    const { host } = readers;
-    const [off, unfinished] = await Promise.all([isOff(readers), host.stat(staging)]);
-    if (!off) return [];
-    const place = { guest, root: staging, host, original: disk.original(host), files: disk.files(host) };
-    const [changes, requests] = await Promise.all([
+  /** @param original the image of the guest, by which lab tells whether somebody has edited a file */
+  async function changesOn(host: Reader, original?: FileReader): Promise<readonly Change[]> {
+    const place = { guest, root: staging, host, original, files: disk.files(host) };
+    const [unfinished, changes, requests] = await Promise.all([
+      host.stat(staging),
       flatMapAsync(files, (file) => missingIn(place, file)),
       flatMapAsync(files, (file) => unwantedIn(place, file)),
     ]);
@@ -107,5 +106,10 @@ export function filesOnGuestDisk(placed: Placed, { guest, disk, staging, files, 
       ...copy,
       ...foreseen,
     ];
-  });
+  }
+  // Before lab has adopted a disk, no file on it counts as edited. The adoption keeps copies of them.
+  const foresee = ({ host }: Readers) => changesOn(host);
+  return step({ ...placed, foresee }, async (readers) =>
+    (await isOff(readers)) ? changesOn(readers.host, disk.original(readers.host)) : [],
+  );
 }

@@ -77,9 +77,11 @@ export async function missingInGuest(place: GuestPlace, files: readonly GuestFil
 }
 
 /** Copies a file of the host. On its way to a running guest, the file passes through lab's memory. */
-function copyOf({ host, root }: GuestPlace, { from, path, mode }: CopiedFile): Change {
+function copyOf({ host, root }: GuestPlace, { from, path, mode }: CopiedFile, before?: ''): Change {
   if (root !== '')
-    return command(['install', '-D', '-o', 'root', '-g', 'root', '-m', `0${mode.toString(8)}`, from, root + path]);
+    return command(['install', '-D', '-o', 'root', '-g', 'root', '-m', `0${mode.toString(8)}`, from, root + path], {
+      before,
+    });
   return {
     is: 'act',
     says: `copy ${from} of ${host.name} to ${path}`,
@@ -103,7 +105,7 @@ export async function missingIn(place: GuestPlace, wanted: GuestFile): Promise<r
     // Compare digests, because a secret must not leave its host.
     const reads = [files.stat(wanted.path), files.digest(wanted.path), host.digest(wanted.from)] as const;
     const [stat, found, source] = await Promise.all(reads);
-    return stat?.mode === wanted.mode && found === source ? [] : [copyOf(place, wanted)];
+    return stat?.mode === wanted.mode && found === source ? [] : [copyOf(place, wanted, stat && '')];
   }
   const [stat, before, ownBytes] = await Promise.all([
     files.stat(wanted.path),
@@ -112,7 +114,7 @@ export async function missingIn(place: GuestPlace, wanted: GuestFile): Promise<r
   ]);
   // If the file is missing in the guest, or on the host (where an earlier step makes it), there is nothing to compare.
   if (ownBytes === undefined || (before === undefined && 'from' in wanted))
-    return 'from' in wanted ? [copyOf(place, wanted)] : [];
+    return 'from' in wanted ? [copyOf(place, wanted, stat && '')] : [];
   if ('text' in wanted && wanted.keep && before) {
     const found = withoutAdded(before);
     const text = wanted.keep(found);

@@ -32,10 +32,12 @@ export function systemOnDevice(
       const hint = `if nobody needs it: ${clear(device).join(' ')}`;
       throw new Refused(`${device} is not empty, and lab did not write what is there`, hint);
     }
-    const makes = `a system on ${device}`;
     return [
-      command(['qemu-img', 'convert', '-n', '-f', 'raw', '-O', 'raw', from, device], { timeoutMs: 1_800_000, makes }),
-      command(['tune2fs', '-U', uuid, device], { makes }),
+      command(['qemu-img', 'convert', '-n', '-f', 'raw', '-O', 'raw', from, device], {
+        timeoutMs: 1_800_000,
+        makes: device,
+      }),
+      command(['tune2fs', '-U', uuid, device], { makes: device }),
     ];
   });
 }

@@ -20,7 +20,7 @@ const screenOf = (plan: DryRun, colours = false) => dryRunScreen(plan, painter(c
 function planOf(steps: readonly StepEvent[], guests: DryRun['guests'] = []): DryRun {
   const chapters = [...new Set(steps.map(({ chapter }) => chapter))].map((id) => ({ id, title: 'Title', nodes: [] }));
   const outline = { event: 'outline', lab: 'lolcats', where: 'dom0', dryRun: true, chapters } as const;
-  return { outline, steps, guests, directory: own, stoppedAt: [] };
+  return { outline, steps, guests, disks: [], directory: own, stoppedAt: [] };
 }
 
 function withOnly(...changes: readonly Change[]): DryRun {
@@ -35,14 +35,14 @@ async function firstPlan(hypervisor: string, names: readonly string[], more: str
     'lab.yaml',
   );
   const directory = scratch();
-  await seedSimulated(directory, { kvm: hypervisor === 'kvm' });
+  await seedSimulated(directory, hypervisor === 'kvm' ? { kvm: true } : {});
   const hosts = new SimulatedHosts({ directory, guests: lab.guests, login: { key: '', knownHosts: '' }, bootTime: 40 });
   return planOf((await course(hosts, recipes(lab), { dry: true })).steps, lab.guests);
 }
 
 const marker = 'zebra';
 const neverFolded: readonly Change[] = [
-  file(`${own}/${marker}`, 0o644, 'new\n', Buffer.from('old\n')),
+  file(`${own}/domains/${marker}`, 0o644, 'new\n', Buffer.from('old\n')),
   file('/etc/hosts', 0o644, `${marker}\n`, Buffer.from('old\n')),
   command(['rm', '-rf', `${own}/x`], { destroys: marker }),
   command(['sh', '-c', `${'true; '.repeat(60)}install ${marker}`], { installs: [marker] }),
@@ -108,6 +108,12 @@ const untouched = 'Nothing that exists is changed, stopped or removed.';
 
 test.each<[string, Change, RegExp]>([
   ['an edit', file('/etc/hosts', 0o644, 'new\n', Buffer.from('old\n')), /-old\n +\+new[^]*changed +\/etc\/hosts/],
+  ['a system on a logical volume', command(['tune2fs', '/dev/vg/a'], { makes: '/dev/vg/a' }), /changed +\/dev\/vg\/a/],
+  [
+    'a new definition',
+    command(['virsh', 'define'], { input: 'b\n', before: 'a\n', makes: 'molly' }),
+    /\$ virsh define[^]*changed +molly/,
+  ],
   ['a new mode', $`chmod 0600 /etc/key`, /changed +\/etc\/key/],
   ['a removal', $`rm -f /etc/note`, /removed +\/etc\/note/],
   ['a loss', command(['xl', 'destroy', 'a'], { destroys: 'what runs in a' }), /lost +what runs in a/],
@@ -128,6 +134,10 @@ test('the sum names each package, and promises none only without any', () => {
   expect(screen).toMatch(/packages +zstd/);
   expect(screen).not.toContain('No package');
   expect(screenOf(withOnly(file('/etc/new', 0o644, '')))).toContain(`No package is installed. ${untouched}`);
+});
+
+test('a command that lab cannot judge may lose something', () => {
+  expect(screenOf(withOnly($`wipefs -a /dev/sdb`))).not.toContain('Nothing is lost');
 });
 
 test('a service that stops and starts again is restarted', () => {

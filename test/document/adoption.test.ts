@@ -222,7 +222,8 @@ test('lab gives its fence device a method of its own, asks for it, and shows the
   );
   const losses = await adopt(world);
 
-  expect(preview.stdout).toMatch(/~ \/etc\/cluster\/cluster.conf\n[^]*dom0-ssh[^]*\+ *<method name="2">/);
+  expect(preview.stdout).toMatch(/~ \/etc\/cluster\/cluster.conf\n[^]*^ +\+.*dom0-ssh.*<method name="2">/m);
+  expect(preview.stdout).toMatch(/~ \/etc\/hosts\n[^]*-192.168.77.52 frederick/);
   expect(preview.stdout).not.toContain('horse');
   expect(losses).toContain(`molly:${conf}`);
   expect(textIn(world, 'molly', conf)).toMatch(
@@ -241,4 +242,20 @@ test('one message names all that is in the way, and its hint leads to --adopt al
   expect(stderr).toMatch(/\/etc\/cluster\/fence_xvm.key\n[^]*\/guests\/shared.dsk\n[^]*\/etc\/xen\/frederick\n/);
   expect(stderr).toContain(`lab up --adopt all --dry-run ${on.join(' ')}\n`);
   expect(await labCommand(['up', '--adopt', 'all', '--dry-run', ...on], { cwd: scratch() })).toMatchObject({ code: 0 });
+});
+
+test('the dry run says that lab would end a fence_xvmd with the key of somebody else', async () => {
+  const world = await typedUpTo('the cluster of one');
+  type(
+    world,
+    'dom0',
+    'dd if=/dev/urandom of=/etc/cluster/mine.key bs=4k count=1',
+    'fence_xvmd -LX -k /etc/cluster/mine.key',
+  );
+
+  const { steps } = await course(world.hosts, recipes({ ...lab, dom0Cluster: 'none' }), { dry: true });
+
+  expect(steps.flatMap(({ changes }) => lossesOf(changes))).toEqual([
+    expect.stringContaining('-k /etc/cluster/mine.key'),
+  ]);
 });

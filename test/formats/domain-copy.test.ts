@@ -75,6 +75,30 @@ test.each([
   expect(run(domain.text, optionsForCopy(domain)).shared).toEqual(things);
 });
 
+test.each([
+  ['<vsock><cid auto="no" address="5"/></vsock>', "<cid auto='yes'/>"],
+  ['<graphics type="vnc" socket="/run/web.vnc"/>', '/run/web2.vnc'],
+  ['<interface><virtualport><parameters interfaceid="1"/></virtualport></interface>', '<parameters/>'],
+  ['<interface><filterref><parameter name="MAC" value="1"/></filterref></interface>', '<filterref></filterref>'],
+  ['<interface type="hostdev"><source><address bus="3" slot="1"/></source></interface>', 'of the host 3:1'],
+  ['<tpm><backend type="passthrough"><device path="/dev/tpm0"/></backend></tpm>', 'of the host /dev/tpm0'],
+  ['<serial type="tcp"><source mode="bind" service="4555"/></serial>', 'the TCP port 4555'],
+])('lab renews or names %s', (device, wanted) => {
+  const { text, shared } = run(`<domain><name>web</name><devices>${device}</devices></domain>`, { name: 'web2' });
+
+  expect([text, ...shared].join()).toContain(wanted);
+});
+
+test('lab names the MAC of the original if the user gives it to the copy', () => {
+  const { shared } = run(named('HVM'), { name: 'web2', vif: ['mac=00:16:3E:AA:00:01'] });
+
+  expect(shared).toContain('the MAC 00:16:3e:aa:00:01');
+});
+
+test('an empty CD drive of xm gets its disk in the form of xm', () => {
+  expect(run('disk = [ ",hdc:cdrom,r" ]', { disk: ['/b.iso,hdc'] }).text).toBe('disk = [ "file:/b.iso,hdc:cdrom,r" ]');
+});
+
 test('lab says that it cannot renew what Python code sets', () => {
   expect(run('name = "web"\nvif = cards()\n', { name: 'web2' }).shared).toEqual(['what Python code sets as vif']);
 });
@@ -101,7 +125,13 @@ describe('--disk', () => {
     ['logical volumes', 'drbd:r0,xvda2,w', '"drbd:r0,xvda2,w"'],
     ['logical volumes', '/dev/s,raw,xvdb,rw,backendtype=qdisk', '"/dev/s,raw,xvdb,rw,backendtype=qdisk",\n'],
     ['PVH', '/dev/vg0/web2,raw,xvda,rw', '[ "format=raw, vdev=xvda, access=rw, target=/dev/vg0/web2" ]'],
-    ['the prefix of xm', 'tap:aio:/guests/quorum.dsk,xvdb,w!', '"tap:aio:/guests/quorum.dsk,xvdb,w!" ]'],
+    ['PVH', '/srv/b.iso,xvdc:cdrom,r', 'vdev=xvdc, access=r, devtype=cdrom, target=/srv/b.iso'],
+    [
+      'comments in lists',
+      '/srv/new.img,xvdd',
+      'xvdc\',  # goes with the next upgrade\n    "/srv/new.img,,xvdd,access=w",\n]',
+    ],
+    ['logical volumes', '/srv/c.qed,qed,xvde', '"/srv/c.qed,qed,xvde,access=w"'],
     ['its defaults', '/srv/web2.qcow2,vda,w', 'type="qcow2"'],
     ['a shared disk', '/srv/other.img,vdb,w', '<shareable/>'],
     ['virt-manager, a disk that it only reads', '/srv/other.img,vdb', '<readonly/>'],
@@ -114,6 +144,8 @@ describe('--disk', () => {
     ['a raw file', '/srv/web2.qcow2,vda,w', 'would be used as raw, but its name says qcow2'],
     ['logical volumes', 'phy:/dev/shared,xvdb,w!', 'found w!, which only xm takes'],
     ['HVM', '/srv/a.vmdk,vmdk,xvda', 'found vmdk, which only xm takes'],
+    ['the prefix of xm', 'tap:aio:/guests/quorum.dsk,xvdb,w!', 'found w!, which only xm takes'],
+    ['a raw file', '/srv/a.img,foo', 'expected a device such as vda'],
     ['HVM', 'web2.qcow2,xvda', 'expected an absolute path'],
     ['HVM', '/a,raw,xvda,backendtpye=phy', 'lab does not know `backendtpye`'],
     ['a raw file', 'drbd:db2,vda,w', 'expected an absolute path for libvirt XML'],

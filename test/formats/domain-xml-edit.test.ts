@@ -123,7 +123,7 @@ test('a running domain of virt-manager becomes a guest; everything else stays', 
         <interface type='bridge'>
           <mac address='52:54:00:00:cf:fe'/>
           <source bridge='br0'/>
-            <model type='virtio'/>
+          <model type='virtio'/>
           <alias name='net0'/>
           <address type='pci' domain='0x0000' bus='0x01' slot='0x00' function='0x0'/>
         </interface>

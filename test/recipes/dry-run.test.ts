@@ -83,7 +83,7 @@ test('the dry run of the cookbook’s lab shows the changes inside disks and gue
     ]),
   );
   expect(planned('10.fstab-molly').map(sayChange)).toContain(
-    'add this line to /etc/fstab: /dev/xvdc /shared gfs2 defaults,noatime,nodiratime 0 0',
+    'have this line in /etc/fstab: /dev/xvdc /shared gfs2 defaults,noatime,nodiratime 0 0',
   );
 });
 

@@ -14,13 +14,16 @@ export interface DryRun extends DryRunFacts {
 export type ShownAs = BasicChange & { readonly on: HostName };
 
 /** The changes of a step that people read, and the number of those that only serve lab. */
-export interface Sorted {
+export interface SortedStep {
+  readonly step: StepEvent;
   readonly shown: readonly ShownAs[];
   readonly folded: number;
 }
 
+export const isGuest = (host: HostName, { guests }: DryRun): boolean => guests.some(({ name }) => name === host);
+
 /** The paths that a command for files changes. None for any other command, because lab cannot tell. */
-export function pathsChangedBy([program, ...args]: readonly string[]): readonly string[] {
+function pathsChangedBy([program, ...args]: readonly string[]): readonly string[] {
   const paths = args.filter((word) => word.startsWith('/'));
   if (program === 'dd') return args.flatMap((word) => /^of=(.+)/.exec(word)?.[1] ?? []);
   if (program === 'cp' || program === 'ln' || (program === 'install' && !args.includes('-d'))) return paths.slice(-1);
@@ -72,7 +75,7 @@ function written(file: NewFile): readonly BasicChange[] {
 }
 
 /** Sorts the changes of a step by their paths. Waits are left out, because they change nothing. */
-export function sorted(step: StepEvent, plan: DryRun): Sorted {
+export function sortedStep(step: StepEvent, plan: DryRun): SortedStep {
   const changes = step.changes.filter((change) => change.is !== 'wait');
   const known = changes.flatMap((change, n): BasicChange | readonly BasicChange[] => {
     if (!change.partOf) return change;
@@ -84,21 +87,28 @@ export function sorted(step: StepEvent, plan: DryRun): Sorted {
   const disk = plan.guests
     .map(({ name }) => ({ name, root: `${plan.directory}/disks/${name}` }))
     .find(({ root }) => known.flatMap(pathsOf).some((path) => isBelow(path, root)));
-  const shown = known.flatMap((change): ShownAs | [] => {
+  const outside = known.flatMap((change): ShownAs | [] => {
     const paths = pathsOf(change);
     const on = disk?.name ?? ('on' in change ? change.on : undefined) ?? step.host;
     if (disk && paths.some((path) => path.startsWith(`${disk.root}/`))) return { ...inGuest(change, disk.root), on };
     const isOwn = paths.length > 0 && paths.every((path) => isLabsOwn(path, plan));
     const isCopy = change.is === 'file' && change.from !== undefined;
-    return isOwn && !isCopy && !isNeverFolded(change) ? [] : { ...change, on };
+    // lab rewrites its notes, such as its copy of lab.yaml, after each edit of the lab.
+    const isNote =
+      change.is === 'file' && posix.dirname(change.path) === plan.directory && !change.destroys && !change.byHand;
+    return isNote || (isOwn && !isCopy && !isNeverFolded(change)) ? [] : { ...change, on };
   });
-  return { shown, folded: changes.length - shown.length };
+  // lab builds a sandbox in its own directory, mostly with scripts. The titles of these steps stand for the rest.
+  const isTelling = (change: ShownAs) => isNeverFolded(change) || ('makes' in change && change.makes !== undefined);
+  const shown = step.chapter === 'sandbox' ? outside.filter(isTelling) : outside;
+  return { step, shown, folded: changes.length - shown.length };
 }
 
 /** A change to a file below `root`, with the path that the file has in the guest. A copy shows no content. */
 function inGuest(change: BasicChange, root: string): BasicChange {
   const path = pathsOf(change).join().slice(root.length);
-  return change.is === 'file'
-    ? { ...change, path }
-    : { is: 'file', path, mode: 0, after: new Uint8Array(), secret: true };
+  if (change.is === 'file') return { ...change, path };
+  const nothing = new Uint8Array();
+  const before = change.is === 'command' && change.before !== undefined ? nothing : undefined;
+  return { is: 'file', path, mode: 0, before, after: nothing, secret: true };
 }

@@ -36,7 +36,10 @@ export function withoutRepeats(steps: readonly StepRows[], { guests }: DryRun): 
   const groups = new Map<string, StepRows[]>();
   for (const one of steps) {
     const key = guestOf(one) === undefined ? one.step.id : keyOf(one);
-    groups.set(key, [...(groups.get(key) ?? []), one]);
+    const group = [...(groups.get(key) ?? []), one];
+    // A group stands where its last step does, because it is only done then.
+    groups.delete(key);
+    groups.set(key, group);
   }
 
   return [...groups.values()].flatMap(([first, ...others]) => {

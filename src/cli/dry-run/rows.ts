@@ -27,6 +27,8 @@ export function flowed(prefix: string, text: string, width = room): readonly str
   return lines.map((line, n) => (n === 0 ? prefix : ' '.repeat(prefix.length)) + line);
 }
 
+export const paragraph = (text: string): readonly string[] => flowed('', text, screenWidth);
+
 /** As `flowed`, but a text of more than two lines is cut after the first one. */
 function cutIfLong(prefix: string, text: string): readonly string[] {
   const lines = flowed(prefix, text);
@@ -61,7 +63,7 @@ function linesOf(change: ShownAs): readonly string[] {
   if (change.is !== 'command') return write('* ', change.says);
   const { argv, why, input, before } = change;
   const text = commandText(change);
-  const isReadable = !argv.includes('-c') && !text.includes('\n') && text.length <= room - 2;
+  const isReadable = !text.includes('sh -c ') && !text.includes('\n') && text.length <= room - 2;
   const isScript = argv.some((word) => word.includes('\n'));
   const line = why !== undefined && !isReadable ? write('* ', why) : write('$ ', isScript ? sayCommand(argv) : text);
   return before === undefined ? line : [...line, ...diffLinesOf(file('', 0, input ?? '', Buffer.from(before)))];
@@ -69,8 +71,8 @@ function linesOf(change: ShownAs): readonly string[] {
 
 const linesIn = (text: string) => counted(text.trimEnd().split('\n').length, 'line');
 
-const commandText = ({ argv, input }: CommandChange) =>
-  quote(argv) + (input === undefined ? '' : `  (reads ${linesIn(input)})`);
+const commandText = ({ argv, input, onlyIf }: CommandChange) =>
+  [quote(argv), input && `(reads ${linesIn(input)})`, onlyIf && `# only if ${onlyIf}`].filter(Boolean).join('  ');
 
 function lossOf(change: ShownAs): readonly string[] {
   if (change.is === 'wait' || change.destroys === undefined) return [];
@@ -89,10 +91,10 @@ function fileLines(change: FileChange): readonly string[] {
       ...valuesOfCopy(from.text, textOf(after)),
     ];
   if (secret || large || after.includes(0)) return flowed('+ ', path);
-  // The file of a unit is known by its command.
-  const words = /^ExecStart=(.+)/m.exec(textOf(after))?.[1]?.split(' ');
-  if (!words) return flowed('+ ', `${path} (${linesIn(textOf(after))})`);
-  return flowed('+ ', `${path}: ${words.slice(0, 3).join(' ')}${words.length > 3 ? ' …' : ''}`);
+  // A unit is known by its command. If that is long, its description tells more.
+  const text = textOf(after);
+  const about = /^ExecStart=(.{1,40})$/m.exec(text) ?? /^Description=(.+)/m.exec(text);
+  return flowed('+ ', about ? `${path}: ${about[1] ?? ''}` : `${path} (${linesIn(text)})`);
 }
 
 /** A unified diff without its heading. Its lines are never broken. */

@@ -1,4 +1,5 @@
 import { posix } from 'node:path';
+import { isDevice } from '../../config/lab.ts';
 import { sayChange } from '../../model/change.ts';
 import { inUnits, counted } from '../../model/text.ts';
 import { type DryRun, isLabsOwn, pathsOf, serviceIn, type ShownAs } from './plan.ts';
@@ -34,7 +35,7 @@ function effectsOf(change: ShownAs): readonly Effect[] {
   if (installs) return all('packages', installs);
   if (starts !== undefined) return [['starts', starts]];
   if (stops !== undefined) return [['stops', stops]];
-  if (makes !== undefined) return [['new', makes]];
+  if (makes !== undefined) return [['before' in change && change.before !== undefined ? 'changed' : 'new', makes]];
   if (change.is === 'act') return [['unsure', change.says]];
   const [program, verb = ''] = change.argv;
   // These only bring systemd's memory up to date.
@@ -70,43 +71,55 @@ function takenBy(changes: readonly ShownAs[], { guests }: DryRun): readonly stri
   ];
 }
 
+/** What a change in a guest does to the lab. Files and services of a new guest are no news. */
+function effectsInGuest(change: ShownAs, isNew: boolean, { disks }: DryRun): readonly Effect[] {
+  const argv: readonly string[] = change.is === 'command' ? change.argv : [];
+  const devices = disks.filter(({ path, device }) => isDevice(path) && argv.includes(`/dev/${device}`));
+  return [
+    ...effectsOf(change).flatMap(([kind, thing]): readonly Effect[] => {
+      if (kind === 'packages') return [[kind, `${thing} (in guests)`]];
+      return kind === 'lost' || kind === 'removed' ? [[kind, thing]] : [];
+    }),
+    ...devices.map(({ path }): Effect => ['changed', path]),
+    ...(isNew ? [] : [['changed', `inside ${change.on}`] as const]),
+  ];
+}
+
 /** The things of each kind that some changes concern. */
 function thingsOf(changes: readonly ShownAs[], plan: DryRun): Record<Kind, readonly string[]> {
   const names = plan.guests.map(({ name }) => name);
   const onHosts = changes.filter(({ on }) => !names.includes(on)).flatMap(effectsOf);
-  const made = onHosts.flatMap(([kind, thing]) => (kind === 'new' ? thing : []));
-  const newGuests = plan.guests.filter(({ disk }) => made.some((thing) => thing.endsWith(disk)));
-  const inGuests = changes
-    .filter(({ on }) => names.includes(on))
-    .flatMap((change): readonly Effect[] => {
-      const grave = effectsOf(change).filter(([kind]) => kind === 'lost' || kind === 'packages');
-      const told = grave.map(([kind, thing]): Effect => [kind, kind === 'lost' ? thing : `${thing} (in guests)`]);
-      return newGuests.some(({ name }) => name === change.on) ? told : [...told, ['changed', `inside ${change.on}`]];
-    });
+  const newGuests = plan.guests.filter(({ disk }) => onHosts.some(([kind, thing]) => kind === 'new' && thing === disk));
+  const isNew = (guest: string) => newGuests.some(({ name }) => name === guest);
+  const inGuests = changes.flatMap((one) => (names.includes(one.on) ? effectsInGuest(one, isNew(one.on), plan) : []));
   const effects = [...onHosts, ...inGuests];
   const of = (kind: Kind) => [...new Set(effects.flatMap(([one, thing]) => (one === kind ? thing : [])))];
-  const things = Object.fromEntries(kinds.map((kind) => [kind, of(kind)])) as Record<Kind, string[]>;
 
   // A service that the plan starts, stops and starts again has only started. One that it stops first is restarted.
   const turns = (service: string) =>
-    effects.filter(([kind, thing]) => thing === service && /^st/.test(kind)).map(([kind]) => kind);
-  const goes = (from: Kind, to: Kind) => (service: string) =>
-    turns(service)[0] === from && turns(service).at(-1) === to;
+    effects.flatMap(([kind, thing]) => (thing === service && (kind === 'starts' || kind === 'stops') ? kind : []));
   const guestList = newGuests.map(({ name, address }) => (newGuests.length > 3 ? name : `${name} (${address})`));
-  const fresh = things.new.filter((thing) => !names.includes(thing) && !isLabsOwn(thing, plan));
+  const fresh = of('new').filter((thing) => !names.includes(thing) && !isLabsOwn(thing, plan) && !isDevice(thing));
+  const unsure = of('unsure').length;
   return {
-    ...things,
     new: [
       ...(guestList.length > 0 ? [`${counted(guestList.length, 'guest')}: ${guestList.join(', ')}`] : []),
       ...fresh.filter((thing) => !thing.startsWith('/')),
       ...byDirectory(fresh.filter((thing) => thing.startsWith('/'))),
     ],
     takes: takenBy(changes, plan),
-    starts: things.starts.filter((service) => turns(service)[0] === 'starts'),
-    stops: things.stops.filter((service) => turns(service).at(-1) === 'stops'),
-    restarts: [...things.restarts, ...things.stops.filter(goes('stops', 'starts'))],
-    unsure:
-      things.unsure.length > 0 ? [`${counted(things.unsure.length, 'command')} above may change what exists`] : [],
+    packages: of('packages'),
+    starts: of('starts').filter((service) => turns(service)[0] === 'starts'),
+    stops: of('stops').filter((service) => turns(service).at(-1) === 'stops'),
+    restarts: [
+      ...of('restarts'),
+      ...of('starts').filter((one) => turns(one)[0] === 'stops' && turns(one).at(-1) === 'starts'),
+    ],
+    // A block device exists before it gets its system.
+    changed: [...of('new').filter(isDevice), ...of('changed')],
+    removed: of('removed'),
+    lost: of('lost'),
+    unsure: unsure > 0 ? [`${counted(unsure, 'command')} above may change what exists`] : [],
   };
 }
 
@@ -133,7 +146,7 @@ export function sumOf(given: readonly Block[], plan: DryRun, isAllKnown: boolean
     ...(hasNo('packages') ? ['No package is installed.'] : []),
     ...(untouched
       ? ['Nothing that exists is changed, stopped or removed.']
-      : hasNo('lost', 'removed')
+      : hasNo('lost', 'removed', 'unsure')
         ? ['Nothing is lost.']
         : []),
   ];

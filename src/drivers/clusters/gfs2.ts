@@ -23,28 +23,31 @@ export function fileSystemMade(slot: Slot, lab: Lab, { table, disk }: Storage, r
   const device = `/dev/${disk.device}`;
   // With -O, mkfs.gfs2(8) asks no questions.
   const make = command(['mkfs.gfs2', '-O', '-p', 'lock_dlm', '-t', table, '-j', String(lab.guests.length), device]);
-  return step({ ...slot, title: `Make a GFS2 on ${device}`, foreseen: [make] }, async ({ host, on }) => {
-    const found = await gfs2On(host, device);
-    if (!found) await assertBlank(host, device, ['GFS2', 'storage: none']);
-    else if (!isOfCluster(found.table, lab))
+  return step(
+    { ...slot, title: `Make a GFS2 on ${device}`, foreseen: [{ ...make, onlyIf: 'it is empty' }] },
+    async ({ host, on }) => {
+      const found = await gfs2On(host, device);
+      if (!found) await assertBlank(host, device, ['GFS2', 'storage: none']);
+      else if (!isOfCluster(found.table, lab))
+        throw new Refused(
+          `the GFS2 on ${device} has the lock table ${found.table}, not ${table}: the cluster could not mount it`,
+          `its first half must be the cluster's name. To take it over: ${relabel} on one guest`,
+        );
+      // If mkfs.gfs2 was interrupted, there is a superblock but no number of journals. lab then makes the GFS2 again.
+      if (found?.journals !== undefined) return [];
+      // lab cannot know that of a GFS2 that somebody else may have made.
+      const isAdopted = found && (found.table !== table || (await markOn(on(lab.firstHost.name), disk.path, 'before')));
+      const destroys = isAdopted ? `the GFS2 on ${device}, in which lab finds no journals` : undefined;
+      // Check the mounts of all guests, because mkfs.gfs2 sees only those of its own guest.
+      const mounts = await Promise.all(lab.guests.map(({ name }) => on(name).readFile('/proc/mounts')));
+      const guestWithMount = lab.guests.find((_, n) => textOf(mounts[n])?.includes(`${device} `))?.name;
+      if (guestWithMount === undefined) return [{ ...make, destroys }];
       throw new Refused(
-        `the GFS2 on ${device} has the lock table ${found.table}, not ${table}: the cluster could not mount it`,
-        `its first half must be the cluster's name. To take it over: ${relabel} on one guest`,
+        `${device} is mounted on ${guestWithMount}`,
+        `unmount it: lab ssh ${guestWithMount} -- umount ${device}`,
       );
-    // If mkfs.gfs2 was interrupted, there is a superblock but no number of journals. lab then makes the GFS2 again.
-    if (found?.journals !== undefined) return [];
-    // lab cannot know that of a GFS2 that somebody else may have made.
-    const isAdopted = found && (found.table !== table || (await markOn(on(lab.firstHost.name), disk.path, 'before')));
-    const destroys = isAdopted ? `the GFS2 on ${device}, in which lab finds no journals` : undefined;
-    // Check the mounts of all guests, because mkfs.gfs2 sees only those of its own guest.
-    const mounts = await Promise.all(lab.guests.map(({ name }) => on(name).readFile('/proc/mounts')));
-    const guestWithMount = lab.guests.find((_, n) => textOf(mounts[n])?.includes(`${device} `))?.name;
-    if (guestWithMount === undefined) return [{ ...make, destroys }];
-    throw new Refused(
-      `${device} is mounted on ${guestWithMount}`,
-      `unmount it: lab ssh ${guestWithMount} -- umount ${device}`,
-    );
-  });
+    },
+  );
 }
 
 /** A lock table is CLUSTER:NAME. People may give their file system any name. */

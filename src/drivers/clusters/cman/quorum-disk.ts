@@ -16,7 +16,7 @@ export function makeQdisk(slot: Slot, { name: label }: Lab, disk: Disk): Step {
   const { on } = slot;
   const device = `/dev/${disk.device}`;
   const make = command(['mkqdisk', '-c', device, '-l', label], { input: 'y\n' });
-  const work = { ...slot, title: `Make ${device} the quorum disk`, foreseen: [make] };
+  const work = { ...slot, title: `Make ${device} the quorum disk`, foreseen: [{ ...make, onlyIf: 'it is empty' }] };
   return step(work, async ({ host }) => {
     const found = labelOn(device, (await host.read(['mkqdisk', '-L'])).stdout);
     if (found === label) return (await isWhole(host, device)) ? [] : [make];

@@ -40,7 +40,7 @@ function fstabLine(slot: Slot, storage: Storage, device: string): Step {
   const title = `Write ${device} and ${directory} into ${fstab} on ${on}`;
   const make = command(['mkdir', '-p', directory]);
   const line = `${device} ${directory} gfs2 defaults,noatime,nodiratime 0 0`;
-  const foreseen = [make, described(`add this line to ${fstab}: ${line}`)];
+  const foreseen = [make, described(`have this line in ${fstab}: ${line}`)];
   return step({ ...slot, title, foreseen }, async ({ host }) => {
     const [bytes, stat, isAgreed] = await Promise.all([
       host.readFile(fstab),

@@ -38,7 +38,7 @@ export function makeSbdDisk(slot: Slot, lab: Lab, disk: Disk): Step {
   const token = tokenOf(lab);
   const { watchdog, msgwait } = sbdTimes(token);
   const make = command(['sbd', '-d', device, '-1', String(watchdog), '-4', String(msgwait), 'create']);
-  const work = { ...slot, title: `Make ${device} the quorum disk`, foreseen: [make] };
+  const work = { ...slot, title: `Make ${device} the quorum disk`, foreseen: [{ ...make, onlyIf: 'it is empty' }] };
   return step(work, async ({ host }) => {
     const [dump, list] = await Promise.all([
       host.read(['sbd', '-d', device, 'dump']),

@@ -32,7 +32,7 @@ export function fenceDaemonUnit(lab: LabOnHost): string {
   ];
   return `${markLine(lab.name)}
 [Unit]
-Description=Fence daemon of the lab ${lab.name}
+Description=Fence daemon, only for the guests of the lab ${lab.name}
 
 [Service]
 Type=notify

@@ -154,12 +154,23 @@ function inBackground(slot: Slot, lab: LabOnHost): Step {
   const settle = { timeoutMs: 30_000, hint: `is ${lab.fencing.key} there on dom0? try: fence_xvmd -fdddd` };
   const foreseen = foreseenStart(lab);
   const title = 'Run fence_xvmd in the background';
-  return step({ ...slot, title, foreseen, settle }, async ({ host }) => {
+  const foresee = async ({ host }: Readers) => [...ended(await runningDaemon(host), lab), ...foreseen];
+  return step({ ...slot, title, foreseen, foresee, settle }, async ({ host }) => {
     const { found, wanted, route, isRight } = await daemonOn(host, lab);
     if (isRight) return [];
     await needKey(host, lab);
-    return [...route, ...(found ? [command(['killall', 'fence_xvmd'])] : []), command(wanted, { starts: daemon.name })];
+    return [...route, ...ended(found, lab), command(wanted, { starts: daemon.name })];
   });
+}
+
+/** Ends a running fence_xvmd. Without a cluster on dom0, one with another key serves the guests of somebody else. */
+function ended(found: { readonly line: string } | undefined, { dom0Cluster, fencing }: Lab): readonly Change[] {
+  if (!found) return [];
+  const key = / -k (\S+)/.exec(found.line)?.[1] ?? usual.key;
+  const isOfOthers = dom0Cluster === 'none' && key !== fencing.key;
+  return [
+    { ...$`killall fence_xvmd`, destroys: isOfOthers ? `the running ${found.line}, which has another key` : undefined },
+  ];
 }
 
 /** The changes that write cluster.conf. @throws Refused if lab.yaml gives dom0 another name than `uname -n` prints */

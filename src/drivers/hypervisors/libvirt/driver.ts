@@ -132,8 +132,9 @@ async function missingDefinition(
   const log = `<log file='${lab.firstHost.consoles}/guest-${name}.log' append='on'/>`;
   const wanted = withLabMark(text, mark).replace("<serial type='pty'/>", `<serial type='pty'>${log}</serial>`);
   if (cluster) return cluster.missing(host, lab, guest, wanted);
-  const define = (input: string) => command(libvirt.virsh('define', '/dev/stdin'), { input, before: current?.xml });
-  if (current === undefined) return [{ ...define(wanted), makes: name }];
+  const define = (input: string) =>
+    command(libvirt.virsh('define', '/dev/stdin'), { input, before: current?.xml, makes: name });
+  if (current === undefined) return [define(wanted)];
   if (current.mark?.lab === lab.name) {
     const { xml } = current;
     const hardware = changedHardware(lab, guest, current, current.mark.given);

@@ -1,0 +1,58 @@
+import { dirname } from 'node:path/posix';
+import { chapterIds } from '../../../recipes/ids.ts';
+import { command } from '../../model/change.ts';
+import type { StepEvent } from '../../model/event.ts';
+import { counted, withAnd } from '../../model/text.ts';
+import type { Paint } from '../reporters/words.ts';
+import { type DryRun, isGuest, type ShownAs, type SortedStep } from './plan.ts';
+import { paragraph } from './rows.ts';
+import { type Block, sumOf } from './sum.ts';
+
+/** Whether lab could neither read the host of a step, nor foresee its files. */
+const isUnread = ({ verdict, changes }: StepEvent) => verdict === 'later' && !changes.some(({ is }) => is === 'file');
+
+/** The sum, and what lab does not know yet. */
+export function lastLines(steps: readonly SortedStep[], plan: DryRun, paint: Paint): readonly string[] {
+  const { sandbox } = plan;
+  const named = new Set(plan.steps.map(({ host }) => host));
+  const hosts = [...named].filter((host) => !isGuest(host, plan) && host !== sandbox?.machine);
+  const unread = hosts.filter((host) => plan.steps.filter((step) => step.host === host).every(isUnread));
+  const hasFailed = plan.steps.some(({ verdict }) => verdict === 'failed');
+  const shown = steps.flatMap((one) => one.shown);
+  const onHosts = {
+    heading: sandbox ? 'In the sandbox' : `On ${withAnd(hosts) || 'the host'}`,
+    changes: shown.filter(({ on }) => on !== sandbox?.machine),
+  };
+  const sum = sumOf([...onMachine(shown, plan), onHosts], plan, !hasFailed && unread.length === 0);
+  const later = `lab can read ${withAnd(unread)} only after the start. Then it does what is missing there.`;
+  return [
+    ...sum.map((line) => (/^\S.*:$/.test(line) ? paint('bold', line) : line)),
+    ...(unread.length > 0 ? paragraph(later) : []),
+    ...(hasFailed ? [paint('red', 'The run would fail: see the first lines. This plan is not complete.')] : []),
+  ];
+}
+
+/** The changes to the machine of a sandbox. One change stands for all systems that the sandbox gets. */
+function onMachine(shown: readonly ShownAs[], { sandbox, steps }: DryRun): readonly Block[] {
+  if (!sandbox) return [];
+  const { machine, directory } = sandbox;
+  const changes = steps.flatMap((step) => (step.chapter === 'sandbox' ? step.changes : []));
+  const rooms = changes.flatMap((change) => (change.is === 'command' ? (change.room ?? []) : []));
+  const room = { atFirst: rooms.reduce((sum, { atFirst }) => sum + atFirst, 0) };
+  const makes = `the sandbox in ${directory}${room.atFirst > 0 ? ', and its systems in lab’s cache' : ''}`;
+  const systems = rooms.length > 0 ? [{ ...command(['true'], { makes, room }), on: machine }] : [];
+  const heading = `On ${machine === 'local' ? 'this machine' : machine}`;
+  return [{ heading, changes: [...systems, ...shown.filter(({ on }) => on === machine)] }];
+}
+
+/** Counts the changes that the screen leaves out, and tells how to see them. */
+export function howToSeeAll(steps: readonly SortedStep[], { outline, directory }: DryRun): readonly string[] {
+  const folded = steps.reduce((sum, one) => sum + one.folded, 0);
+  const what = `temporary names, xattrs, notes in ${dirname(directory)}`;
+  const hasChapters = outline.chapters.some(({ id }) => id === chapterIds.guests);
+  const oneChapter = hasChapters ? ` For one chapter, add --full --only ${chapterIds.guests}.` : '';
+  return [
+    ...(folded > 0 ? paragraph(`Not shown: ${counted(folded, 'change')} for lab itself (${what}).`) : []),
+    `To see every command and file, add --full.${oneChapter}`,
+  ];
+}
