@@ -89,7 +89,8 @@ function multicastHeard(placed: Placed, lab: LabOnHost): Step {
     );
     const [snooping, querier] = (await Promise.all(files)).map((bytes) => textOf(bytes)?.trim());
     // In a dry run, the bridge may not exist yet. Then `snooping` is undefined, and the plan shows the command.
-    if (made) return snooping === '0' ? [] : [{ ...set('mcast_snooping', 0), makes: `the bridge ${bridge}` }];
+    const makes = snooping === undefined ? `the bridge ${bridge}` : undefined;
+    if (made) return snooping === '0' ? [] : [{ ...set('mcast_snooping', 0), makes }];
     // The doctor's check `multicast` tells why the bridge works as it is.
     if (lab.host.hasPrivateBridges) return [];
     // Kernels before 2.6.34 do not have these files, because their bridges have no snooping.

@@ -1,4 +1,5 @@
 import type { Lab } from '../../src/config/lab.ts';
+import type { Change } from '../../src/model/change.ts';
 import { badInput } from '../../src/model/errors.ts';
 import type { HostName } from '../../src/model/host.ts';
 import type { Chapter, Node, Step } from '../../src/model/step.ts';
@@ -55,13 +56,20 @@ export function withEarlierSteps(chapters: readonly Chapter[], chosen: readonly 
 
 /**
  * The ids of the chapters that must come before the chosen ones.
- * @param left the earlier steps that still have something to do
+ * @param left the earlier steps that still have something to do, with their changes
  */
-export function chaptersFirst(chapters: readonly Chapter[], chosen: readonly Chapter[], left: readonly Node[]) {
-  // Of chapter 0, others need only lab's directory and the bridge. The chapters 1 to 4 need neither.
+export function chaptersFirst(
+  chapters: readonly Chapter[],
+  chosen: readonly Chapter[],
+  left: ReadonlyMap<Node, readonly Change[]>,
+) {
+  // Of chapter 0, others need only lab's directory and a bridge that is still to be made. Chapters 1 to 4 need neither.
   const needsHost = chosen.some(({ id }) => !/^[1-4]$/.test(id));
-  const isNeeded = ({ id }: Node) => !id.startsWith('0.') || (needsHost && /^0\.(state|bridge)/.test(id));
-  const needed = left.filter(isNeeded);
+  const makesHost = ({ id }: Node, changes: readonly Change[]) =>
+    id.startsWith('0.state') || changes.some((change) => 'makes' in change && change.makes !== undefined);
+  const needed = [...left].flatMap(([node, changes]) =>
+    !node.id.startsWith('0.') || (needsHost && makesHost(node, changes)) ? node : [],
+  );
   return chapters
     .filter((chapter) => !chosen.includes(chapter) && chapter.nodes.some((node) => needed.includes(node)))
     .map(({ id }) => id);

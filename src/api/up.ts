@@ -80,8 +80,8 @@ async function assertEarlierDone(
 ) {
   const { hosts, journal, session } = context;
   const planned = await plan(withEarlierSteps(all, chosen), { hosts, proofs: journal });
-  const left = [...planned].flatMap(([node, { is }]) => (is === 'change' || is === 'later' ? node : []));
-  const first = chaptersFirst(all, chosen, left);
+  const left = [...planned].filter(([, { is }]) => is === 'change' || is === 'later');
+  const first = chaptersFirst(all, chosen, new Map(left.map(([node, { changes }]) => [node, changes])));
   if (first.length === 0) return;
   const named = (ids: readonly string[]) => `${ids.length > 1 ? 'chapters' : 'chapter'} ${withAnd(ids)}`;
   const ids = chosen.map(({ id }) => id);

@@ -13,7 +13,7 @@ function partsOf({ path, lab, write, mode, isDirectory, replaces, destroys }: Ne
   // `mv -n` would be simpler, but Red Hat 5 does not have it. With `-T`, mv moves nothing into a directory.
   const options = replaces ? ['-T'] : ['-i', ...(isDirectory ? ['-T'] : [])];
   return [
-    // install(1) replaces an existing file. So if a cp from a killed run still writes, it does not write to the new one.
+    // install(1) replaces an existing file. So a cp of a killed run does not write into the new one.
     ...(mode ? [command(['install', '-m', '0600', '/dev/null', fresh])] : []),
     ...expanded(write(fresh)),
     ...(mode === 0o400 ? [command(['chmod', '0400', fresh])] : []),

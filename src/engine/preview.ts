@@ -12,7 +12,10 @@ const namespaces = ['--mount', '--net', '--ipc', '--uts', '--pid', '--fork', '--
 /** In milliseconds. */
 const timeoutMs = 600_000;
 
-/** Adds what only a dry run reads: the `preview` of a step, or what it can `foresee`. Returns an error instead of throwing it. */
+/**
+ * Adds what only a dry run reads: the `preview` of a step, or what it can `foresee`.
+ * Returns an error instead of throwing it.
+ */
 export async function withPreview(
   node: Node,
   judged: Assessed,

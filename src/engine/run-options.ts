@@ -13,7 +13,7 @@ export interface RunOptions {
   /** The places of the hosts, for messages (`showHosts` in labs/where.ts). */
   readonly where: string;
   readonly chapters: readonly Chapter[];
-  /** The steps of `chapters`, with the earlier steps that `--only` leaves out. A dry run assumes that these come first. */
+  /** The steps of `chapters`, with the earlier steps that `--only` leaves out. A dry run plans all of them. */
   readonly among?: readonly Node[];
   readonly hosts: Hosts;
   readonly journal: Journal;

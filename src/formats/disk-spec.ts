@@ -29,7 +29,7 @@ export interface WrittenDisk {
   readonly isCdrom: boolean;
 }
 
-/** The text of a part is `before` and `value`: ` format=` and `raw`. `name` is `format` also if only its place tells. */
+/** The text of a part is `before` and `value`: ` format=` and `raw`. Its key or its place gives the name. */
 export interface Part {
   readonly name: string;
   readonly before: string;

@@ -7,7 +7,7 @@ import type { XmlEditor } from './xml-editor.ts';
 import { children, descend, type Element, parseXml } from './xml.ts';
 
 /*
- * What only one domain can have, in Xen's files (xl.cfg(5)) and in libvirt's XML (https://libvirt.org/formatdomain.html).
+ * What only one domain can have, in Xen's files (xl.cfg(5)) and in libvirt's XML (libvirt.org/formatdomain.html).
  * `lab rewrite` and `lab up` both make their copies with these lists.
  */
 

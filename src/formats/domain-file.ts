@@ -206,7 +206,8 @@ function editedList(source: string, value: Value, file: string, lineBreak: strin
   const [, comma, comment] = /^(?:[ \t]*(,))?([ \t]*#[^\r\n]*)/.exec(rest) ?? [];
   if (comment === undefined) return [head, ...added].join(`,${gap}`) + rest;
   const below = gap === ' ' ? `${lineBreak}  ` : gap;
-  return `${head},${comment}${below}${added.join(`,${below}`)}${comma ?? ''}${rest.slice(rest.indexOf(comment) + comment.length)}`;
+  const afterComment = rest.slice(rest.indexOf(comment) + comment.length);
+  return `${head},${comment}${below}${added.join(`,${below}`)}${comma ?? ''}${afterComment}`;
 }
 
 /** The lines between two offsets, with the rest of the last one. */

@@ -25,7 +25,7 @@ test.each([
 ])('the first dry run for a %s is this screen', async (name, args) => {
   const screen = await dryRun(args);
 
-  await expect(screen.replace(/^[^]*?touched/, 'Lab lolcats')).toMatchFileSnapshot(`golden/dry-run-${name}.txt`);
+  await expect(screen.replace(/^[^]*?would\sdo/, 'Lab lolcats')).toMatchFileSnapshot(`golden/dry-run-${name}.txt`);
 });
 
 test.each([
@@ -49,6 +49,7 @@ test.each([
   const lines = (await dryRun(['--host', 'sandbox'], text)).trimEnd().split('\n');
 
   expect(lines).toContain('On this machine:');
+  expect(lines.join()).toContain('Nothing that exists is changed');
   expect(lines.length).toBeLessThanOrEqual(most);
   expect(lines.filter((line) => line.length > 100)).toEqual([]);
 });
@@ -74,7 +75,7 @@ test('the dry run of a lab that is half built begins with what is done, and show
   const { stdout } = await lab(['up', '--dry-run', ...cookbook], { cwd });
 
   expect(stdout).toMatch(
-    /touched\n\nDone: 0 Before you begin; 1 The fencing key\nThe last run stopped at: Create \/guests\/\w+\.dsk\n/,
+    /would\sdo\n\nDone: 0 Before you begin; 1 The fencing key\nThe last run stopped at: Create \/guests\/\w+\.dsk\n/,
   );
   expect(stdout).not.toMatch(/urandom|mkdir -p \/guests|of=\/guests\/default.img/);
   expect(stdout).toContain('of=/guests/shared.dsk');

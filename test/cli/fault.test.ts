@@ -42,7 +42,7 @@ test('lab up ends all faults, and says so', { tags: 'slow' }, async () => {
   const cwd = await labThatIsUp();
   await lab(['fault', 'pause', 'frederick', ...on], { cwd });
   const plan = await lab(['up', '--dry-run', ...on], { cwd });
-  expect(plan.stdout).toMatch(/End the faults[^]*end: pause frederick/);
+  expect(plan.stdout).toMatch(/systemctl stop [^]*# end: pause frederick/);
   const up = await lab(['up', ...on], { cwd });
   expect(up).toMatchObject({ code: 0, stdout: expect.stringContaining('End the faults') });
   expect((await lab(['fault', ...on], { cwd })).stdout).toMatch(/nothing\n$/);

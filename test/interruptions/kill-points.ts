@@ -40,10 +40,10 @@ export type Which = FromNothing | 'quorum disk' | 'document’s quorum disk' | '
 
 /** How many changes each lab has: a point beyond them would prove nothing, and one short of them would miss some. */
 export const points: Readonly<Record<Which, number>> = {
-  default: 139,
-  document: 88,
-  'quorum disk': 144,
-  'document’s quorum disk': 91,
+  default: 137,
+  document: 87,
+  'quorum disk': 142,
+  'document’s quorum disk': 90,
   adding: 45,
   removing: 25,
 };

@@ -50,9 +50,9 @@ export function howToSeeAll(steps: readonly SortedStep[], { outline, directory }
   const folded = steps.reduce((sum, one) => sum + one.folded, 0);
   const what = `temporary names, xattrs, notes in ${dirname(directory)}`;
   const hasChapters = outline.chapters.some(({ id }) => id === chapterIds.guests);
-  const oneChapter = hasChapters ? ` For one chapter, add --full --only ${chapterIds.guests}.` : '';
+  const oneChapter = hasChapters ? `    One chapter: --full --only ${chapterIds.guests}` : '';
   return [
     ...(folded > 0 ? paragraph(`Not shown: ${counted(folded, 'change')} for lab itself (${what}).`) : []),
-    `To see every command and file, add --full.${oneChapter}`,
+    `A dry run: nothing was touched. Every command and file: --full${oneChapter}`,
   ];
 }

@@ -2,6 +2,7 @@ import { posix } from 'node:path';
 import type { BasicChange, Change, NewFile } from '../../model/change.ts';
 import type { DryRunFacts, StepEvent } from '../../model/event.ts';
 import type { HostName } from '../../model/host.ts';
+import { workDirectory } from '../../model/mark.ts';
 import type { Outline } from '../reporters/words.ts';
 
 /** All that the screen of a dry run is made of. */
@@ -40,10 +41,10 @@ export function pathsOf(change: BasicChange): readonly string[] {
 
 const isBelow = (path: string, directory: string) => `${posix.normalize(path)}/`.startsWith(`${directory}/`);
 
-/** Whether only lab uses a path: it is in lab's own directory, in one where lab builds an image, or /run/lab-…. */
+/** Whether only lab uses a path: it is in lab's own directory, in one of its work directories, or /run/lab-…. */
 export const isLabsOwn = (path: string, { directory, sandbox, outline }: DryRun): boolean =>
   [directory, sandbox?.directory].some((own) => own !== undefined && isBelow(path, own)) ||
-  `${path}/`.includes(`.${outline.lab}-work/`) ||
+  [workDirectory('', outline.lab), '/work-of-lab'].some((work) => `${path}/`.includes(`${work}/`)) ||
   path.startsWith('/run/lab-');
 
 /** Whether a change must always appear: a change to something that exists, a loss, a package, a start or a stop. */

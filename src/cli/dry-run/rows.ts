@@ -61,12 +61,22 @@ function linesOf(change: ShownAs): readonly string[] {
   if (change.is === 'file') return fileLines(change);
   const write = isNeverFolded(change) ? flowed : cutIfLong;
   if (change.is !== 'command') return write('* ', change.says);
-  const { argv, why, input, before } = change;
+  const { input = '', before } = change;
+  const diff = before === undefined ? [] : diffLinesOf(file('', 0, input, Buffer.from(before)));
+  return [...commandLines(change, write), ...diff];
+}
+
+/** A command that fits on a line, perhaps with its purpose. Of a script or a long command, the purpose tells more. */
+function commandLines(change: CommandChange, write: typeof cutIfLong): readonly string[] {
+  const { argv, why, before } = change;
   const text = commandText(change);
-  const isReadable = !text.includes('sh -c ') && !text.includes('\n') && text.length <= room - 2;
-  const isScript = argv.some((word) => word.includes('\n'));
-  const line = why !== undefined && !isReadable ? write('* ', why) : write('$ ', isScript ? sayCommand(argv) : text);
-  return before === undefined ? line : [...line, ...diffLinesOf(file('', 0, input ?? '', Buffer.from(before)))];
+  const fits = (line: string) => !/\n|sh -c /.test(line) && line.length <= room - 2;
+  if (why === undefined) return write('$ ', argv.some((word) => word.includes('\n')) ? sayCommand(argv) : text);
+  if (!fits(text)) return write('* ', why);
+  // A diff, or the command itself, may say the same as the purpose.
+  if (before !== undefined || why.startsWith(argv[0])) return write('$ ', text);
+  if (fits(`${text}  # ${why}`)) return write('$ ', `${text}  # ${why}`);
+  return [...write('$ ', text), ...(isNeverFolded(change) ? write('  # ', why) : [])];
 }
 
 const linesIn = (text: string) => counted(text.trimEnd().split('\n').length, 'line');

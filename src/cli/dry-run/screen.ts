@@ -17,13 +17,16 @@ export function dryRunScreen(plan: DryRun, paint: Paint): string {
     steps: plan.steps.filter((step) => step.chapter === chapter.id).map((step) => sortedStep(step, plan)),
   }));
   const left = chapters.filter(({ steps }) => steps.some(({ step }) => step.verdict !== 'met'));
-  const title = paragraph(`Lab ${outline.lab} on ${outline.where}: what lab would do; nothing was touched`);
+  const title = paragraph(`Lab ${outline.lab} on ${outline.where}: what lab would do`);
   const notes = plan.steps.flatMap(({ changes }) =>
     changes.flatMap((one) => ('tells' in one ? (one.tells ?? []) : [])),
   );
   const told = [...new Set(notes)].flatMap((note) => paragraph(tidy(note)));
   if (left.length === 0)
-    return textOf([title, [...told, `nothing to do: ${counted(plan.steps.length, 'step')} up to date`]]);
+    return textOf([
+      title,
+      [...told, `nothing to do: ${counted(plan.steps.length, 'step')} up to date; nothing was touched`],
+    ]);
 
   const isInGuest = ({ step, shown }: SortedStep) =>
     step.verdict === 'later' && shown.length > 0 && isGuest(step.host, plan);

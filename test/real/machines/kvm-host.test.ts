@@ -219,6 +219,8 @@ describe('a KVM host with domains and networks of others', () => {
     expect(lines.map((line, n) => (line === old[n] ? [] : [line])).flat()).toEqual([
       '  <name>copy</name>',
       expect.stringMatching(/^ {2}<uuid>/),
+      expect.stringContaining('<mac address='),
+      expect.stringContaining('<mac address='),
     ]);
     await onHost(`${quote(['printf', '%s', stdout])} > /tmp/xml; ${virsh} define /tmp/xml && ${virsh} undefine copy`);
   });
