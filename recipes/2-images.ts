@@ -1,11 +1,10 @@
-import { hostOfDisks, imagesOf, type LabOnHost } from '../src/config/lab.ts';
+import { type Disk, hostOfDisks, type Image, imagesOf, type LabOnHost } from '../src/config/lab.ts';
 import { showSize } from '../src/config/sizes.ts';
 import { hasContainers } from '../src/drivers/index.ts';
 import { $ } from '../src/model/change.ts';
-import type { Chapter, Node } from '../src/model/step.ts';
-import { emptyDisk, emptyImage } from '../src/steps/disks.ts';
+import type { Chapter, Node, Readers } from '../src/model/step.ts';
 import { probeFound, probeWritten } from '../src/steps/hosts-together.ts';
-import type { WantedFile } from '../src/steps/made-file.ts';
+import { isHandedOver } from '../src/steps/installed-image.ts';
 import { directoryOf, missingDirectories } from '../src/steps/marks.ts';
 import { Recipe } from '../src/steps/recipe.ts';
 import { step } from '../src/steps/step.ts';
@@ -32,16 +31,18 @@ export function images(lab: LabOnHost, after: readonly Node[]): Chapter {
   }
 
   /** The cookbook's dd writes zeros for minutes. This one only sets the size, so the file takes no room yet. */
-  function create(id: string, file: WantedFile) {
-    const { bytes } = file;
+  function create(id: string, disk: Disk | Image) {
+    const { bytes } = disk;
     // A block device has no size in lab.yaml, and needs no file.
     if (bytes === undefined) return;
+    // A sandbox may have brought the finished image.
+    const isUsable = (readers: Readers) => 'install' in disk && isHandedOver(readers, disk);
     recipe.make({
       id,
-      title: `Create ${file.path}`,
+      title: `Create ${disk.path}`,
       on,
       after: [directory],
-      file,
+      file: { path: disk.path, bytes, owner: lab, users: lab.guests, isUsable },
       by: (path) => $`dd if=/dev/null of=${path} bs=1 count=0 seek=${showSize(bytes)}`,
     });
   }
@@ -49,19 +50,17 @@ export function images(lab: LabOnHost, after: readonly Node[]): Chapter {
   // "You probably want at least 10GB per machine."
   // "dd if=/dev/zero of=/guests/default.img bs=1M count=10240"
   const isFinishedImage = image.install.by === 'copy' || image.install.by === 'none';
-  if (!isFinishedImage) create('2.default', emptyImage(lab, image));
+  if (!isFinishedImage) create('2.default', image);
 
   // "Create some shared images. If you want to play with a quorum disk, be sure to include that."
   // "dd if=/dev/zero of=/guests/quorum.dsk bs=1M count=10"
   // "dd if=/dev/zero of=/guests/shared.dsk bs=1M count=10240"
-  for (const disk of lab.disks) create(`2.${disk.name}`, emptyDisk(lab, disk));
+  for (const disk of lab.disks) create(`2.${disk.name}`, disk);
 
   // Not in the cookbook: disks that only one guest has, and further images of containers.
   for (const guest of lab.guests)
-    if (hostOfDisks(lab, guest) === on)
-      for (const disk of guest.disks) create(`2.${disk.name}@${guest.name}`, emptyDisk(lab, disk));
-  if (hasContainers(lab))
-    for (const other of imagesOf(lab).slice(1)) create(`2.default${other.suffix}`, emptyImage(lab, other));
+    if (hostOfDisks(lab, guest) === on) for (const disk of guest.disks) create(`2.${disk.name}@${guest.name}`, disk);
+  if (hasContainers(lab)) for (const other of imagesOf(lab).slice(1)) create(`2.default${other.suffix}`, other);
 
   return recipe.chapter;
 }

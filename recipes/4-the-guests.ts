@@ -2,7 +2,6 @@ import { $ } from '../src/model/change.ts';
 import type { Chapter, Node, Step } from '../src/model/step.ts';
 import { type Guest, hostOfDisks, isDevice, type Lab, type LabOnHost, onHost } from '../src/config/lab.ts';
 import { domainFile } from '../src/steps/domain-file.ts';
-import { systemDisk } from '../src/steps/disks.ts';
 import { systemOnDevice } from '../src/steps/system-on-device.ts';
 import { hardwareOf } from '../src/drivers/hypervisors/hardware.ts';
 import { driversFor } from '../src/drivers/index.ts';
@@ -33,7 +32,7 @@ export function theGuests(lab: Lab, after: readonly Node[]): Chapter {
       ? recipe.add(systemOnDevice(cloning, { from: guest.image.path, device: guest.disk, uuid: guest.uuid }))
       : recipe.make({
           ...cloning,
-          file: systemDisk(lab, guest),
+          file: { path: guest.disk, owner: lab, users: [guest] },
           by: (path) => $`cp ${hypervisor.sparseOptions} ${guest.image.path} ${path}`,
         });
 

@@ -1,5 +1,6 @@
 import { dirname } from 'node:path/posix';
 import { testsFencing } from '../../recipes/runs/fence-test.ts';
+import { imagesOf } from '../config/lab.ts';
 import { hostPaths } from '../config/paths.ts';
 import { readInterruption } from '../engine/apply.ts';
 import type { Unfinished } from '../engine/journal.ts';
@@ -57,7 +58,10 @@ function failureOf(failed: readonly StepEvent[], options: string): RunFailed {
 }
 
 function factsOf({ lab, sandbox, journal }: Context): DryRunFacts {
+  const ofGuests = lab.guests.flatMap(({ disk, image, disks }) => [{ ...image, path: disk }, ...disks]);
+  const files = lab.firstHost.sharesKernel ? [] : [...imagesOf(lab), ...lab.disks, ...ofGuests];
   return {
+    sizes: new Map(files.map(({ path, bytes = 0 }) => [path, bytes])),
     guests: [...lab.guests, ...lab.leaving.map((guest) => ({ ...guest, memoryMiB: 0 }))],
     disks: lab.disks,
     directory: hostPaths(lab).state,

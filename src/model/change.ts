@@ -28,8 +28,8 @@ interface Effect {
   readonly starts?: string;
   /** The guest or the daemon that the command stops. */
   readonly stops?: string;
-  /** About how many bytes of the disk the result takes at first, and how many more a sparse file can take later. */
-  readonly room?: { readonly atFirst: number; readonly later?: number };
+  /** About how many bytes of the disk the result takes. */
+  readonly takes?: number;
 }
 
 /**

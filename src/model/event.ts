@@ -56,6 +56,8 @@ export interface DryRunFacts {
   }[];
   /** The shared disks, with their paths on the host and their devices in the guests. */
   readonly disks: readonly { readonly path: string; readonly device: string }[];
+  /** How many bytes each sparse file of the lab can take, by its path. Empty for containers, which write to none. */
+  readonly sizes: ReadonlyMap<string, number>;
   /** lab's own directory on each host. */
   readonly directory: string;
   /** The machine of a sandbox, and its directory there. */

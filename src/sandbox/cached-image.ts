@@ -85,7 +85,7 @@ const whenDiskIsFull = ({ stderr }: Ran) =>
 /** The copy takes no room, because its files are hard links. */
 const taken = ({ machine, cached, own }: Copies) =>
   asRootOf(machine, [
-    command(sh(takeImage, cached, own), { why: `take ${cached}, or remove it if it is damaged`, room: { atFirst: 0 } }),
+    command(sh(takeImage, cached, own), { why: `take ${cached}, or remove it if it is damaged`, takes: 0 }),
   ]);
 
 /** @param filled the changes that put the files of the image into OWN.new/root */
@@ -98,7 +98,7 @@ function made({ machine, own, cached, unfinished }: Copies, filled: readonly Cha
       ...toBoxes(machine, fresh).map((argv) => command(argv, { why: `give ${fresh} to root's boxes` })),
       command(sh(finishImage, own, cached, unfinished), {
         why: `finish ${own}, and keep a copy as ${cached}`,
-        room: { atFirst: usualSystemBytes },
+        takes: usualSystemBytes,
       }),
     ]),
   ];

@@ -86,7 +86,7 @@ function build({ owner: { name: lab }, image: { path, bytes }, system, bootFiles
     replaced(path, (at) => [
       ...installSystem(system, { work, root }),
       ...bootFiles.map(([from, to]) => replaced(to, (copy) => [$`cp ${root + from} ${copy}`])),
-      command(ext4Of(root, at, bytes), { room: { atFirst: usualSystemBytes } }),
+      command(ext4Of(root, at, bytes), { takes: usualSystemBytes }),
       $`rm -rf --one-file-system ${work}`,
     ]),
   ];

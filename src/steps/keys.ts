@@ -1,19 +1,10 @@
-import type { Lab } from '../config/lab.ts';
 import { $, type Change, command, described } from '../model/change.ts';
 import { NotYet } from '../model/errors.ts';
 import { mark } from '../model/mark.ts';
 import type { Node, Readers, Step } from '../model/step.ts';
-import { madeFile, type WantedFile } from './made-file.ts';
+import { madeFile } from './made-file.ts';
 import { directoryOf, missingDirectories, type Owner, owned } from './marks.ts';
 import { type Placed, step } from './step.ts';
-
-/** lab takes no fencing key of others unasked, because root in each guest gets a copy of it. */
-export const fencingKey = (lab: Lab): WantedFile => ({
-  path: lab.fencing.key,
-  owner: lab,
-  keyMode: 0o600,
-  instead: `write fencing: {key: /etc/cluster/${lab.name}.key} in lab.yaml`,
-});
 
 /** Makes a key for corosync. corosync-keygen(8) takes 256 bytes too. */
 export const corosyncKey = (placed: Placed, path: string, owner: Owner): Step =>
@@ -36,20 +27,21 @@ export function copiedKeys(
     if (wanted === undefined) throw new NotYet(made.id);
     if (found === wanted) return [];
     const adopted = found === undefined ? [] : await owned(host, path, owner);
+    const makes = found === undefined ? path : undefined;
     return [
       ...(await missingDirectories(host, directoryOf(path), owner.name)),
       ...adopted,
       {
         is: 'act',
         says: `copy ${path} from ${made.on}`,
-        makes: found === undefined ? path : undefined,
+        makes,
         async act(to) {
           const key = await on(made.on).readFile(path);
           if (key === undefined) throw new NotYet(made.id);
           await to.writeFile(path, key, 0o600);
         },
       },
-      { ...mark(path, owner.name), makes: found === undefined ? path : undefined },
+      { ...mark(path, owner.name), makes },
     ];
   }
   const foreseen = paths.map((path) => described(`copy ${path} from ${made.on}`, { makes: path }));

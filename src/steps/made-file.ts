@@ -1,5 +1,5 @@
 import type { Guest } from '../config/lab.ts';
-import { type Change, command, type CommandChange, textOf } from '../model/change.ts';
+import { $, type Change, type CommandChange, textOf } from '../model/change.ts';
 import { Refused } from '../model/errors.ts';
 import type { Readers, Step } from '../model/step.ts';
 import { directoryOf, missingDirectories, type Owner, owned } from './marks.ts';
@@ -16,11 +16,9 @@ export interface WantedFile {
   /** The guests that may use the file as a disk. */
   readonly users?: readonly Pick<Guest, 'name' | 'host' | 'domainFile'>[];
   /** Whether lab may use an existing file as it is, although it has no mark. */
-  readonly isUsable?: (readers: Readers) => Promise<boolean>;
+  readonly isUsable?: (readers: Readers) => boolean | Promise<boolean>;
   /** How the user can avoid the path in lab.yaml. */
   readonly instead?: string;
-  /** Reads how much of the host's disk the new file takes. */
-  readonly room?: (readers: Readers) => Promise<CommandChange['room']>;
 }
 
 /** In milliseconds. The copy of an image may take this long. */
@@ -39,12 +37,9 @@ export function madeFile(placed: Placed, wanted: WantedFile, by: (path: string) 
     const [found, isUsable] = await Promise.all([host.stat(path), wanted.isUsable?.(readers)]);
     if (isUsable) return [];
     if (!found) {
-      const [directories, destroys, room] = await Promise.all([
-        keyMode ? missingDirectories(host, directoryOf(path), owner.name) : [],
-        lostData(readers, wanted),
-        wanted.room?.(readers),
-      ]);
-      const write = (at: string) => [{ ...by(at), timeoutMs, room }];
+      const directories = keyMode ? await missingDirectories(host, directoryOf(path), owner.name) : [];
+      const destroys = await lostData(readers, wanted);
+      const write = (at: string) => [{ ...by(at), timeoutMs }];
       return [...directories, { is: 'new', path, lab: owner.name, mode: keyMode ?? 0o600, write, destroys }];
     }
     const adopted = await owned(host, path, owner, wanted.instead);
@@ -54,9 +49,8 @@ export function madeFile(placed: Placed, wanted: WantedFile, by: (path: string) 
         `${path} has ${found.size} bytes, not the ${bytes} that lab.yaml says`,
         `change its size in lab.yaml, or move ${path} away`,
       );
-    return keyMode && found.mode !== keyMode
-      ? [...adopted, command(['chmod', `0${keyMode.toString(8)}`, path])]
-      : adopted;
+    const hasWrongMode = keyMode !== undefined && found.mode !== keyMode;
+    return hasWrongMode ? [...adopted, $`chmod 0${keyMode.toString(8)} ${path}`] : adopted;
   });
 }
 

@@ -20,7 +20,7 @@ const screenOf = (plan: DryRun, colours = false) => dryRunScreen(plan, painter(c
 function planOf(steps: readonly StepEvent[], guests: DryRun['guests'] = []): DryRun {
   const chapters = [...new Set(steps.map(({ chapter }) => chapter))].map((id) => ({ id, title: 'Title', nodes: [] }));
   const outline = { event: 'outline', lab: 'lolcats', where: 'dom0', dryRun: true, chapters } as const;
-  return { outline, steps, guests, disks: [], directory: own, stoppedAt: [] };
+  return { outline, steps, guests, disks: [], sizes: new Map(), directory: own, stoppedAt: [] };
 }
 
 function withOnly(...changes: readonly Change[]): DryRun {

@@ -37,10 +37,10 @@ function onMachine(shown: readonly ShownAs[], { sandbox, steps }: DryRun): reado
   if (!sandbox) return [];
   const { machine, directory } = sandbox;
   const changes = steps.flatMap((step) => (step.chapter === 'sandbox' ? step.changes : []));
-  const rooms = changes.flatMap((change) => (change.is === 'command' ? (change.room ?? []) : []));
-  const room = { atFirst: rooms.reduce((sum, { atFirst }) => sum + atFirst, 0) };
-  const makes = `the sandbox in ${directory}${room.atFirst > 0 ? ', and its systems in lab’s cache' : ''}`;
-  const systems = rooms.length > 0 ? [{ ...command(['true'], { makes, room }), on: machine }] : [];
+  const sizes = changes.flatMap((change) => (change.is === 'command' ? (change.takes ?? []) : []));
+  const takes = sizes.reduce((sum, bytes) => sum + bytes, 0);
+  const makes = `the sandbox in ${directory}${takes > 0 ? ', and its systems in lab’s cache' : ''}`;
+  const systems = sizes.length > 0 ? [{ ...command(['true'], { makes, takes }), on: machine }] : [];
   const heading = `On ${machine === 'local' ? 'this machine' : machine}`;
   return [{ heading, changes: [...systems, ...shown.filter(({ on }) => on === machine)] }];
 }

@@ -2,6 +2,7 @@ import { posix } from 'node:path';
 import { isDevice } from '../../config/lab.ts';
 import { sayChange } from '../../model/change.ts';
 import { inUnits, counted } from '../../model/text.ts';
+import { usualSystemBytes } from '../../steps/debian-image.ts';
 import { type DryRun, isLabsOwn, pathsOf, serviceIn, type ShownAs } from './plan.ts';
 import { flowed, hostWidth, screenWidth } from './rows.ts';
 
@@ -57,13 +58,15 @@ function byDirectory(paths: readonly string[]): readonly string[] {
   return [...others, ...named];
 }
 
-function takenBy(changes: readonly ShownAs[], { guests }: DryRun): readonly string[] {
+function takenBy(changes: readonly ShownAs[], { guests, sizes }: DryRun): readonly string[] {
   const commands = changes.filter((change) => change.is === 'command');
   const sum = (numbers: readonly number[]) => numbers.reduce((a, b) => a + b, 0);
   const started = guests.filter(({ name }) => commands.some(({ starts }) => starts === name));
   const memoryMiB = sum(started.map((guest) => guest.memoryMiB));
-  const atFirst = sum(commands.map(({ room }) => room?.atFirst ?? 0));
-  const later = sum(commands.map(({ room }) => room?.later ?? 0));
+  const sparse = [...sizes].filter(([path]) => commands.some(({ partOf }) => partOf?.path === path));
+  const clones = sparse.filter(([path]) => guests.some(({ disk }) => disk === path));
+  const atFirst = sum(commands.map(({ takes = 0 }) => takes)) + clones.length * usualSystemBytes;
+  const later = sum(sparse.map(([, bytes]) => bytes)) - atFirst;
   return [
     ...(memoryMiB > 0 ? [`${memoryMiB} MiB of memory`] : []),
     ...(atFirst > 0 ? [`about ${inUnits(atFirst)} of disk`] : []),

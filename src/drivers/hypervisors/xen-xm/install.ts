@@ -56,7 +56,7 @@ function installerStarted(slot: Slot, { image, network }: Lab, from: Extract<Ins
     const options = machine.flatMap(([key, value]) => [`--${key}`, value]);
     const source = ['--location', location, ...(extraArgs.length > 0 ? ['--extra-args', extraArgs.join(' ')] : [])];
     const install = $`virt-install --paravirt ${options} --nographics --noautoconsole ${source}`;
-    return [{ ...install, makes: file, room: { atFirst: usualSystemBytes } }];
+    return [{ ...install, makes: file, takes: usualSystemBytes }];
   });
 }
 
