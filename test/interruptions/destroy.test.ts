@@ -33,9 +33,20 @@ describe.concurrent.each(fromNothing)('the %s lab', (which) => {
   test.each(everyNth(soakSize(24, 1), 24).flatMap((n) => [`kill-before:${n}`, `kill-during:${n}`]))(
     'destroyed again after %s',
     async (interruption) => {
-      const { code, before, after } = await destroyed(which, { destroy: [interruption] });
+      const { code, hasCopy, before, after } = await destroyed(which, { destroy: [interruption] });
       expect(code).toBe(0);
-      expect(after).toEqual(before);
+      const left = Object.entries(after).filter(
+        ([path]) => which !== 'document' || hasCopy || !(path in emptyLocksOfXm),
+      );
+      expect(Object.fromEntries(left)).toEqual(before);
     },
   );
+});
+
+test('lab destroy ends the installer of its own lab', async () => {
+  // The 24th change of the cookbook's lab starts the installer.
+  const { code, before, after } = await destroyed('document', { up: 'kill-after:24' });
+
+  expect(code).toBe(0);
+  expect(after).toEqual(before);
 });

@@ -111,7 +111,7 @@ const dom0 = (directory: string) =>
 
 /**
  * A lab that is half built, or half destroyed, and then destroyed.
- * @returns dom0 before and after, and whether it had the copy of lab.yaml
+ * @returns dom0 before and after, and whether the last `lab destroy` had the copy of lab.yaml
  */
 export async function destroyed(
   which: FromNothing,
@@ -131,8 +131,8 @@ export async function destroyed(
     await copyModel(`destroyed ${which}`, make, cwd);
     const before = dom0(join(cwd, 'world'));
     await run(upArgs, cwd, up);
-    const hasCopy = existsSync(join(cwd, 'world/dom0/var/lib/cluster-lab/lolcats/lab.yaml'));
     for (const interruption of destroy) await run(destroyArgs, cwd, interruption);
+    const hasCopy = existsSync(join(cwd, 'world/dom0/var/lib/cluster-lab/lolcats/lab.yaml'));
     const { code } = await run(destroyArgs, cwd);
     return { code, hasCopy, before, after: dom0(join(cwd, 'world')) };
   } finally {

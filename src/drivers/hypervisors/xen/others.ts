@@ -61,6 +61,8 @@ export async function ownerOfDomain(
 export async function foreignDomains<D extends XenDomain>(dom0: Reader, lab: Lab, runningOn: RunningDomains<D>) {
   const all = await runningOn(dom0);
   const isOwn = async ({ name, uuid }: Identity) => {
+    // The installer runs in a domain with the uuid of the image.
+    if (name === 'Default' && uuid === lab.image.uuid) return (await markOn(dom0, lab.image.path)) === lab.name;
     const guest = [...lab.guests, ...lab.leaving].find((one) => one.name === name);
     if (!guest) return false;
     const hasItsUuid = lab.guests.some((one) => one.name === name && one.uuid === uuid);
