@@ -7,7 +7,7 @@ import { chapterIds } from './ids.ts';
 /** Makes the key with which the guests sign their fencing requests. */
 export function theFencingKey(lab: Lab, after: readonly Node[]): Chapter {
   const recipe = new Recipe(chapterIds.fencingKey, 'The fencing key');
-  // The hint if the key of somebody else is there. lab does not take it unasked, because each guest gets a copy.
+  // If the key of somebody else is there, lab stops and suggests this, because each guest would get a copy of it.
   const instead = `write fencing: {key: /etc/cluster/${lab.name}.key} in lab.yaml`;
 
   // "Now, we need to create a key file which we will give to the guests"

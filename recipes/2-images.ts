@@ -24,27 +24,10 @@ export function images(lab: LabOnHost, after: readonly Node[]): Chapter {
     ),
   );
 
-  // With several hosts, check that the others see the same directory.
+  // Not in the cookbook: with several hosts, check that the others see the same directory.
   if (lab.hosts.length > 1 && image.shared) {
     const written = recipe.add(probeWritten({ id: '2.shared', on, after: [directory] }, lab));
     recipe.addOnEach(lab.hosts.slice(1), '2.shared', [written], (slot) => probeFound(slot, lab, written));
-  }
-
-  /** The cookbook's dd writes zeros for minutes. This one only sets the size, so the file takes no room yet. */
-  function create(id: string, disk: Disk | Image) {
-    const { bytes } = disk;
-    // A block device has no size in lab.yaml, and needs no file.
-    if (bytes === undefined) return;
-    // A sandbox may have brought the finished image.
-    const isUsable = (readers: Readers) => 'install' in disk && isHandedOver(readers, disk);
-    recipe.make({
-      id,
-      title: `Create ${disk.path}`,
-      on,
-      after: [directory],
-      file: { path: disk.path, bytes, owner: lab, users: lab.guests, isUsable },
-      by: (path) => $`dd if=/dev/null of=${path} bs=1 count=0 seek=${showSize(bytes)}`,
-    });
   }
 
   // "You probably want at least 10GB per machine."
@@ -56,6 +39,23 @@ export function images(lab: LabOnHost, after: readonly Node[]): Chapter {
   // "dd if=/dev/zero of=/guests/quorum.dsk bs=1M count=10"
   // "dd if=/dev/zero of=/guests/shared.dsk bs=1M count=10240"
   for (const disk of lab.disks) create(`2.${disk.name}`, disk);
+
+  /** The cookbook's dd writes zeros for minutes. This one only sets the size, so the file takes no room yet. */
+  function create(id: string, disk: Disk | Image) {
+    const { bytes } = disk;
+    // A block device has no size in lab.yaml, and needs no file.
+    if (bytes === undefined) return;
+    // If lab has made the host itself, the finished image is there already.
+    const isUsable = (readers: Readers) => 'install' in disk && isHandedOver(readers, disk);
+    recipe.make({
+      id,
+      title: `Create ${disk.path}`,
+      on,
+      after: [directory],
+      file: { path: disk.path, bytes, owner: lab, users: lab.guests, isUsable },
+      by: (path) => $`dd if=/dev/null of=${path} bs=1 count=0 seek=${showSize(bytes)}`,
+    });
+  }
 
   // Not in the cookbook: disks that only one guest has, and further images of containers.
   for (const guest of lab.guests)

@@ -34,7 +34,8 @@ export function theFencingTest(lab: LabOfNodes, after: readonly Node[]): Chapter
     // "Run a test to see if fence_xvmd gets the request and processes it from one of the domUs."
     // "fence_xvm -H frederick -ddd -o null"
     // lab runs the test from each guest: molly asks for frederick, and frederick for molly.
-    // Only the cookbook's daemon must run in the foreground for that. Today's daemons write a log, which lab reads.
+    // For that, fence_xvmd runs in the foreground, and afterwards in the background again.
+    // Today's daemons keep running. They write a log, which lab reads.
     for (const { from, at } of pairsOf(lab)) {
       const slot = { id: `8.${prefix}${from.name}-at-${at.name}`, on: from.name, after: [...ready, ...previous] };
       const test = recipe.add(device.askWithoutFencing(slot, onHost(lab), { from, at }));

@@ -27,9 +27,11 @@ import { resourceStepsOf, usersResources } from './cluster/users-resources.ts';
  *
  * How to read a chapter:
  * - "Quoted words" in a comment are the cookbook's. The step for them is right below.
- * - A step has an `id`, a `title`, the host that it runs `on`, and the steps that it comes `after`.
- * - $`cp ${from} ${to}` is a command. lab runs it only if its result is missing.
- * - Where systems differ, the step names what a driver does, such as `hypervisor.boot`.
+ * - `recipe.add` adds a step. It has an `id`, a `title`, the host that it runs `on`, and the steps that it comes
+ *   `after`. These first values are its slot. The type `Node` is a step too, and no node of a cluster.
+ * - `recipe.make` adds a step that makes a `file`, `by` a command. lab runs the command only if the file is missing.
+ * - $`cp ${from} ${to}` is a command.
+ * - A driver knows one hypervisor or fence device. Where they differ, the step names the deed: `hypervisor.boot`.
  * @param sandbox the steps that make the sandbox, which come first
  */
 export function recipes(lab: Lab, sandbox: readonly Node[] = []): readonly Chapter[] {

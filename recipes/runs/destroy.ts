@@ -213,5 +213,6 @@ async function ownDirectory({ host }: Readers, lab: Lab): Promise<readonly Chang
   // lab does remove an empty directory of all labs, because a killed run may have left it.
   if (labs === undefined || (labs.length > 0 && labs.length === others.length)) return [];
   const path = others.length === 0 ? labsDirectory : state;
-  return [command(['rm', '-rf', '--one-file-system', path], { destroys: state })];
+  const why = others.length === 0 ? `remove ${path}, in which no other lab is` : undefined;
+  return [command(['rm', '-rf', '--one-file-system', path], { destroys: state, why })];
 }

@@ -52,7 +52,9 @@ export async function bringUp(
     const all = context.chapters();
     const chapters = without ? withoutRun(lab, all, without) : chosenChapters(all, only);
     const among = only && withEarlierSteps(all, chapters);
-    if (among && !choices.dryRun) await assertEarlierDone(context, all, chapters, command);
+    const tooEarly = only && (await whyTooEarly(context, all, chapters, command));
+    if (tooEarly && !choices.dryRun) throw badInput('--only', tooEarly.says, tooEarly.hint);
+    if (tooEarly) notify(session, `in a real run, ${tooEarly.says}: ${tooEarly.hint}`);
     const leaving = lab.leaving.map(({ name }) => name).join(', ');
     const why = leaving === '' ? '' : `lab.yaml no longer has ${leaving}: `;
     // Without `losses`, lab does not ask. The user has named the guests that lose their power.
@@ -71,25 +73,19 @@ export async function bringUp(
   });
 }
 
-/** @throws BadInput if `--only` leaves out a chapter that the chosen ones need, and that is not done */
-async function assertEarlierDone(
-  context: Context,
-  all: readonly Chapter[],
-  chosen: readonly Chapter[],
-  command: string,
-) {
+/** Undefined unless `--only` leaves out a chapter that the chosen ones need, and that is not done. */
+async function whyTooEarly(context: Context, all: readonly Chapter[], chosen: readonly Chapter[], command: string) {
   const { hosts, journal, session } = context;
   const planned = await plan(withEarlierSteps(all, chosen), { hosts, proofs: journal });
   const left = [...planned].filter(([, { is }]) => is === 'change' || is === 'later');
   const first = chaptersFirst(all, chosen, new Map(left.map(([node, { changes }]) => [node, changes])));
-  if (first.length === 0) return;
+  if (first.length === 0) return undefined;
   const named = (ids: readonly string[]) => `${ids.length > 1 ? 'chapters' : 'chapter'} ${withAnd(ids)}`;
   const ids = chosen.map(({ id }) => id);
-  throw badInput(
-    '--only',
-    `${named(ids)} ${ids.length > 1 ? 'need' : 'needs'} ${named(first)} first`,
-    resumeCommand([command, ...first.map((id) => `--only ${id}`)].join(' '), session),
-  );
+  return {
+    says: `${named(ids)} ${ids.length > 1 ? 'need' : 'needs'} ${named(first)} first`,
+    hint: resumeCommand([command, ...first.map((id) => `--only ${id}`)].join(' '), session),
+  };
 }
 
 /**

@@ -62,6 +62,12 @@ test('--full --only 4 shows every command and file of that chapter, although the
   expect(screen).not.toContain('dd if=');
 });
 
+test('the dry run of one chapter says which chapters a real run needs first', async () => {
+  const { stderr } = await lab(['up', '--dry-run', '--only', '4', ...cookbook], { cwd: scratch() });
+
+  expect(stderr).toContain('in a real run, chapter 4 needs chapters 2 and 3 first');
+});
+
 test('--full alone changes nothing', async () => {
   const { stdout } = await lab(['up', '--full', ...cookbook], { cwd: scratch() });
 

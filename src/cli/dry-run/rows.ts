@@ -87,8 +87,6 @@ const commandText = ({ argv, input, onlyIf }: CommandChange) =>
 function lossOf(change: ShownAs): readonly string[] {
   if (change.is === 'wait' || change.destroys === undefined) return [];
   const [first = '', ...details] = change.destroys.split('\n');
-  // `rm -f PATH` says it already.
-  if (change.is === 'command' && change.argv[0] === 'rm' && change.argv.includes(change.destroys)) return [];
   return [...flowed('! ', `destroys ${first}`), ...details.map(clean)];
 }
 
