@@ -228,7 +228,7 @@ const listed = (find: (thing: Kept) => readonly (string | undefined)[]) =>
 /** The first three bytes of the MACs of Xen. */
 const xenPrefix = '00:16:3e';
 
-const prefixFor = (domain: Element) => (domain.attributes.type === 'xen' ? xenPrefix : '52:54:00');
+const prefixFor = (domain: Element) => (domain.attributes.type?.startsWith('xen') ? xenPrefix : '52:54:00');
 
 const randomMac = (prefix: string) => prefix + randomBytes(3).toString('hex').replace(/../g, ':$&');
 

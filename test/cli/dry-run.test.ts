@@ -54,7 +54,7 @@ test.each([
   expect(lines.filter((line) => line.length > 100)).toEqual([]);
 });
 
-test('--full --only 4 shows every command and file of that chapter, although the earlier ones have not run', async () => {
+test('--full --only 4 shows every command and file of that chapter, before the earlier ones have run', async () => {
   const screen = await dryRun([...cookbook, '--full', '--only', '4']);
 
   expect(screen).toContain('$ mv -i /guests/molly.img.lolcats-new /guests/molly.img');

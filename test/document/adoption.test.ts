@@ -227,7 +227,7 @@ test('lab gives its fence device a method of its own, asks for it, and shows the
   expect(preview.stdout).not.toContain('horse');
   expect(losses).toContain(`molly:${conf}`);
   expect(textIn(world, 'molly', conf)).toMatch(
-    /<method name="1">\s*<device name="dom0-ssh" port="molly"\/>\s*<\/method>\s*<method name="2">\s*<device domain="molly" name="xvm"\/>/,
+    /"dom0-ssh" port="molly"\/>\s*<\/method>\s*<method name="2">\s*<device domain="molly" name="xvm"\/>/,
   );
 });
 

@@ -231,21 +231,18 @@ describe('lab does not take an element of people for its own, because it has the
     nodes: ['a', 'b', 'c'].map((name, n) => ({ name, id: n + 1 })),
     fencing: 'fence_xvm',
   } as const;
-  const node =
-    '<clusternode name="a" nodeid="1" votes="2"><fence><method name="1"><device name="xvm" port="a"/></method></fence></clusternode>';
+  const method = '<method name="1"><device name="xvm" port="a"/></method>';
+  const nodes = `<clusternodes><clusternode name="a" votes="2"><fence>${method}</fence></clusternode></clusternodes>`;
   const device = '<fencedevice name="xvm" agent="fence_virsh"/>';
   const service = '<service name="test" autostart="1"><ip address="10.0.0.9"/></service>';
-  const theirs = `<cluster name="c" config_version="1"><clusternodes>${node}</clusternodes><fencedevices>${device}</fencedevices><rm>${service}</rm></cluster>`;
+  const theirs = `<cluster>${nodes}<fencedevices>${device}</fencedevices><rm>${service}</rm></cluster>`;
   const merged = (text: string) => clusterConf({ ...wanted, services: { test: { autostart: false } } }, text);
 
   test.each([
-    [
-      'a method',
-      '<method name="1"><device name="xvm" port="a"/></method><method name="2"><device domain="a" name="xvm2"/></method>',
-    ],
+    ['a method', `${method}<method name="2"><device domain="a" name="xvm2"/></method>`],
     ['a fence device', `${device}<fencedevice agent="fence_xvm" name="xvm2"/>`],
     ['a service', service],
-    ['the votes of a node', 'name="a" nodeid="1" votes="2"'],
+    ['the votes of a node', 'name="a" votes="2"'],
   ])('%s', (_, text) => expect(merged(theirs)).toContain(text));
 
   test('and finds its own elements again', () => expect(merged(merged(theirs))).toBe(merged(theirs)));

@@ -212,7 +212,8 @@ export const libvirtDomains: readonly Domain[] = [
   ofLibvirt(
     'virt-install',
     'a CD',
-    `${usual}    <disk type="file" device="cdrom"><source file="/srv/debian.iso"/><target dev="sda"/><readonly/></disk>\n`,
+    `${usual}    <disk type="file" device="cdrom"><source file="/srv/debian.iso"/>
+      <target dev="sda"/><readonly/></disk>\n`,
   ),
   ofLibvirt(
     'virt-install',
@@ -230,7 +231,8 @@ export const libvirtDomains: readonly Domain[] = [
     'UEFI',
     usual,
     '',
-    '\n    <loader readonly="yes" type="pflash">/usr/share/OVMF/OVMF_CODE_4M.fd</loader>\n    <nvram>/var/lib/libvirt/qemu/nvram/web_VARS.fd</nvram>',
+    '\n    <loader readonly="yes" type="pflash">/usr/share/OVMF/OVMF_CODE_4M.fd</loader>' +
+      '\n    <nvram>/var/lib/libvirt/qemu/nvram/web_VARS.fd</nvram>',
   ),
   ofLibvirt('virt-manager', 'a shared disk', usual + disk('/srv/shared.img', 'vdb', 'raw', '\n      <shareable/>')),
   ofLibvirt(
@@ -241,7 +243,8 @@ export const libvirtDomains: readonly Domain[] = [
   ofLibvirt(
     'virt-manager',
     'while it runs',
-    `${qcow2 + cardOn('network="default"', '\n      <target dev="vnet3"/>')}    <channel type="unix"><source mode="bind" path="/run/libvirt/qemu/channel/3-web/agent"/>${agent}</channel>\n`,
+    `${qcow2 + cardOn('network="default"', '\n      <target dev="vnet3"/>')}    <channel type="unix">
+      <source mode="bind" path="/run/libvirt/qemu/channel/3-web/agent"/>${agent}</channel>\n`,
   ),
   ofLibvirt(
     'virt-manager',

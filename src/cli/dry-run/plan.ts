@@ -60,9 +60,12 @@ export function isNeverFolded(change: BasicChange): boolean {
 export function serviceIn([program, ...args]: readonly string[]) {
   const [first = '', ...others] = args.filter((word) => !word.startsWith('-'));
   if (program === 'killall') return { verb: 'stop', names: [first, ...others] };
-  const [verb = '', names] = program === 'service' ? [others[0], [first]] : [first, others];
-  const isKnown = (program === 'service' || program === 'systemctl') && ['start', 'stop', 'restart'].includes(verb);
-  return isKnown ? { verb, names } : undefined;
+  // service(8) takes the name first, and systemctl(1) the verb.
+  const found = new Map([
+    ['service', { verb: others[0] ?? '', names: [first] }],
+    ['systemctl', { verb: first, names: others }],
+  ]).get(program ?? '');
+  return found && ['start', 'stop', 'restart'].includes(found.verb) ? found : undefined;
 }
 
 /** The commands of a new file, as if they wrote it under its final name. */
