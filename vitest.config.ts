@@ -72,7 +72,14 @@ const projects = [
   // More workers than the two cores of a small machine, because many tests wait for a simulated boot.
   { name: 'fast', ...withoutGuests, tagsFilter: ['!slow && !system'], maxWorkers: 3 },
   // These tests share the processors with real labs, so they get more time.
-  { name: 'real/tagged', ...withoutGuests, tagsFilter: ['slow || system'], testTimeout: 300_000, ...group(1, 4) },
+  {
+    name: 'real/tagged',
+    ...withoutGuests,
+    tagsFilter: ['slow || system'],
+    testTimeout: 300_000,
+    hookTimeout: 120_000,
+    ...group(1, 4),
+  },
   {
     name: 'real/interruptions',
     globalSetup: 'test/scratch.ts',

@@ -21,7 +21,6 @@ import { corosyncKey, sshKeyPair } from '../src/steps/keys.ts';
 import { documentLab, freshWorld as freshDocument } from './simulator/red-hat/world.ts';
 import { freshWorld, lab as defaultLab } from './simulator/world.ts';
 import { theFencingKey } from '../recipes/1-the-fencing-key.ts';
-import { readLab } from '../src/drivers/read-lab.ts';
 import { expanded } from '../src/engine/expand.ts';
 
 /** Every file of a world that is a key: the fencing key, authkey, private ssh keys. */
@@ -166,7 +165,7 @@ describe('keys made for real, by somebody whose umask is 0', { tags: 'system' },
   beforeAll(() => {
     readers = { host, on: () => host };
   });
-  const labWithKey = (key: string) => readLab(`{guests: [molly], fencing: {key: ${key}}}`, 'lab.yaml');
+  const labWithKey = (key: string) => ({ ...defaultLab, fencing: { ...defaultLab.fencing, key } });
   const placed = { id: '1.key', title: '', on: 'local', after: [] };
 
   test.each([

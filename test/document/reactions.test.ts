@@ -19,6 +19,9 @@ import {
 } from '../simulator/red-hat/world.ts';
 import { theFencingHost } from '../../recipes/7-the-fencing-host.ts';
 import { theFencingTest } from '../../recipes/8-the-fencing-test.ts';
+import { recipes } from '../../recipes/index.ts';
+import { destroy } from '../../recipes/runs/destroy.ts';
+import { course } from '../simulator/trees.ts';
 
 /* What the recipes make of the failures of cman's day: each ends in words that name the cause, and what to do. */
 
@@ -162,4 +165,18 @@ test('fence_xvmd of 2006 cannot do without a cluster on dom0', async () => {
   expect(failure?.message).toContain(
     '"Until 5.2 is out, if you wish to use fence_xvmd, you must create a cluster of one"',
   );
+});
+
+test('lab destroy ends the installer of its own lab', async () => {
+  const cookbook = documentLab();
+  const { hosts, sh } = await freshWorld({}, cookbook, 600_000);
+  const begun = recipes(cookbook).slice(0, 4);
+  const untilInstaller = begun.map((one) => ({ ...one, nodes: one.id === '3' ? one.nodes.slice(0, 1) : one.nodes }));
+  await course(hosts, untilInstaller);
+  expect((await sh('dom0', 'xm list')).stdout).toContain('Default');
+
+  const { failed } = await course(hosts, [destroy(cookbook)]);
+
+  expect(failed).toEqual([]);
+  expect((await sh('dom0', 'xm list')).stdout).not.toContain('Default');
 });

@@ -42,11 +42,3 @@ describe.concurrent.each(fromNothing)('the %s lab', (which) => {
     },
   );
 });
-
-test('lab destroy ends the installer of its own lab', async () => {
-  // The 24th change of the cookbook's lab starts the installer.
-  const { code, before, after } = await destroyed('document', { up: 'kill-after:24' });
-
-  expect(code).toBe(0);
-  expect(after).toEqual(before);
-});

@@ -1,13 +1,22 @@
+import { join } from 'node:path';
 import { execa } from 'execa';
 import { beforeAll, expect, test } from 'vitest';
 import { type RewriteOptions, rewritten } from '../../../src/api/rewrite.ts';
 import { BadInput } from '../../../src/model/errors.ts';
+import { thisMachine } from '../../../src/sandbox/machines.ts';
 import { libvirtDomains, optionsForCopy, xenDomains } from '../../formats/thirty-domains.ts';
+import { imagesOf } from '../images.ts';
 import { install } from '../oci.ts';
 
 /* The parsers of xl and of libvirt read what `lab rewrite` writes. Neither needs a hypervisor. */
 
-beforeAll(() => install('libxen-dev', 'libvirt-clients', 'python3'));
+/** The system of a box. The test uses its virsh, because other tests take this machine for a host without one. */
+let box: string;
+
+beforeAll(async () => {
+  const [images] = await Promise.all([imagesOf('containers'), install('libxen-dev', 'python3')]);
+  box = join(thisMachine().cache, images.find((name) => name.startsWith('box-')) ?? '', 'root');
+});
 
 const edited = (text: string, options: RewriteOptions) => rewritten(Buffer.from(text), options, 'web').bytes.toString();
 
@@ -83,9 +92,12 @@ test.each(xenDomains)('whichever form --disk has, xl finds the disk: $style', as
 
 test.each(libvirtDomains)('libvirt defines the copy beside its original: $style', async (domain) => {
   const copy = edited(domain.text, { ...optionsForCopy(domain), vif: ['mac=new'] });
-  const script = 'virsh -c test:///default "define /dev/fd/3; define /dev/fd/4; list --all --name" 3<<< "$1" 4<<< "$2"';
+  const script = `mount --rbind /dev "$0/dev" && mount --rbind /proc "$0/proc" &&
+    chroot "$0" virsh -c test:///default 'define /dev/fd/3; define /dev/fd/4; list --all --name' 3<<< "$1" 4<<< "$2"`;
 
-  const { stdout, stderr } = await execa('bash', ['-c', script, 'bash', domain.text, copy]);
+  const { stdout, stderr } = await execa('unshare', ['--mount', 'bash', '-c', script, box, domain.text, copy], {
+    env: { LC_ALL: 'C' },
+  });
 
   expect(stderr).toBe('');
   expect(stdout).toMatch(/^web\nweb2$/m);

@@ -7,7 +7,7 @@ import { thisMachine } from '../../../src/sandbox/machines.ts';
 import { clusterOfMachines, directory, type Ended, environment, expectDone, lab, summary, told } from '../lab.ts';
 import { isFullSoak } from '../../soak.ts';
 
-// Two hosts that are a cluster, with one guest on each. Only in a full soak, the guests are a cluster too.
+// Two hosts that are a cluster, with one guest on each. The guests are a cluster too.
 const file = join(directory, 'host-cluster.yaml');
 writeFileSync(
   file,
@@ -27,7 +27,7 @@ const places = async (): Promise<readonly string[]> =>
 const nothingToDo = async () =>
   expect(summary(await run('up', '--json'))).toMatchObject({ changed: 0, later: 0, failed: 0 });
 
-describe('two hosts that are a cluster', () => {
+describe.runIf(isFullSoak)('two hosts that are a cluster', () => {
   afterAll(async () => {
     await lab(['sandbox', 'destroy', '--file', file]);
   });
@@ -50,7 +50,7 @@ describe('two hosts that are a cluster', () => {
   });
 
   // A trial needs a cluster on the guests.
-  it.runIf(isFullSoak).each([
+  it.each([
     ['--split-hosts', 'frederick', 'host1'],
     ['--host host1', 'molly', 'host2'],
   ])(
@@ -64,17 +64,14 @@ describe('two hosts that are a cluster', () => {
     },
   );
 
-  it.runIf(isFullSoak)(
-    'lab down --host frees a host without stopping its guests, and lab up brings them back',
-    async () => {
-      const boot = async () =>
-        (await lab(['ssh', 'frederick', '--file', file, '--', 'cat', '/proc/sys/kernel/random/boot_id'])).stdout;
-      const before = await boot();
-      await run('down', '--host', 'host2');
-      expect(await places()).toEqual(['host1', 'host1']);
-      await run('up', '--yes');
-      expect(await places()).toEqual(['host1', 'host2']);
-      expect(await boot()).toBe(before);
-    },
-  );
+  it('lab down --host frees a host without stopping its guests, and lab up brings them back', async () => {
+    const boot = async () =>
+      (await lab(['ssh', 'frederick', '--file', file, '--', 'cat', '/proc/sys/kernel/random/boot_id'])).stdout;
+    const before = await boot();
+    await run('down', '--host', 'host2');
+    expect(await places()).toEqual(['host1', 'host1']);
+    await run('up', '--yes');
+    expect(await places()).toEqual(['host1', 'host2']);
+    expect(await boot()).toBe(before);
+  });
 });

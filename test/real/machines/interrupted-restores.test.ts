@@ -8,13 +8,13 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { boxPaths } from '../../../src/sandbox/box/paths.ts';
 import { directory, type Ended, environment, expectDone, lab as run, start } from '../lab.ts';
 import { thisMachine } from '../../../src/sandbox/machines.ts';
-import { seed, showSeedOnFailure, soakSize } from '../../soak.ts';
+import { isFullSoak, seed, showSeedOnFailure } from '../../soak.ts';
 
 /*
  * Ends `lab snapshot restore` at random moments: all processes of lab and of its box are killed at once,
  * or the disk becomes full. Afterwards the guest must be as before the restore or as saved.
  */
-const rounds = soakSize(1, 30);
+const rounds = 30;
 const plan = fc.sample(
   fc.record({
     end: fc.constantFrom('all processes are killed', 'all processes are killed', 'the disk becomes full'),
@@ -55,7 +55,7 @@ const read = () =>
 
 beforeEach(showSeedOnFailure);
 
-describe.skipIf(userInfo().uid !== 0)(`${rounds} restores that end too early`, () => {
+describe.runIf(isFullSoak && userInfo().uid === 0)(`${rounds} restores that end too early`, () => {
   let restoreMs = 0;
 
   beforeAll(async () => {

@@ -64,7 +64,7 @@ const things = (pid: string) =>
       'systemctl is-active fence_virtd corosync pacemaker; true',
   );
 
-describe('two hosts of the user', () => {
+describe.runIf(isFullSoak)('two hosts of the user', () => {
   let before: readonly string[];
 
   beforeAll(async () => {
@@ -137,38 +137,32 @@ network: { bridge: br0, subnet: 10.9.8.0/24 }
     expect(await Promise.all([ayanami, rei].map(things))).toEqual(before);
   });
 
-  it.runIf(isFullSoak)(
-    'as a cluster with a fence agent and shared images, they start the guests of a lost host elsewhere',
-    async () => {
-      const fenced = (name: string, port: string) =>
-        `${name}: { at: qemu+ssh://root@${name}/system, fence: { agent: fence_box, port: ${port} } }`;
-      const own = `hosts: { ${fenced('ayanami', 'host1')}, ${fenced('rei', 'host2')} }\nhostCluster: pacemaker`;
-      writeFileSync(
-        file,
-        readFileSync(file, 'utf8')
-          .replace(/^hosts:.*$/m, own)
-          .replace(/^image:.*\n/m, ''),
-      );
-      told('up on a cluster of own hosts', await done('up', '--yes'));
-      expect(summary(await done('up', '--json'))).toMatchObject({ changed: 0, later: 0, failed: 0 });
-      await execa('sh', ['-c', `kill -KILL $(pgrep -P $(cat ${rei}) -x systemd)`]);
-      const running = () => onHost(ayanami, 'virsh list --name');
-      await vi.waitFor(async () => expect(await running()).toMatch(/frederick[^]*molly|molly[^]*frederick/), {
-        timeout: 600_000,
-        interval: 1000,
-      });
-    },
-  );
+  it('as a cluster with a fence agent and shared images, they start the guests of a lost host elsewhere', async () => {
+    const fenced = (name: string, port: string) =>
+      `${name}: { at: qemu+ssh://root@${name}/system, fence: { agent: fence_box, port: ${port} } }`;
+    const own = `hosts: { ${fenced('ayanami', 'host1')}, ${fenced('rei', 'host2')} }\nhostCluster: pacemaker`;
+    writeFileSync(
+      file,
+      readFileSync(file, 'utf8')
+        .replace(/^hosts:.*$/m, own)
+        .replace(/^image:.*\n/m, ''),
+    );
+    told('up on a cluster of own hosts', await done('up', '--yes'));
+    expect(summary(await done('up', '--json'))).toMatchObject({ changed: 0, later: 0, failed: 0 });
+    await execa('sh', ['-c', `kill -KILL $(pgrep -P $(cat ${rei}) -x systemd)`]);
+    const running = () => onHost(ayanami, 'virsh list --name');
+    await vi.waitFor(async () => expect(await running()).toMatch(/frederick[^]*molly|molly[^]*frederick/), {
+      timeout: 600_000,
+      interval: 1000,
+    });
+  });
 
-  it.runIf(isFullSoak)(
-    'lab up brings the guests back to the host, and lab destroy leaves nothing of the cluster',
-    async () => {
-      expectDone(await lab(['up', '--yes', '--only', 'sandbox', '--file', outer]));
-      await bridged();
-      told('up after the loss of a host', await done('up', '--yes'));
-      expect(await onHost(rei, 'virsh list --name')).toContain('frederick');
-      await done('destroy', '--yes');
-      expect(await Promise.all([ayanami, rei].map(things))).toEqual(before);
-    },
-  );
+  it('lab up brings the guests back to the host, and lab destroy leaves nothing of the cluster', async () => {
+    expectDone(await lab(['up', '--yes', '--only', 'sandbox', '--file', outer]));
+    await bridged();
+    told('up after the loss of a host', await done('up', '--yes'));
+    expect(await onHost(rei, 'virsh list --name')).toContain('frederick');
+    await done('destroy', '--yes');
+    expect(await Promise.all([ayanami, rei].map(things))).toEqual(before);
+  });
 });

@@ -96,7 +96,9 @@ vif = [ "${writeVif(network)}" ]
   forget(slot, lab, only) {
     const domains = shared.forget(slot, lab, only);
     if (only) return domains;
-    return step(domains, async (readers) => {
+    // With `settle`, lab reads again if `xm destroy` fails. The installer may have ended by itself.
+    const settle = { timeoutMs: 30_000, hint: 'look at: xm list' };
+    return step({ ...domains, settle }, async (readers) => {
       const [changes, installer] = await Promise.all([domains.missing(readers), installerOn(readers.host)]);
       if (installer?.uuid !== lab.image.uuid) return changes;
       return [...changes, command(['xm', 'destroy', installer.name], { destroys: 'the installation under way' })];
