@@ -92,11 +92,20 @@ export class NotYet extends LabError {
 /** lab refuses to change something that it found, for example an image in use. */
 export class Refused extends LabError {}
 
+/** Something in the way that no lab has made, and that `--adopt all` takes over. */
+export interface Adoptable {
+  /** Its name in a list: `a domain molly`. */
+  readonly what: string;
+  /** The words after `--adopt` that take over only this. */
+  readonly adopt: string;
+  /** How the user can avoid it in lab.yaml. */
+  readonly instead: string;
+}
+
 /** Something that lab did not make is in the way. */
 export class Foreign extends Refused {
-  /** Its name in a list, if no lab has made it and `--adopt all` takes it over: `a domain molly`. */
-  readonly adoptable: string | undefined;
-  constructor(message: string, hint?: string, adoptable?: string) {
+  readonly adoptable: Adoptable | undefined;
+  constructor(message: string, hint?: string, adoptable?: Adoptable) {
     super(message, hint);
     this.adoptable = adoptable;
   }

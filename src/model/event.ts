@@ -1,4 +1,5 @@
 import type { BasicChange } from './change.ts';
+import type { Adoptable } from './errors.ts';
 import type { HostName } from './host.ts';
 import type { Evidence, StepId } from './step.ts';
 
@@ -23,7 +24,7 @@ export interface Failure {
   /** Set if the same command must fail again, until somebody has followed the hint. */
   readonly lasts?: true;
   /** What is in the way, if `lab up --adopt all` takes it over. */
-  readonly adoptable?: string;
+  readonly adoptable?: Adoptable;
 }
 
 /** A step or trial has finished. `changes` are the changes that were made, or in a dry run the missing ones. */

@@ -15,7 +15,8 @@ export interface Reason {
  */
 export function failuresOf(failed: readonly StepEvent[], options: string): readonly Reason[] {
   const inTheWay = failed.filter(({ failure }) => failure?.adoptable !== undefined);
-  const things = new Set(inTheWay.map(({ failure }) => failure?.adoptable));
+  const adoptables = inTheWay.flatMap(({ failure }) => failure?.adoptable ?? []);
+  const things = new Set(adoptables.map(({ what }) => what));
   const listed = things.size > 1 ? inTheWay : [];
   const others = failed.filter((step) => !listed.includes(step));
   const reasons = others.flatMap((step): Reason | [] => {
@@ -29,9 +30,13 @@ export function failuresOf(failed: readonly StepEvent[], options: string): reado
   const message = [`${things.size} things of this lab are there already, and lab did not make them:`, ...things].join(
     '\n  ',
   );
-  const hint =
-    `if you began the cookbook by hand, go on with: lab up --adopt all --dry-run${options}\n` +
-    'otherwise move them away, or give yours other names in lab.yaml';
+  const example = adoptables.find(({ adopt }) => !adopt.includes('/')) ?? adoptables[0];
+  const hint = [
+    `if you began the cookbook by hand, go on with: lab up --adopt all --dry-run${options}`,
+    `to take over only some, name each: lab up --adopt ${example?.adopt ?? ''}${options}`,
+    'otherwise move them away, or:',
+    ...new Set(adoptables.map(({ instead }) => `  ${instead}`)),
+  ].join('\n');
   return [
     { steps: [first, ...further], failure: { name: 'Foreign', message, hint, lasts: true }, isList: true },
     ...reasons,

@@ -62,7 +62,7 @@ export function foreign(
   return new Foreign(
     `${what} is there already, and ${whose}`,
     `move it away, ${instead}, or take it over: lab up --adopt ${adopt}`,
-    owner === undefined ? what : undefined,
+    owner === undefined ? { what, adopt, instead } : undefined,
   );
 }
 

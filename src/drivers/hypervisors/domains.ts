@@ -179,7 +179,9 @@ export function refuseClash(lab: Lab, { name, uuid, macs }: Identity, owner: str
     throw new Foreign(
       `${has} the name of a guest`,
       `${hint}; or take it over: lab up --adopt ${alsoAdopted(lab.adopt, name)}`,
-      owner === undefined ? `a domain ${name}` : undefined,
+      owner === undefined
+        ? { what: `a domain ${name}`, adopt: alsoAdopted(lab.adopt, name), instead: hint }
+        : undefined,
     );
   if (isItsUuid(guest)) throw new Foreign(`${has} the uuid of ${guest.name} (${guest.uuid})`, hint);
   throw new Foreign(`${has} the MAC of ${guest.name} (${cardsOf(lab, guest).find(hasMac)?.mac ?? guest.mac})`, hint);
