@@ -75,6 +75,7 @@ const labs = fc.tuple(
 
 test.each(fc.sample(labs, { seed: 1, numRuns: 5 }))(
   'in any state of a lab with %s and %j, each further change is printed or counted',
+  { tags: 'slow' },
   async (hypervisor, names, more) => {
     const first = await firstPlan(hypervisor, names, more);
     const { length } = first.steps;
