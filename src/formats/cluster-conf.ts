@@ -77,7 +77,7 @@ export function clusterConf(input: ClusterConfInput, existing?: string): string 
     for (const part of ['failoverdomains', 'resources']) xml.put(xml.put(root, 'rm'), part);
   for (const [name, { autostart }] of Object.entries(services ?? {})) {
     const service = putNamed(xml.put(root, 'rm'), 'service', { name });
-    // lab's services are empty. One with resources belongs to people.
+    // lab leaves a service with resources as it is, because lab itself writes only empty services.
     if (children(service).length === 0) xml.set(service, { autostart: autostart ? 1 : 0 });
   }
   return xml.toString();

@@ -61,7 +61,7 @@ export function diskForXml(given: WrittenDisk, text: string, file: string): Disk
 }
 
 /**
- * The strings of `disk = [ … ]` with one disk changed or added. It is written as the disks of the file are.
+ * Changes or adds one disk in the strings of `disk = [ … ]`. That disk gets the syntax of the file: xm's or xl's.
  * @throws BadInput if xl would no longer take the file
  */
 export function withDisk(texts: readonly string[], given: WrittenDisk): readonly string[] {

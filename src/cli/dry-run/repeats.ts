@@ -37,7 +37,7 @@ export function withoutRepeats(steps: readonly StepRows[], { guests }: DryRun): 
   for (const one of steps) {
     const key = guestOf(one) === undefined ? one.step.id : keyOf(one);
     const group = [...(groups.get(key) ?? []), one];
-    // A group stands where its last step does, because it is only done then.
+    // Move the group to the place of its last step, so that it comes after all that its steps wait for.
     groups.delete(key);
     groups.set(key, group);
   }

@@ -88,7 +88,7 @@ function effectsInGuest(change: ShownAs, isNew: boolean, { disks }: DryRun): rea
   ];
 }
 
-/** The things of each kind that some changes concern. */
+/** For each row of the sum, the files, services and guests that these changes concern. */
 function thingsOf(changes: readonly ShownAs[], plan: DryRun): Record<Kind, readonly string[]> {
   const names = plan.guests.map(({ name }) => name);
   const onHosts = changes.filter(({ on }) => !names.includes(on)).flatMap(effectsOf);
