@@ -21,12 +21,22 @@ export function tellingLines(output: string, result = ''): readonly string[] {
 
 const fatal = /\b(fatal|alert|emerg|panic|crit(ical)?)\b/i;
 
+/** Lines that are no errors, but tell why a program does not do what its configuration seems to say. */
+const objection = /warn|ignor|not allowed|not able|mismatch|violation|unknown|unexpected|disabl|because/i;
+
+/** The last line that is there three times or more, except for its numbers. */
+function lastRepeated(lines: readonly string[]): string | undefined {
+  const shapes = lines.map((line) => line.replace(/\d+/g, ''));
+  return lines.findLast((_, n) => shapes.filter((shape) => shape === shapes[n]).length >= 3);
+}
+
 /** In characters. */
 const longestLine = 300;
 
 /**
  * The line of a unit's journal that most likely tells why it does not work. Of a process that has failed, that is its
- * first fatal complaint, or else its last words. Of one that runs on, it is its latest fatal complaint.
+ * first fatal complaint, or else its last words. One that runs on repeats what keeps it from working.
+ * If it does not, its latest fatal complaint counts.
  * @returns undefined if no line complains
  */
 export function complaintIn(journal: string): string | undefined {
@@ -36,6 +46,9 @@ export function complaintIn(journal: string): string | undefined {
   const end = all.findIndex((line) => line.includes(' process exited, code=exited'));
   // These lines are systemd's, so the process has said nothing.
   const lastWords = all[end - 1]?.match(/^Start(ed|ing) |: Failed at step /) ? undefined : all[end - 1];
-  const line = (fatals.at(end < 0 ? -1 : 0) ?? lastWords ?? complaints[0])?.trim().replace(/\s+/g, ' ');
+  const doubts = all.filter((line) => complaints.includes(line) || objection.test(line));
+  const ofRunning = lastRepeated(doubts.filter((one) => objection.test(one))) ?? fatals.at(-1) ?? lastRepeated(doubts);
+  const chosen = (end < 0 ? ofRunning : (fatals[0] ?? lastWords)) ?? complaints[0] ?? doubts[0];
+  const line = chosen?.trim().replace(/\s+/g, ' ');
   return line && line.length > longestLine ? `${line.slice(0, longestLine)}…` : line;
 }

@@ -20,3 +20,11 @@ test.for(['Started web.service - Web.\n' + ended, 'all is well', ''])(
     expect(complaintIn(journal)).toBeUndefined();
   },
 );
+
+test('a process that runs on is told by the objection that it repeats, not by what the fault itself has caused', () => {
+  const waits = (second: number) =>
+    `17:36:${second} INFO: following another leader because I am not allowed to promote`;
+  const journal = ['FATAL: terminating connection due to administrator command', ...[10, 20, 30].map(waits)];
+
+  expect(complaintIn(journal.join('\n'))).toBe(waits(30));
+});

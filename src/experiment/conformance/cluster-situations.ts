@@ -5,6 +5,7 @@ import { faultNamed } from '../../faults/all.ts';
 import { until } from '../../model/until.ts';
 import { checkersOf } from '../checkers/of-clients.ts';
 import type { RunningClients } from '../clients/start-clients.ts';
+import { failbackIn } from '../failover/failback.ts';
 import { holdersOf } from '../failover/shortfalls.ts';
 import type { FaultHistory } from '../failover/history.ts';
 import { failoverMs, judgeHistory, type Judgement } from '../failover/judge.ts';
@@ -135,7 +136,10 @@ export class ClusterSituations {
       helped: helped?.length ? helped : undefined,
     };
     if (verdict === 'passed') {
-      run.add({ ...found, verdict, says: what, failoverMs: history && failoverMs(history, resource.id) }, from, to);
+      // With Pacemaker, the risks of the configuration tell of a failback, and name its cause.
+      const failback = history?.fences === false && !situation.afterwards && failbackIn(history, resource.id);
+      const told = failback ? ({ verdict: 'warning', says: `${what}: ${failback}` } as const) : { verdict, says: what };
+      run.add({ ...found, ...told, failoverMs: history && failoverMs(history, resource.id) }, from, to);
       return;
     }
     // An accepted risk covers what happens while the fault lasts. The cluster must still become whole afterwards.

@@ -22,16 +22,14 @@ export async function explained(scene: Scene, timeline: Timeline, judgement: Jud
   return { ...judgement, says: [judgement.says, ...cause, ...logged].join('. ') };
 }
 
-/** The guests on which something does not start. The cluster software knows that it does not, but seldom why. */
+/** The guests whose journal may tell the cause. The cluster software knows what does not start, but seldom why. */
 function guestsInTrouble({ history, lastSample }: Timeline, { says }: Judgement): readonly string[] {
-  const { out, troubles } = lastSample.belief;
+  const running = guestsThatAre(lastSample, 'on');
   const starts = history.periods.flatMap(({ failures }) => failures.filter(({ what }) => what.startsWith('start ')));
-  const ofService = history.fences ? [] : [...Object.values(out), ...troubles];
-  return guestsThatAre(lastSample, 'on').filter(
-    (guest) =>
-      starts.some((one) => one.guest === guest && says.includes(one.says)) ||
-      ofService.some((text) => says.includes(text) && text.split(/[\s,;:]+/).includes(guest)),
-  );
+  if (history.fences)
+    return running.filter((guest) => starts.some((one) => one.guest === guest && says.includes(one.says)));
+  const named = running.filter((guest) => says.split(/[\s,;:]+/).includes(guest));
+  return named.length > 0 ? named : running;
 }
 
 /** What the units of the resources have logged in the last period. Two guests are enough, because more say the same. */

@@ -1,0 +1,18 @@
+import { expect, test } from 'vitest';
+import { failbackIn } from '../../../src/experiment/failover/failback.ts';
+import { afterFault } from './story.ts';
+
+test.each([
+  [
+    'the guest that has booted takes the lead back',
+    'OA',
+    'R-',
+    expect.stringMatching(/^a takes over from the healthy b/),
+  ],
+  ['the successor keeps the lead', 'OA', 'rA', undefined],
+  ['a guest that only stood still is no failback', 'ZA', 'A-', undefined],
+])('%s', (_, during, after, warning: unknown) => {
+  const { history } = afterFault({ story: { 0: during } }, { fences: false }, { after: 'end', story: { 0: after } });
+
+  expect(failbackIn(history, 'web')).toEqual(warning);
+});
