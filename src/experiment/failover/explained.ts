@@ -1,3 +1,4 @@
+import { fullUnitName } from '../../drivers/clusters/units.ts';
 import { flatMapAsync } from '../../model/at-once.ts';
 import { mustRun } from '../../model/must-run.ts';
 import { complaintIn } from '../../report/telling-lines.ts';
@@ -32,16 +33,31 @@ function guestsInTrouble({ history, lastSample }: Timeline, { says }: Judgement)
   return named.length > 0 ? named : running;
 }
 
-/** What the units of the resources have logged in the last period. Two guests are enough, because more say the same. */
+/**
+ * What the units of the resources have logged in the last period, or else since the boot, because a program objects to
+ * its configuration when it starts. Two guests are enough, because more say the same.
+ */
 async function ofUnits({ context, resources }: Scene, timeline: Timeline, judgement: Judgement) {
-  const units = resources.flatMap((one) => one.units.map((unit) => `--unit=${unit}`));
-  const { after, at = 0 } = timeline.history.periods.at(-1) ?? {};
-  const since = after === 'nothing' ? '--boot' : `--since=@${Math.floor(at / 1000)}`;
+  const { after, at = 0, says = '' } = timeline.history.periods.at(-1) ?? {};
+  // The last words of a unit that lab has stopped tell no cause.
+  const [, stopped] = /^lab fault stop-unit \S+ (\S+)/.exec(says) ?? [];
+  const units = resources.flatMap((one) => one.units).filter((unit) => !stopped || unit !== fullUnitName(stopped));
+  const times = after === 'nothing' ? ['--boot'] : [`--since=@${Math.floor(at / 1000)}`, '--boot'];
   const guests = units.length > 0 ? guestsInTrouble(timeline, judgement).slice(0, 2) : [];
   return flatMapAsync(guests, async (guest) => {
-    const argv = ['journalctl', '--quiet', '--output=cat', '--lines=300', since, ...units] as const;
-    const line = complaintIn(withoutSecrets((await mustRun(context.hosts.host(guest), argv)).stdout));
-    return line === undefined ? [] : [`${guest} logged: ${line}`];
+    for (const since of times) {
+      const argv = [
+        'journalctl',
+        '--quiet',
+        '--output=cat',
+        '--lines=300',
+        since,
+        ...units.map((one) => `--unit=${one}`),
+      ] as const;
+      const line = complaintIn(withoutSecrets((await mustRun(context.hosts.host(guest), argv)).stdout));
+      if (line !== undefined) return [`${guest} logged: ${line}`];
+    }
+    return [];
   });
 }
 

@@ -8,6 +8,7 @@ import type { Resource, Risk } from '../inspection.ts';
 import { showUnitArgv } from '../units.ts';
 import { attributesOf, operationsOf, scoreIn } from './agent-calls.ts';
 import { isFalse } from './cib.ts';
+import { whyIdle } from './connectivity.ts';
 import { withoutNodes } from './fence-delay.ts';
 import { whatStarts } from './reading.ts';
 import {
@@ -123,11 +124,13 @@ function ofPrimitive(
     const owners = [operation, descend(cib, 'configuration', 'op_defaults')];
     return operation?.attributes['on-fail'] ?? attributesOf(cib, owners, 'meta_attributes').get('on-fail') ?? '';
   };
+  const timeout = operationsOf({ cib, primitive }, 'monitor')[0]?.attributes.timeout ?? '';
   const monitor = resource.isPromotable ? 'monitor for the role Promoted' : 'monitor';
   const risks = [
     monitorMs === undefined && `${id} has no ${monitor}, so the cluster does not notice when it fails`,
     (monitorMs ?? 0) > slowMonitorMs &&
       `the interval of the monitor of ${id} is ${elapsed(monitorMs ?? 0)}, so a failure may go unnoticed that long`,
+    /^[1-4]s?$/.test(timeout) && `the monitor of ${id} has a timeout of ${timeout}, so a busy node counts as a failure`,
     onFail('stop') === 'ignore' && `the stop of ${id} has on-fail=ignore, so it may run twice after a failed stop`,
     onFail('stop') === 'block' && `the stop of ${id} has on-fail=block, so it needs a person after a failed stop`,
     /^(ignore|block|stop)$/.test(onFail('start')) &&
@@ -138,7 +141,7 @@ function ofPrimitive(
   ];
   return [
     ...foundIn(metaAttributes, meta).map(({ name, value, so }) => `${id} has ${name}=${value}, so ${so}`),
-    ...risks.filter((risk) => risk !== false),
+    ...[...risks, whyIdle(cluster, primitive)].filter((risk) => typeof risk === 'string'),
   ];
 }
 
@@ -246,14 +249,17 @@ export function risksIn(cluster: ConfiguredCluster, lab: Pick<Lab, 'cluster'>): 
 }
 
 /**
- * Whether the cluster loses its quorum with one node. The scheduler knows nothing of votes.
+ * Whether the cluster loses its quorum with one node, or in an even split. The scheduler knows nothing of votes.
  * @param votes the output of `corosync-quorumtool -s`
  */
 export function risksOfQuorum(cluster: ConfiguredCluster, votes: string): readonly Risk[] {
   const number = (name: string) => Number(new RegExp(`^${name}:\\s*(\\d+)`, 'm').exec(votes)?.[1]);
   const [total, needed] = [number('Total votes'), number('Quorum')];
   const ignoresQuorum = propertiesOf(cluster).get('no-quorum-policy') === 'ignore';
-  if (number('Nodes') < 2 || total !== needed || ignoresQuorum) return [];
+  if (number('Nodes') < 2 || ignoresQuorum) return [];
+  if (total > 2 && total % 2 === 0 && total !== needed && needed > total / 2 && !votes.includes('AutoTieBreaker'))
+    return [{ says: `the cluster has ${total} votes and no tie breaker, so a split into halves stops both` }];
+  if (total !== needed) return [];
   const lacks = number('Expected votes') === 2 ? ': corosync.conf has neither two_node: 1 nor a quorum device' : '';
   return [{ says: `the cluster needs all its ${total} votes, so it loses its quorum with one node${lacks}` }];
 }

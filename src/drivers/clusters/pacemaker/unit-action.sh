@@ -21,7 +21,10 @@ case $1 in
     ;;
   monitor | probe)
     [ "$(systemctl show --value --property LoadState "$2")" != not-found ] || exit 5
-    systemctl is-active "$2" || exit 7
+    systemctl is-active "$2" && exit
+    # A server that has ended by itself has usually logged why.
+    ! systemctl --quiet is-failed "$2" || journalctl --unit "$2" --boot --lines 12 --output cat
+    exit 7
     ;;
   *) exit 3 ;;
 esac

@@ -46,6 +46,8 @@ const clones = (meta: string) => ({
     <clone id="ip">${pairs('meta_attributes', meta)}${primitive('two')}</clone>`,
   constraints: after('base'),
 });
+const ping = primitive('gateway').replace('type="T"', 'type="ping"');
+const connected = '<rsc_location id="l" rsc="web"><rule score-attribute="pingd"/></rsc_location>';
 const preferred = '<rsc_location id="l" rsc="web" node="a" score="50"/>';
 
 test.each<Configuration>([
@@ -55,6 +57,7 @@ test.each<Configuration>([
   { resources: primitive('web', 'resource-stickiness=100'), constraints: preferred },
   { resources: two, constraints: together('web') + after('web') },
   clones('interleave=true'),
+  { resources: ping, constraints: connected },
   { resources: withDb, constraints: together('db', asPromoted) + after('db', 'first-action="promote"') },
 ])('a right configuration has no risk: %#', (configuration) => {
   expect(risksOf(configuration)).toEqual([]);
@@ -77,6 +80,12 @@ test.each<[string, Configuration]>([
     { constraints: '<rsc_location id="cli-ban" rsc="web" node="a" score="-INFINITY"/>' },
   ],
   ['ip lacks interleave=true', clones('')],
+  ['no rule uses the attribute pingd of gateway', { resources: ping }],
+  [
+    'outweighs a failed network',
+    { resources: ping + primitive('web', 'resource-stickiness=100'), constraints: connected },
+  ],
+  ['has a timeout of 2s', { resources: primitive('web', '', '<op name="monitor" interval="5s" timeout="2s"/>') }],
   ['the token is 1000 ms', { token: 1000 }],
   ['but no order', { resources: two, constraints: together('web') }],
   ['no colocation keeps', { resources: two, constraints: after('web') }],
@@ -93,6 +102,8 @@ test.for([
   { nodes: 2, total: 2, needed: 1, policy: 'stop', says: [] },
   { nodes: 2, total: 3, needed: 2, policy: 'stop', says: [] },
   { nodes: 3, total: 3, needed: 3, policy: 'stop', says: ['needs all its 3 votes'] },
+  { nodes: 4, total: 4, needed: 3, policy: 'stop', says: ['a split into halves stops both'] },
+  { nodes: 4, total: 5, needed: 3, policy: 'stop', says: [] },
   { nodes: 1, total: 1, needed: 1, policy: 'stop', says: [] },
 ])('$nodes nodes need $needed of $total votes, with the policy $policy: $says', (given) => {
   const properties = `<crm_config>${pairs('cluster_property_set', `no-quorum-policy=${given.policy}`)}</crm_config>`;
