@@ -1,17 +1,14 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { once, setMaxListeners } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
-import { killGroup } from '../hosts/shell.ts';
 import { isIn, parseSubnet, type Subnet } from '../config/addresses.ts';
 import type { Lab } from '../config/lab.ts';
 import { badInput, LabError, messageOf, NotYet, Unreachable } from '../model/errors.ts';
-import type { Argv, HostName } from '../model/host.ts';
-import { asArgument } from '../model/sh.ts';
+import type { HostName } from '../model/host.ts';
 import { tidy } from '../model/text.ts';
 import { type Context, openContext } from '../context/context.ts';
 import { writtenLab } from '../labs/lab-file.ts';
 import { explainedIfAbsent, noLabHere } from '../context/no-lab.ts';
-import relayProgram from './relay.pl';
+import { relayTo, reset, serve } from './relay.ts';
 import { notify, type Session } from '../context/session.ts';
 
 /** A port of this machine that leads into a lab. */
@@ -42,16 +39,18 @@ export async function forwardPort(session: Session, port: number | string, targe
     const [address, targetPort] = targetIn(context.lab, target);
     await assertCanRelay(context);
     const to = `${address}:${targetPort}`;
-    const relay: Argv = ['perl', '-e', asArgument(relayProgram), address, String(targetPort)];
+    const relay = relayTo(address, targetPort);
     const clients = new Set<Socket>();
+    const closing = new AbortController();
+    setMaxListeners(0, closing.signal);
     const relays = new Set<Promise<void>>();
     const server = createServer({ allowHalfOpen: true, noDelay: true }, (client) => {
       // A client that breaks its connection is no failure of lab. `close` follows.
       client.on('error', () => {}).once('close', () => clients.delete(client));
       const served = onFirstHost(context, (host) => context.hosts.argv(host, relay, false))
-        .then((argv) => (client.destroyed ? undefined : serve(client, argv)))
+        .then((argv) => (client.destroyed ? undefined : serve(client, argv, closing.signal)))
         .catch((error: unknown) => {
-          if (!client.destroyed) client.resetAndDestroy();
+          reset(client);
           notify(session, `no connection to ${to}: ${messageOf(error)}`);
         })
         .finally(() => relays.delete(served));
@@ -60,7 +59,8 @@ export async function forwardPort(session: Session, port: number | string, targe
     });
     async function close(): Promise<void> {
       server.close();
-      for (const client of clients) client.destroy();
+      clients.forEach(reset);
+      closing.abort();
       await Promise.all(relays);
       await context.hosts.close();
     }
@@ -126,30 +126,4 @@ async function listen(server: Server, port: number): Promise<number> {
     const reason = reasons[(error as NodeJS.ErrnoException).code ?? ''] ?? messageOf(error);
     throw badInput(command, `cannot use 127.0.0.1:${port}: ${reason}`, 'choose another port; 0 takes a free one');
   }
-}
-
-/** Connects a client with relay.pl, until one of them ends. @throws LabError if relay.pl could not connect */
-async function serve(client: Socket, [program, ...args]: Argv): Promise<void> {
-  // Ctrl-C must not reach the relay, and a program in a box must not get the user's terminal.
-  const relay = spawn(program, args, { detached: true });
-  const seen = { isConnected: false, stderr: '' };
-  relay.stderr.on('data', (chunk: Buffer) => (seen.stderr = (seen.stderr + chunk.toString()).slice(-1000)));
-  relay.stdin.on('error', () => client.resume()); // The server has closed the connection.
-  client.once('close', () => {
-    if (relay.exitCode === null && relay.signalCode === null) killGroup(relay.pid);
-    relay.stdout.destroy();
-  });
-  client.pipe(relay.stdin);
-  relay.stdout.on('data', function awaitConnection(chunk: Buffer) {
-    const at = chunk.indexOf('+');
-    // A request must not arrive long after its client has given up.
-    if (at < 0 && client.readableEnded) client.destroy();
-    if (at < 0) return;
-    seen.isConnected = true;
-    client.write(chunk.subarray(at + 1));
-    relay.stdout.off('data', awaitConnection).pipe(client);
-  });
-  await once(relay, 'close');
-  if (seen.isConnected || client.destroyed) client.destroySoon();
-  else throw new LabError(tidy(seen.stderr) || 'the host ended the connection');
 }

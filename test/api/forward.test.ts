@@ -1,11 +1,5 @@
-import { once } from 'node:events';
-import { type AddressInfo, createServer, type Socket } from 'node:net';
-import { text } from 'node:stream/consumers';
-import { execa } from 'execa';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { forwardPort } from '../../src/api/forward.ts';
-import relayProgram from '../../src/api/relay.pl';
-import { asArgument } from '../../src/model/sh.ts';
 
 /* test/real/containers/loop.test.ts forwards a port of a real lab. */
 
@@ -22,45 +16,4 @@ test.for([
     exitCode: 2,
     message: expect.stringContaining(message),
   });
-});
-
-const relay = (port: number) => ['-e', asArgument(relayProgram), '127.0.0.1', String(port)];
-
-async function listening() {
-  const server = createServer({ allowHalfOpen: true }).listen(0, '127.0.0.1');
-  onTestFinished(() => void server.close());
-  await once(server, 'listening');
-  return { server, port: (server.address() as AddressInfo).port };
-}
-
-test('the relay carries much data both ways, and the end of the input', async () => {
-  const { server, port } = await listening();
-  server.on('connection', (socket) => socket.pipe(socket));
-  const input = '0123456789'.repeat(500_000);
-
-  const { stdout } = await execa('perl', relay(port), { input });
-
-  expect(stdout === `+${input}`).toBe(true);
-});
-
-test('the relay ends when lab is gone, also if the server stays silent', async () => {
-  const { server, port } = await listening();
-  const running = execa('perl', relay(port), { reject: false });
-  const [socket] = (await once(server, 'connection')) as [Socket];
-  await once(running.stdout, 'data');
-
-  running.stdin.end();
-  running.stdout.destroy();
-
-  expect((await running).signal).toBe('SIGTERM');
-  expect(await text(socket)).toBe('');
-});
-
-test('the relay tells at once that a port is closed', async () => {
-  const { server, port } = await listening();
-  await once(server.close(), 'close');
-
-  const ended = await execa('perl', relay(port), { reject: false });
-
-  expect(ended).toMatchObject({ stdout: '', stderr: 'Connection refused', failed: true });
 });

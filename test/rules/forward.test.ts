@@ -1,0 +1,75 @@
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { execa } from 'execa';
+import { expect, onTestFinished, test } from 'vitest';
+import { relayTo, reset, serve } from '../../src/api/relay.ts';
+import { endings, tcpPeer } from './tcp-endings.ts';
+
+/* A forwarded port behaves as a direct connection does. */
+
+function peer(words: string) {
+  const running = execa('perl', ['-e', tcpPeer, ...words.split(' ')], { reject: false });
+  onTestFinished(() => void running.kill());
+  return running;
+}
+
+/** Forwards a port as `lab forward` does, with the relay on this machine. */
+async function forward(port: number, signal?: AbortSignal) {
+  const served: Promise<void>[] = [];
+  const server = createServer({ allowHalfOpen: true }, (client) => {
+    client.on('error', () => {});
+    const serving = serve(client, relayTo('127.0.0.1', port), signal);
+    serving.catch(() => reset(client));
+    served.push(serving);
+  });
+  onTestFinished(() => void server.close());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return { port: (server.address() as AddressInfo).port, ended: () => Promise.all(served) };
+}
+
+async function listening(deeds: string) {
+  const server = peer(`listen 0 ${deeds}`);
+  const port = Number(String(await once(server.stdout, 'data')).split('\n')[0]);
+  return { port, seen: async () => (await server).stdout.replace(/.*\n?/, '') };
+}
+
+async function seen(ofClient: string, ofServer: string, isForwarded: boolean) {
+  const server = await listening(ofServer);
+  const relay = isForwarded ? await forward(server.port) : undefined;
+  const client = await peer(`connect 127.0.0.1 ${(relay ?? server).port} ${ofClient}`);
+  const all = { client: client.stdout, server: await server.seen() };
+  await relay?.ended();
+  return all;
+}
+
+test.for(endings)('%s: both sides see what they see without lab', async ([, ofClient, ofServer]) => {
+  const direct = await seen(ofClient, ofServer, false);
+
+  expect(direct.client + direct.server).toMatch(/bytes/);
+  expect(await seen(ofClient, ofServer, true)).toEqual(direct);
+});
+
+test('the end of lab forward is a reset for both sides', async () => {
+  const server = await listening('greet drain');
+  const closing = new AbortController();
+  const { port } = await forward(server.port, closing.signal);
+  const client = peer(`connect 127.0.0.1 ${port} hear drain`);
+  await once(client.stdout, 'data');
+
+  closing.abort();
+
+  expect([(await client).stdout, await server.seen()]).toEqual([
+    'heard\n0 bytes, then a reset',
+    '0 bytes, then a reset',
+  ]);
+});
+
+test('a closed port is a reset for the client, and lab tells why', async () => {
+  const server = await listening('close');
+  await peer(`connect 127.0.0.1 ${server.port} drain`);
+  await server.seen();
+  const { port, ended } = await forward(server.port);
+
+  expect((await peer(`connect 127.0.0.1 ${port} drain`)).stdout).toBe('0 bytes, then a reset');
+  await expect(ended()).rejects.toThrow('Connection refused');
+});
