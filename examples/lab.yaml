@@ -1,7 +1,7 @@
-# A high-availability cluster on one host. Only guests is required. Everything else shows its default.
+# A high-availability cluster on one host. Only guests is required. Each other key is a comment with its default.
 # `lab schema` describes every key. Sizes are in K, M, G or T, counted in 1024s.
 
-name: lolcats # of the cluster: at most 16 of A-Z a-z 0-9 _ -. Other clusters on the network need other names.
+name: lolcats # of the cluster: A-Z a-z 0-9 _ -. Other clusters on the network need other names.
 
 # sandbox: lab makes a host on this machine. Others: qemu:///system | qemu+ssh://[user@]host[:port]/system | ssh://[user@]host[:port] | local
 # host: sandbox
@@ -19,29 +19,26 @@ guests:
 
 # The default image. Each guest gets a copy of it. Instead of {debian: bookworm}:
 #   {debian: trixie} | {cloud: /path/or/https-url, sha256: …} | {copy: …, sha256: …} | none (it exists)
-image: { path: /guests/default.img, size: 10G, install: { debian: bookworm } }
+# image: { path: /guests/default.img, size: 10G, install: { debian: bookworm } }
 
-# Disks that all guests share; {} for none.
-disks:
-  quorum: { size: 10M }
-  shared: { size: 10G }
+# Disks that all machines share; {} for none. Containers have none.
+# disks: { quorum: { size: 10M }, shared: { size: 10G } }
 
-# subnet: the network of the guests. The guests get their MACs by counting up from mac.
-# networks (instead of network) defines several, such as {lan: {cluster: true}, ring: {cluster: true}}.
-# bridge: a bridge of the host. Default: lab makes one.
-# lan: true lets the guests of a sandbox reach private addresses, such as your own network.
-network: { subnet: 192.168.77.0/24, mac: "00:16:3e:00:cf:fd" }
+# The guests get their addresses from subnet, and their MACs by counting up from mac.
+# With bridge, they use a bridge of the host; by default, lab makes one.
+# With lan: true, the guests of a sandbox reach private addresses, such as your own network.
+# For several networks, write instead: networks: {lan: {cluster: true}, ring: {cluster: true}}
+# network: { subnet: 192.168.77.0/24, mac: "00:16:3e:00:cf:fd" }
 
 # Guests send fencing requests to this multicast address and port. Guests and host share the key.
-# replace: true puts lab's own device in the place of each fence device of cluster.resources that reaches outside the lab.
-fencing: { key: /etc/cluster/fence_xvm.key, address: 225.0.0.12, port: 1229 }
+# With replace: true, lab's own device takes the place of each fence device of cluster.resources that reaches outside the lab.
+# fencing: { key: /etc/cluster/fence_xvm.key, address: 225.0.0.12, port: 1229 }
 
-# stack: pacemaker | cman (the cookbook's) | none.
-# tieBreaker: none | quorum-disk (disks.quorum decides between two halves; for an even number of guests).
-cluster: { stack: pacemaker, tieBreaker: none }
+# The stack is pacemaker, cman (the cookbook's) or none.
+# With tieBreaker: quorum-disk, disks.quorum decides between the two halves of an even number of guests.
+# cluster: { stack: pacemaker, tieBreaker: none }
 
-# A GFS2 file system on one of the shared disks. All guests mount it. none: lab leaves the disk empty.
-storage: { disk: shared, directory: /shared }
+# A directory that all guests share: for machines, a GFS2 file system on one of the disks. none: no such directory.
+# storage: { disk: shared, directory: /shared }
 
-# Your programs that write and read during lab test, lab fault random and lab watch.
-# clients: { write: write.sh, read: read.sh }
+# To have your programs write and read during lab check and lab test, add: clients: {write: write.sh, read: read.sh}

@@ -1,7 +1,7 @@
 import { type Guest, hostOfDisks, type Lab } from '../../src/config/lab.ts';
 import { whyCopied } from '../../src/config/mounts.ts';
 import { cardsOf } from '../../src/config/networks.ts';
-import { disksOf, nodesOnly } from '../../src/config/nodes.ts';
+import { disksOf, hostNameOf, nodesOnly } from '../../src/config/nodes.ts';
 import { changedSince } from '../../src/drivers/hypervisors/hardware.ts';
 import { driversFor } from '../../src/drivers/index.ts';
 import { Refused } from '../../src/model/errors.ts';
@@ -58,7 +58,7 @@ async function wrongIdentity(readers: Readers, lab: Lab, guest: Guest, wanted: r
       ...(cards.stdout.includes(` ${address}/`) ? [] : [`the address ${address} is not there`]),
     ]),
     ...wantedDisks.flatMap((disk, n) => (disks[n] ? [] : [`the disk ${disk.name} (/dev/${disk.device}) is not there`])),
-    ...(uname.stdout.trim() === guest.name ? [] : [`its host name is ${uname.stdout.trim()}`]),
+    ...(uname.stdout.trim() === hostNameOf(guest.name) ? [] : [`its host name is ${uname.stdout.trim()}`]),
     ...files.wrong.map((path) => `${path} differs`),
   ];
   return { wrong, changes: files.changes };

@@ -134,7 +134,7 @@ async function statusOf(context: Context): Promise<Status> {
     guests: guests.map(({ answers, guest }) => ({ ...guest, node: nodeOf(guest.name, answers) })),
     quorate: isKnown ? (cluster?.quorate ?? false) : undefined,
     fencing: isKnown ? (cluster?.fencing ?? {}) : undefined,
-    resources: cluster && !ofService ? placesOfResources(cluster, drivers.cluster.administration?.storage) : undefined,
+    resources: cluster && !ofService ? placesOfResources(cluster, resourcesOfLab(lab)) : undefined,
     leaders: ofService?.promoted && Object.fromEntries(ofService.promoted),
     warnings: warnings.length > 0 ? warnings : undefined,
     atWork,
@@ -253,6 +253,9 @@ async function warningsOn({ lab, hosts }: Context, all: readonly Seen[]): Promis
     ...standby.map((node) => `${node} is in standby, so nothing runs there`),
     ...(gap ? [gap] : []),
     ...barred.map(sayBarred),
-    ...troublesOfResources(leading.view, cluster.administration?.storage),
+    ...troublesOfResources(leading.view, resourcesOfLab(lab)),
   ];
 }
+
+/** The ids of the resources that lab has made for the shared disk. */
+const resourcesOfLab = (lab: Lab) => lab.storage && driversFor(lab).cluster.administration?.storage;

@@ -209,11 +209,12 @@ function decideGuests(
 /** The image of a guest. An image that only some guests have is beside the default image, and has the same size. */
 function decideImage(standard: Image, install: Install = standard.install): Image {
   if (isDeepStrictEqual(install, standard.install)) return standard;
-  // The disk of a guest is NAME.img.
-  // Names of guests have no underscore, so /guests/default_trixie.img is never the disk of a guest.
-  const suffix = `_${variantOf(install)}`;
-  return { ...standard, install, suffix, path: standard.path.replace(/(\.[^./]*)?$/, `${suffix}$1`) };
+  return { ...standard, install, suffix: `_${variantOf(install)}`, path: variantPath(standard.path, install) };
 }
+
+/** The path of an image that only some guests have: /guests/default_trixie.img. */
+export const variantPath = (standard: string, install: Install): string =>
+  standard.replace(/(\.[^./]*)?$/, `_${variantOf(install)}$1`);
 
 function variantOf(install: Install): string {
   if ('suite' in install) return install.suite;

@@ -40,7 +40,11 @@ function* usersHosts({ host, hosts, network, otherNetworks }: Spec, names: reado
 }
 
 /** If the hosts are a cluster, there are several, and each of the user's own hosts has a fence agent. */
-function* clusterOfHosts({ hosts = {} }: Spec, names: readonly string[]): Generator<Mistake> {
+function* clusterOfHosts({ hosts = {}, guests }: Spec, names: readonly string[]): Generator<Mistake> {
+  for (const guest of Object.keys(guests).filter((name) => /^\d/.test(name))) {
+    const expected = 'a name that begins with a letter, because it is the id of a resource in the cluster of the hosts';
+    yield { path: ['guests', guest], at: 'key', found: guest, expected };
+  }
   for (const [name, { at, fence }] of Object.entries(hosts)) {
     if (fence) continue;
     const expected = 'one, because the hosts fence a lost host';

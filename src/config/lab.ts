@@ -1,4 +1,3 @@
-import type { Member } from '../formats/tar.ts';
 import { certain } from '../model/certain.ts';
 import { badInput, LabError, type TextPlace } from '../model/errors.ts';
 import type { HostName } from '../model/host.ts';
@@ -231,8 +230,15 @@ export interface LocalDirectory extends Pick<LocalFile, 'path' | 'name'> {
   digest(): string;
 }
 
-/** Something in a local directory. Its `name` is relative to that directory. */
-export interface LocalEntry extends Member {
+/** A file, a directory or a symbolic link in a local directory. */
+export interface LocalEntry {
+  /** The path relative to that directory. */
+  readonly name: string;
+  readonly kind: 'file' | 'directory' | 'link';
+  /** The permission bits. */
+  readonly mode: number;
+  /** The length of a file in bytes, else 0. */
+  readonly size: number;
   /** The absolute path. */
   readonly path: string;
   /** The sha256 of a file, or the target of a link. Empty for a directory. @throws BadInput */

@@ -116,7 +116,7 @@ function localDirectory(
   const realPath = () =>
     orRefused(refusal(path), () => {
       if (!fs.statSync(path).isDirectory()) throw refusal(path)('is not a directory');
-      fs.accessSync(path, fs.constants.R_OK | fs.constants.X_OK);
+      // A guest may have closed a mounted directory to this user. `entries` checks the access itself.
       return fs.realpathSync(path);
     });
   function entries(): readonly LocalEntry[] {
@@ -141,7 +141,7 @@ function* walk(
   const stat = orRefused(refuse, () => fs.lstatSync(path, { throwIfNoEntry: false }));
   if (!stat && name.includes('\uFFFD')) throw refuse('has a name that is not UTF-8');
   if (!stat) return;
-  const common = { name, path, mode: stat.mode & 0o777, size: 0, modified: stat.mtimeMs / 1000 };
+  const common = { name, path, mode: stat.mode & 0o777, size: 0 };
   if (stat.isSymbolicLink()) {
     const target = orRefused(refuse, () => fs.readlinkSync(path));
     yield { ...common, kind: 'link', content: () => target };

@@ -17,13 +17,13 @@ export interface Mistake {
  * Makes an error with one line for each mistake: `lab.yaml:4:20: guests.molly.memory: found "10GG", expected a size …`.
  */
 export function asBadInput(source: Source, mistakes: readonly Mistake[]): BadInput {
-  const complaints = mistakes
-    .slice(0, mostComplaints)
-    .map(({ path, at, found = source.found(path), expected, hint }) => {
-      const where = pathWords(at === 'key' ? path.slice(0, -1) : path);
-      const message = `${where}${where && ': '}found ${found}, expected ${expected}`;
-      return { place: source.place(path, at ?? 'value'), message, hint };
-    });
+  const complaints = mistakes.slice(0, mostComplaints).map(({ path, at, found: decided, expected, hint }) => {
+    const isDefault = decided !== undefined && !source.has(path);
+    const found = isDefault ? `nothing, which means ${decided}` : (decided ?? source.found(path));
+    const where = pathWords(at === 'key' && !isDefault ? path.slice(0, -1) : path);
+    const message = `${where}${where && ': '}found ${found}, expected ${expected}`;
+    return { place: source.place(path, at ?? 'value'), message, hint };
+  });
   return new BadInput(complaints, mistakes.length);
 }
 

@@ -1,3 +1,4 @@
+import { BadInput } from '../model/errors.ts';
 import type { Lab, Mount } from './lab.ts';
 import type { LocalFiles } from './local-files.ts';
 import type { Mistake } from './mistakes.ts';
@@ -28,6 +29,22 @@ export function* mountRules({ mounts }: Spec, { sharedDirectory }: Pick<Lab, 'sh
     if (hidden !== undefined)
       yield { path, expected: 'a directory of its own, such as /src', hint: `the guests need what is in ${hidden}` };
     else if (overlaps !== undefined) yield { path, expected: `a directory that is neither in nor above ${overlaps}` };
+  }
+}
+
+/** At each boot, systemd may cover these with a file system in memory, or delete in them (file-hierarchy(7)). */
+const temporary = ['/tmp', '/var/tmp', '/var/run', '/var/lock'];
+
+/**
+ * Refuses a mount that may not last. Only `lab up` does so, so that other commands still work on such a lab.
+ * @throws BadInput
+ */
+export function assertLastingMounts({ mounts }: Pick<Lab, 'mounts'>): void {
+  for (const { to, place } of mounts) {
+    const emptied = temporary.find((one) => isWithin(to, one));
+    if (emptied === undefined) continue;
+    const message = `found a mount at ${to}, expected another directory, such as /results`;
+    throw new BadInput([{ place, message, hint: `a guest may cover or empty ${emptied} at a boot` }]);
   }
 }
 

@@ -40,3 +40,6 @@ export const disksOf = ({ disks }: Pick<Lab, 'disks'>, guest: Guest): Lab['disks
  * A cluster with more nodes is large: the messages of its nodes to each other slow it down (docs/reference/scale.md).
  */
 export const largeAbove = 8;
+
+/** What `uname -n` prints in a guest. Pacemaker and libvirt allow `_` in a name, but hostname(1) and systemd do not. */
+export const hostNameOf = (guest: string): string => guest.replaceAll('_', '-');

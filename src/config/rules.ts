@@ -1,11 +1,11 @@
 import { freeAddresses, isIn, showSubnet } from './addresses.ts';
 import type { LabHost } from './lab.ts';
-import { beside, KNOWN_DISKS, letterOf, ownDisk, QUORUM } from './decide.ts';
+import { beside, KNOWN_DISKS, letterOf, ownDisk, QUORUM, variantPath } from './decide.ts';
 import type { Mistake } from './mistakes.ts';
 import { hostRules } from './host-rules.ts';
 import type { Spec } from './schema/index.ts';
 import { networkRules, takenAddresses } from './networks.ts';
-import { nodesIn } from './nodes.ts';
+import { hostNameOf, nodesIn } from './nodes.ts';
 import { MiB } from './sizes.ts';
 
 /* Rules that compare several values of lab.yaml. Rules for single values are in values.ts. */
@@ -77,21 +77,19 @@ function* quorumDisk({ disks, guests, storage, cluster, fencing }: Spec): Findin
 const ofGuests = ({ guests }: Spec, key: 'uuid' | 'nodeId' | 'address'): readonly Owned[] =>
   Object.entries(guests).map(([owner, guest]) => ({ owner, path: ['guests', owner, key], value: guest[key] }));
 
-/**
- * Host names that differ only in capitals are the same name.
- * So the names of the guests and of the cluster must differ in more.
- */
-function* names({ name, guests }: Spec): Findings {
+/** Host names that differ only in capitals are the same name. */
+function* names({ guests }: Spec): Findings {
   const seen = new Map<string, string>();
   for (const guest of Object.keys(guests)) {
-    const other = seen.get(guest.toLowerCase());
+    const hostName = hostNameOf(guest).toLowerCase();
+    const other = seen.get(hostName);
     if (other !== undefined) {
       const found = `the names ${other} and ${guest}`;
-      yield { path: ['guests', guest], at: 'key', found, expected: 'names that differ in more than capitals' };
+      const expected = 'names that differ in more than capitals, or _ and -';
+      yield { path: ['guests', guest], at: 'key', found, expected };
     }
-    seen.set(guest.toLowerCase(), guest);
+    seen.set(hostName, guest);
   }
-  if (seen.has(name.toLowerCase())) yield { path: ['name'], expected: 'a name that no guest has' };
 }
 
 /** Each disk has a size or is a block device, and there are enough letters for all devices. */
@@ -148,8 +146,12 @@ function* macs({ guests, network: { mac, path } }: Spec): Findings {
 /** Two things of the lab must not be in the same file or on the same device. */
 function* files({ guests, disks, image, fencing }: Spec): Findings {
   const owned = (owner: string, value: string, ...path: readonly string[]) => ({ owner, value, path });
+  const ofOtherImages = new Set(
+    Object.values(guests).flatMap((guest) => (guest.image ? variantPath(image.path, guest.image.install) : [])),
+  );
   const all = [
     owned('the default image', image.path, 'image', 'path'),
+    ...[...ofOtherImages].map((path) => owned('the image of another system', path, 'image', 'path')),
     ...Object.entries(guests).flatMap(([name, { disk, disks: own }]) => [
       owned(`the image of ${name}`, disk?.device ?? beside(image.path, `${name}.img`), 'guests', name),
       // The path with Xen. With libvirt, the domain files have a directory of their own.

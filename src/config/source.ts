@@ -57,6 +57,8 @@ export function readSource(written: string, file: string) {
       const node = at === 'value' && whole && visible ? value : (key ?? value);
       return placeAt(text, node?.range?.[0] ?? 0, file);
     },
+    /** Whether the text has this key. */
+    has: (path: Path): boolean => find(document, path).whole,
     /** Describes a value: `"10GG"`, `the number 7`, `a list`, `nothing`. */
     found(path: Path): string {
       const { value, whole } = find(document, path);

@@ -31,7 +31,9 @@ export function labYaml({ name, guests, memory, subnet, host }: InitAnswers): st
   // The new texts are functions, because replace() would interpret a `$` in a string.
   return example
     .replace(/^guests:\n(?: .*\n)+/m, () => (guests.length === 0 ? 'guests: {}\n' : `guests:\n${ownGuests}`))
-    .replace(/(?<=^network: \{ subnet: )[^,]+/m, () => yamlValue(subnet))
+    .replace(/^# network: \{ subnet: [^,]+/m, (comment) =>
+      subnet === DEFAULT_ANSWERS.subnet ? comment : `network: { subnet: ${yamlValue(subnet)}`,
+    )
     .replace(/^# host: .*/m, (comment) => (host === undefined ? comment : `host: ${yamlValue(host)}`))
     .replace(/(?<=^name: )\S+/m, () => yamlValue(name));
 }

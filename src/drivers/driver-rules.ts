@@ -1,7 +1,9 @@
+import { KNOWN_DISKS } from '../config/decide.ts';
 import type { Mistake } from '../config/mistakes.ts';
 import { nodesIn } from '../config/nodes.ts';
 import { firstOciKey } from '../config/oci.ts';
 import type { DriverNames, Spec, WrittenLab } from '../config/schema/index.ts';
+import type { Unsupported } from './hypervisors/hypervisor-driver.ts';
 import { clusters, fenceDevices, hypervisorFor, hypervisors, known, systems } from './index.ts';
 
 /** The names of all drivers, as they are in lab.yaml. */
@@ -30,11 +32,16 @@ export function withDrivers(given: WrittenLab, hypervisor = usualHypervisor(give
   const hasQuorumDisk =
     written.cluster.tieBreaker === 'quorum-disk' ||
     written.fencing.device.some((name) => fenceDevices[name]?.[written.toolstack]?.usesQuorumDisk);
-  // Containers use no disks, so they get none of the default disks.
-  // Disks with settings stay, and driverRules reports them.
-  const isDefault = Object.values(written.disks).every((disk) => Object.keys(disk).length === 0);
-  const disks = hypervisorFor(written)?.isContainer && isDefault ? {} : written.disks;
+  // Containers get none of the default disks, also if lab.yaml writes them out. driverRules reports any other disk.
+  const areDefault = Object.entries(written.disks).every(isDefaultDisk);
+  const disks = hypervisorFor(written)?.isContainer && areDefault ? {} : written.disks;
   return { ...written, system, storage, disks, hasQuorumDisk, cluster: { ...written.cluster, stack } };
+}
+
+function isDefaultDisk([name, { size, device, target }]: [string, WrittenLab['disks'][string]]): boolean {
+  const usual = KNOWN_DISKS.get(name);
+  if (!usual || device !== undefined) return false;
+  return (size ?? usual.bytes) === usual.bytes && (target?.endsWith(usual.letter) ?? true);
 }
 
 const usualToolstack = (hypervisor: string) => known(Object.keys(known(hypervisors[hypervisor]))[0]);
@@ -50,15 +57,25 @@ function usualHypervisor(written: WrittenLab): string {
   return known(names.hypervisors.find(fits) ?? names.hypervisors[0]);
 }
 
-/** The path of a key in lab.yaml that the hypervisor does not support. Undefined if it supports all keys. */
-function unsupported(written: ReturnType<typeof withToolstack>): readonly string[] | undefined {
+/** A key in lab.yaml that the hypervisor does not support. Undefined if it supports all keys. */
+function unsupported(written: ReturnType<typeof withToolstack>): Unsupported | undefined {
   const driver = hypervisorFor(written);
   // driverRules checks the toolstack first. So without a driver, the hypervisor does not support `hostCluster`.
-  if (!driver) return ['hostCluster'];
+  if (!driver) return { path: ['hostCluster'], because: 'only hosts with KVM can be a cluster' };
   const { fencing, toolstack } = written;
-  const lacksDevice = fencing.device.some((name) => !fenceDevices[name]?.[toolstack]);
-  if (lacksDevice) return ['fencing', 'device'];
-  return (driver.isContainer ? undefined : firstOciKey(written)) ?? driver.lacks?.(written);
+  const device = fencing.device.find((name) => !fenceDevices[name]?.[toolstack]);
+  if (device !== undefined) return { path: ['fencing', 'device'], because: `lab has no ${device} for ${toolstack}` };
+  const oci = driver.isContainer ? undefined : firstOciKey(written);
+  return oci ? { path: oci, because: 'only containers boot an OCI image' } : driver.lacks?.(written);
+}
+
+function refusalOf({ path, because }: Unsupported, hypervisor: string): Mistake {
+  const key = path.at(-1) ?? '';
+  const other = key === 'oci' ? 'container' : 'kvm';
+  // What is left of an image without its source would be a mistake too.
+  const removed = path[0] === 'guests' ? path.slice(0, 3) : path.filter((part) => part !== 'cloud');
+  const hint = `${because}: remove ${removed.join('.')}, or use the hypervisor ${other}`;
+  return { path, at: 'key', found: `${key} with hypervisor ${hypervisor}`, expected: `hypervisor: ${other}`, hint };
 }
 
 /**
@@ -80,18 +97,12 @@ export function driverRules(spec: Spec, network: WrittenLab['network']): readonl
   }
   if (spec.image.install.by === 'virtInstall' && !toolstacks[toolstack].install) {
     const path = ['image', 'install', 'virtInstall'];
-    return [{ path, at: 'key', found: `virtInstall with toolstack ${toolstack}`, expected: 'debian, cloud or copy' }];
+    const found = `virtInstall with toolstack ${toolstack}`;
+    const hint = 'lab runs an installer only with xm: remove image.install, or write toolstack: xm';
+    return [{ path, at: 'key', found, expected: 'debian, cloud or copy', hint }];
   }
-  const path = unsupported({ ...spec, network });
-  if (path)
-    return [
-      {
-        path,
-        at: 'key',
-        found: `${path.at(-1) ?? 'the lab'} with hypervisor ${hypervisor}`,
-        expected: `hypervisor: ${path.at(-1) === 'oci' ? 'container' : 'kvm'}`,
-      },
-    ];
+  const lacked = unsupported({ ...spec, network });
+  if (lacked) return [refusalOf(lacked, hypervisor)];
   for (const name of spec.fencing.device) {
     const device = known(fenceDevices[name]);
     if (device[toolstack]?.stacks.includes(stack)) continue;
@@ -119,7 +130,9 @@ export function driverRules(spec: Spec, network: WrittenLab['network']): readonl
       return [{ path, at: 'key', found: String(path.at(-1)), expected: `it with stack ${name} only` }];
     }),
   );
-  return [...foreignKeys, ...cluster.rules(nodes), ...(known(systems[system]).rules?.(spec) ?? [])];
+  // Containers share a directory of their host, so the rules for a GFS2 do not apply.
+  const ofCluster = cluster.rules(hypervisorFor(spec)?.isContainer ? { ...nodes, storage: 'none' } : nodes);
+  return [...foreignKeys, ...ofCluster, ...(known(systems[system]).rules?.(spec) ?? [])];
 }
 
 const valueAt = (spec: unknown, path: readonly string[]) =>

@@ -15,6 +15,9 @@ import { readSource } from '../config/source.ts';
 import { driverRules, names, withDrivers } from './driver-rules.ts';
 import { fenceDevicesOf, hypervisorFor, known } from './index.ts';
 
+/** Making the schema takes longer than reading a file with it. */
+let schema: ReturnType<typeof labSchema> | undefined;
+
 /**
  * Reads lab.yaml in two parts. This function checks the text. The function that it returns makes the lab.
  * In between, some callers read the host, because the lab also depends on what is there.
@@ -32,7 +35,7 @@ export function labReader(
   ownDirectories: readonly string[] = [],
 ): (found?: Found) => Lab {
   const source = readSource(text, file);
-  const { data: parsed, error } = labSchema(names).safeParse(source.data, { reportInput: true });
+  const { data: parsed, error } = (schema ??= labSchema(names)).safeParse(source.data, { reportInput: true });
   if (!parsed) throw asBadInput(source, mistakesOf(error.issues));
   const written = withArchivesBeside(parsed, file);
   if (written.network && written.networks)
@@ -50,18 +53,17 @@ export function labReader(
     // `hostAddresses` gets its value below, after `decideHosts`.
     const partialSpec = { ...drivers, network, otherNetworks, hostAddresses: [] };
     const driverMistakes = driverRules(partialSpec, written.network);
-    const hosts =
-      driverMistakes.length > 0
-        ? undefined
-        : decideHosts(partialSpec, known(hypervisorFor(partialSpec)).host(partialSpec), found);
-    const hostAddresses = hosts?.flatMap(({ address }) => address ?? []) ?? [];
+    // The other rules would advise what the drivers refuse.
+    if (driverMistakes.length > 0) throw asBadInput(source, driverMistakes);
+    const hosts = decideHosts(partialSpec, known(hypervisorFor(partialSpec)).host(partialSpec), found);
+    const hostAddresses = hosts.flatMap(({ address }) => address ?? []);
     const spec = withIdentities({ ...partialSpec, hostAddresses }, existing);
     // Before lab has counted the hosts of a sandbox, `hosts` may be incomplete.
     const areHostsKnown = found.hosts !== undefined || spec.hosts !== undefined;
-    const deviceMistakes = hosts ? fenceDevicesOf(spec).flatMap(({ rules }) => rules?.(spec, hosts.length) ?? []) : [];
-    const mistakes = [...driverMistakes, ...brokenRules(spec, areHostsKnown ? hosts : undefined), ...deviceMistakes];
+    const deviceMistakes = fenceDevicesOf(spec).flatMap(({ rules }) => rules?.(spec, hosts.length) ?? []);
+    const mistakes = [...brokenRules(spec, areHostsKnown ? hosts : undefined), ...deviceMistakes];
     if (found.usersHosts) mistakes.push(...lanOfUsersHosts(spec));
-    if (mistakes.length > 0 || !hosts) throw asBadInput(source, mistakes);
+    if (mistakes.length > 0) throw asBadInput(source, mistakes);
     const lab = decideLab(spec, hosts, found);
     const laterMistakes = [...optionsOutside(lab), ...mountRules(spec, lab)];
     if (laterMistakes.length > 0) throw asBadInput(source, laterMistakes);

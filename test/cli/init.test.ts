@@ -57,7 +57,7 @@ it('never overwrites, and does not ask in vain', async () => {
 it('writes what was answered; a wrong answer is told at once and can be mended', async () => {
   const { io, seen } = answering([
     ['Name of the cluster', 'dogs\r'],
-    ['Guests (', 'rex, Bad_Name\r'],
+    ['Guests (', 'rex, Bad:Name\r'],
     ['a host name', `${'\x7f'.repeat(8)}lassie\r`],
     ['Memory', '1G\r'],
     ['Host', 'ssh://root@ayanami\r'],
@@ -74,7 +74,7 @@ it('writes what was answered; a wrong answer is told at once and can be mended',
     ['rex', 1024],
     ['lassie', 1024],
   ]);
-  expect(seen()).toContain('Bad_Name');
+  expect(seen()).toContain('Bad:Name');
 });
 
 it('takes a count of guests', async () => {
@@ -101,7 +101,6 @@ it('leaves nothing behind when it is interrupted', async () => {
 it('judges answers by the rules of lab.yaml, together', () => {
   expect(mistakeIn(DEFAULT_ANSWERS)).toBe(true);
   expect(mistakeIn({ ...DEFAULT_ANSWERS, memory: '1' })).toMatch(/^guests\.molly\.memory: found "1", expected a size/);
-  expect(mistakeIn({ ...DEFAULT_ANSWERS, guests: ['lolcats'] })).toMatch(/^name: found "lolcats", expected a name/);
   expect(mistakeIn({ ...DEFAULT_ANSWERS, guests: ['rex', 'rex'] })).toMatch(/"rex" a second time/);
   expect(mistakeIn({ ...DEFAULT_ANSWERS, subnet: '10.0.0.0/30' })).toMatch(/room for/);
 });

@@ -16,7 +16,7 @@ function complaints(text: string): string[] {
 const guests = 'guests: {molly: }\n';
 const NAMES =
   'a host name such as molly or molly.example.com: ' +
-  'letters, digits, - and dots, from a letter to a letter or digit, at most 63';
+  'at most 63 letters, digits, _ - and dots, with a letter or digit at both ends';
 const KEYS =
   'name, host, hosts, directory, hostCluster, hypervisor, toolstack, system, guests, setup, mounts, mirror, ' +
   'proxy, image, disks, network, networks, fencing, cluster, storage, clients, dom0Cluster or annotate';
@@ -79,12 +79,12 @@ describe('a single value', () => {
     ]),
     ['guests: "3"', [`lab.yaml:1:9: guests: found "3", expected ${GUESTS}`]],
     ['guests: [a, b, a]', ['lab.yaml:1:16: guests.2: found "a" a second time, expected it once']],
-    ['guests: [a, b_c]', [`lab.yaml:1:13: guests.1: found "b_c", expected ${NAMES}`]],
+    ['guests: [a, b/c]', [`lab.yaml:1:13: guests.1: found "b/c", expected ${NAMES}`]],
     ['guests: [1]', [`lab.yaml:1:10: guests.0: found the number 1, expected ${NAMES}`]],
     ['guests: [a, {b: {}}]', [`lab.yaml:1:13: guests.1: found a mapping of 1, expected ${NAMES}`]],
     [
       'guests: [a, A]',
-      ['lab.yaml:1:13: guests: found the names a and A, expected names that differ in more than capitals'],
+      ['lab.yaml:1:13: guests: found the names a and A, expected names that differ in more than capitals, or _ and -'],
     ],
     [
       'guests: {molly: {memroy: 1G}}',
@@ -111,13 +111,13 @@ describe('a single value', () => {
       ['lab.yaml:2:12: toolstack: found "xe", expected xl, xm or libvirt', '  did you mean "xl"?'],
     ],
     [
-      `${guests}name: seventeen-letters`,
-      ['lab.yaml:2:7: name: found "seventeen-letters", expected a text of 1 to 16 of A-Z a-z 0-9 _ -'],
+      `${guests}name: a-name-with-one-letter-too-much-x`,
+      ['lab.yaml:2:7: name: found "a-name-with-one-letter-too-much-x", expected a text of 1 to 32 of A-Z a-z 0-9 _ -'],
     ],
-    [`${guests}name: 42`, ['lab.yaml:2:7: name: found the number 42, expected a text of 1 to 16 of A-Z a-z 0-9 _ -']],
+    [`${guests}name: 42`, ['lab.yaml:2:7: name: found the number 42, expected a text of 1 to 32 of A-Z a-z 0-9 _ -']],
     [
       `${guests}name: "a\\eb"`,
-      ['lab.yaml:2:7: name: found "a\\u{1b}b", expected a text of 1 to 16 of A-Z a-z 0-9 _ -'],
+      ['lab.yaml:2:7: name: found "a\\u{1b}b", expected a text of 1 to 32 of A-Z a-z 0-9 _ -'],
     ],
     [
       `${guests}host: ssh://-oProxyCommand=x`,
@@ -165,7 +165,10 @@ describe('a single value', () => {
     ],
     [
       `${guests}image: {install: {virtInstall: {location: /x}}}`,
-      ['lab.yaml:2:19: image.install: found virtInstall with toolstack xl, expected debian, cloud or copy'],
+      [
+        'lab.yaml:2:19: image.install: found virtInstall with toolstack xl, expected debian, cloud or copy',
+        '  lab runs an installer only with xm: remove image.install, or write toolstack: xm',
+      ],
     ],
     [
       `${guests}image: {install: {}}`,
@@ -185,11 +188,18 @@ describe('a single value', () => {
     ],
     [
       `${guests}system: red-hat-9`,
-      ['lab.yaml:1:1: image.install: found debian, expected cloud, with a cloud image of this system'],
+      [
+        'lab.yaml:1:1: image.install: found nothing, which means debian, ' +
+          'expected cloud, with a cloud image of this system',
+      ],
     ],
     [
       `${guests}hypervisor: xen\nimage: {install: {cloud: /x, sha256: ${'a'.repeat(64)}}}`,
-      ['lab.yaml:3:19: image.install: found cloud with hypervisor xen, expected hypervisor: kvm'],
+      [
+        'lab.yaml:3:19: image.install: found cloud with hypervisor xen, expected hypervisor: kvm',
+        '  lab installs a cloud image without the boot loader that Xen needs: ' +
+          'remove image.install, or use the hypervisor kvm',
+      ],
     ],
     [
       `${guests}image: {install: maybe}`,
@@ -235,7 +245,7 @@ describe('a single value', () => {
       `${guests}network: {bridge: ../xenbr0}`,
       [
         'lab.yaml:2:19: network.bridge: found "../xenbr0", ' +
-          'expected the name of a bridge: letters, digits, . _ and -, from a letter, at most 15',
+          'expected the name of a bridge: letters, digits, . _ and -, from a letter or digit, at most 15',
       ],
     ],
     [
@@ -305,7 +315,7 @@ describe('a single value', () => {
       ]);
     },
   );
-  it.each(['$(reboot)', '../../etc/passwd', '-rf', 'a_b', 'a-', '1a', '', '🐱', 'a.', 'a..b', 'a-.b', 'a'.repeat(64)])(
+  it.each(['$(reboot)', '../../etc/passwd', '-rf', '_a', 'a-', '', '🐱', 'a.', 'a..b', 'a-.b', 'a'.repeat(64)])(
     'the guest "%s"',
     (name) => {
       const shown = name.length > 60 ? `${name.slice(0, 60)}…` : name;
@@ -316,7 +326,8 @@ describe('a single value', () => {
   );
   it('two guests whose names differ in capitals only', () => {
     expect(complaints('guests:\n  molly:\n  Molly:\n')).toEqual([
-      'lab.yaml:3:3: guests: found the names molly and Molly, expected names that differ in more than capitals',
+      'lab.yaml:3:3: guests: found the names molly and Molly, ' +
+        'expected names that differ in more than capitals, or _ and -',
     ]);
   });
   it('a guest of many lines', () => {
@@ -329,7 +340,8 @@ describe('a single value', () => {
     (name) => {
       expect(complaints(`guests: {${name}: }`)).toEqual([
         `lab.yaml:1:10: guests: found the name "${name}", ` +
-          'expected another name than dom0, domain-0, host, local, localhost, default, auto, scripts',
+          'expected another name than dom0, domain-0, host, local, localhost, default, auto, scripts, ' +
+          'because these mean a host, or a file of Xen',
       ]);
     },
   );
@@ -368,14 +380,12 @@ describe('values that do not go together', () => {
     ]);
     expect(complaints('guests: {a: }\nnetwork: {mac: "00:16:3e:ff:ff:fe"}')).toEqual([]);
   });
-  it('a cluster called like a guest', () => {
-    expect(complaints('name: mollY\nguests: {Molly: }')).toEqual([
-      'lab.yaml:1:7: name: found "mollY", expected a name that no guest has',
-    ]);
-  });
   it.each([
     ['guests: {molly: }\nimage: {path: /guests/molly.img}', 'guests.molly: found /guests/molly.img, which the default'],
-    ['guests: {a: }\nimage: {path: /guests/shared.dsk}', 'disks.shared: found /guests/shared.dsk, which the default'],
+    [
+      'guests: {a: }\nimage: {path: /guests/shared.dsk}',
+      'disks.shared: found nothing, which means /guests/shared.dsk, which',
+    ],
     ['guests: {a: }\nfencing: {key: /etc/xen/a}', 'fencing.key: found /etc/xen/a, which the domain file of a has'],
   ])('two things in one file: %j', (text, message) => {
     expect(complaints(text)).toEqual([expect.stringContaining(message)]);
@@ -398,7 +408,10 @@ describe('values that do not go together', () => {
         'cluster: {stack: cman}',
       'guests.a.image.install: found debian with stack cman',
     ],
-    [`${guests}toolstack: xm\ncluster: {stack: cman}`, 'image.install: found debian with stack cman'],
+    [
+      `${guests}toolstack: xm\ncluster: {stack: cman}`,
+      'image.install: found nothing, which means debian with stack cman',
+    ],
     [
       `${guests}cluster: {services: {a: {}}}`,
       'lab.yaml:2:11: cluster: found services, expected it with stack cman only',

@@ -28,11 +28,14 @@ function keysBelow([path, { anyOf = [], items, properties = {}, additionalProper
 const withAllBelow = (key: Key): readonly Key[] => [key, ...keysBelow(key).flatMap(withAllBelow)];
 const topKeys = keysBelow(['', labJsonSchema()]);
 
+/** Each key of lab.yaml, such as `guests.NAME.memory` or `mounts[].to`, with its schema. */
+export const allKeys = topKeys.flatMap(withAllBelow);
+
 /** The key with a shorter path that has the same keys below it, as `setup` for `guests.NAME.setup`. */
 function twinOf(key: Key): Key | undefined {
   const shape = (one: Key) => JSON.stringify(keysBelow(one).map(([, schema]) => schema));
   if (keysBelow(key).length === 0) return undefined;
-  return topKeys.flatMap(withAllBelow).find((other) => other[0].length < key[0].length && shape(other) === shape(key));
+  return allKeys.find((other) => other[0].length < key[0].length && shape(other) === shape(key));
 }
 
 function meaningOf(key: Key): string {

@@ -29,4 +29,7 @@ export const ownDiskSchema = section({
 export const storageSchema = noneOr({
   disk: is.fileName.default('shared').describe('The shared disk that holds it.'),
   directory: is.path.default('/shared').describe('Where the guests mount it.'),
-}).describe('The GFS2 file system that all guests mount. Default: on the disk shared, if there is one.');
+}).describe(
+  'The GFS2 file system that all guests mount. Default: on the disk shared, if there is one. ' +
+    'Containers share a directory.',
+);

@@ -29,7 +29,7 @@ export interface DriverNames {
 
 export const labSchema = ({ hypervisors, toolstacks, fenceDevices, stacks, systems }: DriverNames) =>
   mapping({
-    name: is.clusterName.default('lolcats').describe('The cluster’s name: at most 16 of A-Z a-z 0-9 _ -.'),
+    name: is.clusterName.default('lolcats').describe('The cluster’s name: at most 32 of A-Z a-z 0-9 _ -.'),
     ...keysOfHosts,
     hypervisor: z
       .enum(hypervisors)
@@ -59,7 +59,7 @@ export const labSchema = ({ hypervisors, toolstacks, fenceDevices, stacks, syste
     image: imageSchema.prefault({}).describe('The default image. Each guest gets a copy of it.'),
     disks: sharedDisksSchema
       .prefault({ quorum: {}, shared: {} })
-      .describe('Disks that all nodes of the cluster share. {} for none.'),
+      .describe('Disks that all nodes of the cluster share. {} for none. Containers have none.'),
     network: networkSchema.optional().describe('The network of the guests.'),
     networks: networksSchema
       .optional()

@@ -4,7 +4,9 @@ import * as is from './values.ts';
 
 export const networkSchema = section({
   bridge: is.bridge.optional().describe('A bridge of the host. Default: lab makes one; with xm, xenbr0.'),
-  internet: flag.optional().describe('Whether guests reach other networks (NAT). Default: true for the first network.'),
+  internet: flag
+    .optional()
+    .describe('Whether guests reach other networks (NAT). Default: true for the first network; false with Xen.'),
   lan: flag
     .optional()
     .describe('Whether guests of a sandbox reach private addresses, such as your LAN. Default: false.'),

@@ -36,18 +36,20 @@ export const memorySize = size(128 * MiB, TiB)
   .refine((bytes) => bytes % MiB === 0, { error: 'whole mebibytes, such as 512M' })
   .transform((bytes) => bytes / MiB);
 
-/** cluster.conf allows at most 16 characters. */
-export const clusterName = text(/^[A-Za-z0-9_-]{1,16}$/, 'a text of 1 to 16 of A-Z a-z 0-9 _ -');
+/** mkfs.gfs2(8) allows 32 characters. cman allows fewer (cman/rules.ts). */
+export const clusterName = text(/^[A-Za-z0-9_-]{1,32}$/, 'a text of 1 to 32 of A-Z a-z 0-9 _ -');
 
-/**
- * The name of a machine, as `uname -n` prints it there: molly or molly.example.com.
- * fence_xvm cuts names after 63 characters.
- */
+const LABEL = '[A-Za-z0-9](?:[A-Za-z0-9_-]*[A-Za-z0-9])?';
+
+/** The name of a node: molly, 4-db_1 or molly.example.com. fence_xvm cuts names after 63 characters. */
 export const hostName = text(
-  /^(?=.{1,63}$)[A-Za-z](?:[A-Za-z0-9-]*[A-Za-z0-9])?(?:\.[A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?)*$/,
+  new RegExp(`^(?=.{1,63}$)${LABEL}(?:\\.${LABEL})*$`),
   'a host name such as molly or molly.example.com: ' +
-    'letters, digits, - and dots, from a letter to a letter or digit, at most 63',
-);
+    'at most 63 letters, digits, _ - and dots, with a letter or digit at both ends',
+).refine((name) => !/^[\d.]+$|^[\da-f]{8}(-?[\da-f]{4}){4}[\da-f]{8}$/i.test(name), {
+  error: 'a name that is no number, address or uuid, because virsh, xl and ssh would take it for one',
+  abort: true,
+});
 
 /** The name of a service. rgmanager allows more characters, but these are safe everywhere. */
 export const serviceName = text(/^[A-Za-z][A-Za-z0-9_-]{0,62}$/, 'a name: letters, digits, _ and -, at most 63');
@@ -59,7 +61,7 @@ export const unit = text(/^[A-Za-z0-9][\w:.@-]{0,254}$/, 'the name of a unit of 
 const RESERVED = ['dom0', 'domain-0', 'host', 'local', 'localhost', 'default', 'auto', 'scripts'];
 
 export const guestName = hostName.refine((name) => !RESERVED.includes(name.toLowerCase()), {
-  error: `another name than ${RESERVED.join(', ')}`,
+  error: `another name than ${RESERVED.join(', ')}, because these mean a host, or a file of Xen`,
 });
 
 /** The name of a disk or a network. File names contain it, so it has no slash and no space. */
@@ -186,8 +188,8 @@ export const usersAgent = text(
 
 /** Linux allows 15 characters. */
 export const bridge = text(
-  /^[A-Za-z][A-Za-z0-9._-]{0,14}$/,
-  'the name of a bridge: letters, digits, . _ and -, from a letter, at most 15',
+  /^[A-Za-z0-9][A-Za-z0-9._-]{0,14}$/,
+  'the name of a bridge: letters, digits, . _ and -, from a letter or digit, at most 15',
 );
 
 const ipv4 = (fits: (written: string) => boolean, error: string) =>
@@ -217,7 +219,8 @@ export const uuid = text(
 ).transform((written) => written.toLowerCase());
 
 export const port = whole(1, 65535);
-export const nodeId = whole(1, 255);
+/** corosync does not start with a larger one, because its transport knet has 16 bits for it. */
+export const nodeId = whole(1, 65_535);
 /** config_version in cluster.conf(5): a positive integer. */
 export const configVersion = whole(1, 1_000_000);
 export const vcpus = whole(1, 32);

@@ -127,6 +127,13 @@ function loginOfMachine(lab: Lab): Machine['login'] {
       'found several machines, and the boxes that lab makes there cannot reach each other',
       'use their own libvirt: at: qemu+ssh://root@HOST/system; or several boxes on one machine: lab up --hosts 2',
     );
+  // lab knows each host and each guest by one name.
+  if (lab.guests.some(({ name }) => name === login?.destination))
+    throw badInput(
+      showWhere(where),
+      'found a server with the name of a guest',
+      'name the user too, as in ssh://ada@server; or rename the guest',
+    );
   return login && { ...login, at: showWhere(where), shared: sharedConnection(login) };
 }
 
@@ -176,16 +183,16 @@ const destroyFirst = ({ file, name, host }: Session) =>
  */
 export function labOfBoxes(lab: Lab): Lab {
   if (driversFor(lab).hypervisor.sandbox !== 'machine') return lab;
-  const text = `name: ${lab.name}
+  const text = `name: "${lab.name}"
 hypervisor: kvm
-guests: { xen: { memory: ${machineMemory(lab)}M, vcpus: 2 } }
+guests: { xen: { vcpus: 2 } }
 disks: { guests: { size: 200G } }
 network: { internet: false }
 cluster: { stack: none }
 `;
   const outer = readLab(text, 'the lab of dom0');
-  // The guest gets the name of the host only here, because a lab.yaml cannot give a guest the name of a host.
-  const guests = outer.guests.map((guest) => ({ ...guest, name: lab.firstHost.name }));
+  // The guest gets its name and memory only here, because the rules of lab.yaml would refuse them.
+  const guests = outer.guests.map((guest) => ({ ...guest, name: lab.firstHost.name, memoryMiB: machineMemory(lab) }));
   // `existing` has the dom0, because kvm/snapshots.ts refuses a lab in which a guest is missing.
   return { ...outer, guests, machine: lab.machine, archive: lab.archive, existing: [lab.firstHost.name] };
 }

@@ -93,8 +93,14 @@ async function neighbour(host: Reader, address: string) {
 /**
  * Finds a guest that is off, and whose address another machine uses.
  * Checks only a network that lab did not make, because other people choose addresses there too.
+ * @param promised the addresses that a DHCP server keeps, each with the MAC or the name of its owner, who may be off
  */
-export async function takenAddress(readers: Readers, lab: Lab, isRunning: IsRunning): Promise<Broken | undefined> {
+export async function takenAddress(
+  readers: Readers,
+  lab: Lab,
+  isRunning: IsRunning,
+  promised: ReadonlyMap<string, string> = new Map(),
+): Promise<Broken | undefined> {
   const { host } = readers;
   if (lab.network.made) return undefined;
   const running = await Promise.all(lab.guests.map((guest) => isRunning(readers, guest)));
@@ -102,6 +108,13 @@ export async function takenAddress(readers: Readers, lab: Lab, isRunning: IsRunn
   // Fills the host's ARP table for all addresses at the same time. It also finds machines that do not answer ping.
   if (off.length > 0) await host.read(['ssh-keyscan', '-T', '1', ...off.map(({ address }) => address)]);
   for (const { name, address, mac } of off) {
+    const hint = `choose a free address of ${lab.network.subnet} in lab.yaml: guests: {${name}: {address: ADDRESS}}`;
+    const owner = promised.get(address);
+    if (owner !== undefined && ![mac, name].some((own) => own.toLowerCase() === owner))
+      return {
+        says: `the DHCP server of ${lab.network.bridge} keeps ${address}, the address of ${name}, for ${owner}`,
+        hint,
+      };
     const other = await neighbour(host, address);
     // The ARP entry may be old, or have the guest's own MAC.
     // Then only an answer to ping proves that a machine uses the address.
@@ -111,7 +124,7 @@ export async function takenAddress(readers: Readers, lab: Lab, isRunning: IsRunn
     if (!isTaken) continue;
     return {
       says: `${name} is off, but its address ${address} is in use by ${other.mac ?? 'another machine'}`,
-      hint: `choose a free address of ${lab.network.subnet} in lab.yaml: guests: {${name}: {address: ADDRESS}}`,
+      hint,
     };
   }
   return undefined;

@@ -152,8 +152,8 @@ export function gfs2Rules(
   if (storage === 'none') return [];
   const name = storage?.disk ?? 'shared';
   if (!Object.hasOwn(disks, name)) {
-    // Without `storage` in lab.yaml, lab makes a GFS2 only if there is a disk with the name `shared`.
-    if (storage === undefined) return [];
+    // With the default of `storage`, lab makes a GFS2 only if there is a disk with the name `shared`.
+    if (storage === undefined || (name === 'shared' && storage.directory === '/shared')) return [];
     const expected = `one of the disks: ${Object.keys(disks).join(', ') || 'there is none'}`;
     return [{ path: ['storage', 'disk'], found: name, expected }];
   }

@@ -169,6 +169,10 @@ function mistakesWith(device: EmulatedDevice, { fencing, network, guests }: Spec
   }
   const taken = new Map(Object.entries(guests).map(([guest, { address }]) => [address, guest]));
   return Object.entries(guests).flatMap(([owner, { nodeId = 0 }]) => {
+    if (nodeId > 255) {
+      const expected = `at most 255, because the ${device.name} device of a guest has its number`;
+      return [{ path: ['guests', owner, 'nodeId'], expected }];
+    }
     const guest = taken.get(addressIn(device, network.subnet, nodeId));
     if (guest === undefined) return [];
     const expected = `another address, because the fence device of ${owner} has this one`;

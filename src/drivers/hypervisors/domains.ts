@@ -25,6 +25,8 @@ export interface DomainTool extends Pick<
 > {
   /** @throws Foreign if another domain has a name, uuid or MAC of this lab */
   refuseOthers(host: Reader, lab: Lab): Promise<void>;
+  /** The addresses on the lab's bridge that a DHCP server of the toolstack keeps for a MAC or a name. */
+  readonly promisedAddresses?: (host: Reader, lab: Lab) => Promise<ReadonlyMap<string, string>>;
   /** The command that reads why a start has failed. Missing if the start prints that itself. */
   readonly logOfStart?: (guest: Guest) => Argv;
 }
@@ -139,7 +141,8 @@ export function domainsBy(tool: DomainTool) {
       const title = 'Check that nobody else uses the names, MACs or addresses';
       return requirement({ ...slot, title }, async (readers) => {
         await tool.refuseOthers(readers.host, lab);
-        return takenAddress(readers, lab, isRunning);
+        const promised = lab.network.made ? undefined : await tool.promisedAddresses?.(readers.host, lab);
+        return takenAddress(readers, lab, isRunning, promised);
       });
     },
 

@@ -61,6 +61,13 @@ export interface HostClusterSteps {
   readonly fencing: How;
 }
 
+/** A key of lab.yaml that a hypervisor does not support. */
+export interface Unsupported {
+  readonly path: readonly string[];
+  /** The reason, as a sentence for the user. */
+  readonly because: string;
+}
+
 /** Creates and runs guests on a host. */
 export interface HypervisorDriver {
   /** How lab uses the host: its name, directories and kind of ssh key. */
@@ -70,8 +77,8 @@ export interface HypervisorDriver {
    * Missing if neither works.
    */
   readonly sandbox?: 'box' | 'machine';
-  /** The first key of a lab.yaml that this hypervisor does not support, as a path. Missing if it supports all. */
-  lacks?(written: WrittenLab): readonly string[] | undefined;
+  /** The first key of a lab.yaml that this hypervisor does not support. Missing if it supports all. */
+  lacks?(written: WrittenLab): Unsupported | undefined;
   /** Runs before each command, on a host that lab did not make. @throws LabError if lab must leave the host alone */
   readonly assertHost?: (host: Reader) => Promise<void>;
   /** Runs before a command that only reads a host of the user. @throws LabError if a read would start a daemon */

@@ -10,6 +10,7 @@ import type { GuestFile } from '../../steps/guest-files.ts';
 import type { OciImage } from '../../steps/oci-image/index.ts';
 import { cardsOf, wayOut } from '../../config/networks.ts';
 import { largeAbove } from '../../config/nodes.ts';
+import { hostNameOf } from '../../config/nodes.ts';
 
 /** What the cluster software, the fence agent and the hypervisor need in the guests. */
 export interface Needs {
@@ -134,7 +135,7 @@ function sshBetweenGuests(lab: Lab): readonly GuestFile[] {
 
 /** The files of `loginFiles`, and those in which systemd keeps the identity of a machine. */
 export const systemdFiles = (lab: Lab, guest: Guest): readonly GuestFile[] => [
-  { path: '/etc/hostname', mode: 0o644, text: `${guest.name}\n` },
+  { path: '/etc/hostname', mode: 0o644, text: `${hostNameOf(guest.name)}\n` },
   { path: '/etc/machine-id', mode: 0o444, text: `${guest.uuid.replaceAll('-', '')}\n` },
   ...loginFiles(lab, guest, ['rsa', 'ecdsa']),
   ...(guest.cluster ? sshBetweenGuests(lab) : []),

@@ -14,7 +14,7 @@ export function cmanRules(spec: Spec): readonly Mistake[] {
   const hostCluster = dom0Cluster === 'none' ? undefined : dom0Cluster;
   // The cookbook: "Doing so leads to ugly quorum problems."
   const hint = 'never mix domU and dom0 nodes in the same cluster';
-  const mistakes: Mistake[] = [...token(spec)];
+  const mistakes: Mistake[] = [...token(spec), ...names(spec)];
   if (hostCluster?.name?.toLowerCase() === name.toLowerCase())
     mistakes.push({ path: ['dom0Cluster', 'name'], expected: 'a name that is not the guests’ cluster’s', hint });
   if (hostCluster?.node !== undefined && Object.hasOwn(guests, hostCluster.node))
@@ -22,6 +22,19 @@ export function cmanRules(spec: Spec): readonly Mistake[] {
   // mkfs.gfs2 of RHEL 5 makes journals of 128 MiB (gfs2/mkfs/main_mkfs.c).
   // It allows names of 16 characters (test_locking()).
   return [...mistakes, ...gfs2Rules(spec, { perJournal: 150 * MiB, longestName: 16 })];
+}
+
+/** cluster.conf(5) has shorter names and smaller node ids than corosync. cman finds its node by the host name. */
+function* names({ name, guests, dom0Cluster }: Spec): Generator<Mistake> {
+  const short = 'at most 16 characters with cman';
+  if (name.length > 16) yield { path: ['name'], expected: short };
+  if (dom0Cluster !== 'none' && (dom0Cluster?.name?.length ?? 0) > 16)
+    yield { path: ['dom0Cluster', 'name'], expected: short };
+  for (const [guest, { nodeId = 1 }] of Object.entries(guests)) {
+    if (nodeId > 255) yield { path: ['guests', guest, 'nodeId'], expected: 'at most 255 with cman' };
+    if (guest.includes('_'))
+      yield { path: ['guests', guest], at: 'key', found: guest, expected: 'a name without _ with cman' };
+  }
 }
 
 /**

@@ -12,6 +12,15 @@ const withoutComments = (text: string) => text.replace(/<!--[^]*?-->|^[ \t]*#.*/
 /** Whether the user's file names a setting. */
 export const mentions = (lab: Lab, setting: string): boolean => withoutComments(usersText(lab)).includes(setting);
 
+/** The ids of the resources that the user's file makes. Empty for the export of a lab, which has lab's own ones. */
+export function idsOfUser(lab: Lab): readonly string[] {
+  const text = withoutComments(usersText(lab));
+  if (text.includes(sealProperty)) return [];
+  const inXml = /<(?:primitive|group|clone|master|bundle)\s[^>]*?\bid=["']([^"']+)/g;
+  const inCommands = /\b(?:primitive|(?:resource|stonith)\s+create)\s+([\w.-]+)\s/g;
+  return [...text.matchAll(inXml), ...text.matchAll(inCommands)].map(([, id = '']) => id);
+}
+
 /**
  * Whether the user's file describes a whole cluster: it is the export of a CIB, or it has a fence device. lab adds
  * nothing to such a file that would hide what it lacks. A file that builds on lab's fencing is no whole cluster.
@@ -23,7 +32,8 @@ export function isWholeCluster(lab: Lab): boolean {
   const nodes = nodesOnly(lab);
   const devices = devicesInCommands(text);
   const words = new Set(text.split(/[^\w-]+/));
-  const isOfLab = (id: string) => words.has(id) && !devices.some((device) => device.id === id);
+  const isOfLab = (id: string) =>
+    words.has(id) && ![...devices.map((device) => device.id), ...idsOfUser(lab)].includes(id);
   const isForRemoteNode = (device: Device) => words.has('remote') && guestsOfDevice(nodes, device).length === 0;
   return !devices.every(isForRemoteNode) && !nodes.guests.some(({ name }) => isOfLab(`fence-${name}`));
 }

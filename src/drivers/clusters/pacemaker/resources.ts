@@ -4,7 +4,6 @@ import type { Reader } from '../../../model/host.ts';
 import type { Resource } from '../inspection.ts';
 import { agentOf, attributesOf, type Configured, durationIn, operationsOf, withTemplate } from './agent-calls.ts';
 import { isFalse, within } from './cib.ts';
-import { storageIds } from './wanted-resources.ts';
 
 /** The configuration of a cluster, and what Pacemaker makes of it. */
 export interface ConfiguredCluster {
@@ -39,7 +38,9 @@ export const membersOf = ({ state }: ConfiguredCluster) =>
 
 /** The resources of the user: all but fence devices, and those that lab made for the shared disk. */
 export function resourcesIn(cluster: ConfiguredCluster): readonly Resource[] {
-  const isOfLab = (primitive: Element) => Object.values<string>(storageIds).includes(idOf(primitive));
+  // Without a shared disk of lab, these names are free for the user.
+  const record = elementsNamed(cluster.cib, 'nvpair').find(({ attributes }) => attributes.name === 'lab-storage');
+  const isOfLab = (primitive: Element) => record?.attributes.value?.split(' ').includes(idOf(primitive));
   const isFenceDevice = (primitive: Element) =>
     instancesOf(cluster, [idOf(primitive)]).some(({ attributes }) => attributes.resource_agent?.startsWith('stonith:'));
   return topsOf(cluster)

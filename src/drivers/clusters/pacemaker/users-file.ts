@@ -81,6 +81,7 @@ export function usersConfiguration(lab: Lab, agents: readonly FenceAgent[], resu
   const isStranger = ({ name, attributes: { type, uname } }: Element) =>
     name === 'node' && type !== 'remote' && !lab.guests.some((guest) => guest.name === uname);
   const strangers = all.filter(isStranger).map(({ attributes }) => attributes.uname);
+  const ofProperties = children(root, 'crm_config').flatMap(within);
   const madeByLab = exportedByLab(root);
   const idsOfLab = new Map(elementsIn(wantedFencing(lab, agents)).map((id) => [id, 'choose another id']));
   for (const id of lab.storage ? elementsIn(wantedStorage(lab, lab.storage)) : [])
@@ -92,7 +93,8 @@ export function usersConfiguration(lab: Lab, agents: readonly FenceAgent[], resu
   const complaints: Complaint[] = [];
   const write = (at: Element): string | undefined => {
     const { id = '', name = '', value } = at.attributes;
-    if (isStranger(at) || automatic.test(name) || madeByLab.includes(id) || unused.includes(at)) return undefined;
+    const isAutomatic = automatic.test(name) && ofProperties.includes(at);
+    if (isStranger(at) || isAutomatic || madeByLab.includes(id) || unused.includes(at)) return undefined;
     // With this property, Pacemaker ends on each node on which sbd does not run.
     if (name === 'stonith-watchdog-timeout' && !lab.cluster.tieBreaker) return undefined;
     // A file that was exported from a small cluster has a dc-deadtime that lab changes in a large one.

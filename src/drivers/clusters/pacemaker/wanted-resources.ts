@@ -5,16 +5,28 @@ import { configuration, combinedConfiguration, pairs, primitive, property, value
 import { delayOption, fenceDelay, timeoutsOf } from './fence-delay.ts';
 import { isLarge } from './large-cluster.ts';
 import { sealOf, sealProperty } from './fencing-seal.ts';
-import { getsFencingOfLab, mentions } from './as-it-is.ts';
+import { getsFencingOfLab, idsOfUser, mentions } from './as-it-is.ts';
+
+/** What follows the id of a fence device in the ids of its parts and constraints. */
+const ofPart = /^-(monitor$|start$|stop$|level$|not-on-|(instance|meta)_attributes)/;
 
 /**
  * The fencing resources of the cluster: for each agent, one per guest. Their ids are `fence-GUEST` for the first agent,
- * `fence-GUEST_2` for the second, and so on. The names of guests contain no `_`.
+ * `fence-GUEST_2` for the second, and so on. An id that is taken gets `lab-` in front.
  */
-export const fencingResources = ({ guests }: Lab, agents: readonly FenceAgent[]) =>
-  agents.flatMap((agent, n) =>
-    guests.map((guest) => ({ id: `fence-${guest.name}${n === 0 ? '' : `_${n + 1}`}`, guest, agent, level: n + 1 })),
+export function fencingResources(lab: Lab, agents: readonly FenceAgent[]) {
+  const taken = [...idsOfUser(lab)];
+  const hasPart = (id: string, other: string) => other.startsWith(id) && ofPart.test(other.slice(id.length));
+  const free = (id: string): string =>
+    taken.some((other) => other === id || hasPart(id, other) || hasPart(other, id)) ? free(`lab-${id}`) : id;
+  return agents.flatMap((agent, n) =>
+    lab.guests.map((guest) => {
+      const id = free(`fence-${guest.name}${n === 0 ? '' : `_${n + 1}`}`);
+      taken.push(id);
+      return { id, guest, agent, level: n + 1 };
+    }),
   );
+}
 
 /** A constraint that allows resources on all nodes, also if symmetric-cluster is false. */
 function onAllNodes(id: string, ids: readonly string[], discovery?: 'never'): string {
@@ -73,7 +85,7 @@ export function wantedFencing(lab: Lab, agents: readonly FenceAgent[], cib = '<c
     'no-quorum-policy': 'freeze',
     'stonith-timeout': stonithTimeoutOf(lab, agents, cib),
   };
-  const resources = fencingResources({ ...lab, guests: fenced }, agents);
+  const resources = fencingResources(lab, agents).filter(({ guest }) => fenced.some(({ name }) => name === guest.name));
   const devices = resources.map(({ id, guest, agent, level }) => {
     const options = {
       pcmk_host_map: `${guest.name}:${guest.name}`,

@@ -18,4 +18,5 @@ if [ -n "$SHARED_IN_GUEST" ]; then
 fi
 export INSIDE_BOX=yes
 [ ! -e "$SHARES" ] || export WITH_ROOT="perl $here/mount-shares $SHARES $name"
-exec sh "$here/gather" "$home/" "$@" -- sh "$here/boot" "$home/" "$name" "$(cat "$here/leave-machine")" "$@"
+host_name=$(printf %s "$name" | tr _ -)
+exec sh "$here/gather" "$home/" "$@" -- sh "$here/boot" "$home/" "$host_name" "$(cat "$here/leave-machine")" "$@"

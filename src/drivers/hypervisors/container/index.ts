@@ -5,12 +5,12 @@ import { sh } from '../../../model/sh.ts';
 import { packages } from '../../../steps/packages.ts';
 import { step } from '../../../steps/step.ts';
 import { beside } from '../../../config/decide.ts';
-import type { Image } from '../../../config/lab.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
 import { hostCanRunGuests, kvmWith } from '../kvm/index.ts';
 import { libvirtOfKvm as libvirt } from '../libvirt/connection.ts';
 import openConsole from './console.sh';
 import { containerDisk } from './files.ts';
+import { lackedByContainers } from './lacks.ts';
 import { missingLimits } from './limits.ts';
 import { missingMounts } from './mounts.ts';
 import { containerSnapshots } from './snapshots.ts';
@@ -64,9 +64,6 @@ const domain = (uuid: string) => `<domain type='qemu'>
 /** Makes libvirt examine QEMU in the background. Otherwise the first `virsh define` waits a second for that. */
 const examineQemu = command(['systemd-run', '--quiet', '--collect', ...libvirt.virsh('domcapabilities')]);
 
-/** Whether containers can have an image that is made in this way. */
-const isUsable = ({ install }: Pick<Image, 'install'>) => install.by === 'debian' || install.by === 'oci';
-
 /** Guests that share the kernel of their host. They boot within a second, also without KVM. */
 export const container: HypervisorDriver = {
   ...kvm,
@@ -78,19 +75,7 @@ export const container: HypervisorDriver = {
     sharesKernel: true,
   }),
   ready: { ...kvm.ready, how: hostCanRunGuests(undefined) },
-  lacks({ disks, guests, image, hostCluster, cluster, fencing }) {
-    if (hostCluster !== 'none') return ['hostCluster'];
-    if (cluster.tieBreaker === 'quorum-disk') return ['cluster', 'tieBreaker'];
-    if (fencing.device.includes('sbd')) return ['fencing', 'device'];
-    if (Object.keys(disks).length > 0) return ['disks'];
-    if (!isUsable(image)) return ['image', 'install'];
-    const own = Object.entries(guests).flatMap(([name, { disk, disks, image }]) => [
-      ...(disk ? [['guests', name, 'disk']] : []),
-      ...(Object.keys(disks).length > 0 ? [['guests', name, 'disks']] : []),
-      ...(image && !isUsable(image) ? [['guests', name, 'image']] : []),
-    ]);
-    return own[0];
-  },
+  lacks: lackedByContainers,
   // Installs the packages, and also the programs that run containers (programs.ts).
   tools: (placed, names, lab) =>
     step(placed, async (readers) => {

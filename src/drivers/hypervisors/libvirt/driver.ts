@@ -16,6 +16,7 @@ import { type HypervisorDriver, isShutOff, isStopped, type Verb } from '../hyper
 import { stepIds } from '../../../../recipes/ids.ts';
 import { refuseSleepingLibvirt } from './asleep.ts';
 import type { Libvirt } from './connection.ts';
+import { promisedAddresses } from './dhcp.ts';
 
 /** What differs between the hypervisors that libvirt manages. */
 export interface LibvirtSpecial extends Pick<DomainTool, 'freeMemory'> {
@@ -104,6 +105,7 @@ const toolOf = (libvirt: Libvirt, { freeMemory, cluster, own = {} }: LibvirtSpec
       : (own[verb]?.(name) ?? libvirt.virsh(verb === 'pause' ? 'suspend' : verb, name)),
   stateOf: async (host, { name }) => (await libvirt.states(host)).get(name),
   ownerOf: async (host, { name }) => (await libvirt.definitions(host)).get(name)?.mark?.lab,
+  promisedAddresses: (host, lab) => promisedAddresses(libvirt, host, lab),
   async refuseOthers(host, lab) {
     const definitions = await libvirt.definitions(host);
     for (const { name, uuid, interfaces, mark } of definitions.values())

@@ -52,7 +52,10 @@ export const xenXm: HypervisorDriver = {
     sshKeyType: 'rsa',
     addressOnBridge: false,
   }),
-  lacks: (written) => shared.lacks(written) ?? otherDisks(written),
+  lacks(written) {
+    const path = otherDisks(written);
+    return shared.lacks(written) ?? (path && { path, because: 'with xm, lab makes only the disks of the cookbook' });
+  },
   ready: { name: 'dom0', how: (slot) => dom0Ready(slot) },
   packages: ({ image: { install } }) => [
     'xen',

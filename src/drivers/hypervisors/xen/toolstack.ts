@@ -9,7 +9,7 @@ import { command } from '../../../model/change.ts';
 import type { Argv, Reader } from '../../../model/host.ts';
 import { step } from '../../../steps/step.ts';
 import { type DomainTool, domainsBy } from '../domains.ts';
-import { type HypervisorDriver, isShutOff, savedToFile } from '../hypervisor-driver.ts';
+import { type HypervisorDriver, isShutOff, savedToFile, type Unsupported } from '../hypervisor-driver.ts';
 import { freeMemoryOf, refuseAppliance } from './dom0.ts';
 import {
   foreignDomains,
@@ -128,20 +128,20 @@ export function xenDriver(toolstack: Toolstack) {
   } satisfies Partial<HypervisorDriver>;
 }
 
-/**
- * With Xen, lab supports one host, and one network without NAT.
- * It does not support cloud images, because lab installs them without a boot loader.
- * A Xen host needs the boot loader's configuration to find the kernel.
- * @returns the path of the first key in lab.yaml that is not supported
- */
-function lackedByXen({ image, hosts = {}, network, networks = {}, guests }: WrittenLab) {
-  if (image.install.by === 'cloud') return ['image', 'install', 'cloud'];
-  if (Object.keys(hosts).length > 1) return ['hosts'];
-  if (Object.keys(networks).length > 1) return ['networks'];
+/** The first key of lab.yaml that lab does not support with Xen. */
+function lackedByXen({ image, hosts = {}, network, networks = {}, guests }: WrittenLab): Unsupported | undefined {
+  const noBootLoader = 'lab installs a cloud image without the boot loader that Xen needs';
+  const noNat = 'lab changes neither the routes nor the firewall of a dom0';
+  if (image.install.by === 'cloud') return { path: ['image', 'install', 'cloud'], because: noBootLoader };
+  if (Object.keys(hosts).length > 1) return { path: ['hosts'], because: 'a lab with Xen has one host' };
+  if (Object.keys(networks).length > 1) return { path: ['networks'], because: 'a lab with Xen has one network' };
   for (const key of ['internet', 'lan'] as const) {
-    if (network?.[key]) return ['network', key];
-    for (const [name, values] of Object.entries(networks)) if (values[key]) return ['networks', name, key];
+    if (network?.[key]) return { path: ['network', key], because: noNat };
+    for (const [name, values] of Object.entries(networks))
+      if (values[key]) return { path: ['networks', name, key], because: noNat };
   }
   const withCloud = Object.keys(guests).find((name) => guests[name]?.image?.install.by === 'cloud');
-  return withCloud === undefined ? undefined : ['guests', withCloud, 'image', 'install', 'cloud'];
+  return withCloud === undefined
+    ? undefined
+    : { path: ['guests', withCloud, 'image', 'install', 'cloud'], because: noBootLoader };
 }

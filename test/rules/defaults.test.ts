@@ -1,0 +1,75 @@
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { parse } from 'yaml';
+import type { Lab } from '../../src/config/lab.ts';
+import { DEFAULT_ANSWERS, labYaml } from '../../src/config/template.ts';
+import { BadInput } from '../../src/model/errors.ts';
+import { allKeys } from '../reference/keys.ts';
+import { allHypervisors, read, withKeys } from './lab-files.ts';
+
+/* A default that is written out is the same as none. */
+
+/** What a lab means, without the places in its text. For a refusal, the messages. */
+const meaningOf = (result: Lab | BadInput): unknown =>
+  result instanceof BadInput
+    ? result.complaints.map(({ message }) => message)
+    : JSON.parse(JSON.stringify(result, (key, value: unknown) => (key === 'source' || key === 'place' ? 0 : value)));
+
+const ofInit = labYaml(DEFAULT_ANSWERS);
+const commented = ofInit.match(/(?<=^# )(image|disks|network|fencing|cluster|storage): .*/gm) ?? [];
+
+test.for(allHypervisors)(
+  'the file of lab init means the default lab with %s, also without its # signs',
+  (hypervisor) => {
+    const usual = read('guests: [molly, frederick]', hypervisor);
+
+    expect(usual).not.toBeInstanceOf(BadInput);
+    expect(commented).toHaveLength(6);
+    for (const lines of [[], commented, ...commented.map((line) => [line])])
+      expect(meaningOf(read([ofInit, ...lines].join('\n'), hypervisor)), lines.join()).toEqual(meaningOf(usual));
+  },
+);
+
+const examples = readdirSync('examples')
+  .map((name) => (name.endsWith('.yaml') ? `examples/${name}` : `examples/${name}/lab.yaml`))
+  .filter((file) => existsSync(file));
+
+const valueAt = (written: unknown, key: string) =>
+  key.split('.').reduce((at, part) => (at as Record<string, unknown> | undefined)?.[part], written);
+
+/** The defaults that the schema knows, and those that lab has decided for this lab. */
+function defaultsOf(lab: Lab): Record<string, unknown> {
+  const ofSchema = allKeys.filter(
+    ([key, { default: value }]) => value !== undefined && !/NAME|\[|^storage|virtInstall/.test(key),
+  );
+  return {
+    ...Object.fromEntries(ofSchema.map(([key, { default: value }]) => [key, value])),
+    toolstack: lab.toolstack,
+    system: lab.system,
+    disks: { quorum: { size: '10M' }, shared: { size: '10G' } },
+    storage: lab.sharedDirectory === undefined ? 'none' : { disk: 'shared', directory: '/shared' },
+    'cluster.stack': lab.cluster.stack,
+    'cluster.token': lab.cluster.token,
+  };
+}
+
+test.for(examples.flatMap((file) => allHypervisors.map((hypervisor) => [file, hypervisor] as const)))(
+  '%s means the same with %s if it also has each default',
+  ([file, hypervisor]) => {
+    const written = parse(readFileSync(file, 'utf8')) as Record<string, unknown>;
+    const usual = read(written, hypervisor, file);
+    if (usual instanceof BadInput) {
+      expect(usual.complaints[0]?.hint).toMatch(/hypervisor/);
+      return;
+    }
+
+    for (const [key, value] of Object.entries(defaultsOf(usual)).filter(([one]) => valueAt(written, one) === undefined))
+      expect(meaningOf(read(withKeys({ [key]: value }, written), hypervisor, file)), key).toEqual(meaningOf(usual));
+  },
+);
+
+test('the default of storage may stay if the disks go', () => {
+  const both = withKeys({ disks: {}, storage: { disk: 'shared', directory: '/shared' } });
+
+  expect(meaningOf(read(both, 'kvm'))).toEqual(meaningOf(read(withKeys({ disks: {} }), 'kvm')));
+});

@@ -1,0 +1,162 @@
+import { stringify } from 'yaml';
+import { hypervisors } from '../../src/drivers/index.ts';
+import { labReader } from '../../src/drivers/read-lab.ts';
+import { BadInput } from '../../src/model/errors.ts';
+import { allKeys } from '../reference/keys.ts';
+
+/* A lab.yaml for each key of the schema. */
+
+export const allHypervisors = Object.keys(hypervisors);
+
+/** A file beside the example, so that the local files below exist. */
+export const file = 'examples/resource-agent/lab.yaml';
+
+type Written = Record<string, unknown>;
+
+/** The lab, or why lab refuses it. */
+export function read(written: Written | string, hypervisor: string, name = file) {
+  try {
+    return labReader(typeof written === 'string' ? written : stringify(written), name, hypervisor)({ hosts: 1 });
+  } catch (error) {
+    if (error instanceof BadInput) return error;
+    throw error;
+  }
+}
+
+/** The parts of a key: `guests.NAME.memory` is about molly, and `mounts[].to` about the first mount. */
+const partsOf = (key: string) =>
+  key
+    .replace('guests.NAME', 'guests.molly')
+    .replace(/^disks.NAME/, 'disks.shared')
+    .replaceAll('NAME', 'other')
+    .replaceAll('[]', '.0')
+    .split('.');
+
+function put(into: Written, [part = '', ...rest]: readonly string[], value: unknown): void {
+  if (rest.length === 0) into[part] = structuredClone(value);
+  else put((into[part] ??= rest[0] === '0' ? [] : {}) as Written, rest, value);
+}
+
+/** The lab.yaml of two guests with these keys. A value `undefined` leaves its key out. */
+export function withKeys(keys: Written, base: Written = { guests: { molly: {}, frederick: {} } }): Written {
+  const written = structuredClone(base);
+  for (const [key, value] of Object.entries(keys)) put(written, partsOf(key), value);
+  return written;
+}
+
+const sha256 = 'a'.repeat(64);
+const cman = { 'cluster.stack': 'cman', toolstack: 'xm', 'image.install': 'none' };
+const service = { cluster: { stack: 'none', health: 'greeter', units: ['etcd'] } };
+const fence = { agent: 'fence_ipmilan' };
+const images = (key: string) => [
+  { [`${key}.install.debian`]: 'trixie' },
+  { [`${key}.install.cloud`]: '/srv/cloud.qcow2', [`${key}.install.sha256`]: sha256 },
+  { [`${key}.install.copy`]: '/srv/golden.img', [`${key}.install.sha256`]: sha256 },
+  { [`${key}.oci`]: 'docker://node' },
+];
+const setups = (key: string) => [
+  { [`${key}.packages`]: ['curl'] },
+  {
+    [`${key}.files[].from`]: 'greeter',
+    [`${key}.files[].to`]: '/opt/greeter',
+    [`${key}.files[].mode`]: '0755',
+    [`${key}.run[].command`]: 'true',
+    [`${key}.run[].files`]: ['greeter'],
+  },
+];
+const networks = (key: string) =>
+  Object.entries({
+    bridge: 'br0',
+    internet: true,
+    lan: true,
+    subnet: '10.1.2.0/24',
+    address: '192.168.77.2',
+    gateway: '192.168.77.2',
+    dns: ['10.0.0.1'],
+    mac: '02:00:00:00:00:00',
+    cluster: true,
+  }).map(([name, value]) => ({ [`${key}.${name}`]: value }));
+const each = (key: string, ...values: readonly unknown[]) => values.map((value) => ({ [key]: value }));
+
+/** Keys that belong together, with values other than their defaults. At least one hypervisor takes each entry. */
+export const samples: readonly Written[] = [
+  ...Object.entries({
+    name: 'dogs',
+    host: 'sandbox',
+    directory: '/scratch/labs',
+    mirror: 'http://10.0.0.1/debian',
+    proxy: 'http://10.0.0.1:3142',
+    annotate: true,
+    'guests.NAME.memory': '1G',
+    'guests.NAME.vcpus': 2,
+    'guests.NAME.address': '192.168.77.50',
+    'guests.NAME.uuid': '8d1a8210-69de-4c55-8cf8-deb2356fc7b2',
+    'guests.NAME.nodeId': 7,
+    'guests.NAME.cluster': false,
+    'guests.NAME.disk.device': '/dev/vg0/molly',
+    'guests.NAME.disks.NAME.size': '2G',
+    'guests.NAME.disks.NAME.device': '/dev/vg0/data',
+    'image.path': '/srv/lab/default.img',
+    'image.shared': false,
+    'image.size': '20G',
+    'image.uuid': '8d1a8210-69de-4c55-8cf8-deb2356fc7b2',
+    'disks.NAME.size': '20G',
+    'disks.NAME.target': 'vdd',
+    'fencing.agent': './fence_mine',
+    'fencing.options': { power_wait: 5 },
+    'fencing.replace': true,
+    'fencing.key': '/etc/cluster/dogs.key',
+    'fencing.address': '225.0.0.13',
+    'fencing.port': 1230,
+    'cluster.token': 9000,
+    'cluster.tieBreaker': 'quorum-disk',
+    'cluster.consensus': 30_000,
+    'cluster.wait_for_all': false,
+    'cluster.last_man_standing': true,
+    'cluster.auto_tie_breaker': true,
+    'cluster.resources': 'resources.xml',
+    'cluster.accept.NAME': 'we know',
+    'storage.directory': '/data',
+  }).map(([key, value]) => ({ [key]: value })),
+  ...each('toolstack', 'libvirt', 'xl'),
+  ...each('system', 'debian'),
+  ...each('fencing.device', 'ipmi', 'redfish', 'pdu', 'virsh', 'sbd'),
+  ...each('cluster.stack', 'none'),
+  ...each('storage', 'none'),
+  ...each('disks', {}),
+  ...images('image'),
+  ...images('guests.NAME.image'),
+  ...setups('setup'),
+  ...setups('guests.NAME.setup'),
+  ...networks('network'),
+  ...networks('networks.NAME'),
+  { networks: { lan: {}, ring: { cluster: true } } },
+  { 'disks.NAME.device': '/dev/vg0/shared', storage: 'none' },
+  { 'storage.disk': 'data', disks: { data: { size: '1G' } } },
+  { 'mounts[].from': '.', 'mounts[].to': '/src', 'mounts[].writable': true },
+  { 'clients.write': 'greeter', 'clients.read': 'greeter' },
+  { 'cluster.health': 'greeter', 'cluster.units': ['etcd'], ...service },
+  { 'hosts.NAME.at': 'ssh://root@other', 'guests.NAME.host': 'other' },
+  {
+    hostCluster: 'pacemaker',
+    'hosts.NAME.at': 'ssh://root@other',
+    'hosts.NAME.fence.agent': 'fence_ipmilan',
+    'hosts.NAME.fence.NAME': 'value',
+    'hosts.rei': { at: 'ssh://root@rei', fence },
+  },
+  { ...cman, 'cluster.configVersion': 5, 'cluster.services.NAME.autostart': true },
+  { ...cman, 'dom0Cluster.name': 'hosts', 'dom0Cluster.node': 'ayanami' },
+  {
+    ...cman,
+    'image.install': undefined,
+    'image.install.virtInstall.location': '/srv/tree',
+    'image.install.virtInstall.extraArgs': ['text'],
+  },
+];
+
+/** The keys that no sample has. `--hypervisor` chooses the hypervisor, and a single guest takes no installer. */
+export const keysWithoutSample = (): readonly string[] =>
+  allKeys
+    .map(([key]) => key)
+    .filter((key) => !/^hypervisor$|^guests.NAME.image.install.virtInstall/.test(key))
+    .filter((key) => !samples.some((sample) => Object.keys(sample).some((one) => `${one}.`.startsWith(key))));

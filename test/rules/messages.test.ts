@@ -1,0 +1,52 @@
+import { expect, test } from 'vitest';
+import { stringify } from 'yaml';
+import { labOfBoxes } from '../../src/context/places/sandbox.ts';
+import { BadInput } from '../../src/model/errors.ts';
+import { allHypervisors, file, read, samples, withKeys } from './lab-files.ts';
+
+/* A message about lab.yaml names only what the user has: never a file, a key or a name that lab made up. */
+
+/** Values that make other keys wrong, above all those that the file lacks. */
+const troubles: readonly Record<string, unknown>[] = [
+  {},
+  { disks: {} },
+  { name: 'xen' },
+  { 'cluster.stack': 'none' },
+  { 'cluster.stack': 'cman' },
+  { 'cluster.tieBreaker': 'quorum-disk', 'guests.rei': {} },
+  { 'fencing.key': '/guests/molly.img' },
+  { 'guests.frederick.memory': '1T', 'guests.frederick.address': '192.168.77.1' },
+  { 'guests.frederick.address': '10.9.9.9' },
+  { 'image.path': '/guests/shared.dsk' },
+];
+
+const has = (written: unknown, path: string) =>
+  path.split('.').reduce((at, part) => (at as Record<string, unknown> | undefined)?.[part], written) !== undefined;
+
+test.for(troubles)('with %j and any other key, each message is about the file as it is', (trouble) => {
+  const wrong: string[] = [];
+  for (const sample of samples)
+    for (const hypervisor of allHypervisors) {
+      const written = withKeys({ ...sample, ...trouble });
+      const result = read(written, hypervisor);
+      // lab makes a second lab of its own for a dom0 in a sandbox.
+      if (!(result instanceof BadInput)) labOfBoxes(result);
+      for (const { place, message } of result instanceof BadInput ? result.complaints : []) {
+        const [, path = '', found = ''] = /^(?:([\w.]+): )?found (.*)/.exec(message) ?? [];
+        const [, key] = /^(\w+) with hypervisor/.exec(found) ?? [];
+        const named = [path, key].filter(Boolean).join('.');
+        const isTrue = named === '' || has(written, named) || found.startsWith('nothing');
+        if (place.file !== file || !isTrue) wrong.push(`${stringify(written)}${place.file}: ${message}`);
+      }
+    }
+
+  expect(wrong).toEqual([]);
+});
+
+test('a key that the file lacks is named as missing, with its default', () => {
+  const result = read(withKeys({ disks: {}, 'storage.directory': '/data' }), 'kvm');
+
+  expect(result).toMatchObject({
+    message: expect.stringContaining('storage.disk: found nothing, which means shared,'),
+  });
+});

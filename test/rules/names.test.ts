@@ -1,0 +1,119 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { recipes } from '../../recipes/index.ts';
+import { nodesOnly } from '../../src/config/nodes.ts';
+import { labOfBoxes } from '../../src/context/places/sandbox.ts';
+import { usersConfiguration } from '../../src/drivers/clusters/pacemaker/users-file.ts';
+import { configurationOfLab } from '../../src/drivers/clusters/pacemaker/wanted-resources.ts';
+import { promisesIn } from '../../src/drivers/hypervisors/libvirt/dhcp.ts';
+import { driversFor } from '../../src/drivers/index.ts';
+import { takenAddress } from '../../src/doctor/checks/addresses.ts';
+import { BadInput } from '../../src/model/errors.ts';
+import type { Readers } from '../../src/model/step.ts';
+import { scratch } from '../cli/process.ts';
+import { allHypervisors, read, withKeys } from './lab-files.ts';
+
+/* lab takes the names, ids and addresses that the real software takes. None of its own can collide with the user's. */
+
+function decided(keys: Record<string, unknown>, hypervisor = 'kvm', file?: string) {
+  const lab = read(withKeys(keys), hypervisor, file);
+  if (lab instanceof BadInput) throw lab;
+  return lab;
+}
+
+const twice = (all: readonly string[]) => all.filter((one, n) => all.indexOf(one) < n);
+const idsIn = (xml: string) => [...xml.matchAll(/<(?!resource_ref)\w+ id="([^"]+)"/g)].map(([, id = '']) => id);
+
+/** Names from the tests of Pacemaker's scheduler, and names that lab itself uses for something. */
+const guests = [
+  '407888-db1',
+  '18node1',
+  'sles_12',
+  'DB.Example.com',
+  'xen',
+  'lolcats',
+  'box',
+  'lab',
+  'shared',
+  'cluster',
+];
+const besideMolly = ['molly-monitor', 'molly-level', 'molly_2', 'molly-not-on-molly', 'molly-instance_attributes'];
+
+const taken: readonly Record<string, unknown>[] = [
+  ...[...guests, ...besideMolly].map((name) => ({ guests: ['molly', name] })),
+  ...['xen', 'molly', 'dom0', 'host', '1', 'a-cluster-with-a-rather-long_nam'].map((name) => ({ name })),
+  { 'guests.molly.nodeId': 65_535 },
+  { 'network.bridge': '10g.100' },
+  { 'network.subnet': '10.0.0.0/8', 'guests.molly.address': '10.0.1.0', 'guests.frederick.address': '10.0.0.255' },
+];
+
+test.for(taken)('lab takes %j with each hypervisor, and gives no id and no step twice', (keys) => {
+  for (const hypervisor of allHypervisors) {
+    const hasSecondDevice = hypervisor === 'kvm' && 'guests' in keys;
+    const lab = decided({ ...keys, 'fencing.device': hasSecondDevice ? ['xvm', 'ipmi'] : 'xvm' }, hypervisor);
+
+    labOfBoxes(lab);
+
+    expect(twice(idsIn(configurationOfLab(lab, driversFor(lab).fencing.agents(lab))))).toEqual([]);
+    expect(twice(recipes(lab).flatMap(({ nodes }) => nodes.map(({ id }) => id)))).toEqual([]);
+  }
+});
+
+test.for([
+  [{ guests: ['17'] }, 'because virsh, xl and ssh would take it for one'],
+  [{ guests: ['10.0.0.1'] }, 'because virsh, xl and ssh would take it for one'],
+  [{ guests: ['8d1a8210-69de-4c55-8cf8-deb2356fc7b2'] }, 'because virsh, xl and ssh would take it for one'],
+  [{ guests: ['host'] }, 'because these mean a host'],
+  [{ guests: ['a_b', 'a-b'] }, 'differ in more than capitals, or _ and -'],
+  [{ guests: { default_trixie: { image: { install: { debian: 'trixie' } } } } }, 'a file or device of its own'],
+  [{ 'guests.molly.nodeId': 256, 'fencing.device': 'ipmi' }, 'because the ipmi device of a guest has its number'],
+] as const)('lab tells why it cannot take %j', ([keys, reason]) => {
+  expect(() => decided(keys)).toThrow(reason);
+});
+
+const dummy = (id: string, inner = '') =>
+  `<primitive id="${id}" class="ocf" provider="heartbeat" type="Dummy">${inner}</primitive>`;
+const parameter = (name: string) =>
+  `<instance_attributes id="p"><nvpair id="p-1" name="${name}" value="x"/></instance_attributes>`;
+
+test.for([
+  '<primitive id="fence-molly" class="stonith" type="fence_xvm"/>',
+  dummy('fence-molly'),
+  dummy('fence-molly-monitor'),
+  dummy('web', parameter('cluster-name')),
+  dummy('web', parameter('lab-mode')),
+])('the file of resources keeps %s, beside all that lab makes', (resource) => {
+  const file = join(scratch(), 'lab.yaml');
+  writeFileSync(join(file, '../own.xml'), `<configuration><resources>${resource}</resources></configuration>`);
+  for (const hypervisor of allHypervisors) {
+    const lab = nodesOnly(decided({ 'cluster.resources': 'own.xml' }, hypervisor, file));
+    const agents = driversFor(lab).fencing.agents(lab);
+
+    const ofUser = idsIn(usersConfiguration(lab, agents));
+
+    expect(ofUser).toEqual(expect.arrayContaining(idsIn(resource)));
+    expect(idsIn(configurationOfLab(lab, agents)).filter((id) => idsIn(resource).includes(id))).toEqual([]);
+  }
+});
+
+test('lab refuses an address that the DHCP server of libvirt keeps for a machine that is off', async () => {
+  const xml = `<dhcp><host mac='52:54:00:AA:bb:01' name='db' ip='192.168.77.11'/>
+    <host name='web' ip='192.168.77.30'/></dhcp>`;
+  const leases = ' 2026-12-29 21:00:00   52:54:00:aa:bb:02   ipv4   192.168.77.40/24   saved   -\n';
+  const host = { read: (argv: readonly string[]) => Promise.resolve({ argv, code: 1, stdout: '', stderr: '' }) };
+  const refusal = async (address: string) => {
+    const lab = decided({
+      'network.bridge': 'virbr0',
+      'guests.molly.address': address,
+      'guests.frederick.address': '192.168.77.99',
+    });
+    const isOff = () => Promise.resolve(false);
+    return (await takenAddress({ host } as unknown as Readers, lab, isOff, promisesIn(xml, leases)))?.says;
+  };
+
+  expect(await refusal('192.168.77.11')).toMatch(/keeps 192.168.77.11, the address of molly, for 52:54:00:aa:bb:01$/);
+  expect(await refusal('192.168.77.30')).toMatch(/for web$/);
+  expect(await refusal('192.168.77.40')).toMatch(/for 52:54:00:aa:bb:02$/);
+  expect(await refusal('192.168.77.50')).toBeUndefined();
+});
