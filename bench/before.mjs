@@ -85,6 +85,6 @@ async function betweenFaults(cwd, program) {
     if (times.length < 5) throw new Error(`lab fault random ended early: ${await random}`);
     return times;
   } finally {
-    await there`node ${program} sandbox destroy`;
+    await there`node ${program} sandbox destroy --yes`;
   }
 }

@@ -71,7 +71,7 @@ export async function inBox(
   try {
     return await work(up, run);
   } finally {
-    await run('sandbox', 'destroy');
+    await run('sandbox', 'destroy', '--yes');
     rmSync(home, { recursive: true, force: true });
   }
 }

@@ -92,7 +92,7 @@ async function earlyDemote(directory, cache) {
     env: { ...$.env, XDG_CACHE_HOME: cache, XDG_STATE_HOME: join(cwd, 'state') },
   });
   const { stdout, duration } = await there`node ${lab} test`;
-  await there`node ${lab} sandbox destroy`;
+  await there`node ${lab} sandbox destroy --yes`;
   if (!stdout.includes('lost')) throw new Error(`lab test found no lost write: ${stdout}`);
   return duration / 1000;
 }

@@ -61,6 +61,15 @@ test('README has at most 700 words', () => {
   expect(found('README.md', /\S+/g).length).toBeLessThanOrEqual(700);
 });
 
+test('the lines of the dry run in README are real ones', () => {
+  const [, shown = ''] = /^\$ lab up --dry-run.*\n([^]*?)^\$/m.exec(readFileSync('README.md', 'utf8')) ?? [];
+
+  expect(shown).not.toBe('');
+  expect(found('test/cli/golden/dry-run-dom0.txt', /^.*/gm)).toEqual(
+    expect.arrayContaining(shown.trimEnd().split('\n')),
+  );
+});
+
 test('the tutorial shows the lab.yaml of its example', () => {
   expect(readFileSync('docs/tutorial.md', 'utf8')).toContain(readFileSync('examples/tutorial/lab.yaml', 'utf8'));
 });

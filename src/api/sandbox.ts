@@ -51,9 +51,9 @@ export const sandboxDown = (session: Session): Promise<void> =>
     await runChapters(context, sandboxDownRun(context.lab, guests), { command: 'lab sandbox down' });
   });
 
-/** Deletes the sandbox with all its guests, without a question. */
-export function sandboxDestroy(session: Session): Promise<void> {
-  const run = { command: 'lab sandbox destroy' };
+/** Asks, and then deletes the sandbox with all its guests. */
+export function sandboxDestroy(session: Session, { yes }: RunChoices = {}): Promise<void> {
+  const run = { yes, command: 'lab sandbox destroy', losses: 'lab sandbox destroy removes' };
   return withSandbox(session, (context, sandbox) => removeSandbox(context, sandbox, run), { destroys: true });
 }
 

@@ -28,6 +28,8 @@ import type { Chapter } from '../model/step.ts';
 import { withAnd } from '../model/text.ts';
 import { logoutWarning } from '../sandbox/box/logout.ts';
 import { interruptedRestore, restoreIn } from './snapshot.ts';
+import { assertGuestPrograms } from '../context/guest-programs.ts';
+import { assertLastingMounts } from '../config/mounts.ts';
 
 export interface UpChoices extends RunChoices {
   /** The ids of the chapters to run, such as `['4']`. Default: all. */
@@ -122,6 +124,8 @@ export function onStartedHosts<T>(
 export async function prepareUp(opened: Context, choices: RunChoices): Promise<Context> {
   await tellOfLogout(opened);
   await askForOutsideFiles(opened, choices);
+  assertGuestPrograms(opened.lab);
+  assertLastingMounts(opened.lab);
   const context = await withPulledImages(opened, choices);
   if (!choices.dryRun) await rememberLab(context);
   return context;

@@ -147,8 +147,9 @@ function isWritable(directory: string): boolean {
  */
 function prepare(command: Command): void {
   command.exitOverride().configureOutput({
-    writeOut: (help) => process.stdout.write(typed(help)),
-    writeErr: (error) => process.stderr.write(typed(error)),
+    // The help keeps the plain word `lab`, because a long path would break its columns.
+    writeOut: (help) => process.stdout.write(help),
+    writeErr: (text) => process.stderr.write(text.includes('Usage: ') ? text : typed(text)),
   });
   if (command.commands.length === 0)
     command.option('--debug', 'print each command that lab runs on a host; LAB_DEBUG=FILE writes them to a file');

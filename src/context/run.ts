@@ -35,7 +35,7 @@ export interface RunChoices {
 interface Run extends RunChoices {
   /** The command that resumes the run, without the options that choose the lab. */
   readonly command: string;
-  /** The heading of the list of what the run destroys. Without a heading, lab does not ask about losses. */
+  /** The heading of the list of what the run destroys. lab asks before each run with a loss. */
   readonly losses?: string;
   /** Set if the run deletes the lab. lab then also deletes the lock files. */
   readonly last?: boolean;
@@ -116,7 +116,7 @@ export async function runChapters(context: Context, chapters: readonly Chapter[]
 /** @param steps gets each step that ends */
 async function engineOptions(context: Context, chapters: readonly Chapter[], run: Run, steps: StepEvent[]) {
   const { session, lab, hosts, journal, sandbox } = context;
-  const { yes = false, losses: heading } = run;
+  const { yes = false, losses: heading = `${run.command} destroys` } = run;
   const machine = run.dryRun && sandbox && hosts.host(sandbox.machine.name);
   // A box that has run has a log. lab cannot know what is in such a box while it is off.
   const isNewBox = machine && !(await machine.stat(sandbox.serial));
@@ -141,7 +141,7 @@ async function engineOptions(context: Context, chapters: readonly Chapter[], run
     broken: session.broken,
     stalls: stallsOf(context, run.mends ?? false),
     yes,
-    agree: heading === undefined || yes ? undefined : (losses) => askToLose(session, run.command, heading, losses),
+    agree: yes ? undefined : (losses) => askToLose(session, run.command, heading, losses),
     explain: async (trial, evidence) => (testsFencing(trial) ? withCause(context, evidence) : evidence),
     consent: (edited) => mayOverwrite(session, edited, yes),
   } satisfies RunOptions;

@@ -18,6 +18,8 @@ PR_SET_CHILD_SUBREAPER = 36
 ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1)
 
 PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
+# In bytes, as for each other program of the user (model/users-program.ts).
+MOST_OUTPUT = 64 * 1024 ** 2
 signals_received = []
 strangers = []
 held_ports = []
@@ -93,15 +95,24 @@ def call(argv, env, timeoutMs):
         try:
             pid = spawn(argv, env, output)
         except OSError as error:
-            return {'code': 5, 'ms': 0, 'output': str(error), 'signals': []}
+            # Linux reports a missing interpreter as a missing script.
+            first_line = read(argv[0]).partition('\n')[0] if isinstance(error, FileNotFoundError) else ''
+            why = 'the first line names %r, which this guest lacks' % first_line[2:] if first_line else str(error)
+            return {'code': 5, 'ms': 0, 'output': why, 'signals': []}
         while pid not in exit_codes and not signals_received and time.monotonic() - began < timeoutMs / 1000:
+            # An agent that prints without end must not fill the disk of its guest.
+            if os.fstat(output.fileno()).st_size > MOST_OUTPUT:
+                kill([-pid], 'SIGKILL')
             time.sleep(0.005)
         ended = {'code': exit_codes[pid]} if pid in exit_codes else {}
         if not ended:
             # pacemaker-execd also kills the process group of an action that is late.
             kill([-pid], 'SIGKILL')
-        output.seek(max(0, output.seek(0, os.SEEK_END) - 65536))
-        text = output.read().decode(errors='replace')
+        size = output.seek(0, os.SEEK_END)
+        output.seek(max(0, size - 65536))
+        text = output.read(65536).decode(errors='replace')
+        if size > MOST_OUTPUT:
+            text = 'lab has ended the program, because it printed more than 64 MiB'
     return dict(ended, ms=round(1000 * (time.monotonic() - began)), output=text, signals=signals_received)
 
 

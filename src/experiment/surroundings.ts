@@ -83,7 +83,7 @@ export async function surroundingsOf(context: Context, sshOptions: readonly stri
   const hostsPath = join(directory, 'hosts');
   await writeFile(hostsPath, hostsFile(lab, existsSync('/etc/hosts') ? await readFile('/etc/hosts', 'utf8') : ''));
   const env = {
-    ...own,
+    ...withoutProxies(own),
     ...variablesOf(session),
     PATH: `${directory}:${path}`,
     LAB_USER: userName(),
@@ -98,6 +98,10 @@ export async function surroundingsOf(context: Context, sshOptions: readonly stri
   const withHosts = ['unshare', '--mount', 'sh', '-c', withNames, hostsPath];
   return { env, calls, wrap: (argv) => ['nsenter', ...target, '--net', ...withHosts, ...argv] };
 }
+
+/** No proxy reaches the guests, and the network of a box does not reach the proxy. */
+export const withoutProxies = (env: NodeJS.ProcessEnv): NodeJS.ProcessEnv =>
+  Object.fromEntries(Object.entries(env).filter(([name]) => !/^(https?|ftp|all|grpc)_proxy$/i.test(name)));
 
 /** The variables with which a test's own calls of lab use the same lab, in any directory. */
 function variablesOf(session: OpenSession) {

@@ -19,13 +19,24 @@ export interface RecordedLab extends LabHandle {
 /** Ends the recording of the last call. */
 let endLast: (() => Promise<void>) | undefined;
 
+/** What jest gives to each file of tests. */
+interface Framework {
+  readonly afterAll?: (work: () => Promise<void>, timeoutMs: number) => void;
+  readonly expect?: { readonly getState?: () => { readonly currentTestName?: string } };
+}
+
+// A worker of jest lives on after its file, and would keep the lab from the others. No test may add a hook.
+const { afterAll, expect } = globalThis as Framework;
+if (expect?.getState && expect.getState().currentTestName === undefined) afterAll?.(async () => endLast?.(), 120_000);
+
 /**
  * Returns the same object as `openLab`, on a fresh cluster. The first call starts the cluster. Each further call resets
- * the guests within seconds, so that all changes in them are lost. Two tests must therefore not run at the same time.
+ * the guests within seconds, so that all changes in them are lost. So two tests of one process must not overlap.
+ * A test of another process waits until this recording ends.
  *
  * lab writes `lab-report/NAME/report.html` after each call of the test. It completes the report at the next `useLab`,
  * or when this process ends by itself. vitest kills its processes, so call `endRecording` there for the last test.
- * @throws NotStarted if the cluster does not start; BadInput; Held if another process tests this lab
+ * @throws NotStarted if the cluster does not start; BadInput
  * @example
  * test('both guests see the shared disk', { timeout: 600_000 }, async () => {
  *   const lab = await useLab();

@@ -1,4 +1,5 @@
 import type { Argv } from '../model/host.ts';
+import { unwrapped } from '../model/users-program.ts';
 
 /** Programs that change nothing, whatever their arguments are. */
 const harmless = [
@@ -28,7 +29,7 @@ const harmless = [
 ];
 
 /** Commands of virsh that change nothing. */
-const virshReads = 'list|domstate|domstats|dumpxml|domid|net-dumpxml';
+const virshReads = 'list|domstate|domstats|dumpxml|domid|net-list|net-dumpxml|net-dhcp-leases';
 
 /**
  * The arguments with which QEMU starts a machine that can change no file: without disks and network. Used to test KVM.
@@ -86,6 +87,8 @@ const readOnly: Readonly<Record<string, RegExp>> = {
 };
 
 function isReadOnly([program = '', ...args]: readonly string[]): boolean {
+  const inner = unwrapped([program, ...args]);
+  if (inner) return isReadOnly(inner);
   // timeout(1) takes an option, and the time. The command follows.
   if (program === 'timeout') return isReadOnly(args.slice(args[0]?.startsWith('--kill-after=') ? 2 : 1));
   if (harmless.includes(program)) return true;

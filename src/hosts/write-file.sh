@@ -46,9 +46,12 @@ stat -c '%u %g %A %n' /proc/self/ "$@" 2> /dev/null | {
 temp="$dir/.lab.$$.tmp"
 trap 'rm -f "$temp"' EXIT
 if [ -e "$temp" ] || [ -L "$temp" ]; then rm -f "$temp"; fi
+# A large file may be the image of a disk, so its zeros become holes. dd(1) of 2007 cannot do that.
+conv=fsync
+if [ "$bytes" -gt 1048576 ] && dd conv=sparse if=/dev/null 2> /dev/null; then conv=fsync,sparse; fi
 (umask 077
 set -C
-dd bs=64k conv=fsync > "$temp")
+dd bs=64k conv=$conv > "$temp")
 # Compare the size, because stdin ends early if lab dies.
 [ "$(stat -c %s "$temp")" = "$bytes" ]
 chmod "$mode" "$temp"

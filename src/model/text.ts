@@ -47,3 +47,9 @@ export function counted(count: number, noun: string): string {
 /** Writes a list: `2, 3 and 4`. */
 export const withAnd = (words: readonly string[]): string =>
   words.length < 2 ? words.join() : `${words.slice(0, -1).join(', ')} and ${words.at(-1) ?? ''}`;
+
+/** Names a few things, and counts the others: `a, b, c and 7 more`. */
+export function someOf(names: readonly string[]): string {
+  const shown = names.slice(0, 5).join(', ');
+  return names.length > 5 ? `${shown} and ${names.length - 5} more` : shown;
+}

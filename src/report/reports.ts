@@ -6,13 +6,13 @@ import {
   readdirSync,
   readFileSync,
   renameSync,
-  rmSync,
-  writeFileSync,
+  rmdirSync,
 } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { labReport } from '../model/lab-report.ts';
 import { badInput } from '../model/errors.ts';
+import { hasList, kindOf, makeOwnDirectory, removeOwnFiles, writeOwnFile } from './own-files.ts';
 import { escaped, verdictIn } from './page.ts';
 
 /** How many earlier runs of a test lab keeps, besides the last one that passed. */
@@ -39,7 +39,7 @@ const named = new Set<string>();
  */
 function runIn(reports: string, directory: string, broken?: string[]): Run | undefined {
   const file = join(reports, directory, 'data.json');
-  if (!existsSync(file)) return undefined;
+  if (kindOf(join(reports, directory)) !== 'directory' || kindOf(file) !== 'file') return undefined;
   try {
     return { directory, ...runSchema.parse(JSON.parse(readFileSync(file, 'utf8'))) };
   } catch (error) {
@@ -51,15 +51,37 @@ function runIn(reports: string, directory: string, broken?: string[]): Run | und
   }
 }
 
-/** Makes the directory for all reports. @throws BadInput if lab cannot write there */
-export function prepareReports(reports = labReport): void {
+/**
+ * Makes the directory for all reports.
+ * @param names those of the reports that lab will write
+ * @throws BadInput if lab cannot write there, or if something of the user is in the way
+ */
+export function prepareReports(names: readonly string[] = [], reports = labReport): void {
+  if (kindOf(reports) === 'link')
+    throw badInput(reports, 'found a link, expected a directory: lab writes through no link', 'remove the link');
   try {
     mkdirSync(reports, { recursive: true });
     accessSync(reports, constants.W_OK);
   } catch (error) {
     throw badInput(reports, `expected a directory where lab can write its reports: ${(error as Error).message}`);
   }
+  const taken = names.find((name) => !isFree(reports, name));
+  if (taken !== undefined)
+    throw badInput(join(reports, taken), 'is not the report that lab wrote there', 'give it another name');
 }
+
+/** Whether a new report may take this name, because nothing of the user has it. */
+function isFree(reports: string, name: string): boolean {
+  const directory = join(reports, name);
+  const kind = kindOf(directory);
+  if (kind !== 'directory') return kind === undefined;
+  const last = runIn(reports, name);
+  return last ? last.name === name : hasList(directory) || readdirSync(directory).length === 0;
+}
+
+/** The name that a report gets when the next run of its test begins: `moves.2026-12-22T11-53-34`. */
+const datedName = ({ name, began }: Pick<Run, 'name' | 'began'>) =>
+  `${name}.${began.slice(0, 19).replace(/[^\w-]/g, '-')}`;
 
 /** All runs whose reports exist, the newest first. */
 function allRuns(reports: string, broken?: string[]): readonly Run[] {
@@ -70,24 +92,34 @@ function allRuns(reports: string, broken?: string[]): readonly Run[] {
 }
 
 /**
- * Makes the directory for the report of a test. The report of its last run gets another name:
- * `moves.2026-12-22T11-53-34`.
+ * Makes the directory for the report of a test. The report of its last run gets another name, and old ones go.
+ * A copy that the user has made stays, because it has another name.
+ * @throws BadInput as `prepareReports`
  */
 export function newReport(name: string, reports = labReport): string {
-  prepareReports(reports);
+  prepareReports([name], reports);
   const directory = join(reports, name);
-  const [last, ...earlier] = allRuns(reports).filter((run) => run.name === name);
-  if (last?.directory === name) renameSync(directory, `${directory}.${last.began.slice(0, 19).replaceAll(':', '-')}`);
+  const last = runIn(reports, name);
+  // A run that was cut off has nothing worth keeping.
+  if (!last) removeOwnFiles(directory);
+  if (kindOf(directory) && readdirSync(directory).length === 0) rmdirSync(directory);
+  if (kindOf(directory)) {
+    let dated = join(reports, datedName(last ?? { name, began: new Date().toISOString() }));
+    while (kindOf(dated)) dated += '+';
+    renameSync(directory, dated);
+  }
+  const earlier = allRuns(reports).filter((run) => run.name === name && run.directory === datedName(run));
   const lastPassed = earlier.find(({ passed }) => passed);
-  for (const run of earlier.slice(earlierRuns - 1))
-    if (last?.passed || run !== lastPassed) rmSync(join(reports, run.directory), { recursive: true });
-  mkdirSync(directory, { recursive: true });
+  for (const run of earlier.slice(earlierRuns)) if (run !== lastPassed) removeOwnFiles(join(reports, run.directory));
+  makeOwnDirectory(directory);
   return directory;
 }
 
+const indexTitle = '<title>Tests of lab</title>';
+
 /**
  * Writes `lab-report/index.html`, which lists all tests.
- * @returns a message for each broken report that lab has not named yet
+ * @returns a message for each broken report that lab has not named yet, and for an index.html of the user
  */
 export function writeIndex(reports = labReport): readonly string[] {
   const broken: string[] = [];
@@ -107,12 +139,19 @@ export function writeIndex(reports = labReport): readonly string[] {
       );
     });
   if (rows.length === 0) return broken;
-  writeFileSync(
-    join(reports, 'index.html'),
+  const index = join(reports, 'index.html');
+  const kind = kindOf(index);
+  if (kind !== undefined && !(kind === 'file' && readFileSync(index, 'utf8').includes(indexTitle))) {
+    if (!named.has(index)) broken.push(`lab did not write ${index}, so it stays, and there is no list of the tests`);
+    named.add(index);
+    return broken;
+  }
+  writeOwnFile(
+    index,
     `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
-<title>Tests of lab</title>
+${indexTitle}
 <style>
 body { font: 13px/1.45 system-ui, sans-serif; margin: 16px 24px }
 th, td { text-align: left; vertical-align: top; padding: 4px 16px 4px 0; border-bottom: 1px solid #d9dde2 }

@@ -1,7 +1,9 @@
 import { basename, dirname, join } from 'node:path/posix';
 import type { Machine } from '../config/lab.ts';
+import { textOf } from '../model/change.ts';
 import type { Argv, Reader } from '../model/host.ts';
 import type { BoxPaths } from './box/paths.ts';
+import { imagesInUse } from './box/systems.ts';
 import { removal } from './namespaces.ts';
 
 /**
@@ -15,7 +17,10 @@ export async function cacheEntriesOf(host: Reader, first: BoxPaths): Promise<rea
   const links = await host.read(['readlink', first.host, ...layers.map((name) => join(first.layers, name))]);
   const targets = links.stdout.split('\n').filter(Boolean);
   const linked = targets.map((path) => basename(basename(path) === 'root' ? dirname(path) : path));
-  return [...new Set([...own, ...linked])];
+  const all = [...new Set([...own, ...linked])];
+  // A lab keeps the OCI image that it began with, also when its guests have a later one.
+  const inUse = textOf(await host.readFile(imagesInUse(first)))?.match(/\S+/g);
+  return inUse ? [...all.filter((name) => !name.startsWith('guests-')), ...inUse] : all;
 }
 
 /**

@@ -9,6 +9,7 @@ import type { Ran, Reader } from '../model/host.ts';
 import { sh } from '../model/sh.ts';
 import type { Readers, Step } from '../model/step.ts';
 import { type Placed, step } from '../steps/step.ts';
+import archive from '../steps/trees/archive.sh';
 import beginImage from './begin-image.sh';
 import finishImage from './finish-image.sh';
 import { inUserNamespace, removal, toBoxes, withOwnMounts } from './namespaces.ts';
@@ -131,14 +132,14 @@ export function cachedImage(placed: Placed, { build, fetch }: Build, wanted: Wan
 
 /** An archive has no device nodes, because each box makes its own. */
 const noDevices = ['--exclude=./dev/*', '--exclude=./var/lib/*/root/dev/*'];
-const tar = ['tar', '-cS', '--numeric-owner', '--use-compress-program=gzip -1', ...noDevices, '.'] as const;
+const toPack = ['--use-compress-program=gzip -1', '--warning=no-file-changed', ...noDevices, '.'];
 /** The exit code 1 of tar(1) means that a file has changed. A new or removed hard link of another lab causes it. */
-const unlessChanged = '"$@" --warning=no-file-changed || [ $? = 1 ]';
+const unlessChanged = `${archive}pack "$@" || [ $? = 1 ]`;
 /** tar(1) runs in a user namespace, so that the files have the owners that they have in a box. */
-const pack = quote(inUserNamespace(sh(unlessChanged, ...tar)));
+const pack = quote(inUserNamespace(sh(unlessChanged, ...toPack)));
 
 /** Unpacks the archive in stdin into the new directory $1. */
-const unpack = 'mkdir "$1" && tar -C "$1" -xzSf -';
+const unpack = `${archive}mkdir "$1" && unpack -C "$1" -zf -`;
 
 /**
  * Copies an image from the machine that runs lab to the machine of the boxes.

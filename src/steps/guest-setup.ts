@@ -1,7 +1,10 @@
 import { hash } from 'node:crypto';
-import type { Setup, SetupCommand } from '../config/lab.ts';
+import type { Setup, SetupCommand, SetupFile } from '../config/lab.ts';
 import { labInGuest } from '../config/mounts.ts';
+import { firstLineOf, interpreterIn } from '../model/users-program.ts';
 import { command, described, file, note, textOf } from '../model/change.ts';
+import { Refused } from '../model/errors.ts';
+import type { Reader } from '../model/host.ts';
 import type { Step } from '../model/step.ts';
 import { missingPackages } from './packages.ts';
 import { runScript } from './script.ts';
@@ -60,15 +63,19 @@ export function guestSetup(placed: Placed, { packages, packageFiles, files, run 
       return file(record, 0o600, wanted.flatMap(({ line }) => (pending.includes(line) ? [] : line)).join(''), before);
     };
     const firstRecord = recordOf(0, found);
-    return [
+    const changes = [
       ...uploads,
       ...installs,
       ...unheeded.map(({ to }) => note(mayBeOld(to))),
+      ...(newCommands.some(({ text }) => inBackground.test(text)) ? [note(untilNextBoot)] : []),
       ...writes.flat(),
       ...(textOf(firstRecord.after) === recorded ? [] : [firstRecord]),
       // Record each command at once, so that it does not run again if lab is killed during the next one.
       ...newCommands.flatMap(({ change }, n) => [change, recordOf(n + 1, recordOf(n, found).after)]),
     ];
+    // A package or a command may bring the interpreter, so this comes last.
+    if (changes.length === 0) await Promise.all(files.map((one) => assertInterpreter(host, one)));
+    return changes;
   });
 }
 
@@ -86,6 +93,7 @@ function commandsOf(run: Setup['run'], copied: Setup['files']) {
     const withFiles = [text, ...files.map((local) => recordLine(local.digest(), local.name))].join('\0');
     return {
       line: recordLine(hash('sha256', withFiles), text.trim().replaceAll(/\s+/g, ' ')),
+      text,
       change: changeOf({ text, files }),
       paths: copied.filter(({ from }) => files.includes(from)).map(({ to }) => to),
     };
@@ -95,3 +103,21 @@ function commandsOf(run: Setup['run'], copied: Setup['files']) {
 const mayBeOld = (path: string) =>
   `${path} has changed, but a running service may still use the old file. To restart a service after each change, ` +
   `add to setup.run in lab.yaml: {command: systemctl try-restart SERVICE, files: [${path}]}`;
+
+const inBackground = /(?<![&>|])&[ \t]*$/m;
+const untilNextBoot =
+  'a process that setup.run starts with & is gone after the next boot, and containers boot for each test. ' +
+  'To keep a server, give it a unit: systemctl enable --now UNIT';
+
+/** Checks that a guest can run the health program or the fence agent of the user. @throws Refused */
+async function assertInterpreter(guest: Reader, { from, isProgram }: SetupFile): Promise<void> {
+  const interpreter = isProgram ? interpreterIn(firstLineOf(from.path)) : undefined;
+  if (interpreter === undefined) return;
+  const directories = ['/usr/bin', '/bin', '/usr/sbin', '/sbin', '/usr/local/bin', '/usr/local/sbin'];
+  const paths = interpreter.includes('/') ? [interpreter] : directories.map((one) => `${one}/${interpreter}`);
+  if ((await Promise.all(paths.map((path) => guest.stat(path)))).some(Boolean)) return;
+  throw new Refused(
+    `the first line of ${from.name} names ${interpreter}, which ${guest.name} lacks`,
+    'add its package to setup.packages in lab.yaml, or correct that line',
+  );
+}

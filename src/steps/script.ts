@@ -1,6 +1,10 @@
+import { asUsersProgram, interpreterIn } from '../model/users-program.ts';
 import type { Argv } from '../model/host.ts';
 import { sh } from '../model/sh.ts';
 import runAsProgram from './run-as-program.sh';
 
 /** Runs a script of the user: with the interpreter in its first line (`#!/bin/bash`), else with sh. */
-export const runScript = (text: string): Argv => (text.startsWith('#!') ? sh(runAsProgram, text) : ['sh', '-c', text]);
+export function runScript(text: string): Argv {
+  const interpreter = interpreterIn(text);
+  return asUsersProgram(...(interpreter ? sh(runAsProgram, text, interpreter) : (['sh', '-c', text] as const)));
+}

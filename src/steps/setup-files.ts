@@ -117,9 +117,9 @@ function directoryCopy(from: LocalDirectory, { to, mode }: Omit<SetupFile, 'from
       .flatMap((entry) => (entry.kind === 'directory' ? [] : lineOf(entry.content(), entry)))
       .join('');
     const recording = text === recorded ? [] : [{ ...file(record, 0o600, text), secret: true as const }];
-    return [...backups.flat(), ...sendTree(own, to, route), ...replaced.flat(), ...recording];
+    return [...backups.flat(), ...sendTree(from, own, to, route), ...replaced.flat(), ...recording];
   }
-  return { to, digest: () => from.digest(), isProgram: false, foreseen: sendTree(entries, to, route), missing };
+  return { to, digest: () => from.digest(), isProgram: false, foreseen: sendTree(from, entries, to, route), missing };
 }
 
 /** Whether lab must copy an entry. An existing directory stays as it is, and may be a link. @throws Refused */

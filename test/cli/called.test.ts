@@ -42,19 +42,16 @@ test.each<[string, (cwd: string) => string, string?]>([
   ]).toContain(hint);
 });
 
-test('all commands in `lab --help` are written as they must be typed', { tags: 'slow' }, async () => {
+test('the help does not grow with the path of the program', { tags: 'slow' }, async () => {
   const cwd = scratch();
   link(cwd);
-  const { stdout } = await execa('./lab', ['--help'], { cwd });
-  const names = [...stdout.matchAll(/^ {2}([a-z][a-z-]+) {2}/gm)].map(([, name]) => name);
-  expect(names).toContain('fence-test');
-  expect(stdout).toContain('Usage: ./lab [command]');
-  // Shells complete lab only if it is in PATH.
-  const others = names.filter((name) => name !== 'completion' && name !== 'help');
-  const helps = await Promise.all(others.map((name = '') => execa('./lab', [name, '--help'], { cwd })));
-  expect(helps.map((help) => /^Usage: (\S+ \S+)/.exec(help.stdout)?.[1])).toEqual(
-    others.map((name) => `./lab ${name}`),
-  );
+
+  for (const words of [['--help'], ['up', '--help'], ['snapshot', 'save', '--help']]) {
+    const [near, far] = await Promise.all([execa('./lab', words, { cwd }), execa(`${cwd}/lab`, words, { cwd: '/' })]);
+
+    expect(far.stdout).toBe(near.stdout);
+    expect(far.stdout).toContain('Usage: lab ');
+  }
 });
 
 test(

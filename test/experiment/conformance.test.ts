@@ -80,7 +80,10 @@ describe('what lab reads of the configuration', () => {
   test('fence devices and the shared disk of lab are no resources of the user', () => {
     const state = '<resource id="bmc" resource_agent="stonith:fence_ipmilan"/>';
 
-    expect(resourcesIn(clusterWith(primitive('bmc') + primitive('dlm'), '', state))).toEqual([]);
+    const record = '<crm_config><nvpair name="lab-storage" value="dlm-clone dlm"/></crm_config>';
+
+    expect(resourcesIn(clusterWith(primitive('bmc') + primitive('dlm'), record, state))).toEqual([]);
+    expect(resourcesIn(clusterWith(primitive('dlm')))).toMatchObject([{ id: 'dlm' }]);
   });
 
   test('a primitive chooses its group for the cluster, and only itself for the agents', () => {

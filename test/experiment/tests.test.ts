@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { NotStarted, snapshotOf } from '../../src/experiment/tests/fresh.ts';
 import { newReport, writeIndex } from '../../src/report/reports.ts';
-import { runProgram } from '../../src/experiment/program.ts';
 import { writtenLab } from '../../src/labs/lab-file.ts';
 import { readShard, runsOf, type WhichRuns } from '../../src/experiment/tests/runs.ts';
 import { lab } from '../cli/in-process.ts';
@@ -245,12 +244,6 @@ test.each([
   const cwd = scratch();
   writeFileSync(join(cwd, 'lab.yaml'), 'guests: {molly: {}}\n');
   expect(await lab(['test', ...args], { cwd })).toMatchObject({ code: 2, stderr: expect.stringMatching(message) });
-});
-
-test('a test whose interpreter does not exist fails, and the message tells why', async () => {
-  const path = join(scratch(), 'a.sh');
-  writeFileSync(path, '#!/no/such/shell\n', { mode: 0o755 });
-  expect((await runProgram([path], process.env, 60_000)).failure).toMatch(/did not start.*its first line/);
 });
 
 test('the snapshot of a fresh cluster gets another name if lab.yaml changes, or a file that it names', () => {

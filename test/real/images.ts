@@ -25,7 +25,7 @@ export async function imagesOf(kind: keyof typeof kindsOfLabs): Promise<readonly
   const names = [...new Set(plan.match(/\b(box|guests)-[0-9a-f]{16}\b/g))];
   if (!names.every((name) => existsSync(join(thisMachine().cache, name)))) {
     await sandbox('up');
-    await sandbox('destroy');
+    await sandbox('destroy', '--yes');
   }
   rmSync(cwd, { recursive: true });
   return names;

@@ -25,7 +25,7 @@ export const failover: TestData = {
   command: 'lab test failover.sh',
   began: '2026-12-22T11:00:00.000Z',
   ms: 40_000,
-  versions: ['lab 0.1.0'],
+  versions: ['lab 1.0.0'],
   labFile: 'guests: {molly: {}, frederick: {}}',
   guests: ['molly', 'frederick'],
   lanes: [

@@ -1,8 +1,9 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { TestData } from '../../src/report/data.ts';
 import { page } from '../../src/report/page.ts';
+import { writeOwnFile } from '../../src/report/own-files.ts';
 import { newReport, writeIndex } from '../../src/report/reports.ts';
 import { scratch } from '../cli/process.ts';
 
@@ -14,7 +15,7 @@ const data: TestData = {
   began: '2026-12-22T11:00:00.000Z',
   ms: 31_000,
   seed: 7,
-  versions: ['lab 0.1.0'],
+  versions: ['lab 1.0.0'],
   labFile: 'guests: {molly: {}}',
   guests: ['molly'],
   lanes: [],
@@ -47,7 +48,7 @@ test('a text of a guest never becomes a part of the page', () => {
 function run(reports: string, name: string, day: number, passed: boolean): void {
   const began = `2026-12-${String(day).padStart(2, '0')}T11:00:00.000Z`;
   const wrong = passed ? [] : ['lost'];
-  writeFileSync(join(newReport(name, reports), 'data.json'), JSON.stringify({ ...data, name, passed, wrong, began }));
+  writeOwnFile(join(newReport(name, reports), 'data.json'), JSON.stringify({ ...data, name, passed, wrong, began }));
 }
 
 test('lab keeps five earlier runs of a test, and the last one that passed', () => {

@@ -8,12 +8,13 @@ import { withDigests } from '../../src/config/oci.ts';
 import { mustRun } from '../../src/model/must-run.ts';
 import { boxPaths } from '../../src/sandbox/box/paths.ts';
 import { tagsIn, tagsWritten } from '../../src/sandbox/box/systems.ts';
+import { cacheEntriesOf } from '../../src/sandbox/cache.ts';
 import { thisMachine } from '../../src/sandbox/machines.ts';
 
 test('a lab notes a new digest of its image once, also without a cache', async () => {
   const home = mkdtempSync(join(tmpdir(), 'tags-'));
   const box = boxPaths('own', thisMachine({ XDG_STATE_HOME: home, XDG_CACHE_HOME: join(home, 'gone') }));
-  mkdirSync(box.systems, { recursive: true });
+  mkdirSync(join(box.systems, 'guests-of-the-first-build'), { recursive: true });
   const hosts = new LabHosts({ hosts: new Map() });
   onTestFinished(() => hosts.close());
   const host = hosts.host('local');
@@ -21,12 +22,16 @@ test('a lab notes a new digest of its image once, also without a cache', async (
 
   for (const digest of ['a'.repeat(64), 'b'.repeat(64)]) {
     const digests = new Map([['docker://node', digest]]);
-    const step = tagsWritten({ id: 'tags', title: 'tags', on: 'local', after: [] }, box, withDigests(written, digests));
+    const image = `guests-${digest.slice(0, 16)}`;
+    const placed = { id: 'tags', title: 'tags', on: 'local', after: [] };
+    const step = tagsWritten(placed, box, withDigests(written, digests), [image]);
     const missing = () => step.missing({ host, on: () => host });
 
     for (const change of await missing()) if (change.is === 'command') await mustRun(host, change.argv);
 
     expect(await tagsIn(host, box.systems, written)).toEqual(digests);
     expect(await missing()).toEqual([]);
+    // lab prune keeps these.
+    expect((await cacheEntriesOf(host, box)).filter((name) => name.startsWith('guests-'))).toEqual([image]);
   }
 });

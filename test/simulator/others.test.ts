@@ -307,7 +307,7 @@ describe('destroy --name', () => {
     await put(world, '/var/lib/cluster-lab/dogs/lab.yaml', 'name: [');
     const found = writtenLab({ chosen: await labOfName('dogs', where(world)) });
     expect([found.name, found.image.path]).toEqual(['dogs', '/guests/default.img']);
-    await expect(labOfName('../dogs', where(world))).rejects.toThrow(/found "..\/dogs", expected a text of 1 to 16/);
+    await expect(labOfName('../dogs', where(world))).rejects.toThrow(/found "..\/dogs", expected a text of 1 to 32/);
   });
 });
 

@@ -26,8 +26,9 @@ subcommand(command, 'ssh', 'open a shell on the host, or run one command')
   });
 
 subcommand(command, 'destroy', 'delete the sandbox with all its guests; downloaded images stay')
+  .option('--yes', 'do not ask')
   .addOption(json())
-  .action((options: LabFlags) => sandboxDestroy(sessionFor(options)));
+  .action((options: LabFlags & RunChoices) => sandboxDestroy(sessionFor(options), options));
 
 subcommand(command, 'status', 'tell whether it runs (exit code 0, else 1), and where its files are')
   .addOption(json())

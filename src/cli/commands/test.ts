@@ -1,7 +1,7 @@
 import { createInterface } from 'node:readline';
 import { Option } from 'commander';
 import { writtenLab } from '../../labs/lab-file.ts';
-import { resumeCommand } from '../../context/session.ts';
+import { notify, resumeCommand } from '../../context/session.ts';
 import { type ClientOptions, clientWords } from '../../experiment/clients/choices.ts';
 import type { Stage } from '../../experiment/experiment.ts';
 import { recordOutsideTest } from '../../experiment/scenarios/outside-test.ts';
@@ -9,6 +9,7 @@ import { readShard, type TestRun, testsIn, type WhichRuns } from '../../experime
 import { agreeToTests, runTests, type TestChoices } from '../../experiment/tests/tests.ts';
 import { quote } from '../../hosts/quote.ts';
 import { firstGuest } from '../../config/lab.ts';
+import { someOf } from '../../model/text.ts';
 import { typed } from '../called.ts';
 import { count, labCommand, type LabFlags, timeOption, withClientOptions } from '../options.ts';
 import { testsView } from '../reporters/tests.ts';
@@ -43,7 +44,7 @@ Examples:
 Exit codes: 0 all tests passed; 1 a test failed; 2 bad input; \
 3 the cluster did not start; 4 another run uses the lab.`),
 )
-  .argument('[test...]', 'programs that end with exit code 0 if they pass; default: each file in test/')
+  .argument('[test...]', 'programs that end with exit code 0 if they pass; default: each program in test/')
   .option('--repeat <N>', 'run each test N times', count, 1)
   .option('--seed <N>', 'the variable LAB_SEED of the first run; each further run gets the next number', count, 1)
   .addOption(timeOption('--within <TIME>', 'how long a test may take', '10m'))
@@ -71,7 +72,8 @@ Exit codes: 0 all tests passed; 1 a test failed; 2 bad input; \
       await agreeToTests(session, choices);
       return recordOutsideTest(session, options.record, tellInput, options.yes);
     }
-    const paths = tests.length > 0 ? tests : testsIn(testDirectory(options));
+    const { tests: paths, others } = tests.length > 0 ? { tests, others: [] } : testsIn(testDirectory(options));
+    if (others.length > 0) notify(session, `no tests, so left out: ${someOf(others)}`);
     const view = testsView(paths, firstGuest(writtenLab(session)).name);
     const commandOf = ({ path, seed }: TestRun) =>
       typed(resumeCommand(quote(['lab', 'test', path, '--seed', String(seed), ...clientWords(options)]), options));

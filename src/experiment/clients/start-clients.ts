@@ -43,6 +43,16 @@ const clientCount = 3;
  */
 const rangeSize = 1_000_000;
 
+/** The first request of the clients has failed. */
+export class NoFirstAnswer extends LabError {
+  readonly f: Operation['f'];
+
+  constructor(message: string, f: Operation['f']) {
+    super(message);
+    this.f = f;
+  }
+}
+
 /**
  * Clients that write numbers and read them back until `halt`.
  * @param writes false if the clients only read, to see whether the software answers
@@ -117,7 +127,7 @@ class Requests {
   async begin(writes: boolean): Promise<void> {
     const mustAnswer = async (f: Operation['f'], name: string) => {
       const failure = await this.send(0, f);
-      if (failure !== undefined) throw new LabError(`the first ${name} failed, before any fault: ${failure}`);
+      if (failure !== undefined) throw new NoFirstAnswer(`the first ${name} failed, before any fault: ${failure}`, f);
     };
     // Without writes, the numbers in an answer mean nothing.
     if (!writes) this.#range = { first: 0, end: 0 };

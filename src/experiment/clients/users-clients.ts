@@ -1,12 +1,13 @@
-import { appendFileSync, writeFileSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { appendFileSync } from 'node:fs';
+import { relative, resolve } from 'node:path';
 import { counted, elapsed } from '../../model/text.ts';
+import { writeOwnFile } from '../../report/own-files.ts';
 import { longestSilence } from '../checkers/silence.ts';
 import { runProgram } from '../program.ts';
 import type { Surroundings } from '../surroundings.ts';
 import type { ClientChoices } from './choices.ts';
 import { seenBy } from './seen.ts';
-import { type Ask, type HistoryLine, type RunningClients, startClients } from './start-clients.ts';
+import { type Ask, type HistoryLine, NoFirstAnswer, type RunningClients, startClients } from './start-clients.ts';
 import { certain } from '../../model/certain.ts';
 
 /** How long a program of the user may take for one request, in milliseconds. */
@@ -23,18 +24,21 @@ export async function usersClients(
   history: string,
   signal?: AbortSignal,
 ): Promise<RunningClients> {
-  writeFileSync(history, '');
+  writeOwnFile(history, '');
   // Without LAB_CALLS, the picture does not list each ssh of a client as something that the test did.
   const asClient = { ...env, LAB_CALLS: '', LAB_CLIENT: 'yes' };
   const ask: Ask = async (number) => {
     const argv =
       number === undefined ? wrap([resolve(read)]) : wrap([resolve(certain(write, 'a writer')), String(number)]);
     const { failure, output } = await runProgram(argv, asClient, requestTimeoutMs, signal);
-    return { answered: failure === undefined, says: failure ?? output.map(({ text }) => text).join('\n') };
+    return { answered: failure === undefined, says: failure ?? output.replace(/\n$/, '') };
   };
   const began = Date.now();
   const log = (line: HistoryLine) => appendFileSync(history, `${JSON.stringify(line)}\n`);
-  const clients = await startClients(ask, log, write !== undefined);
+  const clients = await startClients(ask, log, write !== undefined).catch((error: unknown) => {
+    if (!(error instanceof NoFirstAnswer)) throw error;
+    throw new NoFirstAnswer(`${relative('', (error.f === 'add' && write) || read)}: ${error.message}`, error.f);
+  });
   const { operations, halt } = clients;
   const readAll = async () => {
     await clients.read(backWithin);

@@ -3,6 +3,9 @@ import { labMakesCluster } from '../../drivers/by-hand.ts';
 import type { Resource } from '../../drivers/clusters/inspection.ts';
 import { driversFor } from '../../drivers/index.ts';
 import { certain } from '../../model/certain.ts';
+import { badInput } from '../../model/errors.ts';
+import { until } from '../../model/until.ts';
+import { NoFirstAnswer } from '../clients/start-clients.ts';
 import { firstLook } from '../failover/first-look.ts';
 import { isFailure } from '../tests/fresh.ts';
 import type { ConformanceRun, NewResult } from './conformance-run.ts';
@@ -84,4 +87,24 @@ export async function isWholeAtFirst(run: ConformanceRun, chosen: readonly Resou
         run.add({ ...ofCluster, resource, verdict: isNow ? 'failed' : 'warning', says: text, risk: 'apart' }, from);
   });
   return isWhole;
+}
+
+/**
+ * Lets the clients ask the whole cluster once. If they fail now, each situation would blame the failover for it.
+ * @throws BadInput, Interrupted
+ */
+export async function assertClientsWork({ options: { clients }, stage }: ConformanceRun): Promise<void> {
+  if (!clients) return;
+  // A server may need a moment after its start.
+  const start = () => stage.startClients(clients);
+  try {
+    await ((await until(start, 15_000, stage.signal)) ?? (await start())).halt();
+  } catch (error) {
+    if (!(error instanceof NoFirstAnswer)) throw error;
+    throw badInput(
+      'clients',
+      error.message,
+      'the cluster is whole, so look at this program, and at the server that it asks',
+    );
+  }
 }

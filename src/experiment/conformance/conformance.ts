@@ -10,7 +10,7 @@ import type { Lab } from '../../config/lab.ts';
 import { badInput, LabError, RunFailed } from '../../model/errors.ts';
 import { isBad } from '../../report/data.ts';
 import { junit } from '../../report/junit.ts';
-import { prepareOutput } from '../../report/output-file.ts';
+import { prepareJunit } from '../../report/junit-file.ts';
 import { prepareReports } from '../../report/reports.ts';
 import { chosenClients, type ClientOptions } from '../clients/choices.ts';
 import { subjectOf, warnIfEmulated } from '../subject.ts';
@@ -33,7 +33,7 @@ import {
 } from './conformance-run.ts';
 import { possibleClusters, usefulClusters } from './further-clusters.ts';
 import { playSideBySide, removeCopy } from './side-by-side.ts';
-import { isWholeAtFirst, tellRisks, wholeCluster } from './before-faults.ts';
+import { assertClientsWork, isWholeAtFirst, tellRisks, wholeCluster } from './before-faults.ts';
 import { atFirst, riskNames, situationNames } from './situations/all.ts';
 
 export interface ConformanceChoices extends ClientOptions, Listener, Omit<ConformanceOptions, 'clients'> {
@@ -75,7 +75,7 @@ export async function testConformance(session: Session, choices: ConformanceChoi
   inspectionOf(lab, command);
   assertKnownRisks(lab);
   chosenClients(lab, choices);
-  prepareReports();
+  prepareReports(['check']);
   const results: SituationResult[] = [];
   const writeJunit = (leftOut: readonly LeftOut[], error?: string) => {
     if (choices.junit !== undefined) writeFileSync(choices.junit, junitOf(results, leftOut, error));
@@ -85,7 +85,7 @@ export async function testConformance(session: Session, choices: ConformanceChoi
     writeJunit([], unfinished);
     choices.onResult(result);
   };
-  if (choices.junit !== undefined) prepareOutput('--junit', choices.junit);
+  if (choices.junit !== undefined) prepareJunit(choices.junit);
   writeJunit([], unfinished);
   const further = await withContext(session, (context) => Promise.resolve(possibleClusters(context, choices.jobs)));
   const release = await testAlone(
@@ -257,6 +257,7 @@ async function testAll(run: ConformanceRun, all: readonly Chosen[], started: Sta
     run.add({ resource: wholeCluster, situation: atFirst, verdict: 'failed', says, source: 'lab up' }, Date.now());
   }
   let isWhole = !notWhole && (await isWholeAtFirst(run, resources));
+  if (isWhole && faults.length > 0) await assertClientsWork(run);
   // If `lab up` has failed, the situations of the agents may tell why.
   if ((isWhole && faults.length > 0) || ((isWhole || notWhole) && wantsAgents(run))) {
     for (const { id, leftAlone } of resources) if (leftAlone !== undefined) run.leaveOut(id, leftAlone);

@@ -1,4 +1,4 @@
-import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { beginFaultIn, cannotSee, repeatFaultIn } from '../../api/fault.ts';
 import type { Resource } from '../../drivers/clusters/inspection.ts';
@@ -6,6 +6,7 @@ import { faultNamed } from '../../faults/all.ts';
 import type { Reaction } from '../../faults/fault.ts';
 import { certain } from '../../model/certain.ts';
 import { LabError } from '../../model/errors.ts';
+import { makeOwnDirectory, writeOwnFile } from '../../report/own-files.ts';
 import type { Stage } from '../experiment.ts';
 import { isFailure } from '../tests/fresh.ts';
 import { explained } from './explained.ts';
@@ -119,7 +120,7 @@ async function begin(scene: Scene, stage: Stage, { faults, isRepeat }: Play): Pr
 /** Writes a history into the report: `faults/03-power-molly.json`. */
 function keep({ directory }: Stage, history: FaultHistory, words: FaultWords): void {
   const faults = join(directory, 'faults');
-  mkdirSync(faults, { recursive: true });
-  const number = String(readdirSync(faults).length + 1).padStart(2, '0');
-  writeFileSync(join(faults, `${[number, ...words].join('-').replaceAll('/', '_')}.json`), JSON.stringify(history));
+  makeOwnDirectory(faults);
+  const number = String(readdirSync(faults).filter((name) => name.endsWith('.json')).length + 1).padStart(2, '0');
+  writeOwnFile(join(faults, `${[number, ...words].join('-').replaceAll('/', '_')}.json`), JSON.stringify(history));
 }

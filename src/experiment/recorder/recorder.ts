@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -12,6 +12,7 @@ import { dataOf, type Played, type TestData, timeline } from '../../report/data.
 import type { Entry } from '../../report/entry.ts';
 import { eventsAtBegin, eventsIn, type TimedEvent } from '../../report/events.ts';
 import { page } from '../../report/page.ts';
+import { writeOwnFile } from '../../report/own-files.ts';
 import { newReport, writeIndex } from '../../report/reports.ts';
 import { version } from '../../report/version.ts';
 import { withoutSecrets } from '../../report/without-secrets.ts';
@@ -83,7 +84,7 @@ export async function record(context: Context, name: string, calls?: string): Pr
     const [files] = await Promise.all([filesOfGuests(context), ...followed.map((logs) => logs.stop())]);
     for (const { host, clusterLog } of followed)
       files.set(`${host}-cluster.log`, [...clusterLog].map((line) => `${line}\n`).join(''));
-    for (const [file, text] of files) if (text !== '') writeFileSync(join(directory, file), withoutSecrets(text));
+    for (const [file, text] of files) if (text !== '') writeOwnFile(join(directory, file), withoutSecrets(text));
     draw(played, ms);
   }
 
@@ -159,11 +160,7 @@ async function filesOfGuests({ lab, hosts }: Context): Promise<Map<string, strin
 
 function writePicture(directory: string, data: TestData): void {
   const files = { 'timeline.log': timeline(data), 'report.html': page(data), 'data.json': JSON.stringify(data) };
-  // A browser or another test may read these files now. So each of them appears only when it is complete.
-  for (const [name, text] of Object.entries(files)) {
-    writeFileSync(join(directory, `${name}.new`), text);
-    renameSync(join(directory, `${name}.new`), join(directory, name));
-  }
+  for (const [name, text] of Object.entries(files)) writeOwnFile(join(directory, name), text);
 }
 
 /** The commands that a test called, from the file that the scripts in its PATH write. */

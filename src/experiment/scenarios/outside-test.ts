@@ -3,7 +3,7 @@ import { badInput } from '../../model/errors.ts';
 import { prepareReports } from '../../report/reports.ts';
 import type { Stage } from '../experiment.ts';
 import { runExperiment } from '../run.ts';
-import { testAlone } from '../tests/alone.ts';
+import { awaitTurn } from '../tests/alone.ts';
 import { testCluster } from '../tests/fresh.ts';
 
 /**
@@ -12,7 +12,7 @@ import { testCluster } from '../tests/fresh.ts';
  * @param name the name of the report
  * @param scenario called when the cluster is fresh. The recording ends with it
  * @param yes agrees to what `lab up` would ask
- * @throws BadInput, NotStarted, Held
+ * @throws BadInput, NotStarted
  */
 export async function recordOutsideTest(
   session: Session,
@@ -21,8 +21,8 @@ export async function recordOutsideTest(
   yes = false,
 ) {
   if (!/^[^./][^/]*$/.test(name)) throw badInput('--record', `found "${name}", expected the name of a directory`);
-  prepareReports();
-  const release = await testAlone(session);
+  prepareReports([name]);
+  const release = await awaitTurn(session);
   const cluster = testCluster(session, { yes });
   try {
     await runExperiment(await cluster.fresh(), { name, scenario });

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Context, withContext } from '../../context/context.ts';
 import { endFaultsIn, whyImpossible } from '../../api/fault.ts';
@@ -20,6 +20,7 @@ import { type FaultWords, NoEffect, playFault } from '../failover/play-fault.ts'
 import { runExperiment } from '../run.ts';
 import { shortened } from '../shorten.ts';
 import { isInTest } from '../tests/alone.ts';
+import { kindOf } from '../../report/own-files.ts';
 
 /** Gets what lab does, and when, in milliseconds since the experiment began. */
 type OnLine = (text: string, ms: number) => void;
@@ -227,7 +228,7 @@ function writeTest(directory: string, series: readonly FaultWords[], choices: Ra
     '@NAME is the guest of that resource.';
   mkdirSync(directory, { recursive: true });
   let path = join(directory, `random-${choices.seed}.sh`);
-  for (let n = 2; existsSync(path); n++) path = join(directory, `random-${choices.seed}-${n}.sh`);
+  for (let n = 2; kindOf(path); n++) path = join(directory, `random-${choices.seed}-${n}.sh`);
   writeFileSync(path, ['#!/bin/sh', comment, `exec ${quote(argv)}`, ''].join('\n'), { mode: 0o755, flag: 'wx' });
   return path;
 }

@@ -4,7 +4,7 @@ import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { writtenLab } from '../../labs/lab-file.ts';
 import { showHosts } from '../../labs/where.ts';
-import type { Session } from '../../context/session.ts';
+import { assertGoesOn, notify, type Session } from '../../context/session.ts';
 import { sshDirectory } from '../../labs/notes.ts';
 import { inBackground } from '../../hosts/shell.ts';
 import { Held, LabError } from '../../model/errors.ts';
@@ -19,17 +19,22 @@ export const isInTest = (): boolean => process.env.LAB_SEED !== undefined;
 /**
  * Lets only one `lab test` at a time use a lab, because two would reset each other's cluster.
  * @param further the boxes to end at the release
+ * @param seconds how long to wait for the other one
  * @returns a function that releases the lock. The end of this process does that too
  * @throws Held; LabError if there can be no lock file
  */
-export async function testAlone(session: Session, further: readonly BoxPaths[] = []): Promise<() => void> {
+export async function testAlone(
+  session: Session,
+  further: readonly BoxPaths[] = [],
+  seconds = 20,
+): Promise<() => void> {
   // A test may use its own cluster through useLab().
   if (isInTest()) return () => {};
   const lab = writtenLab(session);
   const state = stateDirectory(lab.name, session.env);
   const path = join(sshDirectory(state), `test-${hash('sha256', showHosts(lab)).slice(0, 12)}.lock`);
   await mkdir(dirname(path), { recursive: true });
-  const [program, ...args] = sh(alone, path, String(process.pid), ...further.map((box) => box.state));
+  const [program, ...args] = sh(alone, path, String(process.pid), String(seconds), ...further.map((box) => box.state));
   const holder = spawn(program, args, { detached: true, stdio: ['pipe', 'pipe', 'ignore'] });
   const answer = await new Promise<string>((resolve, reject) => {
     holder.once('error', reject).once('close', () => resolve(''));
@@ -40,4 +45,20 @@ export async function testAlone(session: Session, further: readonly BoxPaths[] =
   // Otherwise lab would wait for the script, which waits for lab.
   inBackground(holder);
   return () => void holder.stdin.destroy();
+}
+
+/**
+ * As `testAlone`, but waits for its turn. Frameworks for tests run their files side by side.
+ * @throws Interrupted; LabError if there can be no lock file
+ */
+export async function awaitTurn(session: Session): Promise<() => void> {
+  for (let round = 1; ; round++) {
+    assertGoesOn(session);
+    try {
+      return await testAlone(session, [], 2);
+    } catch (error) {
+      if (!(error instanceof Held)) throw error;
+      if (round === 1) notify(session, 'another test uses this lab, so this one waits');
+    }
+  }
 }

@@ -43,10 +43,10 @@ export function snapshotOf(lab: Lab): string {
   return `test-${hash('sha256', JSON.stringify({ ...lab, mounts }, withContent)).slice(0, 12)}`;
 }
 
-/** The snapshots of earlier tests of this lab. */
+/** The snapshots of earlier tests of this lab. The user may have one such as `test-before-upgrade`. */
 export async function savedTests(session: Session): Promise<readonly string[]> {
   try {
-    return (await listSnapshots(session)).map(({ name }) => name).filter((name) => name.startsWith('test-'));
+    return (await listSnapshots(session)).map(({ name }) => name).filter((name) => /^test-[\da-f]{12}$/.test(name));
   } catch (error) {
     if (isFailure(error)) return []; // The host does not run yet. `lab up` follows, and reports any other cause.
     throw error;

@@ -1,6 +1,8 @@
-import { existsSync, readdirSync } from 'node:fs';
-import { join, parse } from 'node:path';
+import { existsSync, readdirSync, statSync } from 'node:fs';
+import { basename, join, parse } from 'node:path';
+import { firstLineOf } from '../../model/users-program.ts';
 import { badInput } from '../../model/errors.ts';
+import { isExecutable } from '../program.ts';
 
 /** One run of a test. With --repeat, a test has several. */
 export interface TestRun {
@@ -51,10 +53,22 @@ export function readShard(text: string) {
   throw badInput('--shard', `found "${text}", expected two numbers, such as 2/5 for the second of five parts`);
 }
 
-/** The files in a directory, sorted. @throws BadInput if there are none */
-export function testsIn(directory: string): readonly string[] {
-  const entries = existsSync(directory) ? readdirSync(directory, { withFileTypes: true }) : [];
-  const files = entries.filter((entry) => entry.isFile()).map(({ name }) => join(directory, name));
-  if (files.length > 0) return files.sort();
+/** The copies that editors and patch(1) leave. They are executable if their test is. */
+const isBackup = (name: string) => /(~|\.(bak|orig|rej|swp))$|^#.*#$/.test(name);
+
+const isTest = (path: string) =>
+  statSync(path, { throwIfNoEntry: false })?.isFile() === true &&
+  !isBackup(basename(path)) &&
+  (isExecutable(path) || /^\uFEFF?#!/.test(firstLineOf(path)));
+
+/**
+ * The programs in a directory, and its other entries. Both are sorted, and lack the hidden files.
+ * @throws BadInput if there is no program
+ */
+export function testsIn(directory: string): { readonly tests: readonly string[]; readonly others: readonly string[] } {
+  const names = existsSync(directory) ? readdirSync(directory).filter((name) => !name.startsWith('.')) : [];
+  const paths = names.map((name) => join(directory, name)).sort();
+  const tests = paths.filter(isTest);
+  if (tests.length > 0) return { tests, others: paths.filter((path) => !tests.includes(path)) };
   throw badInput(directory, 'found no tests', 'a test is any program that ends with exit code 0 if it passes');
 }

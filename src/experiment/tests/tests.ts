@@ -6,7 +6,7 @@ import { notify, type Session } from '../../context/session.ts';
 import { findLab } from '../../labs/find-lab.ts';
 import { writtenLab } from '../../labs/lab-file.ts';
 import { junit, type NotRun, type TestResult } from '../../report/junit.ts';
-import { prepareOutput } from '../../report/output-file.ts';
+import { prepareJunit } from '../../report/junit-file.ts';
 import { prepareReports } from '../../report/reports.ts';
 import { chosenClients, type ClientChoices, type ClientOptions } from '../clients/choices.ts';
 import { assertProgram } from '../program.ts';
@@ -61,7 +61,6 @@ export async function agreeToTests(session: Session, { yes, asks }: TestConsent)
     'The tests take the guests back to how they were after lab up. What happened there since is lost. Go on?';
   // Before the first test, there is no snapshot to go back to.
   if (asks && !yes && (await savedTests(session)).length > 0) await confirm(session, 'lab test', question);
-  prepareReports();
 }
 
 /**
@@ -77,8 +76,9 @@ export async function runTests(
   const { jobs, keep } = options;
   paths.forEach(assertProgram);
   const clients = chosenClients(writtenLab(session), options);
-  await agreeToTests(session, options);
   const runs = runsOf(paths, options);
+  prepareReports(runs.map(({ logs }) => logs));
+  await agreeToTests(session, options);
   const further = await (jobs === undefined && !keep
     ? spareLabs(session, runs.length)
     : furtherLabs(session, Math.min(jobs ?? 1, runs.length)));
@@ -152,7 +152,7 @@ export async function runOn(
     showRunning();
   }
 
-  if (file !== undefined) prepareOutput('--junit', file);
+  if (file !== undefined) prepareJunit(file);
   writeJunit();
   showRunning();
   const work = { waiting, run: runOne };

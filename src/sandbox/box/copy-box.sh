@@ -3,11 +3,12 @@
 # Copies the directory FROM of a running box with containers to the new directory TO. Of the snapshots in the directory
 # SNAPSHOTS of the box, the copy gets only SNAPSHOT. Its guests are empty until lab restores that snapshot.
 # The links `host` and `layers` still lead into FROM, so both boxes use the same systems.
+. ../../steps/trees/archive.sh
 from=$1 to=$2 snapshots=changes$3 snapshot=$4
 mkdir -p "${to%/*}" && mkdir -m 700 "$to" || exit
-tar --sparse --xattrs --xattrs-include='*' --warning=none -C "$from" -cf "$to/copy.tar" "$snapshots/$snapshot" \
+pack --warning=none -C "$from" -f "$to/copy.tar" "$snapshots/$snapshot" \
   --anchored --no-wildcards-match-slash \
   --exclude="$snapshots/*" --exclude='systems/*/*' --exclude='images/*/changes/*' --exclude='images/*/work/*' \
   systems host layers changes images
 # The code 1 says that a file has changed meanwhile. The logs of the box do so.
-[ $? -le 1 ] && tar --xattrs --xattrs-include='*' --numeric-owner -C "$to" -xf "$to/copy.tar" && rm "$to/copy.tar"
+[ $? -le 1 ] && unpack -C "$to" -f "$to/copy.tar" && rm "$to/copy.tar"

@@ -10,15 +10,23 @@ my ($readOnly, $noDevices, $mapsIds) = (1, 4, 0x100000);
 sub in_new_namespaces {
   my $pid = open my $output, "-|", qw(unshare --user --mount sh -c), "echo; exec sleep 60" or die "unshare: $!\n";
   defined <$output> or exit 1;
-  my $result = $_[0]->($pid);
+  my $result = eval { $_[0]->($pid) };
   kill KILL => $pid;
-  $result;
+  $result // die $@;
+}
+
+# The user (4) or the group (5) of the directory. If a guest has given it to a user of its own, the nearest directory
+# above tells who had it before.
+sub owner {
+  my ($field, $path) = ($_[0], $directory);
+  $path =~ s{/[^/]*$}{} while $path && (stat $path)[$field] > $firstId && (stat _)[$field] < $firstId + $count;
+  (stat "$path/")[$field];
 }
 
 # Root's boxes have ids that mean nothing on the machine. So the mount shows the owner of the directory as their root.
 sub owner_as_root {
   my ($pid) = @_;
-  my %owners = (uid_map => (stat $directory)[4], gid_map => (stat _)[5]);
+  my %owners = (uid_map => owner(4), gid_map => owner(5));
   for my $name (keys %owners) {
     open my $map, ">", "/proc/$pid/$name" or die "$name: $!\n";
     my $others = $firstId + 1;

@@ -1,4 +1,4 @@
-import { dirname, join } from 'node:path/posix';
+import { basename, dirname, join } from 'node:path/posix';
 import type { Image, Lab, Machine } from '../../config/lab.ts';
 import { whyCopied } from '../../config/mounts.ts';
 import { command } from '../../model/change.ts';
@@ -123,9 +123,10 @@ function fileSteps(wanted: Wanted) {
     );
     return guest.shared ? systemCopied(placed, boxes, guest.shared, ownOf(guest)) : [];
   });
+  const inUse = ofContainers.map((guest) => basename(ownOf(guest)));
   const hasTags = ociSourcesOf(lab).length > 0;
   const tags = hasTags
-    ? [tagsWritten(place('tags', 'Note the digests of the images', [images, ...later]), first, lab)]
+    ? [tagsWritten(place('tags', 'Note the digests of the images', [images, ...later]), first, lab, inUse)]
     : [];
   const nodes = [...installed, ...hostBuilt, ...guestsBuilt, ...xenBuilt, made, images, ...later, ...tags];
   return { nodes, made, images };

@@ -3,7 +3,7 @@ import { basename, join } from 'node:path/posix';
 import type { SharedSystem } from '../../steps/system-image.ts';
 import type { Lab } from '../../config/lab.ts';
 import { type Digests, forSkopeo, type OciSource, ociSourcesOf } from '../../config/oci.ts';
-import { command } from '../../model/change.ts';
+import { command, textOf } from '../../model/change.ts';
 import type { Reader } from '../../model/host.ts';
 import { sh } from '../../model/sh.ts';
 import type { Step } from '../../model/step.ts';
@@ -82,15 +82,22 @@ export async function tagsIn(host: Reader, directory: string, lab: Pick<Lab, 'gu
 /** Writes the link $2, and its copy $3, unless somebody has deleted the cache. */
 const writeTag = 'ln -sfn "$1" "$2" && { ln -sfn "$1" "$3" || [ ! -d "${3%/*}" ]; }';
 
-/** Writes the tags of a lab. */
-export function tagsWritten(placed: Placed, { systems, cache }: BoxPaths, lab: Pick<Lab, 'guests'>): Step {
+/** The file with the names that the images of the guests have in the cache now, a line each. */
+export const imagesInUse = ({ systems }: BoxPaths) => join(systems, 'in-use');
+
+/** Writes the tags of a lab, and `imagesInUse`. @param images their names in the cache */
+export function tagsWritten(placed: Placed, box: BoxPaths, lab: Pick<Lab, 'guests'>, images: readonly string[]): Step {
+  const { systems, cache } = box;
   return step(placed, async ({ host }) => {
-    const tags = await tagsIn(host, systems, lab);
-    return ociSourcesOf(lab).flatMap((source) => {
+    const [tags, inUse] = await Promise.all([tagsIn(host, systems, lab), host.readFile(imagesInUse(box))]);
+    const ofTags = ociSourcesOf(lab).flatMap((source) => {
       const { from, digest } = source;
       if (digest === undefined || tags.get(from) === digest) return [];
       const links = [systems, cache].map((directory) => join(directory, tagOf(source)));
       return command(sh(writeTag, digest, ...links), { why: `note that ${from} is ${digest.slice(0, 12)}` });
     });
+    if (textOf(inUse) === images.map((name) => `${name}\n`).join('')) return ofTags;
+    const write = sh('to=$1 && shift && printf "%s\\n" "$@" > "$to"', imagesInUse(box), ...images);
+    return [...ofTags, command(write, { why: `note that the guests have ${images.join(', ')}` })];
   });
 }

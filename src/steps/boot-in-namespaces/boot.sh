@@ -83,4 +83,4 @@ ln -s pts/ptmx dev/ptmx
 ln -s /proc/self/fd dev/fd
 
 # Programs of the box can read in /proc/1/environ with which variables perl started.
-exec env -i "$(command -v perl)" -e "$leave_machine"
+exec env -i "$(command -v perl)" -e "$leave_machine" ${INSIDE_BOX:+container}

@@ -8,9 +8,10 @@ import type { Reader } from '../../model/host.ts';
 import { mustRead } from '../../model/must-run.ts';
 import { sh } from '../../model/sh.ts';
 import type { Step } from '../../model/step.ts';
+import { someOf } from '../../model/text.ts';
 import { type Slot, step } from '../step.ts';
 import { inGroups, isSameEntry, readTree } from '../trees/read-tree.ts';
-import { sendTree, someOf } from '../trees/send-tree.ts';
+import { sendTree } from '../trees/send-tree.ts';
 import { identityOf } from './identity.ts';
 import removeCopy from './remove-copy.sh';
 
@@ -32,7 +33,7 @@ const routeOf = ({ from, to }: Mount) => `from ${from.path} for ${to}`;
 /** The step that brings the copies in a guest up to date, and mounts them. @throws BadInput */
 export function mountsCopied(slot: Slot, mounts: readonly Mount[]): Step {
   const foreseen = mounts.flatMap((mount) => [
-    ...sendTree(mount.from.entries(), copyFor(mount.to), routeOf(mount)),
+    ...sendTree(mount.from, mount.from.entries(), copyFor(mount.to), routeOf(mount)),
     described(`mount the copy read-only at ${mount.to}, and add it to ${fstab}`),
   ]);
   // lab does not check again, because a log in the directory would never be up to date.
@@ -72,7 +73,7 @@ async function missingInCopy(guest: Reader, mount: Mount): Promise<readonly Chan
     return command(['rm', '-rf', '--one-file-system', '--', ...paths], { why });
   });
   const changed = [...wanted.values()].filter((entry) => !isSameEntry(entry, found.get(entry.name)));
-  return [...removals, ...sendTree(changed, copy, routeOf(mount))];
+  return [...removals, ...sendTree(mount.from, changed, copy, routeOf(mount))];
 }
 
 /** The relative paths of all that a directory contains, and `.`. Empty if it does not exist. @throws Refused */

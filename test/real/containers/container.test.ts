@@ -32,7 +32,7 @@ describe('a lab with containers', () => {
     writeFileSync(join(directory, 'lab.yaml'), `name: containers\nguests: {molly: {}, frederick: {}, ${client}}\n`);
   });
   afterAll(async () => {
-    await lab('sandbox', 'destroy');
+    await lab('sandbox', 'destroy', '--yes');
   });
 
   it('is a cluster with proven fencing', async () => {
@@ -134,7 +134,7 @@ lab ssh molly -- ls /root/used
     writeFileSync(join(directory, 'nine.yaml'), `name: nine\nhypervisor: container\nguests: {${guests}}\n`);
     const nine = (command: string, ...args: readonly string[]) => lab(command, '--file', 'nine.yaml', ...args);
     onTestFinished(async () => {
-      await lab('sandbox', 'destroy', '--file', 'nine.yaml');
+      await lab('sandbox', 'destroy', '--yes', '--file', 'nine.yaml');
     });
     await nine('up');
     expect((await nine('status')).match(/running +\w+ +online/g)).toHaveLength(9);

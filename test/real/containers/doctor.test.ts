@@ -14,7 +14,7 @@ vi.hoisted(() => {
 
 beforeAll(async () => expectDone(await lab(['up', '--yes', '--file', file])));
 afterAll(async () => {
-  if (!isGiven) await lab(['sandbox', 'destroy', '--file', file]);
+  if (!isGiven) await lab(['sandbox', 'destroy', '--yes', '--file', file]);
 });
 
 interface Said {

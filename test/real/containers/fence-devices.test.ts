@@ -41,7 +41,7 @@ describe.each(devices)('the fence device %s', (device) => {
   const onHost = async (script: string) =>
     (await lab(['sandbox', 'ssh', '--file', file, '--', 'sh', '-c', script])).stdout.trim();
   afterAll(async () => {
-    await run('sandbox', 'destroy');
+    await run('sandbox', 'destroy', '--yes');
   });
 
   it('fences a guest, which comes back', async () => {

@@ -29,7 +29,7 @@ describe.each(soakRows(['container'], ['kvm']))('a cluster on two hosts, with hy
     expect(summary(await run('up', '--json'))).toMatchObject({ changed: 0, later: 0, failed: 0 });
 
   afterAll(async () => {
-    await lab(['sandbox', 'destroy', '--file', file]);
+    await lab(['sandbox', 'destroy', '--yes', '--file', file]);
   });
 
   it('comes up after a kill, and a second lab up changes nothing', async () => {

@@ -64,7 +64,7 @@ describe.skipIf(isGiven)(`lab up with ${kills} kills`, () => {
   let seconds = 0;
 
   afterAll(async () => {
-    await lab(['sandbox', 'destroy', '--file', file]);
+    await lab(['sandbox', 'destroy', '--yes', '--file', file]);
     rmSync(directory, { recursive: true, force: true });
   });
 

@@ -53,7 +53,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  await lab('sandbox', 'destroy');
+  await lab('sandbox', 'destroy', '--yes');
   rmSync(directory, { recursive: true });
 });
 

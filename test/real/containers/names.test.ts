@@ -51,7 +51,7 @@ describe('a lab in a network with one DNS server', () => {
     await lab('sandbox', 'up');
   });
   afterAll(async () => {
-    await lab('sandbox', 'destroy');
+    await lab('sandbox', 'destroy', '--yes');
     dns.kill();
     await execa('ip', ['netns', 'delete', network]);
     rmSync(directory, { recursive: true });

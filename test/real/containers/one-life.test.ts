@@ -55,7 +55,7 @@ describe.each(soakRows(['container'], ['kvm']))('one life, with hypervisor %s', 
     writeFileSync(file, `${readFileSync(file, 'utf8')}hypervisor: ${hypervisor}\nhost: sandbox\n${moreSetup}`);
   });
   afterAll(async () => {
-    await lab('sandbox', 'destroy');
+    await lab('sandbox', 'destroy', '--yes');
   });
 
   it('setup comes before the cluster, so the quorum device votes after the first lab up', async () => {

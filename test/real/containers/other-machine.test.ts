@@ -79,7 +79,7 @@ describe.each(releases)('an ordinary user of a new machine with %s', (release) =
       'DBUS_SESSION_BUS_ADDRESS=unix:path=/run/user/0/bus TMPDIR=/root';
     const { exitCode, all } = await machine.root(`${ofRoot} su ada -c 'cd; /usr/local/bin/lab sandbox up'`);
     expect(exitCode, all).toBe(0);
-    await lab('sandbox destroy');
+    await lab('sandbox destroy --yes');
   });
 
   // Any device can stand for KVM, because only the right to open it counts here.
@@ -93,7 +93,7 @@ describe.each(releases)('an ordinary user of a new machine with %s', (release) =
       'printf %s "$0" > /usr/local/bin/emulator; chmod 755 /usr/local/bin/emulator; printf %s "$1" > /tmp/xml';
     await lab('sandbox up');
     await lab(`sandbox ssh -- ${quote(['sh', '-c', `${script}; virsh create /tmp/xml`, emulator, domain])}`);
-    await lab('sandbox destroy');
+    await lab('sandbox destroy --yes');
     await machine.root('rm /dev/kvm');
   });
 

@@ -39,7 +39,7 @@ const cluster =
   'pacemakerd crm_mon crm_resource cibadmin stonith_admin';
 
 beforeAll(() => mkdirSync(directory, { recursive: true }));
-afterAll(() => ends(0, 'sandbox', 'destroy'));
+afterAll(() => ends(0, 'sandbox', 'destroy', '--yes'));
 
 describe('an image that cannot be a guest', () => {
   it('is refused with all that it lacks, and leaves nothing', async () => {

@@ -21,7 +21,7 @@ async function passes(...args: readonly string[]): Promise<string> {
 describe('examples/promotable', () => {
   beforeAll(() => cpSync('examples/promotable', directory, { recursive: true }));
   afterAll(async () => {
-    await lab('sandbox', 'destroy');
+    await lab('sandbox', 'destroy', '--yes');
   });
 
   it('passes its test while clients write', async () => {

@@ -86,7 +86,7 @@ describe('a lab on a machine in a LAN', () => {
 
   afterAll(async () => {
     write();
-    await lab('sandbox', 'destroy').finally(() => servers.forEach((server) => server.kill()));
+    await lab('sandbox', 'destroy', '--yes').finally(() => servers.forEach((server) => server.kill()));
   });
 
   it('refuses the export of a cluster with BMCs before it starts anything, also with lan', async () => {

@@ -8,7 +8,7 @@ beforeAll(async () => {
   writeLab();
   await upWith('');
 });
-afterAll(() => labIn('sandbox', 'destroy'));
+afterAll(() => labIn('sandbox', 'destroy', '--yes'));
 
 const cib = () => inAnna('cibadmin -Q -o configuration');
 

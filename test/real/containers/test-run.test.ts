@@ -32,7 +32,7 @@ describe('lab test', () => {
       writeFileSync(join(directory, 'test', name), `#!/bin/sh -e\n${script}\n`, { mode: 0o755 });
   });
   afterAll(async () => {
-    await lab('sandbox', 'destroy');
+    await lab('sandbox', 'destroy', '--yes');
   });
 
   it('gives each test a fresh cluster, and reports why one failed', async () => {

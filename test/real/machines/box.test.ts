@@ -34,7 +34,7 @@ const { domainFiles } = spec.firstHost;
 
 afterAll(async () => {
   if (isGiven) return;
-  await lab(['sandbox', 'destroy', '--file', file]);
+  await lab(['sandbox', 'destroy', '--yes', '--file', file]);
   rmSync(directory, { recursive: true, force: true });
 });
 

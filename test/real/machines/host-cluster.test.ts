@@ -29,7 +29,7 @@ const nothingToDo = async () =>
 
 describe.runIf(isFullSoak)('two hosts that are a cluster', () => {
   afterAll(async () => {
-    await lab(['sandbox', 'destroy', '--file', file]);
+    await lab(['sandbox', 'destroy', '--yes', '--file', file]);
   });
 
   it('come up with a cluster of guests on them, and a second lab up changes nothing', async () => {

@@ -79,7 +79,7 @@ describe.runIf(isFullSoak && userInfo().uid === 0)(`${rounds} restores that end 
     expect(await read()).toBe('saved\nsaved\n');
   });
   afterAll(async () => {
-    await lab('sandbox', 'destroy');
+    await lab('sandbox', 'destroy', '--yes');
     // The log of slirp4netns is open for a moment after the end of the box.
     execFileSync('umount', ['--lazy', state]);
     rmSync(`${state}.img`);

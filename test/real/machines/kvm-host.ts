@@ -171,4 +171,4 @@ export async function makeHost(): Promise<void> {
   await configureSsh();
 }
 
-export const destroyHost = async () => expectDone(await run(['sandbox', 'destroy', '--file', box]));
+export const destroyHost = async () => expectDone(await run(['sandbox', 'destroy', '--yes', '--file', box]));

@@ -17,7 +17,7 @@ chmod +x /usr/bin/qemu-system-x86_64
 
 describe.skipIf(existsSync('/dev/kvm'))('guests that were defined with a KVM that starts no kernel', () => {
   afterAll(async () => {
-    await lab(['sandbox', 'destroy', '--file', file]);
+    await lab(['sandbox', 'destroy', '--yes', '--file', file]);
     // The note is about the stand-in, not about this machine.
     rmSync(`${thisMachine().cache}/kvm-starts-no-kernel`, { force: true });
     rmSync(directory, { recursive: true, force: true });

@@ -29,7 +29,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  await lab('sandbox', 'destroy');
+  await lab('sandbox', 'destroy', '--yes');
   rmSync(directory, { recursive: true });
 });
 

@@ -97,7 +97,7 @@ network: { bridge: br0, subnet: 10.9.8.0/24 }
     before = await Promise.all([ayanami, rei].map(things));
   });
 
-  afterAll(async () => expectDone(await lab(['sandbox', 'destroy', '--file', outer])));
+  afterAll(async () => expectDone(await lab(['sandbox', 'destroy', '--yes', '--file', outer])));
 
   it('lab up makes guests on them that can fence each other, and a second lab up changes nothing', async () => {
     told('up on two own hosts', await done('up', '--yes'));

@@ -40,7 +40,7 @@ describe('lab on a real dom0 that has xl, and a guest of somebody else', () => {
   });
   afterEach(expectMailUndisturbed);
   afterAll(async () => {
-    await lab(['sandbox', 'destroy', '--file', file]);
+    await lab(['sandbox', 'destroy', '--yes', '--file', file]);
     rmSync(directory, { recursive: true, force: true });
   });
 

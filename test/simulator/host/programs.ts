@@ -25,6 +25,7 @@ import { refusedAsReadOnly } from './read-only-disk.ts';
 import { virsh } from './virsh.ts';
 import { xattrs } from './xattrs.ts';
 import { xl } from './xl.ts';
+import { unwrapped } from '../../../src/model/users-program.ts';
 
 /** `env NAME=VALUE… COMMAND` runs COMMAND. The variables are ignored. */
 const env: Handler = (call) => runProgram(call, call.args.slice(call.args.findIndex((arg) => !arg.includes('='))));
@@ -46,6 +47,8 @@ const qemu: Handler = ({ world, machine, args }) => {
  * or with what struck.ts simulates.
  */
 const shell: Handler = (call) => {
+  const ofUser = unwrapped(['sh', ...call.args]);
+  if (ofUser) return runProgram(call, ofUser);
   const [flag = '', line = '', ...more] = call.args.filter((arg) => arg !== '-e');
   const script = flag.startsWith('/') ? call.machine.tree.text(flag) : undefined;
   if (script !== undefined) return runProgram(call, ['sh', '-c', script]);

@@ -1,9 +1,9 @@
 #!/bin/sh
-# Usage: unshare --mount run-on-copy.sh FORM PCS CRM_RESOURCE
+# Usage: unshare --mount run-on-copy.sh FORM PCS CRM_RESOURCE RUN…
 # Runs the user's commands on a CIB in a file, and prints this file afterwards. The commands print to stderr.
 # The first line of stdin is the CIB. The rest is the user's text, which may contain passwords.
 # FORM is `sh`, `program` (the text begins with #!), `crm-show` or `crm-shell`.
-# PCS and CRM_RESOURCE are scripts that take the place of these programs.
+# PCS and CRM_RESOURCE are scripts that take the place of these programs. RUN starts the commands.
 set -e
 
 # The path is fixed, because pcs gives no variables to the programs that it calls. Its files end with this namespace.
@@ -27,10 +27,12 @@ replace() {
 replace pcs "$2"
 replace crm_resource "$3"
 
-case $1 in
-  sh) sh -e "$work/commands" ;;
-  program) "$work/commands" ;;
-  crm-show) crm configure load update "$work/commands" ;;
-  crm-shell) crm --file "$work/commands" ;;
-esac < /dev/null >&2
+form=$1
+shift 3
+case $form in
+  sh) "$@" sh -e "$work/commands" ;;
+  program) "$@" "$work/commands" ;;
+  crm-show) "$@" crm configure load update "$work/commands" ;;
+  crm-shell) "$@" crm --file "$work/commands" ;;
+esac >&2
 cat "$CIB_file"

@@ -2,6 +2,7 @@ import { hash } from 'node:crypto';
 import { basename } from 'node:path';
 import { children, type Element, element, parseXml } from '../../../formats/xml.ts';
 import { firstGuest, type Lab } from '../../../config/lab.ts';
+import { asUsersProgram } from '../../../model/users-program.ts';
 import { type Change, textOf } from '../../../model/change.ts';
 import { BadInput, badInput, CommandFailed, placeAt, Refused } from '../../../model/errors.ts';
 import type { Argv, Host, Ran, Reader } from '../../../model/host.ts';
@@ -71,7 +72,8 @@ export function usersCommands(lab: Lab, agents: readonly FenceAgent[]): UsersCom
   assertStaysInside(lab, text);
   const { name: guest, setup } = firstGuest(lab);
   const copy = copyFor(lab, agents);
-  const argv: Argv = ['unshare', '--mount', ...sh(runOnCopy, formOf(text), pcsOnCopy, crmResourceOnCopy)];
+  const onCopy = sh(runOnCopy, formOf(text), pcsOnCopy, crmResourceOnCopy, ...asUsersProgram('env'));
+  const argv: Argv = ['unshare', '--mount', ...onCopy];
   const input = `${copy.replace(/\n */g, '')}\n${formOf(text) === 'crm-show' ? loadable(text) : text}`;
   // The commands may load a file that `setup` copies.
   const loaded = (setup?.files ?? []).filter(({ to }) => text.includes(basename(to)));

@@ -1,5 +1,7 @@
 import type { Guest } from '../../../config/lab.ts';
+import { hostNameOf } from '../../../config/nodes.ts';
 import { healthProgram } from '../../../config/paths.ts';
+import { asUsersProgram, printedTooMuch } from '../../../model/users-program.ts';
 import { Interrupted, LabError } from '../../../model/errors.ts';
 import type { Reader } from '../../../model/host.ts';
 import { tidy } from '../../../model/text.ts';
@@ -11,7 +13,7 @@ type Nodes = readonly Pick<Guest, 'name' | 'address'>[];
 /** How long the health program may run. */
 const programSeconds = 10;
 
-export const healthCommand = ['timeout', '--kill-after=1', String(programSeconds), healthProgram] as const;
+export const healthCommand = asUsersProgram('timeout', '--kill-after=1', String(programSeconds), healthProgram);
 
 /** How long lab waits for a guest that runs, in milliseconds. */
 const guestTimeoutMs = 1000 * (programSeconds + 3);
@@ -70,11 +72,12 @@ export function healthIn({ code, stdout, stderr }: Printed, guest: string, nodes
   const reason = firstLine(stderr) || `exit code ${code}`;
   // These exit codes are those of timeout(1).
   if (code === 124 || code === 137) return unclear(`did not end within ${programSeconds} s`);
+  if (stderr.includes(printedTooMuch)) return unclear('prints without end');
   if (code === 126 || code === 127) return unclear(`cannot run: ${reason}`);
   if (code !== 0) return { guest, is: 'unhealthy', says: `${guest} is not healthy: ${reason}` };
   const printed = stdout.trim();
   if (printed === '') return { guest, is: 'healthy', says: `${guest} is healthy, and names no leader` };
-  const leader = nodes.find(({ name, address }) => printed === name || printed === address)?.name;
+  const leader = nodes.find(({ name, address }) => [name, hostNameOf(name), address].includes(printed))?.name;
   if (leader === undefined) {
     const names = nodes.map(({ name }) => name).join(', ');
     return unclear(`printed ${JSON.stringify(printed.slice(0, 60))}, expected nothing or one of ${names}`);

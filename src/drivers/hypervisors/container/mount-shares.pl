@@ -3,9 +3,12 @@
 # Gives a container the mounts in the file LIST, and ends those that it has from an earlier list. Before the boot, ROOT
 # is its root directory. The file LIST.GUEST gets the lines of the mounts that the container has.
 require "../../../steps/mounts/detached-mounts.pl";
+use Cwd ();
+use File::Glob ();
 my ($list, $guest, $root) = @ARGV;
 
 sub lines_of { open my $file, "<", shift or return; <$file> }
+sub real_path { Cwd::abs_path(shift) // "" }
 sub identity { join ":", (stat shift)[0, 1] }
 
 my @wanted = lines_of($list);
@@ -20,9 +23,43 @@ if ($root) {
   enter(namespace_of(`systemctl show --property MainPID --value container\@$guest` + 0, "mnt"));
 }
 
+# The mounts that a process sees, each as a hash (proc_pid_mountinfo(5)).
+sub mounts_of {
+  my @mounts;
+  for (lines_of("/proc/$_[0]/mountinfo")) {
+    my ($device, $top, $point, $access, $peers) = /^\d+ \d+ (\S+) (\S*?)\/? (\S+) (r[wo])\S* (.*?)- / or next;
+    push @mounts, { source => "$device:$top/", point => $point, access => $access, peers => $peers };
+  }
+  @mounts;
+}
+
+# Whether a process has a writable copy of a mount that would stay after its end. A bind mount makes such a copy.
+sub has_copy {
+  my ($mount) = @_;
+  my $group = $mount->{peers} =~ /shared:(\d+)/ ? $1 : "none";
+  my %stays = map { real_path((split)[1]) => 1 } grep { $sources{$_} } @earlier;
+  my %namespaces = map { readlink("$_/ns/mnt") => substr $_, 6 } glob "/proc/[0-9]*";
+  my $own = readlink "/proc/1/ns/mnt";
+  for my $namespace (grep { $_ } keys %namespaces) {
+    for (mounts_of($namespaces{$namespace})) {
+      next if $_->{access} eq "ro" || index($_->{source}, $mount->{source}) != 0 || $stays{ $_->{point} };
+      # The end of a shared mount also reaches the namespaces of services (mount_namespaces(7)).
+      next if $_->{point} eq $mount->{point} && ($namespace eq $own || $_->{peers} =~ /:$group /);
+      return 1;
+    }
+  }
+  0;
+}
+
+# A process would write on through a mount that is only detached (2). So a writable mount must really end.
 # EINVAL (22) and ENOENT (2) mean that somebody has ended the mount already.
 for my $point (map { (split)[1] } grep { !$sources{$_} } @earlier) {
-  syscall(number_of("umount2"), $point, 2) == 0 || $! == 22 || $! == 2 or die "umount $point: $!\n";
+  my ($mount) = reverse grep { $_->{point} eq real_path($point) } mounts_of(1);
+  my $isWritable = $mount && $mount->{access} eq "rw";
+  my $busy = "$guest still uses the writable mount $point, so it needs a restart\n";
+  die $busy if $isWritable && has_copy($mount);
+  next if syscall(number_of("umount2"), $point, $isWritable ? 0 : 2) == 0 || $! == 22 || $! == 2;
+  die $! == 16 ? $busy : "umount $point: $!\n";
 }
 
 umask 022;

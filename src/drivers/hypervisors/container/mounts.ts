@@ -1,5 +1,6 @@
 import type { Guest, Mount } from '../../../config/lab.ts';
 import { type Change, command, textOf } from '../../../model/change.ts';
+import type { Ran } from '../../../model/host.ts';
 import type { Readers } from '../../../model/step.ts';
 import { identityOf } from '../../../steps/mounts/identity.ts';
 import { listOfShares, sharesAsText, sharesOf } from '../../../steps/mounts/shares.ts';
@@ -19,6 +20,9 @@ export async function missingMounts(
   const areShown = shares.every(({ identity }, n) => identities[n] === identity);
   if (areShown && (textOf(record) ?? '') === sharesAsText(shares)) return [];
   const why = `give ${guest.name} the mounts of lab.yaml: ${shares.map(({ to }) => to).join(', ') || 'none'}`;
-  const explain = () => 'choose another path for `to` of this mount in lab.yaml';
+  const explain = ({ stderr }: Ran) =>
+    stderr.includes('needs a restart')
+      ? 'until then, its processes can write there. To restart the guests: lab down && lab up'
+      : 'choose another path for `to` of this mount in lab.yaml';
   return [command(['perl', mountShares, listOfShares, guest.name], { on: guest.host, why, explain })];
 }

@@ -2,6 +2,7 @@
 # Usage: restore.sh SNAPSHOT NOTE FILES NAME…
 # Takes all guests back to the snapshot in the directory SNAPSHOT. The file NOTE names the snapshot until the restore is
 # complete. Each NAME is a directory in FILES: that of a guest, or the shared one.
+. ../../../steps/trees/archive.sh
 trap '' HUP INT TERM
 from=$1 note=$2 files=$3
 shift 3
@@ -12,7 +13,7 @@ guests() { for name; do [ ! -e "$files/$name.img" ] || echo "$name"; done; }
 restore() {
   # Unpack all archives before a guest stops, so that a damaged archive does no harm.
   rm -rf "$files/.new" && mkdir "$files/.new" || exit
-  for name; do tar --xattrs --xattrs-include='*' -C "$files/.new" -xf "$from/$name.tar" || exit; done
+  for name; do unpack -C "$files/.new" -f "$from/$name.tar" || exit; done
   printf %s "${from##*/}" > "$note" || exit
 
   # virsh also fails for a guest that is off already. So its errors count only if a guest still runs.

@@ -2,6 +2,7 @@
 # Usage: save.sh SNAPSHOTS SNAPSHOT FILES NAME…
 # Saves SNAPSHOT in the directory SNAPSHOTS. Each NAME is a directory in FILES: that of a guest, or the shared one.
 # The guests are frozen meanwhile, so that all archives show the same moment.
+. ../../../steps/trees/archive.sh
 
 # Ignore signals, because the guests would stay frozen.
 trap '' HUP INT TERM
@@ -11,7 +12,7 @@ rm -rf "$new" && mkdir -p "$new" || exit
 code=0
 systemctl freeze 'container@*.service' || code=1
 for name; do
-  tar --xattrs --xattrs-include='*' -C "$files" -cf "$new/$name.tar" "$name/changes" || { code=1; break; }
+  pack -C "$files" -f "$new/$name.tar" "$name/changes" || { code=1; break; }
   # The files of a guest fit only the system that it has now.
   [ ! -L "$files/$name/host" ] || cp -P "$files/$name/host" "$new/$name.host" || { code=1; break; }
 done

@@ -1,0 +1,55 @@
+#!/bin/sh
+# Usage: copy-receive.sh TARGET PATTERN
+# Unpacks the archives on stdin, and moves their files into the directory TARGET. A single one may also become TARGET.
+# The archives may come from a hostile guest. So only names that match PATTERN arrive, without devices or setuid bits.
+target=$1 directory=$1 pattern=$2
+[ -d "$target" ] || case $target in
+  */) echo "$target: there is no such directory" >&2 && exit 1 ;;
+  *) directory=$(dirname -- "$target") ;;
+esac
+[ -d "$directory" ] || { echo "$directory: there is no such directory" >&2; exit 1; }
+[ ! -c "$target" ] && [ ! -p "$target" ] || directory=${TMPDIR:-/tmp}
+work=$(mktemp -d "$directory/.lab-copy.XXXXXX") || exit
+trap 'chmod -R u+rwX "$work"; rm -rf "$work"' EXIT
+trap 'exit 130' HUP INT TERM
+
+attributes=
+case $(tar --help 2>&1) in *--xattrs*) attributes=--xattrs ;; esac
+mkdir "$work/files"
+(umask 0 && tar -x -i --no-same-owner --no-same-permissions $attributes -C "$work/files" -f -) || exit
+rm "$work/files/.lab-copy-end" 2> /dev/null || { echo 'the copy was cut off' >&2; exit 1; }
+[ -z "$(find "$work/files" ! -type f ! -type d ! -type l)" ] || { echo 'lab copies no devices or pipes' >&2; exit 1; }
+
+# copy-send.sh sends no link at the top, and its patterns match no hidden file.
+is_asked_for() {
+  [ "$pattern" != . ] || return 0
+  [ ! -L "$1" ] || return
+  case ${1##*/} in "$pattern") return 0 ;; .*) [ "${pattern#.}" != "$pattern" ] || return ;; esac
+  # shellcheck disable=SC2254 # It is a pattern.
+  case ${1##*/} in $pattern) ;; *) return 1 ;; esac
+}
+
+# cp(1) replaces a link, and merges two directories.
+put() {
+  if [ -d "$1" ] && [ -e "$2" ]; then
+    cp -aT --no-preserve=ownership --remove-destination -- "$1" "$2"
+  elif [ "$2" = "$target" ] && { [ -c "$2" ] || [ -p "$2" ]; }; then
+    cat -- "$1" >> "$2"
+  else
+    # A service may have to read the file that this one replaces. Only root may give a file away.
+    [ ! -f "$2" ] || [ -L "$2" ] || [ "$(id -u)" != 0 ] || chown --reference="$2" -- "$1" || return
+    mv -fT -- "$1" "$2"
+  fi
+}
+
+count=$(find "$work/files" -mindepth 1 -maxdepth 1 -printf x | wc -c)
+if [ ! -d "$target" ] && [ "$pattern" = . ]; then
+  put "$work/files" "$target"
+  exit
+fi
+[ -d "$target" ] || [ "$count" -le 1 ] || { echo "$target: there is no such directory" >&2; exit 1; }
+for file in "$work"/files/* "$work"/files/.[!.]* "$work"/files/..?*; do
+  [ -e "$file" ] || [ -L "$file" ] || continue
+  is_asked_for "$file" || { echo "${file##*/} arrived, but nobody asked for it" >&2; exit 1; }
+  if [ -d "$target" ]; then put "$file" "$target/${file##*/}"; else put "$file" "$target"; fi || exit
+done

@@ -1,0 +1,36 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { text } from 'node:stream/consumers';
+import type { LocalEntry } from '../../config/lab.ts';
+import { LabError } from '../../model/errors.ts';
+
+/** All files belong to root. Version 0.0 of sparse files is the one that the tar(1) of Red Hat 5 reads. */
+const options = [
+  ...['--create', '--format=posix', '--sparse', '--sparse-version=0.0', '--xattrs', '--xattrs-include=user.*'],
+  ...['--owner=0', '--group=0', '--numeric-owner', '--no-recursion', '--ignore-failed-read'],
+];
+
+/** People edit while lab runs. The next `lab up` copies such a file again. Some file systems have no attributes. */
+const harmless = /^$|Cannot stat: No such file|file changed as we read it|Cannot l?(list|get)xattr/;
+
+/**
+ * An archive for each mode, because lab.yaml may give the copies other modes than the files have.
+ * The directories come first, so that a closed one protects its files from the beginning.
+ * @throws LabError
+ */
+export async function* archiveOf(top: string, entries: readonly LocalEntry[]): AsyncGenerator<Uint8Array> {
+  const groupOf = ({ kind, mode }: LocalEntry) => `${kind} ${mode.toString(8).padStart(5, '0')}`;
+  for (const group of [...new Set(entries.map(groupOf))].sort()) {
+    const input = entries.flatMap((entry) => (groupOf(entry) === group ? `${entry.name}\0` : [])).join('');
+    const args = [...options, `--mode=${group.slice(-5)}`, '--directory', top, '--null', '--files-from=-', '--file=-'];
+    const tar = spawn('tar', args, { env: { ...process.env, LC_ALL: 'C', TAR_OPTIONS: '' } });
+    const ended = Promise.all([once(tar, 'close') as Promise<[number | null]>, text(tar.stderr)]);
+    ended.catch(() => {}); // The error counts below.
+    tar.stdin.on('error', () => {}).end(input); // The exit code tells why tar reads no more.
+    yield* tar.stdout as AsyncIterable<Uint8Array>;
+    const [[code], stderr] = await ended;
+    const complaint = stderr.split('\n').find((line) => !harmless.test(line));
+    if ((code ?? 2) > 1 || complaint)
+      throw new LabError(`cannot read ${top}: ${complaint ?? 'tar has failed'}`, 'try again');
+  }
+}

@@ -1,0 +1,102 @@
+import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { soakRows } from '../../soak.ts';
+import { newProject } from '../project.ts';
+
+/* A mount is what lab.yaml says, at all times (test/rules/README.md). */
+
+describe.for(soakRows(['bookworm'], ['trixie']))('with Debian %s', (release) => {
+  const { directory, start, lab, path, inGuest, write } = newProject();
+  const writeLab = (results: string) =>
+    write(
+      'lab.yaml',
+      `name: mounts\nhypervisor: container\nguests: [molly]\nimage: { install: { debian: ${release} } }
+mounts: [{ from: code, to: /src }, { from: results, ${results} }]\n`,
+    );
+  const writable = 'to: /results, writable: true';
+  const inMolly = (line: string) => inGuest('molly', line);
+  /** A service with a mount namespace of its own. */
+  const service = (line: string) => `systemd-run --quiet --collect --property=PrivateTmp=yes ${line}`;
+
+  beforeAll(async () => {
+    write('code/file', 'code');
+    write('results/file', 'canary');
+    writeLab(writable);
+    await lab('up');
+    await lab('snapshot', 'save', 'clean');
+  });
+
+  afterAll(async () => {
+    await lab('destroy', '--yes');
+    rmSync(directory, { recursive: true });
+  });
+
+  const events: Readonly<Record<string, () => Promise<unknown>>> = {
+    'a boot': async () => [await lab('down'), await lab('up')],
+    'a power cut': async () => [await lab('fault', 'power', 'molly'), await lab('fault', 'end')],
+    'a restore': () => lab('snapshot', 'restore', 'clean', '--yes'),
+    async 'a chown in the guest, and a new start of the sandbox'() {
+      await inMolly('chown -R hacluster:haclient /results && chmod 700 /results');
+      await lab('sandbox', 'down');
+      await lab('up');
+      expect(await inMolly('stat -c %U /results/file')).toBe('hacluster');
+      await inMolly('chown -R root: /results');
+      expect(statSync(path('results/file')).uid).toBe(process.getuid?.());
+    },
+  };
+
+  test.for(Object.entries(events))('after %s, each mount is there, and has its access', async ([name, event]) => {
+    await event();
+
+    const seen = await inMolly(`echo '${name}' > /results/new; cat /src/file; touch /src/harm 2> /dev/null || true`);
+
+    expect([seen, readdirSync(path('code'))]).toEqual(['code', ['file']]);
+    expect(readFileSync(path('results/new'), 'utf8')).toBe(`${name}\n`);
+  });
+
+  test('a mount below /tmp is refused, because a boot may cover it', async () => {
+    writeLab('to: /tmp/results, writable: true');
+
+    expect(await start('up')).toMatchObject({ exitCode: 2, all: expect.stringContaining('may cover or empty /tmp') });
+  });
+
+  test.for([
+    [
+      'a service works in it',
+      service('--working-directory=/results --unit=holder sleep 3600'),
+      'systemctl stop holder',
+    ],
+    ['root has bound it elsewhere', 'mount --bind /results /mnt', 'umount /mnt'],
+    [
+      'a process has a private copy',
+      'systemd-run --quiet --unit=holder unshare --mount sleep 3600',
+      'systemctl stop holder',
+    ],
+  ] as const)('lab up does not call a mount read-only while %s', async ([, use, release]) => {
+    writeLab(writable);
+    await lab('up');
+    await inMolly(use);
+    writeLab('to: /results');
+
+    const refused = await start('up');
+
+    expect(refused).toMatchObject({ exitCode: 1, all: expect.stringMatching(/molly still uses[^]*lab down && /) });
+    await inMolly(release);
+    await lab('up');
+    expect(await inMolly('touch /results/harm 2>&1 || true')).toContain('Read-only file system');
+  });
+
+  test('a change also reaches a service that has a mount namespace of its own', async () => {
+    writeLab(writable);
+    await lab('up');
+    const waitAndWrite = 'until [ -e /root/go ]; do sleep 0.1; done; touch /results/harm; ls /results > /root/seen';
+    await inMolly(service(`sh -c '${waitAndWrite}'`));
+    writeLab('to: /results');
+
+    await lab('up');
+
+    await inMolly('touch /root/go');
+    await expect.poll(() => inMolly('cat /root/seen || true'), { timeout: 60_000 }).toContain('file');
+    expect(existsSync(path('results/harm'))).toBe(false);
+  });
+});

@@ -1,0 +1,112 @@
+import { existsSync, mkdirSync, rmSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import { execa } from 'execa';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { devDependencies } from '../../../package.json';
+import { soakRows } from '../../soak.ts';
+import { newProject } from '../project.ts';
+
+/* The packed package in an empty project, with a real guest. The other packages come from the user's registry. */
+
+/** Installs a version of Node from conda-forge, once. @returns the directory of its programs */
+async function nodeOf(version: string): Promise<string> {
+  const prefix = join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'lab-tests', `node-${version}`);
+  if (!existsSync(join(prefix, 'bin/node')))
+    await execa('micromamba', ['create', '--yes', '--prefix', prefix, '--channel', 'conda-forge', `nodejs=${version}`]);
+  return join(prefix, 'bin');
+}
+
+const hasMicromamba = (await execa('micromamba', ['--version'], { reject: false })).exitCode === 0;
+
+/** Each file fails if the other one has the guest at the same time, or has left its file there. */
+const body = `async () => {
+  const lab = await useLab();
+  const printed = await lab.guest('molly').$\`mkdir /root/mine && sleep 1 && uname -n\`.text();
+  assert.equal(printed, 'molly\\n');
+}`;
+const imports = "import assert from 'node:assert';\nimport { useLab } from 'cluster-lab';\n";
+
+/** The text of a test, and the command that runs two of them side by side. */
+const frameworks = {
+  vitest: [
+    `import { test } from 'vitest';\ntest('molly', { timeout: 900_000 }, ${body});`,
+    'node_modules/.bin/vitest run --maxWorkers 2 vitest/',
+  ],
+  jest: [
+    `test('molly', ${body}, 900_000);`,
+    'NODE_OPTIONS=--experimental-vm-modules node_modules/.bin/jest --maxWorkers 2 --no-cache jest/',
+  ],
+  node: [`import { test } from 'node:test';\ntest('molly', ${body});`, 'node --test --test-concurrency=2 node/*'],
+} as const;
+
+const types = `import { BadInput, openLab, type Status, useLab } from 'cluster-lab';
+const status: Status = await (await openLab()).status();
+export const name: string = await (await useLab()).guest(status.lab).$\`uname -n\`.text();
+// @ts-expect-error If the types were missing, this would be no error.
+export const wrong: number = new BadInput([]).message;
+`;
+
+const setups = soakRows<readonly [manager: string, version: string]>(
+  [
+    ['npm', '20.19'],
+    ['pnpm', '24'],
+  ],
+  [
+    ['npm', '24'],
+    ['pnpm', '20.19'],
+  ],
+);
+
+// Without micromamba, the Node of this test stands in for both versions.
+describe.for(setups)('installed by %s, on Node %s', ([manager, version]) => {
+  const { directory, write } = newProject();
+  let PATH = process.env.PATH ?? '';
+  async function type(line: string): Promise<string> {
+    const own = Object.entries(process.env).filter(
+      ([name]) => !/^(VITEST|npm_(package|lifecycle)|NODE_ENV)/.test(name),
+    );
+    const env = { ...Object.fromEntries(own), PATH, CI: 'true', XDG_STATE_HOME: join(directory, '.state') };
+    const { exitCode, all } = await execa('sh', ['-c', line], {
+      cwd: directory,
+      env,
+      extendEnv: false,
+      all: true,
+      reject: false,
+    });
+    expect(exitCode, `${line}\n${all.slice(-4000)}`).toBe(0);
+    return all;
+  }
+
+  beforeAll(async () => {
+    if (hasMicromamba) PATH = `${await nodeOf(version)}:${PATH}`;
+    mkdirSync(join(directory, 'packed'));
+    await execa('npm', ['pack', '--ignore-scripts', '--pack-destination', join(directory, 'packed')]);
+    write('package.json', '{ "private": true }');
+    write('lab.yaml', 'name: packed\nhypervisor: container\nguests: [molly]\n');
+    const wanted = (['vitest', 'typescript', '@types/node'] as const).map((name) => `${name}@${devDependencies[name]}`);
+    const add = manager === 'npm' ? 'npm install --no-audit' : 'npx --yes pnpm@10 add';
+    await type(`${add} --prefer-offline ./packed/*.tgz jest@30 @types/fs-extra ${wanted.join(' ')}`);
+  });
+
+  afterAll(async () => {
+    await type('node_modules/.bin/lab destroy --yes');
+    rmSync(directory, { recursive: true });
+  });
+
+  test.runIf(hasMicromamba)('this is that Node', async () => {
+    expect(await type('node --version')).toContain(`v${version}.`);
+  });
+
+  test('its types are complete', async () => {
+    write('types.mts', types);
+
+    await type('node_modules/.bin/tsc --noEmit --strict --module nodenext --target es2022 --types node types.mts');
+  });
+
+  test.for(Object.entries(frameworks))('two files of %s get a fresh guest each', async ([name, [text, command]]) => {
+    for (const file of ['a', 'b']) write(`${name}/${file}.test.mjs`, imports + text);
+
+    expect(await type(command)).toMatch(/2 passed|pass 2/);
+  });
+});

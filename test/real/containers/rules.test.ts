@@ -1,0 +1,104 @@
+import { rmSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { execa } from 'execa';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { endings, tcpPeer } from '../../rules/tcp-endings.ts';
+import { soakRows } from '../../soak.ts';
+import { newProject } from '../project.ts';
+
+/* The parts of test/rules that need guests. They share one lab, whose names are all unusual. */
+
+const { directory, start, lab, inGuest, write, changedByUp, forward } = newProject();
+const [first, second] = ['407888-db_1', '407888-db_1-monitor'];
+
+const dummy = (id: string) => `<primitive id="${id}" class="ocf" provider="heartbeat" type="Dummy">
+  <operations><op id="${id}.check" name="monitor" interval="2s"/></operations></primitive>`;
+const ids = [`fence-${first}`, 'shared-storage', '_Web.1'];
+
+beforeAll(async () => {
+  write(
+    'lab.yaml',
+    `name: a-lab-with-a-name-of-32-letters_
+hypervisor: container
+guests: { ${first}: { nodeId: 65535 }, ${second}: {} }
+storage: { directory: /data }
+cluster: { resources: resources.xml }
+setup: { files: [{ from: peer.pl, to: /root/peer.pl }], run: ['sleep 3600 &'] }
+`,
+  );
+  write('resources.xml', `<configuration><resources>${ids.map(dummy).join('')}</resources></configuration>`);
+  write('peer.pl', tcpPeer);
+  await lab('up');
+});
+
+afterAll(async () => {
+  await lab('destroy', '--yes');
+  rmSync(directory, { recursive: true });
+});
+
+test('a server that setup has started with & runs, and the lab is complete', async () => {
+  expect(await inGuest(first, 'pgrep -c -f "^sleep 3600"; touch /data/shared')).toBe('1');
+  expect(await inGuest(second, 'ls /data')).toBe('shared');
+  expect(await changedByUp()).toEqual([]);
+});
+
+test('lab sees each resource of the user, and the cluster fences a node with an unusual name', async () => {
+  const status = JSON.parse(await lab('status', '--json')) as { resources: object };
+
+  expect(Object.keys(status.resources).sort()).toEqual(ids.toSorted());
+  expect(await lab('check', '--only', 'power')).toMatch(/^3 situations: 3 ok/m);
+});
+
+test.for(soakRows(endings.slice(2, 4), endings.toSpliced(2, 2)))(
+  '%s: through lab forward, both sides see what they see from another guest',
+  async ([, ofClient, ofServer]) => {
+    const { port } = await forward(`${first}:9000`);
+    async function seenWith(client: () => Promise<{ stdout: string }>) {
+      const server = start('ssh', first, '--', `perl peer.pl listen 9000 ${ofServer}`);
+      await new Promise((listens) => server.stdout.once('data', listens));
+      return [(await client()).stdout, (await server).stdout];
+    }
+    const direct = await seenWith(() => start('ssh', second, '--', `perl peer.pl connect ${first} 9000 ${ofClient}`));
+
+    const words = ['-e', tcpPeer, 'connect', '127.0.0.1', String(port), ...ofClient.split(' ')];
+    const forwarded = await seenWith(() => execa('perl', words, { reject: false }));
+
+    expect(direct.join()).toContain('bytes');
+    expect(forwarded).toEqual(direct);
+  },
+);
+
+test('a restore keeps holes, links, attributes, owners and ACLs', async () => {
+  const make = 'truncate -s 1G sparse; touch one; ln one two; chown hacluster one';
+  const note = `python3 -c 'import os; os.setxattr("one", "user.note", b"kept")'`;
+  const attributes = `python3 -c 'import os
+for path in "one", "/var/log/journal": print([(name, os.getxattr(path, name)) for name in sorted(os.listxattr(path))])'`;
+  const describe = () => inGuest(first, `stat -c '%n %b %h %U' sparse one; ${attributes}`);
+  await inGuest(first, `${make}; ${note}`);
+  const before = await describe();
+
+  await lab('snapshot', 'save', 'test-before-upgrade');
+  await lab('snapshot', 'restore', 'test-before-upgrade', '--yes');
+
+  expect(before).toMatch(/^sparse 0 1 root\none 0 2 hacluster\n.*kept/);
+  expect(await describe()).toBe(before);
+});
+
+test('lab test runs the programs in test/ without the proxy, and leaves the snapshot of the user', async () => {
+  write('test/README.md', 'The tests.');
+  write('test/ok.sh', `#!/bin/sh\n[ -z "$http_proxy" ] && ssh ${first} true\n`, 0o755);
+  const env = { XDG_STATE_HOME: `${directory}/state`, http_proxy: 'http://127.0.0.1:3128' };
+
+  const { all } = await execa(resolve('lab'), ['test'], { cwd: directory, env, all: true, stdin: 'ignore' });
+
+  expect(all).toMatch(/left out: test\/README.md[^]*^ok +test\/ok.sh/m);
+  expect(await lab('snapshot', 'list')).toContain('test-before-upgrade');
+});
+
+test('a client that never works ends lab check once, with its name', async () => {
+  write('answers.sh', '#!/bin/sh\nexit 7\n', 0o755);
+
+  const { exitCode, all } = await start('check', '--only', 'standby', '--read', 'answers.sh');
+
+  expect([exitCode, all]).toEqual([2, expect.stringContaining('answers.sh: the first read failed')]);
+});

@@ -1,0 +1,194 @@
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { program } from '../../src/cli/main.ts';
+import { prepareJunit } from '../../src/report/junit-file.ts';
+import { makeOwnDirectory, writeOwnFile } from '../../src/report/own-files.ts';
+import { newReport, writeIndex } from '../../src/report/reports.ts';
+import { boxPaths } from '../../src/sandbox/box/paths.ts';
+import { thisMachine } from '../../src/sandbox/machines.ts';
+import { lab } from '../cli/in-process.ts';
+import { environmentIn, labThatIsUp, scratch, tree } from '../cli/process.ts';
+import { sourcesWith } from './sources.ts';
+
+/* lab removes, moves or overwrites only what it made, and never through a link. Any other loss is asked for. */
+
+test('these files change anything on the machine of the user by themselves', () => {
+  const changes = /\b(writeFile|appendFile|rm|rmdir|rename|unlink|copyFile|cp|truncate)(Sync)?\b[^;]*from 'node:fs/;
+
+  expect(sourcesWith(changes)).toEqual(
+    [
+      // In the project. The tests below go through them.
+      ...['report/own-files', 'report/reports', 'report/junit-file', 'cli/commands/init'],
+      ...['experiment/tests/tests', 'experiment/conformance/conformance', 'experiment/scenarios/random-faults'],
+      'experiment/clients/users-clients',
+      // Only in lab's own directory for its state.
+      ...['api/destroy', 'api/prune', 'context/outside-files', 'engine/journal', 'hosts/ssh', 'labs/notes'],
+      ...['experiment/recorder/recorder', 'experiment/surroundings'],
+    ]
+      .map((name) => `src/${name}.ts`)
+      .sort(),
+  );
+});
+
+/** Writes the report of a failed run, as `record` does. */
+function runTest(reports: string, day: number): readonly string[] {
+  const directory = newReport('moves', reports);
+  const began = `2026-12-${day + 10}T11:00:00.000Z`;
+  makeOwnDirectory(join(directory, 'faults'));
+  for (const name of ['report.html', 'faults/01-power.json']) writeOwnFile(join(directory, name), name);
+  writeOwnFile(join(directory, 'data.json'), JSON.stringify({ name: 'moves', passed: false, wrong: [], ms: 1, began }));
+  return writeIndex(reports);
+}
+
+const mine = 'my only copy';
+
+/** What a user may put at a path. Each function returns a file that must keep its text. */
+const things: Readonly<Record<string, (path: string, outside: string) => string>> = {
+  'a file': (path) => (fs.writeFileSync(path, mine), path),
+  'a link to a file'(path, outside) {
+    fs.writeFileSync(join(outside, 'file'), mine);
+    fs.symlinkSync(join(outside, 'file'), path);
+    return join(outside, 'file');
+  },
+  'a link to a directory'(path, outside) {
+    for (const name of ['index.html', 'report.html', '01-power.json']) fs.writeFileSync(join(outside, name), mine);
+    fs.writeFileSync(join(outside, '.made-by-lab'), 'index.html\nreport.html\n01-power.json\n');
+    fs.symlinkSync(outside, path);
+    return join(outside, 'report.html');
+  },
+  'a directory'(path) {
+    fs.mkdirSync(path);
+    fs.writeFileSync(join(path, 'report.html'), mine);
+    return join(path, 'report.html');
+  },
+};
+
+const places = ['', 'index.html', 'moves', 'moves.2026-12-11T11-00-00', 'moves/notes', 'moves/faults/notes'];
+
+describe.for(Object.entries(things))('%s of the user', ([, put]) => {
+  test.for(places)('at lab-report/%s outlasts many runs of a test', (place) => {
+    const [project, outside] = [scratch(), scratch()];
+    const reports = join(project, 'lab-report');
+    runTest(reports, 1);
+    fs.rmSync(join(reports, place), { recursive: true, force: true });
+    put(join(reports, place), outside);
+    const count = () => Object.values(tree(project)).filter((one) => digests.includes(one)).length;
+    const digests = Object.entries(tree(project)).flatMap(([path, one]) => (isMine(join(project, path)) ? one : []));
+    const [before, outsideBefore] = [count(), tree(outside)];
+
+    for (let day = 2; day < 10; day++) refusedOr(() => runTest(reports, day));
+
+    expect(before).toBeGreaterThan(0);
+    expect([count(), tree(outside)]).toEqual([before, outsideBefore]);
+  });
+
+  test('is no place for --junit, and none for lab init', async () => {
+    const [cwd, outside] = [scratch(), scratch()];
+    const file = put(join(cwd, 'lab.yaml'), outside);
+
+    expect(() => prepareJunit(join(cwd, 'lab.yaml'))).toThrow('--junit: found');
+    expect((await lab(['init', '--yes'], { cwd })).code).toBe(2);
+
+    expect(fs.readFileSync(file, 'utf8')).toBe(mine);
+  });
+
+  test('in the cache outlasts lab prune', async () => {
+    const [cwd, outside] = [scratch(), scratch()];
+    const { cache } = thisMachine(environmentIn(cwd));
+    fs.mkdirSync(cache, { recursive: true });
+    const file = put(join(cache, `guests-${'a'.repeat(16)}.my-copy`), outside);
+
+    expect(await lab(['prune', '--yes'], { cwd })).toMatchObject({
+      code: 0,
+      stdout: expect.not.stringContaining('my-copy'),
+    });
+
+    expect(fs.readFileSync(file, 'utf8')).toBe(mine);
+  });
+});
+
+function isMine(path: string): boolean {
+  const stat = fs.lstatSync(path);
+  return stat.isSymbolicLink() || (stat.isFile() && fs.readFileSync(path, 'utf8') === mine);
+}
+
+/** lab may refuse to go on, with exit code 2. */
+function refusedOr(work: () => unknown): void {
+  try {
+    work();
+  } catch (error) {
+    expect(error).toMatchObject({ exitCode: 2 });
+  }
+}
+
+test('a copy of a report stays whole, and lab still removes its own old ones', () => {
+  const reports = join(scratch(), 'lab-report');
+  runTest(reports, 1);
+  fs.cpSync(join(reports, 'moves'), join(reports, 'keep-for-bug-17'), { recursive: true });
+  const before = tree(join(reports, 'keep-for-bug-17'));
+
+  for (let day = 2; day < 10; day++) runTest(reports, day);
+
+  expect(tree(join(reports, 'keep-for-bug-17'))).toEqual(before);
+  expect(fs.readdirSync(reports).filter((name) => name.startsWith('moves.'))).toHaveLength(5);
+  expect(() => newReport('keep-for-bug-17', reports)).toThrow('is not the report that lab wrote there');
+});
+
+test('each command that can lose something takes --yes', async () => {
+  const { commands } = await program(() => true);
+  const asking = commands
+    .flatMap((command) => [command, ...command.commands])
+    .filter(({ options }) => options.some(({ long }) => long === '--yes'))
+    .map((command) => `${command.parent?.name() ?? ''} ${command.name()}`.replace('lab ', ''));
+
+  // `lab snapshot delete NAME` names all that it removes.
+  expect(asking).toEqual(
+    expect.arrayContaining([
+      'up',
+      'destroy',
+      'sandbox destroy',
+      'snapshot restore',
+      'prune',
+      'test',
+      'check',
+      'fence-test',
+    ]),
+  );
+});
+
+const refusal = {
+  code: 2,
+  stderr: expect.stringMatching(/no terminal to ask on\n.*agree beforehand: --yes/) as unknown,
+};
+
+test.for(['destroy', 'up', 'fence-test --real molly'])(
+  'lab %s asks before its loss, and changes nothing',
+  { tags: 'slow' },
+  async (words) => {
+    const cwd = await labThatIsUp();
+    if (words === 'up') fs.writeFileSync(join(cwd, 'lab.yaml'), 'guests: [molly]');
+    const disks = () => fs.readdirSync(join(cwd, 'world/dom0/guests'));
+    const before = disks();
+
+    expect(await lab([...words.split(' '), '--host', 'simulated:world'], { cwd })).toMatchObject(refusal);
+
+    expect(disks()).toEqual(before);
+  },
+);
+
+test.for(['destroy', 'sandbox destroy', 'prune'])(
+  'lab %s asks before it removes a sandbox or an image',
+  async (words) => {
+    const cwd = scratch();
+    const machine = thisMachine(environmentIn(cwd));
+    const made = [boxPaths('lolcats', machine).changes, join(machine.cache, `box-${'a'.repeat(16)}`)];
+    for (const path of made) fs.mkdirSync(path, { recursive: true });
+
+    expect(await lab(words.split(' '), { cwd, LAB_HOST: words === 'prune' ? undefined : 'sandbox' })).toMatchObject(
+      refusal,
+    );
+
+    expect(made.filter((path) => !fs.existsSync(path))).toEqual([]);
+  },
+);

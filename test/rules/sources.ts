@@ -1,0 +1,10 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+/** The files of the product in whose code a pattern matches. Comments do not count. */
+export const sourcesWith = (pattern: RegExp): readonly string[] =>
+  ['src', 'recipes']
+    .flatMap((top) => readdirSync(top, { recursive: true, encoding: 'utf8' }).map((path) => join(top, path)))
+    .filter((path) => /\.(ts|sh|pl|py)$/.test(path))
+    .filter((path) => pattern.test(readFileSync(path, 'utf8').replace(/^\s*(#|\/\/|\/?\*).*/gm, '')))
+    .sort();

@@ -1,0 +1,70 @@
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { onTestFinished } from 'vitest';
+import { readLab } from '../../src/drivers/read-lab.ts';
+import { makeChange } from '../../src/engine/apply.ts';
+import { expanded } from '../../src/engine/expand.ts';
+import { localChannel } from '../../src/hosts/channel.ts';
+import { ShellHost } from '../../src/hosts/shell-host.ts';
+import { certain } from '../../src/model/certain.ts';
+import type { Change } from '../../src/model/change.ts';
+import type { Argv, Host } from '../../src/model/host.ts';
+import type { Step } from '../../src/model/step.ts';
+import { guestSetup } from '../../src/steps/guest-setup.ts';
+import { mountsCopied } from '../../src/steps/mounts/copied.ts';
+
+/** A guest whose root directory is `root`. The real programs of this machine do its work. */
+export function guestIn(root: string): Host {
+  const shell = new ShellHost('molly', () => Promise.resolve(localChannel));
+  onTestFinished(() => shell.close());
+  const inside = (word: string) => (word.startsWith('/') ? root + word : word);
+  // sync(1) would wait for all disks of this machine.
+  const argvOf = ([program, ...args]: Argv): Argv => [
+    program,
+    ...args.map((one) => inside(one).replace(/\bsync$/, ':')),
+  ];
+  return {
+    name: 'molly',
+    disk: (image) => shell.disk(image),
+    list: (path) => shell.list(inside(path)),
+    stat: (path) => shell.stat(inside(path)),
+    digest: (path) => shell.digest(inside(path)),
+    readFile: (path) => shell.readFile(inside(path)),
+    writeFile: (path, ...rest) => shell.writeFile(inside(path), ...rest),
+    run: (argv, options) => shell.run(argv[0] === 'mount' ? ['true'] : argvOf(argv), options),
+    async read(argv) {
+      const ran = await shell.read(argvOf(argv));
+      return { ...ran, stdout: ran.stdout.replaceAll(root, '') };
+    },
+  };
+}
+
+/** A project in `here`, and a guest in `guest`. */
+export function given(yaml: string) {
+  const top = fs.mkdtempSync(join(tmpdir(), 'lab-trees-'));
+  onTestFinished(() => fs.rmSync(top, { recursive: true }));
+  const host = guestIn(join(top, 'guest'));
+  const path = (name: string) => join(top, name);
+  const slot = { id: '6.molly', title: '', on: 'molly', after: [] };
+  function stepNow(): Step {
+    const { guests, mounts } = readLab(`guests: {molly: {}}\n${yaml}`, path('here/lab.yaml'));
+    return mounts.length > 0 ? mountsCopied(slot, mounts) : guestSetup(slot, certain(guests[0]?.setup, 'the setup'));
+  }
+  const plan = () => stepNow().missing({ host, on: () => host });
+  return {
+    path,
+    plan,
+    read: (name: string) => fs.readFileSync(path(name), 'utf8'),
+    write: (name: string, content: string | Uint8Array, mode = 0o644) => {
+      fs.mkdirSync(dirname(path(name)), { recursive: true });
+      fs.writeFileSync(path(name), content);
+      fs.chmodSync(path(name), mode);
+    },
+    up: async (): Promise<readonly Change[]> => {
+      const changes = await plan();
+      for (const change of expanded(changes)) await makeChange(change, host, () => {});
+      return changes;
+    },
+  };
+}
