@@ -15,7 +15,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       # `npm pack` in a clone of lab makes this file. Add it to your repository.
-      - run: npm install --global ./cluster-lab-0.1.0.tgz
+      - run: npm install --global ./cluster-lab-1.0.0.tgz
       # Each file in test/ gets a fresh cluster.
       - run: lab test --junit results.xml
       - uses: actions/upload-artifact@v4
