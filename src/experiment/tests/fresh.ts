@@ -8,6 +8,7 @@ import {
   saveSnapshot,
   snapshotsIn,
 } from '../../api/snapshot.ts';
+import { bringDown } from '../../api/down.ts';
 import { bringUp } from '../../api/up.ts';
 import type { Lab } from '../../config/lab.ts';
 import { type Digests, ociSourcesOf, withDigests } from '../../config/oci.ts';
@@ -169,7 +170,14 @@ async function startFirst(session: Session, snapshot: string, isAgreed: boolean)
   const isRestored = earlier !== undefined && (await succeeds(restoreSnapshot(quietly(session), earlier, yes)));
   // Restored guests have nothing of the user's that `lab up` could lose.
   const choices = { brief: true, yes: isAgreed || isRestored };
-  await bringUp(session, choices).catch(failsWith('the cluster did not start, so lab ran no test'));
+  const afterRestart = async (error: unknown) => {
+    // The user's own restart would not help, because the next test restores the old guests again.
+    if (!(isRestored && error instanceof RunFailed && error.hint?.includes('lab down && lab up'))) throw error;
+    notify(session, 'the guests of the last test need a restart for that; lab does it now');
+    await bringDown(quietly(session), yes);
+    return bringUp(session, choices);
+  };
+  await bringUp(session, choices).catch(afterRestart).catch(failsWith('the cluster did not start, so lab ran no test'));
   const save = async () => {
     const saved = await savedTests(session);
     for (const old of saved) if (old !== snapshot) await deleteSnapshot(quietly(session), old);

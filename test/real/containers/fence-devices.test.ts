@@ -8,7 +8,7 @@ import { isFullSoak, soakRows } from '../../soak.ts';
 
 /*
  * Each fence device, with a lab of its own, and how it misbehaves.
- * Prints the figures of the table in docs/guides/fence-devices.md.
+ * Prints the figures of the table in docs/internals/benchmarks.md.
  */
 
 const devices = soakRows(['ipmi'], ['redfish', 'pdu', 'virsh', 'sbd']);

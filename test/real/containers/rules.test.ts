@@ -1,14 +1,14 @@
-import { rmSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { endings, tcpPeer } from '../../rules/tcp-endings.ts';
-import { soakRows } from '../../soak.ts';
+import { isFullSoak, soakRows } from '../../soak.ts';
 import { newProject } from '../project.ts';
 
 /* The parts of test/rules that need guests. They share one lab, whose names are all unusual. */
 
-const { directory, start, lab, inGuest, write, changedByUp, forward } = newProject();
+const { directory, start, lab, path, inGuest, write, changedByUp, forward } = newProject();
 const [first, second] = ['407888-db_1', '407888-db_1-monitor'];
 
 const dummy = (id: string) => `<primitive id="${id}" class="ocf" provider="heartbeat" type="Dummy">
@@ -101,4 +101,10 @@ test('a client that never works ends lab check once, with its name', async () =>
   const { exitCode, all } = await start('check', '--only', 'standby', '--read', 'answers.sh');
 
   expect([exitCode, all]).toEqual([2, expect.stringContaining('answers.sh: the first read failed')]);
+});
+
+test.runIf(isFullSoak)('lab test goes on after a change of lab.yaml that needs a restart', async () => {
+  write('lab.yaml', readFileSync(path('lab.yaml'), 'utf8').replace('cluster: {', 'cluster: { token: 4000,'));
+
+  expect(await lab('test')).toMatch(/^ok +test\/ok.sh/m);
 });
