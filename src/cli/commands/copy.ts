@@ -5,6 +5,7 @@ import { certain } from '../../model/certain.ts';
 import type { Argv, HostName } from '../../model/host.ts';
 import { tellIfSilent } from '../guests.ts';
 import { labCommand, type LabFlags } from '../options.ts';
+import { readingLine } from '../reading-line.ts';
 import { sessionFor } from '../session.ts';
 
 export const command = labCommand(`
@@ -26,8 +27,12 @@ Examples:
       const inGuest = (guest: HostName, argv: Argv) => context.hosts.argv(guest, argv, false);
       for (const guest of new Set(places.flatMap((place) => place.guest ?? []))) void tellIfSilent(context, guest);
       await session.interruptibly(async () => {
-        for (const source of sources)
-          await copy(source, to, inGuest, session.signal).finally(() => assertGoesOn(session));
+        for (const source of sources) {
+          const endLine = readingLine.begin(source.guest?.name ?? 'local');
+          await copy(source, to, inGuest, session.signal)
+            .finally(endLine)
+            .finally(() => assertGoesOn(session));
+        }
       });
     });
   });

@@ -72,7 +72,8 @@ test('a restore keeps holes, links, attributes, owners and ACLs', async () => {
   const make = 'truncate -s 1G sparse; touch one; ln one two; chown hacluster one';
   const note = `python3 -c 'import os; os.setxattr("one", "user.note", b"kept")'`;
   const attributes = `python3 -c 'import os
-for path in "one", "/var/log/journal": print([(name, os.getxattr(path, name)) for name in sorted(os.listxattr(path))])'`;
+for path in "one", "/var/log/journal":
+  print([(name, os.getxattr(path, name)) for name in sorted(os.listxattr(path))])'`;
   const describe = () => inGuest(first, `stat -c '%n %b %h %U' sparse one; ${attributes}`);
   await inGuest(first, `${make}; ${note}`);
   const before = await describe();
