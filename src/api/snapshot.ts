@@ -75,7 +75,7 @@ export async function deleteSnapshot(session: Session, name: string): Promise<vo
   await withContext(session, async (context) => {
     await assertExists(context, name);
     const command = `lab snapshot delete ${name}`;
-    await runChapters(context, deleteRun(snapshotsOf(context), name), { yes: true, command });
+    await runChapters(context, deleteRun(snapshotsOf(context), name), { isLossNamed: true, command });
   });
 }
 

@@ -59,13 +59,12 @@ export async function bringUp(
     if (tooEarly) notify(session, `in a real run, ${tooEarly.says}: ${tooEarly.hint}`);
     const leaving = lab.leaving.map(({ name }) => name).join(', ');
     const why = leaving === '' ? '' : `lab.yaml no longer has ${leaving}: `;
-    // Without `losses`, lab does not ask. The user has named the guests that lose their power.
-    const losses = without ? undefined : `${why}lab up removes from ${lab.name}`;
     return {
       lab,
       steps: await runChapters(context, chapters, {
         ...choices,
-        losses,
+        losses: `${why}lab up removes from ${lab.name}`,
+        isLossNamed: without !== undefined,
         command,
         among,
         mends: !without,

@@ -37,6 +37,8 @@ interface Run extends RunChoices {
   readonly command: string;
   /** The heading of the list of what the run destroys. lab asks before each run with a loss. */
   readonly losses?: string;
+  /** Set if the user has named all that the run destroys, such as a guest that loses its power. lab does not ask. */
+  readonly isLossNamed?: boolean;
   /** Set if the run deletes the lab. lab then also deletes the lock files. */
   readonly last?: boolean;
   /** Set if the run makes or removes the lab, so that the lab need not exist. */
@@ -141,7 +143,7 @@ async function engineOptions(context: Context, chapters: readonly Chapter[], run
     broken: session.broken,
     stalls: stallsOf(context, run.mends ?? false),
     yes,
-    agree: yes ? undefined : (losses) => askToLose(session, run.command, heading, losses),
+    agree: yes || run.isLossNamed ? undefined : (losses) => askToLose(session, run.command, heading, losses),
     explain: async (trial, evidence) => (testsFencing(trial) ? withCause(context, evidence) : evidence),
     consent: (edited) => mayOverwrite(session, edited, yes),
   } satisfies RunOptions;

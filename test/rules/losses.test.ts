@@ -142,7 +142,7 @@ test('each command that can lose something takes --yes', async () => {
     .filter(({ options }) => options.some(({ long }) => long === '--yes'))
     .map((command) => `${command.parent?.name() ?? ''} ${command.name()}`.replace('lab ', ''));
 
-  // `lab snapshot delete NAME` names all that it removes.
+  // `lab snapshot delete NAME` and `lab up --without GUEST` name all that they destroy.
   expect(asking).toEqual(
     expect.arrayContaining([
       'up',

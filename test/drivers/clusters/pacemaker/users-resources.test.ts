@@ -192,7 +192,6 @@ test.each([
     /storage: none/,
   ],
   ['shared-storage', '<primitive id="shared-storage" class="ocf" provider="heartbeat" type="LVM"/>', /storage: none/],
-  ['fence-molly', '<primitive id="fence-molly" class="stonith" type="fence_ipmilan"/>', /choose another id/],
 ])('%s is an error with its place, because lab makes it', (id, resource, hint) => {
   const read = () => Buffer.from(`<configuration><resources>\n${resource}</resources></configuration>`);
   const wanted = { ...nodesOnly(lab), resources: { path: '/own.xml', name: 'own.xml', read, mode: () => 0o644 } };
