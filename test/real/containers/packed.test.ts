@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { devDependencies } from '../../../package.json';
-import { soakRows } from '../../soak.ts';
+import { isFullSoak, soakRows } from '../../soak.ts';
 import { newProject } from '../project.ts';
 
 /* The packed package in an empty project, with a real guest. The other packages come from the user's registry. */
@@ -104,7 +104,12 @@ describe.for(setups)('installed by %s, on Node %s', ([manager, version]) => {
     await type('node_modules/.bin/tsc --noEmit --strict --module nodenext --target es2022 --types node types.mts');
   });
 
-  test.for(Object.entries(frameworks))('two files of %s get a fresh guest each', async ([name, [text, command]]) => {
+  // The sample has each framework once.
+  const chosen = Object.entries(frameworks).filter(
+    ([name]) => isFullSoak || (name === 'jest') === (manager === 'pnpm'),
+  );
+
+  test.for(chosen)('two files of %s get a fresh guest each', async ([name, [text, command]]) => {
     for (const file of ['a', 'b']) write(`${name}/${file}.test.mjs`, imports + text);
 
     expect(await type(command)).toMatch(/2 passed|pass 2/);
