@@ -18,7 +18,7 @@ export interface CopyPlace {
 }
 
 /**
- * Reads the words of `lab copy`. A path in a guest is relative to the home of root.
+ * Reads the sources and the target of `lab copy`. A path in a guest is relative to the home of root.
  * @throws BadInput if a word names another host, or if none names a guest
  */
 export function placesIn(lab: Lab, words: readonly string[]): readonly CopyPlace[] {

@@ -1,4 +1,4 @@
-/** How many lines of a program a report shows: its first ones, and its last ones. */
+/** A report shows this many of the first and of the last lines that a program prints. It leaves out the others. */
 const shownLines = { first: 10_000, last: 200 };
 
 /** In characters. A report shows no more of one line. */

@@ -31,7 +31,8 @@ if (expect?.getState && expect.getState().currentTestName === undefined) afterAl
 
 /**
  * Returns the same object as `openLab`, on a fresh cluster. The first call starts the cluster. Each further call resets
- * the guests within seconds, so that all changes in them are lost. So two tests of one process must not overlap.
+ * the guests within seconds, and all changes in the guests are lost.
+ * Two tests of one process must not overlap, because each one would reset the guests of the other.
  * A test of another process waits until this recording ends.
  *
  * lab writes `lab-report/NAME/report.html` after each call of the test. It completes the report at the next `useLab`,

@@ -9,7 +9,7 @@ import { basename, dirname, join } from 'node:path';
 
 const listName = '.made-by-lab';
 
-/** What is at a path itself. Undefined if nothing is there. */
+/** The kind of the file at a path. A link is not followed. Undefined if the path does not exist. */
 export function kindOf(path: string): 'file' | 'directory' | 'link' | 'other' | undefined {
   const stat = lstatSync(path, { throwIfNoEntry: false });
   if (stat?.isSymbolicLink()) return 'link';

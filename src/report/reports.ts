@@ -92,7 +92,8 @@ function allRuns(reports: string, broken?: string[]): readonly Run[] {
 }
 
 /**
- * Makes the directory for the report of a test. The report of its last run gets another name, and old ones go.
+ * Makes the directory for the report of a test. The report of the test's last run gets a date in its name.
+ * lab removes the reports that are older than `earlierRuns`.
  * A copy that the user has made stays, because it has another name.
  * @throws BadInput as `prepareReports`
  */

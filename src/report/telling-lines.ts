@@ -24,7 +24,7 @@ const fatal = /\b(fatal|alert|emerg|panic|crit(ical)?)\b/i;
 /** Lines that are no errors, but tell why a program does not do what its configuration seems to say. */
 const objection = /warn|ignor|not allowed|not able|mismatch|violation|unknown|unexpected|disabl|because/i;
 
-/** The last line that is there three times or more, except for its numbers. */
+/** The last line that occurs three times or more. Lines that differ only in their numbers count as the same. */
 function lastRepeated(lines: readonly string[]): string | undefined {
   const shapes = lines.map((line) => line.replace(/\d+/g, ''));
   return lines.findLast((_, n) => shapes.filter((shape) => shape === shapes[n]).length >= 3);

@@ -34,6 +34,14 @@ test.for(samples)('%j works with each hypervisor, or the message tells why not, 
   }
 });
 
+test('containers refuse the cloud image of a single guest, and take its release of Debian', () => {
+  const cloud = { cloud: '/srv/cloud.qcow2', sha256: 'a'.repeat(64) };
+  const withImage = (install: object) => read(withKeys({ 'guests.NAME.image.install': install }), 'container');
+
+  expect(withImage(cloud)).toMatchObject({ message: expect.stringContaining('boot only Debian or an OCI image') });
+  expect(withImage({ debian: 'trixie' })).not.toBeInstanceOf(BadInput);
+});
+
 test.for(Object.entries(faults))('the fault %s works with each hypervisor, or tells what it needs', ([, fault]) => {
   const reasons = allHypervisors.map((hypervisor) => {
     const decided = read(withKeys({}), hypervisor);

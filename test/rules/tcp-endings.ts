@@ -16,7 +16,7 @@ const ways = {
   'has closed, and the other one sends on': ['close', 'drain insist'],
 } as const;
 
-/** Each way from each side: a title, the deeds of the client, and those of the server. */
+/** Each ending twice: once the client causes it, and once the server. A row has a title and the deeds of both. */
 export const endings = Object.entries(ways).flatMap(([way, [own, other]]) => [
   [`the client ${way}`, own, other] as const,
   [`the server ${way}`, other, own] as const,

@@ -48,7 +48,8 @@ export async function testAlone(
 }
 
 /**
- * As `testAlone`, but waits for its turn. Frameworks for tests run their files side by side.
+ * Takes the lock of `testAlone`. It waits as long as another process has the lock, because vitest and jest run their
+ * files side by side.
  * @throws Interrupted; LabError if there can be no lock file
  */
 export async function awaitTurn(session: Session): Promise<() => void> {

@@ -25,7 +25,7 @@ export async function* archiveOf(top: string, entries: readonly LocalEntry[]): A
     const args = [...options, `--mode=${group.slice(-5)}`, '--directory', top, '--null', '--files-from=-', '--file=-'];
     const tar = spawn('tar', args, { env: { ...process.env, LC_ALL: 'C', TAR_OPTIONS: '' } });
     const ended = Promise.all([once(tar, 'close') as Promise<[number | null]>, text(tar.stderr)]);
-    ended.catch(() => {}); // The error counts below.
+    ended.catch(() => {}); // `await ended` below throws this error. Node must not end lab before that.
     tar.stdin.on('error', () => {}).end(input); // The exit code tells why tar reads no more.
     yield* tar.stdout as AsyncIterable<Uint8Array>;
     const [[code], stderr] = await ended;
