@@ -11,7 +11,7 @@ import { Held, Unreachable } from '../../src/model/errors.ts';
 import { sh } from '../../src/model/sh.ts';
 import { childrenOf, isRunning, processes } from '../processes.ts';
 
-/* The lock of a lab, held by the shell through which dom0 is looked at: here this machine's. */
+/* The lock of a lab. This machine plays dom0. */
 
 let directory: string;
 const opened: LabHosts[] = [];
@@ -99,24 +99,23 @@ test('looks that are broken off leave it, and end with it', async () => {
   await expect.poll(() => isAt('endless'), { timeout: 60_000 }).toBe(false);
 });
 
-test(
-  'what a killed run began is waited for, and who looks meanwhile waits too',
-  { tags: 'slow', timeout: 120_000 },
-  async () => {
-    fs.mkdirSync(at('run'));
-    const before = execa('flock', ['-s', at('run/lab.lock.work'), 'tail', '-f', at('endless')], { reject: false });
-    await expect.poll(() => isAt('endless'), { timeout: 60_000 }).toBe(true);
-    const [hosts, said] = [open(), [] as string[]];
-    const taken = lock(hosts, said);
-    const look = hosts.host('dom0').readFile(at('run/lab.lock'));
-    await expect.poll(() => said, { timeout: 60_000 }).toHaveLength(1);
-    expect(said[0]).toContain('one of its commands still runs on dom0');
-    process.kill(Number(tail()), 'SIGTERM');
-    await before;
-    await taken;
-    expect(await look).toEqual(Buffer.from('me, since noon'));
-  },
-);
+test('a run waits for what a killed run began, and is the holder meanwhile', { tags: 'slow' }, async () => {
+  fs.mkdirSync(at('run'));
+  const before = execa('flock', ['-s', at('run/lab.lock.work'), 'tail', '-f', at('endless')], { reject: false });
+  await expect.poll(() => isAt('endless'), { timeout: 60_000 }).toBe(true);
+  const said: string[] = [];
+  let isTaken = false;
+
+  const taken = lock(open(), said).then(() => (isTaken = true));
+
+  await expect.poll(() => said, { timeout: 60_000 }).toHaveLength(1);
+  expect(said[0]).toContain('one of its commands still runs on dom0');
+  expect(await open().lockHolder('dom0', at('run/lab.lock'))).toBe('me, since noon');
+  expect(isTaken).toBe(false);
+  process.kill(Number(tail()), 'SIGTERM');
+  await before;
+  await taken;
+});
 
 test('the next run does not wait for a daemon that a command started', async () => {
   const first = open();
