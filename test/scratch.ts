@@ -29,6 +29,8 @@ function roomInMemory(): boolean {
  */
 export default function scratch({ config }: TestProject): () => void {
   const directory = mkdtempSync(join(roomInMemory() ? memory : tmpdir(), 'lab-'));
+  // Tests compare the modes of files. Debian 13 gives ordinary users the umask 002.
+  process.umask(0o022);
   // Only the workers of this project get these variables, because real labs need more room and the certificates.
   config.env = {
     TMPDIR: directory,

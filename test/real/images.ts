@@ -8,6 +8,7 @@ import { thisMachine } from '../../src/sandbox/machines.ts';
 export const kindsOfLabs = {
   containers: 'hypervisor: container',
   containersWithIpmi: 'hypervisor: container\nfencing: { device: ipmi }',
+  containersWithPcs: 'hypervisor: container\nsetup: { packages: [pcs, crmsh, iptables] }',
   machines: 'hypervisor: kvm\ncluster: { stack: none }',
 };
 

@@ -8,7 +8,8 @@ import { expect, onTestFinished } from 'vitest';
 /** A new directory of a user, in which a test edits files and types commands. It also contains the state of its lab. */
 export function newProject() {
   const directory = mkdtempSync(join(tmpdir(), 'labtest-'));
-  const env = { CI: 'true', XDG_STATE_HOME: join(directory, 'state') };
+  // Node reads the certificates at each start, and lab needs none of them.
+  const env = { CI: 'true', NODE_EXTRA_CA_CERTS: '', XDG_STATE_HOME: join(directory, 'state') };
   const start = (...args: readonly string[]) =>
     execa(resolve('lab'), args, { cwd: directory, env, reject: false, stdin: 'ignore', all: true });
 

@@ -274,8 +274,10 @@ async function testAll(run: ConformanceRun, all: readonly Chosen[], started: Sta
   else if (!run.options.clients) tellUnasked(run, resources);
 }
 
+/** Tells what only clients can show. A server also takes connections on a guest that lacks its data. */
 function tellUnasked(run: ConformanceRun, resources: readonly Resource[]): void {
-  for (const { id, leftAlone } of resources)
-    if (leftAlone === undefined && endpointsOf(run, id).length === 0)
+  for (const { id } of resources.filter(({ leftAlone }) => leftAlone === undefined))
+    if (endpointsOf(run, id).length === 0)
       run.leaveOut(`whether ${id} answers`, 'lab found no TCP port to ask, and lab.yaml has no clients');
+    else run.leaveOut(`whether ${id} keeps its data`, 'lab only connects, and lab.yaml has no clients');
 }

@@ -19,6 +19,7 @@ import { runChapters } from '../../context/run.ts';
 import { notify, quietly, type Session } from '../../context/session.ts';
 import { writtenLab } from '../../labs/lab-file.ts';
 import { BadInput, Declined, Interrupted, LabError, RunFailed } from '../../model/errors.ts';
+import { leavesOldFile } from '../../steps/guest-setup.ts';
 import { record } from '../recorder/recorder.ts';
 import type { Subject } from '../run.ts';
 import { sharedConnections, surroundingsOf } from '../surroundings.ts';
@@ -170,23 +171,35 @@ async function startFirst(session: Session, snapshot: string, isAgreed: boolean)
   const isRestored = earlier !== undefined && (await succeeds(restoreSnapshot(quietly(session), earlier, yes)));
   // Restored guests have nothing of the user's that `lab up` could lose.
   const choices = { brief: true, yes: isAgreed || isRestored };
-  const afterRestart = async (error: unknown) => {
-    // The user's own restart would not help, because the next test restores the old guests again.
-    if (!(isRestored && error instanceof RunFailed && error.hint?.includes('lab down && lab up'))) throw error;
-    notify(session, 'the guests of the last test need a restart for that; lab does it now');
+  const restart = async (why: string) => {
+    notify(session, `${why}; lab restarts the guests`);
     await bringDown(quietly(session), yes);
     return bringUp(session, choices);
   };
-  await bringUp(session, choices).catch(afterRestart).catch(failsWith('the cluster did not start, so lab ran no test'));
-  const save = async () => {
-    const saved = await savedTests(session);
-    for (const old of saved) if (old !== snapshot) await deleteSnapshot(quietly(session), old);
-    if (!saved.includes(snapshot)) await saveSnapshot(session, snapshot);
-    const { mounts, firstHost } = writtenLab(session);
-    // If the snapshot existed, its restore failed before. Try again, because `lab up` may have repaired the cause.
-    if (saved.includes(snapshot)) await restoreSnapshot(session, snapshot, yes);
-    // A resource may have started before the last edit of its mounted agent. Containers boot at a restore.
-    else if (mounts.length > 0 && firstHost.sharesKernel) await restoreSnapshot(quietly(session), snapshot, yes);
+  const start = async () => {
+    const { lab, steps } = await bringUp(session, choices).catch((error: unknown) => {
+      // The user's own restart would not help, because the next test restores the old guests again.
+      if (!(isRestored && error instanceof RunFailed && error.hint?.includes('lab down && lab up'))) throw error;
+      return restart('the guests of the last test cannot take that change while they run');
+    });
+    // The snapshot of a machine has its memory, so each test would meet the old program.
+    if (!lab.firstHost.sharesKernel && steps.some(({ changes }) => changes.some(leavesOldFile)))
+      await restart('the tests must use the new files');
   };
-  await save().catch(failsWith('lab could not save the cluster, so it ran no test'));
+  const notStarted = failsWith('the cluster or a resource did not start, so lab ran no test');
+  await start().catch(notStarted);
+  await saveOnly(session, snapshot).catch(failsWith('lab could not save the cluster, so it ran no test'));
+  // Containers boot at a restore. Without one, the first test could meet a program from before the last edit.
+  // If the restore fails, `lab up` tells why.
+  if (writtenLab(session).firstHost.sharesKernel && !(await succeeds(restoreSnapshot(quietly(session), snapshot, yes))))
+    await bringUp(session, choices).catch(notStarted);
+}
+
+/** Makes this snapshot the only one of tests. */
+async function saveOnly(session: Session, snapshot: string): Promise<void> {
+  const saved = await savedTests(session);
+  for (const old of saved) if (old !== snapshot) await deleteSnapshot(quietly(session), old);
+  // If the snapshot existed, its restore failed before. Try again, because `lab up` may have repaired the cause.
+  if (saved.includes(snapshot)) await restoreSnapshot(session, snapshot, { yes: true });
+  else await saveSnapshot(session, snapshot);
 }

@@ -73,8 +73,9 @@ describe('a lab with containers', () => {
     expect(await lab('ssh', '--all', '--', 'journalctl -t pacemaker-fenced')).not.toContain('error:');
   });
 
-  it('lets the first node survive each split, and only that node', async () => {
-    for (let round = 1; round <= soakSize(1, 20); round++) {
+  // The journey `containers` has one split.
+  it.runIf(isFullSoak)('lets the first node survive each split, and only that node', async () => {
+    for (let round = 1; round <= 20; round++) {
       const said = await lab('fence-test', '--yes', '--split');
 
       expect(said, `round ${round}`).toContain('molly has not rebooted');

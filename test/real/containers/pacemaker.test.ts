@@ -17,6 +17,8 @@ import type { Argv } from '../../../src/model/host.ts';
 import { missingInGuest } from '../../../src/steps/guest-files.ts';
 import { theCluster } from '../../../recipes/9-the-cluster.ts';
 import { usersResources } from '../../../recipes/cluster/users-resources.ts';
+import { thisMachine } from '../../../src/sandbox/machines.ts';
+import { imagesOf } from '../images.ts';
 import { sampleOf } from '../../soak.ts';
 import { expanded } from '../../../src/engine/expand.ts';
 
@@ -52,9 +54,8 @@ echo "<resource-agent name='fence_xvm'><parameters/><actions>$actions</actions><
 `;
 
 beforeAll(async () => {
-  const root = join(directory, 'root');
-  const packages = '--include=corosync,pacemaker,pacemaker-cli-utils,pcs,iproute2,resource-agents';
-  await execa('mmdebstrap', ['--variant=minbase', packages, 'bookworm', root]);
+  const image = (await imagesOf('containersWithPcs')).find((name) => name.startsWith('guests-'));
+  const root = join(thisMachine().cache, certain(image, 'the image'), 'root/var/lib/cluster-lab-systems/bookworm/root');
   const pids: string[] = [];
   for (const { name } of lab.guests) {
     const own = join(directory, name);
@@ -91,6 +92,8 @@ beforeAll(async () => {
     await host(name).writeFile('/etc/corosync/authkey', Buffer.alloc(256, 'k'), 0o400);
     await host(name).writeFile('/usr/sbin/fence_xvm', Buffer.from(agent), 0o755);
     await host(name).writeFile('/root/cib.xml', Buffer.from(cibFile.text), 0o600);
+    // The files of the image belong to the users of a box.
+    await sh('chown -R hacluster:haclient /var/lib/pacemaker /var/log/pacemaker', name);
     await sh(`install -o hacluster -g haclient -m 600 /root/cib.xml ${cibFile.path}`, name);
     await sh('corosync; setsid pacemakerd > /var/log/pacemakerd 2>&1 &', name);
   }

@@ -44,7 +44,7 @@ guests: { anna: {}, berta: {} }
 storage: none
 cluster: { resources: own }
 setup:
-  packages: [pcs, crmsh, iptables] # as in debian-agents.test.ts, so that both have one image
+  packages: [pcs, crmsh, iptables] # as in images.ts, so that several tests have one image
   files: [{ from: moody, to: /usr/lib/ocf/resource.d/pacemaker/moody, mode: 0755 }, ${files}]
   run: [${run}]
 `,

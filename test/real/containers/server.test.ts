@@ -58,7 +58,7 @@ async function logOut(left: readonly string[]) {
 
 beforeAll(async () => {
   server = await bootSshServer(directory);
-  writeFileSync(file, 'name: visitor\nhypervisor: container\nhost: ssh://ada@server\nguests: {molly: {}, rei: {}}\n');
+  writeFileSync(file, 'name: visitor\nhypervisor: container\nhost: ssh://ada@server\nguests: [molly]\n');
 });
 afterAll(async () => {
   // eslint-disable-next-line @typescript-eslint/no-unnecessary-condition -- It is undefined if beforeAll failed.
@@ -146,7 +146,7 @@ describe('one connection', () => {
     writeFileSync(join(directory, 'quorate.sh'), 'ssh molly corosync-quorumtool -s\n', { mode: 0o755 });
     for (const line of [
       'lab copy lab.yaml molly:/root',
-      'lab ssh-config > c; ssh -F c rei true',
+      'lab ssh-config > c; ssh -F c molly true',
       'lab test quorate.sh',
     ])
       expect(await inShell(`setsid -w sh -c '${line}'`)).toMatchObject({ exitCode: 0 });
@@ -154,7 +154,7 @@ describe('one connection', () => {
     await done('disconnect');
     await expect.poll(logins, soon).toEqual([]);
     await asRoot('mv /root/authorized_keys /home/Ada*/.ssh');
-    expect(await inShell('ssh -F c rei true')).toMatchObject({ exitCode: 0 });
+    expect(await inShell('ssh -F c molly true')).toMatchObject({ exitCode: 0 });
     await expect.poll(logins, soon).toEqual([]);
   });
 
@@ -189,13 +189,13 @@ describe('the limits of the user', () => {
     await inShell('lab sandbox down');
     // Linux counts all threads with ada's id, also those on the machines of other tests.
     const threads = await execa('ps', ['--no-headers', '-L', '-U', '1000'], { reject: false, lines: true });
-    await asRoot(`echo "ada - nproc ${threads.stdout.length + 90}" > /etc/security/limits.d/a.conf`);
+    await asRoot(`echo "ada - nproc ${threads.stdout.length + 60}" > /etc/security/limits.d/a.conf`);
     onTestFinished(async () => {
       await asRoot('rm /etc/security/limits.d/a.conf');
       await done('disconnect');
     });
     await done('disconnect');
-    expect(await lab('up')).toMatchObject({ code: 1, stderr: expect.stringContaining('needs 130 more processes') });
+    expect(await lab('up')).toMatchObject({ code: 1, stderr: expect.stringContaining('needs 95 more processes') });
   });
 
   it.runIf(isFullSoak)('let lab name the units of a container that does not boot', async () => {
@@ -205,12 +205,14 @@ describe('the limits of the user', () => {
     const write = (name: string, program: string) => `echo '${hangs}${program}${install}' > ${name}.service`;
     const enable = 'systemctl enable fails hangs';
     const script = ['cd /etc/systemd/system', write('fails', 'false'), write('hangs', 'sleep inf'), enable];
-    await done('ssh', 'rei', '--', script.join(' && '));
+    await done('ssh', 'molly', '--', script.join(' && '));
     await done('down');
     const { code, stdout } = await lab('up');
     expect(code).toBe(1);
-    expect(stdout).toMatch(/rei does not boot: these units have failed: fails.service; .* starting: .*hangs.service/);
-    await inShell(`lab sandbox ssh -- 'virsh destroy rei; rm /guests/rei/changes/etc/systemd/system/*/hangs.service'`);
+    expect(stdout).toMatch(/molly does not boot: these units have failed: fails.service; .* starting: .*hangs.service/);
+    await inShell(
+      `lab sandbox ssh -- 'virsh destroy molly; rm /guests/molly/changes/etc/systemd/system/*/hangs.service'`,
+    );
     await done('up');
   });
 });

@@ -2,9 +2,10 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { execa } from 'execa';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { blocksOf } from '../../journeys/shown.ts';
 import { directory as parent, environment } from '../lab.ts';
+import { TouchedLab } from '../touched-lab.ts';
 import { registryWithZx } from '../../registry.ts';
 
 const directory = join(parent, 'test-run');
@@ -85,6 +86,22 @@ describe('lab test', () => {
     expect(report).toMatch(/<title>useLab ended after .*ssh molly ls \/shared; hostname/s);
     for (const name of ['first', 'useLab'])
       expect(existsSync(join(directory, 'lab-report', name, 'molly-cib.xml'))).toBe(true);
+  });
+
+  it('the first test after an edit meets the new program, although no command restarts it', async () => {
+    const files = '[{ from: version, to: /etc/version }, { from: unit, to: /etc/systemd/system/reads.service }]';
+    const setup = `setup: { files: ${files}, run: [systemctl enable --now reads] }`;
+    const edited = new TouchedLab('edited', `hypervisor: container\nguests: [molly]\n${setup}\n`);
+    const write = (name: string, text: string) => writeFileSync(join(edited.directory, name), text, { mode: 0o755 });
+    write('unit', '[Service]\nExecStart=cp /etc/version /run/version\n[Install]\nWantedBy=multi-user.target\n');
+    write('new.sh', '#!/bin/sh\nssh molly grep new /run/version\n');
+    write('version', 'old');
+    onTestFinished(async () => void (await edited.must('destroy', '--yes')));
+    await edited.must('up');
+
+    write('version', 'new');
+
+    expect(await edited.must('test', 'new.sh')).toMatch(/^ok /);
   });
 
   it('the $ of a guest quotes, pipes and fails as that of zx does', async () => {

@@ -1,6 +1,9 @@
-import { expect, test } from 'vitest';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { execa } from 'execa';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fenceXvm } from '../../../src/drivers/fencing/fence-xvm.ts';
-import { expectDone, file, inGuest, killedAt, lab, onHost, spec, virsh } from '../lab.ts';
+import { directory, expectDone, file, killedAt, lab, onHost, spec, virsh } from '../lab.ts';
 import { isFullSoak } from '../../soak.ts';
 
 /* Begins, sees and ends each fault of `lab fault`, on real guests. */
@@ -10,8 +13,25 @@ const of = (...args: readonly string[]) => lab([...args, '--file', file]);
 const fault = async (...args: readonly string[]) => expectDone(await of('fault', ...args));
 const now = async () => (await of('fault')).stdout.split('Going wrong now:\n')[1]?.trim();
 
+const sshConfig = join(directory, 'faults.conf');
+const ssh = (...args: readonly string[]) => execa('ssh', ['-F', sshConfig, ...args], { stdin: 'ignore' });
+
+/** Runs a script in a guest. Its connection stays open, because each login to an emulated guest takes seconds. */
+const inGuest = async (guest: string, script: string) => `${(await ssh(guest, script)).stdout}\n`;
+
 /** Defines the tests. They begin with a lab that is up, and leave it without a cluster. */
 export function eachFaultBeginsAndEnds(): void {
+  beforeAll(async () => {
+    const kept = `ControlMaster auto\nControlPath ${join(directory, '%n.socket')}\nControlPersist 10m\n`;
+    writeFileSync(sshConfig, kept + (await of('ssh-config')).stdout);
+    // The first ssh stays in the background, and would keep a pipe open.
+    for (const { name } of spec.guests) await execa('ssh', ['-F', sshConfig, name, 'true'], { stdio: 'ignore' });
+  });
+  afterAll(async () => {
+    // The connection to a guest that has lost its power may have ended.
+    for (const { name } of spec.guests) await execa('ssh', ['-F', sshConfig, '-O', 'exit', name], { reject: false });
+  });
+
   test.runIf(isFullSoak)('the cluster stops, so that nobody is fenced while the tests look', async () => {
     expectDone(await lab(['ssh', '--all', '--file', file, '--', 'systemctl stop pacemaker corosync']));
   });

@@ -1,16 +1,14 @@
 import type { Lab } from '../../../config/lab.ts';
 import { children, descend, type Element } from '../../../formats/xml.ts';
 import { LabError } from '../../../model/errors.ts';
-import { mustRead } from '../../../model/must-run.ts';
 import type { Reader } from '../../../model/host.ts';
-import { elapsed, withAnd } from '../../../model/text.ts';
+import { elapsed } from '../../../model/text.ts';
 import type { Resource, Risk } from '../inspection.ts';
-import { showUnitArgv } from '../units.ts';
 import { attributesOf, operationsOf, scoreIn } from './agent-calls.ts';
 import { isFalse } from './cib.ts';
 import { whyIdle } from './connectivity.ts';
 import { withoutNodes } from './fence-delay.ts';
-import { whatStarts } from './reading.ts';
+import { outsideStarts } from './outside-starts.ts';
 import {
   type ConfiguredCluster,
   constraintsOf,
@@ -269,21 +267,6 @@ export async function readRisks(nodes: readonly [Reader, ...Reader[]], lab: Lab)
   const [cluster, votes] = await Promise.all([readCluster(nodes[0]), nodes[0].read(['corosync-quorumtool', '-s'])]);
   // Its exit code for a quorate cluster differs between the versions of corosync.
   if (!votes.stdout.includes('Total votes')) throw new LabError(`corosync tells no votes: ${votes.stderr.trim()}`);
-  const ofUnits = resourcesIn(cluster).flatMap(({ id, units, isSingle }) =>
-    (isSingle ? units : []).map(async (unit) => {
-      const found = await Promise.all(
-        nodes.map(async (node) => ({
-          name: node.name,
-          why: whatStarts(unit, await mustRead(node, showUnitArgv(unit))),
-        })),
-      );
-      const starting = found.flatMap(({ name, why }) => (why === undefined ? [] : { name, why }));
-      const where = withAnd(starting.map(({ name }) => name));
-      return starting.slice(0, 1).map(({ why }) => ({
-        resource: id,
-        says: `${unit} may start without the cluster on ${where}, because ${why}`,
-      }));
-    }),
-  );
-  return [...risksOfQuorum(cluster, votes.stdout), ...risksIn(cluster, lab), ...(await Promise.all(ofUnits)).flat()];
+  const ofUnits = await outsideStarts(nodes, resourcesIn(cluster));
+  return [...risksOfQuorum(cluster, votes.stdout), ...risksIn(cluster, lab), ...ofUnits];
 }

@@ -32,6 +32,7 @@ import {
   sayFenced,
 } from './fenced-guests.ts';
 import { longDeadtime } from './large-cluster.ts';
+import { adviceOnStarts } from './failed-starts.ts';
 import { type UsersCommands, usersCommands } from './users-commands.ts';
 import { fileNameOf, isXml, usersConfiguration } from './users-file.ts';
 import { configurationOfLab } from './wanted-resources.ts';
@@ -329,7 +330,10 @@ function started(slot: Slot, file: UsersFile): Step {
     const looping = failingAgain(state).filter(mayBeInFile);
     if (!isSettled && looping.length === 0) return [wait([busy, ...state.failed].join('; '))];
     const broken = [...state.broken.filter(mayBeInFile), ...(isSettled ? [] : looping)];
-    if (broken.length > 0) return startedAgain({ ...state, broken }, broken);
+    if (broken.length > 0) {
+      const failed = [...state.failed, ...(await adviceOnStarts(guest, cib, broken))];
+      return startedAgain({ ...state, broken, failed }, broken);
+    }
     const barred = state.barred.filter(({ resource }) => mayBeInFile(resource));
     const ids = barred.map(({ resource }) => resource);
     if (barred.length > 0) return startedAgain(state, ids, barred.map(sayBarred).join('; '));

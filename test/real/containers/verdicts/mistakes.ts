@@ -74,6 +74,13 @@ export const mistakes: readonly Mistake[] = [
     right: pacemaker({ resources: web() }),
   },
   {
+    name: 'cron-starts-unit',
+    only: 'risks',
+    wrong: pacemaker({ resources: web(), run: 'echo @hourly root systemctl start web > /etc/crontab' }),
+    says: [/^warning risks: web.service may start without the cluster on .*a command in \/etc\/crontab starts it/],
+    right: pacemaker({ resources: web(), run: 'echo @hourly root systemctl try-restart web > /etc/crontab' }),
+  },
+  {
     name: 'address-apart',
     only: 'risks,standby',
     wrong: pacemaker({ resources: address() + web() }),

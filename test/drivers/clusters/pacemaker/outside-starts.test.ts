@@ -1,0 +1,34 @@
+import { spawnSync } from 'node:child_process';
+import { expect, test } from 'vitest';
+import { startingFilesArgv } from '../../../../src/drivers/clusters/pacemaker/outside-starts.ts';
+
+function starts(line: string, unit = 'web.service'): boolean {
+  const [program, ...args] = startingFilesArgv(unit, ['-']);
+  return spawnSync(program, args, { input: `${line}\n` }).status === 0;
+}
+
+test.for([
+  'ExecStart=/usr/bin/systemctl start web',
+  '*/5 * * * * root systemctl is-active web || systemctl restart web.service > /dev/null',
+  '  start program = "/bin/systemctl --no-block start db web"',
+  'service web restart',
+  '/etc/init.d/web start',
+])('this line starts the unit web: %s', (line) => {
+  expect(starts(line)).toBe(true);
+});
+
+test.for([
+  '# systemctl start web',
+  'systemctl try-restart web',
+  'systemctl reload web',
+  'systemctl start web-care',
+  'systemctl start web.timer',
+  'systemctl start db; echo web',
+  'service web status',
+])('this line does not: %s', (line) => {
+  expect(starts(line)).toBe(false);
+});
+
+test('a dot in the name of a unit is only a dot', () => {
+  expect(['a.b', 'axb'].map((name) => starts(`systemctl start ${name}`, 'a.b.service'))).toEqual([true, false]);
+});
