@@ -226,7 +226,9 @@ async function unseenNodes({ lab, hosts }: Context, guests: readonly Guest[]): P
   if (labMakesCluster(lab) || !isNode) return [];
   const isSetUp = async (guest: Guest) => (await ifReachable(() => isNode(hosts.host(guest.name), guest))) ?? false;
   const names = (await filterAsync(guests, isSetUp)).map(({ name }) => name).join(', ');
-  return names === '' ? [] : [`a cluster is set up on ${names}, but it is stopped there, or crm_mon is missing`];
+  if (names === '') return [];
+  const cure = 'lab up starts it if it runs on another guest; if not, type in a guest: pcs cluster start --all';
+  return [`a cluster is set up on ${names}, but it is stopped there, or does not answer. ${cure}`];
 }
 
 /** What is wrong with the cluster, besides missing nodes and a missing quorum. Each is a sentence. */

@@ -2,6 +2,8 @@ import { type ChildProcess, spawn, type StdioOptions } from 'node:child_process'
 import { once } from 'node:events';
 import type { Readable } from 'node:stream';
 import { answeringGuests } from '../doctor/checks/addresses.ts';
+import { isAlive } from '../drivers/hypervisors/hypervisor-driver.ts';
+import { driversFor } from '../drivers/index.ts';
 import { killGroup } from '../hosts/shell.ts';
 import type { Guest } from '../config/lab.ts';
 import type { Argv, HostName, Hosts } from '../model/host.ts';
@@ -63,10 +65,16 @@ export function startApart([program, ...args]: Argv, stdio: StdioOptions): Child
  * Otherwise the terminal would stay empty for a minute, because ssh prints nothing until its timeout.
  */
 export async function tellIfSilent({ hosts, lab }: Context, guest: Guest): Promise<void> {
-  // If this read fails, lab says nothing, because ssh reports its own error.
-  const answering = await answeringGuests(hosts.host(guest.host), lab, [guest]).catch(() => undefined);
-  if (answering === undefined || answering.has(guest.address)) return;
-  process.stderr.write(`lab: ${guest.name} does not answer yet; to see why: ${typed(`lab console ${guest.name}`)}\n`);
+  const host = hosts.host(guest.host);
+  const why = async () => {
+    if ((await answeringGuests(host, lab, [guest])).has(guest.address)) return undefined;
+    return isAlive(await driversFor(lab).hypervisor.stateOf(host, guest))
+      ? `does not answer yet; to see why: ${typed(`lab console ${guest.name}`)}`
+      : `is off; to start it: ${typed('lab up')}`;
+  };
+  // If a read fails, lab says nothing, because ssh reports its own error.
+  const says = await why().catch(() => undefined);
+  if (says !== undefined) process.stderr.write(`lab: ${guest.name} ${says}\n`);
 }
 
 /**

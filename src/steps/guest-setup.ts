@@ -2,7 +2,7 @@ import { hash } from 'node:crypto';
 import type { Setup, SetupCommand, SetupFile } from '../config/lab.ts';
 import { labInGuest } from '../config/mounts.ts';
 import { firstLineOf, interpreterIn } from '../model/users-program.ts';
-import { type Change, command, described, file, note, textOf } from '../model/change.ts';
+import { command, described, file, note, textOf } from '../model/change.ts';
 import { Refused } from '../model/errors.ts';
 import type { Reader } from '../model/host.ts';
 import type { Step } from '../model/step.ts';
@@ -100,14 +100,8 @@ function commandsOf(run: Setup['run'], copied: Setup['files']) {
   });
 }
 
-const stillOld = 'a running service may still use the old file';
-
-/** Whether a change is the note that a file has changed, and that no command tells its service. */
-export const leavesOldFile = (change: Change): boolean =>
-  change.is === 'wait' && change.tells?.includes(stillOld) === true;
-
 const mayBeOld = (path: string) =>
-  `${path} has changed, but ${stillOld}. To restart a service after each change, ` +
+  `${path} has changed, but a running service may still use the old file. To restart a service after each change, ` +
   `add to setup.run in lab.yaml: {command: systemctl try-restart SERVICE, files: [${path}]}`;
 
 const inBackground = /(?<![&>|])&[ \t]*$/m;

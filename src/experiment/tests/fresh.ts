@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { stepIds } from '../../../recipes/ids.ts';
 import { mountsRun } from '../../../recipes/runs/mounts.ts';
 import {
   deleteSnapshot,
@@ -19,7 +20,7 @@ import { runChapters } from '../../context/run.ts';
 import { notify, quietly, type Session } from '../../context/session.ts';
 import { writtenLab } from '../../labs/lab-file.ts';
 import { BadInput, Declined, Interrupted, LabError, RunFailed } from '../../model/errors.ts';
-import { leavesOldFile } from '../../steps/guest-setup.ts';
+import type { StepEvent } from '../../model/event.ts';
 import { record } from '../recorder/recorder.ts';
 import type { Subject } from '../run.ts';
 import { sharedConnections, surroundingsOf } from '../surroundings.ts';
@@ -183,23 +184,37 @@ async function startFirst(session: Session, snapshot: string, isAgreed: boolean)
       return restart('the guests of the last test cannot take that change while they run');
     });
     // The snapshot of a machine has its memory, so each test would meet the old program.
-    if (!lab.firstHost.sharesKernel && steps.some(({ changes }) => changes.some(leavesOldFile)))
-      await restart('the tests must use the new files');
+    if (!lab.firstHost.sharesKernel && mayRunOldPrograms(lab, steps)) await restart('the tests need your newest files');
   };
   const notStarted = failsWith('the cluster or a resource did not start, so lab ran no test');
   await start().catch(notStarted);
-  await saveOnly(session, snapshot).catch(failsWith('lab could not save the cluster, so it ran no test'));
+  const wasRestored = await saveOnly(session, snapshot).catch(
+    failsWith('lab could not save the cluster, so it ran no test'),
+  );
   // Containers boot at a restore. Without one, the first test could meet a program from before the last edit.
-  // If the restore fails, `lab up` tells why.
-  if (writtenLab(session).firstHost.sharesKernel && !(await succeeds(restoreSnapshot(quietly(session), snapshot, yes))))
-    await bringUp(session, choices).catch(notStarted);
+  if (!wasRestored && writtenLab(session).firstHost.sharesKernel)
+    await restoreAndTellFailure(session, snapshot).catch(notStarted);
 }
 
-/** Makes this snapshot the only one of tests. */
-async function saveOnly(session: Session, snapshot: string): Promise<void> {
+/** Whether a guest with files of the user has booted before it got their newest version. */
+function mayRunOldPrograms({ guests }: Lab, steps: readonly StepEvent[]): boolean {
+  const isNew = (guest: string) => steps.some(({ id, verdict }) => id === stepIds.clone(guest) && verdict === 'change');
+  return guests.some(({ name, setup }) => setup && setup.files.length + setup.packageFiles.length > 0 && !isNew(name));
+}
+
+/** Makes this snapshot the only one of tests. @returns whether it existed, and lab has restored it */
+async function saveOnly(session: Session, snapshot: string): Promise<boolean> {
   const saved = await savedTests(session);
   for (const old of saved) if (old !== snapshot) await deleteSnapshot(quietly(session), old);
-  // If the snapshot existed, its restore failed before. Try again, because `lab up` may have repaired the cause.
-  if (saved.includes(snapshot)) await restoreSnapshot(session, snapshot, { yes: true });
-  else await saveSnapshot(session, snapshot);
+  // If the snapshot exists, its restore failed before. Try again, because `lab up` may have repaired the cause.
+  const exists = saved.includes(snapshot);
+  await (exists ? restoreSnapshot(session, snapshot, { yes: true }) : saveSnapshot(session, snapshot));
+  return exists;
+}
+
+/** Restores a snapshot without a word. If that fails, lab shows a second attempt, so that the user sees why. */
+async function restoreAndTellFailure(session: Session, snapshot: string): Promise<void> {
+  const yes = { yes: true };
+  if (!(await succeeds(restoreSnapshot(quietly(session), snapshot, yes))))
+    await restoreSnapshot(session, snapshot, yes);
 }

@@ -175,8 +175,8 @@ describe('the limits of the user', () => {
 
   it.each(
     soakRows<readonly [string, number, string]>(
-      [['max_inotify_instances', 10, 'sysctl fs.inotify.max_user_instances=']],
-      [['max_inotify_watches', 50, 'sysctl fs.inotify.max_user_watches=']],
+      [['max_inotify_instances', 5, 'sysctl fs.inotify.max_user_instances=']],
+      [['max_inotify_watches', 25, 'sysctl fs.inotify.max_user_watches=']],
     ),
   )('refuse containers if %s is too low', async (what, to, hint) => {
     await done('down');

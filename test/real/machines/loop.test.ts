@@ -62,10 +62,11 @@ test('lab up copies what has changed, and the copy is mounted after a power cut'
   expect(await files()).toBe('kept:two');
 });
 
-test('each test has the directory as it is then', async () => {
+test('each test has the directory as it is then, and no program from before the files of setup', async () => {
+  await inGuest('molly', 'touch /run/old');
   for (const version of soakRows(['three'], ['four'])) {
     write('code/kept', version);
-    write('test/sees.sh', `#!/bin/sh\nssh molly grep ${version} /etc/apt/kept\n`, 0o755);
+    write('test/sees.sh', `#!/bin/sh\nssh molly 'grep ${version} /etc/apt/kept && ! ls /run/old'\n`, 0o755);
     await lab('test', '--yes');
   }
 });

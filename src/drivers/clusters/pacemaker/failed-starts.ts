@@ -1,34 +1,45 @@
-import { type Element, parseXml } from '../../../formats/xml.ts';
+import type { Lab } from '../../../config/lab.ts';
+import { parseXml } from '../../../formats/xml.ts';
 import { quoteWord } from '../../../hosts/quote.ts';
 import { flatMapAsync } from '../../../model/at-once.ts';
 import type { Reader } from '../../../model/host.ts';
+import type { Readers } from '../../../model/step.ts';
 import { withAnd } from '../../../model/text.ts';
+import type { ResourceAgent } from '../inspection.ts';
 import { agentOf } from './agent-calls.ts';
+import type { ClusterState } from './crm-mon.ts';
 import { elementsNamed, idOf } from './resources.ts';
 
 /* What lab adds if a resource does not start, and Pacemaker says only "failed". */
 
-async function adviceFor(guest: Reader, cib: Element, primitive: Element): Promise<readonly string[]> {
-  const agent = agentOf({ cib, primitive });
-  if (typeof agent === 'string') return [];
-  const id = idOf(primitive);
-  if (agent.unit !== undefined)
-    return [`to see why ${id} does not start: lab ssh ${guest.name} -- journalctl -u ${quoteWord(agent.unit)}`];
+async function adviceFor(guest: Reader, id: string, { unit, parameters }: ResourceAgent): Promise<readonly string[]> {
+  if (unit !== undefined)
+    return [`${id} does not start (to see why: lab ssh ${guest.name} -- journalctl -u ${quoteWord(unit)})`];
   // An export names the cards of real servers. IPaddr2 takes a label after a colon (ocf_heartbeat_IPaddr2(7)).
-  const card = agent.parameters.get('nic')?.replace(/:.*/, '');
+  const card = parameters.get('nic')?.replace(/:.*/, '');
   if (!card) return [];
-  const cards = (await guest.list('/sys/class/net')) ?? [];
-  if (cards.includes(card)) return [];
+  const cards = await guest.list('/sys/class/net');
+  if (!cards || cards.includes(card)) return [];
   const has = `${guest.name} has only ${withAnd(cards.filter((one) => one !== 'lo'))}`;
   return [`${id} has nic=${card}, but ${has}: change or remove nic in your file`];
 }
 
 /**
- * Tells why these resources do not start, or where to look.
+ * Tells why the broken resources do not start, or where to look. It reads a guest on which each one has failed.
  * @param configured the output of `cibadmin --query`
  */
-export function adviceOnStarts(guest: Reader, configured: string, ids: readonly string[]): Promise<readonly string[]> {
+export function adviceOnStarts(
+  readers: Readers,
+  { guests }: Lab,
+  configured: string,
+  { broken, failCounts }: ClusterState,
+): Promise<readonly string[]> {
   const cib = parseXml(configured, 'cib', 'the CIB');
-  const failed = elementsNamed(cib, 'primitive').filter((primitive) => ids.includes(idOf(primitive)));
-  return flatMapAsync(failed, (primitive) => adviceFor(guest, cib, primitive));
+  const primitives = elementsNamed(cib, 'primitive').filter((primitive) => broken.includes(idOf(primitive)));
+  return flatMapAsync(primitives, async (primitive) => {
+    const id = idOf(primitive);
+    const agent = agentOf({ cib, primitive });
+    const guest = guests.find(({ name }) => failCounts.has(`${id} on ${name}`));
+    return guest && typeof agent === 'object' ? adviceFor(readers.on(guest.name), id, agent) : [];
+  });
 }

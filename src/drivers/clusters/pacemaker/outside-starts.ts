@@ -17,7 +17,8 @@ const jobs = [
   '/etc/cron.monthly',
   '/var/spool/cron',
   '/etc/logrotate.d',
-  '/etc/monit',
+  '/etc/monit/monitrc',
+  '/etc/monit/conf.d',
   '/etc/systemd/system',
 ];
 
@@ -27,9 +28,9 @@ const jobs = [
  */
 export function startingFilesArgv(unit: string, paths: readonly string[] = jobs): Argv {
   const name = `${unit.replace(/\.service$/, '').replace(/[.\\]/g, '\\$&')}(\\.service)?`;
-  const bySystemctl = `systemctl( +-[^ ]+)* +(re)?start( +[^ ;&|]+)* +${name}`;
-  const byScript = `(service +|/etc/init\\.d/)${name} +(re)?start`;
-  return ['grep', '-rlsE', '--', `^[^#]*(${bySystemctl}|${byScript})([ ;&|"']|$)`, ...paths];
+  const bySystemctl = `systemctl( +-[^ ]+)* +(start|restart|reload-or-restart)( +[^ ;&|]+)* +["']?${name}`;
+  const byScript = `(service +|invoke-rc\\.d +|/etc/init\\.d/)${name} +(re)?start`;
+  return ['grep', '-rlsE', '--', `^[^#]*(${bySystemctl}|${byScript})([[:space:];&|"')]|$)`, ...paths];
 }
 
 async function whyItStarts(node: Reader, unit: string): Promise<string | undefined> {

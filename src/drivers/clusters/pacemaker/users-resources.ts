@@ -331,7 +331,7 @@ function started(slot: Slot, file: UsersFile): Step {
     if (!isSettled && looping.length === 0) return [wait([busy, ...state.failed].join('; '))];
     const broken = [...state.broken.filter(mayBeInFile), ...(isSettled ? [] : looping)];
     if (broken.length > 0) {
-      const failed = [...state.failed, ...(await adviceOnStarts(guest, cib, broken))];
+      const failed = [...(await adviceOnStarts(readers, file.lab, cib, { ...state, broken })), ...state.failed];
       return startedAgain({ ...state, broken, failed }, broken);
     }
     const barred = state.barred.filter(({ resource }) => mayBeInFile(resource));

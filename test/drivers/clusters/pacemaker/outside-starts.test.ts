@@ -12,6 +12,8 @@ test.for([
   '*/5 * * * * root systemctl is-active web || systemctl restart web.service > /dev/null',
   '  start program = "/bin/systemctl --no-block start db web"',
   'service web restart',
+  '(invoke-rc.d web restart)',
+  'systemctl reload-or-restart "web"',
   '/etc/init.d/web start',
 ])('this line starts the unit web: %s', (line) => {
   expect(starts(line)).toBe(true);

@@ -112,19 +112,21 @@ const withNic = (nic: string) =>
   `<instance_attributes><nvpair name="nic" value="${nic}"/></instance_attributes></primitive>`;
 
 test.each([
-  [withNic('bond0'), '; address has nic=bond0, but molly has only eth0: change or remove nic in your file'],
+  [withNic('bond0'), 'address has nic=bond0, but molly has only eth0: change or remove nic in your file; '],
   [withNic('eth0:web'), ''],
   [
     '<primitive id="address" class="systemd" type="hello"/>',
-    '; to see why address does not start: lab ssh molly -- journalctl -u hello.service',
+    'address does not start (to see why: lab ssh molly -- journalctl -u hello.service); ',
   ],
 ])('if %s does not start, lab up adds "%s"', async (primitive, advice) => {
   const stopped = '<resource id="address" role="Stopped" managed="true"/>';
-  const failure = '<failure op_key="address_start_0" node="molly" exitreason="failed"/>';
+  const failure =
+    '<failure op_key="address_start_0" node="molly" exitreason="failed"/>' +
+    '<node name="molly"><resource_history id="address" fail-count="1000000"/></node>';
 
   const changes = await waits(stopped, failure, 'S_IDLE', primitive);
 
-  expect(changes.at(-1)).toBe(`wait: address_start_0 on molly: failed${advice}`);
+  expect(changes.at(-1)).toBe(`wait: ${advice}address_start_0 on molly: failed`);
 });
 
 test.each([
