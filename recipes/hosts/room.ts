@@ -43,7 +43,7 @@ async function withinMemory(readers: Readers, lab: Lab): Promise<readonly Change
   // `freeMiB` is NaN if lab cannot tell yet. Then lab continues.
   if (!(missingMiB > 0)) return [];
   if (missingMiB <= spareMiB)
-    return [note(`${host.name} will shrink by ${missingMiB} MiB for the guests, and does not grow back by itself`)];
+    return [note(`${host.name} shrinks by ${missingMiB} MiB for the guests, and does not grow back by itself`)];
   const spare = spareMiB > 0 ? `; it can shrink by ${spareMiB} MiB, and more would starve it` : '';
   const less = 'give them less in lab.yaml (guests.NAME.memory)';
   throw new Refused(

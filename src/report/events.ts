@@ -25,6 +25,9 @@ export function eventsAtBegin(guests: readonly string[], view?: ClusterView): re
   return [...guests.map((guest): ClusterEvent => ({ guest, state: stateOf(guest) })), ...resources];
 }
 
+/** In milliseconds. The nodes notice a split within this time of each other. */
+const sameSplitMs = 2000;
+
 /**
  * The changes of guests and resources that a log tells. Each change counts once, although many guests log it.
  * @param log sorted by time
@@ -50,6 +53,12 @@ export function eventsIn(
     return event && states.has(event.guest) ? [{ at, from, event }] : [];
   });
   const fencings = told.filter(({ event }) => event.state === 'fenced');
+  const losses = told.filter(({ event }) => event.state === 'lost');
+  /** How many guests call this one lost at about this time. */
+  const missedBy = (guest: string, at: number) => {
+    const then = losses.filter((one) => one.event.guest === guest && Math.abs(one.at - at) < sameSplitMs);
+    return new Set(then.map(({ from }) => from)).size;
+  };
   for (const { at, from, event } of told) {
     const [writerIs, guestIs] = [states.get(from), states.get(event.guest)];
     // A guest outside the cluster just runs.
@@ -58,6 +67,8 @@ export function eventsIn(
     if (event.state === 'lost' && (writerIs !== 'in the cluster' || guestIs !== 'in the cluster')) continue;
     // In a split, each side calls the other lost. The guest that is fenced next is wrong.
     if (event.state === 'lost' && fencings.find((one) => one.at >= at)?.event.guest === from) continue;
+    // Until that fencing, the smaller side is wrong.
+    if (event.state === 'lost' && missedBy(from, at) > missedBy(event.guest, at)) continue;
     // After a split, the guest that fences the others is in the cluster.
     if (event.state === 'fenced' && writerIs === 'lost' && from !== event.guest)
       add(at, { guest: from, state: 'in the cluster' });

@@ -40,7 +40,10 @@ const longestLine = 300;
  * @returns undefined if no line complains
  */
 export function complaintIn(journal: string): string | undefined {
-  const all = journal.split('\n');
+  const lines = journal.split('\n');
+  // systemd skips a unit whose package comes before its configuration. That tells nothing once the unit has started.
+  const started = lines.findLastIndex((line) => line.startsWith('Started '));
+  const all = lines.filter((line, n) => n > started || !line.includes(' was skipped because '));
   const complaints = all.filter((line) => complaint.test(line) && !ofSystemd.test(line));
   const fatals = complaints.filter((one) => fatal.test(one));
   const end = all.findIndex((line) => line.includes(' process exited, code=exited'));

@@ -72,6 +72,23 @@ test('a watch passes each change on once, and ends with its signal', async () =>
   expect(reports).toHaveLength(1);
 });
 
+test('a watch takes back that a guest is lost, if the guest that said so is fenced', async () => {
+  const { subject, events } = recorded();
+  const stopper = new AbortController();
+  const seen: string[] = [];
+  events.push({ at: 1, guest: 'molly', state: 'lost' });
+  const onChange = ({ guest, state }: { guest: string; state: string }) => {
+    if (seen.push(`${guest}: ${state}`) === 1) events.splice(0, 1, { at: 2, guest: 'frederick', state: 'fenced' });
+    else stopper.abort();
+  };
+  const scenario: Experiment['scenario'] = (stage) => watching(stage, { onPicture() {}, onChange });
+
+  const watched = runExperiment({ ...subject, signal: stopper.signal }, { name: 'watch', scenario });
+
+  await expect(watched).rejects.toThrow(Interrupted);
+  expect(seen).toEqual(['molly: lost', 'frederick: fenced', 'molly: in the cluster']);
+});
+
 describe('tests begin in their order', () => {
   /** Three clusters. Each needs so many turns of the event loop to become fresh. */
   function clustersWith(...turns: readonly [number, number, number]) {

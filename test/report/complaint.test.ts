@@ -2,8 +2,10 @@ import { expect, test } from 'vitest';
 import { complaintIn } from '../../src/report/telling-lines.ts';
 
 const ended = 'web.service: Main process exited, code=exited, status=1/FAILURE\nFailed to start web.service - Web.';
+const skipped = 'web.service - Web was skipped because of an unmet condition check (ConditionFileNotEmpty=/etc/web).';
 
 test.for([
+  [skipped, 'ConditionFileNotEmpty'],
   ['[NOTICE] starts\n[ALERT]  cannot bind\n[ALERT] failed to start\nbye\n' + ended, '[ALERT] cannot bind'],
   ['failed to read a peer\nthe member has been bootstrapped\n' + ended, 'the member has been bootstrapped'],
   ['web.service: Failed to load environment files\nweb.service: Failed to run it', 'web.service: Failed to load env'],
@@ -14,7 +16,7 @@ test.for([
   expect(complaintIn(journal)).toContain(line);
 });
 
-test.for(['Started web.service - Web.\n' + ended, 'all is well', ''])(
+test.for(['Started web.service - Web.\n' + ended, `${skipped}\nStarted web.service - Web.`, 'all is well', ''])(
   'a journal without a complaint: %#',
   (journal) => {
     expect(complaintIn(journal)).toBeUndefined();

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { dataOf, type Played, timeline, withAsides } from '../../src/report/data.ts';
-import { sayEvent } from '../../src/report/events.ts';
+import { eventsIn, sayEvent } from '../../src/report/events.ts';
 import type { Lane } from '../../src/report/lanes.ts';
 import { withoutSecrets } from '../../src/report/without-secrets.ts';
 import { eventIn } from '../../src/drivers/clusters/pacemaker/events.ts';
@@ -211,4 +211,12 @@ test('what lab prints about its own work steps back, but not what the test print
     'now again',
     '  failed  Start corosync on molly',
   ]);
+});
+
+test('before the fencing, only the smaller side of a split is lost, also if it speaks first', () => {
+  const lost = (guest: string) => controld(`Node ${guest} state is now lost`);
+  const log = lines([1, 'c', lost('a')], [1, 'c', lost('b')], [1.04, 'a', lost('c')], [1.05, 'b', lost('c')]);
+  const atBegin = ['a', 'b', 'c'].map((guest) => ({ guest, state: 'in the cluster' as const }));
+
+  expect(eventsIn(log, atBegin, { eventIn }).map(sayEvent)).toEqual(['c: lost']);
 });

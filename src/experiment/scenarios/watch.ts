@@ -20,6 +20,9 @@ export interface Watcher {
 /** lab passes an event on only after this many milliseconds, because another guest may still send an earlier line. */
 const lagMs = 500;
 
+/** The output of a failed action is no part of the key, because it may arrive later than the result. */
+const keyOf = (event: TimedEvent) => JSON.stringify({ ...event, failure: event.failure?.operation });
+
 /**
  * `lab watch`: disturbs nothing, and keeps a report up to date until the signal of the session.
  * @throws Interrupted at its end; LabError if no cluster runs, or if the clients get no first answer
@@ -38,16 +41,22 @@ export function watch(session: Session, options: ClientOptions, watcher: Watcher
 export async function watching({ draw, directory, events, signal }: Stage, watcher: Watcher): Promise<never> {
   draw(true);
   watcher.onPicture(directory);
-  const passedOn = new Set<string>();
+  const passedOn = new Map<string, TimedEvent>();
   for (;;) {
     assertGoesOn({ signal });
     const now = Date.now();
-    for (const event of events()) {
-      // The output of a failed action may arrive later than its result.
-      const key = JSON.stringify({ ...event, failure: event.failure?.operation });
+    const known = new Map(events().map((event) => [keyOf(event), event]));
+    for (const [key, event] of known) {
       if (event.at >= now - lagMs || passedOn.has(key)) continue;
-      passedOn.add(key);
+      passedOn.set(key, event);
       watcher.onChange(event);
+    }
+    // In a split, each side calls the other lost. Only the fencing shows which one was wrong.
+    for (const [key, { at, guest, state }] of passedOn) {
+      if (state !== 'lost' || known.has(key)) continue;
+      passedOn.delete(key);
+      const hasNews = [...known.values()].some((one) => one.guest === guest && !one.resource && one.at >= at);
+      if (!hasNews) watcher.onChange({ at: now, guest, state: 'in the cluster' });
     }
     draw(true);
     // A long log takes longer to draw. lab never uses more than a fifth of a processor for it.

@@ -86,14 +86,15 @@ beforeAll(async () => {
     `${pids[1]}`,
   ]);
   for (const { name, address } of lab.guests) {
+    // The files of the image belong to the users of a box, and setuid programs such as mount(8) would run as them.
+    await sh('find /etc /usr /var /root "(" -type d -o -perm /6000 ")" -exec chown root: {} +', name);
+    await sh('chown -R hacluster:haclient /var/lib/pacemaker /var/log/pacemaker', name);
     await sh(`ip link set lo up; ip address add ${address}/24 dev eth0; ip link set eth0 up`, name);
     for (const file of certain(cluster.guestFiles?.(lab), 'the files'))
       if ('text' in file) await host(name).writeFile(file.path, Buffer.from(file.text), 0o644);
     await host(name).writeFile('/etc/corosync/authkey', Buffer.alloc(256, 'k'), 0o400);
     await host(name).writeFile('/usr/sbin/fence_xvm', Buffer.from(agent), 0o755);
     await host(name).writeFile('/root/cib.xml', Buffer.from(cibFile.text), 0o600);
-    // The files of the image belong to the users of a box.
-    await sh('chown -R hacluster:haclient /var/lib/pacemaker /var/log/pacemaker', name);
     await sh(`install -o hacluster -g haclient -m 600 /root/cib.xml ${cibFile.path}`, name);
     await sh('corosync; setsid pacemakerd > /var/log/pacemakerd 2>&1 &', name);
   }

@@ -181,7 +181,7 @@ describe('memory', () => {
   test('a dom0 that balloons is fine, and the plan says by how much it shrinks', async () => {
     const world = await withTrouble({ memory: 120 });
 
-    expect(planOf(await dryRun(world))).toContain('dom0 will shrink by 904 MiB');
+    expect(planOf(await dryRun(world))).toContain('dom0 shrinks by 904 MiB');
     expect((await world.up()).failed).toEqual([]);
   });
 
