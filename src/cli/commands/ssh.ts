@@ -20,11 +20,14 @@ Examples:
       throw options.all
         ? badInput('--all', 'found no command, expected: lab ssh --all -- COMMAND')
         : badInput('lab ssh', 'found no guest, expected its name, or --all');
-    process.exitCode = await withContext(sessionFor(options), (context) => {
+    process.exitCode = await withContext(sessionFor(options), async (context) => {
       const guests = options.all ? context.lab.guests : [guestNamed(context.lab, first)];
-      for (const guest of guests) void tellIfSilent(context, guest);
+      const told = Promise.all(guests.map((guest) => tellIfSilent(context, guest)));
       // With --all, no guest is named, so `first` is the first word of the command.
-      return options.all ? inAllGuests(context, [first, ...words]) : shellOn(context.hosts, first, words);
+      const code = await (options.all ? inAllGuests(context, [first, ...words]) : shellOn(context.hosts, first, words));
+      // ssh may give up before lab knows why.
+      if (code === 255) await told;
+      return code;
     });
   });
 

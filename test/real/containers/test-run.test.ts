@@ -96,7 +96,9 @@ describe('lab test', () => {
     write('unit', '[Service]\nExecStart=cp /etc/version /run/version\n[Install]\nWantedBy=multi-user.target\n');
     write('new.sh', '#!/bin/sh\nssh molly grep new /run/version\n');
     write('version', 'old');
-    onTestFinished(async () => void (await edited.must('destroy', '--yes')));
+    onTestFinished(async () => {
+      await edited.must('destroy', '--yes');
+    });
     await edited.must('up');
 
     write('version', 'new');
