@@ -70,10 +70,13 @@ test.for(soakRows(endings.slice(2, 4), endings.toSpliced(2, 2)))(
 
 test('a restore keeps holes, links, attributes, owners and ACLs', async () => {
   const make = 'truncate -s 1G sparse; touch one; ln one two; chown hacluster one';
-  const note = `python3 -c 'import os; os.setxattr("one", "user.note", b"kept")'`;
+  // The guests have no setfacl(1). These are the bytes of user::rw-, group::r--, group:4:r--, mask::r--, other::---.
+  const acl = '02000000 01000600ffffffff 04000400ffffffff 0800040004000000 10000400ffffffff 20000000ffffffff';
+  const note = `python3 -c 'import os
+os.setxattr("one", "user.note", b"kept")
+os.setxattr("one", "system.posix_acl_access", bytes.fromhex("${acl}"))'`;
   const attributes = `python3 -c 'import os
-for path in "one", "/var/log/journal":
-  print([(name, os.getxattr(path, name)) for name in sorted(os.listxattr(path))])'`;
+print([(name, os.getxattr("one", name)) for name in sorted(os.listxattr("one"))])'`;
   const describe = () => inGuest(first, `stat -c '%n %b %h %U' sparse one; ${attributes}`);
   await inGuest(first, `${make}; ${note}`);
   const before = await describe();
@@ -81,7 +84,7 @@ for path in "one", "/var/log/journal":
   await lab('snapshot', 'save', 'test-before-upgrade');
   await lab('snapshot', 'restore', 'test-before-upgrade', '--yes');
 
-  expect(before).toMatch(/^sparse 0 1 root\none 0 2 hacluster\n.*kept/);
+  expect(before).toMatch(/^sparse 0 1 root\none 0 2 hacluster\n.*posix_acl_access.*kept/);
   expect(await describe()).toBe(before);
 });
 
