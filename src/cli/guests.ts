@@ -67,10 +67,10 @@ export function startApart([program, ...args]: Argv, stdio: StdioOptions): Child
 export async function tellIfSilent({ hosts, lab }: Context, guest: Guest): Promise<void> {
   const host = hosts.host(guest.host);
   const why = async () => {
+    if (!isAlive(await driversFor(lab).hypervisor.stateOf(host, guest)))
+      return `is off; to start it: ${typed('lab up')}`;
     if ((await answeringGuests(host, lab, [guest])).has(guest.address)) return undefined;
-    return isAlive(await driversFor(lab).hypervisor.stateOf(host, guest))
-      ? `does not answer yet; to see why: ${typed(`lab console ${guest.name}`)}`
-      : `is off; to start it: ${typed('lab up')}`;
+    return `does not answer yet; to see why: ${typed(`lab console ${guest.name}`)}`;
   };
   // If a read fails, lab says nothing, because ssh reports its own error.
   const says = await why().catch(() => undefined);

@@ -66,9 +66,10 @@ export function eventsIn(
     // A guest that was paused believes that it has lost all others. A guest that has left the cluster is not lost.
     if (event.state === 'lost' && (writerIs !== 'in the cluster' || guestIs !== 'in the cluster')) continue;
     // In a split, each side calls the other lost. The guest that is fenced next is wrong.
-    if (event.state === 'lost' && fencings.find((one) => one.at >= at)?.event.guest === from) continue;
+    const fencedNext = event.state === 'lost' ? fencings.find((one) => one.at >= at)?.event.guest : undefined;
+    if (fencedNext === from) continue;
     // Until that fencing, the smaller side is wrong.
-    if (event.state === 'lost' && missedBy(from, at) > missedBy(event.guest, at)) continue;
+    if (event.state === 'lost' && !fencedNext && missedBy(from, at) > missedBy(event.guest, at)) continue;
     // After a split, the guest that fences the others is in the cluster.
     if (event.state === 'fenced' && writerIs === 'lost' && from !== event.guest)
       add(at, { guest: from, state: 'in the cluster' });

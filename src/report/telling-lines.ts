@@ -42,8 +42,11 @@ const longestLine = 300;
 export function complaintIn(journal: string): string | undefined {
   const lines = journal.split('\n');
   // systemd skips a unit whose package comes before its configuration. That tells nothing once the unit has started.
-  const started = lines.findLastIndex((line) => line.startsWith('Started '));
-  const all = lines.filter((line, n) => n > started || !line.includes(' was skipped because '));
+  const startsLater = (line: string, n: number) => {
+    const [unit = ''] = line.split(' ');
+    return lines.slice(n).some((later) => later.startsWith(`Started ${unit} `));
+  };
+  const all = lines.filter((line, n) => !(line.includes(' was skipped because ') && startsLater(line, n)));
   const complaints = all.filter((line) => complaint.test(line) && !ofSystemd.test(line));
   const fatals = complaints.filter((one) => fatal.test(one));
   const end = all.findIndex((line) => line.includes(' process exited, code=exited'));

@@ -5,7 +5,7 @@ const ended = 'web.service: Main process exited, code=exited, status=1/FAILURE\n
 const skipped = 'web.service - Web was skipped because of an unmet condition check (ConditionFileNotEmpty=/etc/web).';
 
 test.for([
-  [skipped, 'ConditionFileNotEmpty'],
+  [`${skipped}\nStarted db.service - Db.`, 'ConditionFileNotEmpty'],
   ['[NOTICE] starts\n[ALERT]  cannot bind\n[ALERT] failed to start\nbye\n' + ended, '[ALERT] cannot bind'],
   ['failed to read a peer\nthe member has been bootstrapped\n' + ended, 'the member has been bootstrapped'],
   ['web.service: Failed to load environment files\nweb.service: Failed to run it', 'web.service: Failed to load env'],

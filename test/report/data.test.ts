@@ -220,3 +220,14 @@ test('before the fencing, only the smaller side of a split is lost, also if it s
 
   expect(eventsIn(log, atBegin, { eventIn }).map(sayEvent)).toEqual(['c: lost']);
 });
+
+test('if the smaller side of a split fences the others, they are the lost ones', () => {
+  const lost = (guest: string) => controld(`Node ${guest} state is now lost`);
+  const fenced = `pacemaker-fenced[9]:  notice: Operation 'reboot' targeting a by c for x: OK`;
+  const log = lines([1, 'c', lost('a')], [1, 'c', lost('b')], [1.04, 'a', lost('c')], [1.05, 'b', lost('c')]);
+  const atBegin = ['a', 'b', 'c'].map((guest) => ({ guest, state: 'in the cluster' as const }));
+
+  const events = eventsIn([...log, ...lines([3, 'c', fenced])], atBegin, { eventIn });
+
+  expect(events.map(sayEvent)).toEqual(['a: lost', 'b: lost', 'a: fenced']);
+});

@@ -20,14 +20,11 @@ Examples:
       throw options.all
         ? badInput('--all', 'found no command, expected: lab ssh --all -- COMMAND')
         : badInput('lab ssh', 'found no guest, expected its name, or --all');
-    process.exitCode = await withContext(sessionFor(options), async (context) => {
+    process.exitCode = await withContext(sessionFor(options), (context) => {
       const guests = options.all ? context.lab.guests : [guestNamed(context.lab, first)];
-      const told = Promise.all(guests.map((guest) => tellIfSilent(context, guest)));
+      for (const guest of guests) void tellIfSilent(context, guest);
       // With --all, no guest is named, so `first` is the first word of the command.
-      const code = await (options.all ? inAllGuests(context, [first, ...words]) : shellOn(context.hosts, first, words));
-      // ssh may give up before lab knows why.
-      if (code === 255) await told;
-      return code;
+      return options.all ? inAllGuests(context, [first, ...words]) : shellOn(context.hosts, first, words);
     });
   });
 

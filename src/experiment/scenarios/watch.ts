@@ -55,8 +55,9 @@ export async function watching({ draw, directory, events, signal }: Stage, watch
     for (const [key, { at, guest, state }] of passedOn) {
       if (state !== 'lost' || known.has(key)) continue;
       passedOn.delete(key);
-      const hasNews = [...known.values()].some((one) => one.guest === guest && !one.resource && one.at >= at);
-      if (!hasNews) watcher.onChange({ at: now, guest, state: 'in the cluster' });
+      const last = [...known.values()].findLast((one) => one.guest === guest && !one.resource);
+      if (!last || (last.state === 'in the cluster' && last.at < at))
+        watcher.onChange({ at: now, guest, state: 'in the cluster' });
     }
     draw(true);
     // A long log takes longer to draw. lab never uses more than a fifth of a processor for it.

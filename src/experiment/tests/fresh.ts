@@ -11,7 +11,7 @@ import {
 } from '../../api/snapshot.ts';
 import { bringDown } from '../../api/down.ts';
 import { bringUp } from '../../api/up.ts';
-import type { Lab } from '../../config/lab.ts';
+import type { Lab, Setup } from '../../config/lab.ts';
 import { type Digests, ociSourcesOf, withDigests } from '../../config/oci.ts';
 import { type Context, openContext, withContext } from '../../context/context.ts';
 import { currentDigests } from '../../context/oci-images.ts';
@@ -174,7 +174,7 @@ async function startFirst(session: Session, snapshot: string, isAgreed: boolean)
   const choices = { brief: true, yes: isAgreed || isRestored };
   const restart = async (why: string) => {
     notify(session, `${why}; lab restarts the guests`);
-    await bringDown(quietly(session), yes);
+    await bringDown(session, yes);
     return bringUp(session, choices);
   };
   const start = async () => {
@@ -188,28 +188,33 @@ async function startFirst(session: Session, snapshot: string, isAgreed: boolean)
   };
   const notStarted = failsWith('the cluster or a resource did not start, so lab ran no test');
   await start().catch(notStarted);
-  const wasRestored = await saveOnly(session, snapshot).catch(
+  const existed = await saveOnly(session, snapshot).catch(
     failsWith('lab could not save the cluster, so it ran no test'),
   );
-  // Containers boot at a restore. Without one, the first test could meet a program from before the last edit.
-  if (!wasRestored && writtenLab(session).firstHost.sharesKernel)
-    await restoreAndTellFailure(session, snapshot).catch(notStarted);
+  // If the snapshot existed, its restore failed before. Try again, because `lab up` may have repaired the cause.
+  if (existed || bootsAtRestore(session)) await restoreAndTellFailure(session, snapshot).catch(notStarted);
 }
 
-/** Whether a guest with files of the user has booted before it got their newest version. */
+/**
+ * Whether the guests boot at each restore, as containers do. lab then restores a new snapshot at once. Otherwise the
+ * first test would differ from the others, and could meet a program from before the last edit.
+ */
+export const bootsAtRestore = (session: Session): boolean => writtenLab(session).firstHost.sharesKernel;
+
+/** Whether a guest may run programs from before the last change of its `setup`. */
 function mayRunOldPrograms({ guests }: Lab, steps: readonly StepEvent[]): boolean {
   const isNew = (guest: string) => steps.some(({ id, verdict }) => id === stepIds.clone(guest) && verdict === 'change');
-  return guests.some(({ name, setup }) => setup && setup.files.length + setup.packageFiles.length > 0 && !isNew(name));
+  const isOfUser = ({ files, packageFiles, run }: Setup) => files.length + packageFiles.length + run.length > 0;
+  return guests.some(({ name, setup }) => setup && isOfUser(setup) && !isNew(name));
 }
 
-/** Makes this snapshot the only one of tests. @returns whether it existed, and lab has restored it */
+/** Makes this snapshot the only one of tests. @returns whether it existed already */
 async function saveOnly(session: Session, snapshot: string): Promise<boolean> {
   const saved = await savedTests(session);
   for (const old of saved) if (old !== snapshot) await deleteSnapshot(quietly(session), old);
-  // If the snapshot exists, its restore failed before. Try again, because `lab up` may have repaired the cause.
-  const exists = saved.includes(snapshot);
-  await (exists ? restoreSnapshot(session, snapshot, { yes: true }) : saveSnapshot(session, snapshot));
-  return exists;
+  if (saved.includes(snapshot)) return true;
+  await saveSnapshot(session, snapshot);
+  return false;
 }
 
 /** Restores a snapshot without a word. If that fails, lab shows a second attempt, so that the user sees why. */

@@ -14,7 +14,7 @@ import { counted, indented, tidy } from '../../model/text.ts';
 import { memoryOf } from '../../sandbox/box/machine.ts';
 import { type BoxPaths, furtherBox, furtherState } from '../../sandbox/box/paths.ts';
 import { isInTest } from './alone.ts';
-import { isFailure, NotStarted } from './fresh.ts';
+import { bootsAtRestore, isFailure, NotStarted } from './fresh.ts';
 import { hostPaths } from '../../config/paths.ts';
 import { certain } from '../../model/certain.ts';
 import { mustRun } from '../../model/must-run.ts';
@@ -102,6 +102,7 @@ export async function startFurther({ session, box }: FurtherLab, snapshot: strin
     await destroyLab(session, yes);
     await bringUp(session, yes);
     await saveSnapshot(session, snapshot);
+    if (bootsAtRestore(session)) await restoreSnapshot(session, snapshot, yes);
   } catch (error) {
     if (!isFailure(error)) throw error;
     throw new NotStarted(`a further cluster did not start:\n${indented(tidy(error.message), 2)}`);

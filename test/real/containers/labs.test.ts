@@ -63,6 +63,10 @@ test('a lab whose project is deleted goes down and up by its name, and lab list 
 
   await labIn('/', 'down', '--name', 'listed');
   expect(await listed()).toMatchObject({ state: 'off', guests: 2 });
+  // ssh itself may try for a minute.
+  const login = labIn('/', 'ssh', '--name', 'listed', 'one', '--', 'true');
+  login.stderr.on('data', (text) => String(text).includes(' is off') && login.kill('SIGINT'));
+  await expect(login).rejects.toThrow('one is off; to start it: ');
   await labIn('/', 'up', '--name', 'listed');
   expect(await listed()).toMatchObject({ state: 'running', guests: 2, directory: lab.directory });
 });

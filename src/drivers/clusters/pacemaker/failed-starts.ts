@@ -14,7 +14,7 @@ import { elementsNamed, idOf } from './resources.ts';
 
 async function adviceFor(guest: Reader, id: string, { unit, parameters }: ResourceAgent): Promise<readonly string[]> {
   if (unit !== undefined)
-    return [`${id} does not start (to see why: lab ssh ${guest.name} -- journalctl -u ${quoteWord(unit)})`];
+    return [`${id} has failed (to see why: lab ssh ${guest.name} -- journalctl -u ${quoteWord(unit)})`];
   // An export names the cards of real servers. IPaddr2 takes a label after a colon (ocf_heartbeat_IPaddr2(7)).
   const card = parameters.get('nic')?.replace(/:.*/, '');
   if (!card) return [];

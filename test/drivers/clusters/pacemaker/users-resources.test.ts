@@ -116,7 +116,7 @@ test.each([
   [withNic('eth0:web'), ''],
   [
     '<primitive id="address" class="systemd" type="hello"/>',
-    'address does not start (to see why: lab ssh molly -- journalctl -u hello.service); ',
+    'address has failed (to see why: lab ssh molly -- journalctl -u hello.service); ',
   ],
 ])('if %s does not start, lab up adds "%s"', async (primitive, advice) => {
   const stopped = '<resource id="address" role="Stopped" managed="true"/>';
