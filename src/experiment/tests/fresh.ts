@@ -199,7 +199,7 @@ async function startFirst(session: Session, snapshot: string, isAgreed: boolean)
  * Whether the guests boot at each restore, as containers do. lab then restores a new snapshot at once. Otherwise the
  * first test would differ from the others, and could meet a program from before the last edit.
  */
-export const bootsAtRestore = (session: Session): boolean => writtenLab(session).firstHost.sharesKernel;
+export const bootsAtRestore = (session: Session): boolean => writtenLab(session).firstHost.sharesKernel === true;
 
 /** Whether a guest may run programs from before the last change of its `setup`. */
 function mayRunOldPrograms({ guests }: Lab, steps: readonly StepEvent[]): boolean {
