@@ -76,13 +76,10 @@ describe('a KVM host with domains and networks of others', () => {
   });
 
   it('lab takes no address that libvirt keeps for a machine that is off', async () => {
-    const entry = quote(["<host mac='52:54:00:aa:bb:01' name='db' ip='192.168.122.11'/>"]);
-    await onHost(`${virsh} net-update default add ip-dhcp-host ${entry} --live`);
     write('guests: {ann: {}}', 'network: {bridge: virbr0, subnet: 192.168.122.0/24}');
 
     const plan = steps(await up('--dry-run', '--json'));
 
-    await onHost(`${virsh} net-update default delete ip-dhcp-host ${entry} --live`);
     expect(plan.find(({ id }) => id === '4.unique')?.error?.message).toContain(
       'the DHCP server of virbr0 keeps 192.168.122.11, the address of ann, for 52:54:00:aa:bb:01',
     );

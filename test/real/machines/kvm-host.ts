@@ -66,6 +66,7 @@ domain() { qemu-img create -q -f qcow2 "/srv/$1" 1M; echo "<domain type='qemu'><
 </interface></devices></domain>" > /tmp/xml; virsh define /tmp/xml; }
 network theirs virbr7 192.168.77.1
 network guests virbr8 192.168.78.1 # for lab
+virsh net-update default add ip-dhcp-host "<host mac='52:54:00:aa:bb:01' name='db' ip='192.168.122.11'/>" --config
 virsh net-start default
 virsh net-start theirs
 virsh net-start guests

@@ -1,7 +1,7 @@
 import { hash, randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { soakRows } from '../../soak.ts';
+import { isFullSoak, soakRows } from '../../soak.ts';
 import { newProject } from '../project.ts';
 
 /* The loop of editing and running with one machine, which gets copies of the mounted directories. */
@@ -51,11 +51,16 @@ test('the machine has the large file and a read-only copy, and a second lab up c
   expect(await changedByUp()).toEqual([]);
 });
 
-test('lab up copies what has changed, and the copy is mounted after a power cut', async () => {
+test('lab up copies what has changed', async () => {
   write('code/kept', 'two');
   rmSync(path('code/old'), { recursive: true });
   expect(await changedByUp()).toEqual(['6.mounts-molly']);
 
+  expect(await files()).toBe('kept:two');
+});
+
+// In the sample, only the next test boots the machine again.
+test.runIf(isFullSoak)('the copy is mounted after a power cut', async () => {
   await lab('fault', 'power', 'molly');
 
   expect(await changedByUp()).not.toContain('6.mounts-molly');
