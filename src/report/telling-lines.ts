@@ -41,7 +41,8 @@ const longestLine = 300;
  */
 export function complaintIn(journal: string): string | undefined {
   const lines = journal.split('\n');
-  // systemd skips a unit whose package comes before its configuration. That tells nothing once the unit has started.
+  // systemd logs "was skipped" if a package starts its unit before the configuration is there.
+  // Such a line is no cause if the unit has started since.
   const startsLater = (line: string, n: number) => {
     const [unit = ''] = line.split(' ');
     return lines.slice(n).some((later) => later.startsWith(`Started ${unit} `));

@@ -179,11 +179,11 @@ async function startFirst(session: Session, snapshot: string, isAgreed: boolean)
   };
   const start = async () => {
     const { lab, steps } = await bringUp(session, choices).catch((error: unknown) => {
-      // The user's own restart would not help, because the next test restores the old guests again.
+      // lab must restart the guests itself, because its restore would undo a restart by the user.
       if (!(isRestored && error instanceof RunFailed && error.hint?.includes('lab down && lab up'))) throw error;
       return restart('the guests of the last test cannot take that change while they run');
     });
-    // The snapshot of a machine has its memory, so each test would meet the old program.
+    // Machines restart before lab saves them, because their snapshot would keep an old program in memory.
     if (!lab.firstHost.sharesKernel && mayRunOldPrograms(lab, steps)) await restart('the tests need your newest files');
   };
   const notStarted = failsWith('the cluster or a resource did not start, so lab ran no test');
@@ -208,7 +208,7 @@ function mayRunOldPrograms({ guests }: Lab, steps: readonly StepEvent[]): boolea
   return guests.some(({ name, setup }) => setup && isOfUser(setup) && !isNew(name));
 }
 
-/** Makes this snapshot the only one of tests. @returns whether it existed already */
+/** Saves the snapshot for tests, and deletes the older ones. @returns whether this snapshot existed already */
 async function saveOnly(session: Session, snapshot: string): Promise<boolean> {
   const saved = await savedTests(session);
   for (const old of saved) if (old !== snapshot) await deleteSnapshot(quietly(session), old);
