@@ -2,7 +2,6 @@ import type { Question } from '../context/session.ts';
 import { badInput, Interrupted } from '../model/errors.ts';
 import { clean } from '../model/text.ts';
 import { withCursor } from './terminal.ts';
-import { wrapped } from './layout.ts';
 
 export function showDetails({ details }: Question): void {
   for (const line of details) process.stderr.write(`${line}\n`);
@@ -17,7 +16,8 @@ export async function answer(question: Question): Promise<boolean> {
   showDetails(question);
   if (about === 'edits' && (!process.stdin.isTTY || process.env.CI)) return false;
   if (!process.stdin.isTTY) throw badInput(cause, 'there is no terminal to ask on', `agree beforehand: ${beforehand}`);
-  const { default: inquirer } = await import('inquirer');
+  // These two load slowly, and most commands ask nothing.
+  const [{ default: inquirer }, { wrapped }] = await Promise.all([import('inquirer'), import('./layout.ts')]);
   // inquirer writes a sign and a blank before the question, and would break it in the middle of a word.
   const message = wrapped('  ', clean(text), ' (y/N) yes'.length).trimStart();
   const { agrees } = await inquirer
