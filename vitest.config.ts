@@ -7,19 +7,20 @@ import { scriptImports } from './tools/script-imports.ts';
 const slowest = [
   'journeys/containers',
   'journeys/machines',
+  'containers/check',
   'machines/box',
   'containers/server',
   'containers/resources',
   'containers/container',
   'containers/check-mistakes',
-  'containers/check',
+  'containers/packed',
+  'containers/one-life',
   'containers/pacemaker',
   'containers/own-image',
   'containers/debian-agents',
   'containers/verdicts',
   'containers/without-pacemaker',
   'containers/fence-devices',
-  'containers/packed',
   'containers/mounts',
   'containers/rules',
   'machines/kvm-host',
@@ -66,8 +67,17 @@ const withoutGuests = {
   isolate: false,
 };
 
+/** `.ci/run` sets this variable, because all real tests together take longer than its 90 minutes on two cores. */
+const leavesOutVariants = process.env.LAB_REAL_VARIANTS === 'no';
+
 /** Each file has its own labs. A journey is one test, and some take over an hour in a full soak. */
-const withGuests = { globalSetup: 'test/real/setup.ts', testTimeout: 5_400_000, hookTimeout: 1_800_000 };
+const withGuests = {
+  tags: [{ name: 'variant', description: 'a further case of something whose usual case has another test' }],
+  ...(leavesOutVariants && { tagsFilter: ['!variant'] }),
+  globalSetup: 'test/real/setup.ts',
+  testTimeout: 5_400_000,
+  hookTimeout: 1_800_000,
+};
 
 /** The projects of a group share their workers, and the groups run one after the other. */
 const group = (groupOrder: number, maxWorkers: number) => ({ sequence: { groupOrder }, maxWorkers });

@@ -3,7 +3,7 @@ import { everyNth, showSeedOnFailure, soakSize } from '../soak.ts';
 import { freshDom0, labsInProcess, run, struck } from './in-process.ts';
 import { type FromNothing, world } from './kill-points.ts';
 
-// Each command and each read goes wrong in every way. That takes hours, so the sample takes three for each way.
+// Each command and each read goes wrong in every way. That takes hours, so the sample takes one for each way.
 
 beforeEach(showSeedOnFailure);
 
@@ -52,9 +52,9 @@ test.each(cases)('the %s lab, %s', { timeout: 14_400_000 }, async (which, how, n
   const reference = await undisturbed(which, how === 'reboot');
   const look = how.startsWith('look');
   const points = look ? reference.looks : reference.commands;
-  const stride = soakSize(Math.ceil(points / 2), 1);
+  const stride = soakSize(points, 1);
   expect(points).toBeGreaterThan(look ? 200 : 50);
-  for (const at of everyNth(stride, points, n)) {
+  for (const at of everyNth(stride, points, n * 17)) {
     const { first, between, second, world: after } = await struck(which, `${how}:${at}`);
     const place = `${how}:${at} ${JSON.stringify(first.failed)}`;
     // Taken for whole, it is whole; otherwise the failure says why.

@@ -2,7 +2,7 @@ import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { everyNth, showSeedOnFailure, soakSize } from '../soak.ts';
 import { disturbed, labs, points, undisturbed, type Which } from './kill-points.ts';
 
-// Each change of each lab goes wrong in every way. That takes hours, so the sample takes every 60th change.
+// Each change of each lab goes wrong in every way. That takes hours, so the sample takes one for each way.
 
 beforeEach(showSeedOnFailure);
 
@@ -18,7 +18,8 @@ describe.each(Object.keys(labs) as Which[])('the %s lab', (which) => {
     expect(reference.changes).toBe(points[which]);
   });
 
-  const changesFor = (way: number) => everyNth(soakSize(60, 1), points[which], way * 15);
+  const changesFor = (way: number) =>
+    everyNth(soakSize(points[which], 1), points[which], Math.floor(((way + 0.5) * points[which]) / ways.length));
   const cases = ways.flatMap((how, way) => changesFor(way).map((n) => [how, n] as const));
 
   test.concurrent.each(cases)('%s, change %i', async (how, n) => {

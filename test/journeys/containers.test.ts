@@ -14,7 +14,9 @@ beforeAll(async () => {
 // eslint-disable-next-line @typescript-eslint/no-unnecessary-condition -- It is undefined if beforeAll failed.
 afterAll(() => machine?.end());
 
-test.concurrent.for(chosenJourneys('containers', 'none'))(
-  'the journey $name shows what its file shows',
-  (journey, { expect }) => expectScreens(machine, journey, expect),
-);
+for (const journey of chosenJourneys('containers', 'none'))
+  test.concurrent(
+    `the journey '${journey.name}' shows what its file shows`,
+    { tags: journey.isVariant ? ['variant'] : [] },
+    ({ expect }) => expectScreens(machine, journey, expect),
+  );

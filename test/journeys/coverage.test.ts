@@ -125,6 +125,7 @@ test('each command runs once with containers and once with machines in .ci/run',
     all.find(
       (journey) =>
         !journey.onlyInFullSoak &&
+        !journey.isVariant &&
         journey.guests === guests &&
         commandsIn([journey]).some((command) => `${command.replace('./lab', 'lab')} `.startsWith(`lab ${name} `)),
     )?.name ?? 'MISSING';

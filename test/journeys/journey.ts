@@ -28,19 +28,20 @@ export interface Journey {
   readonly guests: 'containers' | 'machines' | 'none';
   /** Set if only a full soak follows it. The reason is for the reader. */
   readonly onlyInFullSoak?: string;
+  /** Whether its test has the tag `variant` (vitest.config.ts). */
+  readonly isVariant: boolean;
   readonly turns: readonly Turn[];
 }
 
 const keys: Readonly<Record<string, string>> = { '<Enter>': '\r', '<Ctrl-C>': '\x03', '<Ctrl-]>': '\x1d' };
 const indent = '  | ';
+const knownLine =
+  /^(#|\$ |@ (guests: |variant$|only in a full soak, because |at ".*" type ".*"$|shows \/.*\/$|fails because ))/;
 
 function readTurn(text: string): Turn {
   const lines = text.split('\n');
   const head = lines.filter((line) => !line.startsWith('  '));
-  const unknown = head.find(
-    (line) =>
-      !/^(#|\$ |@ (guests: |only in a full soak, because |at ".*" type ".*"$|shows \/.*\/$|fails because ))/.test(line),
-  );
+  const unknown = head.find((line) => !knownLine.test(line));
   const commands = head.filter((line) => line.startsWith('$ '));
   if (unknown !== undefined || commands.length !== 1) throw new Error(`not one turn of a journey:\n${text}`);
   const answers = [...text.matchAll(/^@ at "(.*)" type "(.*)"$/gm)].map(([, at = '', typed = '']) => ({
@@ -68,7 +69,7 @@ export function readJourney(path: string): Journey {
   if (guests === undefined) throw new Error(`${path} does not say which guests it has`);
   const turns = text.split(/\n\n+/).map(readTurn);
   const onlyInFullSoak = /^@ only in a full soak, because (.*)$/m.exec(text)?.[1];
-  return { name: basename(path, '.txt'), path, guests, onlyInFullSoak, turns };
+  return { name: basename(path, '.txt'), path, guests, onlyInFullSoak, isVariant: /^@ variant$/m.test(text), turns };
 }
 
 const directory = 'test/journeys/screens';

@@ -64,7 +64,7 @@ export async function installLab(machine: AdasMachine): Promise<void> {
     cpSync(built, join(machine.home, 'Ada Lovelace/lab', built), { recursive: true });
   const { exitCode, all } = await machine.root(`set -e
     apt-get update
-    apt-get install --yes mmdebstrap slirp4netns iproute2 procps openssh-client netbase uidmap
+    apt-get install --yes --no-install-recommends mmdebstrap slirp4netns iproute2 procps openssh-client netbase uidmap
     mkdir -p "${home}/.local/bin"
     ln -s ../../lab/dist/lab.js "${home}/.local/bin/lab"
     chown -R ada: "${home}"`);

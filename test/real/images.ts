@@ -7,6 +7,7 @@ import { thisMachine } from '../../src/sandbox/machines.ts';
 /** The kinds of labs whose images several tests need, as lines of lab.yaml. */
 export const kindsOfLabs = {
   containers: 'hypervisor: container',
+  containersWithoutCluster: 'hypervisor: container\ncluster: { stack: none }',
   containersWithIpmi: 'hypervisor: container\nfencing: { device: ipmi }',
   containersWithPcs: 'hypervisor: container\nsetup: { packages: [pcs, crmsh, iptables] }',
   machines: 'hypervisor: kvm\ncluster: { stack: none }',

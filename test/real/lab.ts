@@ -6,6 +6,7 @@ import { expect } from 'vitest';
 import { libvirtUri } from '../../src/config/lab.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
 import { isFullSoak } from '../soak.ts';
+import { outputIn } from './shell.ts';
 
 /*
  * The built command line as a process, with real guests in a new sandbox.
@@ -142,19 +143,12 @@ export function essence(change: StepLine['changes'][number]): string {
     : [change.is, change.path, change.sha256, change.says].join(' ');
 }
 
-/** Runs a shell script on the host. */
-export async function onHost(script: string): Promise<string> {
-  const { code, stdout, stderr } = await lab(['sandbox', 'ssh', '--file', file, '--', 'sh', '-c', script]);
-  if (code !== 0) throw new Error(`on the host: ${script}: exit code ${code}: ${stderr}`);
-  return stdout;
-}
-
 /** Runs a shell script in a guest. */
-export async function inGuest(guest: string, script: string): Promise<string> {
-  const { code, stdout, stderr } = await lab(['ssh', guest, '--file', file, '--host', 'sandbox', '--', script]);
-  if (code !== 0) throw new Error(`in ${guest}: ${script}: exit code ${code}: ${stderr}`);
-  return stdout;
-}
+export const inGuest = (guest: string, script: string): Promise<string> =>
+  outputIn({ file, env: environment }, guest, script);
+
+/** As `inGuest`, on the host. */
+export const onHost = (script: string): Promise<string> => inGuest('host', script);
 
 export const virsh = `virsh -c ${libvirtUri}`;
 

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { execa } from 'execa';
 import { expect, onTestFinished } from 'vitest';
+import { shellIn } from './shell.ts';
 
 /** A new directory of a user, in which a test edits files and types commands. It also contains the state of its lab. */
 export function newProject() {
@@ -25,7 +26,8 @@ export function newProject() {
     start,
     lab,
     path: (name: string) => join(directory, name),
-    inGuest: (guest: string, line: string) => lab('ssh', guest, '--', line),
+    inGuest: (guest: string, line: string) =>
+      shellIn({ file: join(directory, 'lab.yaml'), env: { ...process.env, ...env } }, guest, line),
     /** Writes a file as an editor does: it renames a new file over the old one. */
     write: (name: string, content: string | Uint8Array, mode = 0o644) => {
       const path = join(directory, name);

@@ -20,6 +20,7 @@ async function prepareThisMachine(): Promise<void> {
 /** Builds what several tests need. Without this, they would all build it at the same time. */
 export async function setup({ name }: TestProject): Promise<void> {
   await prepareThisMachine();
-  if (name === 'real/containers') await Promise.all([installed('bookworm'), imagesOf('containersWithIpmi')]);
+  if (name === 'real/containers')
+    await Promise.all([installed('bookworm'), imagesOf('containersWithIpmi'), imagesOf('containersWithoutCluster')]);
   if (name === 'real/machines') await Promise.all([installed('bookworm'), imagesOf('machines')]);
 }

@@ -3,6 +3,7 @@ import { join, resolve } from 'node:path';
 import { execa } from 'execa';
 import { expect } from 'vitest';
 import { directory as parent, environment } from './lab.ts';
+import { shellIn } from './shell.ts';
 
 /** A lab that people change by hand. It has a directory and a name of its own. */
 export class TouchedLab {
@@ -31,7 +32,7 @@ export class TouchedLab {
 
   /** Runs a script in a guest, or on the `host`. It must succeed. */
   sh(where: string, script: string): Promise<string> {
-    return where === 'host' ? this.must('sandbox', 'ssh', '--', script) : this.must('ssh', where, '--', script);
+    return shellIn({ file: join(this.directory, 'lab.yaml'), env: environment }, where, script);
   }
 
   /**

@@ -80,7 +80,7 @@ describe('with a fence device of the user', () => {
   });
 });
 
-describe('a cluster that people made', () => {
+describe('a cluster that people made', { tags: 'variant' }, () => {
   test('is fenced by a trial, which leaves its configuration alone', async () => {
     const copy = 'ssh berta "cat > /etc/corosync/authkey" < /etc/corosync/authkey';
     await lab.sh('berta', 'systemctl stop pacemaker corosync');

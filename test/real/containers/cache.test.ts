@@ -69,7 +69,7 @@ beforeEach(showSeedOnFailure);
 beforeAll(async () => {
   for (const name of names) {
     mkdirSync(join(directory, name));
-    const text = `name: ${name}\nhypervisor: container\nguests: {molly: {}, frederick: {}}\n`;
+    const text = `name: ${name}\nhypervisor: container\nguests: [molly]\ncluster: { stack: none }\n`;
     writeFileSync(join(directory, name, 'lab.yaml'), text);
   }
 });

@@ -1,21 +1,22 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { isFullSoak, sampleOf } from '../../soak.ts';
+import { isFullSoak } from '../../soak.ts';
 import { FaultyLab } from './faulty/faulty-lab.ts';
 import { ofDb, ofWeb } from './faulty/mistakes.ts';
 
-/* `lab check` and `lab fault random` name each mistake that the agent `faulty` can make. */
+/*
+ * `lab check` and `lab fault random` name each mistake that the agent `faulty` can make.
+ * check.test.ts has the sample of these mistakes.
+ */
 
-const sample = ['monitor-trusts-file'];
 const agents = [
   { resource: 'web', mistakes: ofWeb },
   { resource: 'db', mistakes: ofDb },
 ] as const;
 
-describe.each(sampleOf(agents))('the agent of $resource', ({ resource, mistakes }) => {
+describe.runIf(isFullSoak).each(agents)('the agent of $resource', ({ resource, mistakes }) => {
   const lab = new FaultyLab(`wrong-${resource}`, resource);
-  const chosen = mistakes.filter(([mistake]) => isFullSoak || sample.includes(mistake));
   beforeAll(() => lab.must('up'));
   afterAll(() => lab.must('destroy', '--yes'));
 
@@ -28,24 +29,27 @@ describe.each(sampleOf(agents))('the agent of $resource', ({ resource, mistakes 
     expect(exitCode, all).toBe(0);
   });
 
-  test.for(chosen)('with the mistake %s, the situation %s has %s', async ([mistake, situation, verdict, says]) => {
-    await lab.plant(mistake);
+  test.for([...mistakes])(
+    'with the mistake %s, the situation %s has %s',
+    async ([mistake, situation, verdict, says]) => {
+      await lab.plant(mistake);
 
-    // Each run begins with `at-first`.
-    const { exitCode, all, results } = await lab.check('--only', situation === 'at-first' ? 'start-stop' : situation);
+      // Each run begins with `at-first`.
+      const { exitCode, all, results } = await lab.check('--only', situation === 'at-first' ? 'start-stop' : situation);
 
-    expect(results, all).toMatchObject([{ situation, verdict, says: expect.stringMatching(says) as string }]);
-    expect(exitCode).toBe(verdict === 'failed' ? 1 : 0);
-  });
+      expect(results, all).toMatchObject([{ situation, verdict, says: expect.stringMatching(says) as string }]);
+      expect(exitCode).toBe(verdict === 'failed' ? 1 : 0);
+    },
+  );
 });
 
 // Pacemaker itself runs into these mistakes, and remembers them. So each gets a new lab.
-describe('a mistake that shows only in the cluster', () => {
+describe.runIf(isFullSoak)('a mistake that shows only in the cluster', () => {
   const lab = new FaultyLab('wrong-later', 'web');
   beforeEach(() => lab.must('up'));
   afterEach(() => lab.must('destroy', '--yes'));
 
-  test.runIf(isFullSoak).for([
+  test.for([
     // pgsql, a50c254e2
     ['probe-needs-data', /probe returned 2 .*"the data is not mounted"/],
     // Route, 588ce0a32
@@ -63,7 +67,7 @@ describe('a mistake that shows only in the cluster', () => {
   });
 
   // anything, 2d40b2cc2
-  test.runIf(isFullSoak)('a start that needs a directory below /run fails on the way back', async () => {
+  test('a start that needs a directory below /run fails on the way back', async () => {
     await lab.must('ssh', '--all', '--', 'mkdir -p /run/web');
     await lab.plant('no-run-directory');
 
@@ -73,19 +77,6 @@ describe('a mistake that shows only in the cluster', () => {
     expect(exitCode).toBe(1);
   });
 
-  test('a move that ends in a fencing fails, also if no log tells of the failed stop', async () => {
-    await lab.plant('no-move-after-a-crash');
-    const quiet = 'printf "[Journal]\\nMaxLevelStore=emerg\\n" > /run/systemd/journald.conf.d/quiet.conf';
-    const silenceJournal = `mkdir -p /run/systemd/journald.conf.d; ${quiet}; systemctl restart systemd-journald`;
-    const script = `touch /shared/crashed; ${silenceJournal}`;
-    await lab.must('ssh', '--all', '--', script);
-
-    const { exitCode, all } = await lab.run('fault', 'replay', 'move web');
-
-    expect(exitCode, all).toBe(1);
-    expect(all).toMatch(/the cluster fenced \w+, which it need not do/);
-  });
-
   // With the seed 444, the faults are fail-monitor, kill-resource and move.
   // With the seed 5, a move comes before the first kill-resource, and again as the 20th fault.
   const series = [
@@ -93,23 +84,20 @@ describe('a mistake that shows only in the cluster', () => {
     { seed: 5, faults: 20 },
   ];
 
-  test.runIf(isFullSoak).for(series)(
-    '$faults faults are shortened to the two that a mistake needs',
-    async ({ seed, faults }) => {
-      await lab.plant('no-move-after-a-crash');
+  test.for(series)('$faults faults are shortened to the two that a mistake needs', async ({ seed, faults }) => {
+    await lab.plant('no-move-after-a-crash');
 
-      const { exitCode, all } = await lab.run('fault', 'random', `--faults=${faults}`, `--seed=${seed}`);
+    const { exitCode, all } = await lab.run('fault', 'random', `--faults=${faults}`, `--seed=${seed}`);
 
-      expect(exitCode, all).toBe(1);
-      expect(all).toMatch(/^FAILED .*, after lab fault move web$/m);
-      expect(all.match(/ s {2}lab fault (?!end)/g)?.length, all).toBeGreaterThanOrEqual(faults);
-      expect(all).toContain('the fewest faults that fail: kill-resource web, move web');
-      const path = `test/random-${seed}.sh`;
-      expect(readFileSync(join(lab.directory, path), 'utf8')).toContain('lab fault replay');
-      expect(await lab.run('test', path)).toMatchObject({
-        exitCode: 1,
-        stdout: expect.stringContaining('stop failed') as string,
-      });
-    },
-  );
+    expect(exitCode, all).toBe(1);
+    expect(all).toMatch(/^FAILED .*, after lab fault move web$/m);
+    expect(all.match(/ s {2}lab fault (?!end)/g)?.length, all).toBeGreaterThanOrEqual(faults);
+    expect(all).toContain('the fewest faults that fail: kill-resource web, move web');
+    const path = `test/random-${seed}.sh`;
+    expect(readFileSync(join(lab.directory, path), 'utf8')).toContain('lab fault replay');
+    expect(await lab.run('test', path)).toMatchObject({
+      exitCode: 1,
+      stdout: expect.stringContaining('stop failed') as string,
+    });
+  });
 });

@@ -6,7 +6,7 @@ import { FaultyLab } from './faulty/faulty-lab.ts';
 import { environment } from '../lab.ts';
 import { soakSize } from '../../soak.ts';
 
-/* `lab check` and `lab fault random` on containers. check-mistakes.test.ts has the mistakes of the agent. */
+/* `lab check` and `lab fault random` on containers. check-mistakes.test.ts has more mistakes of the agent. */
 
 const lab = new FaultyLab('checked', 'web');
 beforeAll(() => lab.must('up'));
@@ -51,7 +51,7 @@ test('a mistake is named, with the command that repeats it, also in JUnit and in
   expect(textOf('lab-report/check/report.html')).toContain(says);
 });
 
-test('a further cluster has what people did by hand, and is gone afterwards', async () => {
+test('a further cluster has what people did by hand, and is gone afterwards', { tags: 'variant' }, async () => {
   await lab.plant('leaves-workers');
 
   // The first cluster begins with the power cut, so the second one checks the agent.
@@ -73,7 +73,7 @@ test('after Ctrl-C in the middle, the cluster has its resource back', async () =
   expect(await lab.must('snapshot', 'list')).not.toContain('check-');
 });
 
-test('kill-resource finds a server that has lost the environment of its agent', async () => {
+test('kill-resource finds a server that has lost the environment of its agent', { tags: 'variant' }, async () => {
   const agent = textOf('faulty');
   writeFileSync(join(lab.directory, 'faulty'), agent.replace('setsid /usr', 'env -i setsid /usr'));
   await lab.must('up');
@@ -119,4 +119,19 @@ test.for([
   [['--only', 'flood'], 'found "flood", expected one of describes-itself'],
 ] as const)('lab check %j is bad input', async ([args, says]) => {
   expect(await lab.run('check', ...args)).toMatchObject({ exitCode: 2, all: expect.stringContaining(says) as string });
+});
+
+// This test comes last, because Pacemaker remembers the failed stop.
+test('a move that ends in a fencing fails, also if no log tells of the failed stop', async () => {
+  await lab.sh('molly', 'crm_resource --clear --resource web');
+  await lab.plant('no-move-after-a-crash');
+  const quiet = 'printf "[Journal]\\nMaxLevelStore=emerg\\n" > /run/systemd/journald.conf.d/quiet.conf';
+  const silenceJournal = `mkdir -p /run/systemd/journald.conf.d; ${quiet}; systemctl restart systemd-journald`;
+  const script = `touch /shared/crashed; ${silenceJournal}`;
+  for (const guest of ['molly', 'frederick']) await lab.sh(guest, script);
+
+  const { exitCode, all } = await lab.run('fault', 'replay', 'move web');
+
+  expect(exitCode, all).toBe(1);
+  expect(all).toMatch(/the cluster fenced \w+, which it need not do/);
 });

@@ -28,8 +28,7 @@ describe('a lab with containers', () => {
   };
   beforeAll(() => {
     mkdirSync(directory, { recursive: true });
-    const client = 'client: {cluster: false, setup: {run: [touch /root/is-set-up]}}';
-    writeFileSync(join(directory, 'lab.yaml'), `name: containers\nguests: {molly: {}, frederick: {}, ${client}}\n`);
+    writeFileSync(join(directory, 'lab.yaml'), 'name: containers\nguests: {molly: {}, frederick: {}}\n');
   });
   afterAll(async () => {
     await lab('sandbox', 'destroy', '--yes');
@@ -38,11 +37,6 @@ describe('a lab with containers', () => {
   it('is a cluster with proven fencing', async () => {
     await lab('up', '--hypervisor', 'container');
     expect(await lab('status')).toMatch(/frederick +192\.168\.77\.12 +running +\w+ +online/);
-  });
-
-  it('has a guest outside the cluster', async () => {
-    expect(await lab('status')).toMatch(/client +192\.168\.77\.13 +running +\w+ +none/);
-    expect(await lab('ssh', 'client', '--', 'ls /root')).toContain('is-set-up');
   });
 
   /** Runs a command line of the user, in which $0 is lab. */
@@ -96,7 +90,7 @@ describe('a lab with containers', () => {
     expect(await lab('up')).toContain('nothing to do');
   });
 
-  it('gives each of many tests a fresh cluster, also on the spares', async () => {
+  it('gives each of many tests a fresh cluster, also on the spares', { tags: 'variant' }, async () => {
     writeFileSync(join(directory, 'fresh.sh'), fresh, { mode: 0o755 });
     const said = await lab('test', 'fresh.sh', `--repeat=${manyTests}`);
     expect(said).toMatch(new RegExp(`^(ok .*\\n?){${manyTests}}$`));

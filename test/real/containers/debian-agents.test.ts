@@ -6,6 +6,8 @@ import { lines } from '../lab.ts';
 import { TouchedLab } from '../touched-lab.ts';
 import { isFullSoak } from '../../soak.ts';
 
+// @module-tag variant
+
 /*
  * Debian 12's unchanged agents go through `lab check`. The failures must be those of docs/reference/debian-agents.md.
  */
@@ -42,7 +44,7 @@ cluster: { resources: resources.crm }
 `;
 const withServers = readFileSync(join(source, 'lab.yaml'), 'utf8').replace(/^name: .*\n/m, '');
 /** check.test.ts has the other situations. */
-const only = isFullSoak ? [] : ['--only', 'never-ran,start-stop,standby,crash'];
+const only = isFullSoak ? [] : ['--only', 'never-ran,start-stop'];
 const chosen = Object.entries(failures).filter(([name]) => isFullSoak || sample.includes(name));
 
 test.for(chosen)('lab check finds the known mistakes in %s.crm', async ([name, expected]) => {

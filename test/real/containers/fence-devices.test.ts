@@ -6,6 +6,8 @@ import { quote } from '../../../src/hosts/quote.ts';
 import { directory, expectDone, lab, summary, told } from '../lab.ts';
 import { isFullSoak, soakRows } from '../../soak.ts';
 
+// @module-tag variant
+
 /*
  * Each fence device, with a lab of its own, and how it misbehaves.
  * Prints the figures of the table in docs/internals/benchmarks.md.

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { directory, type Ended, expectDone, killedAt, lab, lines, summary, told } from '../lab.ts';
-import { soakRows } from '../../soak.ts';
+import { sampleOf, soakRows } from '../../soak.ts';
 
 /* Each host is a box, and frederick runs on the second one. */
 
@@ -71,30 +71,36 @@ describe.each(soakRows(['container'], ['kvm']))('a cluster on two hosts, with hy
     },
   );
 
-  it('refuses a guest that two hosts know, and the doctor removes the stale definition', async () => {
-    await run(
-      'sandbox',
-      'ssh',
-      '--',
-      'sh',
-      '-c',
-      'virsh dumpxml --inactive molly | ssh root@192.168.77.2 virsh define /dev/stdin',
-    );
-    const refused = await lab(['up', '--yes', '--file', file]);
-    expect(refused.code).toBe(1);
-    expect(refused.stdout + refused.stderr).toContain('both have a domain molly');
-    const healed = await run('doctor', '--fix', '--json');
-    expect(lines(healed.stdout).find(({ event }) => event === 'diagnosis')).toMatchObject({
-      cause: { name: 'defined-twice', cure: { where: 'host2' } },
-    });
-    expect((await onSecond('virsh list --all --name')).stdout).not.toContain('molly');
-    await nothingToDo();
-  });
+  it(
+    'refuses a guest that two hosts know, and the doctor removes the stale definition',
+    { tags: 'variant' },
+    async () => {
+      await run(
+        'sandbox',
+        'ssh',
+        '--',
+        'sh',
+        '-c',
+        'virsh dumpxml --inactive molly | ssh root@192.168.77.2 virsh define /dev/stdin',
+      );
+      const refused = await lab(['up', '--yes', '--file', file]);
+      expect(refused.code).toBe(1);
+      expect(refused.stdout + refused.stderr).toContain('both have a domain molly');
+      const healed = await run('doctor', '--fix', '--json');
+      expect(lines(healed.stdout).find(({ event }) => event === 'diagnosis')).toMatchObject({
+        cause: { name: 'defined-twice', cure: { where: 'host2' } },
+      });
+      expect((await onSecond('virsh list --all --name')).stdout).not.toContain('molly');
+      await nothingToDo();
+    },
+  );
 
-  it.each([
-    ['does not ask the other host', '/uri1 = /d', 'other-host-missing'],
-    ['calls every unknown guest fenced', 's/backend = "libvirt"/backend = "cpg"/', 'other-backend'],
-  ])('the doctor mends a fence_virtd that %s', async (_, edit, cause) => {
+  it.each(
+    sampleOf([
+      ['calls every unknown guest fenced', 's/backend = "libvirt"/backend = "cpg"/', 'other-backend'],
+      ['does not ask the other host', '/uri1 = /d', 'other-host-missing'],
+    ]),
+  )('the doctor mends a fence_virtd that %s', async (_, edit, cause) => {
     await run('sandbox', 'ssh', '--', 'sed', '-i', edit, '/etc/fence_virt.conf');
     const healed = await run('doctor', '--fix', '--json');
     expect(lines(healed.stdout).find(({ event }) => event === 'diagnosis')).toMatchObject({ cause: { name: cause } });

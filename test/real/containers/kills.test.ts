@@ -19,6 +19,8 @@ import {
 } from '../lab.ts';
 import { seed, showSeedOnFailure, soakSize } from '../../soak.ts';
 
+// @module-tag variant
+
 /*
  * Kills `lab up`, or the whole box, at random moments.
  */

@@ -9,7 +9,7 @@ import { TouchedLab } from '../touched-lab.ts';
 
 /* lab finds a lab that really runs, from wherever people ask. The tests follow each other. */
 
-const lab = new TouchedLab('listed', 'guests: { one: {}, two: {} }\n');
+const lab = new TouchedLab('listed', 'guests: { one: {}, two: {} }\ncluster: { stack: none }\n');
 beforeAll(() => lab.must('up', '--hypervisor', 'container'));
 afterAll(() => labIn('/', 'destroy', '--name', 'listed', '--yes'));
 

@@ -1,5 +1,5 @@
 import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { soakRows } from '../../soak.ts';
 import { newProject } from '../project.ts';
 
@@ -10,7 +10,8 @@ describe.for(soakRows(['bookworm'], ['trixie']))('with Debian %s', (release) => 
   const writeLab = (results: string) =>
     write(
       'lab.yaml',
-      `name: mounts\nhypervisor: container\nguests: [molly]\nimage: { install: { debian: ${release} } }
+      `name: mounts\nhypervisor: container\nguests: [molly]\ncluster: { stack: none }
+image: { install: { debian: ${release} } }
 mounts: [{ from: code, to: /src }, { from: results, ${results} }]\n`,
     );
   const writable = 'to: /results, writable: true';
@@ -33,13 +34,18 @@ mounts: [{ from: code, to: /src }, { from: results, ${results} }]\n`,
 
   const events: Readonly<Record<string, () => Promise<unknown>>> = {
     'a boot': async () => [await lab('down'), await lab('up')],
-    'a power cut': async () => [await lab('fault', 'power', 'molly'), await lab('fault', 'end')],
+    async 'a power cut'() {
+      await lab('fault', 'power', 'molly');
+      await lab('fault', 'end');
+      // lab up would also wait for the boot, but it would repair a missing mount.
+      await vi.waitFor(() => inMolly('true'), { timeout: 120_000, interval: 500 });
+    },
     'a restore': () => lab('snapshot', 'restore', 'clean', '--yes'),
     async 'a chown in the guest, and a new start of the sandbox'() {
-      await inMolly('chown -R hacluster:haclient /results && chmod 700 /results');
+      await inMolly('chown -R daemon:daemon /results && chmod 700 /results');
       await lab('sandbox', 'down');
       await lab('up');
-      expect(await inMolly('stat -c %U /results/file')).toBe('hacluster');
+      expect(await inMolly('stat -c %U /results/file')).toBe('daemon');
       await inMolly('chown -R root: /results');
       expect(statSync(path('results/file')).uid).toBe(process.getuid?.());
     },

@@ -4,6 +4,7 @@ import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { directory as parent, environment } from '../lab.ts';
 import { soakRows } from '../../soak.ts';
+import { shellIn } from '../shell.ts';
 
 /*
  * The tests that machines and containers must both pass. They share one lab: examples/quorum-device, with two more
@@ -34,13 +35,8 @@ describe.each(soakRows(['container'], ['kvm']))('one life, with hypervisor %s', 
     return all;
   }
   const lab = (...args: readonly string[]) => endsWith(0, ...args);
-  async function output(...args: readonly string[]) {
-    const { exitCode, stdout, all } = await start(args);
-    expect(exitCode, all).toBe(0);
-    return stdout;
-  }
-  const inGuest = (guest: string, script: string) => output('ssh', guest, '--', script);
-  const onHost = (script: string) => output('sandbox', 'ssh', '--', script);
+  const inGuest = (guest: string, script: string) => shellIn({ file, env: environment }, guest, script);
+  const onHost = (script: string) => inGuest('host', script);
 
   async function expectThreeVotes() {
     for (const node of ['molly', 'frederick'])
@@ -93,7 +89,7 @@ describe.each(soakRows(['container'], ['kvm']))('one life, with hypervisor %s', 
     await expectThreeVotes();
   });
 
-  describe('after people have changed files of lab, and the token in lab.yaml', () => {
+  describe('after people have changed files of lab, and the token in lab.yaml', { tags: 'variant' }, () => {
     const ownKey = 'ssh-ed25519 AAAA somebody';
 
     it('lab up names a command that goes on', async () => {

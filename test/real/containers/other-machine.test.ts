@@ -6,6 +6,8 @@ import { bootMachine } from '../machine.ts';
 import { imagesOf } from '../images.ts';
 import { layerOf, makeImage } from '../oci.ts';
 
+// @module-tag variant
+
 /*
  * Ada has a new Debian server, a home directory with a blank in its name, and no sudo.
  * LAB_REAL_MACHINE chooses the release of the server, or `all` of them, and lab then builds all images there.

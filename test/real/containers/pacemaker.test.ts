@@ -192,7 +192,7 @@ test.each(
   expect(await up(resources(second))).toBe(0);
 });
 
-test('an exported configuration does not bring a former guest back', async () => {
+test('an exported configuration does not bring a former guest back', { tags: 'variant' }, async () => {
   await up(resources(dummy('vip')));
   const exported = (await sh('cibadmin -Q -o configuration'))
     .replace('</nodes>', '<node id="3" uname="c"/></nodes>')
@@ -220,15 +220,6 @@ test('the configuration of another cluster brings its resources, and neither its
   await expect(up(production(there))).rejects.toThrow(/^own:1:\d+: found the node prod1, expected a guest/);
 });
 
-test('commands with a mistake change nothing, and run again when it is corrected', async () => {
-  const script = (agent: string) =>
-    `pcs resource create vip ocf:pacemaker:Dummy\npcs resource create www ocf:pacemaker:${agent}`;
-  await expect(up(script('Dumy'))).rejects.toThrow("Agent 'ocf:pacemaker:Dumy' is not installed");
-  expect(await tree()).toBe('');
-  await up(script('Dummy'));
-  expect(await tree()).toBe('vip www');
-});
-
 test('properties that commands set stay', async () => {
   const script = 'pcs property set no-quorum-policy=ignore stonith-timeout=300s';
   expect(await up(script)).toBeGreaterThan(0);
@@ -236,12 +227,7 @@ test('properties that commands set stay', async () => {
   expect(await sh('crm_attribute --query --name no-quorum-policy')).toContain('value=ignore');
 });
 
-test('commands that remove the fencing are refused', async () => {
-  await expect(up('pcs stonith delete fence-b')).rejects.toThrow('the commands remove fence-b, which lab makes itself');
-  expect(await up()).toBe(0);
-});
-
-test('a node in standby is no failure, and lab tells the way out', async () => {
+test('a node in standby is no failure, and lab tells the way out', { tags: 'variant' }, async () => {
   await sh('crm_standby --node b --update on; crm_resource --wait');
   expect(await up()).toBe(0);
   expect([...told]).toEqual(['b is in standby: crm_standby --node b --delete ends that']);
@@ -286,7 +272,7 @@ test.each(sampleOf(Object.entries(rest)))(
   },
 );
 
-test('lab up waits for a resource that is still starting', async () => {
+test('lab up waits for a resource that is still starting', { tags: 'variant' }, async () => {
   const sleep =
     '<instance_attributes id="slow-a"><nvpair id="slow-s" name="op_sleep" value="5"/></instance_attributes>';
   const file = resources(dummy('slow').replace('/>', `>${sleep}</primitive>`));
@@ -322,7 +308,7 @@ test.each(
     ['a monitor with its own timeout', resources(timedResource('t3', 'timeout="10s"')), [180, 10]],
     ['a file with its own default', resources(timedResource('t4')).replace('</conf', `${ownDefault}</conf`), [70, 70]],
   ]),
-)('operations have 180 s unless the user chose a timeout: %s', async (_, text, seconds) => {
+)('operations have 180 s unless the user chose a timeout: %s', { tags: 'variant' }, async (_, text, seconds) => {
   for (const one of hosts.values()) {
     await one.writeFile('/usr/lib/ocf/resource.d/pacemaker/timed', Buffer.from(timed), 0o755);
     await sh('crm_resource --wait; rm -f /run/timed.*', one.name);

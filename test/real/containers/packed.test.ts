@@ -83,7 +83,7 @@ describe.for(setups)('installed by %s, on Node %s', ([manager, version]) => {
     mkdirSync(join(directory, 'packed'));
     await execa('npm', ['pack', '--ignore-scripts', '--pack-destination', join(directory, 'packed')]);
     write('package.json', '{ "private": true }');
-    write('lab.yaml', 'name: packed\nhypervisor: container\nguests: [molly]\n');
+    write('lab.yaml', 'name: packed\nhypervisor: container\nguests: [molly]\ncluster: { stack: none }\n');
     const wanted = (['vitest', 'typescript', '@types/node'] as const).map((name) => `${name}@${devDependencies[name]}`);
     const add = manager === 'npm' ? 'npm install --no-audit' : 'npx --yes pnpm@10 add';
     await type(`${add} --prefer-offline ./packed/*.tgz jest@30 @types/fs-extra ${wanted.join(' ')}`);

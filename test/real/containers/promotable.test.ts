@@ -58,7 +58,7 @@ describe('examples/promotable', () => {
     expect(existsSync(join(directory, 'lab-report/watch/report.html'))).toBe(true);
   });
 
-  it('keeps an edit of a file of setup in a snapshot', async () => {
+  it('keeps an edit of a file of setup in a snapshot', { tags: 'variant' }, async () => {
     const original = readFileSync(join(directory, 'tallyd'), 'utf8');
     await passes('ssh', 'molly', '--', 'echo "# by hand" >> /usr/local/sbin/tallyd');
 

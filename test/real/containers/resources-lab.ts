@@ -3,6 +3,7 @@ import { join, resolve } from 'node:path';
 import { execa } from 'execa';
 import { expect } from 'vitest';
 import { directory as parent, environment } from '../lab.ts';
+import { shellIn } from '../shell.ts';
 
 /* Two containers with pcs and crm, whose `cluster.resources` is the file `own`. */
 
@@ -78,8 +79,5 @@ export function upWith(text: string, code = 0): Promise<string> {
 }
 
 /** Runs a script in anna. @returns its stdout */
-export async function inAnna(script: string): Promise<string> {
-  const { exitCode, all, stdout } = await labIn('ssh', 'anna', '--', script);
-  expect(exitCode, all).toBe(0);
-  return stdout;
-}
+export const inAnna = (script: string): Promise<string> =>
+  shellIn({ file: join(directory, 'lab.yaml'), env: environment }, 'anna', script);

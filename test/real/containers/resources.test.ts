@@ -48,7 +48,7 @@ test('commands that fail, remove the fencing, or compute a device outside the la
   expect(await cib()).toBe(before);
 });
 
-test('a property of the file counts, whatever its id is', async () => {
+test('a property of the file counts, whatever its id is', { tags: 'variant' }, async () => {
   const pair = '<nvpair id="option-1" name="no-quorum-policy" value="stop"/>';
   await upWith(
     `<configuration><crm_config><cluster_property_set id="set01">${pair}</cluster_property_set>` +

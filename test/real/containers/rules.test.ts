@@ -46,7 +46,7 @@ test('lab sees each resource of the user, and the cluster fences a node with an 
   const status = JSON.parse(await lab('status', '--json')) as { resources: object };
 
   expect(Object.keys(status.resources).sort()).toEqual(ids.toSorted());
-  expect(await lab('check', '--only', 'power')).toMatch(/^3 situations: 3 ok/m);
+  expect(await lab('check', '_Web.1', '--only', 'power')).toMatch(/^1 situation: 1 ok/m);
 });
 
 test.for(soakRows(endings.slice(2, 4), endings.toSpliced(2, 2)))(
@@ -99,7 +99,7 @@ test('lab test runs the programs in test/ without the proxy, and leaves the snap
   expect(await lab('snapshot', 'list')).toContain('test-before-upgrade');
 });
 
-test('a client that never works ends lab check once, with its name', async () => {
+test('a client that never works ends lab check once, with its name', { tags: 'variant' }, async () => {
   write('answers.sh', '#!/bin/sh\nexit 7\n', 0o755);
 
   const { exitCode, all } = await start('check', '--only', 'standby', '--read', 'answers.sh');

@@ -10,6 +10,8 @@ import { directory as parent, environment, expectDone, start } from '../lab.ts';
 import { bootSshServer, password } from './ssh-server.ts';
 import { isFullSoak, soakRows } from '../../soak.ts';
 
+// @module-tag variant
+
 /*
  * The box on a server with systemd, logind and an sshd with PAM: logouts, reboots, passwords, and links that go silent.
  * The tests share one lab, and build on each other.

@@ -91,7 +91,10 @@ describe('lab test', () => {
   it('the first test after an edit meets the new program, although no command restarts it', async () => {
     const files = '[{ from: version, to: /etc/version }, { from: unit, to: /etc/systemd/system/reads.service }]';
     const setup = `setup: { files: ${files}, run: [systemctl enable --now reads] }`;
-    const edited = new TouchedLab('edited', `hypervisor: container\nguests: [molly]\n${setup}\n`);
+    const edited = new TouchedLab(
+      'edited',
+      `hypervisor: container\nguests: [molly]\ncluster: { stack: none }\n${setup}\n`,
+    );
     const write = (name: string, text: string) => writeFileSync(join(edited.directory, name), text, { mode: 0o755 });
     write('unit', '[Service]\nExecStart=cp /etc/version /run/version\n[Install]\nWantedBy=multi-user.target\n');
     write('new.sh', '#!/bin/sh\nssh molly grep new /run/version\n');
@@ -138,7 +141,7 @@ describe('lab test', () => {
     expect(result).toEqual({ exitCode: 255, stderr: 'lab: molly is off\n' });
   });
 
-  it('the examples of docs/reference/library.md run from the packed package', async () => {
+  it('the examples of docs/reference/library.md run from the packed package', { tags: 'variant' }, async () => {
     const project = join(parent, 'project');
     mkdirSync(project);
     const npm = execa({ cwd: project, env: await registryWithZx() });

@@ -3,6 +3,7 @@ import { join, resolve } from 'node:path';
 import { execa } from 'execa';
 import { stateDirectory } from '../../../src/sandbox/machines.ts';
 import { clusterOfMachines, directory as parent, type Ended, environment, expectDone, lab as run } from '../lab.ts';
+import { outputIn } from '../shell.ts';
 
 /*
  * A KVM host that already has domains, networks, a bridge, firewall rules and a fence_virtd of others.
@@ -109,11 +110,7 @@ cut -d' ' -f1 | grep -v '^user' # made by each login
 systemctl show -p MainPID fence_virtd`;
 
 /** Runs a shell script on the host. */
-export async function onHost(script: string): Promise<string> {
-  const ran = await run(['sandbox', 'ssh', '--file', box, '--', 'sh', '-c', script]);
-  expectDone(ran);
-  return ran.stdout;
-}
+export const onHost = (script: string): Promise<string> => outputIn({ file: box, env: environment }, 'host', script);
 
 export const things = async () => (await onHost(record)).trim().split('\n').toSorted();
 

@@ -4,6 +4,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { isFullSoak, soakRows } from '../../soak.ts';
 import { newProject } from '../project.ts';
 
+// @module-tag variant
+
 /* The loop of editing and running with one machine, which gets copies of the mounted directories. */
 
 const { directory, start, lab, path, inGuest, write, changedByUp } = newProject();

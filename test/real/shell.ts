@@ -1,0 +1,29 @@
+import { execa } from 'execa';
+import { expect } from 'vitest';
+import { withContext } from '../../src/context/context.ts';
+
+/** Where a lab in a sandbox is: the path of its lab.yaml, and the variables that name its state. */
+export interface LabOfTest {
+  readonly file: string;
+  readonly env: NodeJS.ProcessEnv;
+}
+
+/**
+ * Runs a shell script in a guest, or on the `host`. It must succeed.
+ * The way is that of `lab ssh`, but within this process, because each start of lab takes almost a second.
+ * @returns its stdout
+ */
+export function outputIn({ file, env }: LabOfTest, where: string, script: string): Promise<string> {
+  return withContext({ file, env, host: 'sandbox' }, async ({ lab, hosts }) => {
+    const name = where === 'host' ? lab.firstHost.name : where;
+    const [program, ...args] = await hosts.argv(name, ['sh', '-c', script], false);
+    const options = { stdin: 'ignore', reject: false, all: true, stripFinalNewline: false } as const;
+    const { exitCode, stdout, all } = await execa(program, args, options);
+    expect(exitCode, `${where}: ${script}\n${all.slice(-4000)}`).toBe(0);
+    return stdout;
+  });
+}
+
+/** As `outputIn`, without the last newline. */
+export const shellIn = async (lab: LabOfTest, where: string, script: string): Promise<string> =>
+  (await outputIn(lab, where, script)).replace(/\n$/, '');
