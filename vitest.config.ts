@@ -68,11 +68,11 @@ const withoutGuests = {
 };
 
 /** `.ci/run` sets this variable, because all real tests together take longer than its 90 minutes on two cores. */
-const leavesOutVariants = process.env.LAB_REAL_VARIANTS === 'no';
+const leavesOutVariants = process.env.TEST_VARIANTS === 'no';
 
 /** Each file has its own labs. A journey is one test, and some take over an hour in a full soak. */
 const withGuests = {
-  tags: [{ name: 'variant', description: 'a further case of something whose usual case has another test' }],
+  tags: [{ name: 'variant', description: 'a further case, or a rarer way to use lab' }],
   ...(leavesOutVariants && { tagsFilter: ['!variant'] }),
   globalSetup: 'test/real/setup.ts',
   testTimeout: 5_400_000,

@@ -67,7 +67,7 @@ exec env -i PATH=/usr/bin:/bin SUDO_COMMAND="$*" \${keep:+"$keep"} /usr/bin/"$@"
     writeFileSync(join(cwd, 'sudo'), sudo, { mode: 0o755 });
     const env = {
       ...{ PATH: `${cwd}:${process.env.PATH}`, SUDO_COMMAND: `${clone}/lab up` },
-      ...{ http_proxy: 'http://ada:secret@proxy:3128', LAB_DEBUG: join(cwd, 'debug log') },
+      ...{ http_proxy: 'http://ada:secret@proxy:3128', LAB_DEBUG: join(cwd, 'debug log'), LAB_SOAK: '' },
     };
     const run = await lab(['up', '--host', 'simulated:world'], { cwd, ...env });
     expect(run.stdout).not.toContain('secret');

@@ -292,7 +292,8 @@ export const whileItRuns: readonly Provocation[] = [
   {
     cause: 'libvirtd-down',
     by: 'stopped',
-    provoke: dom0(`systemctl stop ${libvirtUnits}`),
+    // The row before has restarted fence_virtd, which needs libvirt until it listens.
+    provoke: dom0(`until ss -Hlun sport = :1229 | grep -q .; do sleep 0.1; done; systemctl stop ${libvirtUnits}`),
     heals: 'fix',
     undo: dom0('systemctl start libvirtd'),
   },

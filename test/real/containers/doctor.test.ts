@@ -53,7 +53,7 @@ const saved = '/root/resources.xml';
 
 // While fencing is broken, a monitor would fail. The doctor would then name that failure after the cure.
 it('lets the cluster’s monitors rest', async () => {
-  expect(await hasMonitors()).toBe(true);
+  await expect.poll(hasMonitors, { timeout: 120_000 }).toBe(true);
   await pacemaker(`cibadmin --query --scope resources > ${saved}`);
 
   await pacemaker(`sed 's/name="monitor"/& enabled="false"/' ${saved} | cibadmin --replace --scope resources -p`);

@@ -6,8 +6,6 @@ import { quote } from '../../../src/hosts/quote.ts';
 import { directory, expectDone, lab, summary, told } from '../lab.ts';
 import { isFullSoak, soakRows } from '../../soak.ts';
 
-// @module-tag variant
-
 /*
  * Each fence device, with a lab of its own, and how it misbehaves.
  * Prints the figures of the table in docs/internals/benchmarks.md.
@@ -58,7 +56,7 @@ describe.each(devices)('the fence device %s', (device) => {
   });
 
   // The quorum disk is no device that can misbehave. The journey `fence-devices` has a trial with a device that lies.
-  describe.runIf(device !== 'sbd')('when it misbehaves', () => {
+  describe.runIf(device !== 'sbd')('when it misbehaves', { tags: 'variant' }, () => {
     it.each(kinds)('%s', async (kind) => {
       // Otherwise the cluster would fence frederick a second time, because it loses the node.
       await lab(['ssh', 'frederick', '--file', file, '--', 'systemctl stop pacemaker corosync']);
