@@ -17,6 +17,15 @@ import { boxNamespaces, intoBox, leaderOf } from './start.ts';
 const inNewTerminal = (argv: Argv): Argv => ['env', 'SHELL=/bin/sh', 'script', '-qefc', quote(argv), '/dev/null'];
 
 /**
+ * Whether the systemd of a box has got as far as the socket of libvirt.
+ * The socket goes if somebody stops libvirt, but the directory of its QEMU driver stays until the box ends.
+ */
+async function hasBooted(host: ShellHost, leader: number): Promise<boolean> {
+  const libvirt = `/proc/${leader}/root/run/libvirt`;
+  return ((await host.stat(`${libvirt}/libvirt-sock`)) ?? (await host.stat(`${libvirt}/qemu`))) !== undefined;
+}
+
+/**
  * Starts programs in the box. They join the namespaces of its systemd (nsenter(1)).
  * @param host the machine of the box
  * @throws NotYet if the box is off or still boots.
@@ -24,7 +33,7 @@ const inNewTerminal = (argv: Argv): Argv => ['env', 'SHELL=/bin/sh', 'script', '
  */
 export async function boxChannel(host: ShellHost, paths: BoxPaths): Promise<Channel> {
   const leader = await leaderOf(host, paths);
-  if (!(leader && (await host.stat(`/proc/${leader}/root/run/libvirt/libvirt-sock`)))) {
+  if (!(leader && (await hasBooted(host, leader)))) {
     const hint =
       (await boxElsewhere(host, paths)) ??
       `to start it: lab up${paths.machine.login ? ` --host ${paths.machine.login.at}` : ''}`;
