@@ -16,7 +16,7 @@ export async function answer(question: Question): Promise<boolean> {
   showDetails(question);
   if (about === 'edits' && (!process.stdin.isTTY || process.env.CI)) return false;
   if (!process.stdin.isTTY) throw badInput(cause, 'there is no terminal to ask on', `agree beforehand: ${beforehand}`);
-  // These two load slowly, and most commands ask nothing.
+  // lab imports inquirer and the layout only here, because they load slowly and most commands ask nothing.
   const [{ default: inquirer }, { wrapped }] = await Promise.all([import('inquirer'), import('./layout.ts')]);
   // inquirer writes a sign and a blank before the question, and would break it in the middle of a word.
   const message = wrapped('  ', clean(text), ' (y/N) yes'.length).trimStart();

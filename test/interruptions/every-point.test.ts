@@ -2,7 +2,7 @@ import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { everyNth, showSeedOnFailure, soakSize } from '../soak.ts';
 import { disturbed, labs, points, undisturbed, type Which } from './kill-points.ts';
 
-// Each change of each lab goes wrong in every way. That takes hours, so the sample takes one for each way.
+// Each change of each lab goes wrong in every way. That takes hours, so the sample has one change for each way.
 
 beforeEach(showSeedOnFailure);
 

@@ -28,7 +28,7 @@ export interface Journey {
   readonly guests: 'containers' | 'machines' | 'none';
   /** Set if only a full soak follows it. The reason is for the reader. */
   readonly onlyInFullSoak?: string;
-  /** Whether its test has the tag `variant` (vitest.config.ts). */
+  /** Whether the test of this journey has the tag `variant`. `.ci/run` leaves such tests out. */
   readonly isVariant: boolean;
   readonly turns: readonly Turn[];
 }

@@ -2,15 +2,15 @@ import { execa } from 'execa';
 import { expect } from 'vitest';
 import { withContext } from '../../src/context/context.ts';
 
-/** Where a lab in a sandbox is: the path of its lab.yaml, and the variables that name its state. */
+/** The lab of a test: the path of its lab.yaml, and an environment whose XDG_STATE_HOME has its files. */
 export interface LabOfTest {
   readonly file: string;
   readonly env: NodeJS.ProcessEnv;
 }
 
 /**
- * Runs a shell script in a guest, or on the `host`. It must succeed.
- * The way is that of `lab ssh`, but within this process, because each start of lab takes almost a second.
+ * Runs a shell script in a guest, or on the host if `where` is 'host'. The test fails if the script does.
+ * This function logs in as `lab ssh` does. It does not start lab, because each start takes almost a second.
  * @returns its stdout
  */
 export function outputIn({ file, env }: LabOfTest, where: string, script: string): Promise<string> {

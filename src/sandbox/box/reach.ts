@@ -17,8 +17,8 @@ import { boxNamespaces, intoBox, leaderOf } from './start.ts';
 const inNewTerminal = (argv: Argv): Argv => ['env', 'SHELL=/bin/sh', 'script', '-qefc', quote(argv), '/dev/null'];
 
 /**
- * Whether the systemd of a box has got as far as the socket of libvirt.
- * The socket goes if somebody stops libvirt, but the directory of its QEMU driver stays until the box ends.
+ * Whether a box has booted. It has when its systemd has made the socket of libvirt.
+ * libvirt's directory `qemu` counts too, because the socket is removed if somebody stops libvirt.
  */
 async function hasBooted(host: ShellHost, leader: number): Promise<boolean> {
   const libvirt = `/proc/${leader}/root/run/libvirt`;
