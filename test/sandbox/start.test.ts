@@ -6,6 +6,7 @@ import { execa } from 'execa';
 import { afterEach, expect, test, vi } from 'vitest';
 import { localChannel } from '../../src/hosts/channel.ts';
 import { ShellHost } from '../../src/hosts/shell-host.ts';
+import { messageOf } from '../../src/model/errors.ts';
 import { boxPaths } from '../../src/sandbox/box/paths.ts';
 import { boxChannel } from '../../src/sandbox/box/reach.ts';
 import { inUserNamespace } from '../../src/sandbox/namespaces.ts';
@@ -139,4 +140,19 @@ test('other users cannot enter the files of a box of root', async () => {
 
   expect(await nobodyEnters('.')).toBe(true);
   expect(await nobodyEnters('box')).toBe(false);
+});
+
+test.for([
+  ['still boots', '/run/libvirt', 'the sandbox does not run'],
+  ['has a libvirt that somebody stopped', '/run/libvirt/qemu', 'entered'],
+] as const)('lab enters a box only after its boot: one that %s', async ([, directory, expected]) => {
+  const { state } = smallBox(`mkdir -p ${directory}; echo end; read -r line < /dev/ptmx`);
+  const host = new ShellHost('local', async () => localChannel);
+  const paths = { ...boxPaths('small', thisMachine()), state, pid: join(state, 'pid') };
+
+  await running(state, async () => {
+    const result = await boxChannel(host, paths).then(() => 'entered', messageOf);
+
+    expect(result).toBe(expected);
+  }).finally(() => host.close());
 });
