@@ -3,6 +3,7 @@ import { nodesOnly } from '../../src/config/nodes.ts';
 import { hostPaths } from '../../src/config/paths.ts';
 import { brokenBridge } from '../../src/doctor/checks/bridge.ts';
 import { asBroken } from '../../src/doctor/checks/check.ts';
+import { firewallInTheWay } from '../../src/doctor/checks/firewall-checks.ts';
 import { driversFor } from '../../src/drivers/index.ts';
 import { markLine } from '../../src/formats/seal.ts';
 import { $, file, textOf } from '../../src/model/change.ts';
@@ -38,6 +39,12 @@ export function addNetworks(
   // Fencing requests are multicast packets, which today's bridges may drop.
   const multicast = { id: '0.multicast', title: `Let multicast pass ${lab.network.bridge}`, on };
   recipe.add(multicastHeard({ ...multicast, after: [bridge, claims] }, lab));
+
+  // The fencing test would find a firewall too, but only after the build.
+  if (lab.usersHosts && lab.existing.length === 0 && driversFor(lab).fencing.daemonPid) {
+    const placed = { id: '0.firewall', title: `Check the firewall of ${on}`, on, after: [ready] };
+    recipe.add(requirement(placed, async ({ host }) => asBroken(await firewallInTheWay(host, lab))));
+  }
 
   if (lab.hosts.length === 1) return;
   // lab connects the hosts that it made. The user's own hosts must be connected already.

@@ -71,11 +71,13 @@ async function withinSpace({ host }: Readers, lab: Lab): Promise<readonly Change
     );
   // On XFS and btrfs, a clone shares the blocks of its image, and needs space only for changes.
   const perClone = /xfs|btrfs/.test(space.type) ? 64 * mib : image?.allocated || usualImage;
-  const needed = (image?.allocated ? 0 : usualImage) + clones.filter((clone) => clone === undefined).length * perClone;
+  const forClones = clones.filter((clone) => clone === undefined).length * perClone;
+  // While lab makes the image, the files of its system are in this directory too. They go before lab clones it.
+  const needed = image?.allocated ? forClones : usualImage + Math.max(usualImage, forClones);
   // `space.free` is NaN if df(1) failed. Then lab continues.
   if (!(needed > space.free)) return [];
   throw new Refused(
-    `the images will take ${Math.ceil(needed / mib)} MiB in ${directory}, ` +
+    `the images will take up to ${Math.ceil(needed / mib)} MiB in ${directory}, ` +
       `and ${Math.floor(space.free / mib)} MiB are free`,
     `make room, or choose another directory, with this line of lab.yaml: ${exampleLine}`,
   );

@@ -1,9 +1,11 @@
 import type { Lab } from '../../src/config/lab.ts';
 import { driversFor } from '../../src/drivers/index.ts';
+import { endFaults } from '../../src/faults/begun.ts';
 import { command } from '../../src/model/change.ts';
 import type { Snapshots } from '../../src/model/snapshots.ts';
 import type { Chapter, Node, Readers, Step } from '../../src/model/step.ts';
 import { placesOn, step } from '../../src/steps/step.ts';
+import { endOfFaults } from '../ids.ts';
 import { copiesMounts } from './mounts.ts';
 
 /** A step, and then the clocks that stood still meanwhile. Guests that boot read the right time themselves. */
@@ -19,10 +21,16 @@ export const deleteRun = (snapshots: Snapshots, name: string): readonly Chapter[
   { id: 'snapshot', title: 'Delete a snapshot', nodes: [snapshots.remove(name)] },
 ];
 
-/** `lab snapshot restore`. If the snapshot has no memory, `bootRun` follows. */
-export const restoreRun = (lab: Lab, snapshots: Snapshots, name: string): readonly Chapter[] => [
-  { id: 'snapshot', title: 'Go back', nodes: withClocks(lab, snapshots, snapshots.restore(name)) },
-];
+/**
+ * `lab snapshot restore`. If the snapshot has no memory, `bootRun` follows.
+ * The faults end first, because they live on the host, and a snapshot has only the guests.
+ */
+export function restoreRun(lab: Lab, snapshots: Snapshots, name: string): readonly Chapter[] {
+  const restore = snapshots.restore(name);
+  const ended = endFaults({ id: endOfFaults, on: restore.on, after: [] }, lab);
+  const nodes = [ended, ...withClocks(lab, snapshots, { ...restore, after: [ended] })];
+  return [{ id: 'snapshot', title: 'Go back', nodes }];
+}
 
 /** The steps that a restore leaves out, because the guests must be as they were saved, whatever lab.yaml says now. */
 const comparesWithLabFile = /^(6\.define-|6\.verify-|6\.setup-|9\.nodes-|9\.former$|resources\.applied$)/;

@@ -9,7 +9,7 @@ import { mustRun } from '../model/must-run.ts';
 import { foreign } from '../steps/marks.ts';
 import { type Context, withContext } from '../context/context.ts';
 import { assertOurs } from '../context/run.ts';
-import type { Session } from '../context/session.ts';
+import { type Session, waitingFor } from '../context/session.ts';
 import { assertResource, quorateView } from './wait.ts';
 import { assertExists } from '../context/no-lab.ts';
 import type { Lab } from '../config/lab.ts';
@@ -185,8 +185,12 @@ async function instanceOf(context: Context, resource: string): Promise<Instance>
 }
 
 /** The descriptions of the present faults that end by themselves. A fault on several hosts counts once. */
-export const listFaults = (session: Session): Promise<readonly string[]> =>
-  withContext(session, async (context) => [...new Set((await presentFaults(context)).map(({ says }) => says))]);
+export const listFaults = (session: Session): Promise<readonly string[]> => withContext(session, faultsIn);
+
+/** The same in a lab that is open. */
+export const faultsIn = async (context: Context): Promise<readonly string[]> => [
+  ...new Set((await presentFaults(context)).map(({ says }) => says)),
+];
 
 /** Ends all faults. @returns their descriptions, once for each host @throws CommandFailed */
 export const endAllFaults = (session: Session): Promise<readonly string[]> =>
@@ -198,7 +202,8 @@ export const endAllFaults = (session: Session): Promise<readonly string[]> =>
 /** The same in a lab that is open. */
 export async function endFaultsIn(context: Context): Promise<readonly string[]> {
   const present = await presentFaults(context);
-  for (const { host, unit } of present) await mustRun(host, ['systemctl', 'stop', unit]);
+  for (const { host, unit, says } of present)
+    await waitingFor(context.session, () => `lab ends the fault ${says}`, mustRun(host, ['systemctl', 'stop', unit]));
   return present.map(({ says }) => says);
 }
 

@@ -95,12 +95,22 @@ export async function restoreSnapshot(session: Session, name: string, choices: R
   });
 }
 
-/** Takes an open lab back to a snapshot, without a question. @throws what `runChapters` throws */
-export async function restoreIn(context: Context, name: string, choices: RunChoices = {}): Promise<void> {
+/**
+ * Ends all faults, and takes an open lab back to a snapshot, without a question. This is the only restore.
+ * @param start starts the cluster in guests that have booted. Default: start it, and wait for its resources
+ * @throws what `runChapters` throws
+ */
+export async function restoreIn(
+  context: Context,
+  name: string,
+  choices: RunChoices = {},
+  start?: () => Promise<void>,
+): Promise<void> {
   const snapshots = snapshotsOf(context);
   const run = { ...choices, yes: true, command: `lab snapshot restore ${name}` };
   await runChapters(context, restoreRun(context.lab, snapshots, name), run);
-  if (snapshots.boots && !run.dryRun) await runChapters(context, bootRun(context.chapters()), { ...run, brief: true });
+  if (!snapshots.boots || run.dryRun) return;
+  await (start ? start() : runChapters(context, bootRun(context.chapters()), { ...run, brief: true }));
 }
 
 /** The name of the snapshot whose restore was interrupted. */

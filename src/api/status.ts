@@ -19,6 +19,7 @@ import { whyBoxEnded } from '../sandbox/box/exit-reason.ts';
 import { boxesLackKvm } from '../sandbox/box/kvm.ts';
 import { type Box, boxesOf } from '../sandbox/box/paths.ts';
 import { boxElsewhere } from '../sandbox/running-boxes.ts';
+import { faultsIn } from './fault.ts';
 import { interruptedRestore } from './snapshot.ts';
 import { placesOfResources, troublesOfResources } from '../drivers/clusters/places.ts';
 
@@ -41,6 +42,8 @@ export interface GuestStatus {
 /** The state of a lab. `lab status --json` prints it, so its keys must not be renamed. */
 export interface Status {
   readonly lab: string;
+  /** The faults of `lab fault` that have not ended, such as `cut molly, until 14:03:10`. Undefined without any. */
+  readonly faults?: readonly string[];
   /** Where the hosts are, in words. */
   readonly where: string;
   /**
@@ -114,16 +117,18 @@ async function statusOf(context: Context): Promise<Status> {
   );
   // Read the lock before the journal. Otherwise a run that ends in between looks interrupted.
   const atWork = await runAtWork(context);
-  const [ofCluster, ofGuests, unfinished, restoring, accelerator] = await Promise.all([
+  const [ofCluster, ofGuests, unfinished, restoring, faults, accelerator] = await Promise.all([
     warningsOn(context, seen),
     unseenNodes(context, withoutView),
     journal.unfinished(),
     interruptedRestore(context),
+    faultsIn(context),
     hostWithGuest ? drivers.hypervisor.accelerator?.(hosts.host(hostWithGuest), lab) : undefined,
   ]);
   const warnings = [...ofCluster, ...ofGuests, ...(ofService?.troubles ?? [])];
   return {
     lab: lab.name,
+    faults: faults.length > 0 ? faults : undefined,
     where: showHosts(lab),
     ...(found ? { dom0: 'up' } : await whyNotUp(context)),
     whyEnded: found && silent.size === 0 ? undefined : await whyHostsEnded(context),
@@ -163,6 +168,7 @@ async function readGuest({ hosts, lab, silent }: Context, guest: Guest) {
   const found = { name, host, address, domain: state ?? 'absent' };
   // If the host does not answer, the state is `unknown`, which counts as alive. So lab asks the guest itself.
   if (!isAlive(state)) return { guest: { ...found, system: 'off' }, answers: true, cluster: undefined };
+  if (state === 'paused') return { guest: { ...found, system: 'does not answer' }, answers: false, cluster: undefined };
   try {
     const system = hosts.host(name);
     const [{ says }, cluster] = await Promise.all([

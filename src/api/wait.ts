@@ -3,7 +3,7 @@ import { type Guest, guestNamed } from '../config/lab.ts';
 import { type LabOfNodes, nodesOnly } from '../config/nodes.ts';
 import { type Context, withContext } from '../context/context.ts';
 import { assertExists } from '../context/no-lab.ts';
-import { asOptions, assertGoesOn, emit, notify, type Session } from '../context/session.ts';
+import { asOptions, assertGoesOn, emit, notify, type Session, waitingFor } from '../context/session.ts';
 import { labMakesCluster } from '../drivers/by-hand.ts';
 import type { ClusterView } from '../drivers/clusters/view.ts';
 import { idsIn, placesOf } from '../drivers/clusters/places.ts';
@@ -162,7 +162,8 @@ export async function waitForView(
     return until(readOnce, timeoutMs, signal);
   };
   const timeout = setTimeout(Math.max(0, timeoutMs - spentMs), undefined, { signal }).catch(() => undefined);
-  const seen = await Promise.race([timeout, ...guests.map(watch)]).finally(() => stopper.abort());
+  const first = Promise.race([timeout, ...guests.map(watch)]).finally(() => stopper.abort());
+  const seen = await waitingFor(session, () => lastProblem, first);
   if (seen) return seen;
   assertGoesOn(session);
   throw new LabError(`after ${timeoutMs / 1000} s, ${lastProblem}`);

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import type { Terminal } from '../hosts/ssh.ts';
 import { type HostName, sayHost } from '../model/host.ts';
+import { clean } from '../model/text.ts';
 import { canOverwrite, withCursor } from './terminal.ts';
 
 /** The host of each read that is in progress. */
@@ -17,12 +18,39 @@ let isPaused = false;
 let isVisible = false;
 /** Whether lab has shown this line or other output. */
 let hasShown = false;
+/** What lab waits for, and since when (performance.now()). The last entry is the innermost wait. */
+const waits = new Set<{ readonly what: () => string; readonly since: number }>();
+/** When lab last printed something that stays on the screen. */
+let lastOutputAt = 0;
+let isAsking = false;
+/** How long lab waits without a word, in milliseconds: on a terminal, and if each update is a new line. */
+const longestSilence = () => (readingLine.terminal ? 3000 : 9000);
 setInterval(show, 100).unref();
 
 /** The value for `since`: now, or the start of lab if the terminal has been empty since then. */
 const beginning = () => (hasShown ? performance.now() : 0);
 
+/** Shows a text that the next output overwrites, because the last \r moves the cursor to the start of the line. */
+function overwrite(text: string): void {
+  const before = lastOutputAt;
+  withCursor(process.stderr).write(`\r\x1b[K${text.slice(0, process.stderr.columns - 1)}\r`);
+  lastOutputAt = before;
+  isVisible = true;
+}
+
 function show(): void {
+  const wait = [...waits].at(-1);
+  if (!wait || isAsking || performance.now() - lastOutputAt < longestSilence()) {
+    showReads();
+    return;
+  }
+  const seconds = Math.round((performance.now() - wait.since) / 1000);
+  const text = `waiting, ${seconds} s: ${clean(wait.what()).replace(/\s+/g, ' ')}`;
+  if (readingLine.terminal) overwrite(text);
+  else process.stderr.write(`lab: ${text}\n`);
+}
+
+function showReads(): void {
   if (isPaused || reads.length === 0) {
     since = undefined;
     nextLineAt = firstLineAt;
@@ -34,22 +62,22 @@ function show(): void {
   const hosts = [...new Set(reads)].map(sayHost);
   const names = hosts.length > 3 ? `${hosts.length} hosts` : hosts.join(', ');
   const text = `reading ${names} … ${Math.round(ms / 1000)} s`;
-  // The last \r moves the cursor to the start of the line, so that the next output overwrites it.
-  if (readingLine.terminal) withCursor(process.stderr).write(`\r\x1b[K${text.slice(0, process.stderr.columns - 1)}\r`);
+  if (readingLine.terminal) overwrite(text);
   // A further short read of the same hosts is no news.
   else if (names !== lastNames || nextLineAt > firstLineAt) process.stderr.write(`lab: ${text}\n`);
   lastNames = names;
-  isVisible = readingLine.terminal;
   hasShown = true;
-  // Without a terminal, each further line comes later: after 0.7 s, 2.8 s, 11 s …
-  nextLineAt *= 4;
+  // Without a terminal, each further line comes later: after 0.7 s, 2.8 s, 11 s, 20 s …
+  nextLineAt += Math.min(3 * nextLineAt, longestSilence());
 }
 
 function erase(): void {
   if (!isVisible) return;
   // First, because the write below calls this function again (`giveWayTo`).
   isVisible = false;
+  const before = lastOutputAt;
   withCursor(process.stderr).write('\x1b[K');
+  lastOutputAt = before;
 }
 
 /** Shows on stderr which hosts lab is reading, and for how long. */
@@ -62,7 +90,7 @@ export const readingLine = {
     since ??= beginning();
     return () => {
       reads.splice(reads.indexOf(host), 1);
-      if (reads.length === 0) erase();
+      if (reads.length + waits.size === 0) erase();
     };
   },
   /**
@@ -73,6 +101,7 @@ export const readingLine = {
     const write = stream.write.bind(stream) as (...args: readonly unknown[]) => boolean;
     stream.write = (...args: readonly unknown[]) => {
       erase();
+      lastOutputAt = performance.now();
       return write(...args);
     };
   },
@@ -81,6 +110,32 @@ export const readingLine = {
     isPaused = isHidden;
     hasShown = true;
     erase();
+  },
+};
+
+let endDoing: (() => void) | undefined;
+
+/** Tells on the same line what lab waits for, if lab has printed nothing else for a while. */
+export const waitLine = {
+  /** Records that a wait begins. @returns a function to call when the wait has ended */
+  begin: (what: () => string) => {
+    const wait = { what, since: performance.now() };
+    waits.add(wait);
+    return () => {
+      waits.delete(wait);
+      erase();
+    };
+  },
+  /** Names what a long command does now, instead of its reads. Without a text, the command has ended. */
+  doing: (text?: string): void => {
+    readingLine.hide(true);
+    endDoing?.();
+    endDoing = text === undefined ? undefined : waitLine.begin(() => text);
+  },
+  /** Leaves the terminal to a question. */
+  hiddenDuring<T>(question: Promise<T>): Promise<T> {
+    isAsking = true;
+    return question.finally(() => (isAsking = false));
   },
 };
 
@@ -103,7 +158,7 @@ export const leaveTerminal: Terminal = (destination, logIn) => {
     if (isPaused) return logIn(false);
     readingLine.hide(true);
     process.stderr.write(`lab: connecting to ${destination}\n`);
-    return logIn(true).finally(() => readingLine.hide(false));
+    return waitLine.hiddenDuring(logIn(true)).finally(() => readingLine.hide(false));
   });
   lastLogin = login.catch(() => {}); // The next login only waits for this one. The caller gets the error.
   return login;

@@ -4,7 +4,7 @@ import { Interruptions } from './interruptions.ts';
 import { observerOf } from './observer.ts';
 import type { LabFlags } from './options.ts';
 import { answer, showDetails } from './questions.ts';
-import { leaveTerminal, readingLine } from './reading-line.ts';
+import { leaveTerminal, readingLine, waitLine } from './reading-line.ts';
 import { reporterFor } from './reporters/index.ts';
 import { canOverwrite, showsColours, withColours } from './terminal.ts';
 
@@ -67,7 +67,8 @@ export function sessionFor(flags: LabFlags, { steps = process.stdout, onEvent }:
   return {
     ...which,
     onEvent: show,
-    ask: answer,
+    onWait: waitLine.begin,
+    ask: (question) => waitLine.hiddenDuring(answer(question)),
     signal: interruptions.signal,
     broken: interruptions.broken,
     observe: observerOf(debug),

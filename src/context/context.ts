@@ -28,7 +28,7 @@ import { assertPlace, choosePlace } from './places/choose.ts';
 import type { Place, Silent } from './places/place.ts';
 import { labOfBoxes } from './places/sandbox.ts';
 import { readHosts } from './read-hosts.ts';
-import { assertGoesOn, notify, type OpenSession, resumeCommand, type Session } from './session.ts';
+import { assertGoesOn, notify, type OpenSession, resumeCommand, type Session, waitingFor } from './session.ts';
 
 /** A lab as it is now, with open connections to its hosts. */
 export interface Context {
@@ -224,7 +224,8 @@ async function hostsThatAreOff(hosts: Hosts, lab: Lab): Promise<Silent> {
 async function lockOn(session: Session, hosts: Hosts, names: readonly HostName[], path: string, onRelease: () => void) {
   const who = `${userInfo().username}@${hostname()}, pid ${process.pid}, since ${new Date().toISOString()}`;
   const onWait = (says: string) => notify(session, says);
-  const locks = await Promise.all(names.map((name) => hosts.lock(name, path, who, onWait)));
+  const taking = Promise.all(names.map((name) => hosts.lock(name, path, who, onWait)));
+  const locks = await waitingFor(session, () => 'lab takes the lock of the lab', taking);
   return {
     onLost: (lost) => locks.forEach((lock) => lock.onLost(lost)),
     async release(gone) {

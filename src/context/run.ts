@@ -10,7 +10,7 @@ import { lockLost } from '../hosts/lock.ts';
 import { fileOf } from '../labs/find-lab.ts';
 import { showHosts } from '../labs/where.ts';
 import { badInput, NotYet, RunFailed } from '../model/errors.ts';
-import type { DryRunFacts, StepEvent } from '../model/event.ts';
+import type { DryRunFacts, Event, StepEvent } from '../model/event.ts';
 import type { Lock } from '../model/host.ts';
 import type { Chapter, Node } from '../model/step.ts';
 import { failuresOf } from '../report/failures.ts';
@@ -20,7 +20,7 @@ import { stallsOf, withCause } from './diagnosis.ts';
 import { assertExists } from './no-lab.ts';
 import { newBox } from './places/sandbox.ts';
 import { askToLose, mayOverwrite } from './questions.ts';
-import { assertGoesOn, emit, notify, resumeCommand } from './session.ts';
+import { assertGoesOn, emit, notify, resumeCommand, waitingFor } from './session.ts';
 
 /** What the user chooses for any run. */
 export interface RunChoices {
@@ -86,8 +86,8 @@ export async function runChapters(context: Context, chapters: readonly Chapter[]
   // If a host does not answer, lab does not know all guests and addresses, so it can only plan or destroy.
   // A host that is off (NotYet) is no problem, because no guest runs there.
   if (!isDry && !run.last) for (const error of silent.values()) if (!(error instanceof NotYet)) throw error;
-  const steps: StepEvent[] = [];
-  const options = await engineOptions(context, chapters, run, steps);
+  const events: Events = { ended: [], running: new Map() };
+  const options = await engineOptions(context, chapters, run, events);
   const lock = isDry ? undefined : await context.takeLock();
   const resume = resumeCommand(run.command, session);
   const which = resumeCommand('', session);
@@ -103,11 +103,12 @@ export async function runChapters(context: Context, chapters: readonly Chapter[]
       isBrief,
     });
     if (!isDry) await journal.begin(resume);
-    await (isDry ? dryRun : up)({ ...options, signal: stopSignal(context, lock) });
-    const failed = steps.filter(({ verdict }) => verdict === 'failed');
+    const running = (isDry ? dryRun : up)({ ...options, signal: stopSignal(context, lock) });
+    await waitingFor(session, () => sayRunning(run, events), running);
+    const failed = events.ended.filter(({ verdict }) => verdict === 'failed');
     if (failed.length > 0) throw failureOf(failed, which);
     isLabDeleted = run.last === true;
-    return steps as readonly StepEvent[];
+    return events.ended as readonly StepEvent[];
   } finally {
     session.broken?.removeEventListener('abort', kill);
     await session.onEvent?.({ event: 'run-ended' });
@@ -115,8 +116,27 @@ export async function runChapters(context: Context, chapters: readonly Chapter[]
   }
 }
 
-/** @param steps gets each step that ends */
-async function engineOptions(context: Context, chapters: readonly Chapter[], run: Run, steps: StepEvent[]) {
+/** What the engine has told of the steps of a run. */
+interface Events {
+  readonly ended: StepEvent[];
+  /** The title of each step that runs, and its last words, by its id. */
+  readonly running: Map<string, { readonly title: string; says?: string }>;
+}
+
+function noteEvent({ ended, running }: Events, event: Event): void {
+  if (event.event === 'started') running.set(event.id, { title: event.title });
+  if (event.event === 'doing') Object.assign(running.get(event.id) ?? {}, { says: event.says });
+  if (event.event !== 'step') return;
+  running.delete(event.id);
+  ended.push(event);
+}
+
+function sayRunning({ command }: Run, { running }: Events): string {
+  const [oldest] = running.values();
+  return [command, oldest?.title ?? 'reading the hosts', oldest?.says].filter(Boolean).join(': ');
+}
+
+async function engineOptions(context: Context, chapters: readonly Chapter[], run: Run, events: Events) {
   const { session, lab, hosts, journal, sandbox } = context;
   const { yes = false, losses: heading = `${run.command} destroys` } = run;
   const machine = run.dryRun && sandbox && hosts.host(sandbox.machine.name);
@@ -131,7 +151,7 @@ async function engineOptions(context: Context, chapters: readonly Chapter[], run
     journal,
     proofs: run.again ? { evidence: () => Promise.resolve(undefined) } : journal,
     emit(event) {
-      if (event.event === 'step') steps.push(event);
+      noteEvent(events, event);
       emit(session, event);
     },
     // A dry run shows what lab will do in a sandbox that it has still to make.

@@ -68,6 +68,8 @@ export interface Session extends Choice, Access {
   readonly cookbook?: boolean;
   /** Gets each event. lab waits for the result only after `run-ended`. The changes of a step may contain secrets. */
   readonly onEvent?: (event: SessionEvent) => void | Promise<void>;
+  /** Gets each wait that begins, also from work in the background. @returns a function to call at its end */
+  readonly onWait?: (what: () => string) => () => void;
   /** Answers a question. Undefined if nobody can. */
   readonly ask?: (question: Question) => boolean | Promise<boolean>;
   /** After this signal, running steps finish, and nothing new begins. */
@@ -90,6 +92,10 @@ export function emit(session: Session, event: SessionEvent): void {
 export function notify(session: Session, says: string): void {
   emit(session, { event: 'notice', says });
 }
+
+/** Awaits `work`. If nothing else is to be seen meanwhile, the user reads `waiting, 12 s:` and the words of `what`. */
+export const waitingFor = <T>({ onWait }: Pick<Session, 'onWait'>, what: () => string, work: Promise<T>): Promise<T> =>
+  work.finally(onWait?.(what));
 
 /** The same session for work in the background: it emits nothing, and nobody answers its questions. */
 export const quietly = <S extends Session>(session: S): S => ({ ...session, onEvent: undefined, ask: undefined });

@@ -3,17 +3,17 @@ import { decideHosts, decideLab, type Found } from '../config/decide.ts';
 import { type ExistingGuests, withIdentities } from '../config/existing-guests.ts';
 import { asBadInput, mistakesOf } from '../config/mistakes.ts';
 import type { Lab } from '../config/lab.ts';
-import { localFiles } from '../config/local-files.ts';
+import { localFiles, readRegular } from '../config/local-files.ts';
 import { mountRules, mountsOf } from '../config/mounts.ts';
 import { lanOfUsersHosts, networksIn } from '../config/networks.ts';
 import { withArchivesBeside } from '../config/oci.ts';
 import { optionsOutside } from '../config/outside.ts';
 import { brokenRules } from '../config/rules.ts';
-import { jsonSchemaWith, labSchema } from '../config/schema/index.ts';
+import { jsonSchemaWith, labSchema, type WrittenLab } from '../config/schema/index.ts';
 import { withSetup } from '../config/setup.ts';
 import { readSource } from '../config/source.ts';
 import { driverRules, names, withDrivers } from './driver-rules.ts';
-import { fenceDevicesOf, hypervisorFor, known } from './index.ts';
+import { clusters, fenceDevicesOf, hypervisorFor, known } from './index.ts';
 
 /** Making the schema takes longer than reading a file with it. */
 let schema: ReturnType<typeof labSchema> | undefined;
@@ -37,7 +37,7 @@ export function labReader(
   const source = readSource(text, file);
   const { data: parsed, error } = (schema ??= labSchema(names)).safeParse(source.data, { reportInput: true });
   if (!parsed) throw asBadInput(source, mistakesOf(error.issues));
-  const written = withArchivesBeside(parsed, file);
+  const written = withPackagesForResources(withArchivesBeside(parsed, file), file);
   if (written.network && written.networks)
     throw asBadInput(source, [
       { path: ['network'], at: 'key', found: 'network and networks', expected: 'one of them' },
@@ -79,6 +79,24 @@ export function labReader(
       source: text,
     };
   };
+}
+
+/**
+ * Adds the programs that the file of `cluster.resources` needs to `setup.packages`.
+ * A file that lab cannot read adds none, because some commands have only a copy of lab.yaml. `lab up` reports it later.
+ */
+function withPackagesForResources(written: WrittenLab, file: string): WrittenLab {
+  const { setup, cluster } = written;
+  const path = resolve(dirname(file), cluster.resources ?? '');
+  let text: string;
+  try {
+    text = String(readRegular(path, (why) => new Error(why)));
+  } catch {
+    return written;
+  }
+  const needed = Object.values(clusters).flatMap(({ packagesForResources }) => packagesForResources?.(text) ?? []);
+  const added = needed.filter((name) => !setup.packages.includes(name));
+  return { ...written, setup: { ...setup, packages: [...setup.packages, ...added] } };
 }
 
 /** @param existing the guests that are on the host already. @throws BadInput */

@@ -1,13 +1,10 @@
 import { NotYet } from '../model/errors.ts';
 import type { Hosts } from '../model/host.ts';
-import { sh } from '../model/sh.ts';
+import { isolated } from '../model/isolated.ts';
 import type { Node, RunIsolated } from '../model/step.ts';
 import { expanded } from './expand.ts';
-import isolated from './isolated.sh';
 import type { Assessed } from './plan.ts';
 import { readersFor, type Viewpoint } from './readers.ts';
-
-const namespaces = ['--mount', '--net', '--ipc', '--uts', '--pid', '--fork', '--kill-child'];
 
 /** In milliseconds. */
 const timeoutMs = 600_000;
@@ -24,8 +21,7 @@ export async function withPreview(
 ): Promise<Assessed> {
   if (!('missing' in node)) return judged;
   const readers = readersFor(node, { hosts, gate });
-  const run: RunIsolated = (argv, input) =>
-    hosts.host(node.on).run(['unshare', ...namespaces, ...sh(isolated, ...argv)], { input, timeoutMs });
+  const run: RunIsolated = (argv, input) => hosts.host(node.on).run(isolated(argv), { input, timeoutMs });
   try {
     if (judged.is === 'later' && node.foresee) return { ...judged, changes: expanded(await node.foresee(readers)) };
     if (judged.is !== 'change' || !node.preview) return judged;

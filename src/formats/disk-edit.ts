@@ -1,4 +1,5 @@
 import { badInput } from '../model/errors.ts';
+import { withAnd } from '../model/text.ts';
 import {
   diskFormats,
   type DiskSpec,
@@ -30,6 +31,27 @@ function formatOf({ path, device, format: named }: WrittenDisk, oldFormat = 'raw
   );
 }
 
+/** The disk and the partition of a device: `a` and `2` for xvda2. Undefined for a device with another kind of name. */
+const placeOf = (device: string) => /^(?:hd|sd|vd|xvd)(?<disk>[a-z]+)(?<partition>\d*)$/.exec(device)?.groups;
+
+/**
+ * xvda, hda and sda are all the first disk, and xvda2 is a part of it (xen-vbd-interface(7)).
+ * @param devices those of the file
+ * @throws BadInput if a new device overlaps one of them, because the user has probably meant to change that one
+ */
+function refuseOverlap(device: string, devices: readonly string[]): void {
+  const own = placeOf(device);
+  const overlapping = devices.filter((other) => {
+    const { disk, partition } = placeOf(other) ?? {};
+    return own && disk === own.disk && (!partition || !own.partition || partition === own.partition);
+  });
+  if (overlapping.length === 0) return;
+  throw refused(
+    `found ${device}, which overlaps ${withAnd(overlapping)} of the file`,
+    `to change a disk, name one of its devices: ${devices.join(', ')}; to add one, name a free device`,
+  );
+}
+
 /** The parts that mean something only to xl, such as `backendtype`. */
 const furtherParts = ({ parts }: WrittenDisk) => parts.filter(({ name }) => name !== '' && !mainParts.includes(name));
 
@@ -46,6 +68,13 @@ export function diskForXml(given: WrittenDisk, text: string, file: string): Disk
     throw refused(`found "${prefix}${path}", expected an absolute path for libvirt XML`);
   if (!/^(fd|hd|sd|vd|xvd)[a-z]+\d*$/.test(device))
     throw refused(`found ${device}, expected a device such as vda or sda`);
+  // With KVM, a CD drive such as sda beside the disk vda is usual.
+  const hardDisks = disks.filter(({ attributes }) => attributes.device !== 'cdrom');
+  if (!old && !cdrom)
+    refuseOverlap(
+      device,
+      hardDisks.flatMap((disk) => descend(disk, 'target')?.attributes.dev ?? []),
+    );
   // With the driver tap of Xen, `aio` means raw.
   const format = formatOf(given, descend(old, 'driver')?.attributes.type?.replace('aio', 'raw'));
   return {
@@ -68,6 +97,11 @@ export function withDisk(texts: readonly string[], given: WrittenDisk): readonly
   const disks = texts.map(writtenDisk);
   const at = disks.findIndex(({ device }) => device === given.device);
   const old = disks[at];
+  if (!old)
+    refuseOverlap(
+      given.device,
+      disks.map(({ device }) => device),
+    );
   refuseForXl(given, disks, old);
   const model = old ?? disks.find(({ isCdrom }) => !isCdrom) ?? given;
   const wanted = merged(given, old);

@@ -78,8 +78,8 @@ const readOnly: Readonly<Record<string, RegExp>> = {
   sfdisk: /^-d /,
   stonith_admin: /^-l [^ ]+$/,
   systemctl: /^(is-active|show|is-system-running)( |$)/,
-  // This program mounts the files of a container read-only, where no other process sees them.
-  unshare: /^--mount perl -e # read-files\.pl\n/,
+  // These programs change only namespaces that no other process has.
+  unshare: /^(--mount perl -e # read-files|--net perl -e # try-firewall)\.pl\n/,
   // An argument of virsh may contain several commands, separated by `;`.
   virsh: new RegExp(`^((-c|-k) [^ ]+ |-[^ ]+ )*(${virshReads})( [^;]*)?(; *(${virshReads})( [^;]*)?)*$`),
   xl: /^(list|info|domid)( |$)/,

@@ -86,7 +86,10 @@ function build({ owner: { name: lab }, image: { path, bytes }, system, bootFiles
     replaced(path, (at) => [
       ...installSystem(system, { work, root }),
       ...bootFiles.map(([from, to]) => replaced(to, (copy) => [$`cp ${root + from} ${copy}`])),
-      command(ext4Of(root, at, bytes), { takes: usualSystemBytes }),
+      command(ext4Of(root, at, bytes), {
+        takes: usualSystemBytes,
+        why: `mke2fs: make ${path} from the files of this system`,
+      }),
       $`rm -rf --one-file-system ${work}`,
     ]),
   ];

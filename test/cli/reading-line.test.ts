@@ -22,6 +22,33 @@ test('without a terminal, lab names each slow host once and within a second, als
   vi.useRealTimers();
   for (const host of ['molly', 'frederick'])
     expect(lines.filter((line) => line.includes(host))).toEqual(
-      [1, 3, 11].map((seconds) => `lab: reading ${host} … ${seconds} s\n`),
+      [1, 3, 11, 20, 29].map((seconds) => `lab: reading ${host} … ${seconds} s\n`),
     );
+});
+
+test('no wait is silent for ten seconds, the innermost one speaks, and a question keeps the terminal', async () => {
+  vi.useFakeTimers();
+  const again = '../../src/cli/reading-line.ts?waits';
+  const { readingLine, waitLine } = (await import(again)) as typeof module;
+  readingLine.terminal = false;
+  const lines: string[] = [];
+  const write = vi.spyOn(process.stderr, 'write').mockImplementation((text) => lines.push(String(text)) > 0);
+  readingLine.giveWayTo(process.stderr);
+
+  const endOuter = waitLine.begin(() => 'test/a.sh runs');
+  const endInner = waitLine.begin(() => 'node2 is\noffline');
+  vi.advanceTimersByTime(20_000);
+  endInner();
+  vi.advanceTimersByTime(10_000);
+  await waitLine.hiddenDuring(vi.advanceTimersByTimeAsync(60_000));
+  endOuter();
+  vi.advanceTimersByTime(60_000);
+
+  write.mockRestore();
+  vi.useRealTimers();
+  expect(lines).toEqual([
+    'lab: waiting, 9 s: node2 is offline\n',
+    'lab: waiting, 18 s: node2 is offline\n',
+    'lab: waiting, 27 s: test/a.sh runs\n',
+  ]);
 });

@@ -127,7 +127,7 @@ it('names on stderr what the copy still shares, and ends with 0', async () => {
 it.each([
   [['--disk', 'format=qcow2, vdev=xvda, access=rw, backendtype=qdisk, target=/srv/web2.qcow2']],
   [['--disk', ',hdc:cdrom,r']],
-  [['--disk', 'file:/srv/a.img,ioemu:hda,w', '--disk', 'phy:/dev/cdrom,ioemu:hdc:cdrom,r']],
+  [['--disk', 'file:/srv/a.img,ioemu:hdb,w', '--disk', 'phy:/dev/cdrom,ioemu:hdc:cdrom,r']],
   [['--uuid', '46fcd834-e5b5-17ba-c3df-a4091fd62955']],
 ])('writes %j into a domain file, because Xen takes it', async (words) => {
   const cwd = scratch();
@@ -135,6 +135,33 @@ it.each([
   const { code, stdout } = await lab(['rewrite', 'web.cfg', ...words], { cwd });
   expect(code).toBe(0);
   for (const value of words.filter((word) => !word.startsWith('--'))) expect(stdout).toContain(`"${value}"`);
+});
+
+const withDisks = (...devices: readonly string[]) =>
+  `disk = [ ${devices.map((device) => `'phy:/dev/vg/${device},${device},w'`).join(', ')} ]\n`;
+const xmlWith = (...devices: readonly string[]) => {
+  const disks = devices.map((dev) => `<disk type='file'><source file='/srv/${dev}'/><target dev='${dev}'/></disk>`);
+  return `<domain><devices>${disks.join('')}</devices></domain>`;
+};
+
+it.each([
+  ['xvda', withDisks('xvda2', 'xvda1'), 'xvda2 and xvda1'],
+  ['xvda', withDisks('hda'), 'hda'],
+  ['xvda', withDisks('sda1', 'sdb'), 'sda1'],
+  ['xvda1', withDisks('xvda'), 'xvda'],
+  ['xvda2', withDisks('sda1', 'sda2'), 'sda2'],
+  ['vda', xmlWith('sda', 'sdb'), 'sda'],
+])('refuses %s, which overlaps a disk of %j', (device, text, overlapped) => {
+  expect(() => edited(text, { disk: [`/guests/molly.img,${device}`] })).toThrow(`overlaps ${overlapped} of the file`);
+});
+
+it.each([
+  ['xvda3', withDisks('xvda2', 'xvda1')],
+  ['xvdb', withDisks('hda')],
+  ['xvdaa', withDisks('xvda')],
+  ['sda:cdrom', xmlWith('vda')],
+])('adds %s beside the disks of %j', (device, text) => {
+  expect(String(edited(text, { disk: [`/guests/molly.img,${device}`] }))).toContain('/guests/molly.img');
 });
 
 it('refuses a part of a disk that it cannot write into libvirt XML', () => {

@@ -31,6 +31,7 @@ const unitWith = (from: string | RegExp, to: string) => async (world: TestWorld)
 const provoked: readonly (readonly [string, (world: TestWorld) => unknown])[] = [
   ['no-dom0', typing('rm /proc/xen/capabilities')],
   ['bridge-missing', typing(`ip link delete dev ${bridge}`)],
+  ['bridge-not-private', typing(`sysctl -w net.ipv4.conf.${bridge}.forwarding=1`)],
   ['guest-off', typing('xl destroy frederick')],
   ['guest-not-defined', typing('xl destroy frederick', 'rm /etc/xen/frederick')],
   ['outside-its-unit', typing('xl destroy frederick', 'xl create /etc/xen/frederick')],

@@ -57,16 +57,11 @@ test('virsh tells what a real one told', async () => {
   expect(await sh('dom0', 'virsh -c xen:///system list')).toMatchObject({ code: 1 });
 });
 
-test('pygrub needs a boot menu with a kernel that is there; libxl needs every disk and the bridge', async () => {
-  const { sh, at } = await labThatIsUp();
+test('libxl needs every disk and the bridge', async () => {
+  const { sh } = await labThatIsUp();
   await sh('dom0', 'xl destroy frederick');
   const start = () => sh('dom0', 'xl create /etc/xen/frederick');
   const failed = expect.stringContaining('libxl: error: ');
-  const menu = at('frederick', 'boot/grub/grub.cfg');
-  const right = readFileSync(menu, 'utf8');
-  writeFileSync(menu, right.replace('/boot/vmlinux', '/boot/nosuch'));
-  expect(await start()).toMatchObject({ code: 3, stderr: failed });
-  writeFileSync(menu, right);
   await sh('dom0', 'mv /guests/quorum.dsk /guests/away');
   expect(await start()).toMatchObject({ code: 3, stderr: failed });
   await sh('dom0', 'mv /guests/away /guests/quorum.dsk');

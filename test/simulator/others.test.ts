@@ -121,8 +121,8 @@ const foreign: readonly [string, Lab, (world: TestWorld) => Promise<unknown>, Re
     'a domain of xm that is off',
     old,
     (world) => put(world, '/etc/xen/rex.cfg', 'name = "molly"\nmemory = 64\n'),
-    /^4.unique: the domain molly in \/etc\/xen\/rex.cfg, .*has the name of a guest/,
-    ['molly'],
+    /^4.unique: the domain molly in \/etc\/xen\/rex.cfg, .*cannot take it over, because its file is not \/etc\/xen\/molly/,
+    [],
   ],
   [
     'a configuration that somebody wrote',

@@ -6,7 +6,7 @@ import { quote } from '../../hosts/quote.ts';
 import { counted, elapsed } from '../../model/text.ts';
 import { typed } from '../called.ts';
 import { count, labCommand, type LabFlags, timeOption, withClientOptions } from '../options.ts';
-import { readingLine } from '../reading-line.ts';
+import { waitLine } from '../reading-line.ts';
 import { sayNotTried } from '../reporters/words.ts';
 import { sessionFor } from '../session.ts';
 import { wrapped } from '../layout.ts';
@@ -74,7 +74,7 @@ const repeated = (words: readonly string[], options: Options) =>
   typed(resumeCommand(`lab fault ${quote(words)}`, options));
 
 function onLine(text: string, ms: number): void {
-  readingLine.hide(true);
+  waitLine.doing(`after ${text}`);
   process.stdout.write(`${elapsed(ms).padStart(12)}  ${text}\n`);
 }
 

@@ -35,7 +35,7 @@ function fencingByHand({ guests }: Status, lab: Lab, which: LabFlags): readonly 
 
 function show(status: Status, lab: Lab, which: LabFlags): string {
   const { where, dom0, unreachable = [], accelerator, whyEmulated: why, guests } = status;
-  const { warnings = [], whyEnded = {}, atWork, unfinished, restoring, elsewhere } = status;
+  const { faults = [], warnings = [], whyEnded = {}, atWork, unfinished, restoring, elsewhere } = status;
   if (dom0 === 'absent') return showAbsent(status);
   const answering = lab.hosts.map(({ name }) => name).filter((name) => !unreachable.includes(name));
   const states = [
@@ -45,6 +45,7 @@ function show(status: Status, lab: Lab, which: LabFlags): string {
   const isOff = dom0 === 'down' || guests.every(({ system }) => system === 'off');
   const processors = why ? `, guests are emulated, because ${why}` : accelerator ? ', guests run with KVM' : '';
   return [
+    ...faults.map((fault) => `fault: ${fault}; to end it: ${typed(resumeCommand('lab fault end', which))}`),
     `${lab.name} on ${where}: ${states.join(', ')}${processors}`,
     ...Object.entries(whyEnded).map(([host, says]) => `${host} has ended: ${says.replaceAll('\n', '\n  ')}`),
     ...(guests.length > 0 ? guestTable(guests, lab) : []),

@@ -1,7 +1,7 @@
 import type { Checked } from '../../experiment/conformance/conformance.ts';
 import type { Listener, SituationResult } from '../../experiment/conformance/conformance-run.ts';
 import { counted, elapsed, withAnd } from '../../model/text.ts';
-import { readingLine } from '../reading-line.ts';
+import { waitLine } from '../reading-line.ts';
 import { canOverwrite, showsColours, withColours, withCursor } from '../terminal.ts';
 import { wrapped } from '../layout.ts';
 import { painter, sayNotTried } from './words.ts';
@@ -71,7 +71,7 @@ export function checkView(): CheckView {
     },
     onRemark: ({ event, says }) => print(wrapped(event === 'note' ? '  note     ' : 'predicted  ', says)),
     onDoing(text) {
-      readingLine.hide(true);
+      waitLine.doing(text);
       overwrite(`  …        ${text}`);
     },
     onResult({ verdict, says, failoverMs, hint, again }) {
@@ -82,7 +82,10 @@ export function checkView(): CheckView {
       if (hint !== undefined) print(wrapped(indent, `hint: ${hint}`));
       if (verdict === 'failed' || verdict === 'unknown') print(`${indent}again: ${again ?? ''}`);
     },
-    close: () => overwrite(''),
+    close() {
+      waitLine.doing();
+      overwrite('');
+    },
     onEnd(checked) {
       if (checked.error !== undefined) print(wrapped('FAILED   ', `lab could not go on: ${checked.error}`));
       if (checked.results.some(({ helped }) => helped)) print(wrapped('', afterFencing));
@@ -98,9 +101,9 @@ export function jsonCheckView(): CheckView {
   return {
     onResource: print,
     onRemark: print,
-    onDoing: () => readingLine.hide(true),
+    onDoing: waitLine.doing,
     onResult: print,
-    close() {},
+    close: () => waitLine.doing(),
     onEnd: (checked) =>
       print({
         event: 'summary',

@@ -1,6 +1,8 @@
 import type { HostName, Reader } from '../../model/host.ts';
-import type { Lab, LabOnHost } from '../../config/lab.ts';
+import { addressOfMadeHost, firstGuest, type Lab, type LabOnHost } from '../../config/lab.ts';
 import { textOf } from '../../model/change.ts';
+import { asArgument } from '../../model/sh.ts';
+import tryFirewall from './try-firewall.pl';
 import { readGuests, broken, type Cause, type Cure, holdsExcept, namesOf, type Check, check } from './check.ts';
 
 /**
@@ -61,6 +63,17 @@ export const hostBlocks = ({ host, fencing: { port }, network: { bridge } }: Lab
   says: `requests of the guests (UDP ${port} on ${bridge}) do not get through the firewall of ${host.name}`,
   cure: letThrough(host.name, `INPUT -i ${bridge} -p udp --dport ${port}`),
 });
+
+/**
+ * Finds a firewall that will drop the fencing requests, before a guest exists.
+ * @returns undefined also if lab cannot tell. The fencing test then finds such a firewall
+ */
+export async function firewallInTheWay(host: Reader, lab: LabOnHost): Promise<Cause | undefined> {
+  const { network, fencing } = lab;
+  const addresses = [`${addressOfMadeHost(lab)}/${network.prefix}`, firstGuest(lab).address, fencing.address];
+  const trial = ['perl', '-e', asArgument(tryFirewall), network.bridge, ...addresses, String(fencing.port)];
+  return (await host.read(['unshare', '--net', ...trial])).code === 3 ? hostBlocks(lab) : undefined;
+}
 
 export const guestBlocks = ({ host, fencing: { port } }: LabOnHost, name: string): Cause => ({
   name: 'guest-firewall',

@@ -191,6 +191,8 @@ export interface ClusterDriver extends Observation {
   startWithout?(lab: LabOfNodes, present: readonly Guest[]): StartWithoutSteps;
   /** How lab makes the shared file system, and mounts it on all guests. */
   storage?(lab: LabOfNodes, storage: Storage): StorageSteps;
+  /** The packages that the guests need to load this text of `cluster.resources`. */
+  readonly packagesForResources?: (text: string) => readonly string[];
   /** How lab adds `cluster.resources` to the running cluster. Undefined if there are none. @throws BadInput */
   resources?(lab: LabOfNodes, agents: readonly FenceAgent[]): ResourceSteps | undefined;
   /** How the cluster software stops. */

@@ -83,7 +83,9 @@ function bootStep(tool: Domains, slot: Slot, lab: Lab, guest: Guest, system: Sys
         `${name} is off since somebody saved its memory (virsh save)`,
         `continue it: virsh restore FILE; or start it without its memory: ${start.argv.join(' ')}`,
       );
-    if (isStopped(state)) return [start];
+    // The chapter `adopt` stops a domain that is not yet this lab's, before this step runs.
+    const isAdopted = lab.adopt?.includes(name) && (await tool.ownerOf(readers.host, guest)) !== lab.name;
+    if (isStopped(state) || isAdopted) return [start];
     if (state === beingCreated) return [wait(`${name} has not begun to run`, `wait until ${name} runs`)];
     if (state === 'paused') return [command(argv('resume', guest))];
     if (state === 'pmsuspended') return [command(argv('dompmwakeup', guest))];
@@ -161,31 +163,51 @@ export interface Identity {
   readonly name: string;
   readonly uuid?: string;
   readonly macs: readonly string[];
+  /** The paths of its disks on the host. */
+  readonly disks: readonly string[];
+  /** The file that describes it. Undefined for a domain that the toolstack lists. */
+  readonly path?: string;
+}
+
+/**
+ * Why lab cannot take over a domain that has the name of a guest. Undefined if it can.
+ * lab would boot the guest's disk under that name, and the domain itself would stay off.
+ */
+function whyNotAdoptable({ disks, path }: Identity, { disk, domainFile }: Guest): string | undefined {
+  if (disks.length > 0 && !disks.includes(disk)) return `its disk is not ${disk}`;
+  return path === undefined || path === domainFile ? undefined : `its file is not ${domainFile}`;
 }
 
 /**
  * @param shown the domain in messages: its name, perhaps with the place where lab found it
- * @throws Foreign if a foreign domain shares a name, uuid or MAC with a guest, unless `--adopt` names the domain
+ * @throws Foreign if a foreign domain shares a name, uuid or MAC with a guest, unless `--adopt` can take it over
  */
-export function refuseClash(lab: Lab, { name, uuid, macs }: Identity, owner: string | undefined, shown = name): void {
+export function refuseClash(lab: Lab, domain: Identity, owner: string | undefined, shown = domain.name): void {
+  const { name, uuid, macs } = domain;
   const hasMac = ({ mac }: { mac: string }) => macs.some((other) => other.toLowerCase() === mac.toLowerCase());
   const isItsUuid = (guest: Guest) => guest.uuid.toLowerCase() === uuid?.toLowerCase();
+  const isAdopted = (guest: Guest) => lab.adopt?.includes(name) && whyNotAdoptable(domain, guest) === undefined;
   const guest = lab.guests.find((guest) =>
-    guest.name === name ? !lab.adopt?.includes(name) : isItsUuid(guest) || cardsOf(lab, guest).some(hasMac),
+    guest.name === name ? !isAdopted(guest) : isItsUuid(guest) || cardsOf(lab, guest).some(hasMac),
   );
   if (!guest) return;
   const whose = owner === undefined ? "which is not this lab's" : `which belongs to the lab ${owner}`;
   const has = `the domain ${shown}, ${whose}, has`;
   const hint = 'name the guest otherwise, or set network.mac, in lab.yaml';
-  // lab can take over only a domain that has the name of a guest.
-  if (guest.name === name)
+  if (guest.name === name) {
+    const why = whyNotAdoptable(domain, guest);
+    if (why !== undefined)
+      throw new Foreign(
+        `${has} the name of a guest. lab cannot take it over, because ${why}`,
+        'name the guest otherwise in lab.yaml',
+      );
+    const adopt = alsoAdopted(lab.adopt, name);
     throw new Foreign(
       `${has} the name of a guest`,
-      `${hint}; or take it over: lab up --adopt ${alsoAdopted(lab.adopt, name)}`,
-      owner === undefined
-        ? { what: `a domain ${name}`, adopt: alsoAdopted(lab.adopt, name), instead: hint }
-        : undefined,
+      `${hint}; or take it over: lab up --adopt ${adopt}`,
+      owner === undefined ? { what: `a domain ${name}`, adopt, instead: hint } : undefined,
     );
+  }
   if (isItsUuid(guest)) throw new Foreign(`${has} the uuid of ${guest.name} (${guest.uuid})`, hint);
   throw new Foreign(`${has} the MAC of ${guest.name} (${cardsOf(lab, guest).find(hasMac)?.mac ?? guest.mac})`, hint);
 }

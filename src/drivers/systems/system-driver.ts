@@ -133,10 +133,30 @@ function sshBetweenGuests(lab: Lab): readonly GuestFile[] {
   ];
 }
 
+/**
+ * The options of Linux in a guest of Xen. A guest has one processor, so it needs only one udev worker.
+ * `norandmaps` switches off address randomisation, which makes programs start slowly in an emulated guest.
+ */
+export const kernelOptionsOfXen =
+  'root=/dev/xvda rw rootflags=noatime console=hvc0 ' +
+  'net.ifnames=0 mitigations=off norandmaps cryptomgr.notests udev.children_max=1';
+
+/**
+ * Gives the console of a machine a shell of root, who has no password. Only root of the host can open that console.
+ * lab's own images have console-getty, and other images have serial-getty.
+ */
+const rootOnConsole = (lab: Lab): readonly GuestFile[] =>
+  ['console-getty', 'serial-getty@'].map((unit) => ({
+    path: `/etc/systemd/system/${unit}.service.d/autologin.conf`,
+    mode: 0o644,
+    text: `${markLine(lab.name)}\n[Service]\nExecStart=\nExecStart=-/sbin/agetty --autologin root --noclear - $TERM\n`,
+  }));
+
 /** The files of `loginFiles`, and those in which systemd keeps the identity of a machine. */
 export const systemdFiles = (lab: Lab, guest: Guest): readonly GuestFile[] => [
   { path: '/etc/hostname', mode: 0o644, text: `${hostNameOf(guest.name)}\n` },
   { path: '/etc/machine-id', mode: 0o444, text: `${guest.uuid.replaceAll('-', '')}\n` },
   ...loginFiles(lab, guest, ['rsa', 'ecdsa']),
   ...(guest.cluster ? sshBetweenGuests(lab) : []),
+  ...(lab.firstHost.sharesKernel ? [] : rootOnConsole(lab)),
 ];

@@ -1,8 +1,5 @@
-import { restoreRun } from '../../../recipes/runs/snapshot.ts';
-import { endFaultsIn } from '../../api/fault.ts';
-import { runChapters } from '../../context/run.ts';
 import { notify, quietly } from '../../context/session.ts';
-import { canSave, deleteSnapshot, saveSnapshot, snapshotsIn, snapshotsOf } from '../../api/snapshot.ts';
+import { canSave, deleteSnapshot, restoreIn, saveSnapshot, snapshotsIn } from '../../api/snapshot.ts';
 import { startNodes, Timeline } from './timeline.ts';
 import { LabError } from '../../model/errors.ts';
 import type { Scene } from './scene.ts';
@@ -58,16 +55,12 @@ export function savedAs(scene: Scene, name: string, isWhole = true): Saved {
   const { context } = scene;
 
   async function restore(into: Scene): Promise<void> {
-    const snapshots = snapshotsOf(context);
-    const run = { yes: true, command: `lab snapshot restore ${name}` };
-    await endFaultsIn(into.context);
-    const session = quietly(into.context.session);
-    await runChapters({ ...into.context, session }, restoreRun(context.lab, snapshots, name), run);
-    await into.observer.forget();
-    if (snapshots.boots)
-      await startNodes(into).catch((error: unknown) => {
+    const start = () =>
+      startNodes(into).catch((error: unknown) => {
         throw isFailure(error) && error.exitCode === 1 ? new NotWholeAgain(error.message, error.hint) : error;
       });
+    await restoreIn({ ...into.context, session: quietly(into.context.session) }, name, {}, start);
+    await into.observer.forget();
     const timeline = new Timeline(into);
     const judgement = await timeline.whole();
     if (judgement.verdict === 'passed' || !isWhole) return;

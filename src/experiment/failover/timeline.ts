@@ -4,7 +4,7 @@ import { bootRun } from '../../../recipes/runs/snapshot.ts';
 import { endFaultsIn } from '../../api/fault.ts';
 import { guestNamed } from '../../config/lab.ts';
 import { runChapters } from '../../context/run.ts';
-import { quietly } from '../../context/session.ts';
+import { quietly, waitingFor } from '../../context/session.ts';
 import type { Resource } from '../../drivers/clusters/inspection.ts';
 import { driversFor } from '../../drivers/index.ts';
 import { certain } from '../../model/certain.ts';
@@ -105,7 +105,7 @@ export class Timeline {
   }
 
   async #observe(deed: Pick<Period, 'after' | 'says' | 'at'>, given: Partial<Limits>): Promise<Judgement> {
-    const { context, inspection, observer } = this.#scene;
+    const { context, inspection } = this.#scene;
     const slowness = await slownessOf(context);
     const patienceMs = Math.max(inspection.recoversWithinMs, ...this.#resources.map((one) => one.reactsWithinMs));
     const limits: Limits = {
@@ -121,9 +121,15 @@ export class Timeline {
       ...this.history,
       periods: [...this.history.periods, { ...deed, limits, samples: [], failures: [] }],
     };
+    const what =
+      deed.says === '' ? 'lab waits until the cluster is whole' : `lab watches the cluster after: ${deed.says}`;
+    return waitingFor(context.session, () => what, this.#takeSamples());
+  }
+
+  async #takeSamples(): Promise<Judgement> {
     for (;;) {
       const lines = this.#stage?.loggedLines();
-      const sample = await observer.sample(this.#resources);
+      const sample = await this.#scene.observer.sample(this.#resources);
       const failures = this.#failures();
       this.#changeLast((period) => ({ ...period, samples: [...period.samples, sample], failures }));
       const judgement = judgeHistory(this.history);

@@ -5,6 +5,7 @@ import type { ClientChoices } from '../clients/choices.ts';
 import { type Experiment, Anomaly } from '../experiment.ts';
 import { runProgram } from '../program.ts';
 import type { Surroundings } from '../surroundings.ts';
+import { leavingNoProcess } from '../tests/alone.ts';
 import type { TestRun } from '../tests/runs.ts';
 
 interface Choices extends Pick<Experiment, 'command'> {
@@ -28,8 +29,9 @@ export const usersProgram = (
   clients,
   checkers: checkersOf(clients),
   async scenario({ signal, tell, events }) {
-    const seeded = { ...env, LAB_SEED: String(seed) };
-    const { failure } = await runProgram(wrap([resolve(path)]), seeded, within, signal, tell);
+    const { failure } = await leavingNoProcess((mark) =>
+      runProgram(wrap([resolve(path)]), { ...env, ...mark, LAB_SEED: String(seed) }, within, signal, tell),
+    );
     if (failure === undefined) return;
     const cause = events().find(isTellingFailure);
     throw new Anomaly(undefined, cause ? `${failure}; before that, ${sayEvent(cause)}` : failure);

@@ -1,10 +1,11 @@
 import { hash } from 'node:crypto';
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { writtenLab } from '../../labs/lab-file.ts';
 import { showHosts } from '../../labs/where.ts';
-import { assertGoesOn, notify, type Session } from '../../context/session.ts';
+import { assertGoesOn, notify, type Session, waitingFor } from '../../context/session.ts';
 import { sshDirectory } from '../../labs/notes.ts';
 import { inBackground } from '../../hosts/shell.ts';
 import { Held, LabError } from '../../model/errors.ts';
@@ -12,9 +13,26 @@ import { sh } from '../../model/sh.ts';
 import type { BoxPaths } from '../../sandbox/box/paths.ts';
 import { stateDirectory } from '../../sandbox/machines.ts';
 import alone from './alone.sh';
+import endMarked from './end-marked.sh';
 
 /** Whether `lab test` has started this process. Only its tests have LAB_SEED. */
 export const isInTest = (): boolean => process.env.LAB_SEED !== undefined;
+
+let testsBegun = 0;
+
+/**
+ * Runs a test with a mark in its environment, and then kills all processes that have this mark.
+ * If lab is killed meanwhile, alone.sh does that. The mark of a test within a test begins with that of the outer one.
+ */
+export async function leavingNoProcess<T>(test: (env: NodeJS.ProcessEnv) => Promise<T>): Promise<T> {
+  const mark = [process.env.LAB_JOB, process.pid, ++testsBegun].filter(Boolean).join('/');
+  try {
+    return await test({ LAB_JOB: mark });
+  } finally {
+    const [program, ...args] = sh(`${endMarked}end_marked "$1"`, mark);
+    await once(spawn(program, args, { stdio: 'ignore' }), 'close');
+  }
+}
 
 /**
  * Lets only one `lab test` at a time use a lab, because two would reset each other's cluster.
@@ -36,10 +54,11 @@ export async function testAlone(
   await mkdir(dirname(path), { recursive: true });
   const [program, ...args] = sh(alone, path, String(process.pid), String(seconds), ...further.map((box) => box.state));
   const holder = spawn(program, args, { detached: true, stdio: ['pipe', 'pipe', 'ignore'] });
-  const answer = await new Promise<string>((resolve, reject) => {
+  const answered = new Promise<string>((resolve, reject) => {
     holder.once('error', reject).once('close', () => resolve(''));
     holder.stdout.once('data', (bytes) => resolve(String(bytes).trim()));
   });
+  const answer = await waitingFor(session, () => `another test uses the lab ${lab.name}`, answered);
   if (answer === '') throw new Held(`another lab test uses the lab ${lab.name}`, 'wait for it to end, or stop it');
   if (answer !== 'held') throw new LabError(`cannot take the lock ${path}: ${answer}`);
   // Otherwise lab would wait for the script, which waits for lab.

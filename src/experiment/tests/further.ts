@@ -72,8 +72,7 @@ export function labsBeside({ session, lab, sandbox }: Context, jobs: number, pre
     notify(session, `the free memory is enough for ${counted(possible, 'cluster')}, not for ${jobs}`);
   return Array.from({ length: Math.min(jobs, possible) - 1 }, (_, n) => {
     const cluster = `${prefix}${n + 2}`;
-    // LAB_JOB marks the tests of this run, so that none outlives lab (alone.sh).
-    const env = { ...process.env, XDG_STATE_HOME: furtherState(sandbox, cluster), LAB_JOB: String(process.pid) };
+    const env = { ...process.env, XDG_STATE_HOME: furtherState(sandbox, cluster) };
     // Without `hypervisor`, a new cluster would not get that of the first one.
     const further = { ...quietly(session), hypervisor: lab.hypervisor, env };
     return { session: further, box: furtherBox(lab.name, sandbox, cluster) };

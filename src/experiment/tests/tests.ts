@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { withContext } from '../../context/context.ts';
 import { askForOutsideFiles, outsideFiles } from '../../context/outside-files.ts';
 import { confirm } from '../../context/questions.ts';
-import { notify, type Session } from '../../context/session.ts';
+import { notify, type Session, waitingFor } from '../../context/session.ts';
 import { findLab } from '../../labs/find-lab.ts';
 import { writtenLab } from '../../labs/lab-file.ts';
 import { junit, type NotRun, type TestResult } from '../../report/junit.ts';
@@ -28,7 +28,7 @@ export interface TestConsent {
 }
 
 /** How each test runs. */
-export interface TestChoices {
+export interface TestChoices extends Pick<Session, 'onWait'> {
   /** The timeout of each test, in milliseconds. */
   readonly within: number;
   /** Whether to stop after the first failure. */
@@ -94,7 +94,12 @@ export async function runTests(
   };
   try {
     const clusters = [first.fresh, ...others.map(({ fresh }) => fresh)] as const;
-    return await runOn(clusters, runs, { ...options, clients }, jobs === undefined ? onLostSpare : undefined);
+    return await runOn(
+      clusters,
+      runs,
+      { ...options, clients, onWait: session.onWait },
+      jobs === undefined ? onLostSpare : undefined,
+    );
   } finally {
     await Promise.all([first, ...others].map(({ close }) => close()));
     release();
@@ -131,7 +136,11 @@ export async function runOn(
     running.add(run);
     showRunning();
     const experiment = usersProgram(run, await cluster.surroundings(), { ...choices, command: choices.commandOf(run) });
-    const { wrong, ms, report } = await runExperiment(cluster, experiment);
+    const { wrong, ms, report } = await waitingFor(
+      choices,
+      () => `${run.path} runs`,
+      runExperiment(cluster, experiment),
+    );
     running.delete(run);
     const [failure] = wrong;
     if (keep && failure !== undefined) waiting.length = 0;

@@ -6,6 +6,8 @@
 directory=$1
 shift
 end_box "$directory"
+# A box must outlive a test that has started it (end-marked.sh).
+unset LAB_JOB
 setsid --fork "$@"
 # The loop drops its errors, because the pid file and the processes come and go while it reads them.
 for _ in $(seq 100); do

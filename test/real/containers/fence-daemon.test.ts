@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { isAnswered } from '../../../src/drivers/fencing/causes.ts';
@@ -151,6 +151,76 @@ describe('the fence daemon', () => {
 
     await dom0.expectInLog('The packet has waited');
     expect(dom0.changes()).toEqual([]);
+  });
+
+  test('signs no short challenge, because a client could extend that signature to a request', async () => {
+    const dom0 = await dom0WithDaemons();
+
+    const { stdout } = await dom0.clientIn('molly', 'short', 'other-key', await dom0.packet('molly', 'monitor', ''));
+
+    expect(stdout).toBe('nothing');
+  });
+
+  test('does not answer its own challenge', async () => {
+    const dom0 = await dom0WithDaemons();
+    const packets = await Promise.all([dom0.packet('molly', 'off', 'frederick'), dom0.packet('molly', 'monitor', '')]);
+
+    const { stdout } = await dom0.clientIn('molly', 'mirror', 'other-key', ...packets);
+
+    expect(stdout).toBe('nothing');
+    await dom0.expectInLog('the client has sent a challenge of the daemon');
+  });
+
+  test('calls nobody but the sender', async () => {
+    const dom0 = await dom0WithDaemons();
+
+    void dom0.clientIn('molly', 'send', 'key', await dom0.packet('frederick', 'status', 'molly'));
+
+    await dom0.expectInLog('From 192.168.77.11: The request names the address 192.168.77.12');
+  });
+
+  test('refuses a replayed question after its restart, because the answer could reach a client that fences', async () => {
+    const dom0 = await dom0WithDaemons();
+    const packet = await dom0.packet('molly', 'monitor', '');
+    await dom0.clientIn('molly', 'send', 'key', packet);
+
+    await dom0.restartDaemon();
+    void dom0.clientIn('molly', 'send', 'key', packet);
+
+    await dom0.expectInLog('Replayed request');
+  });
+
+  test('fences a guest that keeps its calls open, ends these calls, and logs only a part of the flood', async () => {
+    const dom0 = await dom0WithDaemons();
+    const flood = dom0.clientIn('molly', 'flood', 'key', guests.molly.address, 'silent', '1100');
+    expect(String(await once(flood.stdout, 'data'))).toBe('4\n');
+
+    const { stdout } = await dom0.clientIn('frederick', 'send', 'key', await dom0.packet('frederick', 'off', 'molly'));
+
+    expect([stdout, dom0.changes()]).toEqual([success, ['destroy 1']]);
+    await dom0.expectInLog('Failed to call back 192.168.77.11: timed out');
+    expect(dom0.log().split('\n').length).toBeLessThan(150);
+  });
+
+  test('runs one xl at a time for questions', async () => {
+    const dom0 = await dom0WithDaemons();
+    writeFileSync(dom0.at('xl-hangs'), '');
+
+    await once(dom0.clientIn('molly', 'flood', 'key', guests.molly.address, 'whole', '50').stdout, 'data');
+
+    await expect.poll(dom0.changes, { timeout: 60_000 }).toEqual(['list hangs']);
+    rmSync(dom0.at('xl-hangs'));
+  });
+
+  test('forgets the oldest requests, so that its file stays small', async () => {
+    const dom0 = await dom0WithDaemons();
+    const old = Array.from({ length: 100_000 }, (_, n) => `${n.toString(16).padStart(16, '0')}\n`);
+    writeFileSync(dom0.at('br0'), old.join(''));
+    await dom0.restartDaemon();
+
+    await dom0.clientIn('molly', 'send', 'key', await dom0.packet('molly', 'on', 'frederick'));
+
+    expect(readFileSync(dom0.at('br0'), 'utf8').match(/\n/g)).toHaveLength(50_000);
   });
 
   test('survives rubbish, switches nothing for it, and logs only printable lines', async () => {

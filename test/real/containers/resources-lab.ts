@@ -34,8 +34,8 @@ case $1 in
 esac
 `;
 
-/** Writes lab.yaml. @param more further entries of `setup.files`, and `setup.run` */
-export function writeLab({ files = '', run = '' } = {}): void {
+/** Writes lab.yaml, with further entries of `setup.files` and `setup.run`, and further lines. */
+export function writeLab({ files = '', run = '', more = '' } = {}): void {
   write('moody', agent);
   write(
     'lab.yaml',
@@ -48,6 +48,7 @@ setup:
   packages: [pcs, crmsh, iptables] # as in images.ts, so that several tests have one image
   files: [{ from: moody, to: /usr/lib/ocf/resource.d/pacemaker/moody, mode: 0755 }, ${files}]
   run: [${run}]
+${more}
 `,
   );
 }

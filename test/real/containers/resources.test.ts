@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { ends, inAnna, labIn, moody, upWith, write, writeLab } from './resources-lab.ts';
 import { isFullSoak, soakRows } from '../../soak.ts';
 
@@ -13,7 +13,7 @@ afterAll(() => labIn('sandbox', 'destroy', '--yes'));
 const cib = () => inAnna('cibadmin -Q -o configuration');
 
 test('an edit of pcs commands arrives, a deleted line goes, and the dry run only shows both', async () => {
-  const commands = (value: number, last: string) => `touch /root/ran-${value}
+  const commands = (value: number, last: string) => `touch /root/ran
 pcs resource config vip > /dev/null 2>&1 || pcs resource create vip ocf:pacemaker:Dummy fake=${value}
 pcs constraint location vip prefers anna
 ${last}`;
@@ -22,7 +22,7 @@ ${last}`;
 
   write('own', commands(110, ''));
   expect(await ends(0, 'up', '--dry-run')).toMatch(/- +<nvpair .*value="ignore"[^]*\+ +<nvpair .*value="110"/);
-  expect(await inAnna('ls /root; crm_resource -r vip -g fake')).toBe('ran-100\n100');
+  expect(await inAnna('ls /root; crm_resource -r vip -g fake')).toBe('100');
   await ends(0, 'up');
 
   const now = await cib();
@@ -36,6 +36,57 @@ test('the text of crm configure show is a file of resources, also that of the la
   await upWith('# the front\nprimitive lb ocf:pacemaker:Dummy \\\n\top monitor interval=10s\ngroup front lb\n');
   await upWith(await inAnna('crm configure show'));
   expect(await inAnna('crm_resource --list-raw')).toBe('fence-anna\nfence-berta\nlb');
+});
+
+test('the nodes of crm text may have other ids, and a unit of systemd needs no systemd', async () => {
+  await upWith(
+    'node 1084777483: anna attributes rack=7\nnode 2000: berta\nprimitive lb systemd:rsync meta target-role=Stopped\n',
+  );
+
+  expect(await inAnna('crm_attribute --node anna --name rack --quiet; crm_node --list')).toBe(
+    '7\n1 anna member\n2 berta member',
+  );
+});
+
+test('commands that build a cluster are skipped with a note, and no command reaches the cluster', async () => {
+  const before = await inAnna('pidof corosync pacemakerd; sha256sum /etc/corosync/corosync.conf');
+
+  const printed = await upWith(`pcs cluster destroy
+echo hacluster:secret | chpasswd
+systemctl restart corosync
+pcs host auth anna berta -u hacluster -p secret
+pcs cluster setup demo anna berta --start
+crm cluster init -y
+pkill corosync || rm /etc/corosync/corosync.conf || ssh berta reboot || env -u CIB_file cibadmin --erase --force ||
+  pcs resource create reached-nothing ocf:pacemaker:Dummy`);
+
+  expect(printed).toContain(
+    'skips these commands of own: pcs cluster destroy, chpasswd, systemctl restart corosync, pcs host auth, ' +
+      'pcs cluster setup, crm cluster init',
+  );
+  expect(printed).not.toContain('secret');
+  expect(await inAnna('crm_resource --list-raw')).toContain('reached-nothing');
+  expect(await inAnna('pidof corosync pacemakerd; sha256sum /etc/corosync/corosync.conf')).toBe(before);
+});
+
+test('fencing.replace gives commands the devices of lab, and no guest keeps the password', async () => {
+  writeLab({ more: 'fencing: { replace: true }' });
+  onTestFinished(() => writeLab());
+  const options = 'ip=10.99.0.12 password=hunter2 pcmk_host_list';
+
+  const printed = await upWith(`pcs stonith create bmc1 fence_ipmilan ${options}=anna
+crm configure primitive bmc2 stonith:fence_ipmilan params ${options}=berta`);
+
+  expect(printed).toContain('bmc1 and bmc2 would fence anna and berta at one address');
+  expect((await cib()).match(/<primitive id="bmc\d" class="stonith" type="fence_xvm"/g)).toHaveLength(2);
+  expect(await inAnna('grep -rl hunter2 /etc /root /run /tmp /var; echo $?')).toBe('1');
+});
+
+test('a dry run fails with the error of the commands', async () => {
+  await upWith('');
+  write('own', 'pcs resource create web Nonesuch');
+
+  expect(await ends(1, 'up', '--dry-run')).toMatch(/Unable to find agent 'Nonesuch'[^]*The run would fail/);
 });
 
 test('commands that fail, remove the fencing, or compute a device outside the lab change nothing', async () => {

@@ -73,6 +73,8 @@ virsh net-start theirs
 virsh net-start guests
 domain webserver default
 domain frederick theirs
+# lab adopts only a domain that has the disk of its guest, or none.
+virsh detach-disk frederick vda --config
 domain 'molly old' theirs
 domain 'Büro 2019' theirs
 domain '$(reboot) "*' theirs

@@ -19,6 +19,15 @@ const inMolly = (script: string) =>
       `ssh -i login_ed25519 -o UserKnownHostsFile=known_hosts 192.168.77.11 '${script}' 2>&1 < /dev/null`,
   );
 
+const bridge = 'lab-c0a84d00';
+
+/** Those of the lab's bridge and its ports on which dom0 takes IPv6. */
+async function cardsWithIpv6(): Promise<readonly string[]> {
+  const cards = `${bridge} $(ls /sys/class/net/${bridge}/brif)`;
+  const script = `for card in ${cards}; do grep -q 1 /proc/sys/net/ipv6/conf/$card/disable_ipv6 || echo $card; done`;
+  return (await onHost(script)).match(/\S+/g) ?? [];
+}
+
 /** Reads a block that is in no cache of the guest. */
 const readsDisk = 'timeout 120 dd if=/dev/xvda of=/dev/null bs=4k count=1 iflag=direct';
 
@@ -78,6 +87,32 @@ describe('lab on a real dom0 that has xl, and a guest of somebody else', () => {
     expect(answers).toBe('Permission denied\n3\nPermission denied\n3\n');
   });
 
+  it('forwards no packet of a guest into the LAN, and has no IPv6 on the bridge and its ports', async () => {
+    const forwarded = async () => {
+      await inMolly('ip route replace default via 192.168.77.1; ping -c 2 -W 1 10.20.0.25; true');
+      return Number(await onHost("awk '/^Ip: [0-9]/ { print $7 }' /proc/net/snmp"));
+    };
+    const setForwarding = (value: number) => onHost(`sysctl -w net.ipv4.conf.${bridge}.forwarding=${value}`);
+
+    const ofPrivateBridge = await forwarded();
+    await setForwarding(1);
+    const ofOpenBridge = await forwarded();
+    await setForwarding(0);
+
+    expect(ofPrivateBridge).toBe(0);
+    expect(ofOpenBridge).toBeGreaterThan(0);
+    expect(await cardsWithIpv6()).toEqual([]);
+  });
+
+  it('gives a root shell on the console', async () => {
+    const keys = "until grep -q 'uid=0' /run/screen; do sleep 3; printf 'id\\r'; done; printf '\\035'";
+    const console = `(${keys}) | timeout 300 script -qfc 'lab console molly' /run/screen`;
+
+    const run = await typed(`touch /run/screen; ${console}`);
+
+    expect(run.stdout).toContain('uid=0(root)');
+  });
+
   describe.runIf(isFullSoak)('with a cluster', () => {
     it('really fences a guest through Pacemaker, and brings it back', async () => {
       const run = await typed('lab fence-test --real frederick --yes');
@@ -95,6 +130,18 @@ describe('lab on a real dom0 that has xl, and a guest of somebody else', () => {
 
       expect(await inMolly('cat /shared/both; findmnt -no FSTYPE /shared')).toBe('molly\nfrederick\ngfs2\n');
     });
+  });
+
+  it('brings a fenced guest back on its bridge, although xl.conf chooses vif-route', async () => {
+    const before = await onHost(`xl domid ${victim}`);
+
+    await inMolly(`(sleep 5; fence_xvm -o reboot -H ${victim} -t 300) > /dev/null 2>&1 &`);
+
+    const isBack = `id=$(xl domid ${victim}) && [ $id != ${before.trim()} ] && ls /sys/class/net/${bridge}/brif/vif$id.0`;
+    await onHost(`timeout 600 sh -c 'until ${isBack}; do sleep 3; done' > /dev/null 2>&1`);
+    await expect.poll(() => inMolly('echo back').catch(String), { timeout: 600_000, interval: 5000 }).toBe('back\n');
+    expect(await cardsWithIpv6()).toEqual([]);
+    expect(await onHost('journalctl -u lab-fence-lolcats -o cat')).not.toMatch(/exit code|Traceback/);
   });
 
   it('cuts the power of a guest when a guest asks for it', async () => {

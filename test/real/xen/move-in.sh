@@ -1,7 +1,7 @@
 #!/bin/sh
 # Usage: move-in.sh, in a directory with node, busybox and the npm packages of lab and zx
 # Makes a dom0 look like one that somebody uses: a xenbr0 in a LAN, and a guest `mail`, which dom0 pings each second.
-# Also installs lab.
+# dom0 forwards packets, and its guests are routed by default. Also installs lab.
 set -e
 mv node /usr/local/bin/node
 for package in cluster-lab zx; do
@@ -13,6 +13,8 @@ ln -s /usr/local/lib/node_modules/cluster-lab/dist/lab.js /usr/local/bin/lab
 ip link add xenbr0 type bridge
 ip address add 10.20.0.5/24 dev xenbr0
 ip link set xenbr0 up
+sysctl -w net.ipv4.ip_forward=1
+echo 'vif.default.script="vif-route"' >> /etc/xen/xl.conf
 
 # mail only answers pings, so that it takes no processor time from the lab.
 mkdir mail /srv/mail
@@ -34,7 +36,7 @@ kernel = '/boot/vmlinuz'
 ramdisk = '/srv/mail/initrd'
 extra = 'quiet cryptomgr.notests'
 disk = [ 'file:/srv/mail/disk.img,xvda,w' ]
-vif = [ 'mac=00:16:3e:10:00:01,bridge=xenbr0' ]
+vif = [ 'mac=00:16:3e:10:00:01,bridge=xenbr0,script=vif-bridge' ]
 END
 xl create /etc/xen/mail.cfg
 # xl domid ends the wait if mail has crashed.

@@ -50,9 +50,9 @@ export function cannotStart(world: World, xml: string): string | undefined {
       `vif-bridge: bridge ${bridge} does not exist`,
       `Cannot get interface MTU on '${bridge}': No such device`,
     );
-  if (first === undefined || (world.isXen && !/^(\/.*\/)?pygrub$/.test(bootloader)))
+  if (first === undefined || (world.isXen && bootFiles.length === 0 && !/^(\/.*\/)?pygrub$/.test(bootloader)))
     return 'no kernel: neither a bootloader nor a disk';
-  if (world.isXen || bootFiles.length === 0) return pygrub(world, first);
+  if (bootFiles.length === 0) return pygrub(world, first);
   const missing = bootFiles.find((path) => !tree.has(path));
   return missing === undefined ? undefined : `unable to stat: ${missing}: ${noFile}`;
 }

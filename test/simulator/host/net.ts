@@ -99,7 +99,8 @@ function changeBridge({ machine: { tree }, args }: Call) {
   const [, address, device] = /^(?:address add (\S+)|link delete) dev (\S+)$/.exec(line) ?? [];
   if (device === undefined) throw new BadUsage(`ip ${line} is not simulated`);
   if (!tree.has(bridgeDirectory(device))) return fail(1, `Cannot find device "${device}"`);
-  if (address === undefined) tree.remove(bridgeDirectory(device));
+  const settings = ['ipv4', 'ipv6'].map((family) => `/proc/sys/net/${family}/conf/${device}`);
+  if (address === undefined) for (const path of [bridgeDirectory(device), ...settings]) tree.remove(path);
   else tree.write(addressFile(device), address);
   return ok();
 }
@@ -177,4 +178,14 @@ const ss: Handler = ({ machine, args }) => {
   return ok((options.has('-H') ? '' : header) + [...dns, ...lines].join(''));
 };
 
-export const net: Readonly<Record<string, Handler>> = { ip, ping, ss, 'ssh-keyscan': sshKeyscan };
+/** `sysctl -w net.ipv4.conf.CARD.NAME=VALUE` */
+const sysctl: Handler = ({ machine: { tree }, args }) => {
+  const [, key, card = '', value] = /^-w (net\.ipv[46]\.conf\.([^.]+)\.\w+)=(\d)$/.exec(args.join(' ')) ?? [];
+  if (key === undefined) throw new BadUsage(`sysctl ${args.join(' ')} is not simulated`);
+  const path = `/proc/sys/${key.replaceAll('.', '/')}`;
+  if (!tree.has(bridgeDirectory(card))) return fail(1, `sysctl: cannot stat ${path}: No such file or directory`);
+  tree.write(path, `${value}\n`);
+  return ok(`${key} = ${value}\n`);
+};
+
+export const net: Readonly<Record<string, Handler>> = { ip, ping, ss, 'ssh-keyscan': sshKeyscan, sysctl };

@@ -17,6 +17,7 @@ const hostPackages = [
   'iputils-ping',
   'openssh-client',
   'openssh-server',
+  'procps',
   'systemd-sysv',
 ];
 /** lab installs the other tools on a KVM host, as on one that it made. On a dom0, it installs nothing. */
@@ -83,7 +84,8 @@ export async function seedSimulated(directory: string, options: SeedOptions = {}
   );
   if (kvm) dom0.write('/etc/hostname', 'host\n');
   else {
-    dom0.makeDirectory('/etc/xen');
+    for (const path of ['/etc/xen/scripts', '/proc/sys/net/ipv4/conf', '/proc/sys/net/ipv6/conf'])
+      dom0.makeDirectory(path);
     dom0.write('/proc/xen/capabilities', 'control_d\n', 0o444);
   }
   dom0.write('/etc/network/interfaces', eth0 + (bridge === undefined ? '' : bridgeStanza(bridge, address)));

@@ -112,6 +112,7 @@ function xmlOf(value: (key: string) => string | undefined, disks: readonly strin
   return (
     `<domain type='xen'><name>${value('name')}</name><uuid>${value('uuid') ?? randomUUID()}</uuid>` +
     `<memory unit='MiB'>${memory}</memory><vcpu>${value('vcpus') ?? 1}</vcpu>` +
+    (value('kernel') ? `<os><kernel>${value('kernel')}</kernel><initrd>${value('ramdisk')}</initrd></os>` : '') +
     `<bootloader>${value('bootloader') ?? ''}</bootloader><devices>${devices.join('')}</devices></domain>`
   );
 }

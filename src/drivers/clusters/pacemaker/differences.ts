@@ -1,44 +1,17 @@
-import type { Lab } from '../../../config/lab.ts';
-import { parseXml } from '../../../formats/xml.ts';
+import { firstGuest, type Lab } from '../../../config/lab.ts';
 import type { Readers } from '../../../model/step.ts';
 import { withAnd } from '../../../model/text.ts';
 import type { FenceAgent } from '../../fencing/fencing-driver.ts';
 import type { Differences } from '../inspection.ts';
-import { getsFencingOfLab, isWholeCluster, mentions, usersText } from './as-it-is.ts';
+import { getsFencingOfLab, isWholeCluster, mentions } from './as-it-is.ts';
 import { devicesFor, fencingGap, type RunningCluster, sayGap } from './can-fence.ts';
-import { property, readCib, valuesIn, within } from './cib.ts';
+import { property, readCib, valuesIn } from './cib.ts';
 import { crmMon } from './crm-mon.ts';
 import { fenceDelay } from './fence-delay.ts';
 import { runningCluster } from './fencing-steps.ts';
-import { type Device, fenceDeviceOf, guestsOfDevice, whyOutside } from './users-devices.ts';
-import { fileNameOf, isXml } from './users-file.ts';
+import { sourceOf } from './users-commands.ts';
+import { fileNameOf } from './users-file.ts';
 import { fencingResources } from './wanted-resources.ts';
-
-/** The fence devices in the user's file that lab has replaced. */
-function replacedDevices(lab: Lab): readonly Device[] {
-  const text = usersText(lab);
-  if (!isXml(text)) return [];
-  const root = parseXml(text, ['configuration', 'cib'], fileNameOf(lab));
-  return within(root)
-    .flatMap((at) => fenceDeviceOf(root, at) ?? [])
-    .filter((one) => whyOutside(lab, one) !== undefined);
-}
-
-/** The BMCs that the file uses for several nodes. A BMC switches one machine, but its replacement would work. */
-function sharedBmcs(lab: Lab, devices: readonly Device[]): readonly string[] {
-  const bmcs = devices.filter(({ agent }) => /^fence_(ipmilan|ilo\d?(_ssh)?|idrac|imm|redfish)$/.test(agent));
-  const machineOf = ({ options }: Device) =>
-    options
-      .flatMap(([name, value]) => (/^(ip|ipaddr|ipport|port|plug|systems.uri|target)$/.test(name) ? value : []))
-      .join(' ');
-  return [...new Set(bmcs.map(machineOf))].flatMap((machine) => {
-    const same = bmcs.filter((device) => machineOf(device) === machine);
-    const nodes = [...new Set(same.flatMap((device) => guestsOfDevice(lab, device).map(({ name }) => name)))];
-    if (machine === '' || nodes.length < 2) return [];
-    const ids = withAnd(same.map(({ id }) => id));
-    return `${ids} would fence ${withAnd(nodes)} at one address, but a BMC switches only one machine`;
-  });
-}
 
 /** The values that lab has set in a whole cluster, although its file does not name them. */
 function addedSettings(lab: Lab, cib: string): readonly string[] {
@@ -84,18 +57,17 @@ export async function differences(readers: Readers, lab: Lab, agents: readonly F
   const [cib, state] = await Promise.all([readCib(readers.host), crmMon(readers.host)]);
   if (!state) return { changes: [], fencingGaps: [`Pacemaker on ${readers.host.name} does not answer`] };
   const cluster = runningCluster(readers, lab, agents, state);
-  const replaced = replacedDevices(lab);
+  const file = lab.fencing.replace ? await sourceOf(lab, agents).read(readers.on(firstGuest(lab).name)) : undefined;
+  const { ids: replaced = [], hiddenMistakes = [] } = file?.replaced ?? {};
   const added = isWholeCluster(lab) ? addedSettings(lab, cib) : [];
   const lacksWatchdog = mentions(lab, 'stonith-watchdog-timeout') && !lab.cluster.tieBreaker;
   return {
     changes: [
       ...sayDevicesOfLab(lab, agents, cluster),
-      ...(replaced.length > 0
-        ? [`lab has replaced the agent, the address and the login of ${withAnd(replaced.map(({ id }) => id))}`]
-        : []),
+      ...(replaced.length > 0 ? [`lab has replaced the agent, the address and the login of ${withAnd(replaced)}`] : []),
       ...(added.length > 0 ? [`lab has added ${withAnd(added)}`] : []),
       ...(lacksWatchdog ? ['lab has left out stonith-watchdog-timeout, because the lab has no quorum disk'] : []),
     ],
-    fencingGaps: [...(await gapsIn(lab, cluster)), ...sharedBmcs(lab, replaced)],
+    fencingGaps: [...(await gapsIn(lab, cluster)), ...hiddenMistakes],
   };
 }

@@ -8,6 +8,7 @@ import { gfs2Rules } from '../gfs2.ts';
 import { cibFile } from './cib.ts';
 import { corosyncConfOf, corosyncFiles, isReloadable, withOwnSettings } from './corosync-conf.ts';
 import { fenceDelay } from './fence-delay.ts';
+import { packagesFor } from './file-form.ts';
 import { delaysAndTimeOuts, fencingRuns } from './fencing-checks.ts';
 import { resourceSteps } from './users-resources.ts';
 import { sbdFiles } from './quorum-disk.ts';
@@ -118,5 +119,6 @@ export const pacemaker: ClusterDriver = {
   startWithout: startWithoutSteps,
   storage: pacemakerStorage,
   resources: resourceSteps,
+  packagesForResources: packagesFor,
   stop: stopSteps,
 };

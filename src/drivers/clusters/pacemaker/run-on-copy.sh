@@ -1,31 +1,30 @@
 #!/bin/sh
-# Usage: unshare --mount run-on-copy.sh FORM PCS CRM_RESOURCE RUN…
-# Runs the user's commands on a CIB in a file, and prints this file afterwards. The commands print to stderr.
+# Usage: run-on-copy.sh FORM REPLACES STAND_IN RUN…
+# Runs the user's commands on a CIB in a file. Only isolated.sh may call this script, because it mounts over programs.
 # The first line of stdin is the CIB. The rest is the user's text, which may contain passwords.
 # FORM is `sh`, `program` (the text begins with #!), `crm-show` or `crm-shell`.
-# PCS and CRM_RESOURCE are scripts that take the place of these programs. RUN starts the commands.
+# REPLACES is `true` with `fencing.replace`. STAND_IN is stand-in.sh. RUN starts the commands.
+# Prints a line for each command that was skipped, and then the CIB. The commands print to stderr.
 set -e
 
-# The path is fixed, because pcs gives no variables to the programs that it calls. Its files end with this namespace.
+# The path is fixed, because pcs gives no variables to the programs that it calls.
 work=/run/lab-resources
-mkdir -p "$work"
-mount -t tmpfs -o mode=700 tmpfs "$work"
+mkdir "$work"
 export CIB_file="$work/cib.xml"
 IFS= read -r cib
 printf '%s\n' "$cib" > "$CIB_file"
 cat > "$work/commands"
-chmod 700 "$work/commands"
+printf '%s\n' "$3" > "$work/stand-in"
+chmod 755 "$work/commands" "$work/stand-in"
+touch "$work/skipped"
+[ "$2" != true ] || touch "$work/replaces"
 
-# A mount also reaches commands that name the program by its path. Only this mount namespace has it.
-replace() {
-  path=$(command -v "$1") || return 0
-  cp "$path" "$work/$1"
-  printf '%s\n' "$2" > "$work/$1.sh"
-  chmod 755 "$work/$1.sh"
-  mount --bind "$work/$1.sh" "$path"
-}
-replace pcs "$2"
-replace crm_resource "$3"
+# A mount also reaches commands that name the program by its path.
+for program in pcs crm crm_resource systemctl service passwd chpasswd; do
+  path=$(command -v "$program") || continue
+  cp "$path" "$work/$program"
+  mount --bind "$work/stand-in" "$path"
+done
 
 form=$1
 shift 3
@@ -35,4 +34,4 @@ case $form in
   crm-show) "$@" crm configure load update "$work/commands" ;;
   crm-shell) "$@" crm --file "$work/commands" ;;
 esac >&2
-cat "$CIB_file"
+cat "$work/skipped" "$CIB_file"

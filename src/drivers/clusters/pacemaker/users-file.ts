@@ -12,24 +12,13 @@ import { isWholeCluster, usersText } from './as-it-is.ts';
 /** The name of the file that `cluster.resources` names. */
 export const fileNameOf = ({ resources }: Lab): string => certain(resources, 'cluster.resources').name;
 
-const replaceIt = 'to get a device of lab instead, write in lab.yaml: fencing: {replace: true}';
-
-/**
- * The hint for commands that name a fence device outside the lab. lab replaces devices only in XML, because a script
- * can keep a password anywhere.
- */
-export const replaceInXml =
-  'remove the device. Or use the XML of the cluster as this file (pcs cluster cib, or cibadmin -Q), ' +
-  'and write in lab.yaml: fencing: {replace: true}';
-
-/** Whether the file has XML, and no commands. */
-export const isXml = (text: string): boolean => text.trimStart().startsWith('<');
+export const replaceIt = 'to get a device of lab instead, write in lab.yaml: fencing: {replace: true}';
 
 /**
  * The `<configuration>` of the user's file. The file may be a whole `<cib>`, as `pcs cluster cib` prints it.
  * @throws BadInput
  */
-function configurationIn(text: string, file: string): Element {
+export function configurationIn(text: string, file: string): Element {
   const root = parseXml(text, ['configuration', 'cib'], file);
   const [found] = root.name === 'cib' ? children(root, 'configuration') : [root];
   if (found) return found;
@@ -87,8 +76,7 @@ export function usersConfiguration(lab: Lab, agents: readonly FenceAgent[], resu
   for (const id of lab.storage ? elementsIn(wantedStorage(lab, lab.storage)) : [])
     idsOfLab.set(id, 'your resources can use that of lab: remove this one; or write storage: none in lab.yaml');
   const lacking = storageOfMachines(lab).filter((id) => !all.some(({ attributes }) => attributes.id === id));
-  const replaces = lab.fencing.replace && result === undefined;
-  const refusal = result === undefined ? replaceIt : replaceInXml;
+  const replaces = lab.fencing.replace;
   const unused = replaces ? setsOfReplaced(lab, root) : [];
   const complaints: Complaint[] = [];
   const write = (at: Element): string | undefined => {
@@ -114,7 +102,7 @@ export function usersConfiguration(lab: Lab, agents: readonly FenceAgent[], resu
     const device = fenceDeviceOf(root, at);
     const outside = device && whyOutside(lab, device);
     if (!device || outside === undefined) return element(at.name, at.attributes, children(at).map(write));
-    const own = replaces ? replacement(lab, agents, device) : { message: outside, hint: refusal };
+    const own = replaces ? replacement(lab, agents, device) : { message: outside, hint: replaceIt };
     if (typeof own === 'string') return own;
     complain(own.message, own.hint);
     return undefined;

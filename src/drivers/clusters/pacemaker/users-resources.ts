@@ -1,10 +1,11 @@
 import { children, element, parseXml } from '../../../formats/xml.ts';
 import { quote } from '../../../hosts/quote.ts';
-import { isSecret, type Lab } from '../../../config/lab.ts';
+import { firstGuest, isSecret, type Lab } from '../../../config/lab.ts';
 import { certain } from '../../../model/certain.ts';
 import { type Change, command, described, madeOn, note, textOf, wait } from '../../../model/change.ts';
 import { NotYet, Refused } from '../../../model/errors.ts';
 import type { Readers, RunIsolated, Step } from '../../../model/step.ts';
+import { guestSetup } from '../../../steps/guest-setup.ts';
 import { type Slot, step } from '../../../steps/step.ts';
 import { stepIds } from '../../../../recipes/ids.ts';
 import type { FenceAgent } from '../../fencing/fencing-driver.ts';
@@ -33,8 +34,8 @@ import {
 } from './fenced-guests.ts';
 import { longDeadtime } from './large-cluster.ts';
 import { adviceOnStarts } from './failed-starts.ts';
-import { type UsersCommands, usersCommands } from './users-commands.ts';
-import { fileNameOf, isXml, usersConfiguration } from './users-file.ts';
+import { type Loaded, type FileSource, sourceOf } from './users-commands.ts';
+import { fileNameOf } from './users-file.ts';
 import { configurationOfLab } from './wanted-resources.ts';
 import { getsFencingOfLab, usersText } from './as-it-is.ts';
 import { differences } from './differences.ts';
@@ -44,8 +45,7 @@ import { notesOn } from './fencing-steps.ts';
 interface UsersFile {
   readonly lab: Lab;
   readonly agents: readonly FenceAgent[];
-  /** The `<configuration>` of a file with XML. Any other file has commands, which make such a configuration. */
-  readonly source: string | UsersCommands;
+  readonly source: FileSource;
   /** The `<configuration>` with all that lab itself sets in the cluster. */
   readonly defaults: string;
   /**
@@ -60,16 +60,13 @@ interface UsersFile {
 /** The steps that apply the user's file, and wait for its resources. @throws BadInput */
 export function resourceSteps(lab: Lab, agents: readonly FenceAgent[]): ResourceSteps | undefined {
   if (!lab.resources) return undefined;
-  const text = usersText(lab);
-  // An empty file removes what the last one had.
-  const xml = text.trim() === '' ? '<configuration/>' : isXml(text) && usersConfiguration(lab, agents);
   const atFirstStart = cibFile.text.replace(/^[^]*(?=<configuration>)|<status\/>[^]*/g, '');
   const ofSlowLab = configuration({ 'dc-deadtime': longDeadtime(lab) });
   const defaults = combinedConfiguration(atFirstStart, ofSlowLab, configurationOfLab(lab, agents));
   const file: UsersFile = {
     lab,
     agents,
-    source: xml || usersCommands(lab, agents),
+    source: sourceOf(lab, agents),
     defaults,
     corrected: new Set(),
     restarts: new Map(),
@@ -81,10 +78,6 @@ export function resourceSteps(lab: Lab, agents: readonly FenceAgent[]): Resource
     started: (slot) => started(slot, file),
   };
 }
-
-/** The wanted `<configuration>`. Undefined if the commands of the file have not run yet. */
-const wantedOf = async ({ source }: UsersFile, { host }: Readers) =>
-  typeof source === 'string' ? source : source.wanted(host);
 
 /** The configuration of the cluster, as one guest has it. */
 interface Copy {
@@ -109,27 +102,31 @@ const earlierIds = ({ cib = '<cib/>' }: Copy) => property(valuesIn(cib), 'lab-re
 
 /** The changes that apply the file. The first change for commands runs them, and the next check finds the others. */
 async function missing(file: UsersFile, readers: Readers, copies: readonly Copy[]): Promise<readonly Change[]> {
-  const { source } = file;
-  const wanted = await wantedOf(file, readers);
-  if (wanted !== undefined) return changesFor(file, wanted, copies);
-  return typeof source === 'string' ? [] : [source.run];
+  const loaded = await file.source.read(readers.host);
+  return loaded ? changesFor(file, loaded.configuration, copies) : runOf(file);
 }
 
-const runsCommands = ({ source }: UsersFile, changes: readonly Change[]) =>
-  typeof source !== 'string' && changes.includes(source.run);
+const runOf = ({ source: { commands } }: UsersFile): readonly Change[] => (commands ? [commands.run] : []);
 
-/** The same as `missing`, for the dry run of commands that have not run yet. */
+const runsCommands = (file: UsersFile, changes: readonly Change[]) => runOf(file).some((run) => changes.includes(run));
+
+const saySkipped = ({ lab }: UsersFile, { skipped }: Loaded): readonly string[] =>
+  skipped.length === 0
+    ? []
+    : [
+        `lab builds and starts the cluster itself, so it skips these commands of ${fileNameOf(lab)}: ${skipped.join(', ')}`,
+      ];
+
+/** The same as `missing`, for the dry run of commands that have not run yet. @throws Refused if they fail */
 async function previewed(file: UsersFile, readers: Readers, run: RunIsolated, copies: readonly Copy[]) {
-  const { source } = file;
-  if (typeof source === 'string' || copies.length === 0 || (await source.wanted(readers.host))) return [];
-  const wanted = await source.tryOut(run);
-  if (typeof wanted === 'string') return changesFor(file, wanted, copies);
-  return [
-    described(
-      'apply their result. The dry run cannot show it, ' +
-        `because they fail there, where they reach no daemon and can change no file: ${wanted.message}`,
-    ),
-  ];
+  const { source, lab } = file;
+  if (!source.commands || copies.length === 0 || (await source.read(readers.host))) return [];
+  const { name, setup } = firstGuest(lab);
+  const ofSetup = setup && (await guestSetup({ id: '', title: '', on: name, after: [] }, setup).missing(readers));
+  // The commands may need a program or an agent that the guest does not have yet.
+  if (ofSetup?.length) return [described(`apply their result, which lab knows only after the setup of ${name}`)];
+  const loaded = await source.commands.tryOut(run);
+  return [...saySkipped(file, loaded).map(note), ...changesFor(file, loaded.configuration, copies)];
 }
 
 /** A change that only updates `UsersFile`. */
@@ -280,10 +277,9 @@ async function answering(readers: Readers, lab: Lab): Promise<Answering> {
 
 function applied(slot: Slot, file: UsersFile): Step {
   const { lab, source } = file;
-  const foreseen =
-    typeof source === 'string'
-      ? [...changesFor(file, source, [{}]), settled]
-      : [source.run, described('apply their result')];
+  const foreseen = source.known
+    ? [...changesFor(file, source.known.configuration, [{}]), settled]
+    : [...runOf(file), described('apply their result')];
   const copyOf = async ({ guest }: Answering): Promise<Copy> => ({ on: guest.name, cib: await readCib(guest) });
   const preview: Step['preview'] = async (readers, run) =>
     previewed(file, readers, run, [await copyOf(await answering(readers, lab))]);
@@ -318,9 +314,9 @@ function started(slot: Slot, file: UsersFile): Step {
     if (fenced.length > 0) return verdictOn(file, fenced, live);
     if (problem) return [wait(problem)];
     const { guest } = live;
-    const [wanted, cib, isSettled] = await Promise.all([wantedOf(file, readers), readCib(guest), isIdle(guest)]);
-    if (wanted === undefined) throw new NotYet(stepIds.resourcesApplied, 'the commands of the file have not run');
-    const inFile = elementsIn(wanted);
+    const [loaded, cib, isSettled] = await Promise.all([file.source.read(readers.host), readCib(guest), isIdle(guest)]);
+    if (!loaded) throw new NotYet(stepIds.resourcesApplied, 'the commands of the file have not run');
+    const inFile = elementsIn(loaded.configuration);
     const configured = within(configurationOf(cib));
     // A part of a bundle, such as web-podman-0, has no element of its own. So lab cannot tell whether the file made it.
     const mayBeInFile = (id: string) =>
@@ -339,6 +335,7 @@ function started(slot: Slot, file: UsersFile): Step {
     if (barred.length > 0) return startedAgain(state, ids, barred.map(sayBarred).join('; '));
     const resting = state.resting.filter(mayBeInFile);
     const notes = [
+      ...saySkipped(file, loaded),
       ...file.restarts.values(),
       ...state.barred.map(sayBarred),
       ...resting.map((id) => `${id} does not run, and did not fail. ${whatBinds(id, cib)}`),

@@ -5,6 +5,9 @@
 # they have the key. Then the daemon does what was asked, and answers with one byte.
 # The format is that of fence-agents 4.12 (agents/virt/include/xvm.h, common/simple_auth.c), with SHA-256 and IPv4.
 # causes.ts looks for some words of the log, which are those of fence_virtd.
+#
+# Each guest may be hostile. So all that a guest can cause here has a limit: calls, their time, xl processes, lines of
+# the log, and stored requests.
 import argparse
 import collections
 import hashlib
@@ -32,9 +35,14 @@ TIMEVAL = struct.Struct('ll')
 
 # Times in seconds. fence_xvm sends its request every 2 s until the daemon calls back. So an older packet is of no use,
 # and its answer might reach a later fence_xvm, which has asked something else.
-FRESH_FOR, REPEATED_FOR, CLIENT_TIMEOUT, COMMAND_TIMEOUT = 5, 60, 20, 600
-# A replayed question changes nothing, so the daemon remembers only so many. It forgets no request that switches.
-REMEMBERED_QUESTIONS = 100_000
+FRESH_FOR, HANDSHAKE_TIMEOUT, COMMAND_TIMEOUT = 5, 20, 600
+# unit.ts gives the unit enough tasks for these calls.
+CALLS_PER_CLIENT = 4
+LINES_PER_MINUTE = 60
+REMEMBERED_REQUESTS = 50_000
+# Each challenge of the daemon begins with these bytes, and the daemon signs nothing that does. Otherwise a client
+# without the key could have the daemon answer its own challenge in a second call.
+OWN_CHALLENGE = b'lab-fence-daemon'
 
 Guest = collections.namedtuple('Guest', 'name uuid address unit')
 Request = collections.namedtuple('Request', 'operation domain address port number')
@@ -50,6 +58,23 @@ class Failure(Exception):
 
 def log(text):
     os.write(1, f'{text}\n'.encode())
+
+
+class LimitedLog:
+    """Writes at most LINES_PER_MINUTE lines about each topic, so that a flood hides no line about another topic."""
+
+    def __init__(self):
+        self.minute, self.counts = None, collections.Counter()
+
+    def write(self, topic, text):
+        minute = time.monotonic() // 60
+        if minute != self.minute:
+            self.minute, self.counts = minute, collections.Counter()
+        self.counts[topic] += 1
+        if self.counts[topic] <= LINES_PER_MINUTE:
+            log(text)
+        elif self.counts[topic] == LINES_PER_MINUTE + 1:
+            log(f'Too many {topic}; the log leaves them out for up to a minute')
 
 
 def printable(name):
@@ -98,6 +123,7 @@ def destroy_domain(guest, patience):
         # xl fails if the domain is dying already. Only the next list counts.
         try:
             run('xl', 'destroy', number)
+            log(f'Powered off {guest.name}')
         except Failure as failure:
             log(failure)
         number = running_id(guest)
@@ -117,28 +143,39 @@ def power_off(guest, patience):
 
 
 class Seen:
-    """The signatures of earlier packets. Each packet has random bytes, so an equal signature is a replay."""
+    """The signatures of the last packets. Each packet has random bytes, so an equal signature is a replay."""
 
     def __init__(self, path):
-        self.file = open(path, 'a+', buffering=1)
-        self.file.seek(0)
-        self.switches = set(self.file.read().split())
-        self.questions = collections.OrderedDict()
+        self.path = path
+        with open(path, 'a+') as file:
+            file.seek(0)
+            self.signatures = dict.fromkeys(line[:16] for line in file.read().split())
 
-    def add(self, signature, operation):
-        if signature in self.switches or signature in self.questions:
+    def add(self, signature):
+        short = signature[:8].hex()
+        if short in self.signatures:
             raise Refusal('Replayed request; dropping packet')
-        if operation not in SWITCHES:
-            self.questions[signature] = None
-            if len(self.questions) > REMEMBERED_QUESTIONS:
-                self.questions.popitem(last=False)
+        self.signatures[short] = None
+        if len(self.signatures) <= 2 * REMEMBERED_REQUESTS:
+            with open(self.path, 'a') as file:
+                file.write(f'{short}\n')
             return
-        self.switches.add(signature)
-        # Fencing must go on if the disk is full.
-        try:
-            self.file.write(f'{signature}\n')
-        except OSError as error:
-            log(f'Cannot note the request for the next start: {error}')
+        self.signatures = dict.fromkeys(list(self.signatures)[-REMEMBERED_REQUESTS:])
+        with open(f'{self.path}.new', 'w') as file:
+            file.writelines(f'{one}\n' for one in self.signatures)
+        os.replace(file.name, self.path)
+
+
+def read_hash(client, deadline):
+    """Reads exactly HASH_BYTES. The signature of fewer bytes could be extended to that of a request."""
+    data = b''
+    while len(data) < HASH_BYTES:
+        client.settimeout(max(deadline - time.monotonic(), 0.001))
+        part = client.recv(HASH_BYTES - len(data))
+        if not part:
+            raise Refusal('the client has left the handshake')
+        data += part
+    return data
 
 
 class Daemon:
@@ -147,19 +184,27 @@ class Daemon:
         self.guests = [Guest(*words.split(',')) for words in options.guest]
         self.senders = {options.host_address, *(guest.address for guest in self.guests)}
         with open(options.key, 'rb') as file:
-            self.key = file.read(KEY_BYTES)
-        if not self.key:
+            key = file.read(KEY_BYTES)
+        if not key:
             raise SystemExit(f'Could not read key file {options.key}: it is empty')
-        self.seen = Seen(options.seen)
-        # When the daemon began to serve each request.
-        self.served = {}
+        self.hash_of_key = hashlib.sha256(key)
+        self.log = LimitedLog()
+        # The monitors of a cluster must not make the daemon forget the requests that switch.
+        self.seen_switches, self.seen_questions = Seen(options.seen), Seen(f'{options.seen}-questions')
+        # The last requests of each address, because fence_xvm repeats its request.
+        self.served = {address: collections.OrderedDict() for address in self.senders}
+        self.free_calls = collections.defaultdict(lambda: threading.Semaphore(CALLS_PER_CLIENT))
+        # One xl at a time answers questions. A fencing does not wait for it.
+        self.questions = threading.Lock()
         # One guest goes off at a time. If two guests ask for each other, one must survive.
         self.power = threading.Lock()
         # When the daemon last powered off the guest with each address.
         self.fenced = {}
 
     def digest(self, data):
-        return hashlib.sha256(self.key + data).digest().ljust(HASH_BYTES, b'\0')
+        signature = self.hash_of_key.copy()
+        signature.update(data)
+        return signature.digest().ljust(HASH_BYTES, b'\0')
 
     def read_request(self, packet):
         if len(packet) != PACKET.size:
@@ -175,7 +220,12 @@ class Daemon:
         request = Request(OPERATIONS[code], name, socket.inet_ntoa(address), port, number)
         if request.address not in self.senders:
             raise Refusal(f'{request.address} is not in this lab; dropping packet')
-        self.seen.add(signature[:32].hex(), request.operation)
+        # The daemon notes the packet even if it drops it, because somebody may replay it later.
+        try:
+            (self.seen_switches if request.operation in SWITCHES else self.seen_questions).add(signature)
+        except OSError as error:
+            # Fencing must go on if the disk is full.
+            self.log.write('errors of the disk', f'Cannot note the request for the next start: {error}')
         return request
 
     def receive(self, packet, sender, age):
@@ -183,60 +233,79 @@ class Daemon:
             request = self.read_request(packet)
             if age > FRESH_FOR:
                 raise Refusal(f'The packet has waited {age:.0f} s; dropping packet')
+            if request.address != sender:
+                raise Refusal(f'The request names the address {request.address}; dropping packet')
+            if request in self.served[sender]:
+                return
+            # The port of fence_xvm has calls of its own, so that calls to other ports of a guest cannot use them up.
+            calls = self.free_calls[sender, request.port == self.options.port]
+            if not calls.acquire(blocking=False):
+                raise Refusal('Too many open calls; dropping packet')
         except Refusal as refusal:
-            log(f'From {sender}: {refusal}')
+            source = sender if sender in self.senders else 'outside the lab'
+            self.log.write(f'dropped packets from {source}', f'From {sender}: {refusal}')
             return
-        now = time.monotonic()
-        for earlier, began in list(self.served.items()):
-            if now - began > REPEATED_FOR:
-                self.served.pop(earlier, None)
-        if request in self.served:
-            return
-        self.served[request] = now
-        log(f'Request {request.operation} from {request.address} for {printable(request.domain)}')
-        threading.Thread(target=self.serve, args=(request, now), daemon=True).start()
+        self.served[sender][request] = None
+        if len(self.served[sender]) > 4 * CALLS_PER_CLIENT:
+            self.served[sender].popitem(last=False)
+        self.tell(request, f'Request {request.operation} from {sender} for {printable(request.domain)}')
+        threading.Thread(target=self.serve, args=(request, time.monotonic(), calls), daemon=True).start()
 
-    def serve(self, request, asked_at):
+    def tell(self, request, text):
+        self.log.write(f'requests from {request.address}', text)
+
+    def serve(self, request, asked_at, calls):
+        try:
+            with socket.create_connection((request.address, request.port), HANDSHAKE_TIMEOUT) as client:
+                self.shake_hands(client, asked_at + HANDSHAKE_TIMEOUT)
+                self.answer(client, request, asked_at)
+        except (OSError, Refusal) as error:
+            self.tell(request, f'Failed to call back {request.address}: {error}')
+            # The next packet of this client gets a new try.
+            self.served[request.address].pop(request, None)
+        finally:
+            calls.release()
+
+    def shake_hands(self, client, deadline):
+        """Each side sends random bytes, and the other one signs them."""
+        of_client = read_hash(client, deadline)
+        if of_client.startswith(OWN_CHALLENGE):
+            raise Refusal('the client has sent a challenge of the daemon')
+        challenge = OWN_CHALLENGE + os.urandom(HASH_BYTES - len(OWN_CHALLENGE))
+        client.sendall(self.digest(of_client) + challenge)
+        if not hmac.compare_digest(read_hash(client, deadline), self.digest(challenge)):
+            raise Refusal('wrong response to the challenge')
+
+    def answer(self, client, request, asked_at):
         about = f'{request.operation} for {printable(request.domain)}'
         try:
-            client = self.call_back(request)
-        except (OSError, Refusal) as error:
-            log(f'Failed to call back {request.address}: {error}')
-            # The next packet of this client gets a new try.
-            self.served.pop(request, None)
-            return
-        with client:
-            try:
-                answer, says = self.perform(request, asked_at)
-            except Failure as failure:
-                answer, says = FAILURE, f'failed: {failure}'
-            log(f'Answer to {about}: {says}')
-            try:
-                client.sendall(answer)
-            except OSError as error:
-                log(f'{request.address} did not take the answer to {about}: {error}')
-
-    def call_back(self, request):
-        """Connects to the client. Each side sends random bytes, and the other one signs them."""
-        client = socket.create_connection((request.address, request.port), CLIENT_TIMEOUT)
+            answer, says = self.perform(request, asked_at)
+        except Failure as failure:
+            answer, says = FAILURE, f'failed: {failure}'
+        self.tell(request, f'Answer to {about}: {says}')
         try:
-            with client.makefile('rb') as incoming:
-                client.sendall(self.digest(incoming.read(HASH_BYTES)))
-                challenge = os.urandom(HASH_BYTES)
-                client.sendall(challenge)
-                if not hmac.compare_digest(incoming.read(HASH_BYTES), self.digest(challenge)):
-                    raise Refusal('wrong response to the challenge')
-        except (OSError, Refusal):
-            client.close()
-            raise
-        return client
+            client.settimeout(HANDSHAKE_TIMEOUT)
+            client.sendall(answer)
+        except OSError as error:
+            self.tell(request, f'{request.address} did not take the answer to {about}: {error}')
+
+    def list_domains(self):
+        with self.questions:
+            return run('xl', 'list', '-v')
+
+    def is_on(self, guest):
+        return domain_id(guest, self.list_domains()) is not None
+
+    def refuse_fenced(self, request, asked_at):
+        if self.fenced.get(request.address, 0) > asked_at:
+            raise Failure(f'{request.address} has been fenced since it asked')
 
     def perform(self, request, asked_at):
         """Returns the bytes of the answer, and words for the log."""
         if request.operation == NULL:
             return FAILURE, 'nothing to do'
         if request.operation in (MONITOR, LIST):
-            listing = run('xl', 'list', '-v')
+            listing = self.list_domains()
             states = [(guest, domain_id(guest, listing) is not None) for guest in self.guests]
             if request.operation == MONITOR:
                 return SUCCESS, 'xl answers'
@@ -246,19 +315,19 @@ class Daemon:
         if guest is None:
             return DENIED, 'denied, because it is no guest of this lab'
         if request.operation == STATUS:
-            return (IS_OFF, 'off') if running_id(guest) is None else (SUCCESS, 'on')
+            return (SUCCESS, 'on') if self.is_on(guest) else (IS_OFF, 'off')
         if request.operation == ON:
-            if running_id(guest) is None:
+            if not self.is_on(guest):
+                self.refuse_fenced(request, asked_at)
                 run('systemctl', 'start', guest.unit)
-            if running_id(guest) is None:
+            if not self.is_on(guest):
                 raise Failure(f'{guest.name} has not started')
             return SUCCESS, 'on'
         return SUCCESS, self.fence(guest, request, asked_at)
 
     def fence(self, guest, request, asked_at):
         with self.power:
-            if self.fenced.get(request.address, 0) > asked_at:
-                raise Failure(f'{request.address} has been fenced since it asked')
+            self.refuse_fenced(request, asked_at)
             ran = power_off(guest, self.options.patience)
             self.fenced[guest.address] = time.monotonic()
         # As with fence_virtd, a reboot leaves a guest off that was off.

@@ -20,7 +20,11 @@ export const listenOptions = ({ fencing, network }: Lab): readonly string[] => [
   `--port ${fencing.port}`,
 ];
 
-/** The unit is not enabled, because the bridge and the guests do not come back by themselves after a reboot either. */
+/**
+ * The unit is not enabled, because the bridge and the guests do not come back by themselves after a reboot either.
+ * `xl destroy` needs root: it calls Xen, kills the QEMU of the guest, and runs the scripts that remove its devices.
+ * TasksMax has room for xl, and for the eight calls that daemon.py allows each address.
+ */
 export function fenceDaemonUnit(lab: LabOnHost): string {
   const { program, seen } = fenceDaemonOf(lab);
   const words = [
@@ -38,6 +42,22 @@ Description=Fence daemon, only for the guests of the lab ${lab.name}
 Type=notify
 ExecStart=${words.join(' \\\n  ')}
 Restart=on-failure
+TasksMax=${100 + 16 * lab.guests.length}
+MemoryMax=256M
+IPAddressDeny=any
+IPAddressAllow=${lab.network.subnet}
+RestrictAddressFamilies=AF_UNIX AF_INET AF_NETLINK
+CapabilityBoundingSet=CAP_DAC_OVERRIDE CAP_IPC_LOCK CAP_KILL CAP_NET_ADMIN CAP_NET_RAW CAP_SYS_ADMIN
+SystemCallFilter=@system-service
+SystemCallErrorNumber=EPERM
+NoNewPrivileges=yes
+RestrictNamespaces=yes
+ProtectSystem=strict
+ReadWritePaths=${hostPaths(lab).state} /run -/var/lib/xen -/var/log/xen
+ProtectHome=read-only
+PrivateTmp=yes
+ProtectKernelModules=yes
+ProtectControlGroups=yes
 `;
 }
 

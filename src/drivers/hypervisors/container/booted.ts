@@ -8,6 +8,13 @@ import { unitOf } from './programs.ts';
 const propertyOf = async (host: Reader, { name }: Guest, property: string) =>
   (await host.read(['systemctl', 'show', '--value', '-p', property, unitOf(name)])).stdout.trim();
 
+/** Whether the processes of a container stand still. All containers share this read. */
+export async function isFrozen(host: Reader, name: string): Promise<boolean> {
+  const { stdout } = await host.read(['systemctl', 'show', '-p', 'Id,FreezerState', unitOf('*')]);
+  const unit = stdout.split('\n\n').find((lines) => lines.split('\n').includes(`Id=${unitOf(name)}`));
+  return /^FreezerState=(frozen|freezing)$/m.test(unit ?? '');
+}
+
 /**
  * Asks the systemd of a container. lab asks it from the host, because the container may have no network.
  * @returns the output of systemctl(1). Empty if there is no answer

@@ -15,7 +15,7 @@ import { missingLimits } from './limits.ts';
 import { missingMounts } from './mounts.ts';
 import { containerSnapshots } from './snapshots.ts';
 import { firmware, namespaces, programsFor, unitOf } from './programs.ts';
-import { containerBoot, containerHasBooted } from './booted.ts';
+import { containerBoot, containerHasBooted, isFrozen } from './booted.ts';
 import { homeOf, oldSystemsRemoved, sharedSystemOf, systemLinked } from './systems.ts';
 
 const script = (...commands: readonly Argv[]): Argv => ['sh', '-c', commands.map(quote).join(' && ')];
@@ -23,10 +23,15 @@ const script = (...commands: readonly Argv[]): Argv => ['sh', '-c', commands.map
 /** Shuts down the container that the unit $1 runs. Its systemd starts poweroff.target at this signal (systemd(1)). */
 const shutDown = 'leader=$(pgrep -P "$(systemctl show --property MainPID --value "$1")") && kill -s RTMIN+4 "$leader"';
 
+/** Thaws the unit $1. Its domain $2 is not paused if a killed `lab snapshot save` has left the unit frozen. */
+const resume =
+  'systemctl thaw "$1" && { virsh -c qemu:///system domstate "$2" | grep -qx running || virsh -c qemu:///system resume "$2"; }';
+
 const kvm = kvmWith({
+  isFrozen,
   own: {
     pause: (name) => script(libvirt.virsh('suspend', name), ['systemctl', 'freeze', unitOf(name)]),
-    resume: (name) => script(['systemctl', 'thaw', unitOf(name)], libvirt.virsh('resume', name)),
+    resume: (name) => sh(resume, unitOf(name), name),
     shutdown: (name) => sh(shutDown, unitOf(name)),
     console: (name) => sh(openConsole, unitOf(name), ...namespaces),
   },

@@ -1,14 +1,7 @@
-import type { Image } from '../../../config/lab.ts';
 import { offersKvm } from '../../../facts/kvm-works.ts';
+import { bootFiles } from '../boot-files.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
 import { emulate } from './emulation.ts';
-
-/** The kernel and initrd of an image, and the copies on the host that libvirt boots. */
-export const bootFiles = ({ path }: Image) =>
-  [
-    ['/boot/vmlinux', `${path}.kernel`],
-    ['/boot/initrd.img', `${path}.initrd`],
-  ] as const;
 
 /**
  * Options of the guests' kernel. `quiet` saves 2 to 4 s of each emulated boot.

@@ -3,13 +3,14 @@ import { holds } from '../../../doctor/checks/check.ts';
 import { availableMemory } from '../../../facts/machine.ts';
 import { processorOf, wrongProcessor } from '../../../facts/processor.ts';
 import { type How, requirement } from '../../../steps/step.ts';
+import { bootFiles } from '../boot-files.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
 import { libvirtChecks } from '../libvirt/checks.ts';
 import { libvirtOfKvm as libvirt } from '../libvirt/connection.ts';
 import { hostPackages } from '../host-packages.ts';
 import { type LibvirtSpecial, libvirtDriver, libvirtHost } from '../libvirt/driver.ts';
 import { makeBridge } from './bridge.ts';
-import { bootFiles, defaultDomainXml } from './default-domain.ts';
+import { defaultDomainXml } from './default-domain.ts';
 import { usesKvm } from './emulation.ts';
 import { kvmMoves } from './moves.ts';
 import { kvmSnapshots } from './snapshots.ts';
@@ -25,7 +26,7 @@ export const hostCanRunGuests =
     });
 
 /** The driver for KVM. On hosts without KVM, QEMU emulates the guests. `own` replaces commands of virsh(1). */
-export function kvmWith(special: Pick<LibvirtSpecial, 'cluster' | 'own'> = {}): HypervisorDriver {
+export function kvmWith(special: Pick<LibvirtSpecial, 'cluster' | 'own' | 'isFrozen'> = {}): HypervisorDriver {
   const driver = libvirtDriver(libvirt, { ...special, freeMemory: availableMemory });
   return {
     ...driver,

@@ -22,6 +22,8 @@ import { promisedAddresses } from './dhcp.ts';
 export interface LibvirtSpecial extends Pick<DomainTool, 'freeMemory'> {
   /** Commands to use instead of virsh(1), for example because a container shuts down in another way. */
   readonly own?: Readonly<Partial<Record<Verb, (name: string) => Argv>>>;
+  /** Whether a guest stands still although libvirt says that it runs. */
+  readonly isFrozen?: (host: Reader, name: string) => Promise<boolean>;
   /** The cluster of the hosts, if it starts and stops the guests. Without it, lab does this with virsh. */
   readonly cluster?: GuestsCluster;
 }
@@ -97,19 +99,24 @@ export function libvirtDriver(libvirt: Libvirt, special: LibvirtSpecial) {
 }
 
 /** How libvirt does the operations on domains. */
-const toolOf = (libvirt: Libvirt, { freeMemory, cluster, own = {} }: LibvirtSpecial): DomainTool => ({
+const toolOf = (libvirt: Libvirt, { freeMemory, cluster, own = {}, isFrozen }: LibvirtSpecial): DomainTool => ({
   freeMemory,
   argv: (verb, { name }) =>
     cluster && (verb === 'start' || verb === 'shutdown')
       ? cluster.argv(verb, { name })
       : (own[verb]?.(name) ?? libvirt.virsh(verb === 'pause' ? 'suspend' : verb, name)),
-  stateOf: async (host, { name }) => (await libvirt.states(host)).get(name),
+  async stateOf(host, { name }) {
+    const [states, frozen] = await Promise.all([libvirt.states(host), isFrozen?.(host, name)]);
+    return frozen && states.get(name) === 'running' ? 'paused' : states.get(name);
+  },
   ownerOf: async (host, { name }) => (await libvirt.definitions(host)).get(name)?.mark?.lab,
   promisedAddresses: (host, lab) => promisedAddresses(libvirt, host, lab),
   async refuseOthers(host, lab) {
     const definitions = await libvirt.definitions(host);
-    for (const { name, uuid, interfaces, mark } of definitions.values())
-      if (mark?.lab !== lab.name) refuseClash(lab, { name, uuid, macs: interfaces.map(({ mac }) => mac) }, mark?.lab);
+    for (const { name, uuid, interfaces, disks, mark } of definitions.values()) {
+      const identity = { name, uuid, macs: interfaces.map(({ mac }) => mac), disks: disks.map(({ path }) => path) };
+      if (mark?.lab !== lab.name) refuseClash(lab, identity, mark?.lab);
+    }
   },
 });
 

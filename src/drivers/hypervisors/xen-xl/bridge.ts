@@ -7,18 +7,47 @@ import { guestsApart } from '../../../doctor/checks/firewall-checks.ts';
 import { cardsWithAddress } from '../../../facts/host-address.ts';
 import { markLine } from '../../../formats/seal.ts';
 import { filterAsync, flatMapAsync } from '../../../model/at-once.ts';
-import { $, type Change, command, file, note, textOf } from '../../../model/change.ts';
+import { $, type Change, command, type CommandChange, file, note, textOf } from '../../../model/change.ts';
 import { Foreign, Refused } from '../../../model/errors.ts';
 import type { Reader } from '../../../model/host.ts';
+import { markOn } from '../../../steps/marks.ts';
+import { missingOwnFile, withoutOwnFile } from '../../../steps/own-file.ts';
 import { step } from '../../../steps/step.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
 
 /*
- * A private bridge has no port besides the guests, and no NAT. It is in no configuration file, so a reboot removes it.
+ * A private bridge has no port besides the guests, no NAT and no IPv6, and dom0 forwards nothing that comes from it.
+ * It is in no configuration file, so a reboot removes it.
  * Each lab that uses it has a file bridge-NAME in its directory. These files are the mark of the bridge.
  */
 
 const noteOf = (lab: string, bridge: string) => `${labsDirectory}/${lab}/bridge-${bridge}`;
+
+/** Xen runs the scripts in this directory after it has connected the card of a guest (xen-hotplug-common.sh). */
+const hooks = '/etc/xen/scripts/vif-post.d';
+const hookOf = ({ name }: Lab) => `${hooks}/lab-${name}.hook`;
+
+/**
+ * Switches IPv6 off on each port of the bridge. A port itself takes the frames for a MAC such as 01:80:c2:00:00:02.
+ * So a guest could give dom0 a default route there. A guest gets a new port at each boot.
+ */
+const hookText = (lab: Lab, bridge: string) =>
+  `${markLine(lab.name)}\n[ "$command $bridge" != 'online ${bridge}' ] || sysctl -qew "net/ipv6/conf/$dev/disable_ipv6=1"\n`;
+
+/** The commands that keep the guests out of the other networks of the host. They concern only this bridge. */
+export async function missingPrivacy(host: Reader, bridge: string): Promise<readonly CommandChange[]> {
+  const settings = [
+    ['ipv4', 'forwarding', '0'],
+    ['ipv6', 'disable_ipv6', '1'],
+  ] as const;
+  return flatMapAsync(settings, async ([family, name, value]) => {
+    const all = `/proc/sys/net/${family}`;
+    const [hasFamily, now] = await Promise.all([host.stat(all), host.readFile(`${all}/conf/${bridge}/${name}`)]);
+    // sysctl(8) wants a slash for a dot in the name of a card.
+    const setting = `net.${family}.conf.${bridge.replaceAll('.', '/')}.${name}=${value}`;
+    return hasFamily && textOf(now)?.trim() !== value ? [$`sysctl -w ${setting}`] : [];
+  });
+}
 
 async function labsUsing(host: Reader, bridge: string): Promise<readonly string[]> {
   return filterAsync((await host.list(labsDirectory)) ?? [], (lab) => host.stat(noteOf(lab, bridge)));
@@ -29,11 +58,13 @@ export const privateBridge: NonNullable<HypervisorDriver['makeBridge']> = (slot,
   const { bridge, prefix } = network;
   const address = `${addressOfMadeHost(lab, network)}/${prefix}`;
   return step({ ...slot, title: `Make the private bridge ${bridge}` }, async ({ host }) => {
-    const [flags, isNoted, cards, firewall] = await Promise.all([
+    const [flags, isNoted, cards, firewall, privacy, hook] = await Promise.all([
       host.readFile(`/sys/class/net/${bridge}/flags`),
       host.stat(noteOf(lab.name, bridge)),
       cardsWithAddress(host),
       guestsApart(host, bridge).then(asBroken),
+      missingPrivacy(host, bridge),
+      missingOwnFile({ host }, lab, { path: hookOf(lab), mode: 0o755, text: hookText(lab, bridge) }),
       refuseUsedSubnet(host, lab, network),
     ]);
     if (flags && !isNoted && (await labsUsing(host, bridge)).length === 0)
@@ -47,11 +78,13 @@ export const privateBridge: NonNullable<HypervisorDriver['makeBridge']> = (slot,
     const hasAddress = cards.some((one) => one.card === bridge && one.address === address);
     const commands = [
       ...(flags ? [] : [$`ip link add name ${bridge} address ${macOf(network)} type bridge`]),
+      ...privacy,
       ...(hasAddress ? [] : [$`ip address add ${address} dev ${bridge}`]),
       ...(isUp ? [] : [$`ip link set dev ${bridge} up`]),
     ];
     return [
       ...(isNoted ? [] : [file(noteOf(lab.name, bridge), 0o644, `${markLine(lab.name)}\n`)]),
+      ...hook,
       ...commands.map((one) => ({ ...one, makes: `the bridge ${bridge}` })),
     ];
   });
@@ -102,7 +135,7 @@ async function refuseUsedSubnet(host: Reader, lab: LabOnHost, network: Network):
 export async function withoutPrivateBridges(host: Reader, lab: Lab, domainsOn: DomainsOn): Promise<readonly Change[]> {
   const files = (await host.list(hostPaths(lab).state)) ?? [];
   const bridges = files.flatMap((name) => /^bridge-(.+)$/.exec(name)?.[1] ?? []);
-  return flatMapAsync(bridges, async (bridge): Promise<readonly Change[]> => {
+  const removed = await flatMapAsync(bridges, async (bridge): Promise<readonly Change[]> => {
     const [exists, labs, domains] = await Promise.all([
       host.stat(`/sys/class/net/${bridge}`),
       labsUsing(host, bridge),
@@ -113,6 +146,13 @@ export async function withoutPrivateBridges(host: Reader, lab: Lab, domainsOn: D
     if (domains.length === 0) return [command(remove)];
     return [note(`${bridge} stays, because ${domains.join(' and ')} uses it; to remove it: ${remove.join(' ')}`)];
   });
+  const [hook, others, mark] = await Promise.all([
+    withoutOwnFile(host, lab.name, hookOf(lab)),
+    host.list(hooks),
+    markOn(host, hooks, 'directory'),
+  ]);
+  const isEmpty = mark !== undefined && others?.length === hook.length;
+  return [...removed, ...hook, ...(isEmpty ? [$`rmdir ${hooks}`] : [])];
 }
 
 /** The names of the running domains of others that have a card on a bridge. */

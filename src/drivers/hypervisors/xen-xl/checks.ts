@@ -1,12 +1,14 @@
+import { chapterIds } from '../../../../recipes/ids.ts';
 import type { Guest, LabOnHost } from '../../../config/lab.ts';
 import { bridgeThere } from '../../../doctor/checks/bridge.ts';
-import type { Cause, Check } from '../../../doctor/checks/check.ts';
+import { broken, type Cause, chaptersAgain, type Check, check, holds } from '../../../doctor/checks/check.ts';
 import { unitState } from '../../../facts/unit-state.ts';
 import type { Reader } from '../../../model/host.ts';
 import { cardsOnBridge } from '../cards-on-bridge.ts';
 import { guestsRun } from '../guests-run.ts';
 import { type HypervisorDriver, isAlive, savedToFile } from '../hypervisor-driver.ts';
 import { dom0Answers } from '../xen/dom0.ts';
+import { missingPrivacy } from './bridge.ts';
 import { guestUnit, savedMemory } from './guest-unit.ts';
 import { xlDomains } from './xl-list.ts';
 
@@ -16,9 +18,23 @@ export const xlChecks = (
 ): readonly Check[] => [
   dom0Answers(lab),
   bridgeThere(lab),
+  ...(lab.network.made ? [bridgeIsPrivate(lab)] : []),
   guestsRun(lab, tool, (host) => causesOfXl(host, lab)),
   cardsOnBridge(lab, tool, async (host) => new Map((await xlDomains(host)).map((domain) => [domain.name, domain]))),
 ];
+
+/** Linux switches forwarding on for all cards when a program such as Docker sets net.ipv4.ip_forward. */
+const bridgeIsPrivate = (lab: LabOnHost): Check =>
+  check('privacy', lab, async ({ host }) => {
+    const { bridge } = lab.network;
+    if ((await missingPrivacy(host, bridge)).length === 0) return holds(`${bridge} forwards nothing, and has no IPv6`);
+    const says = `${bridge} is not private: ${host.name} forwards the packets of the guests, or takes IPv6 from them`;
+    return broken(says, {
+      name: 'bridge-not-private',
+      says,
+      cure: chaptersAgain('close it', chapterIds.beforeYouBegin),
+    });
+  });
 
 /** Causes that only guests of xl have. */
 async function causesOfXl(host: Reader, { guests }: LabOnHost) {

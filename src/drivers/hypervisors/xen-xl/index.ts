@@ -1,4 +1,4 @@
-import { type Guest, isDevice, type Lab } from '../../../config/lab.ts';
+import { type Guest, type Image, isDevice, type Lab } from '../../../config/lab.ts';
 import { hintOf } from '../../../doctor/checks/check.ts';
 import { unitState } from '../../../facts/unit-state.ts';
 import type { DiskSpec } from '../../../formats/disk-spec.ts';
@@ -11,15 +11,17 @@ import { withoutOwnFile } from '../../../steps/own-file.ts';
 import { packagesThere } from '../../../steps/packages.ts';
 import { type Slot, step } from '../../../steps/step.ts';
 import { missingUnitFile, unitFileOf, unitFileSettles } from '../../../steps/unit-file.ts';
+import { bootFiles } from '../boot-files.ts';
+import { kernelOptionsOfXen } from '../../systems/system-driver.ts';
 import { hostPackages } from '../host-packages.ts';
 import { type HypervisorDriver, isAlive, savedToFile } from '../hypervisor-driver.ts';
 import { dom0Ready, xenHost } from '../xen/dom0.ts';
 import { foreignDomains } from '../xen/others.ts';
 import { domainFiles, type Toolstack, xenDriver } from '../xen/toolstack.ts';
-import { spareMemoryOfDom0 } from './balloon.ts';
 import { privateBridge, withoutPrivateBridges } from './bridge.ts';
 import { outsideItsUnit, savedByXendomains, xlChecks } from './checks.ts';
 import { guestUnit, guestUnitText, savedMemory } from './guest-unit.ts';
+import { refuseUnfitConf, spareMemoryOfDom0 } from './xl-conf.ts';
 import { xlDomains, xlStates } from './xl-list.ts';
 
 /**
@@ -31,6 +33,9 @@ function xlDisk({ path, device, shared }: DiskSpec): string {
   return `format=raw,vdev=${device},access=rw,backendtype=${backend},target=${path}`;
 }
 
+/** Names the script and the backend, because xl.conf may choose others for the guests of this dom0. */
+const xlVif: Toolstack['vif'] = (card) => `${writeVif(card)},script=vif-bridge,backend=0`;
+
 const xl: Toolstack = {
   program: 'xl',
   start: (guest) => ['systemctl', 'start', guestUnit(guest)],
@@ -40,6 +45,7 @@ const xl: Toolstack = {
   domains: xlDomains,
   isSaved: async (host, guest) => (await host.stat(savedMemory(guest))) !== undefined,
   disk: xlDisk,
+  vif: xlVif,
 };
 
 const shared = xenDriver(xl);
@@ -64,7 +70,11 @@ export const xenXl: HypervisorDriver = {
   }),
   sandbox: 'machine',
   ready: { name: 'dom0', how: (slot) => dom0Ready(slot, refuseUnfitDom0) },
-  packages: (lab) => [...hostPackages(lab), ...(lab.guests.some(({ disk }) => isDevice(disk)) ? ['qemu-utils'] : [])],
+  packages: (lab) => [
+    ...hostPackages(lab),
+    'procps',
+    ...(lab.guests.some(({ disk }) => isDevice(disk)) ? ['qemu-utils'] : []),
+  ],
   // The dom0 of a sandbox has all packages in its image.
   tools: (placed, names) =>
     step(packagesThere(placed, names), async (readers) => {
@@ -86,23 +96,24 @@ export const xenXl: HypervisorDriver = {
         .map(({ name }) => name);
     }),
   sparseOptions: ['--reflink=auto', '--sparse=always'],
+  bootFiles,
 
   /**
    * lab copies this file for each guest. With `tsc_mode = "native"`, a guest reads the processor's clock directly.
    * Otherwise Xen may trap each read, and a boot takes an eighth longer.
    */
-  defaultDomainFile: async (_readers, { image, network }) => `name = "Default"
+  defaultDomainFile: async ({ host }, { image, network }) => `name = "Default"
 uuid = "${image.uuid}"
 maxmem = 256
 memory = 256
 vcpus = 1
-bootloader = "pygrub"
+${await bootLines(host, image)}
 tsc_mode = "native"
 on_poweroff = "destroy"
 on_reboot = "restart"
 on_crash = "restart"
 disk = [ "${xlDisk({ path: image.path, device: 'xvda' })}" ]
-vif = [ "${writeVif(network)}" ]
+vif = [ "${xlVif(network)}" ]
 `,
 
   async startedWith(host, { name }) {
@@ -133,9 +144,24 @@ vif = [ "${writeVif(network)}" ]
   },
 };
 
+/**
+ * The lines of a domain file that find the kernel. A guest gets the copy that lab made of it, because pygrub would
+ * parse the guest's disk as root. An image that lab did not install with such a copy needs pygrub.
+ */
+async function bootLines(host: Reader, image: Image): Promise<string> {
+  const [[, kernel], [, initrd]] = bootFiles(image);
+  const [installed, copy] = await Promise.all([host.stat(image.path), host.stat(kernel)]);
+  if (image.install.by !== 'debian' || (installed?.allocated && !copy)) return 'bootloader = "pygrub"';
+  return `kernel = "${kernel}"\nramdisk = "${initrd}"\nextra = "${kernelOptionsOfXen}"`;
+}
+
 /** @throws Refused if lab cannot run guests on this dom0 */
 async function refuseUnfitDom0(host: Reader): Promise<void> {
-  const [systemd, info] = await Promise.all([host.read(['systemctl', 'is-system-running']), host.read(['xl', 'info'])]);
+  const [systemd, info] = await Promise.all([
+    host.read(['systemctl', 'is-system-running']),
+    host.read(['xl', 'info']),
+    refuseUnfitConf(host),
+  ]);
   const elsewhere = 'run lab in a guest of this host, or on another machine';
   if (systemd.code === 127 || systemd.stdout.trim() === 'offline')
     throw new Refused(`${host.name} does not run systemd, and lab needs it for its guests and its daemon`, elsewhere);

@@ -21,6 +21,7 @@ const shared = xenDriver({
   states: xmStates,
   domains: xmDomains,
   disk: xmDisk,
+  vif: writeVif,
   diskNotes: [
     "Note the 'w!' flags on the quorum.dsk and shared.dsk.  This means",
     'that multiple domains can now write to this disk.  They are effectively',

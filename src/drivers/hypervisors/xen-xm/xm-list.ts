@@ -1,6 +1,6 @@
 import { LabError } from '../../../model/errors.ts';
 import type { Reader } from '../../../model/host.ts';
-import type { XenDomain } from '../xen/others.ts';
+import type { Identity } from '../domains.ts';
 
 /**
  * The letters in the column State of `xm list`. A domain can have several, such as `s` and `c` if it crashed.
@@ -31,7 +31,7 @@ export function readXmList(stdout: string): ReadonlyMap<string, string> {
  * The domains of `xm list --long`: `(domain (domid 1) (uuid …) (name molly) … (device (vif (mac …) …)) …)`,
  * one after the other.
  */
-export function readXmLong(stdout: string): readonly XenDomain[] {
+export function readXmLong(stdout: string): readonly Identity[] {
   const domains = stdout.split(/^\(domain\b/m).slice(1);
   return domains.flatMap((domain) => {
     const [name, uuid] = ['name', 'uuid'].map((key) => new RegExp(`\\(${key} ([^\\s()]+)\\)`).exec(domain)?.[1]);

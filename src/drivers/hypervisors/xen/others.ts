@@ -23,12 +23,7 @@ const notDomains = /\.(sxp|rpmnew|rpmsave|before-lab|by-hand-\w+)$|^xmexample|\.
 /** The links in auto/ may lead to files anywhere. lab reads libvirt's files, because virsh would start libvirtd. */
 const directories = [xenDirectory, `${xenDirectory}/auto`, '/etc/libvirt/libxl'];
 
-export interface XenDomain extends Identity {
-  /** The paths of its disks on the host. */
-  readonly disks: readonly string[];
-}
-
-export type RunningDomains<D extends XenDomain = XenDomain> = (dom0: Reader) => Promise<readonly D[]>;
+export type RunningDomains<D extends Identity = Identity> = (dom0: Reader) => Promise<readonly D[]>;
 
 interface Lister {
   readonly program: string;
@@ -58,7 +53,7 @@ export async function ownerOfDomain(
  * The running domains that are no guests of this lab. Name and uuid do not tell, because people copy both from the
  * cookbook. If the domain file is lost, the mark of the disk counts, so that lab can write the file again.
  */
-export async function foreignDomains<D extends XenDomain>(dom0: Reader, lab: Lab, runningOn: RunningDomains<D>) {
+export async function foreignDomains<D extends Identity>(dom0: Reader, lab: Lab, runningOn: RunningDomains<D>) {
   const all = await runningOn(dom0);
   const isOwn = async ({ name, uuid }: Identity) => {
     // The installer runs in a domain with the uuid of the image.
@@ -93,7 +88,9 @@ const filesOfGuests = ({ guests }: Lab) => guests.map(({ domainFile }) => domain
 
 /** @throws Foreign if another domain has a name, uuid, MAC or disk of this lab */
 export async function refuseOthers(dom0: Reader, lab: Lab, lister: Lister): Promise<void> {
-  const others = await othersOn(dom0, lab, lister, filesOfGuests(lab));
+  // The file of an adopted guest must name the guest's disk too.
+  const skipped = lab.guests.filter(({ name }) => !lab.adopt?.includes(name)).map(({ domainFile }) => domainFile);
+  const others = await othersOn(dom0, lab, lister, skipped);
   for (const domain of others) refuseClash(lab, domain, domain.owner, domain.shown);
   await refuseUsers(dom0, lab, others, disksOfLab(lab));
 }
@@ -129,7 +126,7 @@ async function resolved(dom0: Reader, paths: readonly string[]): Promise<readonl
   return Promise.all(paths.map(read));
 }
 
-type Shown = XenDomain & { readonly shown: string };
+type Shown = Identity & { readonly shown: string };
 
 async function refuseUsers(dom0: Reader, lab: Lab, all: readonly Shown[], paths: readonly string[]): Promise<void> {
   // The chapter `adopt` stops a domain that `--adopt` names, before lab touches its disks.
@@ -173,7 +170,7 @@ async function domainsInFiles(dom0: Reader, lab: Lab, skipped: readonly string[]
  * in a string counts as a disk.
  * @returns undefined if the text describes no domain
  */
-export function readOthersFile(text: string): XenDomain | undefined {
+export function readOthersFile(text: string): Identity | undefined {
   const name = valueIn(text, 'name');
   if (name === undefined) return undefined;
   const strings = (text.match(/"[^"\n]*"|'[^'\n]*'|#.*/g) ?? []).filter((part) => !part.startsWith('#'));
@@ -185,7 +182,7 @@ export function readOthersFile(text: string): XenDomain | undefined {
   return { name, uuid: valueIn(text, 'uuid'), macs, disks };
 }
 
-function readLibvirtsFile(text: string): XenDomain | undefined {
+function readLibvirtsFile(text: string): Identity | undefined {
   if (!text.includes('<domain ')) return undefined;
   const { name, uuid, interfaces, disks } = readDomainXml(text);
   return { name, uuid, macs: interfaces.map(({ mac }) => mac), disks: disks.flatMap(({ path }) => path || []) };

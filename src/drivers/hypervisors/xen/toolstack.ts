@@ -3,7 +3,7 @@ import type { WrittenLab } from '../../../config/schema/index.ts';
 import type { DiskSpec } from '../../../formats/disk-spec.ts';
 import { editDomainFile } from '../../../formats/domain-file.ts';
 import { renewedInXenFile } from '../../../formats/domain-copy.ts';
-import { writeVif } from '../../../formats/vif-spec.ts';
+import type { writeVif } from '../../../formats/vif-spec.ts';
 import { filterAsync } from '../../../model/at-once.ts';
 import { command } from '../../../model/change.ts';
 import type { Argv, Reader } from '../../../model/host.ts';
@@ -33,6 +33,8 @@ export interface Toolstack extends Pick<DomainTool, 'spareMemory' | 'logOfStart'
   isSaved?(host: Reader, guest: Pick<Guest, 'name'>): Promise<boolean>;
   /** A string of `disk = [ … ]`. */
   readonly disk: (disk: DiskSpec) => string;
+  /** A string of `vif = [ … ]`. */
+  readonly vif: typeof writeVif;
   /** The comment above the line `disk`, with `annotate: true`. */
   readonly diskNotes?: readonly string[];
 }
@@ -100,7 +102,7 @@ export function xenDriver(toolstack: Toolstack) {
     },
 
     editDomain(text, { disks, vifs, ...hardware }, options) {
-      const own = { ...hardware, disk: disks.map(toolstack.disk), vif: vifs.map(writeVif) };
+      const own = { ...hardware, disk: disks.map(toolstack.disk), vif: vifs.map(toolstack.vif) };
       const edits = { ...renewedInXenFile(text, hardware.name, options.file), ...own };
       return editDomainFile(text, edits, { ...options, notes: notesOn(hardware.uuid, toolstack) });
     },

@@ -3,7 +3,7 @@ import { asArgument } from '../../../model/sh.ts';
 import { type DebianImage, sshdReadsOnce } from '../../../steps/debian-image.ts';
 import { imageKey } from '../../../steps/system-image.ts';
 import { imageMark } from '../../../steps/installed-image.ts';
-import { kernelUnits, type Needs } from '../system-driver.ts';
+import { kernelOptionsOfXen, kernelUnits, type Needs } from '../system-driver.ts';
 import copyCertificates from './copy-certificates.sh';
 import unpackKernel from './unpack-kernel.sh';
 
@@ -29,16 +29,11 @@ const forPeople = ['less', 'nano', 'vim-tiny'];
 /** The packages of `basics` that a container does not need, because it has no kernel. */
 const kernelPackages = ['linux-image-amd64', 'tiny-initramfs', 'xz-utils', 'acpid'];
 
-/**
- * pygrub reads the kernel, its options and the initrd from this file.
- * A guest has one processor, so it needs only one udev worker.
- * `norandmaps` switches off address randomisation, which makes programs start slowly in an emulated guest.
- */
+/** pygrub reads this file, if the default domain file of the user names that boot loader. */
 const grub = `set default=0
 set timeout=0
 menuentry 'Debian' {
-  linux /boot/vmlinux root=/dev/xvda rw rootflags=noatime console=hvc0 \
-net.ifnames=0 mitigations=off norandmaps cryptomgr.notests udev.children_max=1
+  linux /boot/vmlinux ${kernelOptionsOfXen}
   initrd /boot/initrd.img
 }
 `;

@@ -120,10 +120,13 @@ test.each([
   ],
   ['a command of crm', 'true\ncrm configure primitive power stonith:fence_azure_arm'],
   ['cibadmin', `true\ncibadmin -C -o resources -X '${device('fence_ipmilan', secret)}'`],
-])('commands with a fence device outside the lab are refused before they run, also with replace: %s', (_, script) => {
-  for (const more of ['', replace])
-    expect(() => sent(script, more)).toThrow(/^own:2:\d+: found the fence device power /);
-});
+])(
+  'commands with a fence device outside the lab are refused before they run, unless lab replaces it: %s',
+  (_, script) => {
+    expect(() => sent(script)).toThrow(/^own:2:\d+: found the fence device power .*\n.*fencing: \{replace: true\}/);
+    expect(() => sent(script, replace)).not.toThrow();
+  },
+);
 
 test.each([
   'pcs stonith create power fence_ipmilan ip="192.168.77.253" && pcs resource create vip IPaddr2 ip=10.0.0.1',

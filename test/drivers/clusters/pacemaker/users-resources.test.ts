@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { recipes } from '../../../../recipes/index.ts';
 import { changeAsJson, changeAsText } from '../../../../src/report/changes.ts';
-import { formOf } from '../../../../src/drivers/clusters/pacemaker/users-commands.ts';
 import { readLab } from '../../../../src/drivers/read-lab.ts';
 import { nodesOnly } from '../../../../src/config/nodes.ts';
 import { sayChange } from '../../../../src/model/change.ts';
@@ -225,15 +224,6 @@ test.each([
     new RegExp(`^own\\.xml:2:\\d+: found ${id}, which lab makes itself\n.*${hint.source}`),
   );
 });
-
-test.each([
-  ['# the front\n\nprimitive lb systemd:haproxy', 'crm-show'],
-  ['node 1: molly\nnode 2: frederick', 'crm-show'],
-  ['configure\nprimitive lb systemd:haproxy\ncommit', 'crm-shell'],
-  ['group=web\npcs resource group add $group lb', 'sh'],
-  ['crm configure load update - << END\nprimitive lb systemd:haproxy\nEND', 'sh'],
-  ['#!/bin/bash\nnode --version', 'program'],
-])('the form of %j is %s', (text, form) => expect(formOf(text)).toBe(form));
 
 const property = (set: string, id: string, name: string, value: string) =>
   `<configuration><crm_config><cluster_property_set id="${set}"><nvpair id="${id}" name="${name}" value="${value}"/>` +

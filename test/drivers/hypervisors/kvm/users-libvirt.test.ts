@@ -13,7 +13,7 @@ const bridges = `3: eth0    inet 10.0.2.15/24 brd 10.0.2.255 scope global eth0\\
 `;
 
 /** What a step of chapter 0 says to a host with these bridges. */
-function check(yaml: string, id: string, { addresses = bridges, free = 1e12, isWritable = true }) {
+function check(yaml: string, id: string, { addresses = bridges, free = 1e12, isWritable = true, type = 'ext4' }) {
   const lab = labReader(`hypervisor: kvm\nguests: {molly: {}}\n${yaml}`, 'lab.yaml')({ usersHosts: true });
   const host = {
     name: 'host',
@@ -24,7 +24,7 @@ function check(yaml: string, id: string, { addresses = bridges, free = 1e12, isW
         ? {}
         : undefined,
     read: async (argv: Argv) => {
-      const df = `/dev/vda ext4 9000000 9000000 ${free} 97% /\n`;
+      const df = `/dev/vda ${type} 9000000 9000000 ${free} 97% /\n`;
       const stdout = argv.includes('address') ? addresses : argv[0] === 'df' && argv.at(-1) === '/' ? df : '';
       return { argv, code: argv[0] === 'test' && !isWritable ? 1 : 0, stdout, stderr: '' };
     },
@@ -68,7 +68,16 @@ test('lab names the missing packages, and installs none', async () => {
 });
 
 test.each([
-  ['a disk that is too small', { free: 300 * 1024 ** 2 }, 'the images will take 2400 MiB in /, and 300 MiB are free'],
+  [
+    'a disk that is too small',
+    { free: 300 * 1024 ** 2 },
+    'the images will take up to 2400 MiB in /, and 300 MiB are free',
+  ],
+  [
+    'a disk that has room for the clones, but not for the build',
+    { free: 1500 * 1024 ** 2, type: 'xfs' },
+    'the images will take up to 2400 MiB in /, and 1500 MiB are free',
+  ],
   ['a file system that is read-only', { isWritable: false }, 'nobody can write in / on host'],
 ])('lab up sees %s before it makes the first image, although the directory is not there yet', async (_, host, says) => {
   await expect(check('disks: {}', '0.budget', host)).rejects.toMatchObject({

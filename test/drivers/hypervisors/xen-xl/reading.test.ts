@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { balloons } from '../../../../src/drivers/hypervisors/xen-xl/balloon.ts';
+import { balloons } from '../../../../src/drivers/hypervisors/xen-xl/xl-conf.ts';
 import { readXlList, readXlLong } from '../../../../src/drivers/hypervisors/xen-xl/xl-list.ts';
 import { readOthersFile } from '../../../../src/drivers/hypervisors/xen/others.ts';
 

@@ -1,5 +1,5 @@
 // @module-tag slow
-import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { recipes } from '../../../../recipes/index.ts';
@@ -158,6 +158,66 @@ test('--adopt stops a running domain of xl after a question, and boots it in its
   expect((await world.sh('dom0', 'systemctl is-active lab-guest-molly')).code).toBe(0);
 });
 
+const fileOfMail = (disk: string) => `name = 'molly'\nmemory = 128\ndisk = [ 'file:${disk},xvda,w' ]\n`;
+
+test.each<[string, string, (world: TestWorld) => unknown]>([
+  [
+    'runs on another disk',
+    'disk',
+    (world) => startWithXl(world, { name: 'molly', mac: otherMac, disk: '/guests/default.img' }),
+  ],
+  ['has another disk in its file', 'disk', (world) => put(world, '/etc/xen/molly.cfg', fileOfMail('/srv/mail.img'))],
+  [
+    'has another disk in the file of the guest',
+    'disk',
+    (world) => put(world, molly.domainFile, fileOfMail('/srv/mail.img')),
+  ],
+  ['has the right disk in another file', 'file', (world) => put(world, '/etc/xen/molly.cfg', fileOfMail(molly.disk))],
+])('--adopt refuses a domain that %s, and changes nothing', async (_, what, plant) => {
+  const world = await labThatIsDown();
+  await world.sh('dom0', `rm ${molly.domainFile}`);
+  await plant(world);
+  const before = dom0Tree(world.at('dom0', ''));
+
+  const { failed } = await course(world.hosts, recipes({ ...lab, adopt: ['molly'] }));
+
+  expect(failed[0]).toContain(`lab cannot take it over, because its ${what} is not /`);
+  expect(dom0Tree(world.at('dom0', ''))).toEqual(before);
+});
+
+test('the plan of an adoption has the start of the guest', async () => {
+  const world = await labThatIsDown();
+  await world.sh('dom0', `rm ${molly.domainFile}`);
+  await startWithXl(world, { name: 'molly', mac: otherMac, disk: molly.disk });
+
+  const plan = planOf(await dryRun(world, { ...lab, adopt: ['molly'] }));
+
+  expect(plan).toMatch(/xl shutdown molly[^]*systemctl start lab-guest-molly/);
+});
+
+test('a domain file leaves neither its card to xl.conf, nor the disk of the guest to pygrub', async () => {
+  const text = readFileSync((await labThatIsUp()).at('dom0', molly.domainFile), 'utf8');
+
+  expect(text).toContain(`bridge=${lab.network.bridge},script=vif-bridge,backend=0`);
+  expect(text).toContain('kernel = "/guests/default.img.kernel"');
+  expect(text).not.toContain('pygrub');
+});
+
+test('a half-built lab whose image has no copy of its kernel still boots', async () => {
+  const world = await freshWorld();
+  await world.up('0', '1', '2', '3');
+  await world.sh('dom0', 'rm /etc/xen/Default /guests/default.img.kernel');
+
+  expect((await world.up()).failed).toEqual([]);
+});
+
+test('lab refuses an xl.conf with which xl would hide the disks of other domains', async () => {
+  const world = await freshWorld();
+  put(world, '/etc/xen/xl.conf', '#output_format="json"\noutput_format="sxp"\n');
+
+  expect((await dryRun(world)).failed[0]).toContain('xl.conf of dom0 has output_format="sxp"');
+});
+
 test('lab names all missing packages at once, and changes nothing', async () => {
   const world = await freshWorld();
   put(world, '/var/lib/dpkg/status', '');
@@ -167,7 +227,7 @@ test('lab names all missing packages at once, and changes nothing', async () => 
 
   const { failed } = await world.up();
 
-  expect(failed[0]?.failure?.hint).toMatch(/apt-get install attr mmdebstrap python3 qemu-system-xen$/);
+  expect(failed[0]?.failure?.hint).toMatch(/apt-get install attr mmdebstrap procps python3 qemu-system-xen$/);
   expect(dom0Tree(world.at('dom0', ''))).toEqual(before);
 });
 

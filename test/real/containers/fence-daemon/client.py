@@ -3,7 +3,10 @@
 #   client.py packet KEY ADDRESS OPERATION DOMAIN    prints a signed request, in hexadecimal
 #   client.py send KEY PACKET [hold]                 sends it, and prints the answer; `hold` waits for a line first
 #   client.py fuzz KEY ADDRESS SEED COUNT            sends rubbish, and prints how often the daemon called back
-import hashlib, os, random, socket, struct, sys, time
+#   client.py short KEY PACKET                       sends a short challenge, and prints what the daemon signs
+#   client.py mirror KEY PACKET PACKET               lets the second call answer the challenge of the first one
+#   client.py flood KEY ADDRESS silent|whole COUNT   asks for many calls, keeps them open, and prints their number
+import contextlib, hashlib, io, os, random, socket, struct, sys, time
 
 GROUP, PORT, OWN_PORT = '225.0.0.12', 1229, 4711
 OPERATIONS = ['null', 'off', 'reboot', 'on', 'status', 'monitor', 'list']
@@ -51,6 +54,42 @@ def answer_to(data, hold=None):
     return incoming.read().hex() or 'nothing'
 
 
+def short(data):
+    server = listener(60)
+    send(data)
+    daemon, _ = server.accept()
+    daemon.sendall(bytes(14))
+    daemon.shutdown(socket.SHUT_WR)
+    return daemon.makefile('rb').read().hex() or 'nothing'
+
+
+def mirror(*packets):
+    server = listener(60)
+    first, second = (send(data) or server.accept()[0].makefile('rwb', 0) for data in packets)
+    first.write(os.urandom(64))
+    second.write(io.BufferedReader(first).read(128)[64:])
+    return second.read(64).hex() or 'nothing'
+
+
+def flood(address, kind, count):
+    server, calls = listener(3), []
+    for _ in range(int(count)):
+        send(packet(address, 'status', 'molly'))
+    with contextlib.suppress(TimeoutError):
+        while True:
+            calls.append(server.accept()[0])
+            if kind == 'whole':
+                calls[-1].sendall(os.urandom(64))
+                calls[-1].sendall(digest(calls[-1].makefile('rb').read(128)[64:]))
+    print(len(calls), flush=True)
+    # One byte must not give a call more time.
+    while True:
+        for call in calls:
+            with contextlib.suppress(OSError):
+                call.send(b'x')
+        time.sleep(1)
+
+
 def rubbish(address, choice):
     valid = bytearray(packet(address, 'off', 'frederick'))
     kind = choice.randrange(5)
@@ -86,5 +125,11 @@ if command == 'packet':
     print(packet(*words).hex())
 elif command == 'send':
     print(answer_to(bytes.fromhex(words[0]), *words[1:]))
+elif command == 'short':
+    print(short(bytes.fromhex(words[0])))
+elif command == 'mirror':
+    print(mirror(*map(bytes.fromhex, words)))
+elif command == 'flood':
+    flood(*words)
 else:
     print(fuzz(*words))

@@ -1,11 +1,12 @@
 #!/bin/sh
 # Stands in for xl and for systemctl. $DOM0/domains has a file for each domain: its id is the name, and it contains the
 # name and the uuid. $DOM0/log gets each change.
-# The files `immortal`, `xl-fails` and `xl-stops` make xl misbehave.
+# The files `immortal`, `xl-fails`, `xl-hangs` and `xl-stops` make xl misbehave.
 # The file `starting` is a domain that its unit makes in the last moment before it stops.
 cd "$DOM0" || exit
 case "${0##*/} $1" in
   'xl list')
+    [ ! -e xl-hangs ] || { echo 'list hangs' >> log; until [ ! -e xl-hangs ]; do sleep 0.1; done; }
     [ ! -e xl-fails ] || { echo 'cannot init xl context' >&2; exit 1; }
     printf 'Name                                        ID   Mem VCPUs\tState\tTime(s)   UUID\tReason-Code\n'
     [ ! -e xl-stops ] || exit 0

@@ -1,6 +1,24 @@
 import { availableMemory } from '../../../facts/machine.ts';
 import { textOf } from '../../../model/change.ts';
+import { Refused } from '../../../model/errors.ts';
 import type { Reader } from '../../../model/host.ts';
+
+/* What lab reads of xl.conf(5). docs/guides/dom0.md lists each key that affects the guests. */
+
+const path = '/etc/xen/xl.conf';
+
+/** The value of a key. The last line counts. */
+const settingIn = (conf: string, key: string) =>
+  [...conf.matchAll(new RegExp(`^\\s*${key}\\s*=\\s*["']?(\\w+)`, 'gm'))].at(-1)?.[1];
+
+/** @throws Refused if xl.conf has a value that neither a domain file nor an option of xl can replace */
+export async function refuseUnfitConf(dom0: Reader): Promise<void> {
+  if (settingIn(textOf(await dom0.readFile(path)) ?? '', 'output_format') !== 'sxp') return;
+  throw new Refused(
+    `${path} of ${dom0.name} has output_format="sxp", so xl does not tell which disks the other domains use`,
+    'remove that line',
+  );
+}
 
 /** In MiB. So much of its available memory stays with dom0, for its page cache and the QEMU of each guest. */
 const reserve = 512;
@@ -12,7 +30,7 @@ const reserve = 512;
  * @param info the output of `xl info`
  */
 export function balloons(conf: string, info: string): boolean {
-  const setting = [...conf.matchAll(/^\s*autoballoon\s*=\s*["']?(\w+)/gm)].at(-1)?.[1] ?? 'auto';
+  const setting = settingIn(conf, 'autoballoon') ?? 'auto';
   if (setting === 'auto') return !/^xen_commandline\s*:.*\bdom0_mem=/m.test(info);
   return setting === 'on' || setting === '1';
 }
@@ -20,7 +38,7 @@ export function balloons(conf: string, info: string): boolean {
 /** The MiB by which dom0 can shrink for new guests. */
 export async function spareMemoryOfDom0(dom0: Reader): Promise<number> {
   const [conf, info, available] = await Promise.all([
-    dom0.readFile('/etc/xen/xl.conf'),
+    dom0.readFile(path),
     dom0.read(['xl', 'info']),
     availableMemory(dom0),
   ]);

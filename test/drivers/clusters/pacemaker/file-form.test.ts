@@ -1,0 +1,47 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { formOf } from '../../../../src/drivers/clusters/pacemaker/file-form.ts';
+import { readLab } from '../../../../src/drivers/read-lab.ts';
+import { lab } from '../../../cli/in-process.ts';
+import { scratch } from '../../../cli/process.ts';
+
+const yaml = 'guests: [db1, db2]\ncluster: { resources: own }\n';
+
+/** A directory with a lab.yaml whose file of resources has this text. */
+function projectWith(text: string): string {
+  const directory = scratch();
+  writeFileSync(join(directory, 'own'), text);
+  writeFileSync(join(directory, 'lab.yaml'), yaml);
+  return directory;
+}
+
+test.each([
+  ['<configuration><!-- pcs cluster cib --></configuration>', 'xml', []],
+  ['# the front\n\nprimitive lb systemd:haproxy', 'crm-show', ['crmsh']],
+  ['node 1: molly\nnode 2: frederick', 'crm-show', ['crmsh']],
+  ['configure\nprimitive lb systemd:haproxy\ncommit', 'crm-shell', ['crmsh']],
+  ['group=web\npcs resource group add $group lb', 'sh', ['pcs']],
+  ['PCS=/usr/sbin/pcs\n$PCS status', 'sh', ['pcs']],
+  ['crm configure load update - << END\nprimitive lb systemd:haproxy\nEND', 'sh', ['crmsh']],
+  ['#!/bin/bash\n# no pcs here\ncrm_resource --list; cibadmin -C -x pcs.xml', 'program', []],
+])('the form of %j is %s, and its image gets %j', (text, form, packages) => {
+  expect(formOf(text)).toBe(form);
+  expect(readLab(yaml, join(projectWith(text), 'lab.yaml')).image.packages).toEqual(packages);
+});
+
+test.each([
+  ['pcs config', 'Cluster Name: demo\nCorosync Nodes:\n db1 db2\n', '1:1'],
+  ['pcs config with its prompt', '[root@db1 ~]# pcs config\nCluster Name: demo\n', '2:1'],
+  ['pcs resource config', ' Resource: address (class=ocf provider=heartbeat type=IPaddr2)\n', '1:2'],
+  ['pcs status', 'Cluster name: demo\nCluster Summary:\n  * Stack: corosync\n', '1:1'],
+  ['pcs resource status', '  * address\t(ocf:heartbeat:IPaddr2):\t Started db1\n', '1:3'],
+  ['crm status', 'Status of pacemakerd: Pacemaker is running\n', '1:1'],
+])('the output of %s is refused at once, with the command that gives the right file', async (_, text, place) => {
+  const cwd = projectWith(text);
+
+  const { code, stderr } = await lab(['up', '--host', `simulated:${cwd}/host`], { cwd });
+
+  expect(stderr).toMatch(new RegExp(`own:${place}: found a report .*\n.*pcs cluster cib > resources.xml`));
+  expect(code).toBe(2);
+});

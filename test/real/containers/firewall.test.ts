@@ -1,0 +1,54 @@
+import { execa } from 'execa';
+import { beforeAll, expect, test } from 'vitest';
+import { onHost } from '../../../src/config/lab.ts';
+import { firewallInTheWay } from '../../../src/doctor/checks/firewall-checks.ts';
+import { readLab } from '../../../src/drivers/read-lab.ts';
+import { quote } from '../../../src/hosts/quote.ts';
+import { assertReadOnly } from '../../../src/hosts/read-only.ts';
+import type { Reader } from '../../../src/model/host.ts';
+import { install } from '../oci.ts';
+
+/* What lab knows of a firewall before it builds anything. A new network namespace plays the host. */
+
+beforeAll(() => install('nftables', 'iptables'));
+
+const lab = onHost(readLab('guests: [molly, frederick]', 'lab.yaml'));
+
+/** A host with these commands as its firewall. A read fails the test if it changes the rules or the cards. */
+const hostWith = (firewall: string) =>
+  ({
+    async read(argv) {
+      assertReadOnly(argv);
+      const state = '$(nft -s list ruleset; ip link)';
+      const script = `${firewall}\nbefore=${state}\ncode=0\n${quote(argv)} || code=$?\n[ "$before" = "${state}" ]\necho $code`;
+      const { stdout } = await execa('unshare', ['--net', 'sh', '-ec', script]);
+      expect(stdout, 'the script could tell').toMatch(/^[03]$/);
+      return { argv, code: Number(stdout), stdout: '', stderr: '' };
+    },
+  }) as Reader;
+
+const nft = (rules: string, policy = 'drop') =>
+  `nft 'table inet filter { chain input { type filter hook input priority 0; policy ${policy}; ${rules}; }; }'`;
+const usual = 'iif lo accept; ct state established,related accept; tcp dport 22 accept';
+
+test.each([
+  nft(usual),
+  nft('udp dport 1229 drop', 'accept'),
+  nft(`${usual}; iifname xenbr0 udp dport 1229 accept`),
+  'iptables -P INPUT DROP; iptables -A INPUT -m conntrack --ctstate ESTABLISHED -j ACCEPT',
+  'iptables -N mine; iptables -A mine -p udp -j REJECT; iptables -A INPUT -j mine',
+  `${nft(usual)}; iptables -A FORWARD -m conntrack --ctstate ESTABLISHED -j ACCEPT`,
+])('lab names the firewall that drops fencing requests: %s', async (firewall) => {
+  expect(await firewallInTheWay(hostWith(firewall), lab)).toMatchObject({ name: 'host-firewall' });
+});
+
+test.each([
+  'true',
+  nft(`${usual}; udp dport 1229 accept`),
+  nft(`${usual}; ip saddr 192.168.77.0/24 accept`),
+  'iptables -P FORWARD DROP; iptables -P OUTPUT DROP',
+  // This is the cure that lab prints.
+  'iptables -P INPUT DROP; iptables -I INPUT -i lab-c0a84d00 -p udp --dport 1229 -j ACCEPT',
+])('lab gives no false alarm: %s', async (firewall) => {
+  expect(await firewallInTheWay(hostWith(firewall), lab)).toBeUndefined();
+});
