@@ -11,6 +11,7 @@ const slowest = [
   'machines/box',
   'containers/server',
   'containers/resources',
+  'containers/restores',
   'containers/container',
   'containers/check-mistakes',
   'containers/packed',

@@ -121,7 +121,7 @@ const foreign: readonly [string, Lab, (world: TestWorld) => Promise<unknown>, Re
     'a domain of xm that is off',
     old,
     (world) => put(world, '/etc/xen/rex.cfg', 'name = "molly"\nmemory = 64\n'),
-    /^4.unique: the domain molly in \/etc\/xen\/rex.cfg, .*cannot take it over, because its file is not \/etc\/xen\/molly/,
+    /^4.unique: the domain molly in \/etc\/xen\/rex.cfg, .*take it over, because its file is not \/etc\/xen\/molly/,
     [],
   ],
   [

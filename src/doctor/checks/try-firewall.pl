@@ -35,7 +35,9 @@ $nft =~ s/^table ip6? (filter|nat|mangle|raw|security) \{.*?^\}//gms if $nft =~ 
 $nft =~ s/\b([io]if) /$1name /g;
 $nft =~ s/^\s*flags owner.*//gm;
 # Rules that cannot be loaded here do not count. So the script may miss a firewall, but gives no false alarm.
-open(my $load, '|-', 'nft', '-f', '-') and print { $load } $nft;
-close $load;
+if (open my $load, '|-', 'nft', '-f', '-') {
+  print $load $nft;
+  close $load;
+}
 system "nsenter --target $pid --net iptables-save | iptables-restore --noflush";
 exit(arrives() ? 0 : 3);

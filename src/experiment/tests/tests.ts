@@ -136,11 +136,8 @@ export async function runOn(
     running.add(run);
     showRunning();
     const experiment = usersProgram(run, await cluster.surroundings(), { ...choices, command: choices.commandOf(run) });
-    const { wrong, ms, report } = await waitingFor(
-      choices,
-      () => `${run.path} runs`,
-      runExperiment(cluster, experiment),
-    );
+    const what = () => `${run.path} runs`;
+    const { wrong, ms, report } = await waitingFor(choices, what, runExperiment(cluster, experiment));
     running.delete(run);
     const [failure] = wrong;
     if (keep && failure !== undefined) waiting.length = 0;

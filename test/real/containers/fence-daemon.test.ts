@@ -140,6 +140,24 @@ describe('the fence daemon', () => {
     expect(dom0.changes()).toEqual(['destroy 2']);
   });
 
+  test.for([
+    ['off', 'frederick'],
+    ['on', 'molly'],
+  ])(
+    'lets no guest switch %s %s after its own fencing, also if that has failed halfway',
+    async ([operation = '', name = '']) => {
+      const dom0 = await dom0WithDaemons();
+      writeFileSync(dom0.at('stop-fails'), '');
+      const slow = dom0.clientIn('molly', 'send', 'key', await dom0.packet('molly', operation, name), 'hold');
+      await once(slow.stdout, 'data');
+
+      await dom0.clientIn('frederick', 'send', 'key', await dom0.packet('frederick', 'off', 'molly'));
+      slow.stdin.end('go on\n');
+
+      expect([(await slow).stdout, dom0.changes()]).toEqual([`called\n${failure}`, ['destroy 1']]);
+    },
+  );
+
   test('drops a request that has waited while the daemon stood still', async () => {
     const dom0 = await dom0WithDaemons();
     dom0.signalDaemon('SIGSTOP');
@@ -179,7 +197,7 @@ describe('the fence daemon', () => {
     await dom0.expectInLog('From 192.168.77.11: The request names the address 192.168.77.12');
   });
 
-  test('refuses a replayed question after its restart, because the answer could reach a client that fences', async () => {
+  test('refuses a replayed question after its restart, because the answer could reach a fencing client', async () => {
     const dom0 = await dom0WithDaemons();
     const packet = await dom0.packet('molly', 'monitor', '');
     await dom0.clientIn('molly', 'send', 'key', packet);

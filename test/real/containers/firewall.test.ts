@@ -20,7 +20,8 @@ const hostWith = (firewall: string) =>
     async read(argv) {
       assertReadOnly(argv);
       const state = '$(nft -s list ruleset; ip link)';
-      const script = `${firewall}\nbefore=${state}\ncode=0\n${quote(argv)} || code=$?\n[ "$before" = "${state}" ]\necho $code`;
+      const tried = `code=0\n${quote(argv)} || code=$?`;
+      const script = [firewall, `before=${state}`, tried, `[ "$before" = "${state}" ]`, 'echo $code'].join('\n');
       const { stdout } = await execa('unshare', ['--net', 'sh', '-ec', script]);
       expect(stdout, 'the script could tell').toMatch(/^[03]$/);
       return { argv, code: Number(stdout), stdout: '', stderr: '' };

@@ -89,7 +89,7 @@ function walkThroughFaults(kind: keyof typeof rows, saved: ReturnType<typeof sav
   const { project, state } = saved;
   test.for(Object.entries(rows[kind]))('a restore leaves no trace of %s', async ([name, words]) => {
     const begun = await project.start('fault', name, ...(words.match(/\S+/g) ?? []));
-    // Linux lets no container load sch_netem. Where the machine lacks it, the fault must fail and leave no trace either.
+    // Linux lets no container load sch_netem. Where the machine lacks it, the fault must fail and leave no trace.
     if (name !== 'delay' || !begun.all.includes('qdisc kind is unknown')) expect(begun.exitCode, begun.all).toBe(0);
 
     await project.lab('snapshot', 'restore', 'clean', '--yes');

@@ -104,6 +104,26 @@ describe('lab on a real dom0 that has xl, and a guest of somebody else', () => {
     expect(await cardsWithIpv6()).toEqual([]);
   });
 
+  it('lets no guest speak for dom0, or call the port of fence_xvm', async () => {
+    const dropped = async () => {
+      const shown = await onHost('tc -s qdisc show dev vif$(xl domid molly).0 ingress');
+      return Number(/dropped (\d+)/.exec(shown)?.[1]);
+    };
+    const address = '192.168.77.1/32 dev lo';
+    const ping = 'ping -c 1 -W 1 -I 192.168.77.1 192.168.77.99';
+    const asDom0 = `ip address add ${address}; ${ping}; ip address delete ${address}`;
+    const before = await dropped();
+
+    await inMolly(asDom0);
+    const afterArp = await dropped();
+    const call = await inMolly('timeout 3 bash -c ": < /dev/tcp/192.168.77.1/1229"; echo $?');
+
+    expect(before).toBe(0);
+    expect(afterArp).toBeGreaterThan(0);
+    // dom0 would refuse this connection at once.
+    expect(call).toBe('124\n');
+  });
+
   it('gives a root shell on the console', async () => {
     const keys = "until grep -q 'uid=0' /run/screen; do sleep 3; printf 'id\\r'; done; printf '\\035'";
     const console = `(${keys}) | timeout 300 script -qfc 'lab console molly' /run/screen`;
@@ -137,7 +157,8 @@ describe('lab on a real dom0 that has xl, and a guest of somebody else', () => {
 
     await inMolly(`(sleep 5; fence_xvm -o reboot -H ${victim} -t 300) > /dev/null 2>&1 &`);
 
-    const isBack = `id=$(xl domid ${victim}) && [ $id != ${before.trim()} ] && ls /sys/class/net/${bridge}/brif/vif$id.0`;
+    const isNew = `id=$(xl domid ${victim}) && [ $id != ${before.trim()} ]`;
+    const isBack = `${isNew} && ls /sys/class/net/${bridge}/brif/vif$id.0`;
     await onHost(`timeout 600 sh -c 'until ${isBack}; do sleep 3; done' > /dev/null 2>&1`);
     await expect.poll(() => inMolly('echo back').catch(String), { timeout: 600_000, interval: 5000 }).toBe('back\n');
     expect(await cardsWithIpv6()).toEqual([]);

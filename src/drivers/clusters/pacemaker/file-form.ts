@@ -9,7 +9,7 @@ const crmElements = new RegExp(
     'property|rsc_defaults|op_defaults|fencing_topology|tag|alert|role|user|acl_target|acl_group|xml)\\s',
 );
 
-/** Replaces comments with blanks, so that all offsets stay. A pasted prompt such as `[root@db1 ~]# pcs config` is one. */
+/** Replaces comments with blanks, so that all offsets stay. A prompt such as `[root@db1 ~]# pcs config` is one. */
 const withoutComments = (text: string) =>
   text.replace(/^(\S+@\S+( \S+)?|[ \t]*)#.*/gm, (line) => ' '.repeat(line.length));
 

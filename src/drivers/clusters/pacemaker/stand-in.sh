@@ -6,7 +6,7 @@ program=${0##*/}
 # Prints the arguments that are no options, each with a blank after it.
 words() { for argument; do case $argument in -*) ;; *) printf '%s ' "$argument" ;; esac done; }
 
-# lab has built and started the cluster. The note has only the first words of the command, because a password may follow.
+# lab has built and started the cluster. The note has only the first words, because a password may follow.
 skip() {
   echo "$program $1" | cut -d ' ' -f 1-3 >> "$work/skipped"
   exit
@@ -36,7 +36,8 @@ case $program in
     case " $* " in
       *' --wait '* | *' --cleanup '* | *' -C '* | *' --refresh '* | *' -R '* | *' --restart '*) exit ;;
       # Pacemaker would ask systemd, which is out of reach here. All units have these actions.
-      *' --show-metadata'?'systemd:'*) exec echo '<resource-agent name="unit"><version>1.1</version><parameters/><actions>
+      *' --show-metadata'?'systemd:'*) exec echo '<resource-agent name="unit">
+<version>1.1</version><parameters/><actions>
 <action name="start" timeout="100"/><action name="stop" timeout="100"/>
 <action name="monitor" timeout="100" interval="60"/></actions></resource-agent>' ;;
     esac ;;

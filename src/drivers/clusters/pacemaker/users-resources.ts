@@ -110,12 +110,11 @@ const runOf = ({ source: { commands } }: UsersFile): readonly Change[] => (comma
 
 const runsCommands = (file: UsersFile, changes: readonly Change[]) => runOf(file).some((run) => changes.includes(run));
 
-const saySkipped = ({ lab }: UsersFile, { skipped }: Loaded): readonly string[] =>
-  skipped.length === 0
-    ? []
-    : [
-        `lab builds and starts the cluster itself, so it skips these commands of ${fileNameOf(lab)}: ${skipped.join(', ')}`,
-      ];
+function saySkipped({ lab }: UsersFile, { skipped }: Loaded): readonly string[] {
+  if (skipped.length === 0) return [];
+  const commands = skipped.join(', ');
+  return [`lab builds and starts the cluster itself, so it skips these commands of ${fileNameOf(lab)}: ${commands}`];
+}
 
 /** The same as `missing`, for the dry run of commands that have not run yet. @throws Refused if they fail */
 async function previewed(file: UsersFile, readers: Readers, run: RunIsolated, copies: readonly Copy[]) {

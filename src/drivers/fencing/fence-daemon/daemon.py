@@ -123,7 +123,6 @@ def destroy_domain(guest, patience):
         # xl fails if the domain is dying already. Only the next list counts.
         try:
             run('xl', 'destroy', number)
-            log(f'Powered off {guest.name}')
         except Failure as failure:
             log(failure)
         number = running_id(guest)
@@ -147,7 +146,7 @@ class Seen:
 
     def __init__(self, path):
         self.path = path
-        with open(path, 'a+') as file:
+        with open(path, 'a+', errors='ignore') as file:
             file.seek(0)
             self.signatures = dict.fromkeys(line[:16] for line in file.read().split())
 
@@ -196,7 +195,7 @@ class Daemon:
         self.free_calls = collections.defaultdict(lambda: threading.Semaphore(CALLS_PER_CLIENT))
         # One xl at a time answers questions. A fencing does not wait for it.
         self.questions = threading.Lock()
-        # One guest goes off at a time. If two guests ask for each other, one must survive.
+        # One guest goes off or on at a time. If two guests ask for each other, one must survive.
         self.power = threading.Lock()
         # When the daemon last powered off the guest with each address.
         self.fenced = {}
@@ -318,8 +317,9 @@ class Daemon:
             return (SUCCESS, 'on') if self.is_on(guest) else (IS_OFF, 'off')
         if request.operation == ON:
             if not self.is_on(guest):
-                self.refuse_fenced(request, asked_at)
-                run('systemctl', 'start', guest.unit)
+                with self.power:
+                    self.refuse_fenced(request, asked_at)
+                    run('systemctl', 'start', guest.unit)
             if not self.is_on(guest):
                 raise Failure(f'{guest.name} has not started')
             return SUCCESS, 'on'
@@ -328,18 +328,24 @@ class Daemon:
     def fence(self, guest, request, asked_at):
         with self.power:
             self.refuse_fenced(request, asked_at)
-            ran = power_off(guest, self.options.patience)
-            self.fenced[guest.address] = time.monotonic()
-        # As with fence_virtd, a reboot leaves a guest off that was off.
-        if request.operation == OFF or not ran:
-            return 'off'
-        # The cluster may go on as soon as the guest is off. So the daemon does not wait for the start, and a start that
-        # fails is no failed fencing.
-        try:
-            run('systemctl', 'start', '--no-block', guest.unit)
-        except Failure as failure:
-            return f'off, and it stays off: {failure}'
-        return 'off, and it starts again'
+            try:
+                ran = power_off(guest, self.options.patience)
+            finally:
+                # The guest may be off even after a failure.
+                self.fenced[guest.address] = time.monotonic()
+            # This line has no limit, so that a guest cannot hide what it has done.
+            if ran:
+                log(f'Powered off {guest.name} for {request.address}')
+            # As with fence_virtd, a reboot leaves a guest off that was off.
+            if request.operation == OFF or not ran:
+                return 'off'
+            # The cluster may go on as soon as the guest is off. So the daemon does not wait for the start, and a start
+            # that fails is no failed fencing.
+            try:
+                run('systemctl', 'start', '--no-block', guest.unit)
+            except Failure as failure:
+                return f'off, and it stays off: {failure}'
+            return 'off, and it starts again'
 
 
 def listen(options):

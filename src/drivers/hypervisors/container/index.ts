@@ -25,7 +25,8 @@ const shutDown = 'leader=$(pgrep -P "$(systemctl show --property MainPID --value
 
 /** Thaws the unit $1. Its domain $2 is not paused if a killed `lab snapshot save` has left the unit frozen. */
 const resume =
-  'systemctl thaw "$1" && { virsh -c qemu:///system domstate "$2" | grep -qx running || virsh -c qemu:///system resume "$2"; }';
+  'systemctl thaw "$1" && ' +
+  '{ virsh -c qemu:///system domstate "$2" | grep -qx running || virsh -c qemu:///system resume "$2"; }';
 
 const kvm = kvmWith({
   isFrozen,

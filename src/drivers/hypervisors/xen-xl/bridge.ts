@@ -6,14 +6,17 @@ import { asBroken } from '../../../doctor/checks/check.ts';
 import { guestsApart } from '../../../doctor/checks/firewall-checks.ts';
 import { cardsWithAddress } from '../../../facts/host-address.ts';
 import { markLine } from '../../../formats/seal.ts';
+import { shellVariables } from '../../../hosts/quote.ts';
 import { filterAsync, flatMapAsync } from '../../../model/at-once.ts';
 import { $, type Change, command, type CommandChange, file, note, textOf } from '../../../model/change.ts';
 import { Foreign, Refused } from '../../../model/errors.ts';
 import type { Reader } from '../../../model/host.ts';
+import { asArgument } from '../../../model/sh.ts';
 import { markOn } from '../../../steps/marks.ts';
 import { missingOwnFile, withoutOwnFile } from '../../../steps/own-file.ts';
 import { step } from '../../../steps/step.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
+import guardPort from './guard-port.sh';
 
 /*
  * A private bridge has no port besides the guests, no NAT and no IPv6, and dom0 forwards nothing that comes from it.
@@ -27,12 +30,17 @@ const noteOf = (lab: string, bridge: string) => `${labsDirectory}/${lab}/bridge-
 const hooks = '/etc/xen/scripts/vif-post.d';
 const hookOf = ({ name }: Lab) => `${hooks}/lab-${name}.hook`;
 
-/**
- * Switches IPv6 off on each port of the bridge. A port itself takes the frames for a MAC such as 01:80:c2:00:00:02.
- * So a guest could give dom0 a default route there. A guest gets a new port at each boot.
- */
-const hookText = (lab: Lab, bridge: string) =>
-  `${markLine(lab.name)}\n[ "$command $bridge" != 'online ${bridge}' ] || sysctl -qew "net/ipv6/conf/$dev/disable_ipv6=1"\n`;
+/** A hook, because a guest gets a new port at each boot. Xen sources it, so its variables stay in a subshell. */
+function hookText(lab: LabOnHost, bridge: string): string {
+  const values = shellVariables({
+    BRIDGE: bridge,
+    HOST: addressOfMadeHost(lab),
+    GROUP: lab.fencing.address,
+    PORT: String(lab.fencing.port),
+    GUESTS: lab.guests.map(({ mac, address }) => `${mac.toLowerCase()}=${address}`).join(' '),
+  });
+  return [markLine(lab.name), `(\n${values}${asArgument(guardPort)}`, ')\n'].join('\n');
+}
 
 /** The commands that keep the guests out of the other networks of the host. They concern only this bridge. */
 export async function missingPrivacy(host: Reader, bridge: string): Promise<readonly CommandChange[]> {

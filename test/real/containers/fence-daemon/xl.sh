@@ -1,7 +1,7 @@
 #!/bin/sh
 # Stands in for xl and for systemctl. $DOM0/domains has a file for each domain: its id is the name, and it contains the
 # name and the uuid. $DOM0/log gets each change.
-# The files `immortal`, `xl-fails`, `xl-hangs` and `xl-stops` make xl misbehave.
+# The files `immortal`, `xl-fails`, `xl-hangs`, `xl-stops` and `stop-fails` make them misbehave.
 # The file `starting` is a domain that its unit makes in the last moment before it stops.
 cd "$DOM0" || exit
 case "${0##*/} $1" in
@@ -18,6 +18,7 @@ case "${0##*/} $1" in
     echo "destroy $2" >> log
     [ -e immortal ] || rm "domains/$2" ;;
   'systemctl stop')
+    [ ! -e stop-fails ] || exit 1
     [ ! -e starting ] || mv starting domains/8 ;;
   'systemctl start')
     for unit; do :; done
