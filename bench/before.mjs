@@ -1,5 +1,5 @@
 // This build against that of an earlier commit. Both do the same things in turn, with the images of the user's cache.
-import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -35,14 +35,10 @@ export async function before({ directory, runs, commit, hypervisor }) {
 function withoutGuests(directory, programs) {
   const on = (name) => ['--host', `simulated:${join(directory, `world-${name}`)}`];
   for (const [which, program] of Object.entries(programs)) sh('node', program, 'up', '--yes', ...on(which));
-  const many = join(directory, 'many.yaml');
-  const guests = Array.from({ length: 256 }, (_, n) => `g${n}: {}`);
-  writeFileSync(many, `name: many\nhost: sandbox\nhypervisor: kvm\nguests: {${guests.join(', ')}}\n`);
   return {
     'lab --help': () => ['--help'],
     'lab status, simulated': (which) => ['status', ...on(which)],
     'lab up without changes, simulated': (which) => ['up', ...on(which)],
-    'the dry run of 16 hosts and 256 guests': () => ['up', '--dry-run', '--hosts', '16', '--file', many],
   };
 }
 

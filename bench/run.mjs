@@ -8,7 +8,6 @@ import { list } from './list.mjs';
 import { inScratch } from './measure.mjs';
 import { noop } from './noop.mjs';
 import { ownImage } from './own-image.mjs';
-import { plan } from './plan.mjs';
 import { startUp } from './start-up.mjs';
 import { waits } from './waits.mjs';
 
@@ -17,7 +16,6 @@ const help = `npm run build && npm run bench [NAME…] [-- OPTIONS]
   start-up   lab --help, and lab status on a simulated lab, against node -e 0
   noop       a lab up that changes nothing, over real ssh, against plain ssh commands
              that read the same; needs root and openssh-server
-  plan       the dry run of a new lab of 4 and of 16 hosts, against one host; each has 16 guests
   box        the life of a lab in a box, with real guests; takes half an hour, so it
              only runs if it is named
   hosts      lab up with two hosts in containers, with two guests and with three;
@@ -31,7 +29,7 @@ const help = `npm run build && npm run bench [NAME…] [-- OPTIONS]
   check-pgsql  the same with PostgreSQL
   waits      this build against an earlier commit: lab up with 2 and 16 containers, and a real
              fencing; takes 3 minutes for each run
-  before     this build against an earlier commit: start-up, plan, the life of a lab,
+  before     this build against an earlier commit: start-up, the life of a lab,
              and the time between two faults of lab fault random; takes 20 minutes
 
   --commit=REV    waits, before: the earlier commit
@@ -49,7 +47,6 @@ Compare ratios, not seconds.
 const benches = {
   'start-up': startUp,
   noop,
-  plan,
   box,
   hosts,
   containers,

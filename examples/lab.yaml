@@ -18,7 +18,7 @@ guests:
   frederick: { memory: 512M, vcpus: 1 }
 
 # The default image. Each guest gets a copy of it. Instead of {debian: bookworm}:
-#   {debian: trixie} | {cloud: /path/or/https-url, sha256: …} | {copy: …, sha256: …} | none (it exists)
+#   {debian: trixie} | {copy: /path/or/https-url, sha256: …} | none (it exists)
 # image: { path: /guests/default.img, size: 10G, install: { debian: bookworm } }
 
 # Disks that all machines share; {} for none. Containers have none.

@@ -57,9 +57,8 @@ export function parseSubnet(text: string): Subnet | undefined {
   return { network, broadcast: network + size - 1, prefix };
 }
 
-/** The subnet of a lab whose lab.yaml names none. A /24 is too small for 256 guests and their hosts. */
-export const usualSubnet = (guests: number) =>
-  parseSubnet(guests > 128 ? '192.168.76.0/23' : '192.168.77.0/24') as Subnet;
+/** The subnet of a lab whose lab.yaml names none. */
+export const usualSubnet = parseSubnet('192.168.77.0/24') as Subnet;
 
 export function showSubnet({ network, prefix }: Subnet): string {
   return `${toAddress(network)}/${prefix}`;

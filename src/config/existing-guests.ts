@@ -36,10 +36,7 @@ export function withIdentities(spec: Spec, existing: ExistingGuests): Spec {
   return { ...spec, guests: Object.fromEntries(guests) };
 }
 
-/**
- * The most MACs that a lab uses at the same time: those of 256 guests, and of 256 former guests that `lab up` replaces
- * by them.
- */
+/** A MAC so near after the first one of the lab counts as one that lab has chosen. */
 const mostMacs = 512;
 
 /**

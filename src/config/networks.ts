@@ -4,10 +4,10 @@ import { addressOfMadeHost, type Guest, type Lab, type Network, onHost } from '.
 import type { Spec, SpecNetwork, WrittenLab } from './schema/index.ts';
 
 /** The networks of lab.yaml with their defaults. `network: X` is short for `networks: {lan: X}`. */
-export function networksIn({ guests, network, networks }: WrittenLab): [SpecNetwork, ...SpecNetwork[]] {
+export function networksIn({ network, networks }: WrittenLab): [SpecNetwork, ...SpecNetwork[]] {
   const written = Object.entries(networks ?? { lan: network ?? {} });
   const isClusterChosen = written.some(([, { cluster }]) => cluster);
-  let nextSubnet = usualSubnet(Object.keys(guests).length);
+  let nextSubnet = usualSubnet;
   const all = written.map(([name, values], n): SpecNetwork => {
     const subnet = values.subnet ?? nextSubnet;
     nextSubnet = after(subnet);

@@ -2,6 +2,7 @@ import { KNOWN_DISKS } from '../config/decide.ts';
 import type { Mistake } from '../config/mistakes.ts';
 import { nodesIn } from '../config/nodes.ts';
 import { firstOciKey } from '../config/oci.ts';
+import { valueAt } from '../config/removed.ts';
 import type { DriverNames, Spec, WrittenLab } from '../config/schema/index.ts';
 import type { Unsupported } from './hypervisors/hypervisor-driver.ts';
 import { clusters, fenceDevices, hypervisorFor, hypervisors, known, systems } from './index.ts';
@@ -25,8 +26,7 @@ const systemsWith = (stack: string) => names.systems.filter((name) => systems[na
  */
 export function withDrivers(given: WrittenLab, hypervisor = usualHypervisor(given)) {
   const written = withToolstack(given, hypervisor);
-  const count = Object.keys(nodesIn(written).guests).length;
-  const { stack = known(names.stacks.find((name) => known(clusters[name]).mostNodes >= count)) } = written.cluster;
+  const { stack = known(names.stacks[0]) } = written.cluster;
   const { system = known(systemsWith(stack)[0]) } = written;
   const { storage = known(clusters[stack]).storage ? undefined : ('none' as const) } = written;
   const hasQuorumDisk =
@@ -73,7 +73,7 @@ function refusalOf({ path, because }: Unsupported, hypervisor: string): Mistake 
   const key = path.at(-1) ?? '';
   const other = key === 'oci' ? 'container' : 'kvm';
   // What is left of an image without its source would be a mistake too.
-  const removed = path[0] === 'guests' ? path.slice(0, 3) : path.filter((part) => part !== 'cloud');
+  const removed = path[0] === 'guests' ? path.slice(0, 3) : path;
   const hint = `${because}: remove ${removed.join('.')}, or use the hypervisor ${other}`;
   return { path, at: 'key', found: `${key} with hypervisor ${hypervisor}`, expected: `hypervisor: ${other}`, hint };
 }
@@ -99,7 +99,7 @@ export function driverRules(spec: Spec, network: WrittenLab['network']): readonl
     const path = ['image', 'install', 'virtInstall'];
     const found = `virtInstall with toolstack ${toolstack}`;
     const hint = 'lab runs an installer only with xm: remove image.install, or write toolstack: xm';
-    return [{ path, at: 'key', found, expected: 'debian, cloud or copy', hint }];
+    return [{ path, at: 'key', found, expected: 'debian or copy', hint }];
   }
   const lacked = unsupported({ ...spec, network });
   if (lacked) return [refusalOf(lacked, hypervisor)];
@@ -119,7 +119,7 @@ export function driverRules(spec: Spec, network: WrittenLab['network']): readonl
     return [
       { path: ['system'], found: `${system} with stack ${stack}`, expected: `one of ${systemsWith(stack).join(', ')}` },
     ];
-  if (count > cluster.mostNodes) {
+  if (cluster.mostNodes !== undefined && count > cluster.mostNodes) {
     const expected = `at most ${cluster.mostNodes}, because ${stack} has no larger clusters`;
     return [{ path: ['guests'], at: 'key', found: `${count} guests`, expected }];
   }
@@ -134,6 +134,3 @@ export function driverRules(spec: Spec, network: WrittenLab['network']): readonl
   const ofCluster = cluster.rules(hypervisorFor(spec)?.isContainer ? { ...nodes, storage: 'none' } : nodes);
   return [...foreignKeys, ...ofCluster, ...(known(systems[system]).rules?.(spec) ?? [])];
 }
-
-const valueAt = (spec: unknown, path: readonly string[]) =>
-  path.reduce<unknown>((at, key) => (at as Readonly<Record<string, unknown>> | undefined)?.[key], spec);

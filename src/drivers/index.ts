@@ -20,8 +20,6 @@ import { xenXl } from './hypervisors/xen-xl/index.ts';
 import { xenXm } from './hypervisors/xen-xm/index.ts';
 import { debian } from './systems/debian/index.ts';
 import { redHat5 } from './systems/red-hat-5/index.ts';
-import { redHat9 } from './systems/red-hat-9/index.ts';
-import { suse } from './systems/suse/index.ts';
 import { withOciImages } from './systems/oci.ts';
 import type { Program, SystemDriver } from './systems/system-driver.ts';
 
@@ -74,12 +72,12 @@ export function hypervisorOf(isDom0: boolean, hasContainers = false): string {
 
 /**
  * The drivers for the key `cluster.stack` of lab.yaml.
- * The default is the first stack here that supports as many nodes as there are guests.
+ * The first one is the default.
  */
 export const clusters: Named<ClusterDriver> = { pacemaker, cman, none };
 
 /** The drivers for the key `system` of lab.yaml. */
-export const systems: Named<SystemDriver> = { debian, 'red-hat-5': redHat5, 'red-hat-9': redHat9, suse };
+export const systems: Named<SystemDriver> = { debian, 'red-hat-5': redHat5 };
 
 /**
  * The system that lab installs in an image, and the files in it that the host needs to boot guests.

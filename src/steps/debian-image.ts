@@ -94,7 +94,7 @@ const debianPath = 'PATH=/usr/sbin:/usr/bin:/sbin:/bin';
  * A script that runs a command with the apt proxy of the host in its environment,
  * because mmdebstrap does not read the host's apt.conf.
  */
-export const withHostProxy = 'eval "$(apt-config shell http_proxy Acquire::http::Proxy)"; export http_proxy; exec "$@"';
+const withHostProxy = 'eval "$(apt-config shell http_proxy Acquire::http::Proxy)"; export http_proxy; exec "$@"';
 
 function whyNotInstalled(output: string, suite: string): string | undefined {
   const unknown = [...output.matchAll(/Unable to locate package (\S+)/g)].map(([, name]) => name).join(', ');

@@ -5,9 +5,9 @@ import type { Stat } from '../model/host.ts';
 import { workDirectory } from '../model/mark.ts';
 import type { Readers, Step } from '../model/step.ts';
 import type { Image } from '../config/lab.ts';
-import { fetchFile } from './cloud-image.ts';
-import { usualSystemBytes } from './debian-image.ts';
-import { ext4Of, installSystem, type SystemImage } from './system-image.ts';
+import { fetchFile } from './fetch-file.ts';
+import { type DebianImage, installDebian, usualSystemBytes } from './debian-image.ts';
+import { ext4Of } from './system-image.ts';
 import { markOn, type Owner, owned } from './marks.ts';
 import { type Placed, step } from './step.ts';
 import type { OciImage } from './oci-image/index.ts';
@@ -19,7 +19,7 @@ interface Wanted {
   readonly owner: Owner;
   readonly image: Image;
   /** The system to install. Undefined if lab.yaml chooses another way to make the image. */
-  readonly system: SystemImage | OciImage | undefined;
+  readonly system: DebianImage | OciImage | undefined;
   /** Files to copy out of the new system, as [path in the system, path on this host]. */
   readonly bootFiles: readonly (readonly [string, string])[];
 }
@@ -84,7 +84,7 @@ function build({ owner: { name: lab }, image: { path, bytes }, system, bootFiles
   const replaced = (path: string, write: NewFile['write']): Change => ({ is: 'new', path, lab, replaces: true, write });
   return [
     replaced(path, (at) => [
-      ...installSystem(system, { work, root }),
+      ...installDebian(system, { work, root }),
       ...bootFiles.map(([from, to]) => replaced(to, (copy) => [$`cp ${root + from} ${copy}`])),
       command(ext4Of(root, at, bytes), {
         takes: usualSystemBytes,

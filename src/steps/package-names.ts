@@ -24,7 +24,6 @@ export const packageNames: Readonly<Record<string, Row>> = {
     'debian-archive-keyring',
   ],
   e2fsprogs: ['/usr/sbin/mke2fs', 'e2fsprogs', 'e2fsprogs', 'e2fsprogs'],
-  fuse2fs: ['/usr/bin/fuse2fs', 'fuse2fs', 'fuse2fs', 'fuse2fs'],
   iproute2: ['/usr/sbin/ip', 'iproute', 'iproute2', 'iproute2'],
   'iputils-ping': ['/usr/bin/ping', 'iputils', 'iputils', 'iputils'],
   'libvirt-clients': ['/usr/bin/virsh', 'libvirt-client', 'libvirt-client', 'libvirt'],

@@ -1,11 +1,7 @@
 import { createHash } from 'node:crypto';
 import { type Change, command, showable } from '../model/change.ts';
 import type { Argv } from '../model/host.ts';
-import { type CloudImage, installCloudImage } from './cloud-image.ts';
 import { type BuildDirectories, type DebianImage, installDebian } from './debian-image.ts';
-
-/** A system that lab installs in an image: Debian from its packages, or a distribution's cloud image. */
-export type SystemImage = DebianImage | CloudImage;
 
 /** Where a host has a system that guests share. Each of the two directories contains the system as `root`. */
 export interface SharedSystem {
@@ -23,15 +19,11 @@ interface ImageFiles extends Pick<BuildDirectories, 'work'> {
   readonly keep?: readonly (readonly [string, string])[];
 }
 
-/** The commands that put the files of a system into a directory. */
-export const installSystem = (image: SystemImage, directories: BuildDirectories): readonly Change[] =>
-  'suite' in image ? installDebian(image, directories) : installCloudImage(image, directories);
-
 /** The commands that build a bootable ext4 image. lab renames the finished image last. */
-export function buildImage(image: SystemImage, { work, output, bytes, keep = [] }: ImageFiles): readonly Change[] {
+export function buildImage(image: DebianImage, { work, output, bytes, keep = [] }: ImageFiles): readonly Change[] {
   const root = `${work}/root`;
   return [
-    ...installSystem(image, { work, root }),
+    ...installDebian(image, { work, root }),
     command(ext4Of(root, `${output}.new`, bytes)),
     ...keep.map(([from, to]) => command(['cp', root + from, to])),
     command(['mv', '-T', `${output}.new`, output]),
@@ -46,7 +38,7 @@ export function ext4Of(directory: string, output: string, bytes: number): Argv {
 }
 
 /** A digest of how an image is built, with 16 hexadecimal digits. */
-export function imageKey(image: SystemImage): string {
+export function imageKey(image: DebianImage): string {
   const steps = buildImage(image, { work: '/work', output: '/output', bytes: 0 });
   return createHash('sha256').update(steps.map(showable).join('\n')).digest('hex').slice(0, 16);
 }

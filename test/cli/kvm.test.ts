@@ -71,9 +71,9 @@ test('no guest can have the address of a further host', async () => {
   expect(run).toMatchObject({ code: 2, stderr: expect.stringContaining('192.168.77.2, which the host has already') });
 });
 
-test('the dry run of 16 hosts with 16 guests each shows every guest on its host', { tags: 'slow' }, async () => {
+test('the dry run of 16 hosts with two guests each shows every guest on its host', { tags: 'slow' }, async () => {
   const cwd = scratch();
-  const names = Array.from({ length: 256 }, (_, n) => `g${n}`);
+  const names = Array.from({ length: 32 }, (_, n) => `g${n}`);
   writeFileSync(join(cwd, 'lab.yaml'), `hypervisor: kvm\nguests: {${names.map((name) => `${name}: {}`).join(', ')}}\n`);
 
   const run = await lab(['up', '--dry-run', '--json', '--host', 'sandbox', '--hosts', '16'], { cwd });

@@ -51,7 +51,6 @@ describe('a file outside the project', () => {
     'cluster: {resources: link}',
     'fencing: {agent: ./fence_link}',
     `image: {install: {copy: HOME/project/link, ${sha256}}}`,
-    `image: {install: {cloud: HOME/project-key, ${sha256}}}`,
     'toolstack: xm\ncluster: {stack: cman}\nimage: {install: {virtInstall: {location: HOME/project-key}}}',
   ])('is found by its real path in %s', (text) => {
     const { key, file } = homeWith((home) => text.replace('HOME', home));

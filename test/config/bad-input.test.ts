@@ -20,7 +20,9 @@ const NAMES =
 const KEYS =
   'name, host, hosts, directory, hostCluster, hypervisor, toolstack, system, guests, setup, mounts, mirror, ' +
   'proxy, image, disks, network, networks, fencing, cluster, storage, clients, dom0Cluster or annotate';
-const GUESTS = '1 to 256 guests, such as 3, [molly, rei] or {molly: {memory: 1G}, rei: {}}';
+const withoutCloud =
+  'use image: {install: {debian: bookworm}}; or, with containers, an image of your own: image: {oci: NAME}';
+const GUESTS = '1 to 32 guests, such as 3, [molly, rei] or {molly: {memory: 1G}, rei: {}}';
 const SIZES = 'a size with its unit (K, M, G or T, counted in 1024s), such as 512M or 10G';
 const PATHS =
   'an absolute path of letters, digits, . _ - and /, without . and .. parts, not below /dev, /proc, /run or /sys';
@@ -70,7 +72,7 @@ describe('a single value', () => {
   it.each([
     ['name: lolcats', [`lab.yaml:1:1: guests: found nothing, expected ${GUESTS}`]],
     ['guests: {}', [`lab.yaml:1:9: guests: found an empty mapping, expected ${GUESTS}`]],
-    [many(257), [`lab.yaml:1:9: guests: found a mapping of 257, expected ${GUESTS}`]],
+    [many(33), [`lab.yaml:1:9: guests: found a mapping of 33, expected ${GUESTS}`]],
     ['guests:\n', [`lab.yaml:1:1: guests: found nothing, expected ${GUESTS}`]],
     ['guests: []', [`lab.yaml:1:9: guests: found a list, expected ${GUESTS}`]],
     ...['0', '-1', '2.5', '257', '1e99', '.nan'].map((count): [string, string[]] => [
@@ -157,7 +159,7 @@ describe('a single value', () => {
     ],
     [
       'guests: {a: {image: {install: none}}}',
-      ['lab.yaml:1:31: guests.a.image.install: found "none", expected debian, cloud or copy for a single guest'],
+      ['lab.yaml:1:31: guests.a.image.install: found "none", expected debian or copy for a single guest'],
     ],
     [
       'guests: {a: {image: trixie}}',
@@ -166,7 +168,7 @@ describe('a single value', () => {
     [
       `${guests}image: {install: {virtInstall: {location: /x}}}`,
       [
-        'lab.yaml:2:19: image.install: found virtInstall with toolstack xl, expected debian, cloud or copy',
+        'lab.yaml:2:19: image.install: found virtInstall with toolstack xl, expected debian or copy',
         '  lab runs an installer only with xm: remove image.install, or write toolstack: xm',
       ],
     ],
@@ -186,26 +188,32 @@ describe('a single value', () => {
       `${guests}image: {install: {debian: bookworm, sha256: ${'a'.repeat(64)}}}`,
       ['lab.yaml:2:37: image.install: found the unknown key "sha256", expected debian'],
     ],
-    [
-      `${guests}system: red-hat-9`,
+    ...['red-hat-9', 'suse'].map((system): [string, string[]] => [
+      `${guests}system: ${system}`,
       [
-        'lab.yaml:1:1: image.install: found nothing, which means debian, ' +
-          'expected cloud, with a cloud image of this system',
+        `lab.yaml:2:9: system: found "${system}", expected debian or red-hat-5`,
+        `  lab no longer has it: remove system, and ${withoutCloud}`,
+      ],
+    ]),
+    [
+      `${guests}image: {install: {cloud: /x, sha256: ${'a'.repeat(64)}}}`,
+      [
+        'lab.yaml:2:19: image.install: found cloud, expected debian or copy',
+        `  lab no longer installs cloud images: ${withoutCloud}`,
       ],
     ],
     [
-      `${guests}hypervisor: xen\nimage: {install: {cloud: /x, sha256: ${'a'.repeat(64)}}}`,
+      'guests: {a: {image: {install: {cloud: /x}}}}',
       [
-        'lab.yaml:3:19: image.install: found cloud with hypervisor xen, expected hypervisor: kvm',
-        '  lab installs a cloud image without the boot loader that Xen needs: ' +
-          'remove image.install, or use the hypervisor kvm',
+        'lab.yaml:1:32: guests.a.image.install: found cloud, expected debian or copy',
+        `  lab no longer installs cloud images: ${withoutCloud}`,
       ],
     ],
     [
       `${guests}image: {install: maybe}`,
       [
         'lab.yaml:2:18: image.install: found "maybe", ' +
-          'expected none, or a mapping with one of debian, cloud, copy or virtInstall',
+          'expected none, or a mapping with one of debian, copy or virtInstall',
       ],
     ],
     [
@@ -433,10 +441,9 @@ describe('values that do not go together', () => {
     [`${old}cluster: {stack: cman}\ndom0Cluster: {name: lolcats}`, 'a name that is not the guests’ cluster’s'],
     [`${old}cluster: {stack: cman}\ndom0Cluster: {node: molly}`, 'expected the dom0, not a guest'],
     [
-      `${many(129)}cluster: {stack: pacemaker}`,
-      'found 129 guests, expected at most 128, because pacemaker has no larger',
+      `${guests}cluster: {stack: none}\nstorage: {}`,
+      'storage: found an empty mapping, expected none, because GFS2 needs cluster software',
     ],
-    [`${many(129)}storage: {}`, 'storage: found an empty mapping, expected none, because GFS2 needs cluster software'],
     ['guests: {a: {nodeId: 2}, b: {nodeId: 2}}', 'guests.b.nodeId: found 2, which a has already'],
     [
       'guests: {a: {uuid: 8d1a8210-69de-4c55-8cf8-deb2356fc7b2}, b: {uuid: 8D1A8210-69de-4c55-8cf8-deb2356fc7b2}}',

@@ -34,11 +34,11 @@ test.for(samples)('%j works with each hypervisor, or the message tells why not, 
   }
 });
 
-test('containers refuse the cloud image of a single guest, and take its release of Debian', () => {
-  const cloud = { cloud: '/srv/cloud.qcow2', sha256: 'a'.repeat(64) };
+test('containers refuse the finished image of a single guest, and take its release of Debian', () => {
+  const copy = { copy: '/srv/molly.img', sha256: 'a'.repeat(64) };
   const withImage = (install: object) => read(withKeys({ 'guests.NAME.image.install': install }), 'container');
 
-  expect(withImage(cloud)).toMatchObject({ message: expect.stringContaining('boot only Debian or an OCI image') });
+  expect(withImage(copy)).toMatchObject({ message: expect.stringContaining('boot only Debian or an OCI image') });
   expect(withImage({ debian: 'trixie' })).not.toBeInstanceOf(BadInput);
 });
 

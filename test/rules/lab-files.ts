@@ -50,7 +50,6 @@ const service = { cluster: { stack: 'none', health: 'greeter', units: ['etcd'] }
 const fence = { agent: 'fence_ipmilan' };
 const images = (key: string) => [
   { [`${key}.install.debian`]: 'trixie' },
-  { [`${key}.install.cloud`]: '/srv/cloud.qcow2', [`${key}.install.sha256`]: sha256 },
   { [`${key}.install.copy`]: '/srv/golden.img', [`${key}.install.sha256`]: sha256 },
   { [`${key}.oci`]: 'docker://node' },
 ];

@@ -8,7 +8,7 @@ const REASON_EXPECTED = 'the reason why you accept this risk';
 
 export const clusterSchema = (stacks: readonly string[]) =>
   section({
-    stack: z.enum(stacks).optional().describe('The cluster software. Default: pacemaker; none above 128 guests.'),
+    stack: z.enum(stacks).optional().describe('The cluster software. Default: pacemaker.'),
     token: is.token
       .optional()
       .describe(

@@ -5,8 +5,8 @@ import { setupSchema } from './setup.ts';
 import { byName, flag, mapping, section } from './shapes.ts';
 import * as is from './values.ts';
 
-/** The most guests of a lab (docs/reference/scale.md). */
-export const MOST_GUESTS = 256;
+/** The most guests of a lab. No larger one has ever run (docs/reference/scale.md). */
+export const MOST_GUESTS = 32;
 
 /** The names for `guests: 3`: node1, node2 and node3. They have no leading zeros, so that a larger count keeps them. */
 export const numberedGuests = (count: number): readonly string[] =>

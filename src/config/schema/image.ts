@@ -3,7 +3,6 @@ import { flag, listOf, mapping, section } from './shapes.ts';
 import * as is from './values.ts';
 
 const debian = z.enum(['bookworm', 'trixie']).describe('Install this release of Debian.');
-const cloud = is.pathOrUrl.describe('Install a cloud image (qcow2 or raw).');
 const copy = is.pathOrUrl.describe('Copy a finished image.');
 const sha256 = is.sha256.describe('The sha256 of the image.');
 const virtInstall = mapping({
@@ -15,11 +14,10 @@ const install = z.union(
   [
     z.literal('none').transform((by) => ({ by })),
     mapping({ debian }).transform(({ debian: suite }) => ({ by: 'debian' as const, suite })),
-    mapping({ cloud, sha256 }).transform(({ cloud: from, sha256 }) => ({ by: 'cloud' as const, from, sha256 })),
     mapping({ copy, sha256 }).transform(({ copy: from, sha256 }) => ({ by: 'copy' as const, from, sha256 })),
     mapping({ virtInstall }).transform(({ virtInstall }) => ({ by: 'virtInstall' as const, ...virtInstall })),
   ],
-  { error: 'none, or a mapping with one of debian, cloud, copy or virtInstall' },
+  { error: 'none, or a mapping with one of debian, copy or virtInstall' },
 );
 
 /** An OCI image. `from` is its name in lab.yaml. */
@@ -68,9 +66,9 @@ export const imageSchema = section({
 export const guestImageSchema = mapping({
   install: install
     .refine(({ by }) => by !== 'none' && by !== 'virtInstall', {
-      error: 'debian, cloud or copy for a single guest',
+      error: 'debian or copy for a single guest',
     })
     .optional()
-    .describe('How lab makes the image: debian, cloud or copy.'),
+    .describe('How lab makes the image: debian or copy.'),
   oci,
 }).transform(withOneSource());

@@ -10,7 +10,7 @@ export const networkSchema = section({
   lan: flag
     .optional()
     .describe('Whether guests of a sandbox reach private addresses, such as your LAN. Default: false.'),
-  subnet: is.subnet.optional().describe('Default: 192.168.77.0/24, or 192.168.76.0/23 with more than 128 guests.'),
+  subnet: is.subnet.optional().describe('Default: 192.168.77.0/24.'),
   address: is.address.optional().describe('The host’s own address. Default: the one it has; in a sandbox the first.'),
   gateway: is.address.optional().describe('The default gateway of the guests. Default: the host, if it does NAT.'),
   dns: z

@@ -233,7 +233,5 @@ export function newBox(lab: Lab, hasKvm: boolean): Foresight {
     }),
   };
   const boxes = { host: (name: HostName) => ({ ...box, name }) as Host };
-  // With 256 guests on 16 hosts, the changes of all hosts would fill 166,000 lines, and take twice the time.
-  const shown = lab.guests.length > 32 ? [lab.firstHost] : lab.hosts;
-  return (name) => (shown.some((host) => host.name === name) ? boxes : undefined);
+  return (name) => (lab.hosts.some((host) => host.name === name) ? boxes : undefined);
 }

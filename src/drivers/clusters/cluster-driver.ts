@@ -142,8 +142,8 @@ export interface Observation {
 
 /** Everything in lab that depends on the cluster software. */
 export interface ClusterDriver extends Observation {
-  /** The most guests that can be in one cluster (docs/reference/scale.md). */
-  readonly mostNodes: number;
+  /** The most nodes that a cluster can have. Missing if each lab is small enough. */
+  readonly mostNodes?: number;
   /** Keys of lab.yaml that only this driver knows, such as `cluster.resources`. */
   readonly ownKeys?: readonly string[];
   /** The driver that takes the place of this one, if lab.yaml names a `Service`. */

@@ -26,7 +26,6 @@ function halfOfService({ health, units }: Spec['cluster']): readonly Mistake[] {
  */
 export const none: ClusterDriver = {
   ...observation,
-  mostNodes: Infinity,
   ownKeys: ['cluster.health', 'cluster.units'],
   forService: (lab, hypervisor) => driverOfService(lab, none, hypervisor),
   rules: ({ cluster, storage = 'none' }) => [

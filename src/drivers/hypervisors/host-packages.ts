@@ -6,7 +6,6 @@ const installPackages: Readonly<Partial<Record<Install['by'], readonly string[]>
   debian: ['mmdebstrap'],
   // The same, so that all labs of containers share one system for their box.
   oci: ['mmdebstrap'],
-  cloud: ['curl', 'qemu-utils'],
   copy: ['curl'],
 };
 

@@ -5,7 +5,6 @@ import type { Mistake } from '../../config/mistakes.ts';
 import type { Guest, Image, Lab } from '../../config/lab.ts';
 import type { Spec } from '../../config/schema/index.ts';
 import type { DebianImage } from '../../steps/debian-image.ts';
-import type { SystemImage } from '../../steps/system-image.ts';
 import type { GuestFile } from '../../steps/guest-files.ts';
 import type { OciImage } from '../../steps/oci-image/index.ts';
 import { cardsOf, wayOut } from '../../config/networks.ts';
@@ -46,7 +45,7 @@ export interface SystemDriver {
   /** Settings of ssh_config(5) that a connection to these guests needs. */
   readonly sshSettings?: Readonly<Record<string, string>>;
   /** The system that lab installs in an image. Undefined if lab.yaml names a finished image, or an installer. */
-  image(lab: Lab, image: Image, needs: Needs): SystemImage | OciImage | undefined;
+  image(lab: Lab, image: Image, needs: Needs): DebianImage | OciImage | undefined;
   /**
    * The files that turn a clone into this guest: host name, network by its MAC, ssh host keys,
    * and who may log in (loginFiles).

@@ -4,7 +4,7 @@ import type { Archive, Image } from '../../config/lab.ts';
 import { command } from '../../model/change.ts';
 import { type DebianImage, installDebian } from '../../steps/debian-image.ts';
 import { fetched, type OciImage, ociKey, unpacked } from '../../steps/oci-image/index.ts';
-import { buildImage, imageKey, type SharedSystem, type SystemImage } from '../../steps/system-image.ts';
+import { buildImage, imageKey, type SharedSystem } from '../../steps/system-image.ts';
 import { type Build, imageName } from '../cached-image.ts';
 import { fenceBox } from './power.ts';
 import { inUserNamespace, toBoxes } from '../namespaces.ts';
@@ -67,7 +67,7 @@ export const hostRoot = (image: DebianImage): Build => ({
 export interface GuestImage {
   readonly image: Image;
   /** The system to install. Undefined if lab does not install the image. */
-  readonly system: SystemImage | OciImage | undefined;
+  readonly system: DebianImage | OciImage | undefined;
   /** Files that the host needs to boot guests (HypervisorDriver.bootFiles). */
   readonly bootFiles: readonly (readonly [string, string])[];
   /** The directories of the system on the host. Set only for containers, because they share their system. */
@@ -87,7 +87,7 @@ export function guestsRoot(
   return {
     name: imageName('guests', createHash('sha256').update(contents).digest('hex').slice(0, 16)),
     build(root, work) {
-      if (shared && system && 'suite' in system)
+      if (shared && system)
         return [
           command(['install', '-d', '-m', '0755', root + shared.directory]),
           emptyHook(root),

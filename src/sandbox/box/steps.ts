@@ -30,7 +30,6 @@ export const boxTools = ({ isRoot, buildsImages, login }: Machine, images: reado
   // It makes /etc/hosts, over which lab test mounts the names of the guests.
   'netbase',
   ...(isRoot ? [] : ['uidmap']),
-  ...(buildsImages && images.some(({ install }) => install.by === 'cloud') ? ['curl', 'qemu-utils', 'fuse2fs'] : []),
   ...(!login && images.some(({ install }) => install.by === 'oci') ? ociTools : []),
 ];
 

@@ -34,8 +34,6 @@ const { conf: confPath, key: keyPath } = corosyncFiles;
 
 /** Today's stack: corosync 3, and pacemaker 2.1 or 3. */
 export const pacemaker: ClusterDriver = {
-  // CPG_MEMBERS_MAX in corosync 3.1.7. Pacemaker and dlm_controld read the members into arrays of this size.
-  mostNodes: 128,
   ownKeys: [
     ...['consensus', 'wait_for_all', 'last_man_standing', 'auto_tie_breaker', 'resources'].map(
       (key) => `cluster.${key}`,

@@ -31,7 +31,6 @@ export function driverOfService(
     `${quote(['systemctl', 'reset-failed', ...some])}; ${quote(startUnits(some))}`;
   const stop = (some: readonly string[]) => [quote(['systemctl', 'stop', ...some]), start(some)] as const;
   return {
-    mostNodes: plain.mostNodes,
     rules: (spec) => plain.rules(spec),
     packages: () => [],
     checks: () => [],

@@ -18,7 +18,7 @@ const cmdline =
 export const defaultDomainXml: HypervisorDriver['defaultDomainFile'] = async ({ host }, { image }) => {
   const [[, kernel], [, initrd]] = bootFiles(image);
   // libvirt boots the kernel of these images itself. Other images have a boot loader.
-  const bootsDirectly = image.install.by === 'debian' || image.install.by === 'cloud';
+  const bootsDirectly = image.install.by === 'debian';
   const direct = `
     <kernel>${kernel}</kernel>
     <initrd>${initrd}</initrd>

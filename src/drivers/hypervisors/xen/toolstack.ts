@@ -131,10 +131,8 @@ export function xenDriver(toolstack: Toolstack) {
 }
 
 /** The first key of lab.yaml that lab does not support with Xen. */
-function lackedByXen({ image, hosts = {}, network, networks = {}, guests }: WrittenLab): Unsupported | undefined {
-  const noBootLoader = 'lab installs a cloud image without the boot loader that Xen needs';
+function lackedByXen({ hosts = {}, network, networks = {} }: WrittenLab): Unsupported | undefined {
   const noNat = 'lab changes neither the routes nor the firewall of a dom0';
-  if (image.install.by === 'cloud') return { path: ['image', 'install', 'cloud'], because: noBootLoader };
   if (Object.keys(hosts).length > 1) return { path: ['hosts'], because: 'a lab with Xen has one host' };
   if (Object.keys(networks).length > 1) return { path: ['networks'], because: 'a lab with Xen has one network' };
   for (const key of ['internet', 'lan'] as const) {
@@ -142,8 +140,5 @@ function lackedByXen({ image, hosts = {}, network, networks = {}, guests }: Writ
     for (const [name, values] of Object.entries(networks))
       if (values[key]) return { path: ['networks', name, key], because: noNat };
   }
-  const withCloud = Object.keys(guests).find((name) => guests[name]?.image?.install.by === 'cloud');
-  return withCloud === undefined
-    ? undefined
-    : { path: ['guests', withCloud, 'image', 'install', 'cloud'], because: noBootLoader };
+  return undefined;
 }

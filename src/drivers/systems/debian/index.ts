@@ -3,22 +3,7 @@ import { markLine } from '../../../formats/seal.ts';
 import type { Guest, Lab } from '../../../config/lab.ts';
 import { cardsOf, wayOut } from '../../../config/networks.ts';
 import { bootState } from '../../../facts/machine.ts';
-import { cloudIdentity, cloudImage, type Distribution } from '../cloud.ts';
 import { neighboursOf, resolvConf, type SystemDriver, systemdFiles } from '../system-driver.ts';
-import prepare from './prepare.sh';
-
-const initramfsConf = 'MODULES=list\nCOMPRESS=zstd\nCOMPRESSLEVEL=1\nRESUME=none\n';
-
-/** Debian's cloud images. */
-export const debianCloud: Distribution = {
-  kernel: 'linux-image-amd64',
-  names: {},
-  prepare,
-  files: (modules) => [
-    { path: '/etc/initramfs-tools/conf.d/cluster-lab', mode: 0o644, text: initramfsConf },
-    { path: '/usr/share/initramfs-tools/modules.d/cluster-lab', mode: 0o644, text: [...modules, 'ext4\n'].join('\n') },
-  ],
-};
 
 /** The sections of systemd.network(5) for `neighboursOf`. */
 const neighbours = (lab: Lab, guest: Guest, network: number): string =>
@@ -26,17 +11,16 @@ const neighbours = (lab: Lab, guest: Guest, network: number): string =>
     .map(({ address, mac }) => `[Neighbor]\nAddress=${address}\nLinkLayerAddress=${mac}\n\n`)
     .join('');
 
-/** Debian as lab installs it (one file system on the whole disk, systemd, systemd-networkd), or from a cloud image. */
+/** Debian as lab installs it (one file system on the whole disk, systemd, systemd-networkd). */
 export const debian: SystemDriver = {
   stacks: ['pacemaker', 'none'],
   // Allow only this key exchange, because the one that ssh prefers is slower.
   sshSettings: { KexAlgorithms: 'curve25519-sha256' },
 
-  image: (lab, image, needs) => cloudImage(lab, image, needs, debianCloud) ?? guestImage(lab, image, needs),
+  image: guestImage,
 
   /** systemd finds the network card by its MAC (systemd.network(5)), like HWADDR= in the cookbook's ifcfg-eth0. */
   identity(lab, guest) {
-    if (guest.image.install.by === 'cloud') return cloudIdentity(lab, guest);
     const { gateway } = wayOut(lab);
     const cards = cardsOf(lab, guest).map(({ network, mac, address }, n) => {
       const own = `[Match]

@@ -37,7 +37,7 @@ export const redHat5: SystemDriver = {
   stacks: ['cman'],
   rules: (spec) => [
     ...installsIn(spec).flatMap(({ by, path }) => {
-      if (by !== 'debian' && by !== 'cloud') return [];
+      if (by !== 'debian') return [];
       const expected = path[0] === 'image' ? 'virtInstall, copy or none' : 'copy';
       const hint = 'Debian has no cman: name the installation tree of a Red Hat system of its day';
       return [{ path, found: `${by} with stack cman`, expected, hint }];
