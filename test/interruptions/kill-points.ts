@@ -40,12 +40,12 @@ export type Which = FromNothing | 'quorum disk' | 'document’s quorum disk' | '
 
 /** How many changes each lab has: a point beyond them would prove nothing, and one short of them would miss some. */
 export const points: Readonly<Record<Which, number>> = {
-  default: 137,
+  default: 153,
   document: 87,
-  'quorum disk': 142,
+  'quorum disk': 158,
   'document’s quorum disk': 90,
-  adding: 45,
-  removing: 25,
+  adding: 48,
+  removing: 26,
 };
 
 /** Those that begin from nothing. */

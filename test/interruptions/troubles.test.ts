@@ -24,7 +24,7 @@ const cases: readonly (readonly [string, Trouble, string, RegExp])[] = [
     '0.budget',
     /need 1024 MiB of memory, and dom0 has 700 MiB free[^]*dom0_mem/,
   ],
-  ['a read-only /etc', { readOnly: ['/etc'] }, '1.key', /Read-only file system/],
+  ['a read-only /etc', { readOnly: ['/etc'] }, '0.bridge', /Read-only file system/],
   ['a read-only /guests', { readOnly: ['/guests'] }, '2.directory', /Read-only file system/],
 ];
 

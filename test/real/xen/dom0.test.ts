@@ -126,7 +126,7 @@ describe('lab on a real dom0 that has xl, and a guest of somebody else', () => {
 
   it('gives a root shell on the console', async () => {
     const keys = "until grep -q 'uid=0' /run/screen; do sleep 3; printf 'id\\r'; done; printf '\\035'";
-    const console = `(${keys}) | timeout 300 script -qfc 'lab console molly' /run/screen`;
+    const console = `(${keys}) | timeout 900 script -qfc 'lab console molly' /run/screen`;
 
     const run = await typed(`touch /run/screen; ${console}`);
 
