@@ -30,15 +30,25 @@ setInterval(show, 100).unref();
 /** The value for `since`: now, or the start of lab if the terminal has been empty since then. */
 const beginning = () => (hasShown ? performance.now() : 0);
 
+/** Writes to stderr what is no news for the user, so that a wait still counts as silent. */
+function writeAside(text: string): void {
+  const before = lastOutputAt;
+  withCursor(process.stderr).write(text);
+  lastOutputAt = before;
+}
+
 /** Shows a text that the next output overwrites, because the last \r moves the cursor to the start of the line. */
 function overwrite(text: string): void {
-  const before = lastOutputAt;
-  withCursor(process.stderr).write(`\r\x1b[K${text.slice(0, process.stderr.columns - 1)}\r`);
-  lastOutputAt = before;
+  const width = process.stderr.columns - 1;
+  writeAside(`\r\x1b[K${text.length > width ? `${text.slice(0, width - 1)}…` : text}\r`);
   isVisible = true;
 }
 
 function show(): void {
+  if (isPaused || reads.length === 0) {
+    since = undefined;
+    nextLineAt = firstLineAt;
+  }
   const wait = [...waits].at(-1);
   if (!wait || isAsking || performance.now() - lastOutputAt < longestSilence()) {
     showReads();
@@ -51,11 +61,7 @@ function show(): void {
 }
 
 function showReads(): void {
-  if (isPaused || reads.length === 0) {
-    since = undefined;
-    nextLineAt = firstLineAt;
-    return;
-  }
+  if (isPaused || reads.length === 0) return;
   since ??= beginning();
   const ms = performance.now() - since;
   if (ms < (readingLine.terminal ? firstLineAt : nextLineAt)) return;
@@ -64,7 +70,7 @@ function showReads(): void {
   const text = `reading ${names} … ${Math.round(ms / 1000)} s`;
   if (readingLine.terminal) overwrite(text);
   // A further short read of the same hosts is no news.
-  else if (names !== lastNames || nextLineAt > firstLineAt) process.stderr.write(`lab: ${text}\n`);
+  else if (names !== lastNames || nextLineAt > firstLineAt) writeAside(`lab: ${text}\n`);
   lastNames = names;
   hasShown = true;
   // Without a terminal, each further line comes later: after 0.7 s, 2.8 s, 11 s, 20 s …
@@ -75,9 +81,7 @@ function erase(): void {
   if (!isVisible) return;
   // First, because the write below calls this function again (`giveWayTo`).
   isVisible = false;
-  const before = lastOutputAt;
-  withCursor(process.stderr).write('\x1b[K');
-  lastOutputAt = before;
+  writeAside('\x1b[K');
 }
 
 /** Shows on stderr which hosts lab is reading, and for how long. */

@@ -133,7 +133,7 @@ function noteEvent({ ended, running }: Events, event: Event): void {
 
 function sayRunning({ command }: Run, { running }: Events): string {
   const [oldest] = running.values();
-  return [command, oldest?.title ?? 'reading the hosts', oldest?.says].filter(Boolean).join(': ');
+  return oldest ? [oldest.title, oldest.says].filter(Boolean).join(': ') : `${command} reads the hosts`;
 }
 
 async function engineOptions(context: Context, chapters: readonly Chapter[], run: Run, events: Events) {

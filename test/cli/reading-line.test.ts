@@ -52,3 +52,26 @@ test('no wait is silent for ten seconds, the innermost one speaks, and a questio
     'lab: waiting, 27 s: test/a.sh runs\n',
   ]);
 });
+
+test('short reads do not keep a wait from speaking, and do not count its time as theirs', async () => {
+  vi.useFakeTimers();
+  const again = '../../src/cli/reading-line.ts?both';
+  const { readingLine, waitLine } = (await import(again)) as typeof module;
+  readingLine.terminal = false;
+  const lines: string[] = [];
+  const write = vi.spyOn(process.stderr, 'write').mockImplementation((text) => lines.push(String(text)) > 0);
+  readingLine.giveWayTo(process.stderr);
+
+  const endWait = waitLine.begin(() => 'Boot node1');
+  for (const host of ['node1', 'node2', 'node1', 'node2', 'node1']) {
+    const end = readingLine.begin(host);
+    vi.advanceTimersByTime(1000);
+    end();
+    vi.advanceTimersByTime(1000);
+  }
+  endWait();
+
+  write.mockRestore();
+  vi.useRealTimers();
+  expect(lines.filter((line) => !line.endsWith(' … 1 s\n'))).toEqual(['lab: waiting, 9 s: Boot node1\n']);
+});

@@ -153,13 +153,13 @@ describe('lab on a real dom0 that has xl, and a guest of somebody else', () => {
   });
 
   it('brings a fenced guest back on its bridge, although xl.conf chooses vif-route', async () => {
-    const before = await onHost(`xl domid ${victim}`);
+    // Each call of xl takes seconds here, which the start of the guest needs.
+    const ports = `ls /sys/class/net/${bridge}/brif`;
+    await onHost(`${ports} > /run/old-ports`);
 
     await inMolly(`(sleep 5; fence_xvm -o reboot -H ${victim} -t 300) > /dev/null 2>&1 &`);
 
-    const isNew = `id=$(xl domid ${victim}) && [ $id != ${before.trim()} ]`;
-    const isBack = `${isNew} && ls /sys/class/net/${bridge}/brif/vif$id.0`;
-    await onHost(`timeout 600 sh -c 'until ${isBack}; do sleep 3; done' > /dev/null 2>&1`);
+    await onHost(`timeout 600 sh -c 'until ${ports} | grep -vxFf /run/old-ports; do sleep 5; done'`);
     await expect.poll(() => inMolly('echo back').catch(String), { timeout: 600_000, interval: 5000 }).toBe('back\n');
     expect(await cardsWithIpv6()).toEqual([]);
     expect(await onHost('journalctl -u lab-fence-lolcats -o cat')).not.toMatch(/exit code|Traceback/);

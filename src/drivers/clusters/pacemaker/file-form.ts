@@ -43,7 +43,9 @@ export function refuseReport(text: string, file: string): void {
     {
       place: placeAt(text, before.length, file),
       message: `found a report of pcs or crm ("${heading ?? ''}"), expected XML, crm text or commands`,
-      hint: 'no program can load such a report. On a node of that cluster, type: pcs cluster cib > resources.xml',
+      hint:
+        'on a node of that cluster, type: pcs cluster cib > resources.xml\n' +
+        'then write into lab.yaml: cluster: {resources: resources.xml}',
     },
   ]);
 }
