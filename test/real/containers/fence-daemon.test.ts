@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { createInterface } from 'node:readline';
 import { setTimeout } from 'node:timers/promises';
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { isAnswered } from '../../../src/drivers/fencing/causes.ts';
@@ -211,7 +212,7 @@ describe('the fence daemon', () => {
   test('fences a guest that keeps its calls open, ends these calls, and logs only a part of the flood', async () => {
     const dom0 = await dom0WithDaemons();
     const flood = dom0.clientIn('molly', 'flood', 'key', guests.molly.address, 'silent', '1100');
-    expect(String(await once(flood.stdout, 'data'))).toBe('4\n');
+    expect(await once(createInterface(flood.stdout), 'line')).toEqual(['4']);
 
     const { stdout } = await dom0.clientIn('frederick', 'send', 'key', await dom0.packet('frederick', 'off', 'molly'));
 
