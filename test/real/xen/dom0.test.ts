@@ -109,17 +109,17 @@ describe('lab on a real dom0 that has xl, and a guest of somebody else', () => {
       const shown = await onHost('tc -s qdisc show dev vif$(xl domid molly).0 ingress');
       return Number(/dropped (\d+)/.exec(shown)?.[1]);
     };
-    const address = '192.168.77.1/32 dev lo';
-    const ping = 'ping -c 1 -W 1 -I 192.168.77.1 192.168.77.99';
-    const asDom0 = `ip address add ${address}; ${ping}; ip address delete ${address}`;
+    // A raw request of ARP from 192.168.77.1 (packet(7)). With that address on a card, molly would lose this login.
+    const request = 'pack(q(H*), q(000108000604000100163e00cffec0a84d01000000000000c0a84d63))';
+    const toAllOnEth0 = 'pack(q(SniSCCH16), 17, 0x806, 2, 0, 0, 6, q(ffffffffffff))';
+    const asDom0 = `perl -e "socket(CARD, 17, 2, 0); send(CARD, ${request}, 0, ${toAllOnEth0}) or die"`;
     const before = await dropped();
 
     await inMolly(asDom0);
     const afterArp = await dropped();
     const call = await inMolly('timeout 3 bash -c ": < /dev/tcp/192.168.77.1/1229"; echo $?');
 
-    expect(before).toBe(0);
-    expect(afterArp).toBeGreaterThan(0);
+    expect(afterArp).toBe(before + 1);
     // dom0 would refuse this connection at once.
     expect(call).toBe('124\n');
   });
