@@ -36,7 +36,7 @@ export function withIdentities(spec: Spec, existing: ExistingGuests): Spec {
   return { ...spec, guests: Object.fromEntries(guests) };
 }
 
-/** A MAC so near after the first one of the lab counts as one that lab has chosen. */
+/** lab counts a MAC as its own choice if it is among this many from the first MAC of the lab. */
 const mostMacs = 512;
 
 /**

@@ -116,7 +116,7 @@ export async function runChapters(context: Context, chapters: readonly Chapter[]
   }
 }
 
-/** What the engine has told of the steps of a run. */
+/** The steps of a run that have ended, and those that still run. */
 interface Events {
   readonly ended: StepEvent[];
   /** The title of each step that runs, and its last words, by its id. */

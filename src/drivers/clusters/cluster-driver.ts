@@ -142,7 +142,7 @@ export interface Observation {
 
 /** Everything in lab that depends on the cluster software. */
 export interface ClusterDriver extends Observation {
-  /** The most nodes that a cluster can have. Missing if each lab is small enough. */
+  /** The most nodes that a cluster can have. Undefined if the limit of guests in lab.yaml is enough. */
   readonly mostNodes?: number;
   /** Keys of lab.yaml that only this driver knows, such as `cluster.resources`. */
   readonly ownKeys?: readonly string[];

@@ -23,7 +23,7 @@ import { usersText } from './as-it-is.ts';
 /*
  * Each form of a file of resources first becomes a CIB. Commands run on a copy of the CIB that has only what lab makes,
  * so they find the same in each run. They run isolated, so they cannot reach the cluster.
- * What they add to the copy then goes the way of a file with XML.
+ * lab then treats what they have added to the copy like a file with XML.
  */
 
 /** The `Loaded` of commands, with the digest of what they got. It is in the first guest. */
