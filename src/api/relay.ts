@@ -11,6 +11,9 @@ import relayProgram from './relay.pl';
 
 /* One connection of `lab forward`. relay.pl is its other half, and describes the frames. */
 
+/** How long the relay may take for the data that a client has sent before its reset, in milliseconds. */
+const lastDataMs = 5000;
+
 /** The command with which a host connects to a port. */
 export const relayTo = (address: string, port: number): Argv => [
   'perl',
@@ -52,9 +55,11 @@ function carryUp(client: Socket, relay: Writable): Promise<boolean> {
   return new Promise((done) => client.once('close', () => done(false)).once('end', () => done(end())));
 }
 
+type State = 'connecting' | 'open' | 'ended';
+
 /** Carries the data of the server to the client, until the relay ends. @returns how far the connection came */
-async function carryDown(relay: Readable, client: Socket): Promise<'connecting' | 'open' | 'ended'> {
-  let state: 'connecting' | 'open' | 'ended' = 'connecting';
+async function carryDown(relay: Readable, client: Socket, onOpen: () => void): Promise<State> {
+  let state: State = 'connecting';
   let rest = Buffer.alloc(0);
   for await (const bytes of relay as AsyncIterable<Buffer>) {
     const start = state === 'connecting' ? bytes.indexOf('+') + 1 : 0;
@@ -63,7 +68,10 @@ async function carryDown(relay: Readable, client: Socket): Promise<'connecting' 
       if (client.readableEnded) reset(client);
       continue;
     }
-    if (state === 'connecting') state = 'open';
+    if (state === 'connecting') {
+      state = 'open';
+      onOpen();
+    }
     rest = Buffer.concat([rest, bytes.subarray(start)]);
     while (rest.length >= 4 && rest.length >= 4 + rest.readUInt32BE()) {
       const data = rest.subarray(4, 4 + rest.readUInt32BE());
@@ -93,12 +101,20 @@ export async function serve(client: Socket, [program, ...args]: Argv, signal?: A
   const sent = carryUp(client, relay.stdin);
   const abort = () => relay.exitCode === null && relay.signalCode === null && killGroup(relay.pid);
   signal?.addEventListener('abort', abort);
+  let isOpen = false;
+  const passReset = () => {
+    if (!isOpen) return abort();
+    // The relay resets the server at the end of its stdin. It never gets there if the server does not read.
+    relay.stdin.end();
+    setTimeout(abort, lastDataMs).unref();
+  };
   client.once('close', (hadError) => {
     // After a clean end of both directions, the server may still have to read the last data.
-    if (hadError || !client.readableEnded || !client.writableFinished) abort();
-    else void sent.then((isClean) => isClean || abort());
+    if (hadError || !client.readableEnded || !client.writableFinished) passReset();
+    else void sent.then((isClean) => isClean || passReset());
   });
-  const [state, [code]] = await Promise.all([carryDown(relay.stdout, client), ended]);
+  const received = carryDown(relay.stdout, client, () => (isOpen = true));
+  const [state, [code]] = await Promise.all([received, ended]);
   signal?.removeEventListener('abort', abort);
   if (state === 'connecting' && !client.destroyed) throw new LabError(tidy(stderr) || 'the host ended the connection');
   if (state !== 'ended' || code !== 0) reset(client);

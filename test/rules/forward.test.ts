@@ -3,6 +3,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
 import { relayTo, reset, serve } from '../../src/api/relay.ts';
+import type { Argv } from '../../src/model/host.ts';
 import { endings, tcpPeer } from './tcp-endings.ts';
 
 /* A forwarded port behaves as a direct connection does. */
@@ -14,11 +15,11 @@ function peer(words: string) {
 }
 
 /** Forwards a port as `lab forward` does, with the relay on this machine. */
-async function forward(port: number, signal?: AbortSignal) {
+async function forward(port: number, signal?: AbortSignal, relay = (argv: Argv) => argv) {
   const served: Promise<void>[] = [];
   const server = createServer({ allowHalfOpen: true }, (client) => {
     client.on('error', () => {});
-    const serving = serve(client, relayTo('127.0.0.1', port), signal);
+    const serving = serve(client, relay(relayTo('127.0.0.1', port)), signal);
     serving.catch(() => reset(client));
     served.push(serving);
   });
@@ -47,6 +48,16 @@ test.for(endings)('%s: both sides see what they see without lab', async ([, ofCl
 
   expect(direct.client + direct.server).toMatch(/bytes/);
   expect(await seen(ofClient, ofServer, true)).toEqual(direct);
+});
+
+test('the data before a reset arrive, also if the way to the relay is slow', async () => {
+  const server = await listening('greet drain');
+  const slowPipe = `perl -e 'while (sysread STDIN, $_, 99) { select undef, undef, undef, 0.2; syswrite STDOUT, $_ }'`;
+  const { port } = await forward(server.port, undefined, (argv) => ['sh', '-c', `${slowPipe} | "$@"`, 'sh', ...argv]);
+
+  await peer(`connect 127.0.0.1 ${port} hear greet reset`);
+
+  expect(await server.seen()).toBe('1 bytes, then a reset');
 });
 
 test('the end of lab forward is a reset for both sides', async () => {
