@@ -45,8 +45,6 @@ export interface Stage {
   readonly tellJudged: (judged: Judged) => void;
   /** The changes of guests and resources until now. */
   readonly events: () => readonly TimedEvent[];
-  /** How many lines the guests and hosts have logged until now. */
-  readonly loggedLines: () => number;
   /** Writes the report as it is now. @param isLive whether the page loads itself again */
   readonly draw: (isLive?: true) => void;
   /**

@@ -43,7 +43,6 @@ export async function runExperiment(subject: Subject, experiment: Experiment): P
     tellAction: (action) => void actions.push(action),
     tellJudged: (one) => void judged.push(one),
     events: recording.events,
-    loggedLines: recording.loggedLines,
     draw: (isLive) => recording.draw({ ...known(), isLive }),
     judge: async () => findings.meanwhile((await clients?.readAll()) ?? []),
     hasFailed: () => findings.wrong.length > 0,

@@ -23,7 +23,6 @@ export function subjectWithoutGuests(env: NodeJS.ProcessEnv = {}, onEnd?: (name:
         directory,
         began: Date.now(),
         events: () => events,
-        loggedLines: () => 0,
         draw() {},
         end,
       });

@@ -163,7 +163,8 @@ export interface Inspection {
   readonly recoversWithinMs: number;
   /** The resources of the user. */
   readonly resources: (node: Reader) => Promise<readonly Resource[]>;
-  readonly read: (guest: Scripts, resources: readonly Resource[]) => Promise<GuestReading>;
+  /** @param kept the last reading, if only the cluster may have changed since. Its agents need not be asked again */
+  readonly read: (guest: Scripts, resources: readonly Resource[], kept?: GuestReading) => Promise<GuestReading>;
   /** @param readings those of the guests that have answered, by their names */
   readonly belief: (
     readings: ReadonlyMap<string, GuestReading>,

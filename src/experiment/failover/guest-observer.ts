@@ -5,8 +5,12 @@ import type { GuestReading, Inspection, Resource } from '../../drivers/clusters/
 import { isAlive } from '../../drivers/hypervisors/hypervisor-driver.ts';
 import { driversFor } from '../../drivers/index.ts';
 import type { LabError } from '../../model/errors.ts';
+import { asArgument } from '../../model/sh.ts';
 import { isFailure } from '../tests/fresh.ts';
+import { GuestListener } from './guest-listener.ts';
 import type { GuestSample } from './history.ts';
+import look from './look.sh';
+import { type Changed, Processes } from './news.ts';
 import { OwnShell } from './own-shell.ts';
 
 /** `reading` is missing if the guest did not answer. */
@@ -18,9 +22,15 @@ export interface SeenGuest {
 /** How long lab waits for a guest before it asks the hypervisor about it, in milliseconds. */
 const answerMs = 1000;
 
+/** In milliseconds. Some changes have no event, so lab reads these things again when they are this old. */
+const oldAfterMs = { power: 1000, cluster: 3000, role: 1500 };
+
+/** In milliseconds. While the cluster logs on, lab waits for a `gap` between its lines, but only for the `longest`. */
+const burstMs = { gap: 150, longest: 1000 };
+
 /**
- * Reads one guest again and again. A guest that answers has power. About any other one, lab asks the hypervisor,
- * because the cluster may claim a fencing that never happened.
+ * Watches one guest, and reads it again only when something has changed. A guest that answers has power.
+ * About any other one, lab asks the hypervisor, because the cluster may claim a fencing that never happened.
  */
 export class GuestObserver {
   readonly shell: OwnShell;
@@ -35,18 +45,40 @@ export class GuestObserver {
   #bootId: string | undefined;
   /** A read that has not ended. */
   #pending: Promise<GuestReading | LabError> | undefined;
+  readonly #listener: GuestListener;
+  #processes = new Processes();
+  /** What has changed since the last reading began, and when it last did. */
+  readonly #news = new Map<Changed, number>();
+  /** The last reading. It began at `readAt`, and lab last asked the agents at `askedAt`. */
+  #last: { reading: GuestReading; resources: readonly Resource[]; readAt: number; askedAt: number } | undefined;
+  /** Set if the hypervisor has last said that the guest is halted. */
+  #lastHalt: { power: 'off' | 'paused'; at: number } | undefined;
 
-  constructor(context: Context, guest: Guest, inspection: Inspection) {
+  /** @param onChange gets what the guest tells */
+  constructor(context: Context, guest: Guest, inspection: Inspection, onChange: (changed: Changed) => void) {
+    this.#listener = new GuestListener(context.hosts, guest.name, (changed) => {
+      this.notice(changed);
+      onChange(changed);
+    });
     this.shell = new OwnShell(context, guest.name);
     this.#context = context;
     this.#guest = guest;
     this.#inspection = inspection;
   }
 
-  /** Does not wait for a guest that boots, because the others are to be read meanwhile. @throws Interrupted */
-  async sample(resources: readonly Resource[]): Promise<SeenGuest> {
+  /** Has the next sample read the guest again. */
+  notice(changed: Changed): void {
+    this.#news.set(changed, Date.now());
+  }
+
+  /**
+   * Does not wait for a guest that boots, because the others are to be read meanwhile.
+   * @param askedSince as for `ClusterObserver.sample`
+   * @throws Interrupted
+   */
+  async sample(resources: readonly Resource[], askedSince: number): Promise<SeenGuest> {
     try {
-      return await this.#sample(resources);
+      return await this.#sample(resources, askedSince);
     } catch (error) {
       if (!isFailure(error)) throw error;
       return this.#without('unknown', error);
@@ -56,21 +88,28 @@ export class GuestObserver {
   /** Closes the connections to the guest, because they hang after a power cut or a restore. */
   async forget(): Promise<void> {
     this.#pending = undefined;
+    this.#last = undefined;
+    this.#lastHalt = undefined;
+    this.#processes = new Processes();
+    this.#listener.close();
     this.shell.close();
     await this.#context.hosts.forget(this.#guest.name);
   }
 
-  async #sample(resources: readonly Resource[]): Promise<SeenGuest> {
+  async #sample(resources: readonly Resource[], askedSince: number): Promise<SeenGuest> {
+    const halt = this.#lastHalt;
+    if (halt && askedSince === 0 && Date.now() - halt.at < oldAfterMs.power) return this.#without(halt.power);
+    this.#lastHalt = undefined;
     const halted = this.shell.isOpen ? undefined : await this.#halted();
     if (halted) return this.#without(halted);
     const isLate = this.#pending !== undefined;
-    const read = (this.#pending ??= this.#read(resources));
+    const read = (this.#pending ??= this.#read(resources, askedSince));
     for (;;) {
       const result = await Promise.race([read, setTimeout(answerMs, undefined, { ref: false })]);
       if (result) this.#pending = undefined;
       if (result && !(result instanceof Error)) {
         // A late answer tells how the guest was at an earlier sample.
-        if (isLate) return this.#sample(resources);
+        if (isLate) return this.#sample(resources, askedSince);
         const power = this.#isBooting ? 'booting' : 'on';
         return { sample: { power, boots: this.#boots, resources: result.activity }, reading: result };
       }
@@ -84,20 +123,58 @@ export class GuestObserver {
     return { sample: { power, why: error?.message.split('\n')[0], boots: this.#boots, resources: {} } };
   }
 
-  async #read(resources: readonly Resource[]): Promise<GuestReading | LabError> {
+  async #read(resources: readonly Resource[], askedSince: number): Promise<GuestReading | LabError> {
     try {
-      const [bootId, system] = await this.shell.run([
-        'cat /proc/sys/kernel/random/boot_id',
-        'systemctl is-system-running',
-      ]);
-      if (this.#bootId !== undefined && bootId?.stdout !== this.#bootId) this.#boots++;
-      this.#bootId = bootId?.stdout;
-      this.#isBooting = !/^(running|degraded)$/m.test(system?.stdout ?? '');
-      return await this.#inspection.read(this.shell, resources);
+      await this.#look();
+      this.#listener.assertAlive();
+      return await this.#readChanges(resources, askedSince);
     } catch (error) {
+      this.#last = undefined;
+      // The connection of the listener may hang too, without a word.
+      if (!this.shell.isOpen) this.#listener.close();
       if (isFailure(error)) return error;
       throw error;
     }
+  }
+
+  /** Notices a boot, and processes that have come or gone. @throws LabError */
+  async #look(): Promise<void> {
+    await this.#listener.start();
+    const [printed] = await this.shell.run([asArgument(look)]);
+    const [bootId, ...processes] = printed?.stdout.split('\n') ?? [];
+    if (this.#bootId !== undefined && bootId !== this.#bootId) {
+      this.#boots++;
+      this.#last = undefined;
+      this.#listener.close();
+    }
+    this.#bootId = bootId;
+    if (this.#processes.haveChanged(processes) || this.#isBooting) this.notice('guest');
+  }
+
+  async #readChanges(resources: readonly Resource[], askedSince: number): Promise<GuestReading> {
+    const now = Date.now();
+    // A server can change its role without any event.
+    const since = Math.max(askedSince, resources.some((one) => one.isPromotable) ? now - oldAfterMs.role : 0);
+    const last = this.#last;
+    const isCurrent = last?.resources === resources && last.askedAt >= since && !this.#news.has('guest');
+    const kept = isCurrent && this.#listener.vouches() ? last : undefined;
+    if (kept && askedSince === 0 && !this.#isClusterDue(now - kept.readAt)) return kept.reading;
+    this.#news.clear();
+    // A guest that is in its cluster has finished its boot.
+    if (!last?.reading.cluster || this.#isBooting) {
+      const [system] = await this.shell.run(['systemctl is-system-running']);
+      this.#isBooting = !/^(running|degraded)$/m.test(system?.stdout ?? '');
+    }
+    const reading = await this.#inspection.read(this.shell, resources, kept?.reading);
+    this.#last = { reading, resources, readAt: now, askedAt: kept?.askedAt ?? now };
+    return reading;
+  }
+
+  /** Whether lab must read the cluster again. @param ageMs of the last reading */
+  #isClusterDue(ageMs: number): boolean {
+    const changedAt = this.#news.get('cluster');
+    if (changedAt === undefined) return ageMs > oldAfterMs.cluster;
+    return Date.now() - changedAt > burstMs.gap || ageMs > burstMs.longest;
   }
 
   /** Asks the hypervisor, and notes a new boot. @returns undefined if the guest runs */
@@ -110,12 +187,13 @@ export class GuestObserver {
     const isNew = this.#domain !== undefined && domain !== this.#domain;
     this.#domain = domain;
     if (isNew || state === 'paused') await this.forget();
-    if (domain === 'off') return 'off';
-    if (isNew) {
+    if (isNew && domain !== 'off') {
       this.#boots++;
       this.#bootId = undefined;
       this.#isBooting = true;
     }
-    return state === 'paused' ? 'paused' : undefined;
+    if (domain !== 'off' && state !== 'paused') return undefined;
+    this.#lastHalt = { power: domain === 'off' ? 'off' : 'paused', at: Date.now() };
+    return this.#lastHalt.power;
   }
 }

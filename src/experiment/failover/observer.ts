@@ -1,3 +1,4 @@
+import { setTimeout } from 'node:timers/promises';
 import { guestNamed } from '../../config/lab.ts';
 import { cardsOf } from '../../config/networks.ts';
 import type { Context } from '../../context/context.ts';
@@ -14,6 +15,7 @@ import { guestsThatAre, holdersOf } from './shortfalls.ts';
 import { GuestObserver } from './guest-observer.ts';
 import type { Refusal, Sample } from './history.ts';
 import listeners from './listeners.sh';
+import type { Changed } from './news.ts';
 import { OwnShell } from './own-shell.ts';
 import { certain } from '../../model/certain.ts';
 
@@ -29,6 +31,8 @@ export class ClusterObserver {
   readonly #guests: ReadonlyMap<string, GuestObserver>;
   /** The host plays the client, because no fault of a guest cuts it off. */
   readonly #host: OwnShell;
+  /** Aborted if something has changed in a guest since the last sample began. */
+  #calm = new AbortController();
 
   /** @param guests the nodes, and further guests on which resources may run */
   constructor(context: Context, inspection: Inspection, nodes: readonly string[], guests: readonly string[]) {
@@ -36,15 +40,33 @@ export class ClusterObserver {
     this.#context = context;
     this.#inspection = inspection;
     this.#nodes = nodes;
-    this.#guests = new Map(guests.map((name) => [name, new GuestObserver(context, guestNamed(lab, name), inspection)]));
+    const observerOf = (name: string) => new GuestObserver(context, guestNamed(lab, name), inspection, this.#notice);
+    this.#guests = new Map(guests.map((name) => [name, observerOf(name)]));
     this.#host = new OwnShell(context, lab.firstHost.name);
   }
 
-  /** A read that fails is a part of the sample. @throws Interrupted */
-  async sample(resources: readonly Resource[]): Promise<Sample> {
+  /** Only some nodes log a change of the cluster, so the next sample reads the cluster on all of them. */
+  readonly #notice = (changed: Changed): void => {
+    if (changed === 'guest') this.#calm.abort();
+    else for (const guest of this.#guests.values()) guest.notice(changed);
+  };
+
+  /** Waits until something changes in a guest. @param ms the longest wait */
+  async pause(ms: number): Promise<void> {
+    await setTimeout(ms, undefined, { signal: this.#calm.signal }).catch(() => undefined);
+  }
+
+  /**
+   * A read that fails is a part of the sample.
+   * @param askedSince in milliseconds since 1970. lab also asks the agents of a guest in which nothing has changed, if
+   *   their last answer is older
+   * @throws Interrupted
+   */
+  async sample(resources: readonly Resource[], askedSince = 0): Promise<Sample> {
     assertGoesOn(this.#context.session);
+    this.#calm = new AbortController();
     const seen = await Promise.all(
-      [...this.#guests].map(async ([name, one]) => ({ name, ...(await one.sample(resources)) })),
+      [...this.#guests].map(async ([name, one]) => ({ name, ...(await one.sample(resources, askedSince)) })),
     );
     const readings = new Map(seen.flatMap(({ name, reading }) => (reading ? [[name, reading] as const] : [])));
     const read: Sample = {

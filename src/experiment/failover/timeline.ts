@@ -1,4 +1,3 @@
-import { setTimeout } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { bootRun } from '../../../recipes/runs/snapshot.ts';
 import { endFaultsIn } from '../../api/fault.ts';
@@ -14,20 +13,22 @@ import { withAnd } from '../../model/text.ts';
 import { sayEvent } from '../../report/events.ts';
 import type { Stage } from '../experiment.ts';
 import { isFailure } from '../tests/fresh.ts';
-import { guestsThatAre } from './shortfalls.ts';
+import { guestsThatAre, rivalriesIn } from './shortfalls.ts';
 import type { FailedAction, Help, FaultHistory, Limits, Period, Rule, Sample } from './history.ts';
 import { judgeHistory, type Judgement } from './judge.ts';
 import { slownessOf } from './own-shell.ts';
 import type { Scene } from './scene.ts';
 
 /** Between two samples, in milliseconds. The long pause is for a cluster in which nothing happens. */
-const pauseMs = { short: 300, long: 1500 };
+const pauseMs = { short: 300, long: 750 };
+/** How old the answers of the agents may be at a verdict, in milliseconds. */
+const freshMs = 1500;
 /** In milliseconds, on a quiet machine. */
 const usual = { silenceMs: 45_000, startMs: 5000, longestMs: 300_000 };
 /** In milliseconds. A leader that wakes up, or comes back from a split, cannot know of its successor at once. */
 const stepDownMs = 10_000;
 
-type Logs = Pick<Stage, 'events' | 'loggedLines' | 'tellRepair'>;
+type Logs = Pick<Stage, 'events' | 'tellRepair'>;
 
 /** Writes a history while lab acts. After each deed, the observer takes samples until the judge has seen enough. */
 export class Timeline {
@@ -123,33 +124,41 @@ export class Timeline {
     };
     const what =
       deed.says === '' ? 'lab waits until the cluster is whole' : `lab watches the cluster after: ${deed.says}`;
-    return waitingFor(context.session, () => what, this.#takeSamples());
+    return waitingFor(context.session, () => what, this.#takeSamples(deed.after === 'nothing' ? 0 : Date.now()));
   }
 
-  async #takeSamples(): Promise<Judgement> {
+  /** @param doneAt when lab last disturbed the cluster, in milliseconds since 1970 */
+  async #takeSamples(doneAt: number): Promise<Judgement> {
+    const { observer } = this.#scene;
+    let askedSince: number | undefined;
     for (;;) {
-      const lines = this.#stage?.loggedLines();
-      const sample = await this.#scene.observer.sample(this.#resources);
+      const sample = await observer.sample(this.#resources, askedSince);
       const failures = this.#failures();
       this.#changeLast((period) => ({ ...period, samples: [...period.samples, sample], failures }));
       const judgement = judgeHistory(this.history);
-      if (judgement.needs !== 'samples') return judgement;
-      await this.#pause(lines);
+      const hasSeenEnough = judgement.needs !== 'samples';
+      if (hasSeenEnough && askedSince !== undefined) {
+        // The next verdict gets new listeners, because one may have died.
+        if (judgement.verdict === 'unknown' && !judgement.needs) await observer.forget();
+        return judgement;
+      }
+      const hasRivals = rivalriesIn(this.history, sample).length > 0;
+      // No verdict rests on what lab has only kept, so it reads all guests once more.
+      if (hasSeenEnough || (hasRivals && askedSince === undefined)) {
+        askedSince = hasRivals ? Date.now() : Math.max(doneAt, Date.now() - freshMs);
+        continue;
+      }
+      await observer.pause(this.#isAtRest() ? pauseMs.long : pauseMs.short);
+      askedSince = hasRivals ? Date.now() : undefined;
     }
   }
 
-  /**
-   * The probes of a sample keep a processor busy. So after two equal samples, the next one waits for a line in a log.
-   * @param lines how many lines the logs had before the last sample
-   */
-  async #pause(lines: number | undefined): Promise<void> {
+  #isAtRest(): boolean {
     const [last, before] = this.history.periods.at(-1)?.samples.toReversed() ?? [];
-    const isSame = isDeepStrictEqual({ ...last, at: 0 }, { ...before, at: 0 });
-    // A port may open without a line in a log.
-    const mayRest = isSame && last?.refusals.length === 0;
-    const end = Date.now() + pauseMs.long;
-    await setTimeout(pauseMs.short);
-    while (mayRest && this.#stage && this.#stage.loggedLines() === lines && Date.now() < end) await setTimeout(50);
+    // A port may open without any event.
+    return (
+      last?.refusals.length === 0 && !last.belief.isBusy && isDeepStrictEqual({ ...last, at: 0 }, { ...before, at: 0 })
+    );
   }
 
   #changeLast(change: (period: Period) => Period): void {

@@ -27,8 +27,6 @@ export interface Recording {
   readonly began: number;
   /** The changes of guests and resources until now. Their times are in milliseconds since 1970. */
   readonly events: () => readonly TimedEvent[];
-  /** How many lines the guests and hosts have logged until now. */
-  readonly loggedLines: () => number;
   /** Writes the picture of what happened until now. */
   readonly draw: (played: Played) => void;
   /** Ends the recording, and writes the whole report. */
@@ -89,8 +87,7 @@ export async function record(context: Context, name: string, calls?: string): Pr
   }
 
   const events = () => eventsIn(journals(), eventsAtBegin(guests, atBegin), cluster);
-  const loggedLines = () => [...followed, ...health].reduce((sum, { journal }) => sum + journal.length, 0);
-  return { directory, began, draw, end, events, loggedLines };
+  return { directory, began, draw, end, events };
 }
 
 /**

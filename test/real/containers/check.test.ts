@@ -88,6 +88,16 @@ test('kill-resource finds a server that has lost the environment of its agent', 
   await lab.must('up');
 });
 
+test('a listener that dies makes the verdict unknown', async () => {
+  const onceInStandby = 'until crm_mon -1 | grep -q standby; do sleep 0.2; done; pkill -x findmnt';
+  await lab.sh('molly', `systemd-run --quiet sh -c '${onceInStandby}'`);
+
+  const { exitCode, all, findings } = await lab.check('--only', 'standby');
+
+  expect(findings, all).toEqual([expect.stringMatching(/^unknown standby: .*molly: findmnt, .* has ended/)]);
+  expect(exitCode).not.toBe(0);
+});
+
 test('a cluster in maintenance mode fails at once, and its resource runs on', async () => {
   await lab.must('wait');
   const guest = await lab.must('wait', 'web');

@@ -14,7 +14,7 @@ import {
 } from '../inspection.ts';
 import { activeOn } from '../places.ts';
 import { showUnit, unitIn } from '../units.ts';
-import { troublesOf } from '../view.ts';
+import { type ClusterView, troublesOf } from '../view.ts';
 import { ownAgent } from './agent-calls.ts';
 import { cibFile } from './cib.ts';
 import { type ClusterState, readCrmMon } from './crm-mon.ts';
@@ -119,8 +119,25 @@ async function whyOut(guest: Scripts): Promise<string | undefined> {
   return off && `${off} does not run on ${guest.name}`;
 }
 
-/** @throws Unreachable */
-export async function readGuest(guest: Scripts, resources: readonly Resource[]): Promise<GuestReading> {
+/** What the cluster believes of one guest, as a text that lab can compare. */
+function beliefOn(guest: string, view: ClusterView | undefined): string {
+  const here = (places: ClusterView['runs']) => [...(places ?? [])].filter(([, guests]) => guests.includes(guest));
+  return JSON.stringify([here(view?.runs), here(view?.promoted)].map((all) => all.map(([id]) => id)));
+}
+
+/** The answers of the agents in a kept reading. Undefined if one is unknown, or the cluster has acted on the guest. */
+function keptAnswers(kept: GuestReading, guest: string, view: ClusterView | undefined, resources: readonly Resource[]) {
+  const answers = resources.filter(isProbed).map(({ id }) => [id, certain(kept.activity[id], 'an answer')] as const);
+  const isSame = beliefOn(guest, kept.cluster?.view) === beliefOn(guest, view);
+  return isSame && answers.every(([, { is }]) => is !== 'unknown') ? answers : undefined;
+}
+
+/** `Inspection.read`. @throws Unreachable */
+export async function readGuest(
+  guest: Scripts,
+  resources: readonly Resource[],
+  kept?: GuestReading,
+): Promise<GuestReading> {
   const { name } = guest;
   const inTime = (argv: readonly string[], slowness: number) =>
     quote(['timeout', String(Math.ceil(limits.tool * slowness)), ...argv]);
@@ -137,7 +154,7 @@ export async function readGuest(guest: Scripts, resources: readonly Resource[]):
   return {
     activity: Object.fromEntries([
       ...resources.map((one) => [one.id, believed(one)] as const),
-      ...(await probe(guest, resources, view)),
+      ...((kept && keptAnswers(kept, name, view, resources)) ?? (await probe(guest, resources, view))),
     ]),
     out: view ? undefined : await whyOut(guest),
     cluster: view && { view, controller: view.controller, isIdle: state?.stdout.includes('S_IDLE') ?? false },

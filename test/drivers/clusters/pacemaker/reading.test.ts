@@ -43,6 +43,26 @@ test.each([
   });
 });
 
+test.each([
+  ['are not asked again, if the cluster has not acted on their guest', 7, '', 'inactive'],
+  ['are asked again, if the cluster has started something there', 7, 'a', 'active'],
+  ['are not asked again, if the cluster has started something elsewhere', 7, 'b', 'inactive'],
+  ['are asked again, if lab could not tell their last answer', 1, '', 'active'],
+])('the agents of a kept reading %s', async (_, code, place, is) => {
+  const startedOn = (node: string) => ({
+    stdout: `<pacemaker-result><nodes><node name="a" online="true"/></nodes>
+      ${node && `<resource id="one" role="Started"><node name="${node}"/></resource>`}</pacemaker-result>`,
+  });
+  const guest = (view: Partial<Printed>, ofAgents: number) =>
+    guestWith([
+      [/crm_mon/, view],
+      [/ monitor/, { code: ofAgents }],
+    ]);
+  const kept = await readGuest(guest(startedOn(''), code), group);
+
+  expect(await readGuest(guest(startedOn(place), 0), group, kept)).toMatchObject({ activity: { web: { is } } });
+});
+
 test('a Pacemaker that has lost its corosync is out, so that lab does not wait for it', async () => {
   const guest = guestWith([[/show .* pacemaker$/, { stdout: 'ActiveState=active' }]]);
 

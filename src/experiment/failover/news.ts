@@ -1,0 +1,41 @@
+/* What has changed in a guest since lab last read it. This file does no I/O. */
+
+/** `guest`: something in the guest that an agent may see. `cluster`: the state of the cluster, on all nodes. */
+export type Changed = 'guest' | 'cluster';
+
+/** A line of `journalctl --output=short-unix`: the time, the host, and the name of the program. */
+const journalLine = /^\d+\.\d+ \S+ ([^\s:[]+)/;
+
+/** What a line of listen.sh tells. Undefined if lab's own logins and probes cause such lines. */
+export function changedBy(line: string): Changed | undefined {
+  const [, program] = journalLine.exec(line) ?? [];
+  if (program === undefined) return 'guest';
+  if (/^(pacemaker|corosync)/.test(program)) return 'cluster';
+  // `ocf_log` of the resource-agents logs as `AGENT(RESOURCE)`.
+  return /^sshd|^[\w.-]+\(.+\)$/.test(program) ? undefined : 'guest';
+}
+
+/** Whether a line of listen.sh comes from the journal. */
+export const isOfJournal = (line: string): boolean => journalLine.test(line);
+
+/** lab's own logins and reads, and the workers of the kernel. */
+const comesAndGoes = /^\d+ (sh$|sshd|kworker)/;
+
+/**
+ * The processes of a guest. They start and end without any event, so lab looks at /proc.
+ * A new process counts from the second look that finds it, because each monitor has short ones.
+ */
+export class Processes {
+  #last: ReadonlySet<string> | undefined;
+  #lasting = '';
+
+  /** @param listed the lines of look.sh for the processes @returns whether a process has come or gone */
+  haveChanged(listed: readonly string[]): boolean {
+    const now = listed.filter((line) => !comesAndGoes.test(line));
+    const lasting = now.filter((line) => this.#last?.has(line) ?? true).join();
+    const hasChanged = lasting !== this.#lasting;
+    this.#last = new Set(now);
+    this.#lasting = lasting;
+    return hasChanged;
+  }
+}

@@ -1,0 +1,54 @@
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { GuestListener } from '../../../src/experiment/failover/guest-listener.ts';
+import { changedBy, Processes } from '../../../src/experiment/failover/news.ts';
+import type { Argv } from '../../../src/model/host.ts';
+
+const logged = (text: string) => `1798654775.414263 node1 ${text}`;
+
+test.each([
+  ['2: eth0    inet 192.168.77.100/24 scope global secondary eth0', 'guest'],
+  ['mount /srv /dev/vdb ext4 rw', 'guest'],
+  [logged('systemd[1]: Started nginx.service.'), 'guest'],
+  [logged('pacemaker-controld[246]:  notice: State transition S_IDLE -> S_POLICY_ENGINE'), 'cluster'],
+  [logged('corosync[216]:   [TOTEM ] A processor failed'), 'cluster'],
+  [logged('sshd[763]: Accepted publickey for root'), undefined],
+  [logged('IPaddr2(address)[812]: INFO: IP status = ok'), undefined],
+])('the line "%s" tells of a change of: %s', (line, changed) => {
+  expect(changedBy(line)).toBe(changed);
+});
+
+test.each([
+  ['a server that stays, at the second look', [['7 nginx'], ['7 nginx'], ['7 nginx']], [false, true, false]],
+  ['no monitor that one look finds', [['7 IPaddr2'], [], ['8 IPaddr2']], [false, false, false]],
+  ['no login of lab', [['7 sshd', '8 sh'], ['7 sshd', '8 sh'], []], [false, false, false]],
+  ['the end of a server', [['7 nginx'], ['7 nginx'], []], [false, true, true]],
+])('the looks at /proc notice %s', (_, looks, changes) => {
+  const processes = new Processes();
+  processes.haveChanged(['1 systemd']);
+
+  expect(looks.map((listed) => processes.haveChanged(['1 systemd', ...listed]))).toEqual(changes);
+});
+
+/** A listener whose guest prints these lines. */
+async function listenerOf(...lines: readonly string[]) {
+  const script = `process.stdin.resume(); console.log(${JSON.stringify(lines.join('\n'))})`;
+  const argv: Argv = [process.execPath, '-e', script];
+  const heard = vi.fn();
+  const listener = new GuestListener({ argv: () => Promise.resolve(argv) }, 'node1', heard);
+  onTestFinished(() => listener.close());
+  await listener.start();
+  await vi.waitFor(() => expect(heard).toHaveBeenCalledTimes(lines.length), 30_000);
+  return listener;
+}
+
+test('a listener vouches for a guest once its journal speaks', async () => {
+  expect((await listenerOf('mount /srv')).vouches()).toBe(false);
+  expect((await listenerOf(logged('sshd[1]: Accepted'))).vouches()).toBe(true);
+});
+
+test('a guest in which a program cannot listen is no error, because lab keeps no reading of it', async () => {
+  const listener = await listenerOf(logged('sshd[1]: Accepted'), 'ended: journalctl');
+
+  expect(listener.vouches()).toBe(false);
+  expect(() => listener.assertAlive()).not.toThrow();
+});
