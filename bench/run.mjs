@@ -3,6 +3,7 @@ import { before } from './before.mjs';
 import { box } from './box.mjs';
 import { check, checkPgsql } from './check.mjs';
 import { containers } from './containers.mjs';
+import { cost } from './cost.mjs';
 import { hosts } from './hosts.mjs';
 import { list } from './list.mjs';
 import { inScratch } from './measure.mjs';
@@ -29,10 +30,12 @@ const help = `npm run build && npm run bench [NAME…] [-- OPTIONS]
   check-pgsql  the same with PostgreSQL
   waits      this build against an earlier commit: lab up with 2 and 16 containers, and a real
              fencing; takes 3 minutes for each run
+  cost       this build against an earlier commit: seconds, processor seconds and programs of up, ssh,
+             status and check in the tutorial; needs root and perf; takes 14 minutes for each run
   before     this build against an earlier commit: start-up, the life of a lab,
              and the time between two faults of lab fault random; takes 20 minutes
 
-  --commit=REV    waits, before: the earlier commit
+  --commit=REV    waits, cost, before: the earlier commit
   --hypervisor=kvm  before: what runs the guests; default: container
   --image=NAME    own-image: your image instead, such as docker-archive:/tmp/node.tar
   --runs=7        how often each command runs
@@ -55,6 +58,7 @@ const benches = {
   check,
   'check-pgsql': checkPgsql,
   waits,
+  cost,
   before,
 };
 

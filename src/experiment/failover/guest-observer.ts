@@ -4,7 +4,7 @@ import type { Context } from '../../context/context.ts';
 import type { GuestReading, Inspection, Resource } from '../../drivers/clusters/inspection.ts';
 import { isAlive } from '../../drivers/hypervisors/hypervisor-driver.ts';
 import { driversFor } from '../../drivers/index.ts';
-import type { LabError } from '../../model/errors.ts';
+import { type LabError, Unreachable } from '../../model/errors.ts';
 import { asArgument } from '../../model/sh.ts';
 import { isFailure } from '../tests/fresh.ts';
 import { GuestListener } from './guest-listener.ts';
@@ -126,6 +126,9 @@ export class GuestObserver {
   async #read(resources: readonly Resource[], askedSince: number): Promise<GuestReading | LabError> {
     try {
       await this.#look();
+      await this.#listener.start();
+      // After `forget`, the next sample has a read of its own, and both must not share a shell.
+      if (!this.shell.isOpen) throw new Unreachable(this.#guest.name, 'the connection has ended');
       this.#listener.assertAlive();
       return await this.#readChanges(resources, askedSince);
     } catch (error) {
@@ -139,7 +142,6 @@ export class GuestObserver {
 
   /** Notices a boot, and processes that have come or gone. @throws LabError */
   async #look(): Promise<void> {
-    await this.#listener.start();
     const [printed] = await this.shell.run([asArgument(look)]);
     const [bootId, ...processes] = printed?.stdout.split('\n') ?? [];
     if (this.#bootId !== undefined && bootId !== this.#bootId) {
@@ -156,8 +158,8 @@ export class GuestObserver {
     // A server can change its role without any event.
     const since = Math.max(askedSince, resources.some((one) => one.isPromotable) ? now - oldAfterMs.role : 0);
     const last = this.#last;
-    const isCurrent = last?.resources === resources && last.askedAt >= since && !this.#news.has('guest');
-    const kept = isCurrent && this.#listener.vouches() ? last : undefined;
+    const isHeard = last?.resources === resources && this.#listener.vouches();
+    const kept = isHeard && last.askedAt >= since && !this.#news.has('guest') ? last : undefined;
     if (kept && askedSince === 0 && !this.#isClusterDue(now - kept.readAt)) return kept.reading;
     this.#news.clear();
     // A guest that is in its cluster has finished its boot.

@@ -18,8 +18,8 @@ export function changedBy(line: string): Changed | undefined {
 /** Whether a line of listen.sh comes from the journal. */
 export const isOfJournal = (line: string): boolean => journalLine.test(line);
 
-/** lab's own logins and reads, and the workers of the kernel. */
-const comesAndGoes = /^\d+ (sh$|sshd|kworker)/;
+/** lab's own logins, reads and listeners, and the workers of the kernel. */
+const comesAndGoes = /^\d+ ((sh|ip|findmnt|journalctl)$|sshd|kworker)/;
 
 /**
  * The processes of a guest. They start and end without any event, so lab looks at /proc.
