@@ -1,6 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
 import { followLines } from '../../hosts/lines.ts';
-import { LabError } from '../../model/errors.ts';
 import type { Hosts } from '../../model/host.ts';
 import { sh } from '../../model/sh.ts';
 import listen from './listen.sh';
@@ -47,10 +46,9 @@ export class GuestListener {
     return hearsAll;
   }
 
-  /** @throws LabError if a program has ended on which lab has relied, because lab may have missed a change */
-  assertAlive(): void {
-    if (this.#hasVouched && this.#dead !== undefined)
-      throw new LabError(`${this.#dead}, which told lab of its changes, has ended`);
+  /** Why lab may have missed a change. Undefined unless a program has ended on which lab has relied. */
+  get gap(): string | undefined {
+    return this.#hasVouched && this.#dead ? `${this.#dead}, which told lab of changes, has ended` : undefined;
   }
 
   /** The next `start` begins anew. */

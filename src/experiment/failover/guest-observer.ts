@@ -129,8 +129,10 @@ export class GuestObserver {
       await this.#listener.start();
       // After `forget`, the next sample has a read of its own, and both must not share a shell.
       if (!this.shell.isOpen) throw new Unreachable(this.#guest.name, 'the connection has ended');
-      this.#listener.assertAlive();
-      return await this.#readChanges(resources, askedSince);
+      const reading = await this.#readChanges(resources, askedSince);
+      const why = this.#listener.gap;
+      if (why === undefined) return reading;
+      return { ...reading, activity: Object.fromEntries(resources.map(({ id }) => [id, { is: 'unknown', why }])) };
     } catch (error) {
       this.#last = undefined;
       // The connection of the listener may hang too, without a word.

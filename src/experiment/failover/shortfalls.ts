@@ -83,7 +83,10 @@ function notActive(sample: Sample, { id, state }: WantedResource, awayFrom: read
   const believed = (sample.belief.active[id] ?? []).filter((guest) => !awayFrom.includes(guest));
   const isUnread = (guest: string) => (sample.guests[guest]?.resources[id]?.is ?? 'unknown') === 'unknown';
   if (believed.some((guest) => holders.includes(guest))) return [];
-  if (believed.some(isUnread)) return [{ says: `lab has not seen that ${id} ${state}`, isUnknown: true }];
+  // A guest that does not answer tells neither what runs there, nor what it believes.
+  const isHidden = holders.length === 0 && guestsThatAre(sample, 'unknown').some((guest) => !awayFrom.includes(guest));
+  if (believed.some(isUnread) || (believed.length === 0 && isHidden))
+    return [{ says: `lab has not seen that ${id} ${state}`, isUnknown: true }];
   const shortfall = (says: string) => [{ says: [says, ...sample.belief.failed].join('; '), misplaced: id }];
   const reasons = new Set(believed.flatMap((guest) => sample.guests[guest]?.resources[id]?.why ?? []));
   const mistaken = `the cluster believes that ${id} ${state} on ${withAnd(believed)}: it does not`;

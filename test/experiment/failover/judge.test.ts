@@ -47,7 +47,16 @@ describe('before any fault', () => {
       unknown(11, first('lab cannot tell whether web is active on b: the probe returned 1')),
     ],
     ['a silent guest gets more time', { 0: 'AU' }, unknown(31, first('lab cannot read b: no answer'))],
-    ['what lab has seen outweighs what it has not', { 0: '-U' }, fails(31, first('web runs on no guest'))],
+    [
+      'a silent guest may have the resource',
+      { 0: '-U' },
+      unknown(31, first('lab has not seen that web runs; lab cannot read b: no answer')),
+    ],
+    [
+      'what lab has seen outweighs what it has not',
+      { 0: ['AU', { troubles: ['lacks b'] }] },
+      fails(31, first('lacks b')),
+    ],
     ['a busy cluster is waited for', { 0: ['--', busy], 30: 'A-' }, passes(31)],
     ['but not for ever', { 0: ['A-', busy] }, fails(41, first('the cluster does not come to rest'))],
     ['so is a guest that boots', { 0: 'AB' }, fails(41, first('b does not finish its boot'))],

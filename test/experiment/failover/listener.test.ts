@@ -50,5 +50,5 @@ test('a guest in which a program cannot listen is no error, because lab keeps no
   const listener = await listenerOf(logged('sshd[1]: Accepted'), 'ended: journalctl');
 
   expect(listener.vouches()).toBe(false);
-  expect(() => listener.assertAlive()).not.toThrow();
+  expect(listener.gap).toBeUndefined();
 });
