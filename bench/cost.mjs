@@ -11,7 +11,7 @@ const busySeconds = () => cpus().reduce((sum, { times }) => sum + times.user + t
 /** The commands that are measured, in their order, in a copy of the tutorial. */
 const commands = [['up'], ['ssh', 'node1', '--', 'true'], ['status'], ['check', '--jobs', '1'], ['check']];
 
-/** @returns the seconds of a command, the processor seconds of the machine meanwhile, and the programs that it started */
+/** @returns the seconds of a command, and the processor seconds and started programs of the machine meanwhile */
 async function costOf(run, argv, counts) {
   const before = busySeconds();
   const { duration } = await run`perf stat -a -x , -o ${counts} -e sched:sched_process_exec -- ${argv}`;
