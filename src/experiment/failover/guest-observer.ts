@@ -25,7 +25,7 @@ const answerMs = 1000;
 /** In milliseconds. Some changes have no event, so lab reads these things again when they are this old. */
 const oldAfterMs = { power: 1000, cluster: 3000, role: 1500 };
 
-/** In milliseconds. While the cluster logs on, lab waits for a `gap` between its lines, but only for the `longest`. */
+/** In milliseconds. The cluster logs in bursts. lab reads it after a `gap` in the log, or after the `longest` wait. */
 const burstMs = { gap: 150, longest: 1000 };
 
 /**
@@ -135,7 +135,7 @@ export class GuestObserver {
       return { ...reading, activity: Object.fromEntries(resources.map(({ id }) => [id, { is: 'unknown', why }])) };
     } catch (error) {
       this.#last = undefined;
-      // The connection of the listener may hang too, without a word.
+      // The connection of the listener may hang too, and lab would not notice that.
       if (!this.shell.isOpen) this.#listener.close();
       if (isFailure(error)) return error;
       throw error;

@@ -3,6 +3,7 @@
 read -r boot < /proc/sys/kernel/random/boot_id
 echo "$boot"
 cd /proc || exit
+# The loop drops its errors, because a process may end before its name is read.
 for pid in [0-9]*; do
   read -r name < "$pid/comm" && echo "$pid $name"
 done 2> /dev/null

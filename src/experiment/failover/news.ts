@@ -23,7 +23,7 @@ const comesAndGoes = /^\d+ ((sh|ip|findmnt|journalctl)$|sshd|kworker)/;
 
 /**
  * The processes of a guest. They start and end without any event, so lab looks at /proc.
- * A new process counts from the second look that finds it, because each monitor has short ones.
+ * A new process counts from the second look that finds it, because the monitors of agents start short-lived processes.
  */
 export class Processes {
   #last: ReadonlySet<string> | undefined;
