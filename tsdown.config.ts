@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
-import { defineConfig, type UserConfig } from 'tsdown';
+import { build, defineConfig, type Rolldown, type UserConfig } from 'tsdown';
 import { dependencies } from './package.json';
 import { sourceIn, sourcesFile } from './src/cli/build.ts';
 import { licences } from './tools/licences.ts';
@@ -9,7 +9,7 @@ import { pageFilesRead, pageImports } from './tools/page-imports.ts';
 import { scriptImports, scriptsRead } from './tools/script-imports.ts';
 
 const common = {
-  checks: { pluginTimings: false },
+  checks: { pluginTimings: false, legacyCjs: false },
   platform: 'node',
   target: 'node20.19',
   fixedExtension: false,
@@ -46,6 +46,14 @@ function listSources(modules: readonly string[]): void {
   writeFileSync(sourcesFile, JSON.stringify([...new Set(paths)].map((path) => sourceIn('.', path))));
 }
 
+/** Adds the two ES modules through which users enter: the program and the library. */
+async function finish(chunks: readonly (Rolldown.OutputChunk | Rolldown.OutputAsset)[]): Promise<void> {
+  const program = await build({ ...common, config: false, entry: 'src/cli/lab.ts', clean: false, dts: false });
+  writeFileSync('dist/index.js', "export * from './index.cjs';\n");
+  const all = [...chunks, ...program.flatMap((bundle) => bundle.chunks)];
+  listSources(all.flatMap((chunk) => (chunk.type === 'chunk' ? chunk.moduleIds : [])));
+}
+
 export default defineConfig([
   // The libraries are bundled, because Node takes twice as long to load them from node_modules.
   // `ansi-styles` and `overrides` in package.json are there so that dist contains each library once.
@@ -54,17 +62,22 @@ export default defineConfig([
     name: 'program',
     // The types take most of the time of a build. So `npm test` builds only the program, and keeps the old types.
     clean: ['dist/*', '!dist/index.d.ts'],
-    entry: { lab: 'src/cli/lab.ts', index: 'src/index.ts', simulator: 'test/simulator/host/index.ts' },
+    entry: {
+      main: 'src/cli/main.ts',
+      build: 'src/cli/build.ts',
+      index: 'src/index.ts',
+      simulator: 'test/simulator/host/index.ts',
+    },
+    // Node 20 can cache the compiled code only of CommonJS (src/cli/compile-cache.ts).
+    format: 'cjs',
+    outputOptions: { dynamicImportInCjs: false, banner: "'use strict';" },
     external: ['#simulator'],
     // The build of yaml for browsers has the same code as ES modules, so that dist leaves out the unused parts.
     alias: { yaml: resolve('node_modules/yaml/browser/index.js') },
     dts: false,
     inlineOnly: false,
     define: { BUILT_COMMIT: JSON.stringify(commit()) },
-    hooks: {
-      'build:done': ({ chunks }) =>
-        listSources(chunks.flatMap((chunk) => (chunk.type === 'chunk' ? chunk.moduleIds : []))),
-    },
+    hooks: { 'build:done': ({ chunks }) => finish(chunks) },
   },
   // The types of the library.
   { ...common, entry: ['src/index.ts'], dts: { emitDtsOnly: true }, clean: false },

@@ -85,7 +85,7 @@ export async function untilMet(
     if (await watch?.(state ?? '')) began = performance.now();
     // The pause grows with the time of the last check and with the time waited,
     // because checks slow down the work that lab waits for.
-    const wanted = Math.max(shortestPause, checkMs, elapsed / 10);
+    const wanted = Math.max(shortestPause, Math.min(checkMs, elapsed / 4), elapsed / 10);
     await sleep(Math.min(wanted, 20 * shortestPause * slowness));
   }
 }

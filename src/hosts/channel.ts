@@ -31,6 +31,7 @@ const inUsualEnvironment = 'umask 022; export PATH="$PATH:/usr/sbin:/sbin"; exec
 /** The channel to the machine that lab runs on. */
 export const localChannel: Channel = {
   wrap: (argv) => ['sh', '-c', inUsualEnvironment, 'sh', ...argv],
+  sharesShells: true,
   isLost: () => false,
   close: async () => {},
 };

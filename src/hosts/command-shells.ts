@@ -10,7 +10,10 @@ import writeScript from './write-file.sh';
 /** These programs leave no process behind, so they can share the process group of a shell. */
 const programs = new Set([
   'chmod',
+  'cibadmin',
   'cp',
+  'crm_attribute',
+  'crm_simulate',
   'dd',
   'fence_xvm',
   'install',
@@ -21,6 +24,7 @@ const programs = new Set([
   'setfattr',
   'ssh-keygen',
   'systemctl',
+  'systemd-run',
   'virsh',
 ]);
 
@@ -34,8 +38,8 @@ const longestInput = 65_536;
 const idleMs = { withLock: 300, withoutLock: 5000 };
 
 /** Whether a command may run in a shell that other commands use too. */
-export const fitsShell = (argv: Argv, { input = '', stream }: CommandOptions): boolean =>
-  !stream && (programs.has(argv[0]) || argv[2] === asArgument(writeScript)) && input.length <= longestInput;
+export const fitsShell = (argv: Argv, { input = '', stream, onLine }: CommandOptions): boolean =>
+  !stream && !onLine && (programs.has(argv[0]) || argv[2] === asArgument(writeScript)) && input.length <= longestInput;
 
 /**
  * Runs commands in open shells, one command at a time in each shell.

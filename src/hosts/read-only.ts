@@ -51,6 +51,7 @@ const readOnly: Readonly<Record<string, RegExp>> = {
   'corosync-cmapctl': /^[^ -][^ ]*$/,
   'corosync-quorumtool': /^-s/,
   crm_mon: /(^| )-1( |$)/,
+  crm_simulate: /^--live-check --run$/,
   crmadmin: /^(-D|-S [^ ]*)$/,
   // `date +FORMAT` prints the time. With other arguments, date may set the clock.
   date: /^\+[^ ]*$/,

@@ -1,11 +1,10 @@
 import { hash, randomBytes } from 'node:crypto';
-import { existsSync, lstatSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
-import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
-import { LabError, Unreachable } from '../model/errors.ts';
+import { Unreachable } from '../model/errors.ts';
 import type { Argv } from '../model/host.ts';
-import { makeDirectory } from '../model/make-directory.ts';
+import { privateDirectory } from '../model/private-directory.ts';
 import { sh } from '../model/sh.ts';
 import { poll } from '../model/until.ts';
 import afterLogin from './after-login.sh';
@@ -217,14 +216,7 @@ export const sharedConnection = ({ destination, port }: Login) =>
  * It must be short, because Linux allows 107 bytes (unix(7)), and ssh adds 17.
  * @throws LabError if other users can change the directory
  */
-export function socketOf(name: string): string {
-  const { uid } = userInfo();
-  const directory = join(tmpdir(), `lab-${uid}`);
-  makeDirectory(directory, 0o700);
-  const stats = lstatSync(directory);
-  if (stats.isDirectory() && stats.uid === uid && (stats.mode & 0o077) === 0) return join(directory, name);
-  throw new LabError(`other users can change ${directory}`, 'remove it, or set TMPDIR to a directory of your own');
-}
+export const socketOf = (name: string): string => join(privateDirectory(), name);
 
 /** @param own the name of a connection that ends with the channel */
 const channelOver = (socket: string, login: Login, own?: string): Channel => ({

@@ -69,7 +69,7 @@ export interface FileChange extends Told, Placeable {
   /** The new content if lab does not keep it in memory. `after` is then empty, and the plan shows no diff. */
   readonly large?: LargeContent;
   readonly secret?: true;
-  /** Set for a file in a private directory that the next run would delete. Such a write need not be atomic. */
+  /** Set for a file that nothing uses yet, and that the next run would replace. Such a write need not be atomic. */
   readonly isStaged?: boolean;
   /** What the change destroys. lab asks before it makes such a change. */
   readonly destroys?: string;

@@ -1,6 +1,7 @@
 import type { Lab } from '../../config/lab.ts';
 import type { Argv, Host, Reader } from '../../model/host.ts';
-import type { ClusterView, Health } from '../../drivers/clusters/view.ts';
+import type { ClusterState } from '../../drivers/clusters/pacemaker/crm-mon.ts';
+import type { Health } from '../../drivers/clusters/view.ts';
 
 /** Two scripts for sh on a node. The second one undoes the first. */
 export type Undoable = readonly [begin: string, end: string];
@@ -40,6 +41,8 @@ export interface ResourceAgent {
   readonly getsNotifications?: boolean;
   /** Set if the resource is this unit of systemd. */
   readonly unit?: string;
+  /** Set if the resource is only this IP address of its guest. */
+  readonly address?: string;
   /** Set for an init script. Many hand their work to this unit (systemd-sysv-generator(8)). */
   readonly unitOfScript?: string;
   /** Prints the promotion score of the resource on a guest. Missing if the resource is not promotable. */
@@ -125,8 +128,8 @@ export interface GuestReading {
   readonly activity: Readonly<Record<string, Activity>>;
   /** Set if the cluster software does not run there: a sentence that says so. */
   readonly out?: string;
-  /** Pacemaker: the cluster as the guest sees it, its controller, and whether this guest is an idle controller. */
-  readonly cluster?: { readonly view: ClusterView; readonly controller: string; readonly isIdle: boolean };
+  /** Pacemaker: the cluster as the guest sees it, and whether this guest is an idle controller. */
+  readonly cluster?: { readonly view: ClusterState; readonly isIdle: boolean };
   /** A service: what its health program says. */
   readonly health?: Health;
   /** A service: its units that start or stop now, and those that systemd has restarted, a sentence each. */
@@ -208,8 +211,11 @@ export interface Inspection {
   readonly twoLeaders?: { readonly situations: readonly string[]; readonly why: string };
   /** The resources of the user. */
   readonly resources: (node: Reader) => Promise<readonly Resource[]>;
-  /** @param kept the last reading, if only the cluster may have changed since. Its agents need not be asked again */
-  readonly read: (guest: Scripts, resources: readonly Resource[], kept?: GuestReading) => Promise<GuestReading>;
+  /**
+   * @param kept the last reading, if only the cluster may have changed since. Its agents need not be asked again
+   * @param ofController what lab has just read on the controller, if this guest is online there
+   */
+  readonly read: (guest: Scripts, resources: readonly Resource[], kept?: GuestReading, ofController?: ClusterState) => Promise<GuestReading>;
   /** @param readings those of the guests that have answered, by their names */
   readonly belief: (
     readings: ReadonlyMap<string, GuestReading>,

@@ -18,6 +18,15 @@ export interface SeenGuest {
   readonly reading?: GuestReading;
 }
 
+/** What a sample needs of a guest. */
+interface Request {
+  readonly resources: readonly Resource[];
+  /** As for `ClusterObserver.sample`. */
+  readonly askedSince: number;
+  /** The reading of the guest's controller in the same sample. */
+  readonly ofController?: GuestReading;
+}
+
 /** How long lab waits for a guest before it asks the hypervisor about it, in milliseconds. */
 const answerMs = 1000;
 
@@ -65,6 +74,11 @@ export class GuestObserver {
     this.#inspection = inspection;
   }
 
+  /** The controller of the cluster, as the guest last saw it. */
+  get controller(): string | undefined {
+    return this.#last?.reading.cluster?.view.controller;
+  }
+
   /** Has the next sample read the guest again. */
   notice(changed: Changed): void {
     this.#news.set(changed, Date.now());
@@ -72,12 +86,11 @@ export class GuestObserver {
 
   /**
    * Does not wait for a guest that boots, because the others are to be read meanwhile.
-   * @param askedSince as for `ClusterObserver.sample`
    * @throws Interrupted
    */
-  async sample(resources: readonly Resource[], askedSince: number): Promise<SeenGuest> {
+  async sample(request: Request): Promise<SeenGuest> {
     try {
-      return await this.#sample(resources, askedSince);
+      return await this.#sample(request);
     } catch (error) {
       if (!isFailure(error)) throw error;
       return this.#without('unknown', error);
@@ -95,20 +108,20 @@ export class GuestObserver {
     await this.#context.hosts.forget(this.#guest.name);
   }
 
-  async #sample(resources: readonly Resource[], askedSince: number): Promise<SeenGuest> {
+  async #sample(request: Request): Promise<SeenGuest> {
     const halt = this.#lastHalt;
-    if (halt && askedSince === 0 && Date.now() - halt.at < oldAfterMs.power) return this.#without(halt.power);
+    if (halt && request.askedSince === 0 && Date.now() - halt.at < oldAfterMs.power) return this.#without(halt.power);
     this.#lastHalt = undefined;
     const halted = this.shell.isOpen ? undefined : await this.#halted();
     if (halted) return this.#without(halted);
     const isLate = this.#pending !== undefined;
-    const read = (this.#pending ??= this.#read(resources, askedSince));
+    const read = (this.#pending ??= this.#read(request));
     for (;;) {
       const result = await Promise.race([read, setTimeout(answerMs, undefined, { ref: false })]);
       if (result) this.#pending = undefined;
       if (result && !(result instanceof Error)) {
         // A late answer tells how the guest was at an earlier sample.
-        if (isLate) return this.#sample(resources, askedSince);
+        if (isLate) return this.#sample(request);
         const power = this.#isBooting ? 'booting' : 'on';
         return { sample: { power, boots: this.#boots, resources: result.activity }, reading: result };
       }
@@ -122,16 +135,16 @@ export class GuestObserver {
     return { sample: { power, why: error?.message.split('\n')[0], boots: this.#boots, resources: {} } };
   }
 
-  async #read(resources: readonly Resource[], askedSince: number): Promise<GuestReading | LabError> {
+  async #read(request: Request): Promise<GuestReading | LabError> {
     try {
       await this.#look();
       await this.#listener.start();
       // After `forget`, the next sample has a read of its own, and both must not share a shell.
       if (!this.shell.isOpen) throw new Unreachable(this.#guest.name, 'the connection has ended');
-      const reading = await this.#readChanges(resources, askedSince);
+      const reading = await this.#readChanges(request);
       const why = this.#listener.gap;
       if (why === undefined) return reading;
-      return { ...reading, activity: Object.fromEntries(resources.map(({ id }) => [id, { is: 'unknown', why }])) };
+      return { ...reading, activity: Object.fromEntries(request.resources.map(({ id }) => [id, { is: 'unknown', why }])) };
     } catch (error) {
       this.#last = undefined;
       // The connection of the listener may hang too, and lab would not notice that.
@@ -154,23 +167,31 @@ export class GuestObserver {
     if (this.#processes.haveChanged(processes) || this.#isBooting) this.notice('guest');
   }
 
-  async #readChanges(resources: readonly Resource[], askedSince: number): Promise<GuestReading> {
+  async #readChanges({ resources, askedSince, ofController }: Request): Promise<GuestReading> {
     const now = Date.now();
     // A server can change its role without any event.
     const since = Math.max(askedSince, resources.some((one) => one.isPromotable) ? now - oldAfterMs.role : 0);
     const last = this.#last;
     const isHeard = last?.resources === resources && this.#listener.vouches();
     const kept = isHeard && last.askedAt >= since && !this.#news.has('guest') ? last : undefined;
-    if (kept && askedSince === 0 && !this.#isClusterDue(now - kept.readAt)) return kept.reading;
+    const shared = kept && this.#sharedView(ofController);
+    if (kept && shared && shared === kept.reading.cluster?.view) return kept.reading;
+    if (kept && !shared && askedSince === 0 && !this.#isClusterDue(now - kept.readAt)) return kept.reading;
     this.#news.clear();
     // A guest that is in its cluster has finished its boot.
     if (!last?.reading.cluster || this.#isBooting) {
       const [system] = await this.shell.run(['systemctl is-system-running']);
       this.#isBooting = !/^(running|degraded)$/m.test(system?.stdout ?? '');
     }
-    const reading = await this.#inspection.read(this.shell, resources, kept?.reading);
+    const reading = await this.#inspection.read(this.shell, resources, kept?.reading, shared);
     this.#last = { reading, resources, readAt: now, askedAt: kept?.askedAt ?? now };
     return reading;
+  }
+
+  /** The view of the controller, if this guest is online there. All nodes of a partition have the same CIB. */
+  #sharedView(ofController: GuestReading | undefined) {
+    const view = ofController?.cluster?.view;
+    return view && view.controller === this.controller && view.online.includes(this.#guest.name) ? view : undefined;
   }
 
   /** Whether lab must read the cluster again. @param ageMs of the last reading */

@@ -68,9 +68,7 @@ export class ClusterObserver {
   async sample(resources: readonly Resource[], askedSince = 0): Promise<Sample> {
     assertGoesOn(this.#context.session);
     this.#calm = new AbortController();
-    const seen = await Promise.all(
-      [...this.#guests].map(async ([name, one]) => ({ name, ...(await one.sample(resources, askedSince)) })),
-    );
+    const seen = await this.#readGuests(resources, askedSince);
     const readings = new Map(seen.flatMap(({ name, reading }) => (reading ? [[name, reading] as const] : [])));
     const read: Sample = {
       at: Date.now(),
@@ -123,6 +121,18 @@ export class ClusterObserver {
   async forget(): Promise<void> {
     this.#host.close();
     await Promise.all([...this.#guests.values()].map((guest) => guest.forget()));
+  }
+
+  /** A node may share the view of its controller, and waits for it. For a verdict, each node is read by itself. */
+  #readGuests(resources: readonly Resource[], askedSince: number) {
+    const request = { resources, askedSince };
+    const controllers = [...this.#guests].filter(([name, { controller }]) => controller === name && askedSince === 0);
+    const first = new Map(controllers.map(([name, guest]) => [name, guest.sample(request)]));
+    const afterController = async (guest: GuestObserver) =>
+      guest.sample({ ...request, ofController: (await first.get(guest.controller ?? ''))?.reading });
+    return Promise.all(
+      [...this.#guests].map(async ([name, guest]) => ({ name, ...(await (first.get(name) ?? afterController(guest))) })),
+    );
   }
 
   async #factsOf(shell: OwnShell, sample: Sample): Promise<GuestFacts> {

@@ -135,13 +135,12 @@ const crmNode: Handler = ({ world, machine, args, midway }) => {
   return ok();
 };
 
-/** crm_resource(8) --cleanup: pacemaker tries failed resources again. With --wait, it waits for nothing. */
+/** crm_resource(8) --cleanup: pacemaker tries failed resources again. */
 const crmResource: Handler = ({ world, machine, args }) => {
-  const options = getopt(args, ['-C', '--cleanup', '--wait'], ['-r', '--resource', '--timeout']);
+  const options = getopt(args, ['-C', '--cleanup'], ['-r', '--resource']);
   const cluster = clusterOf(world, machine);
   if (!cluster) return fail(102, 'crm_resource: Could not connect to the CIB: Transport endpoint is not connected');
-  if (options.has('--wait')) return ok();
-  if (!options.has('-C', '--cleanup')) return fail(64, 'crm_resource: only --cleanup and --wait are simulated');
+  if (!options.has('-C', '--cleanup')) return fail(64, 'crm_resource: only --cleanup is simulated');
   for (const { running } of cluster.members) if (running) delete running.mountFailed;
   return ok(
     cluster.members
@@ -166,6 +165,7 @@ const crmAdmin: Handler = ({ world, machine, args }) => {
 export const pacemaker: Readonly<Record<string, Handler>> = {
   crmadmin: crmAdmin,
   crm_node: crmNode,
+  crm_simulate: () => ok(),
   crm_resource: crmResource,
   cibadmin,
   crm_mon: crmMon,

@@ -1,5 +1,5 @@
 import { type BasicChange, type Change, command, note, wait } from '../../../model/change.ts';
-import { CommandFailed, LabError } from '../../../model/errors.ts';
+import { LabError } from '../../../model/errors.ts';
 import type { Host, HostName, Reader } from '../../../model/host.ts';
 import type { Task } from '../../../model/step.ts';
 import { children, descend, type Element, parseXml, XmlElement } from '../../../formats/xml.ts';
@@ -9,6 +9,7 @@ import type { Barred, ClusterView } from '../view.ts';
 import { within } from './cib.ts';
 import { type Settings, settingsOfCluster } from './settings.ts';
 import { printedBy } from '../../../steps/printed.ts';
+import { elapsed } from '../../../model/text.ts';
 
 /** The state of the cluster, from `crm_mon -1 --output-as=xml` (pacemaker 2.1, crm_mon-2.*.rng). */
 export interface ClusterState extends Required<Omit<ClusterView, 'troubles'>>, Settings {
@@ -230,22 +231,17 @@ export const mostFailures = 3;
  * Also ends if the cluster loses a node or has to fence one, because it may then never be idle. The check of the step
  * tells what has happened.
  * @param says gets what fails meanwhile
- * @throws LabError if a resource fails again and again; CommandFailed after 10 minutes
+ * @throws LabError if a resource fails again and again, and after 10 minutes
  */
 async function untilSettled(host: Host, says: (text: string) => void): Promise<void> {
   const before = await crmMon(host);
-  // crm_resource(8) looks only every 2 s, and most changes need less.
-  await poll(() => isIdle(host, before?.controller), { timeoutMs: 2000, pauseMs: 200 });
-  const end = performance.now() + longestWait;
-  for (;;) {
-    const { argv, code, stderr } = await host.run(['crm_resource', '--wait', '--timeout=5s']);
-    if (code === 0) return;
+  const isAtRest = async () => (await isIdle(host, before?.controller || undefined)) && !(await hasPlannedActions(host));
+  const hasSettled = async () => {
+    if (await poll(isAtRest, { timeoutMs: 5000, pauseMs: 250 })) return true;
     const now = await crmMon(host);
-    if (!now || now.unclean.length > 0 || before?.online.some((node) => !now.online.includes(node))) return;
-    // crm_resource also waits for actions that Pacemaker will never start, such as a stop that is blocked.
-    if (code === 124 && (await isIdle(host))) return;
-    // The exit code is 124 after the timeout.
-    if (code !== 124 || performance.now() > end) throw new CommandFailed({ host: host.name, argv, code, stderr });
+    if (!now || now.unclean.length > 0 || before?.online.some((node) => !now.online.includes(node))) return true;
+    // The scheduler also plans actions that Pacemaker will never start, such as a stop that is blocked.
+    if (await isIdle(host)) return true;
     const news = now.failed.filter((text) => !before?.failed.includes(text)).join('; ');
     if (news) says(news);
     for (const [where, count] of now.failCounts) {
@@ -253,7 +249,19 @@ async function untilSettled(host: Host, says: (text: string) => void): Promise<v
       const [id = ''] = where.split(' on ');
       throw new LabError(`${id} fails again and again: ${news}`);
     }
-  }
+    return false;
+  };
+  if (!(await poll(hasSettled, { timeoutMs: longestWait })))
+    throw new LabError(`on ${host.name}: the cluster still starts or stops resources after ${elapsed(longestWait)}`);
+}
+
+/**
+ * Whether the scheduler would act on the present CIB. A controller is idle until it has learnt of a change.
+ * `crm_resource --wait` asks the same, but sleeps for 2 s first (Pacemaker 2.1.5).
+ */
+async function hasPlannedActions(host: Reader): Promise<boolean> {
+  const { code, stdout } = await host.read(['crm_simulate', '--live-check', '--run']);
+  return code !== 0 || /^Transition Summary:\s+\*/m.test(stdout);
 }
 
 /** Makes the cluster forget the failures of a resource, and look again where it runs. */

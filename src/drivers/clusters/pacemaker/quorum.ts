@@ -24,10 +24,10 @@ export function quorate(on: HostName, lab: Lab): Task {
   if (!hasContainers(lab) || isLarge(lab))
     return awaited('Wait for quorum', settle, (readers) => missingQuorum(readers, lab));
   return awaited('Wait for quorum, if Pacemaker runs already', settle, async (readers) => {
-    const [missing, ...units] = await Promise.all([
-      missingQuorum(readers, lab),
-      ...lab.guests.map(({ name }) => unitState(readers.on(name), 'pacemaker')),
-    ]);
-    return units.every(({ isOff }) => isOff) ? undefined : missing;
+    const missing = await missingQuorum(readers, lab);
+    if (missing === undefined) return undefined;
+    for (const { name } of lab.guests)
+      if (!(await unitState(readers.on(name), 'pacemaker')).isOff) return missing;
+    return undefined;
   });
 }

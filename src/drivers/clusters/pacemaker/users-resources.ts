@@ -239,16 +239,15 @@ export function nodesJoined(file: UsersFile): Task {
   return task(
     { title, isOfResources: true, settle: { ...settleOf(file), repeats: file.lab.guests.length + 1 } },
     async (readers) => {
+      // The first read tells a plan that the guest is off.
+      await readers.host.stat(cibFile.path);
+      if (!(await hasEverFenced(readers, file.lab))) return [];
       const live = await firstAnswering(readers, file.lab);
-      if (!live) {
-        // This read tells a plan that the guest is off.
-        await crmMon(readers.host);
-        return [wait('Pacemaker does not answer')];
-      }
+      if (!live) return [wait('Pacemaker does not answer')];
       const { fenced, problem } = await readNodes(file, readers, live);
       if (fenced.length > 0) return afterFencing(file, fenced, live);
       if (!problem && (failingAgain(live.state).length > 0 || (await isIdle(live.guest)))) return [];
-      return (await hasEverFenced(readers, file.lab)) ? [wait(problem ?? busy)] : [];
+      return [wait(problem ?? busy)];
     },
   );
 }
@@ -304,7 +303,7 @@ export function resourcesStarted(file: UsersFile): Task {
     if (fenced.length > 0) return verdictOn(file, fenced, live);
     if (problem) return [wait(problem)];
     const { guest } = live;
-    const [loaded, cib, isSettled] = await Promise.all([file.source.read(readers.host), readCib(guest), isIdle(guest)]);
+    const [loaded, cib, isSettled] = await Promise.all([file.source.read(readers.host), readCib(guest), isIdle(guest, live.state.controller)]);
     if (!loaded) throw new NotYet(stepIds.resourcesApplied, 'the commands of the file have not run');
     const inFile = elementsIn(loaded.configuration);
     const configured = within(configurationOf(cib));

@@ -14,8 +14,8 @@ const neighbours = (lab: Lab, guest: Guest, network: number): string =>
 /** Debian as lab installs it (one file system on the whole disk, systemd, systemd-networkd). */
 export const debian: SystemDriver = {
   stacks: ['pacemaker', 'none'],
-  // Allow only this key exchange, because the one that ssh prefers is slower.
-  sshSettings: { KexAlgorithms: 'curve25519-sha256' },
+  // These key exchanges are quicker than the one that ssh prefers.
+  sshSettings: { KexAlgorithms: 'ecdh-sha2-nistp256,curve25519-sha256' },
 
   image: guestImage,
 

@@ -1,3 +1,4 @@
+import { isIP } from 'node:net';
 import { basename, resolve } from 'node:path/posix';
 import {
   attributesOf,
@@ -96,9 +97,17 @@ export function agentOf(configured: Configured): ResourceAgent | string {
     return { argv: [file, name], env, timeoutMs };
   };
   const agent = { call, parameters, file, getsNotifications: clone?.get('notify') === 'true' };
-  if (!clone?.has('promoted-max')) return agent;
+  if (!clone) return { ...agent, address: plainAddress(file, parameters) };
+  if (!clone.has('promoted-max')) return agent;
   const query = ['--lifetime', 'reboot', '--name', `master-${id}`, '--query', '--quiet'];
   return { ...agent, score: (guest) => ['crm_attribute', '--node', guest, ...query] };
+}
+
+/** The address of an IPaddr2. With other parameters, it may be elsewhere, or stay after a stop (`lvs_support`). */
+function plainAddress(file: string, parameters: ReadonlyMap<string, string>): string | undefined {
+  const isPlain = [...parameters.keys()].every((name) => ['ip', 'cidr_netmask', 'nic', 'iflabel'].includes(name));
+  const address = parameters.get('ip') ?? '';
+  return file.endsWith('/heartbeat/IPaddr2') && isPlain && isIP(address) ? address : undefined;
 }
 
 /** What pacemaker-execd sets for each agent. Without a log facility, the agents of ClusterLabs log to stderr. */

@@ -20,7 +20,11 @@ import { ownAgent } from './agent-calls.ts';
 import { cibFile } from '../../../drivers/clusters/pacemaker/cib.ts';
 import { type ClusterState, crmMon, isIdle } from '../../../drivers/clusters/pacemaker/crm-mon.ts';
 
-/* What the observer reads in a guest. It asks the agents, because Pacemaker may be dead there, or mistaken. */
+/*
+ * What the observer reads in a guest.
+ * It asks systemd for a unit, the kernel for an address, and the agent for anything else.
+ * Pacemaker may be dead there, or mistaken.
+ */
 
 /** In seconds, on a quiet machine. crm_mon(8) may hang for two minutes if it starts together with Pacemaker. */
 const limits = { tool: 5, probe: 10 };
@@ -39,6 +43,7 @@ interface Probed {
 
 function probeScript({ id, agent }: Primitive, guest: string, seconds: number): string {
   if (typeof agent === 'object' && agent.unit !== undefined) return showUnit(agent.unit);
+  if (typeof agent === 'object' && agent.address) return quote(['ip', '-brief', 'address', 'show', 'to', agent.address]);
   // crm_resource(8) knows all kinds of agents and parameters, but is slower.
   const { argv, env } =
     typeof agent === 'object'
@@ -56,6 +61,13 @@ export function whatStarts(unit: string, shown: Pick<Printed, 'stdout'>): string
   return startedBy.length > 0 ? `${withAnd(startedBy)} starts the unit there` : undefined;
 }
 
+/** A server behind a load balancer has the address on its loopback, where no client finds it. */
+function addressIn({ code, stdout, stderr }: Printed, nic: string | undefined): Probed {
+  if (code !== 0) return { is: 'unknown', why: `ip address show returned ${code}: ${stderr.trim()}` };
+  const cards = stdout.match(/^\S+/gm) ?? [];
+  return { is: cards.some((card) => card !== 'lo' || nic === 'lo') ? 'runs' : 'stopped' };
+}
+
 /** @param failedCodes the exit codes that mean "failed, and not promoted" */
 function probedIn({ id, agent }: Primitive, printed: Printed, failedCodes: readonly number[]): Probed {
   const { code, stdout, stderr } = printed;
@@ -65,6 +77,7 @@ function probedIn({ id, agent }: Primitive, printed: Printed, failedCodes: reado
     if (state === 'active' || state === 'reloading') return { is: 'runs', why: whatStarts(agent.unit, printed) };
     return { is: 'unknown', why: state === '' ? stderr.trim() : `${agent.unit} is ${state}` };
   }
+  if (typeof agent === 'object' && agent.address) return addressIn(printed, agent.parameters.get('nic'));
   if (code === ocf.success || code === ocf.degraded) return { is: 'runs' };
   if (code === ocf.promoted || code === ocf.promotedDegraded) return { is: 'promoted' };
   if (failedCodes.includes(code)) return { is: 'stopped' };
@@ -106,7 +119,8 @@ async function probe(guest: Scripts, resources: readonly Resource[], state: Clus
   }
   const slowness = await guest.slowness();
   const primitives = probed.flatMap((resource) => resource.primitives);
-  const live = state ? `timeout ${Math.ceil(limits.tool * slowness)} cibadmin --query || ` : '';
+  // The file on the disk lacks the attributes of the nodes, in which the agents of databases keep their roles.
+  const live = state && probed.some(({ isPromotable }) => isPromotable) ? `timeout ${Math.ceil(limits.tool * slowness)} cibadmin --query || ` : '';
   const [, ...answers] = await guest.run([
     `umask 077; { ${live}cat ${cibFile.path}; } > ${copyPath}`,
     ...primitives.map((one) => probeScript(one, guest.name, Math.ceil(limits.probe * slowness))),
@@ -147,6 +161,7 @@ export async function readGuest(
   guest: Scripts,
   resources: readonly Resource[],
   kept?: GuestReading,
+  ofController?: ClusterState,
 ): Promise<GuestReading> {
   const { name } = guest;
   const seconds = String(Math.ceil(limits.tool * (await guest.slowness())));
@@ -156,10 +171,10 @@ export async function readGuest(
       return { argv, ...certain(printed, 'the result of a read') };
     },
   };
-  const seen = await crmMon(node);
+  const seen = ofController ?? (await crmMon(node));
   // Debian's package starts a cluster whose only node is `node1`.
   const view = seen && [...seen.nodes, ...seen.online].includes(name) ? seen : undefined;
-  const isIdleController = view?.controller === name && (await isIdle(node, name));
+  const isIdleController = view?.controller === name && !view.isChanging && (await isIdle(node, name));
   const believed = (resource: Resource): Activity => ({
     is: view && activeOn(view, resource).includes(name) ? 'active' : 'inactive',
   });
@@ -169,7 +184,7 @@ export async function readGuest(
       ...((kept && keptAnswers(kept, name, view, resources)) ?? (await probe(guest, resources, view))),
     ]),
     out: view ? undefined : await whyOut(guest),
-    cluster: view && { view, controller: view.controller, isIdle: isIdleController },
+    cluster: view && { view, isIdle: isIdleController },
   };
 }
 
@@ -188,7 +203,7 @@ export function beliefIn(
       cluster && activeOn(cluster.view, resource).includes(guest) ? guest : [],
     );
   const isAtRest = ({ out, cluster }: GuestReading) =>
-    out !== undefined || (cluster !== undefined && readings.get(cluster.controller)?.cluster?.isIdle === true);
+    out !== undefined || (cluster !== undefined && readings.get(cluster.view.controller)?.cluster?.isIdle === true);
   return {
     active: Object.fromEntries(resources.map((resource) => [resource.id, believers(resource)])),
     lost: views.length === 0 ? nodes : inAll(({ online }) => guests.filter((node) => !online.includes(node))),

@@ -1,0 +1,19 @@
+import { lstatSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { LabError } from './errors.ts';
+import { makeDirectory } from './make-directory.ts';
+
+/**
+ * Makes the temporary directory that all runs of one user share.
+ * @returns its path
+ * @throws LabError if other users can change it; the error of mkdir(2)
+ */
+export function privateDirectory(): string {
+  const uid = process.geteuid?.() ?? 0;
+  const directory = join(tmpdir(), `lab-${uid}`);
+  makeDirectory(directory, 0o700);
+  const stats = lstatSync(directory);
+  if (stats.isDirectory() && stats.uid === uid && (stats.mode & 0o077) === 0) return directory;
+  throw new LabError(`other users can change ${directory}`, 'remove it, or set TMPDIR to a directory of your own');
+}
