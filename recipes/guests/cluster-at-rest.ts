@@ -33,9 +33,10 @@ export function clusterAtRest(lab: Lab): Task {
     const node = on(member.guest.name);
     // The cluster may also fence the member. It never becomes idle if that is its last node.
     const isDone = async () => {
-      const [isAtRest, now] = [await isIdle?.(node), await view(node)];
+      const now = await view(node);
       const unclean = now?.unclean ?? [];
-      return !now || (unclean.length === 0 ? isAtRest === true : unclean.every((name) => name === node.name));
+      if (!now || unclean.length > 0) return unclean.every((name) => name === node.name);
+      return (await isIdle?.(node)) === true;
     };
     const act = async () => {
       await until(async () => (await ifReachable(isDone)) ?? true, 120_000);

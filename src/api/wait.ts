@@ -91,6 +91,9 @@ function notWhole(view: ClusterView, lab: LabOfNodes): string | undefined {
 
 const busy = 'the cluster is still starting or stopping resources';
 
+/** In milliseconds. lab reads the other nodes this much later, because the answer of the first one is often enough. */
+const headStartMs = 400;
+
 /** Says what lab still waits for, as the end of an error message. Undefined if the wait is over. */
 type Problem = (view: ClusterView) => string | undefined;
 
@@ -127,13 +130,16 @@ export async function waitForView(
   };
   const stopper = new AbortController();
   const signal = session.signal ? AbortSignal.any([session.signal, stopper.signal]) : stopper.signal;
-  const watch = (guest: Guest) => {
+  const watch = async (guest: Guest, n: number) => {
+    if (n > 0) await setTimeout(headStartMs, undefined, { signal }).catch(() => undefined);
+    let seemedRight = true;
     const readOnce = async () => {
-      const isBusy = untilIdle && (await isIdle?.(hosts.host(guest.name))) === false;
+      const isBusy = untilIdle && isIdle && !(seemedRight && (await isIdle(hosts.host(guest.name))));
       const view = await read(guest);
       // Debian's package starts a cluster whose only node is `node1`. It is not the cluster of the guests.
       if (view?.nodes?.includes(guest.name) === false) return undefined;
       if (view) tellNewFailures(view);
+      seemedRight = view !== undefined && problem(view) === undefined;
       const currentProblem = view && (problem(view) ?? (isBusy ? busy : undefined));
       lastProblem = currentProblem ?? lastProblem;
       return view && currentProblem === undefined && { guest, view };

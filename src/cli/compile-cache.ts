@@ -39,7 +39,10 @@ function compiled(path: string): Script {
   const kept = ifPossible(() => readFileSync(cacheFile())) ?? Buffer.alloc(0);
   const keptCode = kept.subarray(digestBytes);
   const isValid = digestOf(source, keptCode).equals(kept.subarray(0, digestBytes));
-  const script = new Script(Module.wrap(String(source)), { filename: path, cachedData: isValid ? keptCode : undefined });
+  const script = new Script(Module.wrap(String(source)), {
+    filename: path,
+    cachedData: isValid ? keptCode : undefined,
+  });
   function keep(): void {
     makeDirectory(dirname(cacheFile()));
     const code = script.createCachedData();

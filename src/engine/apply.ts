@@ -69,10 +69,11 @@ async function stage({ path, mode, after }: FileChange, host: Host, midway?: () 
 
 /** Runs the command of a change. @throws CommandFailed */
 async function run(change: CommandChange, host: Host, slowness: number, options: CommandOptions) {
-  const { argv, input, stream, retryAfterTimeout, explain } = change;
+  const { argv, input, stream, leavesNoProcess, retryAfterTimeout, explain } = change;
   const timeoutMs = (change.timeoutMs ?? defaultTimeoutMs) * slowness;
-  let ran = await host.run(argv, { ...options, timeoutMs, input, stream });
-  if (ran.timedOut && retryAfterTimeout) ran = await host.run(argv, { ...options, timeoutMs, input, stream });
+  const runOnce = () => host.run(argv, { ...options, timeoutMs, input, stream, leavesNoProcess });
+  let ran = await runOnce();
+  if (ran.timedOut && retryAfterTimeout) ran = await runOnce();
   const { code, stderr, stdout, timedOut } = ran;
   if (code === 0) return;
   const hint = timedOut ? `it was stopped after ${Math.round(timeoutMs / 1000)} s` : explain?.(ran);

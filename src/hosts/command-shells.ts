@@ -1,11 +1,9 @@
 import { certain } from '../model/certain.ts';
 import { CommandHangs } from '../model/errors.ts';
 import type { Argv, CommandOptions, Ran } from '../model/host.ts';
-import { asArgument } from '../model/sh.ts';
 import { quote } from './quote.ts';
 import type { Answer } from './scriptlets.ts';
 import { Shell } from './shell.ts';
-import writeScript from './write-file.sh';
 
 /** These programs leave no process behind, so they can share the process group of a shell. */
 const programs = new Set([
@@ -31,15 +29,14 @@ const programs = new Set([
 /** In bytes. A shell reads its input slowly, so a command with a longer input gets its own process. */
 const longestInput = 65_536;
 
-/**
- * In milliseconds. lab closes a shell that is idle for this long. A shell on a host must end soon, because it holds the
- * work lock (lock.ts). A shell in a guest holds none, and a new one costs a login.
- */
-const idleMs = { withLock: 300, withoutLock: 5000 };
+/** In milliseconds. lab closes a shell that is idle for this long, because a guest may have lost its power since. */
+const idleMs = 5000;
 
 /** Whether a command may run in a shell that other commands use too. */
-export const fitsShell = (argv: Argv, { input = '', stream, onLine }: CommandOptions): boolean =>
-  !stream && !onLine && (programs.has(argv[0]) || argv[2] === asArgument(writeScript)) && input.length <= longestInput;
+export const fitsShell = (
+  argv: Argv,
+  { input = '', stream, onLine, leavesNoProcess = false }: CommandOptions,
+): boolean => !stream && !onLine && (leavesNoProcess || programs.has(argv[0])) && input.length <= longestInput;
 
 /**
  * Runs commands in open shells, one command at a time in each shell.
@@ -57,15 +54,11 @@ export class CommandShells {
   }
 
   /**
-   * @param open the local command that starts a new shell on the host, and whether this shell holds the work lock
+   * @param open the local command that starts a new shell on the host
    * @throws Unreachable if the shell ends
    */
-  async run(
-    open: { readonly argv: Argv; readonly holdsLock: boolean },
-    argv: Argv,
-    { input = '', timeoutMs = 2 ** 31 - 1 }: CommandOptions,
-  ): Promise<Ran> {
-    const shell = [...this.#idle.keys()].find(({ ended }) => !ended) ?? new Shell(open.argv, this.#host, 'wait');
+  async run(open: Argv, argv: Argv, { input = '', timeoutMs = 2 ** 31 - 1 }: CommandOptions): Promise<Ran> {
+    const shell = [...this.#idle.keys()].find(({ ended }) => !ended) ?? new Shell(open, this.#host, 'wait');
     clearTimeout(this.#idle.get(shell));
     this.#idle.delete(shell);
     this.#busy.add(shell);
@@ -82,13 +75,10 @@ export class CommandShells {
     } finally {
       this.#busy.delete(shell);
     }
-    const timer = setTimeout(
-      () => {
-        this.#idle.delete(shell);
-        shell.close();
-      },
-      open.holdsLock ? idleMs.withLock : idleMs.withoutLock,
-    );
+    const timer = setTimeout(() => {
+      this.#idle.delete(shell);
+      shell.close();
+    }, idleMs);
     this.#idle.set(shell, timer.unref());
     const { code, stdout, stderr } = certain(answers[0], 'the answer of the shell');
     return { argv, code, stdout: stdout.toString(), stderr };

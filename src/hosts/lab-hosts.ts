@@ -91,17 +91,26 @@ export class LabHosts implements Hosts {
 
   async lock(name: HostName, path: string, owner: string, onWait: (says: string) => void): Promise<Lock> {
     const host = this.host(name);
+    this.#closeIdleShells();
     const lock = host.channel().then((channel) => takeLock(channel, name, { path, owner, onWait }));
     this.#locks.push(lock);
     const end = this.#observe?.(name, `flock ${path}`);
-    await lock.finally(() => end?.({ stderr: '' }));
+    const taken = await lock.finally(() => end?.({ stderr: '' }));
     host.lockFile = path;
     // Without its lock, a run must change nothing, also over a new connection.
-    (await lock).onLost(() => {
+    taken.onLost(() => {
       this.#hasLostLock = true;
       for (const one of this.#hosts.values()) one.refuse(lockLost());
     });
-    return lock;
+    const release: Lock['release'] = (gone) => {
+      this.#closeIdleShells();
+      return taken.release(gone);
+    };
+    return { ...taken, release };
+  }
+
+  #closeIdleShells(): void {
+    for (const name of this.#hosts.keys()) if (!this.#guests.has(name)) this.host(name).closeIdleShells();
   }
 
   lockHolder(name: HostName, path: string): Promise<string | undefined> {

@@ -160,10 +160,7 @@ export class ShellHost implements Host {
       channel.wrap(this.lockFile === undefined ? inner : withWorkLock(this.lockFile, inner), false, this.#lockBelow());
     // LAB_INTERRUPT uses `midway` to kill lab during a command. After 30 ms, a short command may have ended already.
     if (midway) setTimeout(midway, 30);
-    if (channel.sharesShells && fitsShell(argv, options)) {
-      const holdsLock = (this.lockFile ?? this.#lockBelow()) !== undefined;
-      return this.#commandShells.run({ argv: locked(['sh']), holdsLock }, argv, options);
-    }
+    if (channel.sharesShells && fitsShell(argv, options)) return this.#commandShells.run(locked(['sh']), argv, options);
     const failures: unknown[] = [];
     const input = stream ? Readable.from(untilError(stream, failures), { objectMode: false }) : options.input;
     // Programs must print English, because lab looks for words in their output.
@@ -192,6 +189,11 @@ export class ShellHost implements Host {
 
   async writeFile(path: string, bytes: Uint8Array | LargeContent, mode: number, midway?: () => void): Promise<void> {
     await writeFile(this, path, bytes, mode, midway);
+  }
+
+  /** A shell holds the work lock (lock.ts) only if lab had the lock when it opened the shell. */
+  closeIdleShells(): void {
+    this.#commandShells.close();
   }
 
   kill(): void {

@@ -16,7 +16,7 @@ export async function writeFile(
 ): Promise<void> {
   const argv = sh(writeScript, path, mode.toString(8), String(bytes.length));
   const content = 'stream' in bytes ? { stream: bytes.stream } : { input: bytes };
-  const { code, stderr } = await host.run(argv, { ...content, midway });
+  const { code, stderr } = await host.run(argv, { ...content, midway, leavesNoProcess: true });
   if (code === unsafePath)
     throw new Refused(
       `on ${host.name}: ${path} was not written: ${stderr.trim()}`,

@@ -110,6 +110,8 @@ export interface CommandChange extends Told, Placeable, Effect {
   readonly timeoutMs?: number;
   /** Run the command a second time if it exceeds its timeout. */
   readonly retryAfterTimeout?: true;
+  /** As in `CommandOptions`. */
+  readonly leavesNoProcess?: true;
 }
 
 /** Runs code. Use this only if neither a file nor a command can make the change. */

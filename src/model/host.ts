@@ -76,6 +76,8 @@ export interface LargeContent {
 }
 
 export interface CommandOptions {
+  /** Set if the command starts no daemon. It may then run in an open shell, which saves a login. */
+  readonly leavesNoProcess?: boolean;
   /** The input for stdin. Use this for secrets, because other users can see the arguments of a command. */
   readonly input?: string | Uint8Array;
   /** An input that may be too large for the memory, instead of `input`. `run` throws the error of the stream. */

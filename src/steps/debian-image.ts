@@ -28,6 +28,8 @@ export interface DebianImage {
   readonly initrdModules?: readonly string[];
   /** Files that lab writes before any package is configured. */
   readonly files: readonly ImageFile[];
+  /** Directories whose files dpkg(1) does not unpack, besides `needless`. */
+  readonly without?: readonly string[];
   /** Units to disable, and units to enable. */
   readonly disable: readonly string[];
   readonly enable: readonly string[];
@@ -80,6 +82,25 @@ const slow = [
   'sha512_ssse3',
 ];
 const blacklist = slow.map((name) => `blacklist ${name}\n`).join('');
+
+/** The directories of the kernel modules for hardware that no virtual machine has. */
+const otherHardware = [
+  'sound',
+  ...['comedi', 'gpu', 'iio', 'isdn', 'media', 'net/wireless', 'platform', 'staging'].map((name) => `drivers/${name}`),
+];
+
+/** Directories whose files no system in a lab needs: translations, and those modules. */
+const needless = ['/usr/share/locale/*/LC_MESSAGES', ...otherHardware.map((path) => `*/lib/modules/*/kernel/${path}`)];
+
+/** With these lines as `--dpkgopt`, mmdebstrap would start Python for each essential package. */
+const dpkgConf = ({ without = [] }: DebianImage) => ({
+  path: '/etc/dpkg/dpkg.cfg.d/cluster-lab',
+  mode: 0o644,
+  text: [...needless, ...without].map((path) => `path-exclude=${path}/*\n`).join(''),
+});
+
+/** Without this hook, Debian 12 begins with all of Perl, only to move /bin below /usr (mmdebstrap(1), MERGED-/USR). */
+const mergedUsr = '--hook-dir=/usr/share/mmdebstrap/hooks/merged-usr';
 
 /** The configuration of the initrd. It must exist before the kernel package is configured. */
 const initrdConf = (modules: readonly string[]) => ({
@@ -151,6 +172,9 @@ export function installDebian(image: DebianImage, { work, root }: BuildDirectori
   const newFiles = [
     ...(image.initrdModules ? [initrdConf(image.initrdModules)] : []),
     { path: '/etc/modprobe.d/cluster-lab.conf', mode: 0o644, text: blacklist },
+    dpkgConf(image),
+    // openssh-server would take seconds to make this key, which a hook removes anyway.
+    { path: '/etc/ssh/ssh_host_rsa_key', mode: 0o644, text: '' },
     ...image.files,
   ];
   return [
@@ -166,6 +190,7 @@ export function installDebian(image: DebianImage, { work, root }: BuildDirectori
         '--variant=minbase',
         '--dpkgopt=force-unsafe-io',
         '--dpkgopt=force-confold',
+        ...(image.suite === 'bookworm' ? [mergedUsr] : []),
         ...(image.archive.proxy === undefined ? [] : [`--aptopt=Acquire::http::Proxy "${image.archive.proxy}"`]),
         `--include=${image.packages.join(',')}`,
         // mmdebstrap splits this hook into words, as a shell does.

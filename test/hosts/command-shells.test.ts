@@ -71,11 +71,12 @@ test('a command that hangs ends after its timeout, and does not hold up other co
   await expect.poll(() => isRunning(at('fifo')), { timeout: 30_000 }).toBe(false);
 });
 
-test('an idle shell gives the work lock back, so that the next run does not wait', async () => {
+test('the idle shells of a run give the work lock back when lab closes them', async () => {
   const { host, at } = sharing();
   host.lockFile = at('lock');
   await host.run(['mkdir', at('a')]);
-  expect(existsSync(at('lock.work'))).toBe(true);
+  expect((await execa('flock', ['-n', at('lock.work'), 'true'], { reject: false })).exitCode).toBe(1);
+  host.closeIdleShells();
   expect((await execa('flock', ['-w', '30', at('lock.work'), 'true'])).exitCode).toBe(0);
 });
 

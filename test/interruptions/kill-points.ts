@@ -40,9 +40,9 @@ export type Which = FromNothing | 'quorum disk' | 'document’s quorum disk' | '
 
 /** How many changes each lab has: a point beyond them would prove nothing, and one short of them would miss some. */
 export const points: Readonly<Record<Which, number>> = {
-  default: 153,
+  default: 155,
   document: 87,
-  'quorum disk': 158,
+  'quorum disk': 160,
   'document’s quorum disk': 90,
   adding: 48,
   removing: 26,

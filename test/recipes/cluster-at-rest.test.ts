@@ -20,8 +20,10 @@ test.each<[string, readonly Moment[]]>([
   ['the witness is gone', [['b', 'S_TRANSITION_ENGINE'], 'gone']],
 ])('lab up waits until %s', async (_, later) => {
   const moments: Moment[] = [['b', 'S_TRANSITION_ENGINE'], ...later];
+  let present: Moment | undefined;
   const read = async (name: string, [program]: Argv) => {
-    const now = name === 'a' ? (program === 'crm_mon' ? moments.shift() : moments[0]) : 'gone';
+    if (name === 'a' && program === 'crm_mon') present = moments.shift();
+    const now = name === 'a' ? present : 'gone';
     if (now === undefined) expect.unreachable('lab waits too long');
     if (now === 'gone') throw new Unreachable(name, 'it is off');
     const node = now[0] && `<node name="${now[0]}" unclean="true"/>`;

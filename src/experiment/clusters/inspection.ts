@@ -215,7 +215,12 @@ export interface Inspection {
    * @param kept the last reading, if only the cluster may have changed since. Its agents need not be asked again
    * @param ofController what lab has just read on the controller, if this guest is online there
    */
-  readonly read: (guest: Scripts, resources: readonly Resource[], kept?: GuestReading, ofController?: ClusterState) => Promise<GuestReading>;
+  readonly read: (
+    guest: Scripts,
+    resources: readonly Resource[],
+    kept?: GuestReading,
+    ofController?: ClusterState,
+  ) => Promise<GuestReading>;
   /** @param readings those of the guests that have answered, by their names */
   readonly belief: (
     readings: ReadonlyMap<string, GuestReading>,

@@ -144,7 +144,10 @@ export class GuestObserver {
       const reading = await this.#readChanges(request);
       const why = this.#listener.gap;
       if (why === undefined) return reading;
-      return { ...reading, activity: Object.fromEntries(request.resources.map(({ id }) => [id, { is: 'unknown', why }])) };
+      return {
+        ...reading,
+        activity: Object.fromEntries(request.resources.map(({ id }) => [id, { is: 'unknown', why }])),
+      };
     } catch (error) {
       this.#last = undefined;
       // The connection of the listener may hang too, and lab would not notice that.

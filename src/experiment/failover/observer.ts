@@ -131,7 +131,10 @@ export class ClusterObserver {
     const afterController = async (guest: GuestObserver) =>
       guest.sample({ ...request, ofController: (await first.get(guest.controller ?? ''))?.reading });
     return Promise.all(
-      [...this.#guests].map(async ([name, guest]) => ({ name, ...(await (first.get(name) ?? afterController(guest))) })),
+      [...this.#guests].map(async ([name, guest]) => ({
+        name,
+        ...(await (first.get(name) ?? afterController(guest))),
+      })),
     );
   }
 

@@ -11,7 +11,7 @@ import { sh } from '../../model/sh.ts';
 import { toolsFor } from '../clusters/index.ts';
 import { dataOf, type Played, type TestData, timeline } from '../report/data.ts';
 import type { Entry } from '../report/entry.ts';
-import { eventsAtBegin, eventsIn, type TimedEvent } from '../report/events.ts';
+import { eventsAtBegin, eventsIn, tellsOfEvents, type TimedEvent } from '../report/events.ts';
 import { page } from '../report/page.ts';
 import { writeOwnFile } from '../report/own-files.ts';
 import { newReport, writeIndex } from '../report/reports.ts';
@@ -89,7 +89,8 @@ export async function record(context: Context, name: string, calls?: string): Pr
     draw(played, ms);
   }
 
-  const events = () => eventsIn(journals(), eventsAtBegin(guests, atBegin), toolsFor(lab));
+  const tells = tellsOfEvents(toolsFor(lab));
+  const events = () => eventsIn(journals().filter(tells), eventsAtBegin(guests, atBegin), toolsFor(lab));
   return { directory, began, draw, end, events };
 }
 

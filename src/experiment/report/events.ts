@@ -25,6 +25,18 @@ export function eventsAtBegin(guests: readonly string[], view?: ClusterView): re
   return [...guests.map((guest): ClusterEvent => ({ guest, state: stateOf(guest) })), ...resources];
 }
 
+const isBoot = (text: string) => /^systemd-journald\[\d+\]: Journal started/.test(text);
+
+/** Returns a filter for the lines that `eventsIn` needs. It searches each line only once, because logs grow long. */
+export function tellsOfEvents({ eventIn, actionIn }: JournalReader): (entry: Entry) => boolean {
+  const known = new WeakMap<Entry, boolean>();
+  return (entry) => {
+    const { text, from } = entry;
+    if (!known.has(entry)) known.set(entry, isBoot(text) || (eventIn?.(text, from) ?? actionIn?.(text)) !== undefined);
+    return known.get(entry) === true;
+  };
+}
+
 /** In milliseconds. The nodes notice a split within this time of each other. */
 const sameSplitMs = 2000;
 
@@ -48,8 +60,7 @@ export function eventsIn(
   };
   const told = log.flatMap(({ at, from, text }) => {
     if (!states.has(from)) return [];
-    const isBoot = /^systemd-journald\[\d+\]: Journal started/.test(text);
-    const event = isBoot ? { guest: from, state: 'booting' as const } : eventIn?.(text, from);
+    const event = isBoot(text) ? { guest: from, state: 'booting' as const } : eventIn?.(text, from);
     return event && states.has(event.guest) ? [{ at, from, event }] : [];
   });
   const fencings = told.filter(({ event }) => event.state === 'fenced');

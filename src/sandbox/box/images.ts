@@ -48,6 +48,7 @@ export function boxImage(packages: readonly string[], archive: Archive): DebianI
       // slirp4netns(1) answers DNS queries at this address.
       { path: '/etc/resolv.conf', mode: 0o644, text: 'nameserver 10.0.2.3\n' },
     ],
+    without: ['/usr/share/doc', '/usr/share/man/*'],
     disable: ['libvirt-guests.service', 'fence_virtd.service'],
     enable: [],
     // In a user namespace, nobody may mount these file systems or set most sysctls.

@@ -69,6 +69,7 @@ export function dom0Image(packages: readonly string[], archive: Archive): Debian
       { path: '/etc/ssh/sshd_config.d/cluster-lab.conf', mode: 0o644, text: sshd },
       { path: '/etc/ssh/ssh_config.d/cluster-lab.conf', mode: 0o644, text: `${exchange}\n` },
     ],
+    without: ['/usr/share/doc', '/usr/share/man/*'],
     disable: [],
     enable: [],
     // Do not record logins and boots in utmp, because nobody reads it in dom0.

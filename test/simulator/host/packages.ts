@@ -118,6 +118,7 @@ const known = new Set([
   'curl',
   'less',
   'nano',
+  'perl',
   'vim-tiny',
 ]);
 

@@ -245,7 +245,7 @@ export function apply(name: string, wanted: string, present?: string, users: Use
   const script = onDisk ? `CIB_file=${cibFile.path} ${replace}` : replace;
   const written = { ...file(path, 0o600, after, present === undefined ? undefined : Buffer.from(before)), secret };
   const why = `cibadmin --replace -o configuration --xml-file ${path}  (${name})`;
-  return before === after ? [] : [written, command(['sh', '-c', script, path], { why })];
+  return before === after ? [] : [written, command(['sh', '-c', script, path], { why, leavesNoProcess: true })];
 }
 
 /** The output of `cibadmin -Q`. @throws NotYet if it does not run */

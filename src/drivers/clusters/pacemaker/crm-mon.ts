@@ -17,8 +17,8 @@ export interface ClusterState extends Required<Omit<ClusterView, 'troubles'>>, S
   readonly nodeIds: ReadonlyMap<string, string>;
   /** The node that decides what the cluster does. Empty during an election. */
   readonly controller: string;
-  /** Whether an action of an agent runs on some node. */
-  readonly isChanging: boolean;
+  /** The resources for which an action of their agent runs on some node. */
+  readonly changing: readonly string[];
   /** Resources whose failure the cluster ignores, because of on-fail=ignore. */
   readonly ignored: readonly string[];
   /** Resources that run nowhere, although none of their operations failed. */
@@ -124,7 +124,7 @@ function treatmentIn(elements: readonly Element[]) {
   const isChanging = ({ attributes: { pending, role = '' } }: Element) => pending !== undefined || role.endsWith('ing');
   const promotable = elements.filter(({ name, attributes }) => name === 'clone' && attributes.multi_state === 'true');
   return {
-    isChanging: resources.some(isChanging),
+    changing: idsOf(resources.filter(isChanging)),
     ignored: idsOf(resources.filter(({ attributes }) => attributes.failure_ignored === 'true')),
     unmanaged: idsOf(resources.filter(({ attributes }) => attributes.managed === 'false')),
     promotable: idsOf(resourcesIn(promotable.flatMap(within))),
@@ -206,6 +206,7 @@ export async function crmMon(host: Pick<Reader, 'read'>): Promise<ClusterState |
  * Whether Pacemaker has nothing left to start, stop or fence.
  * Before that, crm_mon(8) shows a resource as stopped if Pacemaker still checks where it runs.
  * So read this first, and then the state.
+ * Ask only if the answer matters, because crmadmin(8) keeps a processor busy until the controller answers.
  * @param controller the only node that knows the answer. Default: lab asks for its name
  */
 export async function isIdle(host: Pick<Reader, 'read'>, controller?: string): Promise<boolean> {
@@ -235,7 +236,7 @@ export const mostFailures = 3;
  */
 async function untilSettled(host: Host, says: (text: string) => void): Promise<void> {
   const before = await crmMon(host);
-  const isAtRest = async () => (await isIdle(host, before?.controller || undefined)) && !(await hasPlannedActions(host));
+  const isAtRest = async () => !(await hasPlannedActions(host)) && isIdle(host, before?.controller || undefined);
   const hasSettled = async () => {
     if (await poll(isAtRest, { timeoutMs: 5000, pauseMs: 250 })) return true;
     const now = await crmMon(host);

@@ -95,6 +95,8 @@ export function fencingStarted(on: HostName, lab: Lab, agents: readonly FenceAge
     const state = await crmMon(readers.host);
     const absent = lab.guests.map(({ name }) => name).filter((name) => !state?.online.includes(name));
     if (!state || absent.length > 0) return [wait(`not online: ${absent.join(', ')}`)];
+    const starting = state.fenceDevices.filter((id) => state.changing.includes(id) && !(id in state.fencing));
+    if (starting.length > 0) return [wait(`not started: ${starting.join(', ')}`)];
     const gap = await fencingGap(runningCluster(readers, lab, agents, state));
     if (!gap) return notesOn(state, on);
     if (gap.is === 'stopped') return startedAgain(state, gap.ids, `not started: ${gap.ids.join(', ')}`);

@@ -26,8 +26,7 @@ export function quorate(on: HostName, lab: Lab): Task {
   return awaited('Wait for quorum, if Pacemaker runs already', settle, async (readers) => {
     const missing = await missingQuorum(readers, lab);
     if (missing === undefined) return undefined;
-    for (const { name } of lab.guests)
-      if (!(await unitState(readers.on(name), 'pacemaker')).isOff) return missing;
+    for (const { name } of lab.guests) if (!(await unitState(readers.on(name), 'pacemaker')).isOff) return missing;
     return undefined;
   });
 }

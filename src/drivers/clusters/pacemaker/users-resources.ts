@@ -303,7 +303,11 @@ export function resourcesStarted(file: UsersFile): Task {
     if (fenced.length > 0) return verdictOn(file, fenced, live);
     if (problem) return [wait(problem)];
     const { guest } = live;
-    const [loaded, cib, isSettled] = await Promise.all([file.source.read(readers.host), readCib(guest), isIdle(guest, live.state.controller)]);
+    const [loaded, cib, isSettled] = await Promise.all([
+      file.source.read(readers.host),
+      readCib(guest),
+      isIdle(guest, live.state.controller),
+    ]);
     if (!loaded) throw new NotYet(stepIds.resourcesApplied, 'the commands of the file have not run');
     const inFile = elementsIn(loaded.configuration);
     const configured = within(configurationOf(cib));

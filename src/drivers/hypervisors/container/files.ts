@@ -41,7 +41,10 @@ export function containerDisk(home: string, newSystem: string): GuestDisk {
       // Only systems with init scripts have other requests, and containers have systemd.
       const unwanted = requests.map((request) => request.replace(/^rm /, ''));
       const argv = withOwnMounts(writeFiles, await systemOn(host), changes, work, staging, ...unwanted);
-      return [command(argv, { why: `copy these files into ${changes}` }), command(['rm', '-rf', work, staging])];
+      return [
+        command(argv, { why: `copy these files into ${changes}`, leavesNoProcess: true }),
+        command(['rm', '-rf', work, staging]),
+      ];
     },
   };
 }

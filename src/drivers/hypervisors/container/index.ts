@@ -97,7 +97,7 @@ export const container: HypervisorDriver = {
       const writes = changed.map(({ path, mode, bytes }) => ({
         ...file(path, mode, bytes),
         // No container runs on a host that lacks these files.
-        isStaged: found.every((one) => one === undefined),
+        isStaged: found.every((one) => !one?.length),
         tells: path === firmware.path ? unlimited : undefined,
       }));
       return [examineQemu, ...missing, ...writes];

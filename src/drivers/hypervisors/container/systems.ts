@@ -50,6 +50,7 @@ export function systemLinked(guest: Guest): Task {
     const link = command(sh('mkdir -p "$1" && ln -s "$2" "$1/host"', home, target), {
       why: `link ${home}/host to ${target}`,
       makes: home,
+      leavesNoProcess: true,
     });
     if (found === undefined) return [link];
     const isOci = [nameOf(found), wanted].some((one) => one.startsWith(ociPrefix));

@@ -43,7 +43,8 @@ interface Probed {
 
 function probeScript({ id, agent }: Primitive, guest: string, seconds: number): string {
   if (typeof agent === 'object' && agent.unit !== undefined) return showUnit(agent.unit);
-  if (typeof agent === 'object' && agent.address) return quote(['ip', '-brief', 'address', 'show', 'to', agent.address]);
+  if (typeof agent === 'object' && agent.address)
+    return quote(['ip', '-brief', 'address', 'show', 'to', agent.address]);
   // crm_resource(8) knows all kinds of agents and parameters, but is slower.
   const { argv, env } =
     typeof agent === 'object'
@@ -113,14 +114,17 @@ const isProbed = ({ isSingle, primitives }: Resource) =>
 async function probe(guest: Scripts, resources: readonly Resource[], state: ClusterState | undefined) {
   const probed = resources.filter(isProbed);
   // A probe beside a start or a stop could disturb it.
-  if (state?.isChanging || probed.length === 0) {
+  if (state?.changing.length || probed.length === 0) {
     const changing: Activity = { is: 'unknown', why: 'an action of the cluster does not end' };
     return probed.map(({ id }) => [id, changing] as const);
   }
   const slowness = await guest.slowness();
   const primitives = probed.flatMap((resource) => resource.primitives);
   // The file on the disk lacks the attributes of the nodes, in which the agents of databases keep their roles.
-  const live = state && probed.some(({ isPromotable }) => isPromotable) ? `timeout ${Math.ceil(limits.tool * slowness)} cibadmin --query || ` : '';
+  const live =
+    state && probed.some(({ isPromotable }) => isPromotable)
+      ? `timeout ${Math.ceil(limits.tool * slowness)} cibadmin --query || `
+      : '';
   const [, ...answers] = await guest.run([
     `umask 077; { ${live}cat ${cibFile.path}; } > ${copyPath}`,
     ...primitives.map((one) => probeScript(one, guest.name, Math.ceil(limits.probe * slowness))),
@@ -174,7 +178,7 @@ export async function readGuest(
   const seen = ofController ?? (await crmMon(node));
   // Debian's package starts a cluster whose only node is `node1`.
   const view = seen && [...seen.nodes, ...seen.online].includes(name) ? seen : undefined;
-  const isIdleController = view?.controller === name && !view.isChanging && (await isIdle(node, name));
+  const isIdleController = view?.controller === name && view.changing.length === 0 && (await isIdle(node, name));
   const believed = (resource: Resource): Activity => ({
     is: view && activeOn(view, resource).includes(name) ? 'active' : 'inactive',
   });

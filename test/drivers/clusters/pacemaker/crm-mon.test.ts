@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { readCrmMon, settled } from '../../../../src/drivers/clusters/pacemaker/crm-mon.ts';
 import { makeChange } from '../../../../src/engine/apply.ts';
 import type { Argv, Host } from '../../../../src/model/host.ts';
@@ -99,7 +99,7 @@ test.each([
   expect(monitor(stopped('web'), failure('web_demote_0') + failedTimes('web', count)).failed).toEqual([text]);
 });
 
-/** Waits for a cluster that is never idle. @param counts how often the resource has failed, at each look */
+/** Waits for a cluster that is idle after the last look. @param counts how often the resource has failed by each */
 async function waitForBusy(counts: readonly number[]) {
   const left = [...counts];
   const says: string[] = [];
@@ -107,16 +107,30 @@ async function waitForBusy(counts: readonly number[]) {
   const host = {
     name: 'molly',
     read: async (argv: Argv) => {
-      if (argv[0] === 'crmadmin') return answer(argv, 0, 'S_TRANSITION_ENGINE');
+      if (argv[0] === 'crmadmin') return answer(argv, 0, left.length > 0 ? 'S_TRANSITION_ENGINE' : 'S_IDLE');
+      if (argv[0] === 'crm_simulate') return answer(argv, 0);
       const count = left.shift() ?? 0;
       const failed = count > 0 ? failure('web_demote_0') + failedTimes('web', count) : '';
       return answer(argv, 0, `<pacemaker-result>${failed}</pacemaker-result>`);
     },
-    run: async (argv: Argv) => answer(argv, left.length > 0 ? 124 : 0),
   } as unknown as Host;
-  const waiting = makeChange(settled, host, (text) => says.push(text));
-  return { says, error: await waiting.then(() => undefined, String) };
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const waiting = makeChange(settled, host, (text) => says.push(text)).then(() => undefined, String);
+  await vi.runAllTimersAsync();
+  return { says, error: await waiting };
 }
+
+test('lab waits for an idle controller that has not yet learnt of a change', async () => {
+  const plans = ['Transition Summary:\n  * Start      web     ( a )\n', 'Transition Summary:\n'];
+  const outputOf = ([program]: Argv) =>
+    program === 'crm_simulate' ? plans.shift() : program === 'crmadmin' ? 'S_IDLE' : '<pacemaker-result/>';
+  const host = { read: async (argv: Argv) => ({ code: 0, stdout: outputOf(argv) }) } as unknown as Host;
+
+  await makeChange(settled, host, () => {});
+
+  expect(plans).toEqual([]);
+});
 
 test('while lab waits for the cluster, it tells what fails, and stops at a resource’s third failure', async () => {
   const { says, error } = await waitForBusy([4, 5, 6, 7, 8]);

@@ -63,6 +63,23 @@ test.each([
   expect(await readGuest(guest(startedOn(place), 0), group, kept)).toMatchObject({ activity: { web: { is } } });
 });
 
+test.each([
+  ['on a card', 'iflabel', { stdout: 'eth0@if22  UP  10.0.0.9/24' }, 'active'],
+  ['on no card', 'iflabel', {}, 'inactive'],
+  ['only on the loopback', 'iflabel', { stdout: 'lo  UNKNOWN  10.0.0.9/32' }, 'inactive'],
+  ['that ip cannot read', 'iflabel', { code: 127 }, 'unknown'],
+  ['in another namespace, where only its agent finds it,', 'network_namespace', {}, 'active'],
+])('an address %s (%s, %j) is %s', async (_, parameter, ofKernel, is) => {
+  const address = resourcesOf(`<primitive id="ip" class="ocf" provider="heartbeat" type="IPaddr2"><instance_attributes>
+    <nvpair name="ip" value="10.0.0.9"/><nvpair name="${parameter}" value="x"/></instance_attributes></primitive>`);
+  const guest = guestWith([
+    [/^ip .* 10.0.0.9$/, ofKernel],
+    [/IPaddr2 monitor/, { code: 0 }],
+  ]);
+
+  expect(await readGuest(guest, address)).toMatchObject({ activity: { ip: { is } } });
+});
+
 test('a Pacemaker that has lost its corosync is out, so that lab does not wait for it', async () => {
   const guest = guestWith([[/show .* pacemaker$/, { stdout: 'ActiveState=active' }]]);
 

@@ -1,0 +1,36 @@
+import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir, userInfo } from 'node:os';
+import { join } from 'node:path';
+import { execa } from 'execa';
+import { expect, test } from 'vitest';
+
+function newUser() {
+  const TMPDIR = mkdtempSync(join(tmpdir(), 'compiled-'));
+  const directory = join(TMPDIR, `lab-${userInfo().uid}`);
+  const start = () => execa(process.execPath, ['dist/lab.js', '--version'], { env: { TMPDIR } });
+  return { start, directory, file: join(directory, `compiled-${process.version}-${process.arch}/main.cjs`) };
+}
+
+test('lab uses its compiled code again, and replaces it if it is damaged', async () => {
+  const { start, file } = newUser();
+  await start();
+  const { mtimeMs } = statSync(file);
+  await start();
+  expect(statSync(file).mtimeMs).toBe(mtimeMs);
+
+  const damaged = readFileSync(file).fill(0, 1000);
+  writeFileSync(file, damaged);
+  await start();
+
+  expect(readFileSync(file).equals(damaged)).toBe(false);
+});
+
+test('lab keeps no code in a directory that other users can change', async () => {
+  const { start, directory } = newUser();
+  mkdirSync(directory);
+  chmodSync(directory, 0o777);
+
+  await start();
+
+  expect(readdirSync(directory)).toEqual([]);
+});
