@@ -132,14 +132,15 @@ export async function waitForView(
   const signal = session.signal ? AbortSignal.any([session.signal, stopper.signal]) : stopper.signal;
   const watch = async (guest: Guest, n: number) => {
     if (n > 0) await setTimeout(headStartMs, undefined, { signal }).catch(() => undefined);
-    let seemedRight = true;
     const readOnce = async () => {
-      const isBusy = untilIdle && isIdle && !(seemedRight && (await isIdle(hosts.host(guest.name))));
-      const view = await read(guest);
+      const early = await read(guest);
+      // Only a view that lab has read after the answer is that of an idle cluster.
+      const mustAsk = untilIdle && isIdle && early && problem(early) === undefined;
+      const isBusy = mustAsk && !(await isIdle(hosts.host(guest.name)));
+      const view = mustAsk && !isBusy ? await read(guest) : early;
       // Debian's package starts a cluster whose only node is `node1`. It is not the cluster of the guests.
       if (view?.nodes?.includes(guest.name) === false) return undefined;
       if (view) tellNewFailures(view);
-      seemedRight = view !== undefined && problem(view) === undefined;
       const currentProblem = view && (problem(view) ?? (isBusy ? busy : undefined));
       lastProblem = currentProblem ?? lastProblem;
       return view && currentProblem === undefined && { guest, view };

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import Module, { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { Script } from 'node:vm';
 import { makeDirectory } from '../model/make-directory.ts';
@@ -33,23 +34,32 @@ export function requireCached(path: string): unknown {
 const digestOf = (source: Buffer, code: Buffer) => createHash('sha1').update(source).update(code).digest();
 const digestBytes = 20;
 
+/** root, the user, and root as it looks from a user namespace. */
+const trustedOwners = [0, process.geteuid?.(), 65_534];
+
+/** @throws Error if another user could replace the code. After su(1), TMPDIR may still belong to one */
+function inCache(path: string): string {
+  if (!trustedOwners.includes(statSync(tmpdir()).uid)) throw new Error(`${tmpdir()} belongs to another user`);
+  return join(privateDirectory(), `compiled-${process.version}-${process.arch}`, basename(path));
+}
+
 function compiled(path: string): Script {
   const source = readFileSync(path);
-  const cacheFile = () => join(privateDirectory(), `compiled-${process.version}-${process.arch}`, basename(path));
-  const kept = ifPossible(() => readFileSync(cacheFile())) ?? Buffer.alloc(0);
+  const kept = ifPossible(() => readFileSync(inCache(path))) ?? Buffer.alloc(0);
   const keptCode = kept.subarray(digestBytes);
   const isValid = digestOf(source, keptCode).equals(kept.subarray(0, digestBytes));
   const script = new Script(Module.wrap(String(source)), {
     filename: path,
     cachedData: isValid ? keptCode : undefined,
   });
-  function keep(): void {
-    makeDirectory(dirname(cacheFile()));
-    const code = script.createCachedData();
-    writeFileSync(cacheFile(), Buffer.concat([digestOf(source, code), code]));
-  }
-  if (!isValid || script.cachedDataRejected) toKeep.push(keep);
+  if (!isValid || script.cachedDataRejected) toKeep.push(() => keep(inCache(path), source, script));
   return script;
+}
+
+function keep(file: string, source: Buffer, script: Script): void {
+  makeDirectory(dirname(file));
+  const code = script.createCachedData();
+  writeFileSync(file, Buffer.concat([digestOf(source, code), code]));
 }
 
 /** lab writes the cache at its end, because V8 compiles a function only at its first call. */

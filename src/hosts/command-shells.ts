@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { certain } from '../model/certain.ts';
 import { CommandHangs } from '../model/errors.ts';
 import type { Argv, CommandOptions, Ran } from '../model/host.ts';
@@ -45,8 +46,8 @@ export const fitsShell = (
  */
 export class CommandShells {
   readonly #host: string;
-  /** Each idle shell, with the timer that closes it. */
-  readonly #idle = new Map<Shell, NodeJS.Timeout>();
+  /** Each idle shell, with the command that has opened it, and the timer that closes it. */
+  readonly #idle = new Map<Shell, { readonly open: Argv; readonly timer: NodeJS.Timeout }>();
   readonly #busy = new Set<Shell>();
 
   constructor(host: string) {
@@ -58,8 +59,10 @@ export class CommandShells {
    * @throws Unreachable if the shell ends
    */
   async run(open: Argv, argv: Argv, { input = '', timeoutMs = 2 ** 31 - 1 }: CommandOptions): Promise<Ran> {
-    const shell = [...this.#idle.keys()].find(({ ended }) => !ended) ?? new Shell(open, this.#host, 'wait');
-    clearTimeout(this.#idle.get(shell));
+    // A shell with another command may lack the work lock, or belong to an earlier start of a box.
+    const [idle] = [...this.#idle].find(([{ ended }, was]) => !ended && isDeepStrictEqual(was.open, open)) ?? [];
+    const shell = idle ?? new Shell(open, this.#host, 'wait');
+    clearTimeout(this.#idle.get(shell)?.timer);
     this.#idle.delete(shell);
     this.#busy.add(shell);
     // printf is part of the shell, so a secret in the input is in the arguments of no process.
@@ -79,14 +82,18 @@ export class CommandShells {
       this.#idle.delete(shell);
       shell.close();
     }, idleMs);
-    this.#idle.set(shell, timer.unref());
+    this.#idle.set(shell, { open, timer: timer.unref() });
     const { code, stdout, stderr } = certain(answers[0], 'the answer of the shell');
     return { argv, code, stdout: stdout.toString(), stderr };
   }
 
   /** Ends the running commands. */
   kill(): void {
-    for (const shell of this.#busy) shell.kill();
+    for (const shell of this.#busy) {
+      shell.kill();
+      // A shell on this machine survives the signal.
+      shell.close();
+    }
   }
 
   /** Closes the idle shells. */

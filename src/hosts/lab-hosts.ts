@@ -91,7 +91,6 @@ export class LabHosts implements Hosts {
 
   async lock(name: HostName, path: string, owner: string, onWait: (says: string) => void): Promise<Lock> {
     const host = this.host(name);
-    this.#closeIdleShells();
     const lock = host.channel().then((channel) => takeLock(channel, name, { path, owner, onWait }));
     this.#locks.push(lock);
     const end = this.#observe?.(name, `flock ${path}`);
@@ -103,14 +102,11 @@ export class LabHosts implements Hosts {
       for (const one of this.#hosts.values()) one.refuse(lockLost());
     });
     const release: Lock['release'] = (gone) => {
-      this.#closeIdleShells();
+      host.lockFile = undefined;
+      for (const one of this.#hosts.values()) one.closeIdleShells();
       return taken.release(gone);
     };
     return { ...taken, release };
-  }
-
-  #closeIdleShells(): void {
-    for (const name of this.#hosts.keys()) if (!this.#guests.has(name)) this.host(name).closeIdleShells();
   }
 
   lockHolder(name: HostName, path: string): Promise<string | undefined> {

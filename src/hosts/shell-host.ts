@@ -62,7 +62,7 @@ export class ShellHost implements Host {
   readonly name: string;
   /** The number of batches and commands that were sent to the host. */
   roundTrips = 0;
-  /** The path of the lab's lock file. Undefined until this run has the lock. */
+  /** The path of the lab's lock file. Undefined unless this run has the lock. */
   lockFile: string | undefined;
   /** The process ids of the running commands, on the machine that runs lab. */
   readonly #running = new Set<number>();
@@ -160,7 +160,8 @@ export class ShellHost implements Host {
       channel.wrap(this.lockFile === undefined ? inner : withWorkLock(this.lockFile, inner), false, this.#lockBelow());
     // LAB_INTERRUPT uses `midway` to kill lab during a command. After 30 ms, a short command may have ended already.
     if (midway) setTimeout(midway, 30);
-    if (channel.sharesShells && fitsShell(argv, options)) return this.#commandShells.run(locked(['sh']), argv, options);
+    if (channel.sharesShells && fitsShell(argv, options))
+      return this.#commandShells.run(locked(['sh']), argv, options).finally(() => this.#assertUsable());
     const failures: unknown[] = [];
     const input = stream ? Readable.from(untilError(stream, failures), { objectMode: false }) : options.input;
     // Programs must print English, because lab looks for words in their output.
@@ -191,7 +192,7 @@ export class ShellHost implements Host {
     await writeFile(this, path, bytes, mode, midway);
   }
 
-  /** A shell holds the work lock (lock.ts) only if lab had the lock when it opened the shell. */
+  /** An idle shell may hold the work lock (lock.ts), for which the next run would wait. */
   closeIdleShells(): void {
     this.#commandShells.close();
   }

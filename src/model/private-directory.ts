@@ -1,8 +1,14 @@
-import { lstatSync } from 'node:fs';
+import { existsSync, lstatSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LabError } from './errors.ts';
 import { makeDirectory } from './make-directory.ts';
+
+/** The tests of an ordinary user are root in a user namespace, but share /tmp with the real root. */
+function userBehindRoot(): string {
+  const map = '/proc/self/uid_map';
+  return /^ *0 +(\d+)/m.exec(existsSync(map) ? readFileSync(map, 'utf8') : '')?.[1] ?? '0';
+}
 
 /**
  * Makes the temporary directory that all runs of one user share.
@@ -11,7 +17,7 @@ import { makeDirectory } from './make-directory.ts';
  */
 export function privateDirectory(): string {
   const uid = process.geteuid?.() ?? 0;
-  const directory = join(tmpdir(), `lab-${uid}`);
+  const directory = join(tmpdir(), `lab-${uid === 0 ? userBehindRoot() : uid}`);
   makeDirectory(directory, 0o700);
   const stats = lstatSync(directory);
   if (stats.isDirectory() && stats.uid === uid && (stats.mode & 0o077) === 0) return directory;

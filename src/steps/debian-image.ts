@@ -99,9 +99,6 @@ const dpkgConf = ({ without = [] }: DebianImage) => ({
   text: [...needless, ...without].map((path) => `path-exclude=${path}/*\n`).join(''),
 });
 
-/** Without this hook, Debian 12 begins with all of Perl, only to move /bin below /usr (mmdebstrap(1), MERGED-/USR). */
-const mergedUsr = '--hook-dir=/usr/share/mmdebstrap/hooks/merged-usr';
-
 /** The configuration of the initrd. It must exist before the kernel package is configured. */
 const initrdConf = (modules: readonly string[]) => ({
   path: '/etc/tiny-initramfs/tiny-initramfs.conf',
@@ -190,7 +187,6 @@ export function installDebian(image: DebianImage, { work, root }: BuildDirectori
         '--variant=minbase',
         '--dpkgopt=force-unsafe-io',
         '--dpkgopt=force-confold',
-        ...(image.suite === 'bookworm' ? [mergedUsr] : []),
         ...(image.archive.proxy === undefined ? [] : [`--aptopt=Acquire::http::Proxy "${image.archive.proxy}"`]),
         `--include=${image.packages.join(',')}`,
         // mmdebstrap splits this hook into words, as a shell does.

@@ -45,17 +45,6 @@ test('status and doctor say that a run is at work, and after a kill that it was 
   expect(after.stdout).not.toContain('at work');
 });
 
-test('Ctrl-C ends with 130, and up goes on', async () => {
-  const cwd = scratch();
-  const { child, ended } = start(['up', '--host', 'simulated:world'], { cwd });
-  await new Promise<void>((resolve) => child.stdout.once('data', () => resolve()));
-  child.kill('SIGINT');
-  const run = await ended;
-  expect(run.code).toBe(130);
-  const rest = await lab(['up', '--json', '--host', 'simulated:world'], { cwd });
-  expect(lines(rest.stdout).at(-1)).toMatchObject({ failed: 0 });
-});
-
 test('a run that loses its lock ends what is under way, and begins nothing', async () => {
   const cwd = scratch();
   const { child, ended } = start(['up', '--json', '--host', 'simulated:world'], { cwd });

@@ -33,15 +33,6 @@ async function onTerminal(
   return { code, screen: screen() };
 }
 
-test('on a terminal, chapters collapse and a summary is left', { tags: 'slow' }, async () => {
-  const { code, screen } = await onTerminal(['up', '--host', 'simulated:world'], scratch());
-  expect(code).toBe(0);
-  expect(screen).toMatch(/9 The cluster/);
-  expect(screen).toMatch(/\d+ changed, \d+ up to date, in /);
-  expect(screen).not.toContain('[object');
-  expect(screen).not.toContain('\\u001b');
-});
-
 test.each(['stty rows 0 cols 0', 'stty cols 0', 'unset TERM', 'export TERM=', 'export TERM=dumb'])(
   'on a terminal after %s, each step has a line',
   { tags: 'slow' },

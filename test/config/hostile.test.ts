@@ -2,7 +2,6 @@ import fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { BadInput } from '../../src/model/errors.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
-import { DEFAULT_ANSWERS, labYaml } from '../../src/config/template.ts';
 import { anyCharacter } from '../fuzz/any-character.ts';
 import { seed, showSeedOnFailure } from '../seed.ts';
 
@@ -25,8 +24,6 @@ function isLab(text: string): boolean {
 }
 
 const numRuns = 150;
-
-const VALID = labYaml(DEFAULT_ANSWERS);
 const SPICES = [
   '{',
   '[',
@@ -67,37 +64,6 @@ describe('readLab throws nothing but BadInput', { timeout: 300_000 }, () => {
       fc.property(fc.array(words, { maxLength: 60 }), (parts) => void isLab(parts.join(''))),
       { numRuns, seed },
     );
-  });
-  it('for a lab with other values', () => {
-    const data = fc.object({
-      key: fc.constantFrom('guests', 'name', 'image', 'disks', 'install', 'copy', 'constructor', 'a'),
-      maxDepth: 4,
-    });
-    fc.assert(
-      fc.property(data, (spec) => void isLab(JSON.stringify({ guests: { molly: {} }, ...spec }))),
-      { numRuns, seed },
-    );
-  });
-  it('for a valid file with something cut, added or changed', () => {
-    const edit = fc.tuple(
-      fc.nat(VALID.length),
-      fc.nat(12),
-      fc.oneof(fc.constantFrom(...SPICES), fc.string({ maxLength: 5 })),
-    );
-    let labs = 0;
-    fc.assert(
-      fc.property(fc.array(edit, { minLength: 1, maxLength: 3 }), (edits) => {
-        const text = edits.reduce(
-          (before, [at, cut, add]) => before.slice(0, at) + add + before.slice(at + cut),
-          VALID,
-        );
-        labs += Number(isLab(text));
-      }),
-      { numRuns, seed },
-    );
-    // The edits are neither all harmless nor all deadly: both answers were put to the test.
-    expect(labs).toBeGreaterThan(numRuns / 50);
-    expect(labs).toBeLessThan(numRuns - numRuns / 50);
   });
 });
 

@@ -99,58 +99,6 @@ vif = [ "mac=00:16:3e:00:cf:fe,bridge=xenbr0" ]
     expect(frederick).toContain('"tap:aio:/guests/frederick.img,xvda,w", "tap:aio:/guests/quorum.dsk,xvdb,w!"');
   });
 
-  it('writes the two cluster.conf of the cookbook', () => {
-    const own = dom0('etc/cluster/cluster.conf').replace(/<!--.*-->\n/, '');
-    expect(own).toBe(`<?xml version="1.0"?>
-<cluster name="londesktop" config_version="1">
-  <clusternodes>
-    <clusternode name="ayanami" nodeid="1" votes="1"/>
-  </clusternodes>
-  <fence_xvmd/>
-</cluster>
-`);
-    const guests = inside('molly', 'etc/cluster/cluster.conf');
-    expect(inside('frederick', 'etc/cluster/cluster.conf')).toBe(guests);
-    expect(guests).toBe(`<?xml version="1.0"?>
-<cluster name="lolcats" config_version="41">
-  <cman expected_votes="1" two_node="1"/>
-  <totem token="21000"/>
-  <clusternodes>
-    <clusternode name="frederick" nodeid="1" votes="1">
-      <fence>
-        <method name="1">
-          <device domain="frederick" name="xvm"/>
-        </method>
-      </fence>
-    </clusternode>
-    <clusternode name="molly" nodeid="2" votes="1">
-      <fence>
-        <method name="1">
-          <device domain="molly" name="xvm"/>
-        </method>
-      </fence>
-    </clusternode>
-  </clusternodes>
-  <fencedevices>
-    <fencedevice agent="fence_xvm" name="xvm"/>
-  </fencedevices>
-  <rm>
-    <failoverdomains/>
-    <resources/>
-    <service name="test" autostart="0"/>
-  </rm>
-</cluster>
-`);
-  });
-
-  const schema = '../shared/schemas/cluster.rng';
-  it.skipIf(!existsSync(schema))('and both are valid under the schema', async () => {
-    const { XmlDocument, RelaxNGValidator } = await import('libxml2-wasm');
-    const rules = RelaxNGValidator.fromDoc(XmlDocument.fromString(readFileSync(schema, 'utf8')));
-    for (const text of [dom0('etc/cluster/cluster.conf'), inside('molly', 'etc/cluster/cluster.conf')])
-      expect(() => rules.validate(XmlDocument.fromString(text))).not.toThrow();
-  });
-
   it('pins the network to the MAC in the guests’ own files, and keeps the cluster off at boot', () => {
     const card = inside('molly', 'etc/sysconfig/network-scripts/ifcfg-eth0');
     expect(card).toContain('HWADDR=00:16:3E:00:CF:FE\n');

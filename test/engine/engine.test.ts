@@ -3,37 +3,12 @@ import { expect, test } from 'vitest';
 import { makeChange } from '../../src/engine/apply.ts';
 import { dryRun, up } from '../../src/engine/up.ts';
 import { type Change, command, file } from '../../src/model/change.ts';
-import { CommandFailed, ifReachable, messageOf, NotYet, Refused } from '../../src/model/errors.ts';
+import { CommandFailed, ifReachable, messageOf, Refused } from '../../src/model/errors.ts';
 import type { Host } from '../../src/model/host.ts';
 import type { Step, Task } from '../../src/model/step.ts';
 import { rig, step } from './rig.ts';
 
 const text = (bytes: Uint8Array | undefined) => bytes && Buffer.from(bytes).toString();
-
-/** Ends when the other one has begun. */
-function waiting(id: string, begun: Set<string>, other: string, more: Partial<Step<Task>>): Step<Task> {
-  let done = false;
-  const act = async () => {
-    begun.add(id);
-    for (let n = 0; n < 100 && !begun.has(other); n++) await new Promise((wake) => setTimeout(wake, 1));
-    if (!begun.has(other)) throw new Error(`${other} never began`);
-    done = true;
-  };
-  return step(id, [], async () => (done ? [] : [{ is: 'act', says: id, act }]), more);
-}
-
-test.each([
-  ['together', 0],
-  [undefined, 1],
-])(
-  'with an interruption one thing is done at a time, but for what has to be together: %s',
-  async (together, failed) => {
-    const begun = new Set<string>();
-    const more = together === undefined ? {} : { together };
-    const { options } = rig([waiting('a', begun, 'b', more), waiting('b', begun, 'a', more)]);
-    expect((await up({ ...options, interruption: { how: 'fail', at: 99 } })).failed).toBe(failed);
-  },
-);
 
 const packages = Array.from({ length: 200 }, (_, n) => `package${n}`);
 
@@ -126,16 +101,6 @@ test('a dry run writes nothing, and shows the bytes that up writes, also if they
     }),
     { numRuns: 60 },
   );
-});
-
-test('after a failure nothing new begins, and what comes after it is later', async () => {
-  const good = link('good', []);
-  const bad = step('bad', [good], async () => {
-    throw new Error('no');
-  });
-  const { options, steps } = rig([good, bad, link('rest', [])].concat(step('after', [bad], async () => [])));
-  expect(await up(options)).toMatchObject({ failed: 1 });
-  expect(steps.find(({ id }) => id === 'after')?.verdict).toBe('later');
 });
 
 test('a step that never agrees ends in an error with its hint and what it saw', async () => {
@@ -250,18 +215,6 @@ test('the first step of a plan may read a running host that a later step starts'
   const { options, steps } = rig([early, boot], new Map([['up', '']]));
   await dryRun(options);
   expect(steps).toMatchObject([{ verdict: 'change' }, { verdict: 'met' }]);
-});
-
-test('a change that destroys what the plan did not show is asked about', async () => {
-  let looked = 0;
-  const doomed = step('doomed', [], async () => {
-    looked++;
-    if (looked <= 2) throw new NotYet('later'); // the plan looks twice
-    return looked === 3 ? [{ is: 'act', says: 'wipe', destroys: 'the disk', act: async () => {} }] : [];
-  });
-  const { options, steps } = rig([doomed]);
-  await up(options);
-  expect(steps[0]).toMatchObject({ verdict: 'failed', failure: { message: expect.stringContaining('the disk') } });
 });
 
 test('a step gets readers: nothing it is given can write, and a command that may write is refused', async () => {

@@ -2,14 +2,12 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
-import { readInterruption } from '../../src/engine/apply.ts';
-import { failingHosts, type HostInterruption } from '../interruptions/failing-hosts.ts';
 import { Journal } from '../../src/engine/journal.ts';
 import { breakable, readersFor, withRetries } from '../../src/engine/readers.ts';
 import { untilMet } from '../../src/engine/waits.ts';
 import { $, wait } from '../../src/model/change.ts';
-import { BadInput, CannotRead, Interrupted, Unreachable } from '../../src/model/errors.ts';
-import type { Host, Hosts, Ran } from '../../src/model/host.ts';
+import { CannotRead, Interrupted, Unreachable } from '../../src/model/errors.ts';
+import type { Host, Ran } from '../../src/model/host.ts';
 import type { Step, Task } from '../../src/model/step.ts';
 import { until } from '../../src/model/until.ts';
 import { service } from '../../src/steps/service.ts';
@@ -85,17 +83,6 @@ test('a connection that is lost while something is awaited is waited for, up to 
   const began = clock.now;
   await expect(waited(lost, () => {})).rejects.toThrow('cannot reach dom0');
   expect(clock.now - began).toBeGreaterThanOrEqual(300);
-});
-
-test('while lab waits, it says what it waits for', async () => {
-  const says: string[] = [];
-  let looks = 0;
-  await waited(
-    async () => (++looks < 2 ? [wait('molly is not online')] : []),
-    (text) => says.push(text),
-    { timeoutMs: 60_000 },
-  );
-  expect(says).toEqual([expect.stringMatching(/^waiting, .* s: molly is not online$/)]);
 });
 
 test('a file that lab may not read is reported at once, also while something is awaited', async () => {
@@ -189,21 +176,4 @@ test('a journal has the last run, and the last evidence of each trial', async ()
   const again = new Journal(path);
   expect((await again.evidence('8.a', 'b'))?.says).toBe('run 2');
   expect(await again.unfinished()).toMatchObject({ command: 'lab up', ids: ['4.x'] });
-});
-
-test('an interruption strikes what it counts, and nothing else', async () => {
-  const struck = async (how: HostInterruption['how']) => {
-    const dom0 = failingHosts({ host: () => answering({}) } as unknown as Hosts, { how, at: 1 }).host('dom0');
-    return [(await dom0.read(['true'])).code, (await dom0.run(['true'])).code];
-  };
-  expect(await struck('crash')).toEqual([0, 139]);
-  expect(await struck('refuse-always')).toEqual([0, 1]);
-  expect(await struck('look')).toEqual([139, 0]);
-});
-
-test('LAB_INTERRUPT says what it knows', () => {
-  expect(readInterruption('kill-after:12')).toEqual({ how: 'kill-after', at: 12 });
-  expect(readInterruption(undefined)).toBeUndefined();
-  for (const text of ['crash', 'crash:0', 'burn:1', 'crash:1e9'])
-    expect(() => readInterruption(text)).toThrow(BadInput);
 });

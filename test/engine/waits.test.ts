@@ -118,8 +118,8 @@ describe('the pause between two checks', () => {
     expect(pauses.at(-1)).toBe(longest);
   });
 
-  test('is as long as a slow check, so that checks take at most half of the time', async () => {
-    expect((await waited(() => [booting], {}, runWith(), 400)).pauses[0]).toBe(400);
+  test('is soon as long as a slow check, so that checks take at most half of the time', async () => {
+    expect((await waited(() => [booting], {}, runWith(), 400)).pauses[3]).toBe(400);
   });
 });
 

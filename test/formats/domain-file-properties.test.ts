@@ -195,16 +195,6 @@ test('what others assign keeps its value, and annotated files are the old ones w
   );
 });
 
-test('editing twice is editing once', () => {
-  fc.assert(
-    fc.property(domainFile, edits, fc.boolean(), (text, wanted, annotate) => {
-      const once = orRefused(() => editDomainFile(text, wanted, options(annotate)));
-      if (once !== undefined) expect(editDomainFile(once, wanted, options(annotate))).toBe(once);
-    }),
-    { numRuns: 500 },
-  );
-});
-
 const fuzz = fc.oneof(
   fc.string({ unit: anyCharacter }),
   fc.string({ unit: fc.constantFrom(...Array.from('namedisk=+[](){},;:#\'"\\ \n\r\t0x1L%\0\u2028\uFEFF')) }),

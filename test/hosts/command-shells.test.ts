@@ -71,8 +71,20 @@ test('a command that hangs ends after its timeout, and does not hold up other co
   await expect.poll(() => isRunning(at('fifo')), { timeout: 30_000 }).toBe(false);
 });
 
+test('a second Ctrl-C ends a command at once', async () => {
+  const { host, at } = sharing();
+  await execa('mkfifo', [at('fifo')]);
+  const hanging = host.run(['cp', at('fifo'), at('copy')]);
+  await expect.poll(() => isRunning(at('fifo')), { timeout: 30_000 }).toBe(true);
+
+  host.kill();
+
+  await expect(hanging).rejects.toThrow('lab closed the connection');
+});
+
 test('the idle shells of a run give the work lock back when lab closes them', async () => {
   const { host, at } = sharing();
+  await host.run(['mkdir', at('before the lock')]);
   host.lockFile = at('lock');
   await host.run(['mkdir', at('a')]);
   expect((await execa('flock', ['-n', at('lock.work'), 'true'], { reject: false })).exitCode).toBe(1);

@@ -29,7 +29,7 @@ test('these files change anything on the machine of the user by themselves', () 
       'experiment/clients/users-clients',
       // Only in lab's own directory for its state.
       ...['api/destroy', 'api/prune', 'context/outside-files', 'engine/journal', 'hosts/ssh', 'labs/notes'],
-      ...['experiment/recorder/recorder', 'experiment/test-environment'],
+      ...['experiment/recorder/recorder', 'experiment/test-environment', 'cli/compile-cache'],
     ]
       .map((name) => `src/${name}.ts`)
       .sort(),

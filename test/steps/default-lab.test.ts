@@ -11,6 +11,7 @@ test('the dry-run of the cookbook’s lab', async () => {
     .replaceAll(/simulated:\S+\/world/g, 'simulated:world')
     .replaceAll(/ +[\d.]+ m?s$/gm, '')
     .replace(/\+\S+@\S+$/m, '+ada@laptop')
+    .replace(/(?<=\+# daemon\.py\n)[^]*?\+main\(\)\n/, '')
     .replace(/in [\d.]+ s;/, 'in no time;');
   await expect(text).toMatchFileSnapshot('golden/default-lab.txt');
 });

@@ -23,8 +23,8 @@ interface Request {
   readonly resources: readonly Resource[];
   /** As for `ClusterObserver.sample`. */
   readonly askedSince: number;
-  /** The reading of the guest's controller in the same sample. */
-  readonly ofController?: GuestReading;
+  /** The observer of the guest's controller, if that has answered for the same sample. */
+  readonly controller?: GuestObserver;
 }
 
 /** How long lab waits for a guest before it asks the hypervisor about it, in milliseconds. */
@@ -81,7 +81,7 @@ export class GuestObserver {
 
   /** Has the next sample read the guest again. */
   notice(changed: Changed): void {
-    this.#news.set(changed, Date.now());
+    this.#news.set(changed === 'gain' ? 'guest' : changed, Date.now());
   }
 
   /**
@@ -170,15 +170,15 @@ export class GuestObserver {
     if (this.#processes.haveChanged(processes) || this.#isBooting) this.notice('guest');
   }
 
-  async #readChanges({ resources, askedSince, ofController }: Request): Promise<GuestReading> {
+  async #readChanges({ resources, askedSince, controller }: Request): Promise<GuestReading> {
     const now = Date.now();
     // A server can change its role without any event.
     const since = Math.max(askedSince, resources.some((one) => one.isPromotable) ? now - oldAfterMs.role : 0);
     const last = this.#last;
     const isHeard = last?.resources === resources && this.#listener.vouches();
     const kept = isHeard && last.askedAt >= since && !this.#news.has('guest') ? last : undefined;
-    const shared = kept && this.#sharedView(ofController);
-    if (kept && shared && shared === kept.reading.cluster?.view) return kept.reading;
+    const shared = kept && this.#sharedView(controller);
+    if (kept && controller && shared && (controller.#last?.readAt ?? 0) <= kept.readAt) return kept.reading;
     if (kept && !shared && askedSince === 0 && !this.#isClusterDue(now - kept.readAt)) return kept.reading;
     this.#news.clear();
     // A guest that is in its cluster has finished its boot.
@@ -192,8 +192,8 @@ export class GuestObserver {
   }
 
   /** The view of the controller, if this guest is online there. All nodes of a partition have the same CIB. */
-  #sharedView(ofController: GuestReading | undefined) {
-    const view = ofController?.cluster?.view;
+  #sharedView(controller: GuestObserver | undefined) {
+    const view = controller && controller.#last?.reading.cluster?.view;
     return view && view.controller === this.controller && view.online.includes(this.#guest.name) ? view : undefined;
   }
 

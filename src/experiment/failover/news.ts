@@ -1,7 +1,10 @@
 /* What has changed in a guest since lab last read it. This file does no I/O. */
 
-/** `guest`: something in the guest that an agent may see. `cluster`: the state of the cluster, on all nodes. */
-export type Changed = 'guest' | 'cluster';
+/**
+ * `guest`: something in the guest that an agent may see. `gain`: the guest has got an address or a mount.
+ * `cluster`: the state of the cluster, on all nodes.
+ */
+export type Changed = 'guest' | 'gain' | 'cluster';
 
 /** A line of `journalctl --output=short-unix`: the time, the host, and the name of the program. */
 const journalLine = /^\d+\.\d+ \S+ ([^\s:[]+)/;
@@ -9,7 +12,7 @@ const journalLine = /^\d+\.\d+ \S+ ([^\s:[]+)/;
 /** What a line of listen.sh tells. Undefined if lab's own logins and probes cause such lines. */
 export function changedBy(line: string): Changed | undefined {
   const [, program] = journalLine.exec(line) ?? [];
-  if (program === undefined) return 'guest';
+  if (program === undefined) return /^(\d+: \S+\s+inet|mount )/.test(line) ? 'gain' : 'guest';
   // The controller logs its answer when lab asks whether it is idle.
   if (line.includes('Current ping state')) return undefined;
   if (/^(pacemaker|corosync|fence_)/.test(program)) return 'cluster';

@@ -28,6 +28,8 @@ export class ClusterObserver {
   addresses: readonly { readonly resource: string; readonly address: string }[] = [];
   /** What must hold for each resource. Empty before `findEndpoints`. */
   promises: readonly Promised[] = [];
+  /** lab calls this when a guest gets an address or a mount. */
+  onGain: (() => void) | undefined;
   readonly #context: Context;
   readonly #inspection: Inspection;
   readonly #nodes: readonly string[];
@@ -50,7 +52,8 @@ export class ClusterObserver {
 
   /** Only some nodes log a change of the cluster, so the next sample reads the cluster on all of them. */
   readonly #notice = (changed: Changed): void => {
-    if (changed === 'guest') this.#calm.abort();
+    if (changed === 'gain') this.onGain?.();
+    if (changed !== 'cluster') this.#calm.abort();
     else for (const guest of this.#guests.values()) guest.notice(changed);
   };
 
@@ -128,8 +131,11 @@ export class ClusterObserver {
     const request = { resources, askedSince };
     const controllers = [...this.#guests].filter(([name, { controller }]) => controller === name && askedSince === 0);
     const first = new Map(controllers.map(([name, guest]) => [name, guest.sample(request)]));
-    const afterController = async (guest: GuestObserver) =>
-      guest.sample({ ...request, ofController: (await first.get(guest.controller ?? ''))?.reading });
+    const afterController = async (guest: GuestObserver) => {
+      const { controller = '' } = guest;
+      const hasAnswered = (await first.get(controller))?.reading !== undefined;
+      return guest.sample({ ...request, controller: hasAnswered ? this.#guests.get(controller) : undefined });
+    };
     return Promise.all(
       [...this.#guests].map(async ([name, guest]) => ({
         name,

@@ -77,7 +77,7 @@ async function follow(tested: TestedCluster, runner: Runner, timeline: Timeline,
     slowness: await slownessOf(context),
   });
   const at = Date.now();
-  const whyNot = await begin(tested, runner, play);
+  const whyNot = await timeline.watching(begin(tested, runner, play));
   if (whyNot !== undefined) {
     const aborted = await timeline.abort(rule);
     if (aborted.verdict !== 'passed') return { ...aborted, says: `${whyNot.says}; ${aborted.says}` };

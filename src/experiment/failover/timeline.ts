@@ -41,6 +41,8 @@ export class Timeline {
   readonly #tested: TestedCluster;
   readonly #resources: readonly Resource[];
   readonly #runner: Logs | undefined;
+  /** The samples of `watching`. The next period begins with them. */
+  readonly #withRivals: Sample[] = [];
 
   /** @param runner undefined if nothing follows the logs @param resources those that must be active */
   constructor(tested: TestedCluster, runner?: Logs, resources = tested.running) {
@@ -60,6 +62,25 @@ export class Timeline {
     return this.#observe({ after: 'nothing', says: '', at: Date.now() }, limits);
   }
 
+  /** Waits for a deed of lab. Meanwhile, looks for a resource that is active twice whenever a guest gains something. */
+  async watching<T>(deed: Promise<T>): Promise<T> {
+    const { observer } = this.#tested;
+    const look = async () => {
+      const first = await observer.sample(this.#resources);
+      if (rivalriesIn(this.history, first).length === 0) return;
+      this.#withRivals.push(first, await observer.sample(this.#resources, Date.now()));
+    };
+    let looks = Promise.resolve();
+    observer.onGain = () => {
+      looks = looks.then(look);
+      looks.catch(() => {}); // The caller gets this error after the deed.
+    };
+    return deed.finally(() => {
+      observer.onGain = undefined;
+      return looks;
+    });
+  }
+
   /** Watches a fault that has begun. @param at when it began, in milliseconds since 1970 @throws Interrupted */
   fault(says: string, at: number, rule: Rule, limits: Partial<Limits>): Promise<Judgement> {
     this.history = { ...this.history, rule };
@@ -74,7 +95,7 @@ export class Timeline {
   async end(limits: Partial<Limits> = {}, mayStayOut?: (guest: string) => boolean): Promise<Judgement> {
     const ending = { after: 'end', says: 'lab fault end', at: Date.now() } as const;
     this.#runner?.tellRepair(ending.says);
-    await endAllFaults(this.#tested.context);
+    await this.watching(endAllFaults(this.#tested.context));
     let judgement = await this.#observe(ending, limits);
     while (judgement.needs === 'boot' || judgement.needs === 'start') {
       const fenced = withLostPower(this.history, this.lastSample);
@@ -108,7 +129,7 @@ export class Timeline {
     const says = help === 'boot' ? `lab switched ${withAnd(off)} on` : `lab started the cluster on ${withAnd(out)}`;
     this.#runner?.tellRepair(says);
     try {
-      if (help === 'start') await startNodes(this.#tested);
+      if (help === 'start') await this.watching(startNodes(this.#tested));
       for (const guest of off.map((name) => guestNamed(lab, name)))
         await mustRun(hosts.host(guest.host), driversFor(lab).hypervisor.argv('start', guest));
     } catch (error) {
@@ -134,7 +155,7 @@ export class Timeline {
     };
     this.history = {
       ...this.history,
-      periods: [...this.history.periods, { ...deed, limits, samples: [], failures: [] }],
+      periods: [...this.history.periods, { ...deed, limits, samples: this.#withRivals.splice(0), failures: [] }],
     };
     const what =
       deed.says === '' ? 'lab waits until the cluster is whole' : `lab watches the cluster after: ${deed.says}`;

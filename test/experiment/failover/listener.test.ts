@@ -6,8 +6,9 @@ import type { Argv } from '../../../src/model/host.ts';
 const logged = (text: string) => `1798654775.414263 node1 ${text}`;
 
 test.each([
-  ['2: eth0    inet 192.168.77.100/24 scope global secondary eth0', 'guest'],
-  ['mount /srv /dev/vdb ext4 rw', 'guest'],
+  ['2: eth0    inet 192.168.77.100/24 scope global secondary eth0', 'gain'],
+  ['Deleted 2: eth0    inet 192.168.77.100/24 scope global secondary eth0', 'guest'],
+  ['mount /srv /dev/vdb ext4 rw', 'gain'],
   [logged('systemd[1]: Started nginx.service.'), 'guest'],
   [logged('pacemaker-controld[246]:  notice: State transition S_IDLE -> S_POLICY_ENGINE'), 'cluster'],
   [logged('corosync[216]:   [TOTEM ] A processor failed'), 'cluster'],

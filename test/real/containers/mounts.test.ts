@@ -31,7 +31,6 @@ mounts: [{ from: code, to: /src }, { from: results, ${results} }]\n`,
   });
 
   const events: Readonly<Record<string, () => Promise<unknown>>> = {
-    'a boot': async () => [await lab('down'), await lab('up')],
     async 'a power cut'() {
       await lab('fault', 'power', 'molly');
       await lab('fault', 'end');

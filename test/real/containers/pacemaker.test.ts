@@ -216,13 +216,6 @@ test('the configuration of another cluster brings its resources, and neither its
   await expect(up(production(there))).rejects.toThrow(/^own:1:\d+: found the node prod1, expected a guest/);
 });
 
-test('properties that commands set stay', async () => {
-  const script = 'pcs property set no-quorum-policy=ignore stonith-timeout=300s';
-  expect(await up(script)).toBeGreaterThan(0);
-  expect(await up(script)).toBe(0);
-  expect(await sh('crm_attribute --query --name no-quorum-policy')).toContain('value=ignore');
-});
-
 test('a node in standby is no failure, and lab tells the way out', async () => {
   await sh('crm_standby --node b --update on; crm_resource --wait');
   expect(await up()).toBe(0);

@@ -98,6 +98,20 @@ test('on request, lab check calls the agent of a package, and hits the guest tha
   expect(exitCode).toBe(0);
 });
 
+test('lab check sees an address that is on two guests only while lab ends a fault', async () => {
+  const victim = await lab.must('wait', 'address');
+  const change = (verb: string) => `ip address ${verb} 192.168.77.100/32 dev eth0`;
+  const settings = `[Service]\nExecStartPre=sh -c "${change('add')}; sleep 10; ${change('delete')}"`;
+  // The restore after the check removes this file, because the guest boots.
+  const directory = '/run/systemd/system/corosync.service.d';
+  await lab.sh(victim, `mkdir ${directory}; echo '${settings}' > ${directory}/rival.conf; systemctl daemon-reload`);
+
+  const { exitCode, all, findings } = await lab.check('--yes', '--only', 'stop-cluster');
+
+  expect(findings, all).toEqual([expect.stringMatching(/^failed stop-cluster: .*address runs on .* at the same time/)]);
+  expect(exitCode).toBe(1);
+});
+
 test('lab doctor and lab fence-test find a device that names no machine of the host', async () => {
   const device = primitive('xvm', 'class="stonith" type="fence_xvm"', {
     parameters: 'pcmk_host_map=molly:molly-vm;frederick:frederick-vm',

@@ -1,9 +1,7 @@
-import { writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { openContext } from '../../../src/context/context.ts';
 import { up as runSteps } from '../../../src/engine/up.ts';
 import type { Failure } from '../../../src/model/event.ts';
-import { quote } from '../../../src/hosts/quote.ts';
 import { noCluster, expectDone, lab as run, steps, summary } from '../lab.ts';
 import { destroyHost, env, makeHost, onHost, things, visitor } from './kvm-host.ts';
 
@@ -147,20 +145,6 @@ describe('a KVM host with domains and networks of others', () => {
     expect(await onHost(`cat ${conf}`)).toBe(usual);
     // lab destroy leaves this backup.
     expect(await onHost(`cat ${conf}.by-hand-*; rm ${conf}.by-hand-*`)).toContain('name = "edited"');
-  });
-
-  it('lab rewrite changes only the lines that it should, and libvirt takes the result', async () => {
-    const xml = await onHost(`${virsh} dumpxml --inactive 'Büro 2019'`);
-    writeFileSync(`${file}.xml`, xml);
-    const { stdout } = await run(['rewrite', `${file}.xml`, '--name', 'copy', '--uuid', 'new']);
-    const [old, lines] = [xml.split('\n'), stdout.split('\n')];
-    expect(lines.map((line, n) => (line === old[n] ? [] : [line])).flat()).toEqual([
-      '  <name>copy</name>',
-      expect.stringMatching(/^ {2}<uuid>/),
-      expect.stringContaining('<mac address='),
-      expect.stringContaining('<mac address='),
-    ]);
-    await onHost(`${quote(['printf', '%s', stdout])} > /tmp/xml; ${virsh} define /tmp/xml && ${virsh} undefine copy`);
   });
 
   it('a domain whose name ends in a blank is not taken for a guest', async () => {

@@ -20,7 +20,7 @@ export const mmdebstrap: Handler = (call) => {
   const options = getopt(
     args,
     ['--verbose'],
-    ['--variant', '--logfile', '--dpkgopt', '--aptopt', '--include', '--setup-hook', '--customize-hook', '--hook-dir'],
+    ['--variant', '--logfile', '--dpkgopt', '--aptopt', '--include', '--setup-hook', '--customize-hook', '--mode'],
   );
   const [suite, target, ...more] = options.rest;
   if (suite === undefined || target === undefined || more.length > 0)

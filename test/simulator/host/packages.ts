@@ -118,7 +118,6 @@ const known = new Set([
   'curl',
   'less',
   'nano',
-  'perl',
   'vim-tiny',
 ]);
 

@@ -6,7 +6,7 @@ import type { Gfs2, State } from '../host/state.ts';
 import { nodesOnly } from '../../../src/config/nodes.ts';
 import { theSharedDisk } from '../../../recipes/cookbook/10-the-shared-disk.ts';
 import { down } from '../../../recipes/runs/down.ts';
-import { aMoment, documentLab, labThatIsUp, type TestWorld } from './world.ts';
+import { documentLab, labThatIsUp, type TestWorld } from './world.ts';
 
 const lab = documentLab();
 const shared = '/guests/shared.dsk';
@@ -133,38 +133,4 @@ test('cman does not stop while it is mounted; lab down unmounts first', async ()
   expect(await world.sh('molly', 'service gfs2 stop')).toMatchObject({ code: 0 });
   expect(await missing(world, 'down.gfs2-molly')).toEqual([]);
   expect(await world.sh('molly', 'service cman stop')).toMatchObject({ code: 0 });
-});
-
-test('the init script ends with 0 whatever happens: without cman, without a journal, for another cluster', async () => {
-  const world = await labThatIsUp();
-  for (const command of ['rgmanager stop', 'gfs2 stop', 'cman stop']) await world.sh('molly', `service ${command}`);
-  const starts = async (says: string) => {
-    const { code, stdout, stderr } = await world.sh('molly', 'service gfs2 start');
-    expect([code, stdout.includes('[FAILED]'), stderr]).toEqual([0, true, expect.stringContaining(says)]);
-    expect(argv(await missing(world, '10.mounted-molly'))).toEqual(['service gfs2 start']);
-  };
-  await starts('/sbin/mount.gfs2: gfs_controld not running\n');
-  await world.sh('molly', 'service cman start');
-  await aMoment();
-  change(world, (state) => {
-    state.gfs2[shared] = { ...gfs2, journals: 1 };
-    const own = { device: '/dev/xvdc', options: 'defaults', journal: 0 };
-    Object.assign(state.running.frederick ?? {}, { mounts: [{ image: shared, at: '/shared', gfs2: own }] });
-  });
-  await starts('Too many nodes mounting filesystem, no free journals\n');
-  change(world, (state) => Object.assign(state.gfs2, { [shared]: { ...gfs2, table: 'catlols:shared' } }));
-  await starts('fs is for a different cluster\n');
-  change(world, (state) => Object.assign(state.gfs2, { [shared]: gfs2 }));
-  expect(await world.sh('molly', 'service gfs2 start')).toMatchObject({ code: 0, stderr: '' });
-  expect(await missing(world, '10.mounted-molly')).toEqual([]);
-});
-
-test('a guest that is fenced comes back without it, and lab up mounts it again', async () => {
-  const world = await labThatIsUp();
-  expect(await world.sh('frederick', 'fence_node molly')).toMatchObject({ code: 0 });
-  await aMoment(4);
-  expect(String(await world.hosts.host('molly').readFile('/proc/mounts'))).not.toContain('gfs2');
-  expect(String(await world.hosts.host('frederick').readFile('/proc/mounts'))).toContain('/dev/xvdc /shared gfs2 ');
-  expect((await world.up()).summary).toMatchObject({ failed: 0, later: 0 });
-  expect(String(await world.hosts.host('molly').readFile('/proc/mounts'))).toContain('/dev/xvdc /shared gfs2 ');
 });

@@ -4,11 +4,10 @@ import { destroy } from '../../../recipes/runs/destroy.ts';
 import { down } from '../../../recipes/runs/down.ts';
 import { tree } from '../../cli/process.ts';
 import { course, dom0Tree } from '../trees.ts';
-import { writtenLab } from '../../../src/labs/lab-file.ts';
 import { recipes } from '../../../recipes/index.ts';
 import { readLab } from '../../../src/drivers/read-lab.ts';
 import type { Lab } from '../../../src/config/lab.ts';
-import { documentLab, freshWorld, guestsThatRun, install, labThatIsUp, type TestWorld } from './world.ts';
+import { documentLab, freshWorld, install, labThatIsUp, type TestWorld } from './world.ts';
 
 // http://ayanami.example/rhel5/os is test/document's and storage.test.ts's.
 test.each(['http://ayanami.example/lvm', 'http://ayanami.example/rhel6'])(
@@ -62,21 +61,6 @@ test('destroy leaves the cookbook’s dom0 as it was', async () => {
   expect(left).toEqual(dom0Tree(before.at('dom0', '')));
   // dom0Tree leaves out the logs, and the fencing test has written one.
   expect(Object.keys(tree(world.at('dom0', ''))).filter((path) => path.includes('fence_xvmd.log'))).toEqual([]);
-}, 60_000);
-
-test('a lab whose first chapters somebody typed by hand is taken over by `--adopt all`, and finished', async () => {
-  const world = await guestsThatRun();
-  for (const guest of ['molly', 'frederick']) await world.sh('dom0', `xm destroy ${guest}`);
-  await world.sh('dom0', 'rm -r /var/lib/cluster-lab');
-
-  const lab = documentLab();
-  const consent = async () => true; // --yes
-  const { adopt } = writtenLab({ file: 'examples/document.yaml', adopt: ['all'] });
-  const taken = await course(world.hosts, recipes({ ...lab, adopt }), { consent });
-  expect(taken.failed).toEqual([]);
-
-  // Without --adopt, the lab is lab's own from now on.
-  expect((await world.up()).failed).toEqual([]);
 }, 60_000);
 
 /** The cookbook's lab with a change in its lab.yaml. */

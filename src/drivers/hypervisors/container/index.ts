@@ -96,8 +96,8 @@ export const container: HypervisorDriver = {
       // lab writes the firmware once in the life of a host, so it tells of missing limits only once.
       const writes = changed.map(({ path, mode, bytes }) => ({
         ...file(path, mode, bytes),
-        // No container runs on a host that lacks these files.
-        isStaged: found.every((one) => !one?.length),
+        // No container runs on a host that lacks this file.
+        isStaged: found[files.findIndex((one) => one.path === path)] === undefined,
         tells: path === firmware.path ? unlimited : undefined,
       }));
       return [examineQemu, ...missing, ...writes];

@@ -25,7 +25,7 @@ const basics = [
   'acpid',
 ];
 /** Packages for people who work in a guest. */
-const forPeople = ['less', 'nano', 'perl', 'vim-tiny'];
+const forPeople = ['less', 'nano', 'vim-tiny'];
 /** The packages of `basics` that a container does not need, because it has no kernel. */
 const kernelPackages = ['linux-image-amd64', 'tiny-initramfs', 'xz-utils', 'acpid'];
 

@@ -111,6 +111,20 @@ function activityOf({ isPromotable }: Resource, all: readonly Probed[]): Activit
 const isProbed = ({ isSingle, primitives }: Resource) =>
   isSingle && primitives.every(({ agent }) => agent !== ownAgent);
 
+/**
+ * Renews the copy of the CIB after a change of the configuration, which a node writes to its disk.
+ * Rules and the agents of promotable resources also use the attributes of the nodes, so they get a new copy each time.
+ */
+function copyCommand(resources: readonly Resource[], runsPacemaker: boolean, seconds: number): string {
+  const { path } = cibFile;
+  const needsAttributes = ({ isPromotable, primitives }: Resource) =>
+    isPromotable || primitives.some(({ agent }) => typeof agent === 'string');
+  const isCurrent = `[ -e ${path} ] && [ ${copyPath} -nt ${path} ]`;
+  const live = runsPacemaker ? `timeout ${seconds} cibadmin --query || ` : '';
+  const copy = `(umask 077; { ${live}cat ${path}; } > ${copyPath})`;
+  return resources.some(needsAttributes) ? copy : `${isCurrent} || ${copy}`;
+}
+
 async function probe(guest: Scripts, resources: readonly Resource[], state: ClusterState | undefined) {
   const probed = resources.filter(isProbed);
   // A probe beside a start or a stop could disturb it.
@@ -120,15 +134,9 @@ async function probe(guest: Scripts, resources: readonly Resource[], state: Clus
   }
   const slowness = await guest.slowness();
   const primitives = probed.flatMap((resource) => resource.primitives);
-  // The file on the disk lacks the attributes of the nodes, in which the agents of databases keep their roles.
-  const live =
-    state && probed.some(({ isPromotable }) => isPromotable)
-      ? `timeout ${Math.ceil(limits.tool * slowness)} cibadmin --query || `
-      : '';
   const [, ...answers] = await guest.run([
-    `umask 077; { ${live}cat ${cibFile.path}; } > ${copyPath}`,
+    copyCommand(probed, state !== undefined, Math.ceil(limits.tool * slowness)),
     ...primitives.map((one) => probeScript(one, guest.name, Math.ceil(limits.probe * slowness))),
-    `rm -f ${copyPath}*`,
   ]);
   // After a power cut, the agent of a database finds that it has crashed. Pacemaker repairs it when the node joins.
   const ofCrash = state ? [ocf.failedPromoted] : [ocf.failedPromoted, ocf.error];
