@@ -92,6 +92,8 @@ export class Anomaly extends LabError {
 export interface Verdict {
   /** A sentence for each mistake. Empty if the experiment has passed. */
   readonly wrong: readonly string[];
+  /** A sentence for each action of a resource that has failed meanwhile. */
+  readonly failedActions: readonly string[];
   /** One sentence about all requests of the clients. Undefined without clients. */
   readonly ofClients?: string;
   /** In milliseconds, without the time that lab needs for the report. */

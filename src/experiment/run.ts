@@ -8,6 +8,7 @@ import { ClientRuns } from './clients/client-runs.ts';
 import { Anomaly, type Checker, type Experiment, type Runner, type Verdict } from './experiment.ts';
 import type { Recording } from './recorder/recorder.ts';
 import type { TestEnvironment } from './test-environment.ts';
+import { sayEvent } from './report/events.ts';
 
 /** The cluster on which an experiment runs. */
 export interface Testbed {
@@ -71,7 +72,8 @@ export async function runExperiment(testbed: Testbed, experiment: Experiment): P
     ms = Date.now() - began;
     await recording.end({ ...known(), passed }, hasFailed && !testbed.signal?.aborted);
   }
-  return { wrong: findings.wrong, ofClients: clients?.summary(), ms, report };
+  const failedActions = [...new Set(recording.events().flatMap((event) => (event.failure ? sayEvent(event) : [])))];
+  return { wrong: findings.wrong, failedActions, ofClients: clients?.summary(), ms, report };
 }
 
 /** What went wrong in an experiment. A later judgment never takes a mistake back. */

@@ -219,6 +219,17 @@ test.each(['0/5', '6/5', '2', '2/', 'a/b', '-1/5', '1/0'])('--shard %s is refuse
   expect(() => readShard(text)).toThrow(/--shard: found .* expected two numbers/);
 });
 
+test('the JUnit file of a failed test names the resource that has crashed meanwhile', async () => {
+  const junit = join(scratch(), 'results.xml');
+  const { subject, events } = subjectWithoutGuests();
+  const failure = { operation: 'monitor', result: 'not running' };
+  events.push({ at: 1, guest: 'molly', resource: 'web', state: 'failed', failure });
+
+  await runOn([() => Promise.resolve(subject)], runsOf(['/bin/false'], usual), { ...usual, junit });
+
+  expect(readFileSync(junit, 'utf8')).toContain('<system-out>web on molly: monitor failed: not running');
+});
+
 test('--junit writes what CI services read', async () => {
   const file = join(scratch(), 'results.xml');
   await run({ 'a.sh': 'true', 'b.sh': "printf 'a < b\\t\\033[1m'; exit 1" }, { junit: file });

@@ -65,7 +65,7 @@ const bootSettles = (tool: Domains, lab: LabOnHost, guest: Guest, system: System
         ? [`${lab.host.name} has ${free} MiB of memory free; ${guest.name} wants ${guest.memoryMiB}`]
         : []),
       ...(ofStart?.code === 0 ? ['last lines of its start:', ...ofStart.stdout.trimEnd().split('\n')] : []),
-      ...(console.code === 0 ? ['last lines of its console:', ...console.stdout.trimEnd().split('\n')] : []),
+      ...(console.stdout.trim() !== '' ? ['last lines of its console:', ...console.stdout.trimEnd().split('\n')] : []),
     ];
   },
 });

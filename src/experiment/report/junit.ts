@@ -8,7 +8,7 @@ export interface TestResult {
   readonly ms: number;
   /** Why the test failed. Undefined if it passed. */
   readonly failure?: string;
-  /** What people should know about a test that passed. */
+  /** What else people should know about the test. */
   readonly output?: string;
 }
 

@@ -192,13 +192,14 @@ export async function runOn(
     showRunning();
     const experiment = usersProgram(run, await cluster.environment(), { ...choices, command: choices.commandOf(run) });
     const what = () => `${run.path} runs`;
-    const { wrong, ms, report } = await waitingFor(choices, what, runExperiment(cluster, experiment));
+    const { wrong, failedActions, ms, report } = await waitingFor(choices, what, runExperiment(cluster, experiment));
     running.delete(run);
     const [failure] = wrong;
     if (keep && failure !== undefined) waiting.length = 0;
     // If another test follows, it restores the cluster. Further clusters end with lab.
     const isKept = isFirst && waiting.length === 0;
-    const result = { run, name: run.name, ms, failure, report, isKept };
+    const output = failure && failedActions.join('; ');
+    const result = { run, name: run.name, ms, failure, output, report, isKept };
     results.push(result);
     writeJunit();
     onResult(result);

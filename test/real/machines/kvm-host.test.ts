@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { openContext } from '../../../src/context/context.ts';
 import { up as runSteps } from '../../../src/engine/up.ts';
 import type { Failure } from '../../../src/model/event.ts';
-import { noCluster, expectDone, lab as steps, summary } from '../lab.ts';
+import { noCluster, expectDone, steps, summary } from '../lab.ts';
 import { destroyHost, env, makeHost, onHost, things, visitor } from './kvm-host.ts';
 
 /* `lab up --host qemu+ssh://…/system` on a KVM host that others use. The tests build on each other. */
