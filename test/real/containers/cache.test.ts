@@ -58,7 +58,9 @@ async function deletePart(): Promise<string> {
 
 /** `lab up` reads only a few files. dpkg(1) tells whether the others are there. */
 async function expectWhole(name: string): Promise<void> {
-  const missing = `cat /var/lib/dpkg/info/*.list | grep '^/usr/' | tr '\\n' '\\0' | xargs -0 ls -d > /dev/null`;
+  // The images leave out translations, and that of the box also its documents.
+  const listed = `cat /var/lib/dpkg/info/*.list | grep '^/usr/' | grep -vE '^/usr/share/(locale|doc|man)/'`;
+  const missing = `${listed} | tr '\\n' '\\0' | xargs -0 ls -d > /dev/null`;
   await Promise.all([lab(name, 'ssh', 'molly', '--', missing), lab(name, 'sandbox', 'ssh', '--', 'sh', '-c', missing)]);
 }
 

@@ -226,7 +226,7 @@ export function beliefIn(
     obstacles: [
       ...(views.length === 0 ? ['Pacemaker runs on no other guest'] : []),
       ...(views.length > 0 && !views.some(({ quorate }) => quorate) ? ['the cluster has no quorum'] : []),
-      ...inAll(({ switchedOff }) => switchedOff?.map(({ says }) => says)),
+      ...inAll(({ switchedOff }) => switchedOff.map(({ says }) => says)),
     ],
     troubles: inAll((view) => troublesOf(view, nodes)),
   };
