@@ -198,7 +198,7 @@ export async function runOn(
     if (keep && failure !== undefined) waiting.length = 0;
     // If another test follows, it restores the cluster. Further clusters end with lab.
     const isKept = isFirst && waiting.length === 0;
-    const output = failure && failedActions.join('; ');
+    const output = failure && failedActions.length > 0 ? failedActions.join('; ') : undefined;
     const result = { run, name: run.name, ms, failure, output, report, isKept };
     results.push(result);
     writeJunit();
