@@ -134,7 +134,7 @@ export async function waitForView(
     if (n > 0) await setTimeout(headStartMs, undefined, { signal }).catch(() => undefined);
     const readOnce = async () => {
       const early = await read(guest);
-      // Only a view that lab has read after the answer is that of an idle cluster.
+      // lab reads an idle cluster once more, because the first view may be from before its last action.
       const mustAsk = untilIdle && isIdle && early && problem(early) === undefined;
       const isBusy = mustAsk && !(await isIdle(hosts.host(guest.name)));
       const view = mustAsk && !isBusy ? await read(guest) : early;

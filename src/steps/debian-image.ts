@@ -92,7 +92,7 @@ const otherHardware = [
 /** Directories whose files no system in a lab needs: translations, and those modules. */
 const needless = ['/usr/share/locale/*/LC_MESSAGES', ...otherHardware.map((path) => `*/lib/modules/*/kernel/${path}`)];
 
-/** With these lines as `--dpkgopt`, mmdebstrap would start Python for each essential package. */
+/** The file that tells dpkg what to leave out. `--dpkgopt` is slower, because mmdebstrap then filters with Python. */
 const dpkgConf = ({ without = [] }: DebianImage) => ({
   path: '/etc/dpkg/dpkg.cfg.d/cluster-lab',
   mode: 0o644,

@@ -41,7 +41,7 @@ export class Timeline {
   readonly #tested: TestedCluster;
   readonly #resources: readonly Resource[];
   readonly #runner: Logs | undefined;
-  /** The samples of `watching`. The next period begins with them. */
+  /** The samples that have shown a resource on two guests while lab acted. The next period begins with them. */
   readonly #withRivals: Sample[] = [];
 
   /** @param runner undefined if nothing follows the logs @param resources those that must be active */

@@ -239,7 +239,7 @@ export function nodesJoined(file: UsersFile): Task {
   return task(
     { title, isOfResources: true, settle: { ...settleOf(file), repeats: file.lab.guests.length + 1 } },
     async (readers) => {
-      // The first read tells a plan that the guest is off.
+      // This read throws NotYet if the guest is off, so that a dry run shows the step as `later`.
       await readers.host.stat(cibFile.path);
       if (!(await hasEverFenced(readers, file.lab))) return [];
       const live = await firstAnswering(readers, file.lab);
