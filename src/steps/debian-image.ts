@@ -99,17 +99,26 @@ const dpkgConf = ({ without = [] }: DebianImage) => ({
   text: [...needless, ...without].map((path) => `path-exclude=${path}/*\n`).join(''),
 });
 
-/** The configuration of the initrd. It must exist before the kernel package is configured. */
+/**
+ * The configuration of the initrd. It must exist before the kernel package is configured.
+ * mktirfs(8) reads it as a script. Its `gzip -9` would take two seconds, twice in each build.
+ */
 const initrdConf = (modules: readonly string[]) => ({
   path: '/etc/tiny-initramfs/tiny-initramfs.conf',
   mode: 0o644,
-  text: `AUTO_MODULES=no\nMICROCODE=no\nINCLUDE_MODULES=${modules.join(',')}\n`,
+  text: `AUTO_MODULES=no\nMICROCODE=no\nINCLUDE_MODULES=${modules.join(',')}\ngzip() { command gzip -1; }\n`,
 });
 
 /**
- * The PATH for mmdebstrap(1), without the directories of pyenv.
- * mmdebstrap runs a Python script for each essential package, and the `python3` of pyenv starts slowly.
+ * Options of mmdebstrap that begin with /bin and /lib as links into /usr, as Debian 13 does by itself.
+ * Debian 12 would first install all of Perl, so that the package usrmerge can make these links.
  */
+const mergedUsr = [
+  '--setup-hook=cd "$1" && for name in bin sbin lib lib64; do mkdir -p usr/$name && ln -s usr/$name; done',
+  '--setup-hook=printf "Package: usrmerge\\nPin: version *\\nPin-Priority: -1\\n" > "$1"/etc/apt/preferences.d/usrmerge',
+];
+
+/** The PATH for mmdebstrap(1). It has the programs of root, and no `python3` of pyenv, which starts slowly. */
 const debianPath = 'PATH=/usr/sbin:/usr/bin:/sbin:/bin';
 
 /**
@@ -191,6 +200,7 @@ export function installDebian(image: DebianImage, { work, root }: BuildDirectori
         `--include=${image.packages.join(',')}`,
         // mmdebstrap splits this hook into words, as a shell does.
         `--setup-hook=sync-in ${skeleton.replace(/[\s'"\\]/g, '\\$&')} /`,
+        ...(image.suite === 'bookworm' ? mergedUsr : []),
         ...hooksOf(image).map((hook) => `--customize-hook=${hook}`),
         image.suite,
         root,

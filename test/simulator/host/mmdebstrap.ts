@@ -40,7 +40,8 @@ export const mmdebstrap: Handler = (call) => {
   }
   machine.tree.makeDirectory(target);
   const root = new Tree(machine.tree.real(target), () => world.state.clock);
-  for (const hook of options.values('--setup-hook')) {
+  // The simulated system has no /bin and no apt, which the other hooks prepare.
+  for (const hook of options.values('--setup-hook').filter((one) => one.startsWith('sync-in'))) {
     const synced = syncIn(call, hook, target);
     if (synced !== undefined) return fail(1, `E: setup-hook failed: ${synced}`);
   }
