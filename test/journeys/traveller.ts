@@ -10,7 +10,7 @@ import { masked } from './masks.ts';
 import { blocksOf, pages } from './shown.ts';
 import { openTerminal, prompts, size } from './terminal.ts';
 
-/* Ada follows the journeys. She is an ordinary user of a new, minimal Debian 12, which has Node and a clone of lab. */
+/* Ada follows the journeys. She is an ordinary user of a new, minimal Debian, which has Node and a clone of lab. */
 
 export type AdasMachine = Pick<Awaited<ReturnType<typeof bootMachine>>, 'systemd' | 'home' | 'root'>;
 
@@ -43,8 +43,8 @@ export async function giveClone(machine: AdasMachine): Promise<void> {
 }
 
 /** Boots Ada's machine. Her npm reaches the registry as the npm of this machine does. */
-export async function bootAdasMachine() {
-  const machine = await bootMachine('bookworm');
+export async function bootAdasMachine(release = 'bookworm') {
+  const machine = await bootMachine(release);
   await giveClone(machine);
   cpSync(await npmDirectory(), join(machine.home, 'npm'), { recursive: true });
   const { NODE_EXTRA_CA_CERTS: extra } = process.env;

@@ -21,5 +21,5 @@ async function prepareThisMachine(): Promise<void> {
 export async function setup({ name }: TestProject): Promise<void> {
   await prepareThisMachine();
   if (name === 'real/containers') await Promise.all([installed('bookworm'), imagesOf('containersWithoutCluster')]);
-  if (name === 'real/machines') await Promise.all([installed('bookworm'), imagesOf('machines')]);
+  if (name === 'real/machines') await Promise.all([installed('trixie'), imagesOf('machines')]);
 }
