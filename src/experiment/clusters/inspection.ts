@@ -1,5 +1,5 @@
 import type { Lab } from '../../config/lab.ts';
-import type { Argv, Host, Reader } from '../../model/host.ts';
+import type { Argv, Host, Ran, Reader } from '../../model/host.ts';
 import type { ClusterState } from '../../drivers/clusters/pacemaker/crm-mon.ts';
 import type { Health } from '../../drivers/clusters/view.ts';
 
@@ -13,7 +13,6 @@ export type Action = 'start' | 'stop' | 'monitor' | 'probe' | 'promote' | 'demot
 export const ocf = {
   success: 0,
   error: 1,
-  unimplemented: 3,
   notRunning: 7,
   promoted: 8,
   failedPromoted: 9,
@@ -96,11 +95,7 @@ export interface Promised extends Pick<Resource, 'id' | 'state' | 'isSingle'> {
 }
 
 /** How a script has ended. */
-export interface Printed {
-  readonly code: number;
-  readonly stdout: string;
-  readonly stderr: string;
-}
+export type Printed = Pick<Ran, 'code' | 'stdout' | 'stderr'>;
 
 /** Runs scripts for sh(1) in a guest. They come through stdin, so they may contain secrets. */
 export interface Scripts {

@@ -1,19 +1,17 @@
 import { withAnd } from '../../model/text.ts';
 import type { Promised } from './inspection.ts';
 
-/** A state of the cluster: the guests on which a resource is active. lab has read it, or the scheduler predicts it. */
-export type Places = (id: string) => readonly string[];
-
 /**
  * Holds a state against the promise for one resource.
  * @param all the promises for all resources
+ * @param placesOf the guests on which a resource is active. lab has read them, or the scheduler predicts them
  * @param awayFrom the guests that the resource must have left
  * @returns what is wrong. Undefined if the promise holds
  */
 export function whyBroken(
   { id, state, with: serverId }: Promised,
   all: readonly Promised[],
-  placesOf: Places,
+  placesOf: (id: string) => readonly string[],
   awayFrom: readonly string[],
 ): string | undefined {
   const places = placesOf(id);

@@ -2,28 +2,31 @@ import { element } from '../../../formats/xml.ts';
 import { quote } from '../../../hosts/quote.ts';
 import { asArgument, sh } from '../../../model/sh.ts';
 import type { Administration, Instance } from '../cluster-tools.ts';
+import type { Undoable } from '../inspection.ts';
 import killResource from './kill-resource.py';
 import isDead from './is-dead.sh';
 
 const crmResource = (action: string, { resource, guest }: Instance) =>
   quote(['crm_resource', action, '--resource', resource, '--node', guest]);
 
+/** Adds and removes a constraint that bans a resource from each node that has an attribute. */
+export function banWhere(attribute: string, { id, rsc }: Record<'id' | 'rsc', string>, role?: string): Undoable {
+  const hasAttribute = element('expression', { id: `${id}-attribute`, attribute, operation: 'defined' });
+  const rule = element('rule', { id: `${id}-rule`, role, score: '-INFINITY' }, [hasAttribute]);
+  const constraint = element('rsc_location', { id, rsc }, [rule]).replace(/\n */g, '');
+  const cibadmin = (...options: readonly string[]) =>
+    quote(['cibadmin', ...options, '--scope', 'constraints', '--xml-text', constraint]);
+  return [cibadmin('--modify', '--allow-create'), cibadmin('--delete')];
+}
+
 export const administration: Administration = {
   // The constraint counts only while the node has an attribute.
   // So a restart of the guest ends the ban, also if lab cannot remove the constraint.
   ban({ outermost: rsc, isPromoted }) {
     const id = `lab-move-${rsc}`;
-    const hasAttribute = element('expression', { id: `${id}-attribute`, attribute: id, operation: 'defined' });
-    const role = isPromoted ? 'Promoted' : undefined;
-    const rule = element('rule', { id: `${id}-rule`, role, score: '-INFINITY' }, [hasAttribute]);
-    const constraint = element('rsc_location', { id, rsc }, [rule]).replace(/\n */g, '');
-    const cibadmin = (...options: readonly string[]) =>
-      quote(['cibadmin', ...options, '--scope', 'constraints', '--xml-text', constraint]);
+    const [add, remove] = banWhere(id, { id, rsc }, isPromoted ? 'Promoted' : undefined);
     const attribute = quote(['crm_attribute', '--lifetime', 'reboot', '--name', id]);
-    return [
-      `${cibadmin('--modify', '--allow-create')} && ${attribute} --update yes`,
-      `${attribute} --delete && ${cibadmin('--delete')}`,
-    ];
+    return [`${add} && ${attribute} --update yes`, `${attribute} --delete && ${remove}`];
   },
   standby: ['crm_standby --lifetime reboot --update on', 'crm_standby --lifetime reboot --delete'],
   leave: ['systemctl stop pacemaker corosync', 'systemctl start pacemaker'],

@@ -1,10 +1,8 @@
-import { element } from '../../../formats/xml.ts';
-import { quote } from '../../../hosts/quote.ts';
 import { sh } from '../../../model/sh.ts';
 import type { ClusterTools } from '../cluster-tools.ts';
 import type { Inspection } from '../inspection.ts';
 import { actionIn } from './actions.ts';
-import { administration } from './administration.ts';
+import { administration, banWhere } from './administration.ts';
 import { eventIn } from './events.ts';
 import { whyNotFenced } from './failed-fencing.ts';
 import { forecast } from './forecast.ts';
@@ -26,15 +24,8 @@ const inspection: Inspection = {
   explain,
   whyNotFenced,
   cleanUp: sh('crm_resource --cleanup && crm_resource --wait'),
-  holdBack({ id: rsc }) {
-    const id = `lab-check-${rsc}`;
-    const everywhere = element('expression', { id: `${id}-node`, attribute: '#uname', operation: 'defined' });
-    const rule = element('rule', { id: `${id}-rule`, score: '-INFINITY' }, [everywhere]);
-    const constraint = element('rsc_location', { id, rsc }, [rule]).replace(/\n */g, '');
-    const cibadmin = (...options: readonly string[]) =>
-      quote(['cibadmin', ...options, '--scope', 'constraints', '--xml-text', constraint]);
-    return [cibadmin('--modify', '--allow-create'), cibadmin('--delete')];
-  },
+  // Each node has the attribute #uname.
+  holdBack: ({ id }) => banWhere('#uname', { id: `lab-check-${id}`, rsc: id }),
 };
 
 /** How experiments watch and disturb a Pacemaker. It does not matter who made the cluster. */
