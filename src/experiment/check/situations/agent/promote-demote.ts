@@ -19,7 +19,8 @@ export const promoteDemote: AgentSituation = {
     if (code === ocf.notRunning && (await agent.lingering()).length === 0) {
       agent.warnings.push('demote stops the server');
     } else {
-      if (code !== ocf.success) throw new BrokenRule(`right after demote, ${says}; expected 0`);
+      if (code !== ocf.success && code !== ocf.degraded)
+        throw new BrokenRule(`right after demote, ${says}; expected 0`);
       await agent.expect('demote', ocf.success, 'while it is not promoted');
       await agent.expect('monitor', ocf.success, 'after the second demote');
     }

@@ -6,7 +6,8 @@ import { LabError } from '../../../../model/errors.ts';
 /** The command that removes a line of guest-state.sh. */
 function removal(line: string): Argv | undefined {
   const [kind = '', ...words] = line.split(' ');
-  if (kind === 'mount') return ['umount', ...words];
+  // /proc/self/mounts writes a space as \040.
+  if (kind === 'mount') return ['umount', ...words.map((path) => path.replaceAll(String.raw`\040`, ' '))];
   return ['address', 'route', 'link'].includes(kind) ? ['ip', kind, 'delete', ...words] : undefined;
 }
 
