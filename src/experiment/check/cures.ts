@@ -78,7 +78,8 @@ async function tryCure(run: CheckRun, cure: CuringEdit, { situation, playAgain }
         copy.saved = savedAs(tested, name);
         hasPassed = await playAgain(copy);
       };
-      const experiment = { name: `check/cure-${run.memory.trials.size}`, scenario };
+      const number = [...run.memory.trials.keys()].indexOf(cure) + 1;
+      const experiment = { name: `check/cure-${number}`, scenario };
       const [error] = (await runExperiment(testbedOf(tested.context), experiment)).wrong;
       if (error !== undefined) throw new LabError(error);
     });

@@ -1,8 +1,8 @@
 import { notify } from '../../context/session.ts';
-import { Interrupted, isFailure, LabError } from '../../model/errors.ts';
+import { isFailure, LabError } from '../../model/errors.ts';
 import { isBad, type Judged } from '../report/data.ts';
 import type { Runner } from '../experiment.ts';
-import { type Saved, savedAs } from '../failover/saved.ts';
+import { savedAs } from '../failover/saved.ts';
 import type { TestedCluster } from '../failover/tested-cluster.ts';
 import { runExperiment } from '../run.ts';
 import { testbedOf } from '../testbed.ts';
@@ -21,7 +21,7 @@ export async function playSideBySide(first: CheckRun, batches: Batches, further:
   // The loss of a guest shows best whether that keeps the cluster from a failover.
   if (further.length > 0) batches.beginWithLostGuest();
   const onFirst = batches.playOn(first);
-  const onCopies = saved ? further.map((lab, n) => playOnCopy(first, batches, { lab, saved, number: n + 2 })) : [];
+  const onCopies = saved ? further.map((lab, n) => playOnCopy(first, batches, lab, saved.name, n + 2)) : [];
   try {
     for (const ended of await Promise.allSettled([onFirst, ...onCopies]))
       if (ended.status === 'rejected') throw ended.reason;
@@ -32,22 +32,15 @@ export async function playSideBySide(first: CheckRun, batches: Batches, further:
   }
 }
 
-interface Copy {
-  readonly lab: FurtherLab;
-  /** The snapshot of the first cluster. */
-  readonly saved: Saved;
-  readonly number: number;
-}
-
-async function playOnCopy(first: CheckRun, batches: Batches, copy: Copy): Promise<void> {
-  const { context } = first.tested;
-  const { lab, saved, number } = copy;
+/** @param snapshot the name of the first cluster's snapshot */
+async function playOnCopy(first: CheckRun, batches: Batches, lab: FurtherLab, snapshot: string, number: number) {
   const batch = batches.reserve(first);
   if (!batch) return;
   let hasStarted = false as boolean;
   try {
-    await inCopy(first.tested, lab, saved.name, true, (tested) =>
-      playRecorded(first, tested, copy, (run) => {
+    await inCopy(first.tested, lab, snapshot, true, (tested) =>
+      playRecorded(first, tested, number, (run) => {
+        run.saved = savedAs(tested, snapshot);
         hasStarted = true;
         batches.release(batch);
         return batches.playOn(run);
@@ -55,7 +48,8 @@ async function playOnCopy(first: CheckRun, batches: Batches, copy: Copy): Promis
     );
   } catch (error) {
     if (hasStarted || !isFailure(error)) throw error;
-    notify(context.session, `the check goes on without cluster ${number}, which did not start: ${error.message}`);
+    const { session } = first.tested.context;
+    notify(session, `the check goes on without cluster ${number}, which did not start: ${error.message}`);
   } finally {
     if (!hasStarted) batches.release(batch);
   }
@@ -65,10 +59,10 @@ async function playOnCopy(first: CheckRun, batches: Batches, copy: Copy): Promis
 async function playRecorded(
   first: CheckRun,
   tested: TestedCluster,
-  copy: Copy,
+  number: number,
   play: (run: CheckRun) => Promise<void>,
 ): Promise<void> {
-  const directory = `cluster-${copy.number}`;
+  const directory = `cluster-${number}`;
   const judged: Judged[] = [];
   const scenario = async (runner: Runner) => {
     const tellJudged = (one: Judged) => {
@@ -76,15 +70,11 @@ async function playRecorded(
       runner.tellJudged(one);
       judged.push(one);
     };
-    const run = new CheckRun(tested, { ...runner, tellJudged }, first.options, first.listener, first.memory);
-    run.saved = savedAs(tested, copy.saved.name);
-    await play(run);
+    await play(new CheckRun(tested, { ...runner, tellJudged }, first.options, first.listener, first.memory));
   };
   const failures = () => judged.flatMap(({ verdict, says }) => (isBad(verdict) ? says : []));
   const experiment = { name: `check/${directory}`, scenario, checkers: [{ atEnd: failures }] };
-  const { wrong } = await runExperiment(testbedOf(tested.context), experiment).catch((error: unknown) => {
-    throw error instanceof Interrupted ? new Interrupted(error.message) : error;
-  });
+  const { wrong } = await runExperiment(testbedOf(tested.context), experiment);
   const error = wrong.find((text) => !failures().includes(text));
-  if (error !== undefined) throw new LabError(`on cluster ${copy.number}: ${error}`);
+  if (error !== undefined) throw new LabError(`on cluster ${number}: ${error}`);
 }
