@@ -3,6 +3,9 @@ import { dirname } from 'node:path';
 import { badInput } from '../../model/errors.ts';
 import { kindOf } from './own-files.ts';
 
+/** Whether a path is like /dev/stdout. A stream gets only the final results, because lab cannot overwrite it. */
+export const isStream = (path: string): boolean => /^\/dev\/(stdout|stderr|fd\/\d+)$/.test(path);
+
 /**
  * Makes the file of `--junit`, and its directory. So lab notices a wrong path before the work begins.
  * @throws BadInput if lab cannot write the file, or if that would overwrite anything but earlier results
@@ -18,8 +21,7 @@ export function prepareJunit(path: string): void {
   };
   const kind = orRefused(() => kindOf(path));
   // /dev/stdout is a link too.
-  if (kind === 'link' && !/^\/dev\/(stdout|stderr|fd\/\d+)$/.test(path))
-    throw refusal('a file: lab writes through no link');
+  if (kind === 'link' && !isStream(path)) throw refusal('a file: lab writes through no link');
   if (kind === 'file' && !/^$|<testsuite/.test(orRefused(() => readFileSync(path, 'utf8'))))
     throw refusal('a new file, or one with results: lab overwrites no other');
   orRefused(() => {

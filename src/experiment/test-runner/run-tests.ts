@@ -9,7 +9,7 @@ import { writtenLab } from '../../labs/lab-file.ts';
 import { isFailure, messageOf, NotStarted, withCauses } from '../../model/errors.ts';
 import { indented, tidy } from '../../model/text.ts';
 import { junit, type NotRun, type TestResult } from '../report/junit.ts';
-import { prepareJunit } from '../report/junit-file.ts';
+import { isStream, prepareJunit } from '../report/junit-file.ts';
 import { prepareReports } from '../report/reports.ts';
 import { chosenClients, type ClientChoices, type ClientOptions } from '../clients/choices.ts';
 import { assertProgram } from '../program.ts';
@@ -181,10 +181,12 @@ export async function runOn(
   /**
    * lab writes the JUnit file at the start and after each test, so that the file is true even if somebody kills lab.
    */
-  function writeJunit(reason: Omit<NotRun, 'names'> = { why: 'lab ended before this test had a result' }): void {
+  function writeJunit(atEnd?: Omit<NotRun, 'names'>): void {
+    if (file === undefined || (isStream(file) && !atEnd)) return;
+    const reason = atEnd ?? { why: 'lab ended before this test had a result' };
     const ended = new Set(results.map(({ run }) => run));
     const names = runs.filter((run) => !ended.has(run)).map(({ name }) => name);
-    if (file !== undefined) writeFileSync(file, junit(results, [{ names, ...reason }]));
+    writeFileSync(file, junit(results, [{ names, ...reason }]));
   }
 
   async function runOne(run: TestRun, cluster: Testbed, isFirst: boolean): Promise<void> {
