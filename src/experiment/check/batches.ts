@@ -139,7 +139,7 @@ export class Batches {
     }
     announce(run, chosen.resource);
     // Agents begin on guests that know nothing of the earlier faults.
-    if (cluster.hasPlayed() && run.canRestore && hasAgents(run, chosen)) run.isSpoiled = true;
+    if (run.hasHadFault && run.canRestore && hasAgents(run, chosen)) run.isSpoiled = true;
     await testAgents(run, chosen);
   }
 }

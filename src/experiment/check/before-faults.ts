@@ -12,7 +12,6 @@ import type { Resource, Risk } from '../clusters/inspection.ts';
 import { driversFor } from '../../drivers/index.ts';
 import { certain } from '../../model/certain.ts';
 import { badInput, isFailure, type RunFailed } from '../../model/errors.ts';
-import { until } from '../../model/until.ts';
 import { NoFirstAnswer } from '../clients/start-clients.ts';
 import { firstLook } from '../failover/first-look.ts';
 import type { CheckRun, NewResult } from './check-run.ts';
@@ -145,12 +144,9 @@ export async function tellNotWhole(run: CheckRun, chosen: readonly Resource[], j
  * Lets the clients ask the whole cluster once. If they fail now, each situation would blame the failover for it.
  * @throws BadInput, Interrupted
  */
-export async function assertClientsWork({ options: { clients }, runner }: CheckRun): Promise<void> {
-  if (!clients) return;
-  // A server may need a moment after its start.
-  const start = () => runner.startClients(clients);
+export async function assertClientsWork(run: CheckRun): Promise<void> {
   try {
-    await ((await until(start, 15_000, runner.signal)) ?? (await start())).halt();
+    await (await run.startClients())?.halt();
   } catch (error) {
     if (!(error instanceof NoFirstAnswer)) throw error;
     throw badInput(

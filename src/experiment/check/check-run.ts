@@ -2,7 +2,9 @@ import { bringUp } from '../../api/up.ts';
 import { quietly } from '../../context/session.ts';
 import type { CuringEdit, Resource } from '../clusters/inspection.ts';
 import { quote } from '../../hosts/quote.ts';
+import { until } from '../../model/until.ts';
 import type { ClientChoices } from '../clients/choices.ts';
+import type { RunningClients } from '../clients/start-clients.ts';
 import type { Runner } from '../experiment.ts';
 import { Timeline } from '../failover/timeline.ts';
 import type { Saved } from '../failover/saved.ts';
@@ -84,6 +86,10 @@ export interface NewResult extends Omit<SituationResult, 'event' | 'ms' | 'again
 
 /** What all clusters of one run know. */
 export class Memory {
+  /** The verdicts that lab has told. */
+  readonly results: SituationResult[] = [];
+  /** The further clusters that lab may use. */
+  further: readonly FurtherLab[] = [];
   /** The primitives whose agents come from a package. */
   packaged: readonly string[] = [];
   cures: readonly CuringEdit[] = [];
@@ -141,6 +147,8 @@ export class CheckRun {
   listener: RunListener;
   /** Set if a situation has left the cluster in a state on which the next one must not build. */
   isSpoiled = false;
+  /** Set if a fault has happened since lab last put the cluster back. */
+  hasHadFault = false;
   /** Set if the scheduler has predicted something. */
   hasPredicted = false;
   /** The lab before the first fault. Undefined before that, and if lab cannot save it. */
@@ -202,6 +210,14 @@ export class CheckRun {
     this.listener.onResult(result);
   }
 
+  /** Starts the user's clients, if there are any. A server may need a moment after its start. @throws LabError */
+  async startClients(): Promise<RunningClients | undefined> {
+    const { clients } = this.options;
+    if (!clients) return undefined;
+    const start = () => this.runner.startClients(clients);
+    return (await until(start, 15_000, this.runner.signal)) ?? start();
+  }
+
   leaveOut(what: string, why: string): void {
     this.listener.onLeftOut({ what, why });
   }
@@ -218,5 +234,6 @@ export class CheckRun {
     else if ((await new Timeline(this.tested).end()).verdict !== 'passed')
       await bringUp(quietly(this.tested.context.session));
     this.isSpoiled = false;
+    this.hasHadFault = false;
   }
 }

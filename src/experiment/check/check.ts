@@ -10,7 +10,7 @@ import { guestNamed, type Lab } from '../../config/lab.ts';
 import { badInput, isFailure, LabError, NotStarted, RunFailed, withCauses } from '../../model/errors.ts';
 import { isBad } from '../report/data.ts';
 import { junit } from '../report/junit.ts';
-import { prepareJunit } from '../report/junit-file.ts';
+import { isStream, prepareJunit } from '../report/junit-file.ts';
 import { prepareReports } from '../report/reports.ts';
 import { chosenClients, type ClientOptions } from '../clients/choices.ts';
 import { testbedOf, warnIfEmulated } from '../testbed.ts';
@@ -19,7 +19,7 @@ import { isSavable, saveSandbox, whyNotPutBack } from '../failover/saved.ts';
 import { inspectionOf, TestedCluster } from '../failover/tested-cluster.ts';
 import { runExperiment } from '../run.ts';
 import { testAlone } from '../test-runner/alone.ts';
-import { type FurtherLab, removeFurther } from '../further-clusters.ts';
+import { removeFurther } from '../further-clusters.ts';
 import { Batches, placesAsked, wantedFaults, wantsAgents } from './batches.ts';
 import {
   type Chosen,
@@ -86,41 +86,42 @@ export async function runCheck(session: Session, choices: CheckChoices): Promise
   if (choices.on !== undefined) guestNamed(lab, choices.on, 'node');
   chosenClients(lab, choices);
   prepareReports(['check']);
-  const results: SituationResult[] = [];
-  const writeJunit = (leftOut: readonly LeftOut[], error?: string) => {
-    if (choices.junit !== undefined) writeFileSync(choices.junit, junitOf(results, leftOut, error));
+  const memory = new Memory();
+  const writeJunit = (atEnd?: Pick<Checked, 'leftOut' | 'error'>) => {
+    if (choices.junit === undefined || (isStream(choices.junit) && !atEnd)) return;
+    const { leftOut, error } = atEnd ?? { leftOut: [], error: unfinished };
+    writeFileSync(choices.junit, junitOf(memory.results, leftOut, error));
   };
   const onResult = (result: SituationResult) => {
-    results.push(result);
-    writeJunit([], unfinished);
+    memory.results.push(result);
+    writeJunit();
     choices.onResult(result);
   };
   if (choices.junit !== undefined) prepareJunit(choices.junit);
-  writeJunit([], unfinished);
-  const { further, spare } = await withContext(session, async (context) => {
-    const possible = { further: possibleClusters(context, choices.jobs), spare: spareCluster(context) };
-    await agree(context, choices);
-    return possible;
-  });
-  const copies = spare ? [...further, spare] : further;
-  const release = await testAlone(
-    session,
-    copies.map(({ box }) => box),
-  );
+  writeJunit();
+  let release: (() => void) | undefined;
   try {
+    await withContext(session, async (context) => {
+      memory.further = possibleClusters(context, choices.jobs);
+      memory.spare = spareCluster(context);
+      await agree(context, choices);
+    });
+    const copies = memory.spare ? [...memory.further, memory.spare] : memory.further;
+    const boxes = copies.map(({ box }) => box);
+    release = await testAlone(session, boxes);
     // A run that was killed has left its further clusters.
     await removeFurther(session, copies);
     const notWhole = await start(session, choices);
     const checked = await withContext(session, (context) =>
-      testIn(context, { ...choices, onResult }, { notWhole, further, spare }),
+      testIn(context, { ...choices, onResult }, memory, notWhole),
     );
-    writeJunit(checked.leftOut, checked.error);
+    writeJunit(checked);
     return checked;
   } catch (error) {
-    writeJunit([], `${unfinished}: ${withCauses(error)}`);
+    writeJunit({ leftOut: [], error: `${unfinished}: ${withCauses(error)}` });
     throw error;
   } finally {
-    release();
+    release?.();
   }
 }
 
@@ -207,45 +208,24 @@ export function chosenOf(resources: readonly Resource[], ids: readonly string[])
   });
 }
 
-/** The lab after `lab up`. */
-interface Started {
-  /** The failure of `lab up`. */
-  readonly notWhole: RunFailed | undefined;
-  /** The further clusters that lab may use. */
-  readonly further: readonly FurtherLab[];
-  /** The cluster on which lab may try a cure. */
-  readonly spare: FurtherLab | undefined;
-}
-
-async function testIn(context: Context, choices: CheckChoices, started: Started): Promise<Checked> {
-  const { notWhole } = started;
+/** @param notWhole the failure of `lab up` */
+async function testIn(context: Context, choices: CheckChoices, memory: Memory, notWhole?: RunFailed): Promise<Checked> {
   const tested = await testedAfter(context, notWhole);
   const chosen = chosenOf(tested.resources, choices.resources);
   await assertActs(tested);
   await warnIfEmulated(context);
   let run: CheckRun | undefined;
-  const results: SituationResult[] = [];
+  const { results } = memory;
   const leftOut: LeftOut[] = [];
   const listener: RunListener = {
     ...choices,
-    onResult(result) {
-      results.push(result);
-      choices.onResult(result);
-    },
     onLeftOut(one) {
       if (!leftOut.some((other) => isDeepStrictEqual(other, one))) leftOut.push(one);
     },
   };
   const scenario = async (runner: Runner) => {
-    run = new CheckRun(
-      tested,
-      runner,
-      { ...choices, clients: chosenClients(context.lab, choices) },
-      listener,
-      new Memory(),
-    );
-    run.memory.spare = started.spare;
-    await testAll(run, chosen, started, choices.jobs);
+    run = new CheckRun(tested, runner, { ...choices, clients: chosenClients(context.lab, choices) }, listener, memory);
+    await testAll(run, chosen, notWhole, choices.jobs);
   };
   const failures = () => results.flatMap(({ verdict, says }) => (isBad(verdict) ? says : []));
   const leftover = isSavable(context) ? undefined : 'the last fault may still go on; to end it: lab up';
@@ -273,8 +253,7 @@ async function assertActs(tested: TestedCluster): Promise<void> {
   if (off) throw new LabError(`nothing can fail over: ${off.says}`, `lab ssh ${tested.nodes[0] ?? ''} -- ${off.undo}`);
 }
 
-async function testAll(run: CheckRun, all: readonly Chosen[], started: Started, jobs?: number): Promise<void> {
-  const { notWhole, further } = started;
+async function testAll(run: CheckRun, all: readonly Chosen[], notWhole?: RunFailed, jobs?: number): Promise<void> {
   const resources = all.map(({ resource }) => resource);
   const faults = wantedFaults(run);
   await tellDifferences(run);
@@ -292,8 +271,7 @@ async function testAll(run: CheckRun, all: readonly Chosen[], started: Started, 
     const batches = new Batches(run, played, isWhole ? faults : []);
     run.listener.onDoing('lab saves the cluster');
     run.saved ??= await saveSandbox(run.tested, 'check', isWhole);
-    const need = isWhole && run.saved && { jobs, batches: batches.left(run), snapshot: run.saved.name };
-    await playSideBySide(run, batches, need ? await usefulClusters(run.tested.context, further, need) : []);
+    await playSideBySide(run, batches, isWhole ? await usefulClusters(run, batches.left(run), jobs) : []);
     isWhole &&= batches.isWhole;
   }
   if (faults.length === 0) return;

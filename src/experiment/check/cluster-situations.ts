@@ -4,7 +4,6 @@ import type { Resource } from '../clusters/inspection.ts';
 import { serviceOf } from '../clusters/promise.ts';
 import { faultNamed } from '../faults/all.ts';
 import { isFailure } from '../../model/errors.ts';
-import { until } from '../../model/until.ts';
 import { checkersOf } from '../checkers/of-clients.ts';
 import type { RunningClients } from '../clients/start-clients.ts';
 import { failbackIn } from '../failover/failback.ts';
@@ -72,20 +71,12 @@ export class ClusterSituations {
   readonly #hasMore: () => boolean;
   /** The last fault, if the cluster has survived it. */
   #last: FaultWords | undefined;
-  #hasPlayed = false;
 
   /** @param hasMore whether further batches wait */
   constructor(run: CheckRun, passed: Passed, hasMore: () => boolean) {
     this.#hasMore = hasMore;
     this.#run = run;
     this.#passed = passed;
-  }
-
-  /** Whether a fault has happened since the last call. */
-  hasPlayed(): boolean {
-    const answer = this.#hasPlayed;
-    this.#hasPlayed = false;
-    return answer;
   }
 
   /** @returns false if the cluster was not whole before a fault, so that no further one can tell anything */
@@ -283,19 +274,19 @@ export class ClusterSituations {
     const times = situation.times?.(resource, part);
     const mayStayOut = endsBatch && !situation.parts && !situation.afterwards ? this.#mayStayOut : undefined;
     if (times === undefined) return this.#withClients({ faults, resource, mayStayOut });
+    // The resource may move earlier than it must.
+    const hasStayed = async () => activeOn(await this.#run.tested.view(), resource).includes(victim);
     for (let n = 1; ; n++) {
       const isLast = n === times;
       const played = await this.#withClients({
         faults,
         resource,
         isRepeat: n > 1,
-        goesOn: !isLast,
+        goesOn: isLast ? undefined : hasStayed,
         reaction: isLast ? 'moves' : undefined,
       });
-      if (isLast || played.judgement.verdict !== 'passed') return played;
-      // It may move earlier than it must.
-      if (!activeOn(await this.#run.tested.view(), resource).includes(victim))
-        return { ...played, judgement: await new Timeline(this.#run.tested, this.#run.runner).end() };
+      const hasEnded = played.history.periods.some(({ after }) => after === 'end');
+      if (hasEnded || played.judgement.verdict !== 'passed') return played;
     }
   }
 
@@ -316,22 +307,19 @@ export class ClusterSituations {
   /** Plays faults while the clients write and read. */
   async #withClients(play: Omit<Play, 'askClients'>): Promise<PlayedFault> {
     const { tested, runner, options } = this.#run;
-    const { clients: choices } = options;
     this.#last = undefined;
-    this.#hasPlayed = true;
+    this.#run.hasHadFault = true;
     let clients: RunningClients | undefined;
     const askClients = async () => {
       const operations = (await clients?.readAll()) ?? [];
-      for (const checker of checkersOf(choices)) {
+      for (const checker of checkersOf(options.clients)) {
         const [mistake] = (await checker.meanwhile?.(operations)) ?? [];
         if (mistake !== undefined) return `the clients saw: ${mistake}`;
       }
       return undefined;
     };
     try {
-      // A server may need a moment after the last repair.
-      const start = () => (choices ? runner.startClients(choices) : Promise.resolve(undefined));
-      clients = choices && ((await until(start, 15_000, runner.signal)) ?? (await start()));
+      clients = await this.#run.startClients();
     } catch (error) {
       if (!isFailure(error) || error.exitCode !== 1) throw error;
       return {

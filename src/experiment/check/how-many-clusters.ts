@@ -11,6 +11,7 @@ import { boxesWithinLimits } from '../../sandbox/box/user-limits.ts';
 import { directoryOf } from '../../steps/marks.ts';
 import { isInTest } from '../test-runner/alone.ts';
 import { canCopy, type FurtherLab, labsBeside } from '../further-clusters.ts';
+import type { CheckRun } from './check-run.ts';
 
 /* How many clusters a check uses. Each one plays other situations. */
 
@@ -66,28 +67,21 @@ async function copiesOnDisk({ lab, hosts, sandbox }: Context, snapshot: string):
   return bytes > 0 ? Math.floor((bavail * bsize) / (2 * bytes)) : 0;
 }
 
-/** What decides how many clusters a check uses. */
-interface Need {
-  /** Undefined if lab chooses. */
-  readonly jobs: number | undefined;
-  readonly batches: number;
-  /** The name of the snapshot that the copies get. */
-  readonly snapshot: string;
-}
-
-/** Those of the possible clusters that are of use, and for which the machine has room. @throws CommandFailed */
-export async function usefulClusters(
-  context: Context,
-  possible: readonly FurtherLab[],
-  { jobs, batches, snapshot }: Need,
-): Promise<readonly FurtherLab[]> {
-  if (possible.length === 0 || (jobs === undefined && clustersFor(batches, Infinity) === 1)) return [];
+/**
+ * Those of the possible clusters that are of use, and for which the machine has room.
+ * @param jobs undefined if lab chooses
+ * @throws CommandFailed
+ */
+export async function usefulClusters(run: CheckRun, batches: number, jobs?: number): Promise<readonly FurtherLab[]> {
+  const { context } = run.tested;
+  const possible = run.memory.further;
+  if (!run.saved || possible.length === 0 || (jobs === undefined && clustersFor(batches, Infinity) === 1)) return [];
   const { lab, hosts, session } = context;
   const wanted = Math.min(possible.length + 1, batches, jobs ?? clustersFor(batches, await idleProcessors())) - 1;
   if (wanted <= 0) return [];
   const rooms = await Promise.all([
     boxesWithinLimits(hosts.host(lab.firstHost.name), lab.guests.length, wanted + 1),
-    copiesOnDisk(context, snapshot),
+    copiesOnDisk(context, run.saved.name),
   ]);
   // The room of one copy stays free, for the first cluster and for the programs of the user.
   const copies = Math.max(0, Math.min(wanted, ...rooms.map((room) => room - 1)));

@@ -31,8 +31,8 @@ export interface Play {
   readonly resource?: Resource;
   /** Set if the last play has not ended this fault. lab then only repeats its command. */
   readonly isRepeat?: boolean;
-  /** Set if the fault shall go on after this play. */
-  readonly goesOn?: boolean;
+  /** Whether the fault shall go on after this play. lab calls this when the cluster has survived the fault. */
+  readonly goesOn?: () => Promise<boolean>;
   /** As for `Timeline.end`. */
   readonly mayStayOut?: (guest: string) => boolean;
   /** Tells what the clients of the user have seen. Undefined if nothing is wrong. */
@@ -90,7 +90,7 @@ async function follow(tested: TestedCluster, runner: Runner, timeline: Timeline,
   let during = await timeline.fault(says, at, { ...rule, hit }, limits);
   // A client may get no answer while packets are lost, although nothing is wrong.
   if (during.verdict === 'passed' && !mayMove) during = timeline.withClients(await play.askClients());
-  if (during.verdict !== 'passed' || play.goesOn) return during;
+  if (during.verdict !== 'passed' || (await play.goesOn?.())) return during;
 
   // The cluster may still lose a node after the fault, because corosync first waits for token and consensus.
   const after = await timeline.end({ steadyMs: mayMove ? 2.5 * tokenMs : 0 }, play.mayStayOut);

@@ -65,7 +65,10 @@ export class TestedCluster {
   /** The same cluster, for the work that lab must finish after Ctrl-C. */
   afterInterruption(): TestedCluster {
     const context = { ...this.context, session: { ...this.context.session, signal: this.context.session.broken } };
-    return new TestedCluster(context, this.inspection, this.first, this.resources);
+    const same = new TestedCluster(context, this.inspection, this.first, this.resources);
+    // The servers must answer again. The promises do not count, because a replica may need a person after a restore.
+    same.observer.endpoints = this.observer.endpoints;
+    return same;
   }
 
   /** The same cluster in a copy of the lab. */
