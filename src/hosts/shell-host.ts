@@ -71,11 +71,8 @@ export class ShellHost implements Host {
   protected readonly observe: Observer;
   readonly #lockBelow: () => string | undefined;
   #channel: Promise<Channel> | undefined;
-  /**
-   * The channel over which a read failed. The next read or command opens a new one.
-   * Until then, `close` must still close this one.
-   */
-  #failed: Promise<Channel> | undefined;
+  /** The channels that `close` must close. A replaced channel stays open until then, because commands may use it. */
+  readonly #opened = new Set<Promise<Channel>>();
   /** After this error, lab must not use the host any more. */
   #refusal: Error | undefined;
   #shell: Shell | undefined;
@@ -110,10 +107,11 @@ export class ShellHost implements Host {
     this.#assertUsable();
     const channel = this.#channel;
     // If the channel could not be opened, the call that tried it got the error.
-    const isLost = (await channel?.catch(() => undefined))?.isLost() || channel === this.#failed;
+    const isLost = (await channel?.catch(() => undefined))?.isLost();
     // During the `await`, another call may have replaced the channel. That one stays.
     if (isLost && this.#channel === channel) this.#channel = undefined;
     const opening = (this.#channel ??= this.#open());
+    this.#opened.add(opening);
     opening.catch(() => {
       if (this.#channel === opening) this.#channel = undefined; // The next call tries again.
     });
@@ -217,10 +215,11 @@ export class ShellHost implements Host {
     this.#shell?.close();
     this.#shell = undefined;
     this.#commandShells.close();
-    const channel = this.#channel;
+    const channels = [...this.#opened];
+    this.#opened.clear();
     this.#channel = undefined;
     // A channel that could not be opened needs no closing.
-    await (await channel?.catch(() => undefined))?.close();
+    for (const channel of channels) await (await channel.catch(() => undefined))?.close();
   }
 
   async #openShell(): Promise<Shell> {
@@ -302,7 +301,7 @@ export class ShellHost implements Host {
         this.#shell = undefined;
         // The idle shells have the same lost connection.
         this.#commandShells.close();
-        this.#failed = this.#channel;
+        this.#channel = undefined;
         this.#assertUsable();
         if (attempt === 2 || !shell.mayRetry) throw error;
       }

@@ -4,12 +4,12 @@ import { LabHosts } from '../../src/hosts/lab-hosts.ts';
 import { ShellHost } from '../../src/hosts/shell-host.ts';
 import { NotYet } from '../../src/model/errors.ts';
 
-test('a connection that failed is closed at the end', async () => {
+test.each([1, 2])('each connection that failed is closed at the end: %i', async (reads) => {
   const close = vi.fn(async () => {});
   const host = new ShellHost('molly', async () => ({ wrap: () => ['false'], isLost: () => false, close }));
-  await expect(host.stat('/')).rejects.toThrow('molly');
+  for (let n = 0; n < reads; n++) await expect(host.stat('/')).rejects.toThrow('molly');
   await host.close();
-  expect(close).toHaveBeenCalledOnce();
+  expect(close).toHaveBeenCalledTimes(reads);
 });
 
 const processes = () => process.getActiveResourcesInfo().filter((kind) => kind === 'ProcessWrap').length;
