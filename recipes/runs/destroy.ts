@@ -142,10 +142,11 @@ async function withoutQueriers(host: Reader, lab: Lab): Promise<readonly Change[
   if (labs.some((name) => name !== lab.name)) return [];
   // For each bridge with such a querier, a lab has made a file `querier-BRIDGE`.
   const bridges = notes.flatMap((name) => /^querier-(.+)$/.exec(name)?.[1] ?? []);
-  return bridges.flatMap((bridge) => [
-    command(['ip', 'link', 'set', 'dev', bridge, 'type', 'bridge', 'mcast_querier', '0']),
-    command(['rm', '-f', querier(bridge)]),
-  ]);
+  return flatMapAsync(bridges, async (bridge) => {
+    const disable = command(['ip', 'link', 'set', 'dev', bridge, 'type', 'bridge', 'mcast_querier', '0']);
+    const removeNote = command(['rm', '-f', querier(bridge)]);
+    return (await host.stat(`/sys/class/net/${bridge}/bridge`)) ? [disable, removeNote] : [removeNote];
+  });
 }
 
 /**

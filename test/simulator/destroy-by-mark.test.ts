@@ -20,6 +20,8 @@ test('lab destroy removes what carries the mark of the lab, although lab.yaml ha
   // A fence device that lab.yaml once had.
   const unit = '/etc/systemd/system/lab-ipmi-lolcats.service';
   writeFileSync(at('dom0', unit), withSeal(`${markLine('lolcats')}\n[Service]\n`, unit));
+  // The note of a querier on a bridge that somebody has removed.
+  writeFileSync(at('dom0', '/run/cluster-lab/querier-gone'), `${markLine('lolcats')}\n`);
 
   expect((await course(hosts, [destroy(readLab(yaml, 'lab.yaml'))])).failed).toEqual([]);
 
