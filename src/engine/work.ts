@@ -107,7 +107,11 @@ async function makeChanges(run: CurrentRun, step: Step<Task>, changes: readonly 
   await applyAll(changes);
   // The step has started or stopped these hosts, so the old connections are dead.
   for (const host of [step.provides ?? []].flat()) await run.hosts.forget(host);
-  if (!step.once) await untilMet(run, step, says, applyAll);
+  if (step.once) return;
+  await untilMet(run, step, says, async (missing) => {
+    await assertAgreed(run, step, missing, changes);
+    await applyAll(missing);
+  });
 }
 
 /**

@@ -226,6 +226,16 @@ describe('a loss', () => {
     expect(steps[1]).toMatchObject(failure ? { failure } : { verdict: 'change' });
     expect(writes).toEqual(yes ? ['done'] : []);
   });
+
+  test('that appears when a step repeats its changes needs --yes too', async () => {
+    const files = new Map<string, string>();
+    const missing = async () => [files.has('config') ? wipe('the key') : file('config', 0o644, '')];
+    const { options, steps } = rig([step('repeated', [], missing, { settle: { timeoutMs: 0, repeats: 1 } })], files);
+
+    await up({ ...options, yes: false });
+
+    expect(steps[0]).toMatchObject({ failure: { hint: 'run it again with --yes to agree' } });
+  });
 });
 
 describe('a file that somebody edited', () => {
