@@ -1,8 +1,12 @@
+import { withoutSecrets } from './without-secrets.ts';
+
 /** A list of losses shows at most this many lines of a file, each with at most this many characters. */
 const [mostLines, longestLine] = [10, 100];
 
-/** Matches a password, such as that of a fence device in cluster.conf. */
+/** Matches a password in a setting. It may contain `&` or `;`, at which `withoutSecrets` stops. */
 const password = /((?:passwd|password|secret) ?= ?)(?:"[^"]*"|'[^']*'|[^\s,]+)/gi;
+
+const shownLine = (line: string) => withoutSecrets(line.replace(password, '$1(secret)')).slice(0, longestLine);
 
 const settingsIn = (text: string) =>
   text
@@ -19,7 +23,7 @@ export function lostLines(file: string, before: string, after: string): string |
   const staying = new Set(settingsIn(after));
   const lost = settingsIn(before).filter((line) => !staying.has(line));
   if (lost.length === 0) return undefined;
-  const shown = lost.slice(0, mostLines).map((line) => line.replace(password, '$1(secret)').slice(0, longestLine));
+  const shown = lost.slice(0, mostLines).map(shownLine);
   const more = lost.length > mostLines ? [`… and ${lost.length - mostLines} more`] : [];
   return [`these lines of ${file}:`, ...shown, ...more].join('\n      ');
 }

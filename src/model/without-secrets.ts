@@ -4,6 +4,8 @@ import { clean } from './text.ts';
 const secrets = [
   /(?<=<nvpair\b[^>]*\bname="[^"]*(?:passw|secret|token)[^"]*"[^>]*\bvalue=")[^"]+/gi,
   /(?<=passw(?:or)?d["']?\s?[=:]\s?["']?|--?passw(?:or)?d[ =]["']?|\bsecret["']?\s?[=:]\s?["']?)[^\s"'&,;<>]+/gi,
+  // Between quotes, a password may contain blanks.
+  /(?<=(?:passw(?:or)?d|secret) ?[=:] ?(["']))[^\s"'&,;<>].*?(?=\1)/gi,
   /(?<=:\/\/[^\s/:@]*:)[^\s/@]+(?=@)/g,
   // The token of corosync is no secret.
   /(?<=(?:[_?&]token|(?:secret|api|access)[_-]?key)=["']?)[^\s"'&,;<>]+/gi,

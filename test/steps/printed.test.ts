@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import type { Argv, Reader } from '../../src/model/host.ts';
 import { journalOf, ofLastFailure, printedOn } from '../../src/steps/printed.ts';
 import { sourcesWith } from '../rules/sources.ts';
+import { lostLines } from '../../src/model/lost-lines.ts';
 import { withoutSecrets } from '../../src/model/without-secrets.ts';
 
 test('a failure shows each line of a restart loop once, without stack frames and passwords', async () => {
@@ -27,8 +28,9 @@ test.for([
   'SECRET_KEY="hunter2"',
   'Authorization: Bearer hunter2',
   'GET /notes?token=hunter2&page=2',
-])('the line %s of a log loses its secret, and nothing else', (line) => {
+])('the line %s of a log or a file loses its secret, and nothing else', (line) => {
   expect(withoutSecrets(line)).toBe(line.replace('hunter2', '(secret)'));
+  expect(lostLines('a file', line, '')).not.toContain('hunter2');
 });
 
 test('no step sends people to a command that lab could run itself', () => {

@@ -141,6 +141,7 @@ test.each([
   ['fence_ipmilan --password=geheim -a 10.0.0.1', 'fence_ipmilan --password=(secret) -a 10.0.0.1'],
   ["curl http://ada:geheim@proxy/ -H 'x'", "curl http://ada:(secret)@proxy/ -H 'x'"],
   ['<nvpair id="a" name="passwd" value="geheim"/>', '<nvpair id="a" name="passwd" value="(secret)"/>'],
+  ['passwd="ganz geheim" login="ada"', 'passwd="(secret)" login="ada"'],
   ['Token has not been received in 2251 ms', 'Token has not been received in 2251 ms'],
   ['cluster: {token: 5000}', 'cluster: {token: 5000}'],
 ])('a report hides passwords: %s', (text, shownText) => {
