@@ -85,7 +85,6 @@ function overheard(hosts: Hosts, seen: string[]): Hosts {
     lockHolder: (name, path) => hosts.lockHolder(name, path),
     kill: () => hosts.kill(),
     argv: (...args: [string, Argv, boolean]) => hosts.argv(...args),
-    roundTrips: () => hosts.roundTrips(),
     close: () => hosts.close(),
   };
 }

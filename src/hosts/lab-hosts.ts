@@ -121,10 +121,6 @@ export class LabHosts implements Hosts {
     return (await this.host(name).channel()).wrap(argv, tty);
   }
 
-  roundTrips(): Readonly<Record<HostName, number>> {
-    return Object.fromEntries([...this.#hosts].map(([name, { roundTrips }]) => [name, roundTrips]));
-  }
-
   async close(): Promise<void> {
     this.#closed = true;
     // Close the connections to the guests first, because they go through the connection to a host.

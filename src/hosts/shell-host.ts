@@ -60,8 +60,6 @@ async function* untilError(stream: LargeContent['stream'], failures: unknown[]):
  */
 export class ShellHost implements Host {
   readonly name: string;
-  /** The number of batches and commands that were sent to the host. */
-  roundTrips = 0;
   /** The path of the lab's lock file. Undefined unless this run has the lock. */
   lockFile: string | undefined;
   /** The process ids of the running commands, on the machine that runs lab. */
@@ -151,7 +149,6 @@ export class ShellHost implements Host {
 
   async #run(argv: Argv, options: CommandOptions): Promise<Ran> {
     const { timeoutMs, midway, stream, onLine } = options;
-    this.roundTrips++;
     const channel = await this.channel();
     this.#assertUsable();
     const locked = (inner: Argv) =>
@@ -292,7 +289,6 @@ export class ShellHost implements Host {
   async #send(batch: readonly Pending[]): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       const shell = await this.#openShell();
-      this.roundTrips++;
       try {
         const texts = batch.map(({ text }) => text);
         await shell.read(texts, batchTimeoutMs, (answer, n) => batch[n]?.resolve(answer));

@@ -125,8 +125,6 @@ export interface Hosts {
   kill(): void;
   /** The local command that starts a program on a host. Used for `lab ssh` and `lab console`. */
   argv(name: HostName, argv: Argv, tty: boolean): Promise<Argv>;
-  /** How many batches of reads and commands lab has sent to each host. */
-  roundTrips(): Readonly<Record<HostName, number>>;
   /** Closes all connections for good. Reads that are still running fail. */
   close(): Promise<void>;
 }

@@ -54,7 +54,6 @@ export function rig(all: readonly Step[], files = new Map<string, string>()) {
     lockHolder: no,
     kill: () => {},
     argv: no,
-    roundTrips: () => ({}),
     close: async () => {},
   };
   const journal = new Journal(join(directory, `${journals++}.jsonl`));

@@ -38,7 +38,6 @@ function hosts(real: Hosts, ask: Ask): Hosts {
     lockHolder: (name, path) => real.lockHolder(name, path),
     kill: () => real.kill(),
     argv: (...args: [string, Argv, boolean]) => real.argv(...args),
-    roundTrips: () => real.roundTrips(),
     close: () => real.close(),
   };
 }

@@ -8,6 +8,7 @@ import { localChannel } from '../../src/hosts/channel.ts';
 import { LocalHost } from '../../src/hosts/local-host.ts';
 import { ShellHost } from '../../src/hosts/shell-host.ts';
 import { messageOf } from '../../src/model/errors.ts';
+import { countRoundTrips } from './round-trips.ts';
 
 let directory: string;
 const at = (name: string) => join(directory, name);
@@ -38,6 +39,7 @@ test('the reads of a batch share one stat and one sha256sum, and a missing file 
   for (const program of ['stat', 'sha256sum', 'head']) wrap(program, `echo ${program} >> ${at('started')}`);
   const host = opened();
   const paths = ['a', 'none', 'a.new'].map(at);
+  const roundTrips = countRoundTrips();
 
   const [stats, digests, bytes] = await Promise.all([
     Promise.all(paths.map(host.stat)),
@@ -49,7 +51,7 @@ test('the reads of a batch share one stat and one sha256sum, and a missing file 
   expect(digests).toEqual([hash('sha256', 'a'), undefined, hash('sha256', 'a.new')]);
   expect(bytes).toBeUndefined();
   expect(fs.readFileSync(at('started'), 'utf8')).toBe('stat\nsha256sum\n');
-  expect(host.roundTrips).toBe(1);
+  expect(roundTrips(host.name)).toBe(1);
 });
 
 test('if the shared call is killed, each file is read alone', async () => {

@@ -8,6 +8,7 @@ import { localChannel } from '../../src/hosts/channel.ts';
 import { diskDigestScript } from '../../src/hosts/scriptlets.ts';
 import { ShellHost } from '../../src/hosts/shell-host.ts';
 import { CannotRead } from '../../src/model/errors.ts';
+import { countRoundTrips } from './round-trips.ts';
 
 // @module-tag system
 
@@ -41,11 +42,11 @@ afterAll(async () => {
 
 test('all files that are asked about at once are one look', async () => {
   const disk = host.disk(image);
-  const before = host.roundTrips;
+  const roundTrips = countRoundTrips();
   const [hosts, key, none, deeper, ssh, link, forged] = await Promise.all(
     ['/etc/hosts', '/etc/key', '/etc/none', '/no/where', '/etc/ssh', '/etc/link', '/etc/forged'].map(disk.stat),
   );
-  expect(host.roundTrips - before).toBe(1);
+  expect(roundTrips(host.name)).toBe(1);
   expect(hosts).toMatchObject({ kind: 'file', size: text.length, mode: 0o644 });
   expect(hosts?.modified).toBeGreaterThan(Date.now() / 1000 - 600);
   expect(key).toMatchObject({ kind: 'file', size: 0, mode: 0o600 });
@@ -61,10 +62,10 @@ test('bytes and digests', async () => {
   const disk = host.disk(image);
   expect(await disk.readFile('/etc/hosts')).toEqual(text);
   expect(await disk.readFile('/etc/none')).toBeUndefined();
-  const [before, others] = [host.roundTrips, inMemory()];
+  const [roundTrips, others] = [countRoundTrips(), inMemory()];
   const many = [...Array(12).keys()].map((n) => `/etc/none-${n}`);
   const digests = await Promise.all(['/etc/hosts', ...many, '/etc/key', '/no/where'].map(disk.digest));
-  expect(host.roundTrips - before).toBe(1);
+  expect(roundTrips(host.name)).toBe(1);
   expect(digests).toEqual([sha256(text), ...many.map(() => undefined), sha256(Buffer.alloc(0)), undefined]);
   expect(inMemory().filter((name) => !others.includes(name))).toEqual([]);
 });

@@ -4,6 +4,7 @@ import { execa } from 'execa';
 import { afterAll, describe, expect, it, vi } from 'vitest';
 import { withContext } from '../../../src/context/context.ts';
 import { runChapters } from '../../../src/context/run.ts';
+import { countRoundTrips } from '../../hosts/round-trips.ts';
 import {
   directory,
   environment,
@@ -113,11 +114,11 @@ describe('a lab in the box', () => {
     const before = await hostChecksum(false);
     const run = await expectNothingToDo();
     told('up that changes nothing', run);
-    const trips = await withContext({ file, env: environment }, async (context) => {
+    const roundTrips = countRoundTrips();
+    await withContext({ file, env: environment }, async (context) => {
       await runChapters(context, context.chapters(), { command: 'lab up' });
-      return context.hosts.roundTrips();
     });
-    for (const guest of ['molly', 'frederick']) expect(trips[guest]).toBeLessThanOrEqual(4);
+    for (const guest of ['molly', 'frederick']) expect([1, 2, 3, 4]).toContain(roundTrips(guest));
     expect(await hostChecksum(false)).toBe(before);
   });
 

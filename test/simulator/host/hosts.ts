@@ -93,6 +93,7 @@ export class SimulatedHosts implements Hosts {
     return ['sh', '-c', 'printf %s "$1"; printf %s "$2" >&2; exit "$3"', 'sh', stdout, stderr, String(code)];
   }
 
+  /** How many batches of reads and commands lab has sent to each host. */
   roundTrips(): Readonly<Record<HostName, number>> {
     return Object.fromEntries([...this.#hosts].map(([name, { roundTrips }]) => [name, roundTrips]));
   }
