@@ -19,11 +19,6 @@ export interface Routes {
   readonly hosts: ReadonlyMap<HostName, Opener>;
   /** The machine on which lab makes the hosts of a sandbox. The lab's lock file is on this machine. */
   readonly machine?: HostName;
-  /**
-   * The hosts from which lab logs in to the guests. lab uses the first host that answers.
-   * Undefined: all except `machine`.
-   */
-  readonly through?: readonly HostName[];
 }
 
 /** Connects to the machines of a lab: the one that runs lab, the hosts, and their guests. */
@@ -33,6 +28,7 @@ export class LabHosts implements Hosts {
   readonly #hosts = new Map<HostName, ShellHost>();
   readonly #locks: Promise<Lock>[] = [];
   #guests: ReadonlyMap<HostName, Login> = new Map();
+  #through: readonly HostName[] = [];
   #closed = false;
   #hasLostLock = false;
 
@@ -41,9 +37,10 @@ export class LabHosts implements Hosts {
     this.#observe = observe;
   }
 
-  /** Tells how the hosts in `through` log in to each guest, by name of the guest. */
-  setGuests(logins: ReadonlyMap<HostName, Login>): void {
+  /** Tells how to log in to each guest, by its name. lab logs in from the first host in `through` that answers. */
+  setGuests(logins: ReadonlyMap<HostName, Login>, through: readonly HostName[]): void {
     this.#guests = logins;
+    this.#through = through;
   }
 
   host(name: HostName): ShellHost {
@@ -65,12 +62,11 @@ export class LabHosts implements Hosts {
     // A read may still be running after `close`. It must not open a connection, because nobody would close that.
     if (this.#closed) throw new Unreachable(name, 'lab closed the connection');
     if (name === 'local') return localChannel;
-    const { hosts, machine, through = [...hosts.keys()].filter((one) => one !== machine) } = this.#routes;
-    const open = hosts.get(name);
+    const open = this.#routes.hosts.get(name);
     if (open) return open(this);
     const guest = this.#guests.get(name);
     if (!guest) throw new NotYet(name);
-    return throughHost(await this.#firstThatAnswers(through), guest);
+    return throughHost(await this.#firstThatAnswers(this.#through), guest);
   }
 
   /**

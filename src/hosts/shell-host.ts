@@ -1,8 +1,9 @@
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
-import { LabError, messageOf } from '../model/errors.ts';
+import { CommandFailed, LabError, messageOf, Refused } from '../model/errors.ts';
 import type { Argv, FileReader, Host, HostName, LargeContent, Ran, CommandOptions } from '../model/host.ts';
+import { sh } from '../model/sh.ts';
 import type { Channel } from './channel.ts';
 import { CommandShells, fitsShell } from './command-shells.ts';
 import { lockHolderScript, withWorkLock } from './lock.ts';
@@ -10,7 +11,7 @@ import { killGroup, startProgram } from './programs.ts';
 import { quote } from './quote.ts';
 import { assertReadOnly } from './read-only.ts';
 import { Shell } from './shell.ts';
-import { writeFile } from './write-file.ts';
+import writeScript from './write-file.sh';
 import * as scripts from './scriptlets.ts';
 
 /** How a read or a command ended. `code` is the exit code. It is undefined if lab lost the connection. */
@@ -33,6 +34,9 @@ interface Pending extends Pick<scripts.Scriptlet<unknown>, 'text' | 'joint'> {
 
 /** In milliseconds. If a batch of reads takes longer, lab treats the connection as lost. */
 const batchTimeoutMs = 180_000;
+
+/** The exit code of write-file.sh if another user could redirect the path. */
+export const unsafePath = 46;
 
 /**
  * Runs a program with a pipe as stdin.
@@ -183,8 +187,18 @@ export class ShellHost implements Host {
     return { argv, code, stdout, stderr, timedOut };
   }
 
+  /** @throws Refused if another user could redirect the path; CommandFailed */
   async writeFile(path: string, bytes: Uint8Array | LargeContent, mode: number, midway?: () => void): Promise<void> {
-    await writeFile(this, path, bytes, mode, midway);
+    const argv = sh(writeScript, path, mode.toString(8), String(bytes.length));
+    const content = 'stream' in bytes ? { stream: bytes.stream } : { input: bytes };
+    const { code, stderr } = await this.run(argv, { ...content, midway, leavesNoProcess: true });
+    if (code === unsafePath)
+      throw new Refused(
+        `on ${this.name}: ${path} was not written: ${stderr.trim()}`,
+        'another user could redirect this path: ' +
+          'make its directories writable for root alone (chown, chmod go-w), or choose another path',
+      );
+    if (code !== 0) throw new CommandFailed({ host: this.name, argv: ['write', path], code, stderr });
   }
 
   /** An idle shell may hold the work lock (lock.ts), for which the next run would wait. */

@@ -76,7 +76,7 @@ export interface LargeContent {
 }
 
 export interface CommandOptions {
-  /** Set if the command starts no daemon. It may then run in an open shell, which saves a login. */
+  /** Set for a script that starts no daemon. It may then share a shell, as the programs in command-shells.ts do. */
   readonly leavesNoProcess?: boolean;
   /** The input for stdin. Use this for secrets, because other users can see the arguments of a command. */
   readonly input?: string | Uint8Array;

@@ -11,7 +11,7 @@ export interface Readers {
   readonly on: (name: HostName) => Reader;
 }
 
-/** Runs any command on the host of a step, so that it can change nothing there (engine/isolated.sh). */
+/** Runs any command on the host of a step, so that it can change nothing there (isolated.sh). */
 export type RunIsolated = (argv: Argv, input: string) => Promise<Ran>;
 
 /** How to wait until the changes of a step take effect. */

@@ -29,7 +29,7 @@ test.each([0, 1, 2, 3, 4, 5, 8, 12])(
         ],
       ]),
     });
-    hosts.setGuests(new Map([['molly', { destination: 'root@molly' }]]));
+    hosts.setGuests(new Map([['molly', { destination: 'root@molly' }]]), ['dom0']);
     const reads = Promise.allSettled(['dom0', 'molly', 'local'].map((name) => hosts.host(name).stat('/')));
     for (let turn = 0; turn < turns; turn++) await setImmediate();
     await hosts.close();

@@ -132,7 +132,7 @@ describe(`a real sshd (${sshd})`, { tags: 'system' }, () => {
     vi.stubEnv('LC_ALL', 'de_DE.UTF-8');
     const to = login(known('host'), 'SendEnv LC_*');
     const hosts = new LabHosts({ hosts: dom0(to) });
-    hosts.setGuests(new Map([['molly', to]]));
+    hosts.setGuests(new Map([['molly', to]]), ['dom0']);
     try {
       for (const name of ['dom0', 'molly']) {
         expect(String(await hosts.host(name).readFile('/proc/self/environ'))).toContain('LC_ALL=C\0');

@@ -4,9 +4,8 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { localChannel } from '../../src/hosts/channel.ts';
-import { ShellHost } from '../../src/hosts/shell-host.ts';
+import { ShellHost, unsafePath } from '../../src/hosts/shell-host.ts';
 import writeScript from '../../src/hosts/write-file.sh';
-import { unsafePath } from '../../src/hosts/write-file.ts';
 import { Refused } from '../../src/model/errors.ts';
 
 /* The real script in a real directory: links and directories that somebody planted where a file of lab's will be. */

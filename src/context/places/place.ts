@@ -50,10 +50,12 @@ export function connectionsOver(routes: Routes, lab: Lab, { observe }: Session):
   // The sshd of a container is never that slow.
   const seconds = Math.min(60, Math.max(20, 2 * lab.guests.length));
   const options = loginOptions(lab, hasContainers(lab) ? { ConnectTimeout: String(seconds) } : {});
+  const through = lab.hosts.map((host) => host.name);
   return {
     hosts,
     setGuests(guests) {
-      hosts.setGuests(new Map(guests.map(({ name, address }) => [name, { destination: `root@${address}`, options }])));
+      const logins = new Map(guests.map(({ name, address }) => [name, { destination: `root@${address}`, options }]));
+      hosts.setGuests(logins, through);
     },
   };
 }

@@ -72,9 +72,7 @@ export const sandbox: Place = {
     const { name } = lab.firstHost;
     // With Xen, the host of the lab is the dom0 in the only box.
     if (outer !== lab) hosts.set(name, async (all) => dom0Channel(all.host(machine), boxes[0], name));
-    // With Xen, lab logs in to the guests from the dom0, not from the box.
-    const through = lab.hosts.map((host) => host.name);
-    return connectionsOver({ hosts, machine, through }, lab, session);
+    return connectionsOver({ hosts, machine }, lab, session);
   },
   async proxy(lab, host, local, filter) {
     const boxes = boxesOf(lab);
