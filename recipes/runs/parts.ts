@@ -2,7 +2,6 @@ import type { LabOfNodes } from '../../src/config/nodes.ts';
 import { rejoined } from '../../src/drivers/clusters/pacemaker/rejoin.ts';
 import { type Chapter, type Step, stepsOf } from '../../src/model/step.ts';
 import { chapter } from '../../src/steps/chapter.ts';
-import { chosenChapters } from './up.ts';
 
 /* Other commands run parts of `lab up`. They choose them by chapter, and by the purpose of a step. */
 
@@ -11,9 +10,6 @@ const only = (chapters: readonly Chapter[], isWanted: (step: Step) => boolean): 
   chapters
     .map(({ id, title, steps }) => ({ id, title, steps: steps.filter(isWanted) }))
     .filter(({ steps }) => steps.length > 0);
-
-/** `lab fence-test` */
-export const fenceTestRun = (chapters: readonly Chapter[]): readonly Chapter[] => chosenChapters(chapters, ['8']);
 
 /** The steps that renew the mounted directories. Empty if the lab has none of them. */
 export const mountsRun = (chapters: readonly Chapter[], part: 'shares' | 'copies'): readonly Chapter[] =>

@@ -65,9 +65,6 @@ export function chaptersFirst(
   return chapters.filter((one) => !chosen.includes(one) && isNeeded(one)).map(({ id }) => id);
 }
 
-/** `lab sandbox up`: builds and starts the hosts. */
-export const hostsRun = (chapters: readonly Chapter[]): readonly Chapter[] => chosenChapters(chapters, ['sandbox']);
-
 /** The chapters that a stopped sandbox needs before a restore: its start, and that of the fencing daemon. */
 export const beforeRestore: readonly string[] = ['sandbox', '7'];
 

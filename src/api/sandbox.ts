@@ -1,5 +1,5 @@
 import { down, sandboxDownRun } from '../../recipes/runs/down.ts';
-import { hostsRun } from '../../recipes/runs/up.ts';
+import { chosenChapters } from '../../recipes/runs/up.ts';
 import { type Context, type Opening, withContext } from '../context/context.ts';
 import { tellIfAbsent, tellIfElsewhere } from '../context/no-lab.ts';
 import { runChapters, type RunChoices } from '../context/run.ts';
@@ -34,7 +34,7 @@ export function withSandbox<T>(
 export function sandboxUp(session: Session, choices: RunChoices): Promise<void> {
   const work = async (opened: Context) => {
     const context = await prepareUp(opened, choices);
-    await runChapters(context, hostsRun(context.chapters()), {
+    await runChapters(context, chosenChapters(context.chapters(), ['sandbox']), {
       ...choices,
       command: 'lab sandbox up',
       mayBeAbsent: true,

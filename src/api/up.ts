@@ -1,7 +1,7 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { chaptersFirst, chosenChapters, hostsRun, withEarlierSteps, withoutRun } from '../../recipes/runs/up.ts';
+import { chaptersFirst, chosenChapters, withEarlierSteps, withoutRun } from '../../recipes/runs/up.ts';
 import type { Lab } from '../config/lab.ts';
 import { type Context, withContext } from '../context/context.ts';
 import { withPulledImages } from '../context/oci-images.ts';
@@ -110,7 +110,7 @@ export function onStartedHosts<T>(
   const start = async (opened: Context) => {
     const context = await prepareUp(opened, choices);
     if (choices.dryRun || !context.isOff) return restoreAndWork(context, choices);
-    await runChapters(context, hostsRun(context.chapters()), { ...choices, command: 'lab up' });
+    await runChapters(context, chosenChapters(context.chapters(), ['sandbox']), { ...choices, command: 'lab up' });
     return withContext(session, (started) => restoreAndWork(started, { ...choices, brief: true }), opening);
   };
   return withContext(session, start, opening);
