@@ -3,46 +3,13 @@ import { parseXml } from '../../../formats/xml.ts';
 import { flatMapAsync } from '../../../model/at-once.ts';
 import type { Reader } from '../../../model/host.ts';
 import type { Readers } from '../../../model/step.ts';
-import { withAnd } from '../../../model/text.ts';
 import { fullUnitName } from '../units.ts';
-import { attributesOf, type Configured, elementsNamed, idOf, withTemplate } from './cib-attributes.ts';
-import type { ClusterState } from './crm-mon.ts';
+import { type Configured, elementsNamed, idOf, withTemplate } from './cib-attributes.ts';
 import { journalOf, ofLastFailure, printedOn } from '../../../steps/printed.ts';
 import { firstAnswering } from './fenced-guests.ts';
 import { readCib } from './cib.ts';
 
 /* What lab adds if a resource does not start, and Pacemaker says only "failed". */
-
-async function adviceFor(guest: Reader, id: string, configured: Configured): Promise<readonly string[]> {
-  const owners = withTemplate(configured);
-  // An export names the cards of real servers. IPaddr2 takes a label after a colon (ocf_heartbeat_IPaddr2(7)).
-  const card = attributesOf(configured.cib, owners, 'instance_attributes').get('nic')?.replace(/:.*/, '');
-  if (!card) return [];
-  const cards = await guest.list('/sys/class/net');
-  if (!cards || cards.includes(card)) return [];
-  const has = `${guest.name} has only ${withAnd(cards.filter((one) => one !== 'lo'))}`;
-  return [`${id} has nic=${card}, but ${has}: change or remove nic in your file`];
-}
-
-/**
- * Tells why the broken resources do not start, if their configuration shows it.
- * It reads a guest on which each one has failed.
- * @param configured the output of `cibadmin --query`
- */
-export function adviceOnStarts(
-  readers: Readers,
-  { guests }: Lab,
-  configured: string,
-  { broken, failCounts }: ClusterState,
-): Promise<readonly string[]> {
-  const cib = parseXml(configured, 'cib', 'the CIB');
-  const primitives = elementsNamed(cib, 'primitive').filter((primitive) => broken.includes(idOf(primitive)));
-  return flatMapAsync(primitives, async (primitive) => {
-    const id = idOf(primitive);
-    const guest = guests.find(({ name }) => failCounts.has(`${id} on ${name}`));
-    return guest ? adviceFor(readers.on(guest.name), id, { cib, primitive }) : [];
-  });
-}
 
 /** What a resource has logged on a guest: the journal of its unit, or the output and the results of its agent. */
 function loggedBy(guest: Reader, configured: Configured): Promise<readonly string[]> {

@@ -31,7 +31,7 @@ import {
   sayFenced,
 } from './fenced-guests.ts';
 import { longDeadtime } from './large-cluster.ts';
-import { adviceOnStarts, whyResourcesFail } from './failed-starts.ts';
+import { whyResourcesFail } from './failed-starts.ts';
 import { type Loaded, type FileSource, sourceOf } from './users-commands.ts';
 import { fileNameOf } from './users-file.ts';
 import { configurationOfLab } from './wanted-resources.ts';
@@ -319,10 +319,7 @@ export function resourcesStarted(file: UsersFile): Task {
     const looping = failingAgain(state).filter(mayBeInFile);
     if (!isSettled && looping.length === 0) return [wait([busy, ...state.failed].join('; '))];
     const broken = [...state.broken.filter(mayBeInFile), ...(isSettled ? [] : looping)];
-    if (broken.length > 0) {
-      const failed = [...(await adviceOnStarts(readers, file.lab, cib, { ...state, broken })), ...state.failed];
-      return startedAgain({ ...state, broken, failed }, broken);
-    }
+    if (broken.length > 0) return startedAgain({ ...state, broken }, broken);
     const barred = state.barred.filter(({ resource }) => mayBeInFile(resource));
     const ids = barred.map(({ resource }) => resource);
     if (barred.length > 0) return startedAgain(state, ids, barred.map(sayBarred).join('; '));

@@ -66,11 +66,11 @@ test('a resource that rests because of its configuration is no failure, and lab 
  * The changes with which lab waits for the resource `address` of the user's file,
  * in a cluster in which also `others` was made by hand.
  */
-async function waits(resources: string, failures = '', state = 'S_IDLE', primitive = '<primitive id="address"/>') {
+async function waits(resources: string, failures = '', state = 'S_IDLE') {
   const read = () => Buffer.from(address('192.168.77.100'));
   const wanted = { ...nodesOnly(lab), resources: { path: '/own.xml', name: 'own.xml', read, mode: () => 0o644 } };
   const started = stepsOf(clusterChapters([], wanted)).find(({ id }) => id === 'resources.started');
-  const others = `<resources><primitive id="others"/>${primitive}</resources>`;
+  const others = '<resources><primitive id="others"/><primitive id="address"/></resources>';
   const nodes = '<node name="molly" online="true"/><node name="frederick" online="true"/>';
   const answers: Readonly<Record<string, string>> = {
     crmadmin: `Controller on molly in state ${state}: ok`,
@@ -82,7 +82,6 @@ async function waits(resources: string, failures = '', state = 'S_IDLE', primiti
   const host = {
     name: 'molly',
     read: async (argv: Argv) => ({ argv, code: 0, stdout: answers[argv[0]] ?? '', stderr: '' }),
-    list: async (): Promise<readonly string[]> => ['eth0', 'lo'],
   } as Partial<Host> as Host;
   if (!started || !('missing' in started)) throw new Error('no such step');
   return (await started.missing({ host, on: () => host })).map(sayChange);
@@ -105,24 +104,6 @@ test('lab up clears the failures of the resources in the file, and of no others'
     expect.stringContaining('address_start_0 on molly: no disk'),
   ]);
   expect(await waits(stopped('others'), failure('others'))).toEqual([]);
-});
-
-const withNic = (nic: string) =>
-  '<primitive id="address" class="ocf" provider="heartbeat" type="IPaddr2">' +
-  `<instance_attributes><nvpair name="nic" value="${nic}"/></instance_attributes></primitive>`;
-
-test.each([
-  [withNic('bond0'), 'address has nic=bond0, but molly has only eth0: change or remove nic in your file; '],
-  [withNic('eth0:web'), ''],
-])('if %s does not start, lab up adds "%s"', async (primitive, advice) => {
-  const stopped = '<resource id="address" role="Stopped" managed="true"/>';
-  const failure =
-    '<failure op_key="address_start_0" node="molly" exitreason="failed"/>' +
-    '<node name="molly"><resource_history id="address" fail-count="1000000"/></node>';
-
-  const changes = await waits(stopped, failure, 'S_IDLE', primitive);
-
-  expect(changes.at(-1)).toBe(`wait: ${advice}address_start_0 on molly: failed`);
 });
 
 test.each([
