@@ -1,6 +1,7 @@
 import type { CommandChange } from '../../../model/change.ts';
 import type { HostName, Ran, Reader } from '../../../model/host.ts';
 import type { Task } from '../../../model/step.ts';
+import { tidy } from '../../../model/text.ts';
 import { task } from '../../../steps/task.ts';
 import { cmanStatus } from './cman-tool.ts';
 import { printedBy } from '../../../steps/printed.ts';
@@ -50,32 +51,18 @@ export async function serviceState(host: Reader, name: string): Promise<'runs' |
   return lock !== undefined && status.get('Membership state') === 'Cluster-Member' ? 'runs' : 'half';
 }
 
-/** Colours and cursor movements, which Red Hat's init functions always print. */
-// eslint-disable-next-line no-control-regex
-const TERMINAL = /\u001b\[[0-9;]*[A-Za-z]/g;
 /** The beginning of a stage in the output of an init script: `   Starting cman... [  OK  ]`. */
-const TITLE = /^ {2,}(\S.*?)\.\.\./m;
-/**
- * The end of a stage. cman 2 prints `done` or `failed`, cman 3 `[ OK ]` or `[FAILED]`,
- * and sometimes `action not required`. The group matches only success.
- */
-const END = /(?:^|\s)(?:(done|action not required|\[\s*(?:OK|PASSED|WARNING)\s*\])|failed|\[\s*FAILED\s*\])\s*$/;
+const STAGE = /^ {2,}(?=\S.*\.\.\.)/m;
+/** The end of a stage that went well. cman 2 prints `done`, cman 3 `[ OK ]` or `action not required`. */
+const SUCCESS = /(\sdone|action not required|\[ *(OK|PASSED|WARNING) *\]) *$/m;
 
 /**
  * Finds the first failed stage in the output of `service cman start` or `stop`.
  * A stage without an end counts as failed.
  */
 export function failedStage({ stdout }: Pick<Ran, 'stdout'>): string | undefined {
-  const [, ...parts] = stdout.replace(TERMINAL, ' ').replace(/\r/g, '\n').split(TITLE);
-  // `parts` alternates between the title of a stage and its output, because split() also returns the group in TITLE.
-  for (let at = 0; at < parts.length; at += 2) {
-    // After a failed stage, cman 3 stops the whole cluster. Remove the output of that.
-    const lines = (parts[at + 1] ?? '').replace(/^Stopping cluster:[^]*/m, '').split('\n');
-    const end = lines.map((line) => END.exec(line)).find((found) => found !== null);
-    if (end?.[1] !== undefined) continue;
-    const words = lines.map((line) => line.replace(END, '').replaceAll(/\p{Cc}/gu, ' '));
-    const said = words.map((line) => line.trim()).filter(Boolean);
-    return `it failed at: ${parts[at] ?? ''}${said.length > 0 ? ` (${said.join('; ')})` : ''}`;
-  }
-  return undefined;
+  const [, ...stages] = tidy(stdout).split(STAGE);
+  // After a failed stage, cman 3 stops the whole cluster. Remove the output of that.
+  const failed = stages.find((stage) => !SUCCESS.test(stage))?.replace(/^Stopping cluster:[^]*/m, '');
+  return failed && `it failed at: ${failed.replace(/\s+/g, ' ').trim()}`;
 }
