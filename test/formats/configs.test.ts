@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { corosyncConf, isReloadable } from '../../src/drivers/clusters/pacemaker/corosync-conf.ts';
+import { isReloadable } from '../../src/drivers/clusters/pacemaker/corosync-conf.ts';
 import { fenceVirtConf, settingsIn } from '../../src/drivers/fencing/fence-virtd/fence-virt-conf.ts';
 import { labReader, readLab } from '../../src/drivers/read-lab.ts';
 import { onHost } from '../../src/config/lab.ts';
@@ -11,6 +11,7 @@ import {
   sbdFiles,
   sbdTimes,
 } from '../../src/drivers/clusters/pacemaker/quorum-disk.ts';
+import { corosyncConf } from '../drivers/clusters/pacemaker/corosync-conf.ts';
 
 const nodes = [
   { name: 'frederick', nodeId: 1, address: '192.168.200.11' },

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { markLine } from '../../../formats/seal.ts';
-import { hasContainers, type Lab } from '../../../config/lab.ts';
+import { type Guest, hasContainers, type Lab } from '../../../config/lab.ts';
 import { cardsOf } from '../../../config/networks.ts';
 import { perFurtherNode } from '../../../config/token.ts';
 import { certain } from '../../../model/certain.ts';
@@ -8,30 +8,10 @@ import { certain } from '../../../model/certain.ts';
 /** The files of corosync in a guest. */
 export const corosyncFiles = { conf: '/etc/corosync/corosync.conf', key: '/etc/corosync/authkey' };
 
-interface CorosyncNode {
-  readonly name: string;
-  /** The first node has 1. */
-  readonly nodeId: number;
-  /** The node's address for the cluster's traffic (ring0_addr). */
-  readonly address: string;
-  /** Its addresses in further links (ring1_addr …). */
-  readonly others?: readonly string[];
-}
-
-/** The guests as nodes of corosync. Each network with `cluster: true` is a link. */
-const nodesOf = (lab: Lab): readonly CorosyncNode[] =>
-  lab.guests.map((guest) => {
-    const links = cardsOf(lab, guest).filter(({ network }) => network.cluster);
-    const [address = guest.address, ...others] = links.map((card) => card.address);
-    return { name: guest.name, nodeId: guest.nodeId, address, others };
-  });
-
-interface CorosyncLab {
-  readonly name: string;
-  readonly guests: readonly CorosyncNode[];
-  readonly cluster: Pick<Lab['cluster'], 'token'> & Partial<Lab['cluster']>;
-  /** Whether the nodes are containers. */
-  readonly sharesKernel?: boolean;
+/** The addresses of a node, one for each link of corosync. Each network with `cluster: true` is a link. */
+function linkAddresses(lab: Lab, guest: Guest): readonly string[] {
+  const links = cardsOf(lab, guest).filter(({ network }) => network.cluster);
+  return links.length > 0 ? links.map(({ address }) => address) : [guest.address];
 }
 
 /**
@@ -50,26 +30,26 @@ const linesOf = (block: Block): readonly string[] =>
   });
 
 /**
- * Writes corosync.conf(5) for corosync 3. two_node implies wait_for_all, and excludes auto_tie_breaker.
+ * Writes corosync.conf(5) for corosync 3, with the mark of formats/seal.ts.
+ * two_node implies wait_for_all, and excludes auto_tie_breaker.
  *
  * corosync uses a link after two answers to its pings, and by itself sends a ping in a quarter of the token.
  * With a long token, a node would wait half a minute for its links (knet_ping_interval, knet_pong_count).
  */
-export function corosyncConf({ name, guests, cluster, sharesKernel }: CorosyncLab): string {
+export function corosyncConfOf(lab: Lab): string {
+  const { name, guests, cluster } = lab;
   const { token, perFurtherNode: token_coefficient = perFurtherNode } = cluster;
   const { wait_for_all, last_man_standing, auto_tie_breaker } = cluster;
-  const isPairOfContainers = sharesKernel === true && guests.length === 2;
+  const isPairOfContainers = hasContainers(lab) && guests.length === 2;
   // With two nodes, a consensus below the token is safe (corosync.conf(5)). Emulated guests pause too long for that.
   const consensus = cluster.consensus ?? (isPairOfContainers ? Math.floor(token / 3) : undefined);
   const nodes = guests.map((node) => {
-    const addresses = [node.address, ...(node.others ?? [])].map(
-      (address, link) => [`ring${link}_addr`, address] as const,
-    );
+    const addresses = linkAddresses(lab, node).map((address, link) => [`ring${link}_addr`, address] as const);
     return [`node ${node.name}`, { ...Object.fromEntries(addresses), name: node.name, nodeid: node.nodeId }] as const;
   });
   // A pair must find its link again within its short consensus, for example after `lab snapshot save`.
   const knet_ping_interval = Math.min(Math.floor(token / 4), isPairOfContainers ? 200 : 1000);
-  const numbers = [0, ...(guests[0]?.others ?? []).map((_, n) => n + 1)];
+  const numbers = guests[0] ? [...linkAddresses(lab, guests[0]).keys()] : [0];
   const links = numbers.map((linknumber) => [`interface ${linknumber}`, { linknumber, knet_ping_interval }] as const);
   const crypto = { crypto_cipher: 'aes256', crypto_hash: 'sha256' };
   const times = { token, token_coefficient, consensus };
@@ -84,17 +64,13 @@ export function corosyncConf({ name, guests, cluster, sharesKernel }: CorosyncLa
     logging: { to_syslog: 'yes', timestamp: 'on' },
     // Root in a container cannot make socket buffers larger than net.core.rmem_max. With the 208 KiB that Linux 6.12
     // has by default, corosync starts only with this setting.
-    system: sharesKernel ? { allow_knet_handle_fallback: 'yes' } : undefined,
+    system: hasContainers(lab) ? { allow_knet_handle_fallback: 'yes' } : undefined,
     // corosync ignores this block. It lists the settings that lab wrote, so that the next run can remove those that
     // lab.yaml no longer has. pcs would lose a comment when it writes the file anew.
     lab: wrote ? { wrote } : undefined,
   });
-  return `${lines.join('\n')}\n`;
+  return `${markLine(name)}\n${lines.join('\n')}\n`;
 }
-
-/** The corosync.conf of a lab's nodes, with the mark of formats/seal.ts. */
-export const corosyncConfOf = (lab: Lab): string =>
-  `${markLine(lab.name)}\n${corosyncConf({ ...lab, guests: nodesOf(lab), sharesKernel: hasContainers(lab) })}`;
 
 /** Reads corosync.conf by its meaning: `two_node: 0` is the default, and `token: 05000` is 5000. */
 function settingsIn(text: string): Block {

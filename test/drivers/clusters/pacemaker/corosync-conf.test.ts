@@ -1,11 +1,8 @@
 import { expect, test } from 'vitest';
-import {
-  corosyncConf,
-  isReloadable,
-  withOwnSettings,
-} from '../../../../src/drivers/clusters/pacemaker/corosync-conf.ts';
+import { isReloadable, withOwnSettings } from '../../../../src/drivers/clusters/pacemaker/corosync-conf.ts';
 import { textOf } from '../../../../src/model/change.ts';
 import { labThatIsUp } from '../../../simulator/world.ts';
+import { corosyncConf } from './corosync-conf.ts';
 
 const conf = (...names: readonly string[]) =>
   corosyncConf({
@@ -54,17 +51,17 @@ test('what lab wrote and no longer writes goes, with all that people added to it
   const guests = ['a', 'b', 'c'].map((name, n) => ({
     name,
     nodeId: n + 1,
-    address: `10.0.0.${n}`,
-    others: [`10.1.0.${n}`],
+    address: `192.168.77.${n + 11}`,
   }));
   const cluster = { token: 4000, consensus: 9000, last_man_standing: true };
-  const last = corosyncConf({ name: 'lolcats', guests, cluster });
+  const last = corosyncConf({ name: 'lolcats', guests, cluster, hasSecondLink: true });
+  expect(last).toMatch(/linknumber: 1[^]*ring1_addr: 10.1.0.13/);
   const found = last
     .replace('nodeid: 3', 'nodeid: 3\n        quorum_votes: 2')
     .replace('linknumber: 1', 'linknumber: 1\n mcastport: 5506');
   const wanted = corosyncConf({
     name: 'lolcats',
-    guests: guests.slice(0, 2).map((one) => ({ ...one, others: [] })),
+    guests: guests.slice(0, 2),
     cluster: { token: 4000 },
   });
   expect(withOwnSettings(found, wanted)).toBe(wanted);

@@ -1,0 +1,24 @@
+import { firstGuest, type Guest, type Lab } from '../../../../src/config/lab.ts';
+import { corosyncConfOf } from '../../../../src/drivers/clusters/pacemaker/corosync-conf.ts';
+import { readLab } from '../../../../src/drivers/read-lab.ts';
+
+const lab = readLab('{hypervisor: kvm, guests: [molly]}', 'lab.yaml');
+
+interface Values {
+  readonly name: string;
+  readonly guests: readonly Pick<Guest, 'name' | 'nodeId' | 'address'>[];
+  readonly cluster: Partial<Lab['cluster']>;
+  readonly sharesKernel?: true;
+  readonly hasSecondLink?: true;
+}
+
+/** The corosync.conf of a lab with these values, without the line of its mark. */
+export const corosyncConf = ({ name, guests, cluster, sharesKernel, hasSecondLink }: Values): string =>
+  corosyncConfOf({
+    ...lab,
+    name,
+    guests: guests.map((guest) => ({ ...firstGuest(lab), ...guest })),
+    cluster: cluster as Lab['cluster'],
+    firstHost: { ...lab.firstHost, sharesKernel },
+    networks: hasSecondLink ? [lab.network, { ...lab.network, subnet: '10.1.0.0/24' }] : lab.networks,
+  }).replace(/^#.*\n/, '');
