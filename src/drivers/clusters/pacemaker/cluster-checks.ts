@@ -1,5 +1,5 @@
 import { type Cause, type Check, namesOf, readGuests } from '../../../doctor/checks/check.ts';
-import type { Guest, LabOnHost } from '../../../config/lab.ts';
+import type { LabOnHost } from '../../../config/lab.ts';
 import type { Reader } from '../../../model/host.ts';
 import { clusterRuns, sameConfiguration } from '../checks.ts';
 import { crmMon } from './crm-mon.ts';
@@ -18,26 +18,20 @@ async function peersOf(guest: Reader): Promise<number | undefined> {
   return new Set([...stdout.matchAll(/nodeid:\s+(\d+):\s+connected$/gm)].map(([, id]) => id)).size;
 }
 
-const apart = (running: readonly Guest[], lonely: Guest): Cause => ({
-  name: 'nodes-apart',
-  says: `corosync runs on ${namesOf(running)}, but that of ${lonely.name} does not reach all others`,
-  cure: {
-    says: 'let UDP 5405 pass between the guests, if a firewall or a route of yours stops it; then restart them',
-    command: 'lab down && lab up',
-  },
-});
-
 async function nodesApart(lab: LabOnHost, readers: Readers): Promise<Cause | undefined> {
   const { answers } = await readGuests(lab, readers, peersOf);
   const running = answers.flatMap(({ guest, answer }) => (answer === undefined ? [] : { guest, peers: answer }));
   const [lonely] = running.filter(({ peers }) => peers < running.length - 1).sort((a, b) => a.peers - b.peers);
-  return (
-    lonely &&
-    apart(
-      running.map(({ guest }) => guest),
-      lonely.guest,
-    )
-  );
+  if (!lonely) return undefined;
+  const names = namesOf(running.map(({ guest }) => guest));
+  return {
+    name: 'nodes-apart',
+    says: `corosync runs on ${names}, but that of ${lonely.guest.name} does not reach all others`,
+    cure: {
+      says: 'let UDP 5405 pass between the guests, if a firewall or a route of yours stops it; then restart them',
+      command: 'lab down && lab up',
+    },
+  };
 }
 
 /** Whether Pacemaker has failed so often that systemd no longer restarts it. */

@@ -7,7 +7,7 @@ import { poll } from '../../../model/until.ts';
 import { task } from '../../../steps/task.ts';
 import type { Barred, ClusterView } from '../view.ts';
 import { within } from './cib.ts';
-import { type Settings, settingsOfCluster } from './settings.ts';
+import { resourceIdsOf, type Settings, settingsOfCluster, withoutInstance } from './settings.ts';
 import { printedBy } from '../../../steps/printed.ts';
 import { elapsed } from '../../../model/text.ts';
 
@@ -28,9 +28,6 @@ export interface ClusterState extends Required<Omit<ClusterView, 'troubles'>>, S
    */
   readonly failCounts: ReadonlyMap<string, number>;
 }
-
-/** The instances of a clone are dlm:0, dlm:1 … */
-const withoutInstance = (id = '') => id.replace(/:\d+$/, '');
 
 const named = (nodes: readonly Element[]) => nodes.map(({ attributes: { name = '' } }) => name);
 
@@ -108,26 +105,20 @@ const resourcesIn = (elements: readonly Element[]) => elements.filter(({ name })
 function groupsIn(elements: readonly Element[]): ReadonlyMap<string, readonly string[]> {
   const groups = elements
     .filter(({ name }) => /^(group|clone|bundle)$/.test(name))
-    .map((group) => {
-      const ids = resourcesIn(within(group)).map(({ attributes: { id } }) => withoutInstance(id));
-      return [withoutInstance(group.attributes.id), [...new Set(ids)]] as const;
-    });
+    .map((group) => [withoutInstance(group.attributes.id), resourceIdsOf(resourcesIn(within(group)))] as const);
   return new Map(groups);
 }
 
 /** What the cluster does with its resources, besides running them. */
 function treatmentIn(elements: readonly Element[]) {
-  const idsOf = (some: readonly Element[]) => [
-    ...new Set(some.map(({ attributes }) => withoutInstance(attributes.id))),
-  ];
   const resources = resourcesIn(elements);
   const isChanging = ({ attributes: { pending, role = '' } }: Element) => pending !== undefined || role.endsWith('ing');
   const promotable = elements.filter(({ name, attributes }) => name === 'clone' && attributes.multi_state === 'true');
   return {
-    changing: idsOf(resources.filter(isChanging)),
-    ignored: idsOf(resources.filter(({ attributes }) => attributes.failure_ignored === 'true')),
-    unmanaged: idsOf(resources.filter(({ attributes }) => attributes.managed === 'false')),
-    promotable: idsOf(resourcesIn(promotable.flatMap(within))),
+    changing: resourceIdsOf(resources.filter(isChanging)),
+    ignored: resourceIdsOf(resources.filter(({ attributes }) => attributes.failure_ignored === 'true')),
+    unmanaged: resourceIdsOf(resources.filter(({ attributes }) => attributes.managed === 'false')),
+    promotable: resourceIdsOf(resourcesIn(promotable.flatMap(within))),
   };
 }
 

@@ -21,14 +21,18 @@ const switches = [
   { name: 'stop-all-resources', off: 'true', usual: 'false', so: 'runs no resources' },
 ];
 
+/** The instances of a clone are dlm:0, dlm:1 … */
+export const withoutInstance = (id = '') => id.replace(/:\d+$/, '');
+
+/** The ids of these resources of crm_mon. The instances of a clone count once. */
+export const resourceIdsOf = (resources: readonly Element[]) => [
+  ...new Set(resources.map(({ attributes }) => withoutInstance(attributes.id))),
+];
+
 /** @param root the output of `crm_mon -1 --output-as=xml` */
 export function settingsOfCluster(root: Element): Settings {
   const options = descend(root, 'summary', 'cluster_options')?.attributes ?? {};
   const resources = within(root).filter(({ name }) => name === 'resource');
-  const idsOf = (some: readonly Element[]) => [
-    // The instances of a clone are dlm:0, dlm:1 …
-    ...new Set(some.map(({ attributes: { id = '' } }) => id.replace(/:\d+$/, ''))),
-  ];
   const bans = new Map<string, readonly string[]>();
   for (const { attributes } of children(descend(root, 'bans'), 'ban')) {
     const { resource = '', node = '', weight } = attributes;
@@ -50,8 +54,10 @@ export function settingsOfCluster(root: Element): Settings {
       switchedOff.push({ name: 'maintenance', node: name, says, undo });
   }
   return {
-    fenceDevices: idsOf(resources.filter(({ attributes }) => attributes.resource_agent?.startsWith('stonith:'))),
-    disabled: idsOf(resources.filter(({ attributes }) => attributes.target_role?.toLowerCase() === 'stopped')),
+    fenceDevices: resourceIdsOf(
+      resources.filter(({ attributes }) => attributes.resource_agent?.startsWith('stonith:')),
+    ),
+    disabled: resourceIdsOf(resources.filter(({ attributes }) => attributes.target_role?.toLowerCase() === 'stopped')),
     bans,
     switchedOff,
     startsNothing: switchedOff.some(({ name, node }) => name !== 'stonith-enabled' && node === undefined),

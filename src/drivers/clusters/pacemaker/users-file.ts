@@ -29,7 +29,8 @@ export function configurationIn(text: string, file: string): Element {
  * Properties that Pacemaker or lab sets. lab skips them in the user's file, because an exported configuration contains
  * them.
  */
-const automatic = /^(dc-version|cluster-infrastructure|cluster-name|have-watchdog|last-lrm-refresh|lab-\w+)$/;
+const automatic =
+  /^(dc-version|cluster-infrastructure|cluster-name|have-watchdog|last-lrm-refresh|lab-\w+|lab-fencing-seal)$/;
 
 /** The ids of the resources for the shared disk, if the guests are containers. Empty for machines. */
 const storageOfMachines = ({ firstHost }: Lab): readonly string[] =>

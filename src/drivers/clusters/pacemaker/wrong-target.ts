@@ -12,6 +12,14 @@ import { children, descend, type Element } from '../../../formats/xml.ts';
  * that for the devices that it serves itself.
  */
 
+/** The cause, with the cure that sets an option of the device. Without a value, the cure deletes the option. */
+function wrongOption(says: string, where: string, id: string, option: string, value?: string): Cause {
+  const change =
+    value === undefined ? ['--delete-parameter', option] : ['--set-parameter', option, '--parameter-value', value];
+  const command = quote(['crm_resource', '--resource', id, ...change]);
+  return { name: 'fencing-wrong-target', says, cure: { says: 'correct the device', command, where } };
+}
+
 /** What a device sends to fence_virtd: its own option, or else what pcmk_host_map makes of the node's name. */
 function wrongDomain(lab: Lab, { id, options }: Device, node: string): Cause | undefined {
   const values = new Map(options.toReversed());
@@ -23,13 +31,8 @@ function wrongDomain(lab: Lab, { id, options }: Device, node: string): Cause | u
   const names = lab.guests.map(({ name }) => name);
   const so = guest ? `so it would fence ${guest.name} instead` : `but the host has only ${withAnd(names)}`;
   const map = entries.flatMap(([name = '']) => (name === '' ? [] : `${name}:${name}`)).join(';');
-  const change = fixed ? ['--delete-parameter', fixed] : ['--set-parameter', 'pcmk_host_map', '--parameter-value', map];
-  const cure = {
-    says: 'correct the device',
-    command: quote(['crm_resource', '--resource', id, ...change]),
-    where: node,
-  };
-  return { name: 'fencing-wrong-target', says: `${id} maps ${node} to ${target}, ${so}`, cure };
+  const says = `${id} maps ${node} to ${target}, ${so}`;
+  return fixed ? wrongOption(says, node, id, fixed) : wrongOption(says, node, id, 'pcmk_host_map', map);
 }
 
 /** A device for a BMC must have the options in which the BMC of its guest differs from the others. */
@@ -41,33 +44,15 @@ function wrongBmc(lab: Lab, agent: FenceAgent, { id, options }: Device, node: st
   const rightEntry = ofGuests.get(node)?.pcmk_host_map;
   if (entry !== undefined && rightEntry !== undefined && entry !== rightEntry) {
     const corrected = map.map((one) => (one === entry ? String(rightEntry) : one)).join(';');
-    const command = quote([
-      'crm_resource',
-      '--resource',
-      id,
-      '--set-parameter',
-      'pcmk_host_map',
-      '--parameter-value',
-      corrected,
-    ]);
     const says = `${id} has ${entry} in its map, but needs ${String(rightEntry)}`;
-    return { name: 'fencing-wrong-target', says, cure: { says: 'correct the device', command, where: node } };
+    return wrongOption(says, node, id, 'pcmk_host_map', corrected);
   }
   for (const [name, value] of options) {
     const right = ofGuests.get(node)?.[name];
     const [other] = [...ofGuests].find(([, all]) => name in all && String(all[name]) === value) ?? [];
     if (right === undefined || other === undefined || String(right) === value || name.startsWith('pcmk_')) continue;
-    const command = quote([
-      'crm_resource',
-      '--resource',
-      id,
-      '--set-parameter',
-      name,
-      '--parameter-value',
-      String(right),
-    ]);
     const says = `${id} is for ${node}, but its option ${name} names the device of ${other}`;
-    return { name: 'fencing-wrong-target', says, cure: { says: 'correct the device', command, where: node } };
+    return wrongOption(says, node, id, name, String(right));
   }
   return undefined;
 }
