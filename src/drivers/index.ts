@@ -3,6 +3,7 @@ import type { ClusterDriver } from './clusters/cluster-driver.ts';
 import { cman } from './clusters/cman/index.ts';
 import { none } from './clusters/none.ts';
 import { pacemaker } from './clusters/pacemaker/index.ts';
+import { driverOfService } from './clusters/service/index.ts';
 import { fenceDaemon } from './fencing/fence-daemon/index.ts';
 import { fenceVirtd } from './fencing/fence-virtd/index.ts';
 import { fenceXvmd } from './fencing/fence-xvmd/index.ts';
@@ -111,16 +112,11 @@ export const hypervisorFor = (lab: Pick<Lab, 'hypervisor' | 'toolstack'>): Hyper
 export const fenceDevicesOf = (lab: Pick<Lab, 'fencing' | 'toolstack'>): readonly FencingDriver[] =>
   lab.fencing.device.map((device) => known(fenceDevices[device]?.[lab.toolstack]));
 
-function clusterFor(lab: Lab): ClusterDriver {
-  const driver = known(clusters[lab.cluster.stack]);
-  return driver.forService?.(lab, known(hypervisorFor(lab))) ?? driver;
-}
-
 /** The drivers that a lab.yaml chooses. */
 export const driversFor = (lab: Lab) => ({
   hypervisor: known(hypervisorFor(lab)),
   fencing: inTurn(fenceDevicesOf(lab)),
-  cluster: clusterFor(lab),
+  cluster: driverOfService(lab, known(hypervisorFor(lab))) ?? known(clusters[lab.cluster.stack]),
   system: withOciImages(known(systems[lab.system])),
 });
 

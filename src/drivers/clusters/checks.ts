@@ -45,7 +45,7 @@ export const clusterRuns = (lab: LabOnHost, view: (guest: Reader) => Promise<Clu
     // Report a stopped node first. The other nodes only report that it is missing.
     const idle = firstWhere((seen) => !seen);
     const blocked = firstWhere((seen) => !seen?.quorate);
-    const lonely = firstWhere((seen) => (seen?.online.length ?? 0) < lab.guests.length);
+    const lonely = firstWhere((seen) => lab.guests.some(({ name }) => !seen?.online.includes(name)));
     const because = (name: string, says: string) => broken(saw.join(', '), { name, says, cure: startAgain });
     if (idle) return because('cluster-stopped', `the cluster does not run on ${idle.name}`);
     if (blocked) return because('not-quorate', `${blocked.name} has no quorum`);

@@ -69,8 +69,6 @@ export interface ClusterDriver extends ClusterReads {
   readonly mostNodes?: number;
   /** Keys of lab.yaml that only this driver knows, such as `cluster.resources`. */
   readonly ownKeys?: readonly string[];
-  /** The driver that takes the place of this one, if lab.yaml names a `Service`. */
-  readonly forService?: (lab: Lab, hypervisor: HypervisorDriver) => ClusterDriver | undefined;
   /** Settings in lab.yaml that do not work with this cluster software. */
   rules(spec: Spec): readonly Mistake[];
   /** Packages that the guests need besides the fence agent, by their names in the guests' distribution. */

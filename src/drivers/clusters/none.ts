@@ -2,10 +2,9 @@ import type { ClusterDriver } from './cluster-driver.ts';
 import { firstGuest } from '../../config/lab.ts';
 import { sameConfiguration } from './checks.ts';
 import { corosyncFiles } from './pacemaker/corosync-conf.ts';
-import { delaysAndTimeOuts, usersFencingRuns } from './pacemaker/fencing-checks.ts';
+import { delaysAndTimeOuts, fencingRuns } from './pacemaker/fencing-checks.ts';
 import { pacemakerRuns } from './pacemaker/cluster-checks.ts';
 import { pacemakerReads } from './pacemaker/running-cluster.ts';
-import { driverOfService } from './service/index.ts';
 import type { Mistake } from '../../config/mistakes.ts';
 import type { Spec } from '../../config/schema/index.ts';
 
@@ -26,7 +25,6 @@ function halfOfService({ health, units }: Spec['cluster']): readonly Mistake[] {
 export const none: ClusterDriver = {
   ...pacemakerReads,
   ownKeys: ['cluster.health', 'cluster.units'],
-  forService: (lab, hypervisor) => driverOfService(lab, none, hypervisor),
   rules: ({ cluster, storage = 'none' }) => [
     ...(storage === 'none' ? [] : [{ path: ['storage'], expected: 'none, because GFS2 needs cluster software' }]),
     ...(cluster.tieBreaker === 'none'
@@ -45,7 +43,7 @@ export const none: ClusterDriver = {
     return [
       sameConfiguration(lab, [corosyncFiles.conf], sync),
       pacemakerRuns(lab),
-      usersFencingRuns(lab, agents),
+      fencingRuns(lab, agents),
       delaysAndTimeOuts(lab, []),
     ];
   },

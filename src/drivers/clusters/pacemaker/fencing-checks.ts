@@ -19,6 +19,7 @@ import type { Readers } from '../../../model/step.ts';
 import type { FenceAgent } from '../../fencing/fencing-driver.ts';
 import { chapterIds } from '../../../../recipes/ids.ts';
 import { configurationOf, missingFromCib, property, valuesIn } from './cib.ts';
+import { durationIn } from './cib-attributes.ts';
 import { type ClusterState, crmMon } from './crm-mon.ts';
 import { withoutNodes } from './fence-delay.ts';
 import { fencerIsLost, restart } from './fencer.ts';
@@ -71,44 +72,24 @@ const pacemakerCheck = (
     return unknown(firstLine(answers[0]?.answer[0].stderr ?? '') || 'pacemaker runs on no guest');
   });
 
-/** What differs between the fencing of lab's clusters and that of people's. */
-interface Owner {
-  /** The agents of lab's own fence devices. */
-  readonly agents: readonly FenceAgent[];
-  /** A cause in the configuration that only this owner has. */
-  readonly misconfigured?: (cib: string, cluster: RunningCluster) => Promise<Cause | undefined>;
-  readonly addDevice: (node: string) => Cure;
-  readonly tryAgain: (id: string) => Cure;
-}
-
-const addToFile = (node: string): Cure => ({
-  says: `add a device for ${node} to the file of cluster.resources, and apply it`,
-  command: 'lab up',
-});
-
-/** The cluster can fence each node, with devices of lab or of people. Those of lab are as lab.yaml says. */
-export const fencingRuns = (lab: LabOnHost, agents: readonly FenceAgent[]): Check =>
-  canFence(lab, {
-    agents,
-    misconfigured: (cib, cluster) => differenceFromLab(lab, agents, cib, cluster),
-    addDevice: (node) => (getsFencingOfLab(lab) ? configureIt : addToFile(node)),
-    tryAgain: () => chaptersAgain('let the cluster try again', chapterIds.cluster),
-  });
-
-/** A cluster that people made can fence each node. @param agents those that work in this lab */
-export function usersFencingRuns(lab: LabOnHost, [agent]: readonly FenceAgent[]): Check {
-  const where = firstGuest(lab).name;
-  function addDevice(node: string): Cure {
-    const { name, options } = certain(agent, 'a fence agent');
-    const values = { pcmk_host_map: `${node}:${node}`, ...options(lab, guestNamed(lab, node)) };
-    const words = Object.entries(values).map(([key, value]) => `${key}=${value}`);
-    const command = quote(['pcs', 'stonith', 'create', `fence-${node}`, name, ...words]);
-    return { says: 'add one; with pcs', command, where };
+/** The cure for a node that no device can fence. */
+function addDevice({ lab, agents: [agent] }: RunningCluster, node: string): Cure {
+  if (lab.cluster.stack !== 'none') {
+    const says = `add a device for ${node} to the file of cluster.resources, and apply it`;
+    return getsFencingOfLab(lab) ? configureIt : { says, command: 'lab up' };
   }
-  const tryAgain = (id: string) =>
-    commandCure('let the cluster try again', where, ['crm_resource', '--cleanup', '--resource', id]);
-  return canFence(lab, { agents: [], addDevice, tryAgain });
+  const { name, options } = certain(agent, 'a fence agent');
+  const values = { pcmk_host_map: `${node}:${node}`, ...options(lab, guestNamed(lab, node)) };
+  const words = Object.entries(values).map(([key, value]) => `${key}=${value}`);
+  const command = quote(['pcs', 'stonith', 'create', `fence-${node}`, name, ...words]);
+  return { says: 'add one; with pcs', command, where: firstGuest(lab).name };
 }
+
+/** The cure for a device that does not run. */
+const tryAgain = (lab: Lab, id: string): Cure =>
+  lab.cluster.stack === 'none'
+    ? commandCure('let the cluster try again', firstGuest(lab).name, ['crm_resource', '--cleanup', '--resource', id])
+    : chaptersAgain('let the cluster try again', chapterIds.cluster);
 
 async function differenceFromLab(lab: Lab, agents: readonly FenceAgent[], cib: string, cluster: RunningCluster) {
   const fenced = await fencedByLab(lab, cluster);
@@ -126,16 +107,17 @@ async function differenceFromLab(lab: Lab, agents: readonly FenceAgent[], cib: s
   return missing.startsWith('<rsc_location') ? because('fencing-on-itself') : because('fencing-parameters-differ');
 }
 
-const canFence = (lab: LabOnHost, owner: Owner): Check =>
-  pacemakerCheck('fencing resources', lab, owner.agents, async (cib, cluster, readers) => {
+/** The cluster can fence each node, with devices of lab or of people. Those of lab are as lab.yaml says. */
+export const fencingRuns = (lab: LabOnHost, agents: readonly FenceAgent[]): Check =>
+  pacemakerCheck('fencing resources', lab, agents, async (cib, cluster, readers) => {
     const { fenceDevices, fencing } = cluster.state;
     const places = fenceDevices.map((id) => (fencing[id] ? `${id} on ${fencing[id]}` : `${id} stopped`));
     const saw = places.join(', ') || 'the cluster has no fence device';
     const cause =
       switchedOffCause(lab, cluster.state) ??
-      (await owner.misconfigured?.(cib, cluster)) ??
+      (await differenceFromLab(lab, agents, cib, cluster)) ??
       outsideCause(lab, cib) ??
-      (await gapCause(owner, cluster)) ??
+      (await gapCause(cluster)) ??
       (await lostFencerCause(lab, readers));
     return cause ? broken(saw, cause) : holds(saw, 'each guest is fenced by another');
   });
@@ -156,14 +138,18 @@ function outsideCause(lab: Lab, cib: string): Cause | undefined {
   return outside && { name: 'device-outside', says: outside.why, cure: removal(lab, outside.id) };
 }
 
-async function gapCause(owner: Owner, cluster: RunningCluster): Promise<Cause | undefined> {
+async function gapCause(cluster: RunningCluster): Promise<Cause | undefined> {
   const gap = await fencingGap(cluster);
   if (!gap) return undefined;
   if ('cause' in gap) return gap.cause;
   if (gap.is === 'missing')
-    return { name: 'fencing-resource-missing', says: sayGap(gap), cure: owner.addDevice(gap.node) };
+    return { name: 'fencing-resource-missing', says: sayGap(gap), cure: addDevice(cluster, gap.node) };
   const says = [sayGap(gap), ...cluster.state.failed].join('; ');
-  return { name: 'fencing-resource-stopped', says, cure: owner.tryAgain(certain(gap.ids[0], 'a stopped device')) };
+  return {
+    name: 'fencing-resource-stopped',
+    says,
+    cure: tryAgain(cluster.lab, certain(gap.ids[0], 'a stopped device')),
+  };
 }
 
 async function lostFencerCause(lab: Lab, readers: Readers): Promise<Cause | undefined> {
@@ -179,13 +165,8 @@ async function lostFencerCause(lab: Lab, readers: Readers): Promise<Cause | unde
   };
 }
 
-const units: Readonly<Record<string, number>> = { ms: 0.001, s: 1, m: 60, h: 3600 };
-
-/** Converts `120s`, `2min` or `30` to seconds. */
-export function seconds(text = ''): number {
-  const [, number = '0', unit = 's'] = /^\s*(\d+)\s*(ms|s|m|h)?/.exec(text) ?? [];
-  return Number(number) * (units[unit] ?? 1);
-}
+/** Converts a time of the CIB to seconds. Of a list such as `5s;0s`, the first time counts. */
+export const seconds = (text = ''): number => (durationIn(text.split(';')[0]) ?? 0) / 1000;
 
 /**
  * lab does not know how long the devices of people take, or which of them the cluster tries first.

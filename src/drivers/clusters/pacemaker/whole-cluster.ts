@@ -39,4 +39,5 @@ export function isWholeCluster(lab: Lab): boolean {
 }
 
 /** Whether lab makes fence devices. The shared disk needs them, because lab mounts it before it applies the file. */
-export const getsFencingOfLab = (lab: Lab): boolean => lab.storage !== undefined || !isWholeCluster(lab);
+export const getsFencingOfLab = (lab: Lab): boolean =>
+  lab.cluster.stack !== 'none' && (lab.storage !== undefined || !isWholeCluster(lab));

@@ -3,25 +3,21 @@ import { nodesOnly } from '../../../config/nodes.ts';
 import { ifReachable } from '../../../model/errors.ts';
 import { type HypervisorDriver, isAlive } from '../../hypervisors/hypervisor-driver.ts';
 import type { ClusterDriver, Service } from '../cluster-driver.ts';
+import { none } from '../none.ts';
 import { readHealth } from './health.ts';
 import { viewOfService } from './view.ts';
 
 /**
  * The driver for software that elects its leader without Pacemaker (docs/guides/without-pacemaker.md).
- * @param plain the driver of `stack: none`
  * @returns undefined if lab.yaml names no such service
  */
-export function driverOfService(
-  lab: Lab,
-  plain: ClusterDriver,
-  hypervisor: HypervisorDriver,
-): ClusterDriver | undefined {
+export function driverOfService(lab: Lab, hypervisor: HypervisorDriver): ClusterDriver | undefined {
   const { units = [] } = lab.cluster;
   const name = units[0]?.replace(/\.service$/, '');
   if (name === undefined) return undefined;
   const service = serviceOf(lab, name, units, hypervisor);
   return {
-    rules: (spec) => plain.rules(spec),
+    rules: (spec) => none.rules(spec),
     packages: () => [],
     checks: () => [],
     service,

@@ -3,6 +3,7 @@ import { basename, resolve } from 'node:path/posix';
 import {
   attributesOf,
   type Configured,
+  durationIn,
   elementsNamed,
   referenced,
   setsIn,
@@ -17,19 +18,6 @@ import { fullUnitName } from '../../../drivers/clusters/units.ts';
 
 /** In milliseconds (Pacemaker Explained, "Operation Properties"). */
 export const defaultTimeoutMs = 20_000;
-
-const msOf: Readonly<Record<string, number>> = { ms: 1, msec: 1, m: 60_000, min: 60_000, h: 3_600_000, hr: 3_600_000 };
-
-/**
- * Reads a time of the CIB, such as `20`, `20s`, `2min` or `PT2M`.
- * @returns milliseconds. Undefined for 0, and for other forms
- */
-export function durationIn(text = ''): number | undefined {
-  const [isIso, hours = 0, minutes = 0, seconds = 0] = /^PT(?:(\d+)H)?(?:(\d+)M)?(?:(\d+)S)?$/.exec(text) ?? [];
-  if (isIso) return 1000 * (3600 * Number(hours) + 60 * Number(minutes) + Number(seconds)) || undefined;
-  const [, number, unit = ''] = /^\s*(\d+)\s*([a-z]*)\s*$/i.exec(text) ?? [];
-  return Number(number) * (msOf[unit.toLowerCase()] ?? 1000) || undefined;
-}
 
 /** The operations of a primitive with this name. */
 export const operationsOf = (configured: Configured, name: string): readonly Element[] =>

@@ -1,6 +1,7 @@
 import {
   attributesOf,
   type Configured,
+  durationIn,
   elementsNamed,
   idOf,
   withTemplate,
@@ -9,7 +10,7 @@ import { children, descend, type Element, parseXml } from '../../../formats/xml.
 import { LabError } from '../../../model/errors.ts';
 import type { Reader } from '../../../model/host.ts';
 import type { Resource } from '../inspection.ts';
-import { agentOf, durationIn, operationsOf, withLabsTimeout } from './agent-calls.ts';
+import { agentOf, operationsOf, withLabsTimeout } from './agent-calls.ts';
 import { isFalse, within } from '../../../drivers/clusters/pacemaker/cib.ts';
 import { crmMonArgv } from '../../../drivers/clusters/pacemaker/crm-mon.ts';
 

@@ -3,6 +3,7 @@ import { element } from '../../../../src/formats/xml.ts';
 import { onHost } from '../../../../src/config/lab.ts';
 import { nodesOnly } from '../../../../src/config/nodes.ts';
 import type { Argv, Host } from '../../../../src/model/host.ts';
+import { clusterRuns } from '../../../../src/drivers/clusters/checks.ts';
 import { wantedFencing } from '../../../../src/drivers/clusters/pacemaker/wanted-resources.ts';
 import { driversFor } from '../../../../src/drivers/index.ts';
 import { readLab } from '../../../../src/drivers/read-lab.ts';
@@ -89,4 +90,25 @@ test('lab doctor names a fence device outside the lab that somebody added', asyn
   expect(await finding('fencing resources', guestWith({ cib }))).toMatchObject({
     cause: { name: 'device-outside', says: expect.stringContaining('cloud (fence_aws)') },
   });
+});
+
+test('lab doctor notices a device for the BMC of another guest in a cluster that people made', async () => {
+  const byHand = { ...lab, cluster: { ...lab.cluster, stack: 'none' as const } };
+  const checks = driversFor(byHand).cluster.checks(onHost(byHand, lab.firstHost.name), agents);
+  const findingOn = (host: Host) =>
+    checks.find(({ layer }) => layer === 'fencing resources')?.run({ host, on: () => host });
+  const [ofMolly, ofFrederick] = lab.guests.map((guest) => `"${String(agents[0]?.options(lab, guest).ip)}"`);
+  const cib = wanted.replace(ofMolly ?? '', ofFrederick ?? '');
+
+  expect(await findingOn(guestWith({}))).toMatchObject({ state: 'holds' });
+  expect(await findingOn(guestWith({ cib }))).toMatchObject({ cause: { name: 'fencing-wrong-target' } });
+});
+
+test('a remote node does not hide from lab doctor that a guest is missing', async () => {
+  const view = async () => ({ quorate: true, online: ['molly', 'remote1'], fencing: {} });
+  const host = guestWith({});
+
+  const found = await clusterRuns(onHost(lab, lab.firstHost.name), view).run({ host, on: () => host });
+
+  expect(found).toMatchObject({ cause: { name: 'node-missing' } });
 });
