@@ -31,7 +31,7 @@ async function assertDevicesFence({ lab, hosts }: Context): Promise<void> {
   const isSetUp = (view?: ClusterView) => view && (labMakesCluster(lab) || (view.fenceDevices ?? []).length > 0);
   const answering = nodes.guests.flatMap(({ name }, n) => (isSetUp(views[n]) ? name : []));
   if (answering[0] === undefined) return;
-  const agents = labMakesCluster(lab) ? fencing.agents(lab) : [];
+  const agents = fencing.agents(lab);
   const switchedOff = views.flatMap((view) => view?.switchedOff ?? []).find(({ name }) => name === 'stonith-enabled');
   const gap =
     switchedOff?.says ?? (await cluster.whyCannotFence?.({ host: on(answering[0]), on }, nodes, agents, answering));

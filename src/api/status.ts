@@ -248,7 +248,7 @@ async function warningsOn({ lab, hosts }: Context, all: readonly Seen[]): Promis
   const { switchedOff = [], fenceDevices = [], barred = [], standby = [] } = leading.view;
   const { cluster, fencing } = driversFor(lab);
   const readers = { host: hosts.host(leading.guest), on: (name: string) => hosts.host(name) };
-  const agents = labMakesCluster(lab) ? fencing.agents(lab) : [];
+  const agents = fencing.agents(lab);
   const answering = all.map(({ guest }) => guest);
   // Without any device, `fencing` is empty, which says enough.
   const gap =

@@ -1,5 +1,4 @@
 import { nodesOnly } from '../../config/nodes.ts';
-import { labMakesCluster } from '../../drivers/by-hand.ts';
 import { serviceOf } from '../clusters/promise.ts';
 import { newInLogs } from '../failover/evidence.ts';
 import { recentMs } from '../failover/explained.ts';
@@ -47,7 +46,7 @@ export async function tellDifferences(run: CheckRun): Promise<void> {
   const on = (name: string) => hosts.host(name);
   run.listener.onDoing('lab reads the configuration');
   await orUnknown(run, 'the fence devices', async () => {
-    const agents = labMakesCluster(lab) ? fencing.agents(lab) : [];
+    const agents = fencing.agents(lab);
     const found = await cluster.differences?.({ host: firstNode(run), on }, nodesOnly(lab), agents);
     for (const says of found?.changes ?? []) run.listener.onRemark({ event: 'note', says });
     for (const says of found?.fencingGaps ?? [])
