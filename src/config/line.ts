@@ -1,4 +1,5 @@
 import { stringify } from 'yaml';
+import { withoutSecrets } from '../model/without-secrets.ts';
 import type { Lab, Network } from './lab.ts';
 import { readSource } from './source.ts';
 
@@ -11,11 +12,12 @@ const writtenIn = (source: string) => readSource(source, 'lab.yaml').data as Val
  * The lines that the user has to write into lab.yaml to change values, one for each key:
  * `network: { mac: …, subnet: 192.168.78.0/24 }`.
  * Each line also contains the old values of its key that stay, so that the user can replace the old line by it.
+ * Passwords among them are hidden, because hints end up in logs.
  */
 export function linesWith({ source }: Pick<Lab, 'source'>, values: Values): readonly string[] {
   const all = merged(writtenIn(source), values);
   const flow = { collectionStyle: 'flow', lineWidth: 0 } as const;
-  return Object.keys(values).map((key) => `${key}: ${stringify(all[key], flow).trim()}`);
+  return Object.keys(values).map((key) => withoutSecrets(`${key}: ${stringify(all[key], flow).trim()}`));
 }
 
 /** Puts new values of a network under the right key of lab.yaml: `networks`, or `network` if the lab has only one. */
