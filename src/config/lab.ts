@@ -10,7 +10,7 @@ export type { Install };
 /** The text of the default lab, which lab uses if there is no lab.yaml, and its name in messages. */
 export const DEFAULT_LAB = ['guests: {molly: {}, frederick: {}}', 'the default lab'] as const;
 
-/** The keys whose values lab takes from lab.yaml unchanged. schema.ts describes them. */
+/** The keys whose values lab takes from lab.yaml unchanged. schema/ describes them. */
 type Written = 'name' | 'directory' | 'hypervisor' | 'toolstack' | 'system' | 'fencing' | 'annotate';
 
 /**
@@ -272,7 +272,7 @@ export interface Archive {
   readonly proxy?: string;
 }
 
-/** An image of a system, with the values of lab.yaml that schema.ts describes. */
+/** An image of a system, with the values of lab.yaml that schema/ describes. */
 export type Image = Omit<Spec['image'], 'size' | 'uuid'> & {
   readonly bytes: number;
   /** Further packages in the image: those in `setup.packages` of lab.yaml, without local files. */
@@ -294,7 +294,7 @@ export interface Disk {
   readonly device: string;
 }
 
-/** A network, with the values of lab.yaml that schema.ts describes. */
+/** A network, with the values of lab.yaml that schema/ describes. */
 export type Network = Omit<SpecNetwork, 'path' | 'subnet' | 'internet'> & {
   readonly bridge: string;
   /** Set if lab makes the bridge. `internet`: guests reach other networks through the host (NAT). */

@@ -37,7 +37,7 @@ export function mistakesOf(issues: readonly z.core.$ZodIssue[], within: Path = [
     const { message: expected, input } = issue;
     switch (issue.code) {
       case 'unrecognized_keys': {
-        // For a mapping, the message is the list of the allowed keys (schema.ts).
+        // For a mapping, the message is the list of the allowed keys (schema/shapes.ts).
         const known = expected.split(' ');
         return issue.keys.map((key) => ({
           path: [...path, key],

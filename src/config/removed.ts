@@ -6,6 +6,8 @@ export const valueAt = (data: unknown, path: readonly string[]) =>
 
 const waysOut =
   'use image: {install: {debian: bookworm}}; or, with containers, an image of your own: image: {oci: NAME}';
+const withoutCloud = `lab no longer installs cloud images: ${waysOut}`;
+const withoutSystem = `lab no longer has it: remove system, and ${waysOut}`;
 
 const withoutHostCluster = (key: string) =>
   'lab no longer makes a cluster of hosts. ' +
@@ -20,31 +22,17 @@ export function withoutOldDefault(data: unknown): unknown {
 /** The keys and values of version 1.0.0 that lab no longer has, each with its way out (docs/reference/stability.md). */
 export function removedIn(data: unknown): readonly Mistake[] {
   const guests = Object.keys(valueAt(data, ['guests']) ?? {});
-  const clouds = [['image'], ...guests.map((name) => ['guests', name, 'image'])]
-    .map((image) => [...image, 'install', 'cloud'])
-    .filter((path) => valueAt(data, path) !== undefined);
-  const system = valueAt(data, ['system']);
   const hosts = Object.keys(valueAt(data, ['hosts']) ?? {});
-  const ofHostCluster = [['hostCluster'], ...hosts.map((name) => ['hosts', name, 'fence'])].filter(
-    (path) => valueAt(data, path) !== undefined,
-  );
-  return [
-    ...ofHostCluster.map((path): Mistake => {
-      const hint = withoutHostCluster(path.join('.'));
-      return { path, at: 'key', found: path.at(-1), expected: 'no such key', hint };
-    }),
-    ...clouds.map((path): Mistake => {
-      const hint = `lab no longer installs cloud images: ${waysOut}`;
-      return { path, at: 'key', found: 'cloud', expected: 'debian or copy', hint };
-    }),
-    ...(system === 'red-hat-9' || system === 'suse'
-      ? [
-          {
-            path: ['system'],
-            expected: 'debian or red-hat-5',
-            hint: `lab no longer has it: remove system, and ${waysOut}`,
-          },
-        ]
-      : []),
+  const images = [['image'], ...guests.map((name) => ['guests', name, 'image'])];
+  const keys = [
+    { path: ['hostCluster'], hint: withoutHostCluster('hostCluster') },
+    ...hosts.map((name) => ({ path: ['hosts', name, 'fence'], hint: withoutHostCluster(`hosts.${name}.fence`) })),
+    ...images.map((image) => ({ path: [...image, 'install', 'cloud'], hint: withoutCloud })),
   ];
+  const mistakes = keys
+    .filter(({ path }) => valueAt(data, path) !== undefined)
+    .map(({ path, hint }): Mistake => ({ path, at: 'key', found: path.at(-1), expected: 'no such key', hint }));
+  const system = valueAt(data, ['system']);
+  if (system !== 'red-hat-9' && system !== 'suse') return mistakes;
+  return [...mistakes, { path: ['system'], expected: 'debian or red-hat-5', hint: withoutSystem }];
 }

@@ -26,9 +26,8 @@ export function* brokenRules(spec: Spec, hosts: readonly LabHost[] = []): Findin
 }
 
 /** A value of lab.yaml that only one owner may have, such as the address of a guest. */
-interface Owned {
+interface Owned extends Pick<Mistake, 'path' | 'at'> {
   readonly owner: string;
-  readonly path: readonly string[];
   readonly value: string | number | undefined;
   /** The value in messages. Default: `value`. */
   readonly shown?: string;
@@ -37,10 +36,10 @@ interface Owned {
 /** Finds values that two owners have. @param expected what the second owner should have instead */
 function* takenTwice(all: readonly Owned[], expected: string): Findings {
   const owners = new Map<Owned['value'], string>();
-  for (const { owner, path, value, shown } of all) {
+  for (const { owner, path, at, value, shown } of all) {
     if (value === undefined) continue;
     const other = owners.get(value);
-    if (other !== undefined) yield { path, found: `${shown ?? value}, which ${other} has already`, expected };
+    if (other !== undefined) yield { path, at, found: `${shown ?? value}, which ${other} has already`, expected };
     owners.set(value, owner);
   }
 }
@@ -79,17 +78,11 @@ const ofGuests = ({ guests }: Spec, key: 'uuid' | 'nodeId' | 'address'): readonl
 
 /** Host names that differ only in capitals are the same name. */
 function* names({ guests }: Spec): Findings {
-  const seen = new Map<string, string>();
-  for (const guest of Object.keys(guests)) {
-    const hostName = hostNameOf(guest).toLowerCase();
-    const other = seen.get(hostName);
-    if (other !== undefined) {
-      const found = `the names ${other} and ${guest}`;
-      const expected = 'names that differ in more than capitals, or _ and -';
-      yield { path: ['guests', guest], at: 'key', found, expected };
-    }
-    seen.set(hostName, guest);
-  }
+  const hostNames = Object.keys(guests).map((owner): Owned => {
+    const value = hostNameOf(owner).toLowerCase();
+    return { owner, path: ['guests', owner], at: 'key', value, shown: `${owner} with the host name ${value}` };
+  });
+  yield* takenTwice(hostNames, 'names that differ in more than capitals, or _ and -');
 }
 
 /** Each disk has a size or is a block device, and there are enough letters for all devices. */
@@ -133,6 +126,9 @@ function* addresses(spec: Spec): Findings {
   if (room < count) {
     const found = `${showSubnet(subnet)}, which has room for the host and ${room}`;
     yield { path: [...networkPath, 'subnet'], found, expected: `room for ${count} guests` };
+  } else if (Object.values(guests).some(({ address }) => address === undefined)) {
+    const hint = 'a guest that leaves keeps its address until it is gone: first run lab up without the new guests';
+    yield { path: [...networkPath, 'subnet'], expected: 'room for both the old and the new guests', hint };
   }
 }
 

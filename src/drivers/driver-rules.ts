@@ -88,7 +88,6 @@ export function driverRules(spec: Spec, network: WrittenLab['network']): readonl
   const toolstacks = known(hypervisors[hypervisor]);
   const cluster = known(clusters[stack]);
   const nodes = nodesIn(spec);
-  const count = Object.keys(nodes.guests).length;
   if (!toolstacks[toolstack]) {
     const others = names.hypervisors.filter((name) => hypervisors[name]?.[toolstack]);
     const hint = `${toolstack} needs hypervisor: ${others.join(' or ')}`;
@@ -119,10 +118,6 @@ export function driverRules(spec: Spec, network: WrittenLab['network']): readonl
     return [
       { path: ['system'], found: `${system} with stack ${stack}`, expected: `one of ${systemsWith(stack).join(', ')}` },
     ];
-  if (cluster.mostNodes !== undefined && count > cluster.mostNodes) {
-    const expected = `at most ${cluster.mostNodes}, because ${stack} has no larger clusters`;
-    return [{ path: ['guests'], at: 'key', found: `${count} guests`, expected }];
-  }
   const foreignKeys = Object.entries(clusters).flatMap(([name, { ownKeys = [] }]) =>
     ownKeys.flatMap((key): readonly Mistake[] => {
       const path = key.split('.');

@@ -1,4 +1,5 @@
 import { type Guest, hasContainers, type Image, type Lab } from '../config/lab.ts';
+import { certain } from '../model/certain.ts';
 import type { ClusterDriver } from './clusters/cluster-driver.ts';
 import { cman } from './clusters/cman/index.ts';
 import { none } from './clusters/none.ts';
@@ -121,7 +122,4 @@ export const driversFor = (lab: Lab) => ({
 });
 
 /** Returns the driver itself. The schema allows only names of existing drivers, so the driver is never undefined. */
-export function known<T>(driver: T | undefined): T {
-  if (driver === undefined) throw new Error('no driver has this name');
-  return driver;
-}
+export const known = <T>(driver: T | undefined): T => certain(driver, 'the driver');

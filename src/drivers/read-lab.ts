@@ -1,6 +1,6 @@
 import { dirname, resolve } from 'node:path';
 import { decideHosts, decideLab, type Found } from '../config/decide.ts';
-import { type ExistingGuests, withIdentities } from '../config/existing-guests.ts';
+import { withIdentities } from '../config/existing-guests.ts';
 import { asBadInput, mistakesOf } from '../config/mistakes.ts';
 import type { Lab } from '../config/lab.ts';
 import { localFiles, readRegular } from '../config/local-files.ts';
@@ -104,14 +104,13 @@ function withPackagesForResources(written: WrittenLab, file: string): WrittenLab
   return { ...written, setup: { ...setup, packages: [...setup.packages, ...added] } };
 }
 
-/** @param existing the guests that are on the host already. @throws BadInput */
-export const readLab = (text: string, file: string, existing?: ExistingGuests): Lab =>
-  labReader(text, file)(existing && { existing });
+/** Reads lab.yaml without knowing anything of the host. @throws BadInput */
+export const readLab = (text: string, file: string): Lab => labReader(text, file)();
 
 /** The values of a lab.yaml, without the files that it names. Undefined if the text has a mistake. */
 export function valuesOfLabFile(text: string): WrittenLab | undefined {
   try {
-    return (schema ??= labSchema(names)).safeParse(readSource(text, 'lab.yaml').data).data;
+    return (schema ??= labSchema(names)).safeParse(withoutOldDefault(readSource(text, 'lab.yaml').data)).data;
   } catch (error) {
     if (error instanceof BadInput) return undefined;
     throw error;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { BadInput } from '../../src/model/errors.ts';
-import { readLab } from '../../src/drivers/read-lab.ts';
+import { labReader, readLab } from '../../src/drivers/read-lab.ts';
 
 /** What readLab complains about: the message, a line for each complaint or hint. */
 function complaints(text: string): string[] {
@@ -88,7 +88,10 @@ describe('a single value', () => {
     ['guests: [a, {b: {}}]', [`lab.yaml:1:13: guests.1: found a mapping of 1, expected ${NAMES}`]],
     [
       'guests: [a, A]',
-      ['lab.yaml:1:13: guests: found the names a and A, expected names that differ in more than capitals, or _ and -'],
+      [
+        'lab.yaml:1:13: guests: found A with the host name a, which a has already, ' +
+          'expected names that differ in more than capitals, or _ and -',
+      ],
     ],
     [
       'guests: {molly: {memroy: 1G}}',
@@ -209,14 +212,14 @@ describe('a single value', () => {
     [
       `${guests}image: {install: {cloud: /x, sha256: ${'a'.repeat(64)}}}`,
       [
-        'lab.yaml:2:19: image.install: found cloud, expected debian or copy',
+        'lab.yaml:2:19: image.install: found cloud, expected no such key',
         `  lab no longer installs cloud images: ${withoutCloud}`,
       ],
     ],
     [
       'guests: {a: {image: {install: {cloud: /x}}}}',
       [
-        'lab.yaml:1:32: guests.a.image.install: found cloud, expected debian or copy',
+        'lab.yaml:1:32: guests.a.image.install: found cloud, expected no such key',
         `  lab no longer installs cloud images: ${withoutCloud}`,
       ],
     ],
@@ -345,7 +348,7 @@ describe('a single value', () => {
   );
   it('two guests whose names differ in capitals only', () => {
     expect(complaints('guests:\n  molly:\n  Molly:\n')).toEqual([
-      'lab.yaml:3:3: guests: found the names molly and Molly, ' +
+      'lab.yaml:3:3: guests: found Molly with the host name molly, which molly has already, ' +
         'expected names that differ in more than capitals, or _ and -',
     ]);
   });
@@ -498,4 +501,16 @@ it('columns count from 1 after a byte order mark and CRLF', () => {
     'lab.yaml:2:11: annotate: found the number 3, expected true or false',
   ]);
   expect(complaints('\uFEFFnom: 1\r\nguests: {a: }')[0]).toMatch(/^lab\.yaml:1:1: /);
+});
+
+it('a new guest cannot have the address of a guest that leaves', () => {
+  const existing = new Map([['old', { nodeId: 1, address: '10.0.0.2', mac: '00:16:3e:00:cf:fe', cluster: true }]]);
+  const read = labReader('guests: 5\nnetwork: {subnet: 10.0.0.0/29}', 'lab.yaml');
+  expect(() => read({ existing })).toThrow('2:19: network.subnet: found "10.0.0.0/29", expected room for both the old');
+});
+
+it('cman has at most 16 nodes', () => {
+  expect(complaints('guests: 17\ntoolstack: xm\nimage: {install: none}\ncluster: {stack: cman}')).toEqual([
+    'lab.yaml:1:1: found 17 guests, expected at most 16, because cman has no larger clusters',
+  ]);
 });

@@ -4,7 +4,7 @@ import { destroy } from '../../recipes/runs/destroy.ts';
 import { recipes } from '../../recipes/index.ts';
 import { difference } from '../../src/drivers/fencing/fence-virtd/checks.ts';
 import { fenceVirtConf } from '../../src/drivers/fencing/fence-virtd/fence-virt-conf.ts';
-import { labReader } from '../../src/drivers/read-lab.ts';
+import { labReader, valuesOfLabFile } from '../../src/drivers/read-lab.ts';
 import { thisMachine } from '../../src/sandbox/machines.ts';
 
 const own = `hosts: {ayanami: qemu+ssh://root@ayanami/system, rei: qemu:///system}
@@ -59,6 +59,7 @@ test('several hosts need KVM, and lab assumes KVM until it has read the hosts', 
 test('hostCluster: none, the default of version 1.0.0, changes nothing', () => {
   const read = (more: string) => ({ ...usersHosts(`${own}{a: {}}\n${more}`)(), source: '' });
   expect(read('hostCluster: none')).toEqual(read(''));
+  expect(valuesOfLabFile('guests: 2\nhostCluster: none')).toEqual(valuesOfLabFile('guests: 2'));
 });
 
 test('while a host does not answer, lab destroy keeps the disks, and the keys on the first host', () => {

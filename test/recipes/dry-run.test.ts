@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { recipes } from '../../recipes/index.ts';
 import { destroy } from '../../recipes/runs/destroy.ts';
 import { down } from '../../recipes/runs/down.ts';
-import { readLab } from '../../src/drivers/read-lab.ts';
+import { labReader, readLab } from '../../src/drivers/read-lab.ts';
 import type { Lab } from '../../src/config/lab.ts';
 import { hostPaths } from '../../src/config/paths.ts';
 import { type BasicChange, sayChange } from '../../src/model/change.ts';
@@ -54,7 +54,8 @@ async function freshHost(seed: SeedOptions) {
   };
   async function run(text: string, chaptersOf: (lab: Lab) => readonly Chapter[] = recipes) {
     const first = readLab(text, 'lab.yaml');
-    const lab = readLab(text, 'lab.yaml', await readExistingGuests(hostsOf(first).host(first.firstHost.name), first));
+    const existing = await readExistingGuests(hostsOf(first).host(first.firstHost.name), first);
+    const lab = labReader(text, 'lab.yaml')({ existing });
     const dry = await course(hostsOf(lab), chaptersOf(lab), { dry: true });
     const real = await course(hostsOf(lab), chaptersOf(lab));
     expect([...dry.failed, ...real.failed]).toEqual([]);

@@ -12,7 +12,7 @@ import type { StepEvent, SummaryEvent } from '../../src/model/event.ts';
 import type { Chapter } from '../../src/model/step.ts';
 import type { Lab } from '../../src/config/lab.ts';
 import { hostPaths } from '../../src/config/paths.ts';
-import { readLab } from '../../src/drivers/read-lab.ts';
+import { labReader, readLab } from '../../src/drivers/read-lab.ts';
 import { readExistingGuests } from '../../src/steps/domain-file.ts';
 import type { State } from './host/state.ts';
 
@@ -67,7 +67,8 @@ export async function changingLab(stack: Stack, shared = stack === 'cman' ? '240
     const guests = names.map((name) => (name.includes(':') ? name : `${name}: {memory: 128M}`));
     const text = `guests: {${guests.join(', ')}}\n${rest[stack](shared)}`;
     const first = readLab(text, 'lab.yaml');
-    return readLab(text, 'lab.yaml', await readExistingGuests(hostsOf(first).host('dom0'), first));
+    const existing = await readExistingGuests(hostsOf(first).host('dom0'), first);
+    return labReader(text, 'lab.yaml')({ existing });
   };
   let last: Lab | undefined;
   const run = async (names: readonly string[], chapters: (lab: Lab) => readonly Chapter[]): Promise<Run> => {

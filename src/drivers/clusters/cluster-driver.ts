@@ -65,8 +65,6 @@ export interface ClusterReads {
 
 /** Everything in lab that depends on the cluster software. */
 export interface ClusterDriver extends ClusterReads {
-  /** The most nodes that a cluster can have. Undefined if the limit of guests in lab.yaml is enough. */
-  readonly mostNodes?: number;
   /** Keys of lab.yaml that only this driver knows, such as `cluster.resources`. */
   readonly ownKeys?: readonly string[];
   /** Settings in lab.yaml that do not work with this cluster software. */

@@ -9,8 +9,6 @@ import { fstabEdit } from './storage.ts';
 
 /** The cookbook's stack: cman and rgmanager. */
 export const cman: ClusterDriver = {
-  // A quorum disk of qdiskd has blocks for 16 nodes, and Red Hat supports no more.
-  mostNodes: 16,
   ownKeys: ['cluster.configVersion', 'cluster.services', 'dom0Cluster'],
   rules: cmanRules,
 

@@ -11,6 +11,10 @@ export const QUORUMD = { votes: 1, interval: 1, tko: 10 } as const;
 
 export function cmanRules(spec: Spec): readonly Mistake[] {
   const { name, guests, dom0Cluster } = spec;
+  const count = Object.keys(guests).length;
+  // A quorum disk of qdiskd has blocks for 16 nodes, and Red Hat supports no more.
+  const atMost = 'at most 16, because cman has no larger clusters';
+  if (count > 16) return [{ path: ['guests'], at: 'key', found: `${count} guests`, expected: atMost }];
   const hostCluster = dom0Cluster === 'none' ? undefined : dom0Cluster;
   // The cookbook: "Doing so leads to ugly quorum problems."
   const hint = 'never mix domU and dom0 nodes in the same cluster';
