@@ -1,5 +1,5 @@
 import { dryRun } from '../src/engine/up.ts';
-import { openContext } from '../src/context/context.ts';
+import { chaptersOfUp, openContext } from '../src/context/context.ts';
 import type { Argv, FileReader, HostName, Reader } from '../src/model/host.ts';
 import { quote } from '../src/hosts/quote.ts';
 import * as scripts from '../src/hosts/scriptlets.ts';
@@ -65,7 +65,7 @@ const context = await openContext({ ...(file === undefined ? {} : { file }), hos
 const hosts = { ...context.hosts, warm: () => {}, host: (name: HostName) => recording(context.hosts.host(name)) };
 const summary = await dryRun({
   ...context,
-  chapters: context.chapters(),
+  chapters: chaptersOfUp(context),
   lab: context.lab.name,
   where: '',
   hosts: hosts as unknown as typeof context.hosts,

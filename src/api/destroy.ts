@@ -3,9 +3,10 @@ import { destroy } from '../../recipes/runs/destroy.ts';
 import { hostPaths } from '../config/paths.ts';
 import { type Context, withContext } from '../context/context.ts';
 import { tellIfUnknown } from '../context/no-lab.ts';
-import { endUnusedConnections } from '../context/places/users-hosts.ts';
+import { sharedConnectionsOf } from '../context/places/users-hosts.ts';
 import { runChapters, type RunChoices } from '../context/run.ts';
 import { notify, resumeCommand, type Session } from '../context/session.ts';
+import { disconnectIfUnused } from '../hosts/ssh.ts';
 import { type ChosenLab, copyInNote, noteOfName } from '../labs/find-lab.ts';
 import { writtenLab } from '../labs/lab-file.ts';
 import { answersPath, forgetLab, labNotes, sshDirectory } from '../labs/notes.ts';
@@ -29,19 +30,17 @@ export async function destroyLab(given: Session, choices: RunChoices = {}): Prom
   const work = async (context: Context) => {
     const { lab, sandbox, silent, hosts } = context;
     const run = { ...choices, command: 'lab destroy', losses: `lab destroy removes from ${lab.name}` };
-    if (sandbox) {
-      await removeSandbox(context, sandbox, run);
-      if (choices.dryRun) return;
-      await hosts.close();
-      return endUnusedConnections(lab);
+    if (sandbox) await removeSandbox(context, sandbox, run);
+    else {
+      await tellIfUnknown(context);
+      await runChapters(context, [destroy(lab, silent)], { ...run, last: true });
+      for (const { message } of silent.values()) notify(given, message);
+      if (silent.size > 0) throw whatIsLeft(context);
     }
-    await tellIfUnknown(context);
-    await runChapters(context, [destroy(lab, silent)], { ...run, last: true });
-    for (const { message } of silent.values()) notify(given, message);
-    if (silent.size > 0) throw whatIsLeft(context);
     if (choices.dryRun) return;
     await hosts.close();
-    await endUnusedConnections(lab);
+    await Promise.all(sharedConnectionsOf(lab).map(disconnectIfUnused));
+    if (sandbox) return;
     for (const path of [answersPath(context.journal.path), sshDirectory(context.state)])
       await rm(path, { force: true, recursive: true });
     if (!context.isSimulated) await forgetLab({ name: lab.name, where: showHosts(lab) }, session.env);

@@ -3,7 +3,7 @@ import { type Cause, typedCommand } from '../doctor/checks/check.ts';
 import { checksOf, diagnose, type Examination } from '../doctor/examine.ts';
 import { doctorChapter } from '../doctor/fix.ts';
 import { onHost } from '../config/lab.ts';
-import { type Context, withContext } from '../context/context.ts';
+import { chaptersOfUp, type Context, withContext } from '../context/context.ts';
 import { findingsOf, readersOfDoctor } from '../context/diagnosis.ts';
 import { assertExists } from '../context/no-lab.ts';
 import { askForOutsideFiles } from '../context/outside-files.ts';
@@ -58,7 +58,7 @@ async function cure(context: Context, cause: Cause, layer: string): Promise<bool
     return false;
   }
   if (!repair) await askForOutsideFiles(context, {});
-  const chaptersToRun = repair ? [repair] : chosenChapters(context.chapters(), chapters);
+  const chaptersToRun = repair ? [repair] : chosenChapters(chaptersOfUp(context), chapters);
   // `yes`, because --fix agrees to the cure.
   // This is safe: no cure runs a chapter that removes guests or makes their disks.
   await runChapters(context, chaptersToRun, { yes: true, brief: true, mends: true, command: 'lab doctor --fix' });

@@ -1,6 +1,6 @@
 import { chapterIds } from '../../recipes/ids.ts';
 import { chosenChapters } from '../../recipes/runs/up.ts';
-import { type Context, withContext } from '../context/context.ts';
+import { chaptersOfUp, type Context, withContext } from '../context/context.ts';
 import { type RunChoices, runChapters } from '../context/run.ts';
 import type { Session } from '../context/session.ts';
 import { nodesOnly } from '../config/nodes.ts';
@@ -16,7 +16,7 @@ import type { ClusterView } from '../drivers/clusters/view.ts';
 export async function fenceTest(session: Session, choices: RunChoices = {}): Promise<void> {
   const run = { ...choices, again: true, command: 'lab fence-test' };
   await withContext(session, async (context) => {
-    await runChapters(context, chosenChapters(context.chapters(), [chapterIds.fencingTest]), run);
+    await runChapters(context, chosenChapters(chaptersOfUp(context), [chapterIds.fencingTest]), run);
     await assertDevicesFence(context);
   });
 }

@@ -1,6 +1,6 @@
 import { down, sandboxDownRun } from '../../recipes/runs/down.ts';
 import { chosenChapters } from '../../recipes/runs/up.ts';
-import { type Context, type Opening, withContext } from '../context/context.ts';
+import { chaptersOfUp, type Context, type Opening, withContext } from '../context/context.ts';
 import { tellIfAbsent, tellIfElsewhere } from '../context/no-lab.ts';
 import { runChapters, type RunChoices } from '../context/run.ts';
 import type { Session } from '../context/session.ts';
@@ -34,7 +34,7 @@ export function withSandbox<T>(
 export function sandboxUp(session: Session, choices: RunChoices): Promise<void> {
   const work = async (opened: Context) => {
     const context = await prepareUp(opened, choices);
-    await runChapters(context, chosenChapters(context.chapters(), ['sandbox']), {
+    await runChapters(context, chosenChapters(chaptersOfUp(context), ['sandbox']), {
       ...choices,
       command: 'lab sandbox up',
       mayBeAbsent: true,

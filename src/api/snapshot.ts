@@ -6,7 +6,7 @@ import type { Lab } from '../config/lab.ts';
 import { whyCopied } from '../config/mounts.ts';
 import { badInput, ifReachable } from '../model/errors.ts';
 import type { Snapshot, Snapshots } from '../model/snapshots.ts';
-import type { Context } from '../context/context.ts';
+import { chaptersOfUp, type Context } from '../context/context.ts';
 import { askForOutsideFiles } from '../context/outside-files.ts';
 import { labOfBoxes } from '../context/places/sandbox.ts';
 import { confirm } from '../context/questions.ts';
@@ -108,7 +108,9 @@ export async function restoreUnasked(
   await runChapters(context, [restoreRun(context.lab, snapshots, name)], run);
   if (!snapshots.boots || run.dryRun) return;
   // The run mends, because Pacemaker's controller may exit while it starts on a busy machine. Its node is then fenced.
-  await (start ? start() : runChapters(context, restartRun(context.chapters()), { ...run, brief: true, mends: true }));
+  await (start
+    ? start()
+    : runChapters(context, restartRun(chaptersOfUp(context)), { ...run, brief: true, mends: true }));
 }
 
 /** The name of the snapshot whose restore was interrupted. */

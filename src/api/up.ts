@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { chaptersFirst, chosenChapters, withEarlierSteps, withoutRun } from '../../recipes/runs/up.ts';
 import type { Lab } from '../config/lab.ts';
-import { type Context, withContext } from '../context/context.ts';
+import { chaptersOfUp, type Context, withContext } from '../context/context.ts';
 import { withPulledImages } from '../context/oci-images.ts';
 import { askForOutsideFiles } from '../context/outside-files.ts';
 import { assertOurs, runChapters, type RunChoices } from '../context/run.ts';
@@ -51,7 +51,7 @@ export async function bringUp(
   const command = ['lab up', ...flags].join(' ');
   return onStartedHosts(session, chosen, async (context, choices) => {
     const { lab } = context;
-    const all = context.chapters();
+    const all = chaptersOfUp(context);
     const chapters = without ? withoutRun(lab, all, without) : chosenChapters(all, only);
     const among = only && withEarlierSteps(all, chapters);
     const tooEarly = only && (await whyTooEarly(context, all, chapters, command));
@@ -110,7 +110,7 @@ export function onStartedHosts<T>(
   const start = async (opened: Context) => {
     const context = await prepareUp(opened, choices);
     if (choices.dryRun || !context.isOff) return restoreAndWork(context, choices);
-    await runChapters(context, chosenChapters(context.chapters(), ['sandbox']), { ...choices, command: 'lab up' });
+    await runChapters(context, chosenChapters(chaptersOfUp(context), ['sandbox']), { ...choices, command: 'lab up' });
     return withContext(session, (started) => restoreAndWork(started, { ...choices, brief: true }), opening);
   };
   return withContext(session, start, opening);

@@ -1,5 +1,6 @@
 import { hostname, userInfo } from 'node:os';
 import { join } from 'node:path';
+import { recipes } from '../../recipes/index.ts';
 import { withNoteOfMaker } from '../../recipes/runs/up.ts';
 import { hasContainers, imagesOf, type Lab, type LabHost } from '../config/lab.ts';
 import { withDigests } from '../config/oci.ts';
@@ -26,7 +27,7 @@ import { runningPid } from '../sandbox/running-pid.ts';
 import { explainedIfAbsent } from './no-lab.ts';
 import { assertPlace, choosePlace } from './places/choose.ts';
 import type { Place, Silent } from './places/place.ts';
-import { labOfBoxes } from './places/sandbox.ts';
+import { chaptersWithSandbox, labOfBoxes } from './places/sandbox.ts';
 import { readHosts } from './read-hosts.ts';
 import { assertGoesOn, notify, type OpenSession, quietly, resumeCommand, type Session, waitingFor } from './session.ts';
 
@@ -53,8 +54,6 @@ export interface Context {
   /** The directory on this machine for the journal and the ssh configuration. */
   readonly state: string;
   readonly maker: Maker;
-  /** The chapters of `lab up`. @throws BadInput */
-  readonly chapters: () => readonly Chapter[];
   /** How many times longer than usual lab waits (engine/run-options.ts). */
   readonly slowness: () => Promise<number>;
   /** In milliseconds. The shortest pause between two reads while lab waits for something. */
@@ -184,7 +183,7 @@ async function reachHosts(session: Session, lab: Lab, hosts: Hosts, unreachable:
 }
 
 function contextOf(known: Reached & Pick<Context, 'session' | 'lab' | 'place' | 'hosts'>, where: Where): Context {
-  const { session, lab, place, hosts, sandbox } = known;
+  const { session, lab, hosts, sandbox } = known;
   const isSimulated = where.is === 'simulated';
   const load = loadEvery5s(() => hosts.host(sandbox ? sandbox.machine.name : lab.firstHost.name));
   const maker = new Maker(lab, sandbox, session.chosen.file);
@@ -196,7 +195,6 @@ function contextOf(known: Reached & Pick<Context, 'session' | 'lab' | 'place' | 
     journal: new Journal(journal, (says) => notify(session, says)),
     state,
     maker,
-    chapters: () => withNoteOfMaker(place.chapters(lab), maker),
     // A sandbox gets more time, because it often has no KVM.
     slowness: async () => (isSimulated ? 1 : Math.max(sandbox ? 3 : 1, await load())),
     // The time of a simulated host advances with each read, so long pauses are not needed.
@@ -207,12 +205,9 @@ function contextOf(known: Reached & Pick<Context, 'session' | 'lab' | 'place' | 
 /** The same context for work in the background: it emits nothing, and nobody answers its questions. */
 export const inSilence = (context: Context): Context => ({ ...context, session: quietly(context.session) });
 
-/** The same context, for a more complete lab. */
-export const withLab = (context: Context, lab: Lab): Context => ({
-  ...context,
-  lab,
-  chapters: () => withNoteOfMaker(context.place.chapters(lab), context.maker),
-});
+/** The chapters of `lab up`. @throws BadInput */
+export const chaptersOfUp = ({ lab, sandbox, maker }: Context): readonly Chapter[] =>
+  withNoteOfMaker(sandbox ? chaptersWithSandbox(lab) : recipes(lab), maker);
 
 async function hostsThatAreOff(hosts: Hosts, lab: Lab): Promise<Silent> {
   const off = new Map<HostName, LabError>();

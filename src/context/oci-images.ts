@@ -22,7 +22,7 @@ import { removal } from '../sandbox/namespaces.ts';
 import { chapter, type Lines } from '../steps/chapter.ts';
 import { contentsFile, digestOf, ociTools, OtherArchitecture } from '../steps/oci-image/index.ts';
 import { installCommands, packages } from '../steps/packages.ts';
-import { type Context, withLab } from './context.ts';
+import type { Context } from './context.ts';
 import { guestImageOf } from './places/sandbox.ts';
 import { runChapters, type RunChoices } from './run.ts';
 import { notify } from './session.ts';
@@ -43,7 +43,7 @@ export async function withPulledImages(given: Context, choices: RunChoices): Pro
   if (!sandbox || ociSourcesOf(given.lab).length === 0) return given;
   try {
     if (!(await provideTools(given, choices))) return given;
-    const context = withLab(given, withDigests(given.lab, await currentDigests(given)));
+    const context = { ...given, lab: withDigests(given.lab, await currentDigests(given)) };
     const images = await Promise.all(imagesIn(context.lab).map((image) => examined(context, image)));
     const missing = images.filter(({ isMissing }) => isMissing);
     if (missing.length > 0 && !choices.dryRun) await fetch(context, choices, missing);

@@ -5,7 +5,6 @@ import { LabHosts, type Routes } from '../../hosts/lab-hosts.ts';
 import type { LabNote } from '../../labs/notes.ts';
 import type { LabError } from '../../model/errors.ts';
 import type { HostName, Hosts, Reader } from '../../model/host.ts';
-import type { Chapter } from '../../model/step.ts';
 import type { OpenSession, Session } from '../session.ts';
 
 /** The hosts that do not answer, and why. */
@@ -39,8 +38,6 @@ export interface Place {
    * @returns undefined if this machine is the host
    */
   proxy(lab: Lab, host: LabHost, local: Reader, filter: string): string | undefined | Promise<string | undefined>;
-  /** The chapters of the cookbook. For a sandbox, the chapter that builds it comes first. */
-  chapters(lab: Lab): readonly Chapter[];
 }
 
 /** Connections to real hosts, which log in to the guests with ssh. */

@@ -18,6 +18,7 @@ import { loginOf, readWhere, showWhere } from '../../labs/where.ts';
 import { certain } from '../../model/certain.ts';
 import { type BadInput, badInput, CannotRead, LabError } from '../../model/errors.ts';
 import type { FileReader, Host, HostName, Reader, Stat } from '../../model/host.ts';
+import type { Chapter } from '../../model/step.ts';
 import type { GuestImage } from '../../sandbox/box/images.ts';
 import { boxCount, boxesOf, type BoxPaths, boxPaths, isHalfDeleted } from '../../sandbox/box/paths.ts';
 import { boxChannel, proxyIntoBox } from '../../sandbox/box/reach.ts';
@@ -81,14 +82,16 @@ export const sandbox: Place = {
     const { login } = box.machine;
     return login ? commandThrough(login, proxyIntoBox(box), filter) : proxyIntoBox(box);
   },
-  chapters(lab) {
-    const outer = labOfBoxes(lab);
-    const guestImages = guestImagesOf(lab);
-    const dom0 = outer === lab ? undefined : { lab, packages: hostTools(lab).map(debianName) };
-    const chapter = boxChapter({ lab: outer, hostPackages: hostTools(outer).map(debianName), guestImages, dom0 });
-    return [chapter, ...recipes(lab, chapter.steps)];
-  },
 };
+
+/** The chapter that builds the sandbox, and then the chapters of the cookbook. */
+export function chaptersWithSandbox(lab: Lab): readonly Chapter[] {
+  const outer = labOfBoxes(lab);
+  const guestImages = guestImagesOf(lab);
+  const dom0 = outer === lab ? undefined : { lab, packages: hostTools(lab).map(debianName) };
+  const chapter = boxChapter({ lab: outer, hostPackages: hostTools(outer).map(debianName), guestImages, dom0 });
+  return [chapter, ...recipes(lab, chapter.steps)];
+}
 
 /** An image of a lab, with the system in it. A server that cannot build gets the user's packages in the system. */
 export function guestImageOf(lab: Lab, image: Image): GuestImage {

@@ -1,4 +1,3 @@
-import { recipes } from '../../../recipes/index.ts';
 import { hypervisorOf } from '../../drivers/index.ts';
 import { dom0StateIn } from '../../facts/dom0.ts';
 import type { Lab } from '../../config/lab.ts';
@@ -28,5 +27,4 @@ export const simulated: Place = {
   proxy() {
     throw new LabError('the guests are simulated, so ssh cannot reach them');
   },
-  chapters: (lab) => recipes(lab),
 };

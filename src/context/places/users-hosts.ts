@@ -1,10 +1,9 @@
-import { recipes } from '../../../recipes/index.ts';
 import type { Lab, LabHost } from '../../config/lab.ts';
 import { hypervisorOf } from '../../drivers/index.ts';
 import { dom0StateOf } from '../../facts/dom0.ts';
 import { userUnlessRoot } from '../../facts/machine.ts';
 import { type Channel, localChannel } from '../../hosts/channel.ts';
-import { disconnect, disconnectIfUnused, openSsh, proxyThrough, sharedConnection } from '../../hosts/ssh.ts';
+import { openSsh, proxyThrough, sharedConnection } from '../../hosts/ssh.ts';
 import { loginOf, readWhere, showWhere } from '../../labs/where.ts';
 import { LabError } from '../../model/errors.ts';
 import type { HostName } from '../../model/host.ts';
@@ -45,7 +44,6 @@ export const usersHosts: Place = {
     const login = loginOf(whereIs(host));
     return login && proxyThrough(login);
   },
-  chapters: (lab) => recipes(lab),
 };
 
 /** Whether the hosts of a lab are Xen hosts. Uses the first answer. @throws LabError if none answers */
@@ -83,15 +81,6 @@ function notRoot(user: string, labHost: LabHost): LabError {
   );
 }
 
-const connectionsOf = ({ hosts }: Lab) => hosts.flatMap((host) => loginOf(whereIs(host)) ?? []).map(sharedConnection);
-
-/** Closes the shared connections to the hosts. @returns whether there was one */
-export async function endSharedConnections(lab: Lab): Promise<boolean> {
-  const ended = await Promise.all(connectionsOf(lab).map((name) => disconnect(name)));
-  return ended.includes(true);
-}
-
-/** Closes those shared connections to the hosts that no other program uses. */
-export async function endUnusedConnections(lab: Lab): Promise<void> {
-  await Promise.all(connectionsOf(lab).map(disconnectIfUnused));
-}
+/** The names of the shared connections to the hosts of a lab. */
+export const sharedConnectionsOf = ({ hosts }: Lab) =>
+  hosts.flatMap((host) => loginOf(whereIs(host)) ?? []).map(sharedConnection);

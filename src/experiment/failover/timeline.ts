@@ -3,7 +3,7 @@ import { restartRun } from '../../../recipes/runs/parts.ts';
 import { toolsFor } from '../clusters/index.ts';
 import { endAllFaults } from '../faults/begin.ts';
 import { guestNamed } from '../../config/lab.ts';
-import { inSilence } from '../../context/context.ts';
+import { chaptersOfUp, inSilence } from '../../context/context.ts';
 import { runChapters } from '../../context/run.ts';
 import { waitingFor } from '../../context/session.ts';
 import type { Resource } from '../clusters/inspection.ts';
@@ -232,7 +232,7 @@ export class Timeline {
 export async function startNodes({ context, nodes }: TestedCluster): Promise<void> {
   const quiet = { ...inSilence(context), pause: Math.max(context.pause, startPauseMs) };
   const choices = { yes: true, brief: true, mends: true, command: 'lab up' };
-  await runChapters(quiet, restartRun(context.chapters(), false), choices);
+  await runChapters(quiet, restartRun(chaptersOfUp(context), false), choices);
   // lab does not start a cluster that people made, if it runs on no guest.
   const { view } = driversFor(context.lab).cluster;
   const { administration } = toolsFor(context.lab);

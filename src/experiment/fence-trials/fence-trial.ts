@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { dirname, join, resolve } from 'node:path';
 import { rejoinRun } from '../../../recipes/runs/parts.ts';
-import { type Context, withContext } from '../../context/context.ts';
+import { chaptersOfUp, type Context, withContext } from '../../context/context.ts';
 import { confirm } from '../../context/questions.ts';
 import { assertOurs, runChapters, type RunChoices } from '../../context/run.ts';
 import { notify, type Session } from '../../context/session.ts';
@@ -222,7 +222,7 @@ async function secondHalf(
   check?: Work,
 ): Promise<void> {
   await onStartedHosts(session, { brief: true }, (context, choices) => {
-    const chapters = context.chapters();
+    const chapters = chaptersOfUp(context);
     const steps = isByHand ? rejoinRun(observer.lab, chapters) : stepsOf(chapters);
     const last = check && {
       ...asTrial(observer, `rejoined-${name}`, 'Check that all guests are back', check),
@@ -300,9 +300,10 @@ function sayBack({ losers, measured }: TrialObserver): string {
  * lab runs it after the trial to bring the fenced guest back, and it must not change anything else.
  * @throws LabError
  */
-async function assertComplete({ lab, hosts, journal, chapters }: Context): Promise<void> {
+async function assertComplete(context: Context): Promise<void> {
+  const { lab, hosts, journal } = context;
   // The trial itself shows whether fencing works.
-  const steps = stepsOf(chapters()).filter(({ purpose }) => purpose !== 'fencing-test');
+  const steps = stepsOf(chaptersOfUp(context)).filter(({ purpose }) => purpose !== 'fencing-test');
   const planned = await plan(steps, { hosts, proofs: journal });
   // Faults of `lab fault` may continue, so that users can test whether fencing works in spite of them.
   // A mounted directory may change at any time.

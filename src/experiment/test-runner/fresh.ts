@@ -6,7 +6,7 @@ import { bringDown } from '../../api/down.ts';
 import { bringUp } from '../../api/up.ts';
 import { hasContainers, type Lab, type Setup } from '../../config/lab.ts';
 import { type Digests, ociSourcesOf, withDigests } from '../../config/oci.ts';
-import { type Context, inSilence, openContext, withContext } from '../../context/context.ts';
+import { chaptersOfUp, type Context, inSilence, openContext, withContext } from '../../context/context.ts';
 import { currentDigests } from '../../context/oci-images.ts';
 import { askForOutsideFiles } from '../../context/outside-files.ts';
 import { runChapters } from '../../context/run.ts';
@@ -141,7 +141,7 @@ export function testCluster(session: Session, options: ClusterOptions = {}): Tes
  */
 async function renewMounts(context: Context, part: 'shares' | 'copies'): Promise<void> {
   if (context.lab.mounts.length === 0) return;
-  const chapters = mountsRun(context.chapters(), part);
+  const chapters = mountsRun(chaptersOfUp(context), part);
   if (chapters.length === 0) return;
   await askForOutsideFiles(context, {});
   await runChapters(inSilence(context), chapters, { command: 'lab up', brief: true });

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { openContext } from '../../../src/context/context.ts';
+import { chaptersOfUp, openContext } from '../../../src/context/context.ts';
 import { up as runSteps } from '../../../src/engine/up.ts';
 import type { Failure } from '../../../src/model/event.ts';
 import { noCluster, expectDone, steps, summary } from '../lab.ts';
@@ -233,7 +233,8 @@ describe('a KVM host with domains and networks of others', () => {
 /** Runs the step that boots a guest, with a timeout of 0 instead of four minutes. */
 async function bootsWithoutWaiting(guest: string): Promise<readonly Failure[]> {
   for (const name of ['PATH', 'XDG_STATE_HOME', 'TMPDIR'] as const) vi.stubEnv(name, env[name]);
-  const { hosts, journal, chapters } = await openContext({ file });
+  const context = await openContext({ file });
+  const { hosts, journal } = context;
   const failures: Failure[] = [];
   await runSteps({
     lab: 'visitor',
@@ -242,7 +243,7 @@ async function bootsWithoutWaiting(guest: string): Promise<readonly Failure[]> {
     journal,
     proofs: journal,
     slowness: async () => 0,
-    chapters: chapters().map((chapter) => ({
+    chapters: chaptersOfUp(context).map((chapter) => ({
       ...chapter,
       steps: chapter.steps.filter(({ id }) => id === `6.boot-${guest}`),
     })),
