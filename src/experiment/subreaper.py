@@ -2,6 +2,7 @@
 # Runs programs in a guest, and keeps track of all processes that descend from them.
 # Each line of stdin is a request in JSON, and gets one line on stdout. subreaper.ts describes the requests.
 # When stdin ends, the subreaper undoes what it did. That also happens if lab is killed.
+import contextlib
 import ctypes
 import fcntl
 import json
@@ -137,10 +138,13 @@ def undo():
     kill([one['pid'] for one in all_processes() if one['pid'] in strangers and one['parent'] == os.getpid()], 'SIGKILL')
     while held_ports:
         held_ports.pop().close()
+    failures = []
     while undo_scripts:
         ended = call(['sh', '-c', undo_scripts.pop()], {}, 600000)
         if ended.get('code') != 0:
-            raise OSError(ended['output'])
+            failures.append(ended['output'])
+    if failures:
+        raise OSError(failures[0])
 
 
 def at_end(calls):
@@ -162,7 +166,8 @@ try:
             answer = {'error': str(error)}
         print(json.dumps(answer), flush=True)
 finally:
-    undo()
+    with contextlib.suppress(OSError):
+        undo()
     kill([one['pid'] for one in processes()], 'SIGCONT')
     for last in last_calls:
         call(**last)

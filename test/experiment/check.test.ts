@@ -8,6 +8,7 @@ import { agentSituations, clusterSituations } from '../../src/experiment/check/s
 import { Subreaper } from '../../src/experiment/subreaper.ts';
 import { certain } from '../../src/model/certain.ts';
 import { sh } from '../../src/model/sh.ts';
+import { scratch } from '../cli/process.ts';
 
 const primitive = (id: string, inner = '') =>
   `<primitive id="${id}" class="ocf" provider="heartbeat" type="T">${inner}</primitive>`;
@@ -137,6 +138,19 @@ describe('the subreaper', { tags: 'system' }, () => {
     await subreaper.close(60_000);
     const stateOf = async () => (await execa({ reject: false })`ps -o state= -p ${String(server?.pid)}`).stdout;
     await expect.poll(stateOf).toMatch(/^Z?$/);
+  });
+
+  test('cleans up at its end, although a script of undoLater fails', async () => {
+    const { subreaper } = await subreaperHere();
+    const directory = scratch();
+    await subreaper.undoLater(`touch ${directory}/undone`);
+    await subreaper.undoLater('false');
+    const { output: pid } = await subreaper.call({ argv: sh('sleep 60 & printf $!'), env: {}, timeoutMs: 60_000 });
+
+    await subreaper.close(60_000);
+
+    expect(readdirSync(directory)).toEqual(['undone']);
+    await expect.poll(async () => (await execa({ reject: false })`ps -o state= -p ${pid}`).stdout).toMatch(/^Z?$/);
   });
 
   test('kills a program that is late, and tells of a signal to itself', async () => {
