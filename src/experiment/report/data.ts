@@ -167,7 +167,7 @@ function publishableAction(action: AgentAction): AgentAction {
 
 /** The log as text, with a line for each entry: `  12.345 s  molly  corosync[250]: …`. */
 export function timeline({ began, log }: Pick<TestData, 'began' | 'log'>): string {
-  const width = Math.max(...log.map(({ from }) => from.length));
+  const width = log.reduce((widest, { from }) => Math.max(widest, from.length), 0);
   const lines = log.map(({ at, from, text }) => {
     const begin = `${(at / 1000).toFixed(3).padStart(9)} s  ${from.padEnd(width)}  `;
     return `${begin}${text.replaceAll('\n', `\n${' '.repeat(begin.length)}`)}\n`;

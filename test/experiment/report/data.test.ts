@@ -125,6 +125,11 @@ test('a guest outside the cluster runs', () => {
   expect(lanes.map(shown)).toEqual(['molly: in the cluster 0-9', 'frederick: running 0-9']);
 });
 
+test('the timeline takes more entries than a function takes arguments', () => {
+  const log = Array.from({ length: 200_000 }, () => ({ at: 0, from: 'molly', text: '' }));
+  expect(() => timeline({ began: '', log })).not.toThrow();
+});
+
 test('the timeline has a line for each entry, in milliseconds, and indents further lines', () => {
   const journals = lines([1.25, 'frederick', 'a[1]: one\ntwo'], [0.25, 'molly', 'b[1]: \x1b[1m']);
   expect(timeline(dataOf(ended, { ...recorded, journals }, { eventIn }))).toBe(
