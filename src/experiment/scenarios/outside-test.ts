@@ -3,7 +3,7 @@ import { badInput } from '../../model/errors.ts';
 import { prepareReports } from '../report/reports.ts';
 import type { Runner } from '../experiment.ts';
 import { runExperiment } from '../run.ts';
-import { awaitTurn } from '../test-runner/alone.ts';
+import { testAlone } from '../test-runner/alone.ts';
 import { testCluster } from '../test-runner/fresh.ts';
 
 /**
@@ -22,7 +22,8 @@ export async function recordOutsideTest(
 ) {
   if (!/^[^./][^/]*$/.test(name)) throw badInput('--record', `found "${name}", expected the name of a directory`);
   prepareReports([name]);
-  const release = await awaitTurn(session);
+  // Wait up to a week for other processes, because vitest and jest run their files side by side.
+  const release = await testAlone(session, [], 7 * 24 * 3600);
   const cluster = testCluster(session, { yes });
   try {
     await runExperiment(await cluster.fresh(), { name, scenario });

@@ -1,10 +1,10 @@
 import { hash } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { inBackground, startProgram } from '../../hosts/programs.ts';
+import { inBackground, killGroup, startProgram } from '../../hosts/programs.ts';
 import { writtenLab } from '../../labs/lab-file.ts';
 import { showHosts } from '../../labs/where.ts';
-import { assertGoesOn, notify, type Session, waitingFor } from '../../context/session.ts';
+import { assertGoesOn, type Session, waitingFor } from '../../context/session.ts';
 import { sshDirectory } from '../../labs/notes.ts';
 import { Held, LabError } from '../../model/errors.ts';
 import { sh } from '../../model/sh.ts';
@@ -36,7 +36,7 @@ export async function leavingNoProcess<T>(test: (env: NodeJS.ProcessEnv) => Prom
  * @param further the boxes to end at the release
  * @param seconds how long to wait for the other one
  * @returns a function that releases the lock. The end of this process does that too
- * @throws Held; LabError if there can be no lock file
+ * @throws Held, Interrupted; LabError if there can be no lock file
  */
 export async function testAlone(
   session: Session,
@@ -50,32 +50,20 @@ export async function testAlone(
   const path = join(sshDirectory(state), `test-${hash('sha256', showHosts(lab)).slice(0, 12)}.lock`);
   await mkdir(dirname(path), { recursive: true });
   const argv = sh(alone, path, String(process.pid), String(seconds), ...further.map((box) => box.state));
+  assertGoesOn(session);
   const holder = startProgram(argv, { stderr: 'ignore' });
   const answered = new Promise<string>((resolve) => {
     void holder.then(() => resolve(''));
     holder.stdout.once('data', (bytes) => resolve(String(bytes).trim()));
   });
+  const giveUp = () => killGroup(holder.pid);
+  session.signal?.addEventListener('abort', giveUp);
   const answer = await waitingFor(session, () => `another test uses the lab ${lab.name}`, answered);
+  session.signal?.removeEventListener('abort', giveUp);
+  assertGoesOn(session);
   if (answer === '') throw new Held(`another lab test uses the lab ${lab.name}`, 'wait for it to end, or stop it');
   if (answer !== 'held') throw new LabError(`cannot take the lock ${path}: ${answer}`);
   // Otherwise lab would wait for the script, which waits for lab.
   inBackground(holder);
   return () => void holder.stdin.destroy();
-}
-
-/**
- * Takes the lock of `testAlone`. It waits as long as another process has the lock, because vitest and jest run their
- * files side by side.
- * @throws Interrupted; LabError if there can be no lock file
- */
-export async function awaitTurn(session: Session): Promise<() => void> {
-  for (let round = 1; ; round++) {
-    assertGoesOn(session);
-    try {
-      return await testAlone(session, [], 2);
-    } catch (error) {
-      if (!(error instanceof Held)) throw error;
-      if (round === 1) notify(session, 'another test uses this lab, so this one waits');
-    }
-  }
 }
