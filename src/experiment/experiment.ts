@@ -47,11 +47,8 @@ export interface Runner {
   readonly events: () => readonly TimedEvent[];
   /** Writes the report as it is now. @param isLive whether the page loads itself again */
   readonly draw: (isLive?: true) => void;
-  /**
-   * Has the checkers judge now, for example before lab repairs the cluster.
-   * @throws Anomaly, which the scenario must pass on
-   */
-  readonly judge: () => Promise<void>;
+  /** Has the checkers judge now, for example before lab repairs the cluster. @returns the first mistake */
+  readonly judge: () => Promise<string | undefined>;
   /** Whether a checker has found a mistake. */
   readonly hasFailed: () => boolean;
   /**
@@ -61,23 +58,12 @@ export interface Runner {
   readonly startClients: (choices: ClientChoices) => Promise<RunningClients>;
 }
 
-/** Gets all requests of the clients until now. The last one is a read. @returns a sentence for each mistake */
-export type Judge = (operations: readonly Operation[]) => readonly string[] | Promise<readonly string[]>;
-
-/** Something that must hold, whatever the scenario does. */
-export interface Checker {
-  /** The layer that has failed if this checker finds a mistake, as `lab doctor` names it. */
-  readonly layer?: string;
-  /** Runs before the scenario. @throws LabError */
-  readonly prepare?: () => Promise<void>;
-  /** Judges each time that the scenario calls `judge`. */
-  readonly meanwhile?: Judge;
-  /** Judges after the scenario, also after one that has failed. */
-  readonly atEnd?: Judge;
-}
-
-/** A checker that judges in the same way meanwhile and at the end. */
-export const always = (judge: Judge): Checker => ({ meanwhile: judge, atEnd: judge });
+/**
+ * Something that must hold, whatever the scenario does. It judges after the scenario, also after one that has failed.
+ * @param operations all requests of the clients until now. The last one is a read
+ * @returns a sentence for each mistake
+ */
+export type Checker = (operations: readonly Operation[]) => readonly string[];
 
 /** The cluster, or the software in it, did not react as it must. */
 export class Anomaly extends LabError {

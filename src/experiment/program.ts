@@ -1,5 +1,6 @@
 import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Readable } from 'node:stream';
 import { assertGoesOn } from '../context/session.ts';
 import { killGroup, startProgram } from '../hosts/programs.ts';
 import { quoteWord } from '../hosts/quote.ts';
@@ -7,17 +8,19 @@ import { assertUnixText, firstLineOf, interpreterIn, mostOutput, printedTooMuch 
 import { badInput } from '../model/errors.ts';
 import type { Argv } from '../model/host.ts';
 import { elapsed } from '../model/text.ts';
-import { ProgramOutput } from './program-output.ts';
 
 interface ProgramResult {
   /** Why the program failed: its last line, if it printed any. Undefined if its exit code is 0. */
   readonly failure?: string;
-  /** All that it printed on stdout and stderr. */
-  readonly output: string;
+  /** Without stderr, because a warning is no part of a client's answer. */
+  readonly stdout: string;
 }
 
 /** In milliseconds. After the end of a program, lab waits at most this long for its last output. */
 const lastOutputMs = 1000;
+
+/** A report shows this many of the first and of the last lines of a program, and this many characters of each. */
+const shown = { first: 10_000, last: 200, characters: 10_000 };
 
 /**
  * Runs a program of the user. Then ends all processes that it left behind.
@@ -32,14 +35,18 @@ export async function runProgram(
   onLine?: (text: string) => void,
 ): Promise<ProgramResult> {
   assertGoesOn({ signal });
-  const output = new ProgramOutput(onLine);
   const child = startProgram(argv, { env, extendEnv: false, stdin: 'ignore' });
   const kill = () => killGroup(child.pid, 'SIGKILL');
-  for (const stream of [child.stdout, child.stderr])
+  const streams = [child.stdout, child.stderr];
+  let stdout = '';
+  let length = 0;
+  for (const stream of streams)
     stream.setEncoding('utf8').on('data', (text: string) => {
-      if (output.length > mostOutput) kill();
-      else output.add(stream, text);
+      length += text.length;
+      if (length > mostOutput) kill();
+      else if (stream === child.stdout) stdout += text;
     });
+  const endLines = tellLines(streams, onLine);
   const timeout = AbortSignal.timeout(Math.min(timeoutMs, 2 ** 31 - 1));
   const reasons = signal ? [timeout, signal] : [timeout];
   for (const reason of reasons) reason.addEventListener('abort', kill);
@@ -48,21 +55,49 @@ export async function runProgram(
     kill();
     // A process outside the group may keep the output open.
     // The shared connection of ssh does so until its remote command ends.
-    late = setTimeout(() => [child.stdout, child.stderr].forEach((stream) => stream.destroy()), lastOutputMs);
+    late = setTimeout(() => streams.forEach((stream) => stream.destroy()), lastOutputMs);
   });
   const { exitCode: code, originalMessage = '' } = await child;
-  if (child.pid === undefined) output.add(child, `did not start: ${originalMessage}`);
   clearTimeout(late);
   for (const reason of reasons) reason.removeEventListener('abort', kill);
   assertGoesOn({ signal });
-  const text = output.end();
-  if (output.length > mostOutput) return { output: text, failure: printedTooMuch };
-  if (code === 0) return { output: text };
-  if (timeout.aborted) return { output: text, failure: `did not end within ${elapsed(timeoutMs)}` };
-  const printed = text.trimEnd();
-  return {
-    output: text,
-    failure: printed.slice(printed.lastIndexOf('\n') + 1).trim() || `exit code ${String(code ?? null)}`,
+  const lastLine = endLines();
+  if (child.pid === undefined) return { stdout, failure: `did not start: ${originalMessage}` };
+  if (length > mostOutput) return { stdout, failure: printedTooMuch };
+  if (code === 0) return { stdout };
+  if (timeout.aborted) return { stdout, failure: `did not end within ${elapsed(timeoutMs)}` };
+  return { stdout, failure: lastLine || `exit code ${String(code ?? null)}` };
+}
+
+/**
+ * Tells the first lines of these streams at once. node:readline would lose the unfinished line of a destroyed stream.
+ * @returns a function that tells the last lines, and returns the last one that is not empty
+ */
+function tellLines(streams: readonly Readable[], onLine?: (text: string) => void): () => string {
+  const unfinished = new Map<Readable, string>();
+  const untold: string[] = [];
+  let count = 0;
+  let last = '';
+  function add(lines: readonly string[]): void {
+    for (const whole of lines) {
+      const line = whole.slice(0, shown.characters);
+      last = line.trim() || last;
+      if (++count <= shown.first) onLine?.(line);
+      else untold.push(line);
+    }
+    untold.splice(0, untold.length - shown.last);
+  }
+  for (const stream of streams)
+    stream.on('data', (text: string) => {
+      const lines = `${unfinished.get(stream) ?? ''}${text}`.split(/\r?\n|\r(?!$)/);
+      unfinished.set(stream, lines.pop()?.slice(0, shown.characters) ?? '');
+      add(lines);
+    });
+  return () => {
+    add([...unfinished.values()].filter(Boolean));
+    if (count > shown.first + shown.last) onLine?.('… lab leaves out lines here');
+    for (const line of untold) onLine?.(line);
+    return last;
   };
 }
 

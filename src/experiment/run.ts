@@ -4,7 +4,8 @@ import { Interrupted, LabError } from '../model/errors.ts';
 import type { AgentAction } from './report/actions.ts';
 import type { Judged, Line } from './report/data.ts';
 import type { Operation, RunningClients } from './clients/start-clients.ts';
-import { ClientRuns } from './clients/client-runs.ts';
+import { seenByAll } from './clients/seen.ts';
+import { usersClients } from './clients/users-clients.ts';
 import { Anomaly, type Checker, type Experiment, type Runner, type Verdict } from './experiment.ts';
 import type { Recording } from './recorder/recorder.ts';
 import type { TestEnvironment } from './test-environment.ts';
@@ -32,9 +33,11 @@ export async function runExperiment(testbed: Testbed, experiment: Experiment): P
   const actions: AgentAction[] = [];
   const judged: Judged[] = [];
   const findings = new Findings(checkers ?? []);
-  const allClients = new ClientRuns(testbed, recording);
+  // `lab check` has a run of clients for each situation of the cluster.
+  const runs: RunningClients[] = [];
   let clients: RunningClients | undefined;
-  const known = () => ({ command, seed, output, actions, judged, wrong: findings.wrong, clients: allClients.seen() });
+  const told = { command, seed, output, actions, judged };
+  const known = () => ({ ...told, wrong: findings.wrong, clients: seenByAll(runs, began) });
   const runner: Runner = {
     began,
     directory,
@@ -45,32 +48,35 @@ export async function runExperiment(testbed: Testbed, experiment: Experiment): P
     tellJudged: (one) => void judged.push(one),
     events: recording.events,
     draw: (isLive) => recording.draw({ ...known(), isLive }),
-    judge: async () => findings.meanwhile((await clients?.readAll()) ?? []),
+    judge: async () => findings.judge((await clients?.readAll()) ?? []),
     hasFailed: () => findings.wrong.length > 0,
-    startClients: (choices) => allClients.start(choices),
+    async startClients(choices) {
+      const history = join(directory, runs.length === 0 ? 'history.jsonl' : `history-${runs.length + 1}.jsonl`);
+      const run = await usersClients(choices, await testbed.environment(), history, testbed.signal);
+      runs.push(run);
+      return run;
+    },
   };
 
   let passed: boolean | undefined;
-  let hasFailed = true;
   let ms: number;
   try {
     const isReady = await findings.attempt(async () => {
-      clients = experiment.clients && (await allClients.start(experiment.clients));
-      for (const checker of checkers ?? []) await checker.prepare?.();
+      clients = experiment.clients && (await runner.startClients(experiment.clients));
     });
     if (isReady) await findings.attempt(() => experiment.scenario(runner));
-    const operations = (await clients?.stop()) ?? [];
+    await clients?.halt();
+    const operations = (await clients?.readAll()) ?? [];
     assertGoesOn(testbed);
-    if (isReady) await findings.attempt(() => findings.atEnd(operations));
-    hasFailed = findings.wrong.length > 0;
-    passed = checkers && !hasFailed;
+    if (isReady) findings.judge(operations);
+    passed = checkers && findings.wrong.length === 0;
   } catch (error) {
     if (!(error instanceof Interrupted)) throw error;
     throw new Interrupted(error.message, [experiment.leftover, `see ${report}`].filter(Boolean).join('\n  '));
   } finally {
-    await allClients.halt();
+    for (const run of runs) await run.halt();
     ms = Date.now() - began;
-    await recording.end({ ...known(), passed }, hasFailed && !testbed.signal?.aborted);
+    await recording.end({ ...known(), passed });
   }
   const failedActions = [...new Set(recording.events().flatMap((event) => (event.failure ? sayEvent(event) : [])))];
   return { wrong: findings.wrong, failedActions, ofClients: clients?.summary(), ms, report };
@@ -82,16 +88,13 @@ class Findings {
   readonly #errors: string[] = [];
   /** The last mistakes that each checker has found. */
   readonly #mistakes = new Map<Checker, readonly string[]>();
-  /** The error with which `meanwhile` has ended the scenario. Its mistake is in `#mistakes` already. */
-  #thrown: Anomaly | undefined;
 
   constructor(checkers: readonly Checker[]) {
     this.#checkers = checkers;
   }
 
   get wrong(): readonly string[] {
-    const mistakes = [...this.#mistakes].flatMap(([{ layer }, texts]) => texts.map((text) => inLayer(layer, text)));
-    return [...this.#errors, ...mistakes];
+    return [...this.#errors, ...this.#mistakes.values()].flat();
   }
 
   /**
@@ -107,27 +110,19 @@ class Findings {
       // Bad input, a held lock and Ctrl-C have other exit codes.
       if (!(error instanceof LabError) || error.exitCode !== 1) throw error;
       const layer = error instanceof Anomaly ? error.layer : undefined;
-      if (error !== this.#thrown) this.#errors.push(inLayer(layer, error.message));
+      this.#errors.push(layer === undefined ? error.message : `${layer}: ${error.message}`);
       return false;
     }
   }
 
-  /** @throws Anomaly at the first mistake */
-  async meanwhile(operations: readonly Operation[]): Promise<void> {
+  /** Notes what the checkers find now. @returns the first of these mistakes */
+  judge(operations: readonly Operation[]): string | undefined {
+    let first: string | undefined;
     for (const checker of this.#checkers) {
-      const [first] = this.#note(checker, await checker.meanwhile?.(operations));
-      if (first !== undefined) throw (this.#thrown = new Anomaly(checker.layer, first));
+      const mistakes = checker(operations);
+      if (mistakes.length > 0) this.#mistakes.set(checker, mistakes);
+      first ??= mistakes[0];
     }
-  }
-
-  async atEnd(operations: readonly Operation[]): Promise<void> {
-    for (const checker of this.#checkers) this.#note(checker, await checker.atEnd?.(operations));
-  }
-
-  #note(checker: Checker, mistakes: readonly string[] = []): readonly string[] {
-    if (mistakes.length > 0) this.#mistakes.set(checker, mistakes);
-    return mistakes;
+    return first;
   }
 }
-
-const inLayer = (layer: string | undefined, text: string) => (layer === undefined ? text : `${layer}: ${text}`);

@@ -1,9 +1,12 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { lostWritesIn } from '../../src/experiment/checkers/lost-writes.ts';
 import { checkersOf } from '../../src/experiment/checkers/of-clients.ts';
 import { activeAtOnce } from '../../src/experiment/checkers/one-active.ts';
 import { type Boots, rightVictim } from '../../src/experiment/checkers/right-victim.ts';
-import { sharedDisk } from '../../src/experiment/checkers/shared-disk.ts';
+import { assertSharedDiskWorks, writeToSharedDisk } from '../../src/experiment/fence-trials/shared-disk.ts';
+import { TrialObserver } from '../../src/experiment/fence-trials/trial-observer.ts';
+import type { Guest } from '../../src/config/lab.ts';
+import type { LabOfNodes } from '../../src/config/nodes.ts';
 import type { Operation } from '../../src/experiment/clients/start-clients.ts';
 import { Unreachable } from '../../src/model/errors.ts';
 import type { Host } from '../../src/model/host.ts';
@@ -60,9 +63,8 @@ test.each<[string, readonly Operation[], readonly string[]]>([
     [write(1, 0, 10), unanswered(read(70_009))],
     ['no answer for 70.0 s, allowed are 60.0 s', 'the last read failed'],
   ],
-])('the verdict on %s', async (_, operations, wrong) => {
-  expect(await verdictOn(operations, 'meanwhile')).toEqual(wrong);
-  expect(await verdictOn(operations, 'atEnd')).toEqual(wrong);
+])('the verdict on %s', (_, operations, wrong) => {
+  expect(verdictOn(operations)).toEqual(wrong);
 });
 
 test('without clients, no checker misses their answers', () => {
@@ -82,23 +84,23 @@ test('two instances are active at once until the first of them gets its last req
 describe('the right victim', () => {
   const boots = (molly: string, frederick: string) => new Map(Object.entries({ molly, frederick }));
   const verdict = (bootsAfter: Boots['bootsAfter'], ...losers: readonly string[]) =>
-    rightVictim({ bootsBefore: boots('m', 'f'), bootsAfter, losers }).atEnd?.([]);
+    rightVictim({ bootsBefore: boots('m', 'f'), bootsAfter, losers })([]);
 
-  test('holds if exactly the fenced guests have booted again', async () => {
-    expect(await verdict(boots('m', 'new'), 'frederick')).toEqual([]);
-    expect(await verdict(boots('m', 'f'))).toEqual([]);
+  test('holds if exactly the fenced guests have booted again', () => {
+    expect(verdict(boots('m', 'new'), 'frederick')).toEqual([]);
+    expect(verdict(boots('m', 'f'))).toEqual([]);
   });
 
-  test('fails if the victim ran on', async () => {
-    expect(await verdict(boots('m', 'f'), 'frederick')).toEqual(['frederick never went down, by its boot id']);
+  test('fails if the victim ran on', () => {
+    expect(verdict(boots('m', 'f'), 'frederick')).toEqual(['fencing: frederick never went down, by its boot id']);
   });
 
-  test('fails if the survivor went down too', async () => {
-    expect(await verdict(boots('new', 'new'), 'frederick')).toEqual(['molly went down as well, by its boot id']);
+  test('fails if the survivor went down too', () => {
+    expect(verdict(boots('new', 'new'), 'frederick')).toEqual(['fencing: molly went down as well, by its boot id']);
   });
 
-  test('says nothing about guests that did not come back', async () => {
-    expect(await verdict(undefined, 'frederick')).toEqual([]);
+  test('says nothing about guests that did not come back', () => {
+    expect(verdict(undefined, 'frederick')).toEqual([]);
   });
 });
 
@@ -106,7 +108,6 @@ describe('the shared disk', () => {
   /** Two guests with a disk. What they write reaches the disk only with sync(1). */
   async function prepared(survivor: Partial<Host> = {}) {
     const [cache, disk] = [new Map<string, Uint8Array>(), new Map<string, Uint8Array>()];
-    let works = false;
     const guest = (name: string): Partial<Host> => ({
       name,
       readFile: (path) => Promise.resolve(disk.get(path)),
@@ -118,22 +119,18 @@ describe('the shared disk', () => {
       },
     });
     let hasFault = false;
-    const checker = sharedDisk({
-      directory: '/shared',
-      guests: ['molly', 'frederick'],
-      host: (name) => ({ ...guest(name), ...(hasFault && survivor) }) as Host,
-      survivor: () => 'molly',
-      timeoutMs: 50,
-      onWorks: () => (works = true),
-    });
-    await checker.prepare?.();
+    const [molly, frederick] = [{ name: 'molly' } as Guest, { name: 'frederick' } as Guest];
+    const lab = { sharedDirectory: '/shared', guests: [molly, frederick] } as unknown as LabOfNodes;
+    const observer = new TrialObserver(lab, molly, (name) => ({ ...guest(name), ...(hasFault && survivor) }) as Host);
+    await writeToSharedDisk(observer);
     hasFault = true;
-    return { cache, disk, works: () => works, verdict: async () => checker.meanwhile?.([]) };
+    const works = () => 'wroteOnMs' in observer.measured;
+    return { cache, disk, works, verdict: () => assertSharedDiskWorks(observer) };
   }
 
   test('holds if the survivor reads what all guests synced, and leaves no file', async () => {
     const { cache, works, verdict } = await prepared();
-    expect(await verdict()).toEqual([]);
+    await verdict();
     expect(works()).toBe(true);
     expect([...cache.keys()]).toEqual([]);
   });
@@ -142,13 +139,20 @@ describe('the shared disk', () => {
     const { disk, works, verdict } = await prepared();
     if (bytes) disk.set('/shared/.real-frederick', bytes);
     else disk.delete('/shared/.real-frederick');
-    expect(await verdict()).toEqual(['/shared/.real-frederick is lost, although frederick wrote and synced it before']);
+    await expect(verdict()).rejects.toThrow(
+      '/shared/.real-frederick is lost, although frederick wrote and synced it before',
+    );
     expect(works()).toBe(false);
   });
 
   test('fails if the survivor cannot read', async () => {
     const { verdict } = await prepared({ readFile: () => Promise.reject(new Unreachable('molly', 'it hangs')) });
-    expect(await verdict()).toEqual(['molly could not read /shared/.real-molly']);
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    await Promise.all([
+      expect(verdict()).rejects.toThrow('molly could not read /shared/.real-molly'),
+      vi.runAllTimersAsync(),
+    ]);
   });
 
   test('fails if the survivor cannot write', async () => {

@@ -28,7 +28,7 @@ test('clients write and read, and the history has the form that Jepsen reads', a
   await expect.poll(() => stored.length).toBeGreaterThan(8);
   await clients.halt();
   await clients.read(60_000);
-  expect(await verdictOn(clients.operations)).toEqual([]);
+  expect(verdictOn(clients.operations)).toEqual([]);
   expect(lines.slice(0, 4)).toMatchObject([
     { type: 'invoke', f: 'read', value: [0, null], process: 0, index: 0 },
     { type: 'ok', f: 'read', value: [0, [5, 6, 6]], process: 0, index: 1 },
@@ -56,7 +56,7 @@ test('clients that a test starts beside those of lab test do not disturb them', 
   for (const clients of both) {
     await clients.halt();
     await clients.read(0);
-    expect(await verdictOn(clients.operations)).toEqual([]);
+    expect(verdictOn(clients.operations)).toEqual([]);
   }
 });
 
@@ -77,8 +77,8 @@ test('lab does not wait for ever for a read while the writes are answered', asyn
     () => {},
   );
   canRead = false;
-  expect(await clients.read(200)).toBe(false);
+  expect((await clients.read(200)).at(-1)).toMatchObject({ f: 'read', answered: false });
   await clients.halt();
   await clients.read(0);
-  expect(await verdictOn(clients.operations)).toContain('the last read failed');
+  expect(verdictOn(clients.operations)).toContain('the last read failed');
 });

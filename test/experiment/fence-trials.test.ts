@@ -26,7 +26,7 @@ const rings = 'networks: {lan: {cluster: true}, ring: {cluster: true}}';
 
 /**
  * Plays the first half of a trial on a cluster that only pretends.
- * @returns what went wrong, or that the checkers were called
+ * @returns what went wrong, or that the shared disk was checked
  */
 async function played(choice: TrialChoice, { code = 0, domains = {}, view }: Reaction): Promise<string> {
   const text = `hypervisor: kvm\nguests: {molly: {}, frederick: {}}\n${rings}`;
@@ -40,20 +40,19 @@ async function played(choice: TrialChoice, { code = 0, domains = {}, view }: Rea
     },
     // corosync-cfgtool(8) shows a lost link.
     read: (argv) => Promise.resolve({ argv, code: 0, stdout: 'nodeid: 2: disconnected', stderr: '' }),
-    readFile: () => Promise.resolve(Buffer.from('a boot id')),
+    readFile: (path) => Promise.resolve(path.endsWith('boot_id') ? Buffer.from('a boot id') : observer.word),
+    writeFile: () => Promise.resolve(),
   };
   const observer = new TrialObserver(lab, disturbance.survivor, () => host as Host);
   observer.domainOf = ({ name }: Guest) => Promise.resolve((hasBegun ? domains[name] : undefined) ?? 'old');
   observer.viewOf = () =>
     Promise.resolve({ quorate: true, online: ['molly', 'frederick'], fencing: {}, ...(hasBegun && view) });
-  let result = 'the checkers were not called';
-  const check = () => Promise.resolve(void (result = 'checked'));
   await observer.begin();
-  const playing = disturbance
-    .play(observer, { judge: check })
-    .catch((error: unknown) => (result = (error as Error).message));
+  const result = disturbance.play(observer).then(
+    () => ('wroteOnMs' in observer.measured ? 'checked' : 'the shared disk was not checked'),
+    (error: unknown) => (error as Error).message,
+  );
   await vi.runAllTimersAsync();
-  await playing;
   return result;
 }
 

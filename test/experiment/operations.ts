@@ -24,7 +24,5 @@ export const read = (from: number, ...numbers: readonly number[]): Operation => 
 export const unanswered = (operation: Operation): Operation => ({ ...operation, answered: false });
 
 /** What all checkers of clients find, if a minute of silence is allowed. */
-export async function verdictOn(operations: readonly Operation[], when: 'meanwhile' | 'atEnd' = 'atEnd') {
-  const found = checkersOf({ backWithin: 60_000 }).map(async (checker) => (await checker[when]?.(operations)) ?? []);
-  return (await Promise.all(found)).flat();
-}
+export const verdictOn = (operations: readonly Operation[]) =>
+  checkersOf({ backWithin: 60_000 }).flatMap((checker) => checker(operations));

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { always, type Experiment } from '../../src/experiment/experiment.ts';
+import type { Experiment } from '../../src/experiment/experiment.ts';
 import { runExperiment } from '../../src/experiment/run.ts';
 import { watching } from '../../src/experiment/scenarios/watch.ts';
 import { schedule } from '../../src/experiment/test-runner/schedule.ts';
@@ -29,7 +29,7 @@ describe('the runner', () => {
     const { wrong } = await runExperiment(subject, {
       ...calm,
       scenario,
-      checkers: [{ layer: 'disk', atEnd: () => ['lost'] }],
+      checkers: [() => ['disk: lost']],
     });
     expect(wrong).toEqual(['no quorum', 'disk: lost']);
     expect(reports).toMatchObject([{ passed: false, wrong }]);
@@ -37,8 +37,9 @@ describe('the runner', () => {
 
   test('keeps a mistake that is gone at the end', async () => {
     const mistakes = ['lost'];
-    const checkers = [always(() => mistakes.splice(0))];
-    const { wrong } = await runExperiment(recorded().subject, { ...calm, checkers, scenario: ({ judge }) => judge() });
+    const checkers = [() => mistakes.splice(0)];
+    const scenario: Experiment['scenario'] = async ({ judge }) => expect(await judge()).toBe('lost');
+    const { wrong } = await runExperiment(recorded().subject, { ...calm, checkers, scenario });
     expect(wrong).toEqual(['lost']);
   });
 

@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { testAlone } from '../../src/experiment/test-runner/alone.ts';
 import { snapshotOf } from '../../src/experiment/test-runner/fresh.ts';
 import { newReport, writeIndex } from '../../src/experiment/report/reports.ts';
 import { writtenLab } from '../../src/labs/lab-file.ts';
@@ -129,6 +130,24 @@ test('a test that passes by itself fails if the clients lose a write', async () 
   const clients = { write, read, backWithin: 60_000 };
   const { printed } = await run({ 'keeps.sh': 'true', 'loses.sh': `: > ${here}/stored` }, { clients });
   expect(printed).toMatch(/^ok +keeps.sh.*\nFAILED +loses.sh.*: \d+ acknowledged writes? lost/);
+});
+
+test('the warnings of a client hide no lost write', async () => {
+  const read = join(scratch(), 'read');
+  writeFileSync(read, '#!/bin/sh\n[ ! -e "$0.ran" ] || seq 0 9999 >&2\ntouch "$0.ran"\n', { mode: 0o755 });
+  const { printed } = await run({ 'a.sh': 'true' }, { clients: { write: '/bin/true', read, backWithin: 60_000 } });
+  expect(printed).toMatch(/^FAILED.*acknowledged writes? lost/);
+});
+
+test('a test waits for the lock until the other test ends, or until Ctrl-C', async () => {
+  const directory = scratch();
+  const session = { file: join(directory, 'lab.yaml'), env: { XDG_STATE_HOME: directory } };
+  writeFileSync(session.file, 'guests: 1\nhypervisor: container\n');
+  const release = await testAlone(session);
+  await expect(testAlone({ ...session, signal: AbortSignal.timeout(300) }, [], 600)).rejects.toThrow('interrupted');
+  const next = testAlone(session, [], 600);
+  release();
+  (await next)();
 });
 
 test('if the clients get no first answer, the test fails, and the next one runs', async () => {

@@ -37,8 +37,8 @@ async function inGuest([program, ...args]: Argv): Promise<Outcome> {
 }
 
 async function here(path: string): Promise<Outcome> {
-  const { failure, output } = await runProgram([path], withoutProxies(process.env), 60_000, undefined, () => {});
-  return { passed: failure === undefined, says: failure ?? output };
+  const { failure, stdout } = await runProgram([path], withoutProxies(process.env), 60_000, undefined, () => {});
+  return { passed: failure === undefined, says: failure ?? stdout };
 }
 
 const labWith = (path: string, keys: string) => readLab(`guests: 1\n${keys}`, join(path, '../lab.yaml'));
@@ -133,6 +133,16 @@ for (const kind of Object.keys(kinds))
       expect(await outcomeOf(kind, text)).toEqual(fails(/^fine\s*$/));
     });
   });
+
+test('a report gets the first and the last lines of a test, also an unfinished one', async () => {
+  const lines: string[] = [];
+  const argv: Argv = ['sh', '-c', 'seq 20000; printf end; false'];
+
+  const { failure } = await runProgram(argv, process.env, 60_000, undefined, (line) => lines.push(line));
+
+  expect(lines.slice(9999, 10_002)).toEqual(['10000', '… lab leaves out lines here', '19802']);
+  expect([lines.at(-1), failure]).toEqual(['end', 'end']);
+});
 
 test('setup ends a line without end', { tags: 'slow' }, async () => {
   expect(await inGuest(runScript('cat /dev/zero'))).toEqual(fails(/printed more than 64 MiB/));

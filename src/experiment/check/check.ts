@@ -229,7 +229,7 @@ async function testIn(context: Context, choices: CheckChoices, memory: Memory, n
   };
   const failures = () => results.flatMap(({ verdict, says }) => (isBad(verdict) ? says : []));
   const leftover = isSavable(context) ? undefined : 'the last fault may still go on; to end it: lab up';
-  const experiment = { name: 'check', command: choices.command, leftover, scenario, checkers: [{ atEnd: failures }] };
+  const experiment = { name: 'check', command: choices.command, leftover, scenario, checkers: [failures] };
   const end = () => {
     if (run?.saved) choices.onDoing('lab puts the cluster back');
     return run?.saved && whyNotPutBack(run.saved, notWhole === undefined);

@@ -313,7 +313,7 @@ export class ClusterSituations {
     const askClients = async () => {
       const operations = (await clients?.readAll()) ?? [];
       for (const checker of checkersOf(options.clients)) {
-        const [mistake] = (await checker.meanwhile?.(operations)) ?? [];
+        const [mistake] = checker(operations);
         if (mistake !== undefined) return `the clients saw: ${mistake}`;
       }
       return undefined;

@@ -1,5 +1,5 @@
 import type { Operation } from '../clients/start-clients.ts';
-import { always } from '../experiment.ts';
+import type { Checker } from '../experiment.ts';
 import { readsIn } from './answers.ts';
 
 /** Numbers that a read contains twice. */
@@ -13,7 +13,7 @@ export function doubledNumbers(operations: readonly Operation[]): readonly numbe
 }
 
 /** The software stores each write only once. */
-export const doubledWrites = always((operations) => {
+export const doubledWrites: Checker = (operations) => {
   const doubled = doubledNumbers(operations);
   return doubled.length > 0 ? [`written once, but read twice: ${doubled.slice(0, 5).join(', ')}`] : [];
-});
+};

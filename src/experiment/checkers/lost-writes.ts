@@ -1,6 +1,6 @@
 import { counted, elapsed } from '../../model/text.ts';
 import type { Operation } from '../clients/start-clients.ts';
-import { always } from '../experiment.ts';
+import type { Checker } from '../experiment.ts';
 import { readsIn, writesIn } from './answers.ts';
 
 /** An acknowledged write that a later read lacks. Times are in milliseconds since the clients began. */
@@ -25,11 +25,11 @@ export function lostWritesIn(operations: readonly Operation[]): readonly LostWri
 }
 
 /** The software keeps each write that it has acknowledged. */
-export const lostWrites = always((operations) => {
+export const lostWrites: Checker = (operations) => {
   const lost = lostWritesIn(operations);
   const [first] = lost;
   if (!first) return [];
   const { number, to, readFrom } = first;
   const example = `${number} was acknowledged after ${elapsed(to)}, and a read after ${elapsed(readFrom)} lacks it`;
   return [`${counted(lost.length, 'acknowledged write')} lost: ${example}`];
-});
+};

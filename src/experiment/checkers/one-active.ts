@@ -1,6 +1,6 @@
 import { elapsed } from '../../model/text.ts';
 import type { Operation } from '../clients/start-clients.ts';
-import { always } from '../experiment.ts';
+import type { Checker } from '../experiment.ts';
 import { writesIn } from './answers.ts';
 
 /**
@@ -25,8 +25,7 @@ export function activeAtOnce(operations: readonly Operation[]) {
 }
 
 /** Only one instance of the software acknowledges writes at a time. */
-export const oneActive = always((operations) =>
+export const oneActive: Checker = (operations) =>
   activeAtOnce(operations).map(
     ({ from, names }) => `two active instances after ${elapsed(from)}: ${names.join(' and ')}`,
-  ),
-);
+  );

@@ -14,15 +14,14 @@ export interface Boots {
  * Exactly the fenced guests have booted again.
  * The cluster and the fence device may both claim a fencing that never happened.
  */
-export const rightVictim = (boots: Boots): Checker => ({
-  layer: 'fencing',
-  atEnd() {
+export const rightVictim =
+  (boots: Boots): Checker =>
+  () => {
     const { bootsBefore, bootsAfter, losers } = boots;
     if (!bootsAfter) return [];
     return [...bootsBefore].flatMap(([name, before]) => {
       const hasRebooted = bootsAfter.get(name) !== before;
       if (hasRebooted === losers.includes(name)) return [];
-      return [`${name} ${hasRebooted ? 'went down as well' : 'never went down'}, by its boot id`];
+      return [`fencing: ${name} ${hasRebooted ? 'went down as well' : 'never went down'}, by its boot id`];
     });
-  },
-});
+  };

@@ -1,6 +1,6 @@
 import { elapsed } from '../../model/text.ts';
 import type { Operation } from '../clients/start-clients.ts';
-import { always, type Checker } from '../experiment.ts';
+import type { Checker } from '../experiment.ts';
 
 /**
  * The times before, between and after the answers, in milliseconds since the clients began.
@@ -16,12 +16,13 @@ export const longestSilence = (operations: readonly Operation[]): number =>
   silencesIn(operations).reduce((longest, { from, to }) => Math.max(longest, to - from), 0);
 
 /** The software answers again in time. @param allowedMs the longest time in which no client may get an answer */
-export const silence = (allowedMs: number): Checker =>
-  always((operations) => {
+export const silence =
+  (allowedMs: number): Checker =>
+  (operations) => {
     const longest = longestSilence(operations);
     return [
       ...(longest > allowedMs ? [`no answer for ${elapsed(longest)}, allowed are ${elapsed(allowedMs)}`] : []),
       // Without this read, lost writes would not show.
       ...(operations.at(-1)?.answered ? [] : ['the last read failed']),
     ];
-  });
+  };

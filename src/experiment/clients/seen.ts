@@ -1,6 +1,6 @@
 import { counted, elapsed } from '../../model/text.ts';
 import type { Clients, Trouble } from '../report/data.ts';
-import type { Operation } from './start-clients.ts';
+import type { Operation, RunningClients } from './start-clients.ts';
 import { doubledNumbers } from '../checkers/doubled-writes.ts';
 import { type LostWrite, lostWritesIn } from '../checkers/lost-writes.ts';
 import { activeAtOnce } from '../checkers/one-active.ts';
@@ -8,6 +8,19 @@ import { silencesIn } from '../checkers/silence.ts';
 
 /** In milliseconds. The picture marks only longer times without an answer. */
 const shortSilence = 2000;
+
+/** What all runs of clients saw, in milliseconds since `began`. Undefined without clients. */
+export function seenByAll(runs: readonly RunningClients[], began: number): Clients | undefined {
+  if (runs.length === 0) return undefined;
+  const all = runs.map((run) => ({ ...seenBy(run.operations), laterMs: run.began - began }));
+  return {
+    requests: all.flatMap(({ requests, laterMs }) => moved(requests, laterMs)),
+    troubles: all.flatMap(({ troubles, laterMs }) => moved(troubles, laterMs)),
+  };
+}
+
+const moved = <T extends { readonly from: number; readonly to: number }>(spans: readonly T[], ms: number): T[] =>
+  spans.map((span) => ({ ...span, from: span.from + ms, to: span.to + ms }));
 
 /** What the clients saw, for the picture of a run. */
 export function seenBy(operations: readonly Operation[]): Clients {

@@ -1,6 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
 import { Interrupted, LabError } from '../../model/errors.ts';
-import type { Clients } from '../report/data.ts';
 
 /** One request of a client: it writes one number (`add`), or reads all numbers (`read`). */
 export interface Operation {
@@ -78,15 +77,15 @@ export async function startClients(ask: Ask, log: (line: HistoryLine) => void, w
 
   /**
    * Reads all numbers. Tries again for `allowedMs`, counted from the last answer before this call.
-   * @returns whether there was an answer
+   * @returns all requests, with this read as the last one
    */
-  async function read(allowedMs: number): Promise<boolean> {
+  async function read(allowedMs: number): Promise<readonly Operation[]> {
     const deadline = (operations.findLast(({ answered }) => answered)?.to ?? 0) + allowedMs;
     for (; (await requests.send(reader, 'read')) !== undefined; reader += clientCount + 1) {
-      if (requests.now() > deadline) return false;
+      if (requests.now() > deadline) break;
       await setTimeout(500);
     }
-    return true;
+    return [...operations];
   }
 
   /** Ends the clients. @throws the error that has ended a client before, unless it is Ctrl-C */
@@ -170,17 +169,15 @@ class Requests {
 export interface RunningClients {
   /** In milliseconds since 1970. The times of their requests count from here. */
   readonly began: number;
-  /** What the clients saw until now, for the picture. */
-  readonly seen: () => Clients;
+  /** All requests until now, in the order of their ends. */
+  readonly operations: readonly Operation[];
   /**
    * Waits until a read is answered, or until that takes too long.
    * @returns all requests, with that read as the last one
    * @throws Interrupted
    */
   readonly readAll: () => Promise<readonly Operation[]>;
-  /** Ends the clients, and then does the same as `readAll`. */
-  readonly stop: () => Promise<readonly Operation[]>;
-  /** Ends the clients without a last read. */
+  /** Ends the clients. `readAll` still works afterwards. */
   readonly halt: () => Promise<void>;
   /** One sentence about all requests. */
   readonly summary: () => string;

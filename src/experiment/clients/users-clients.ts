@@ -6,7 +6,6 @@ import { longestSilence } from '../checkers/silence.ts';
 import { runProgram } from '../program.ts';
 import type { TestEnvironment } from '../test-environment.ts';
 import type { ClientChoices } from './choices.ts';
-import { seenBy } from './seen.ts';
 import { type Ask, type HistoryLine, NoFirstAnswer, type RunningClients, startClients } from './start-clients.ts';
 import { certain } from '../../model/certain.ts';
 
@@ -30,8 +29,8 @@ export async function usersClients(
   const ask: Ask = async (number) => {
     const argv =
       number === undefined ? wrap([resolve(read)]) : wrap([resolve(certain(write, 'a writer')), String(number)]);
-    const { failure, output } = await runProgram(argv, asClient, requestTimeoutMs, signal);
-    return { answered: failure === undefined, says: failure ?? output.replace(/\n$/, '') };
+    const { failure, stdout } = await runProgram(argv, asClient, requestTimeoutMs, signal);
+    return { answered: failure === undefined, says: failure ?? stdout.replace(/\n$/, '') };
   };
   const began = Date.now();
   const log = (line: HistoryLine) => appendFileSync(history, `${JSON.stringify(line)}\n`);
@@ -40,15 +39,10 @@ export async function usersClients(
     throw new NoFirstAnswer(`${relative('', (error.f === 'add' && write) || read)}: ${error.message}`, error.f);
   });
   const { operations, halt } = clients;
-  const readAll = async () => {
-    await clients.read(backWithin);
-    return [...operations];
-  };
   return {
     began,
-    seen: () => seenBy(operations),
-    readAll,
-    stop: () => halt().then(readAll),
+    operations,
+    readAll: () => clients.read(backWithin),
     halt,
     summary() {
       const writes = operations.filter(({ f }) => f === (write === undefined ? 'read' : 'add'));

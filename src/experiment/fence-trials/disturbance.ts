@@ -6,7 +6,6 @@ import type { Asked } from '../faults/fault.ts';
 import { type Guest, guestNamed, type Lab } from '../../config/lab.ts';
 import type { LabOfNodes } from '../../config/nodes.ts';
 import { type BadInput, badInput } from '../../model/errors.ts';
-import type { Runner } from '../experiment.ts';
 import type { TrialObserver } from './trial-observer.ts';
 
 /** The first half of a fence trial: a fault, and what the cluster must do then. The second half is `lab up`. */
@@ -27,7 +26,7 @@ export interface Disturbance {
   /** The commands that begin the fault, for the dry run. */
   readonly begin: readonly Command[];
   /** Makes the fault happen, and returns when the cluster has coped with it. @throws Anomaly */
-  readonly play: (observer: TrialObserver, runner: Pick<Runner, 'judge'>) => Promise<void>;
+  readonly play: (observer: TrialObserver) => Promise<void>;
 }
 
 export const badTrial = (message: string, hint: string): BadInput => badInput('lab fence-test', message, hint);

@@ -13,13 +13,13 @@ import { Interrupted, LabError } from '../../model/errors.ts';
 import { type Chapter, type Evidence, type Readers, type Step, stepsOf, type Trial } from '../../model/step.ts';
 import { prepareReports } from '../report/reports.ts';
 import { rightVictim } from '../checkers/right-victim.ts';
-import { sharedDisk } from '../checkers/shared-disk.ts';
-import { Anomaly, type Checker, type Runner } from '../experiment.ts';
+import { Anomaly, type Runner } from '../experiment.ts';
 import { runExperiment } from '../run.ts';
 import { testbedOf } from '../testbed.ts';
 import { disturbanceOf, type TrialChoice } from './choice.ts';
 import { type Disturbance, sayDelay } from './disturbance.ts';
-import { clusterTimeoutMs, TrialObserver } from './trial-observer.ts';
+import { writeToSharedDisk } from './shared-disk.ts';
+import { TrialObserver } from './trial-observer.ts';
 import { readersOfDoctor } from '../../context/diagnosis.ts';
 import { isMadeByHand, withRunningNodes } from '../../drivers/by-hand.ts';
 import type { Lab } from '../../config/lab.ts';
@@ -112,7 +112,7 @@ export async function playTrial(context: Context, observer: TrialObserver, distu
     name,
     command: repeat,
     leftover: 'a guest may be outside the cluster; to bring it back: lab up',
-    checkers: checkersFor(observer),
+    checkers: [rightVictim(observer)],
     scenario: (runner) => bothHalves(context, observer, disturbance, runner, proven),
   });
   const passed = wrong.length === 0;
@@ -133,21 +133,6 @@ export async function playTrial(context: Context, observer: TrialObserver, distu
   } satisfies TrialSummary;
 }
 
-function checkersFor(observer: TrialObserver): readonly Checker[] {
-  const { sharedDirectory: directory, guests } = observer.lab;
-  if (!directory) return [rightVictim(observer)];
-  const disk = sharedDisk({
-    directory,
-    guests: guests.map(({ name }) => name),
-    host: (name) => observer.host(name),
-    survivor: () => observer.survivor.name,
-    timeoutMs: clusterTimeoutMs,
-    onWorks: () =>
-      observer.mark('wroteOnMs', `${observer.survivor.name} reads what all guests wrote before, and can write`),
-  });
-  return [disk, rightVictim(observer)];
-}
-
 /**
  * Each half is a run, so that it has the lock and shows its progress.
  * lab brings the guests back also after a first half that failed.
@@ -162,10 +147,11 @@ async function bothHalves(
   proven: string[],
 ) {
   observer.onEvent = runner.tell;
+  await writeToSharedDisk(observer);
   const disturb = async () => {
     await observer.begin();
     observer.tell(disturbance.says);
-    await disturbance.play(observer, runner);
+    await disturbance.play(observer);
     return sayCoped(observer);
   };
   const first = await failureOf(disturb, (work) =>

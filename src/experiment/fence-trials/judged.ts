@@ -2,25 +2,21 @@ import type { Guest } from '../../config/lab.ts';
 import type { ClusterView } from '../../drivers/clusters/view.ts';
 import { LabError } from '../../model/errors.ts';
 import { until } from '../../model/until.ts';
-import { Anomaly, type Runner } from '../experiment.ts';
+import { Anomaly } from '../experiment.ts';
 import type { FaultHistory, Limits, Sample } from '../failover/history.ts';
 import { isKnownAsFenced, judgeHistory } from '../failover/judge.ts';
+import { assertSharedDiskWorks } from './shared-disk.ts';
 import { clusterTimeoutMs, type TrialObserver } from './trial-observer.ts';
 
 /* A fence trial is a fault without a resource. The judge of `lab check` decides on it. */
 
 /**
- * Takes samples until the judge has a verdict. The checkers then judge too, before lab repairs anything.
+ * Takes samples until the judge has a verdict. Then checks the shared disk, before lab repairs anything.
  * @param losers the cluster must fence exactly one of them. Empty if it must fence nobody
  * @param steadyMs how long the right state must last
  * @throws Anomaly
  */
-export async function judged(
-  observer: TrialObserver,
-  runner: Pick<Runner, 'judge'>,
-  losers: readonly Guest[],
-  steadyMs = 0,
-): Promise<void> {
+export async function judged(observer: TrialObserver, losers: readonly Guest[], steadyMs = 0): Promise<void> {
   const samples: Sample[] = [];
   const history = historyOf(observer, losers, steadyMs, samples);
   let unread = '';
@@ -39,7 +35,7 @@ export async function judged(
   if (judgement?.verdict !== 'passed') throw new Anomaly('fencing', judgement?.says ?? `lab cannot tell: ${unread}`);
   if (losers.length === 0) observer.mark('quietMs', 'all guests are still in the cluster, and no domain has restarted');
   observer.mark('quorateMs', `${observer.survivor.name} is quorate`);
-  await runner.judge();
+  await assertSharedDiskWorks(observer);
 }
 
 function historyOf(observer: TrialObserver, losers: readonly Guest[], steadyMs: number, samples: Sample[]) {

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { driversFor } from '../../drivers/index.ts';
 import type { Command } from '../faults/commands.ts';
 import type { Guest } from '../../config/lab.ts';
@@ -25,6 +26,8 @@ export class TrialObserver implements Boots {
   /** Empty if the fault has not begun. */
   bootsBefore: ReadonlyMap<string, string> = new Map();
   bootsAfter: ReadonlyMap<string, string> | undefined;
+  /** What the guests write to the shared disk. No earlier trial has written the same. */
+  readonly word = Buffer.from(randomUUID());
   /** The time of each event in milliseconds. `fenced` is the guest that went off or restarted. */
   readonly measured: Record<string, number | string> = {};
   /** A line for each event, with its time in seconds. */

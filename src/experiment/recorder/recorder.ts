@@ -1,7 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { setTimeout } from 'node:timers/promises';
 import { nodesOnly } from '../../config/nodes.ts';
 import type { Context } from '../../context/context.ts';
 import { notify } from '../../context/session.ts';
@@ -31,8 +30,8 @@ export interface Recording {
   readonly events: () => readonly TimedEvent[];
   /** Writes the picture of what happened until now. */
   readonly draw: (played: Played) => void;
-  /** Ends the recording, and writes the whole report. The report of a failure also gets the earlier logs. */
-  readonly end: (played: Played, hasFailed?: boolean) => Promise<void>;
+  /** Ends the recording, and writes the whole report. Only a run that may have failed gets `evidenceOf`. */
+  readonly end: (played: Played) => Promise<void>;
 }
 
 /** Prints the distribution, the kernel and the cluster software of a guest. */
@@ -77,11 +76,13 @@ export async function record(context: Context, name: string, calls?: string): Pr
     for (const broken of writeIndex()) notify(session, broken);
   }
 
-  async function end(played: Played, hasFailed = false): Promise<void> {
+  async function end(played: Played): Promise<void> {
     // The time that lab needs for the report does not count.
     const ms = Date.now() - began;
     for (const one of health) one.stop();
-    const reading = hasFailed && !context.isSimulated ? evidenceOf(context) : filesOfGuests(context);
+    // After Ctrl-C, the user does not want to wait for a silent guest.
+    const needsEvidence = played.passed !== true && !session.signal?.aborted && !context.isSimulated;
+    const reading = needsEvidence ? evidenceOf(context) : new Map<string, string>();
     const [files] = await Promise.all([reading, ...followed.map((logs) => logs.stop())]);
     for (const { host, clusterLog } of followed)
       files.set(`${host}-cluster.log`, [...clusterLog].map((line) => `${line}\n`).join(''));
@@ -134,29 +135,6 @@ async function versionsIn(context: Context): Promise<readonly string[]> {
   const text = isSimulated ? undefined : (knownVersions.get(hosts) ?? (await ofAnyNode(context, ask)));
   knownVersions.set(hosts, text);
   return [`lab ${version}`, ...(text?.trim().split('\n') ?? [])];
-}
-
-/**
- * The CIB and the console of each guest, by the name of their file in the report.
- * If lab cannot read one, its file tells why.
- */
-async function filesOfGuests({ lab, hosts }: Context): Promise<Map<string, string>> {
-  const reads = lab.guests.flatMap(({ name, host }) => {
-    const { consoles } = lab.hosts.find((one) => one.name === host) ?? lab.firstHost;
-    const console = hosts.host(host).run(['tail', '-n', '+1', `${consoles}/guest-${name}.log`], { timeoutMs });
-    // This read needs no new login, because the shell for reads is open.
-    const cib = hosts.host(name).read(['cibadmin', '--query']);
-    return [[`${name}-cib.xml`, cib] as const, [`${name}-console.log`, console] as const];
-  });
-  const late = setTimeout(timeoutMs, '', { ref: false });
-  const texts = reads.map(async ([file, read]) => {
-    const text = read.then(
-      ({ stdout }) => stdout,
-      (error: unknown) => `${(error as Error).message}\n`,
-    );
-    return [file, await Promise.race([text, late])] as const;
-  });
-  return new Map(await Promise.all(texts));
 }
 
 function writePicture(directory: string, data: TestData): void {

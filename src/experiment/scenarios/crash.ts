@@ -22,9 +22,9 @@ export function crash(lab: Lab, guest: string, how: keyof typeof crashes): Distu
     victim,
     survivor,
     begin,
-    async play(observer, runner) {
+    async play(observer) {
       await observer.run(begin);
-      await judged(observer, runner, [victim]);
+      await judged(observer, [victim]);
     },
   };
 }

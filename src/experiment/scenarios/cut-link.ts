@@ -23,11 +23,11 @@ export function cutLink(lab: Lab, network: string): Disturbance {
     says: `the guests cannot reach each other through ${network}; the cluster must go on, and fence nobody`,
     survivor: rolesIn(lab).survivor,
     begin: cut.begin,
-    play: (observer, runner) =>
+    play: (observer) =>
       observer.during(cut, async () => {
         await linkIsLost(observer);
         // A node counts as lost after token and consensus, together 2.2 × token.
-        await judged(observer, runner, [], 3 * tokenOf(lab));
+        await judged(observer, [], 3 * tokenOf(lab));
       }),
   };
 }

@@ -4,7 +4,7 @@ import { type Context, withContext } from '../../context/context.ts';
 import { activeOn } from '../clusters/instances.ts';
 import { endAllFaults, whyImpossible } from '../faults/begin.ts';
 import { assertExists } from '../../context/no-lab.ts';
-import type { Session } from '../../context/session.ts';
+import { notify, type Session } from '../../context/session.ts';
 import { faultNamed } from '../faults/all.ts';
 import { randomFault, randomKinds, type Targets } from '../faults/random.ts';
 import { quote } from '../../hosts/quote.ts';
@@ -13,7 +13,7 @@ import { checkersOf } from '../checkers/of-clients.ts';
 import { chosenClients, type ClientChoices, type ClientOptions, clientWords } from '../clients/choices.ts';
 import { testbedOf, warnIfEmulated } from '../testbed.ts';
 import { Anomaly, type Experiment, type Runner, type Verdict } from '../experiment.ts';
-import { type Saved, saveSandbox } from '../failover/saved.ts';
+import { type Saved, saveSandbox, whyNotPutBack } from '../failover/saved.ts';
 import { firstLook } from '../failover/first-look.ts';
 import { TestedCluster } from '../failover/tested-cluster.ts';
 import { type FaultWords, NoEffect, playFault } from '../failover/play-fault.ts';
@@ -60,6 +60,8 @@ interface Series extends Pick<Experiment, 'name' | 'command' | 'seed' | 'clients
   /** The N-th fault, from 0 on. Undefined ends the series. @param count how many faults have happened */
   readonly next: (n: number, count: number, ms: number) => FaultWords | undefined;
   readonly onLine?: OnLine;
+  /** Whether the series fails if one of its faults does not happen. */
+  readonly needsAll?: boolean;
 }
 
 /** `lab fault random`. @returns undefined unless lab has shortened a failing run @throws BadInput, Interrupted */
@@ -79,6 +81,7 @@ export function runRandomFaults(session: Session, choices: RandomChoices): Promi
     };
     // The snapshot of `lab test` is the fresh cluster there, and its time is limited.
     const saved = tests === undefined || isInTest() ? undefined : await saveSandbox(tested, 'random');
+    let mustPutBack = false;
     try {
       const verdict = await play(tested, { name: `random-${seed}`, command, seed, clients, next, onLine });
       const missing = [...kinds].filter(([kind]) => !verdict.happened.some(([name]) => name === kind));
@@ -89,10 +92,14 @@ export function runRandomFaults(session: Session, choices: RandomChoices): Promi
       if (!saved || tests === undefined || verdict.wrong.length === 0 || verdict.happened.length === 0)
         return undefined;
       if (verdict.happened.length > 1) choices.onShortening();
+      mustPutBack = true;
       const series = await shorten(tested, saved, verdict.happened, { ...choices, clients });
       return { series, test: writeTest(tests, series, choices) };
     } finally {
-      await saved?.remove();
+      if (saved && mustPutBack) {
+        const why = await whyNotPutBack(saved, true);
+        if (why !== undefined) notify(session, why);
+      } else await saved?.remove();
     }
   });
 }
@@ -116,9 +123,7 @@ export function replayFaults(
     for (const [, target] of series)
       if (!known.includes(target))
         throw badInput('lab fault replay', `found "${target}", expected one of ${[...new Set(known)].join(', ')}`);
-    const verdict = await play(tested, { ...choices, name: 'replay', clients, next: (n) => series[n] });
-    const skipped = [...verdict.notTried].map(([name, why]) => `${name} did not happen: ${why}`);
-    return { ...verdict, wrong: [...verdict.wrong, ...skipped], notTried: new Map() };
+    return play(tested, { ...choices, name: 'replay', clients, next: (n) => series[n], needsAll: true });
   });
 }
 
@@ -138,7 +143,7 @@ function withScene<T>(
 }
 
 /** One fault after the other, while the clients write and read. The experiment ends at the first mistake. */
-async function play(tested: TestedCluster, { next, onLine, ...experiment }: Series): Promise<SeriesVerdict> {
+async function play(tested: TestedCluster, { next, onLine, needsAll, ...experiment }: Series): Promise<SeriesVerdict> {
   const happened: FaultWords[] = [];
   const notTried = new Map<string, string>();
 
@@ -150,13 +155,12 @@ async function play(tested: TestedCluster, { next, onLine, ...experiment }: Seri
     const runner: Runner = { ...given, tell: saying(given.tell), tellRepair: saying(given.tellRepair) };
     const { judgement: atFirst } = await firstLook(tested, tested.resources);
     if (atFirst.verdict !== 'passed') throw new LabError(atFirst.says);
-    const askClients = () => runner.judge().then(() => undefined, mistakeOfClients);
     for (let n = 0, words; (words = next(n, happened.length, Date.now() - runner.began)); n++) {
       const aimed = await aim(tested, words);
       const from = Date.now();
       const says = `lab fault ${aimed.join(' ')}`;
       try {
-        const { judgement } = await playFault(tested, runner, { faults: [aimed], askClients });
+        const { judgement } = await playFault(tested, runner, { faults: [aimed], askClients: runner.judge });
         const { verdict } = judgement;
         const mistake =
           verdict === 'unknown' ? `lab cannot tell whether the cluster survived: ${judgement.says}` : judgement.says;
@@ -171,6 +175,8 @@ async function play(tested: TestedCluster, { next, onLine, ...experiment }: Seri
         runner.tell(`this fault did not happen: ${error.message}`);
       }
     }
+    if (needsAll && notTried.size > 0)
+      throw new LabError([...notTried].map(([name, why]) => `${name} did not happen: ${why}`).join('; '));
     if (happened.length === 0) throw new LabError('no fault has happened');
   }
   const leftover = 'the last fault may still go on; to end it: lab up';
@@ -179,11 +185,6 @@ async function play(tested: TestedCluster, { next, onLine, ...experiment }: Seri
   // After a mistake, lab repairs nothing. But no fault outlives the run.
   await endAllFaults(tested.context);
   return { ...verdict, happened, notTried };
-}
-
-function mistakeOfClients(error: unknown): string {
-  if (error instanceof Anomaly) return error.message;
-  throw error;
 }
 
 /** Replaces `@web` by the guest on which web is active now. */
@@ -195,29 +196,25 @@ async function aim(tested: TestedCluster, [name, target, ...others]: FaultWords)
   return [name, guest, ...others];
 }
 
-/** Tries shorter series, each on the cluster as it was before the run. lab then takes the cluster back once more. */
-async function shorten(
+/** Tries shorter series, each on the cluster as it was before the run. */
+function shorten(
   tested: TestedCluster,
   saved: Saved,
   failing: readonly FaultWords[],
   { seed, clients, onShorter }: RandomChoices & Pick<Series, 'clients'>,
 ): Promise<readonly FaultWords[]> {
-  try {
-    return await shortened(failing, async (series) => {
-      await saved.restore();
-      const { wrong, happened } = await play(tested, {
-        name: `random-${seed}-shorter`,
-        clients,
-        next: (n) => series[n],
-      });
-      // A failure before the first fault is another one.
-      const last = wrong.length > 0 ? happened.at(-1) : undefined;
-      onShorter(series, last !== undefined);
-      return last && series.indexOf(last) + 1;
+  return shortened(failing, async (series) => {
+    await saved.restore();
+    const { wrong, happened } = await play(tested, {
+      name: `random-${seed}-shorter`,
+      clients,
+      next: (n) => series[n],
     });
-  } finally {
-    await saved.putBack();
-  }
+    // A failure before the first fault is another one.
+    const last = wrong.length > 0 ? happened.at(-1) : undefined;
+    onShorter(series, last !== undefined);
+    return last && series.indexOf(last) + 1;
+  });
 }
 
 /** Writes a test for `lab test`. It overwrites no file. @returns its path */

@@ -13,16 +13,13 @@ interface FenceRequest {
   readonly operation: 'reboot' | 'off';
   /** Whether the survivor asks the fencing host itself, without the cluster. */
   readonly direct: boolean;
-  /**
-   * In milliseconds, default 60 000.
-   * When a fence device says that a guest was fenced, lab must see it within this time.
-   */
-  readonly deviceTimeoutMs?: number;
 }
 
+/** When a fence device says that a guest was fenced, lab must see it within this time. */
+const deviceTimeoutMs = 60_000;
+
 /** `--real GUEST`: a healthy guest is fenced, because another guest asks for it. @throws BadInput */
-export function realFencing(lab: Lab, guest: string, request: FenceRequest): Disturbance {
-  const { operation, direct, deviceTimeoutMs = 60_000 } = request;
+export function realFencing(lab: Lab, guest: string, { operation, direct }: FenceRequest): Disturbance {
   if (operation === 'off' && !direct) assertPossible(lab, 'off', '--off without --direct');
   const { fencing } = driversFor(lab);
   const { victim, survivor } = rolesIn(lab, guest);
@@ -36,15 +33,15 @@ export function realFencing(lab: Lab, guest: string, request: FenceRequest): Dis
     victim,
     survivor,
     begin: [[survivor.name, argv]],
-    async play(observer, runner) {
+    async play(observer) {
       const asker = observer.host(survivor.name);
       const ran = await (direct ? fencing.run(asker, argv) : asker.run(argv, { timeoutMs: clusterTimeoutMs }));
       observer.mark('answeredMs', `${argv[0]} ${answerOf(ran)}`);
       if (ran.code !== 0) throw new Anomaly('fencing', `${brief(argv.join(' '))} ${answerOf(ran)}`);
       // Some fence devices keep the domain. lab then sees the fencing only when the guest answers again,
       // which can take longer.
-      if (!fencing.keepsDomain) await assertRestarted(observer, victim, deviceTimeoutMs);
-      await judged(observer, runner, [victim]);
+      if (!fencing.keepsDomain) await assertRestarted(observer, victim);
+      await judged(observer, [victim]);
       if (operation !== 'off') return;
       if ((await observer.domainOf(victim)) !== '') throw new Anomaly('fencing', `${guest} is not off`);
       // A guest that the cluster powered off stays off until `lab up` starts it.
@@ -58,8 +55,8 @@ export function realFencing(lab: Lab, guest: string, request: FenceRequest): Dis
  * @throws Anomaly if it does not.
  *   lab first powers the victim off, because the victim could still write to the shared disk
  */
-async function assertRestarted(observer: TrialObserver, victim: Guest, timeoutMs: number): Promise<void> {
-  if (await until(async () => (await observer.restarted()).length > 0, timeoutMs)) return;
+async function assertRestarted(observer: TrialObserver, victim: Guest): Promise<void> {
+  if (await until(async () => (await observer.restarted()).length > 0, deviceTimeoutMs)) return;
   await mustRun(observer.host(victim.host), driversFor(observer.lab).hypervisor.argv('destroy', victim));
   observer.tell(`lab cut the power of ${victim.name}`);
   throw new Anomaly('fencing', `the fence device says that it fenced ${victim.name}, but the guest ran on`);

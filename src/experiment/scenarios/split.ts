@@ -19,6 +19,6 @@ export function split(lab: Lab): Disturbance {
     victim,
     survivor,
     begin: cut.begin,
-    play: (observer, runner) => observer.during(cut, () => judged(observer, runner, lab.guests)),
+    play: (observer) => observer.during(cut, () => judged(observer, lab.guests)),
   };
 }
