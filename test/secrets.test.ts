@@ -22,6 +22,7 @@ import { documentLab, freshWorld as freshDocument } from './simulator/red-hat/wo
 import { freshWorld, lab as defaultLab } from './simulator/world.ts';
 import { theFencingKey } from '../recipes/1-the-fencing-key.ts';
 import { expanded } from '../src/engine/expand.ts';
+import { labFileCopied } from '../src/steps/lab-directory.ts';
 
 /** Every file of a world that is a key: the fencing key, authkey, private ssh keys. */
 function keysIn(directory: string): readonly string[] {
@@ -156,6 +157,18 @@ describe.each(worlds)('%s', (_, lab, fresh, atLeast) => {
       expect(fs.statSync(join(directory, `dom0/guests/${name}.img`)).mode & 0o077, `the disk of ${name}`).toBe(0);
     }
   });
+});
+
+test('the plan shows no password in its copy of lab.yaml', async () => {
+  const { hosts } = await freshWorld();
+  const shownOf = async (source: string) => {
+    const copy = labFileCopied(onHost({ ...defaultLab, source }));
+    const changes = await copy.missing(readersFor(nowhere, { hosts, gate: async () => {} }));
+    return changes.map((change) => change.is === 'file' && diffOf(change)).join();
+  };
+
+  expect(await shownOf('name: hunter2')).toContain('hunter2');
+  expect(await shownOf('# password: hunter2')).not.toContain('hunter2');
 });
 
 describe('keys made for real, by somebody whose umask is 0', { tags: 'system' }, () => {

@@ -6,6 +6,7 @@ import { Refused } from '../model/errors.ts';
 import type { Task } from '../model/step.ts';
 import { ownFile } from './own-file.ts';
 import { task } from './task.ts';
+import { withoutSecrets } from '../model/without-secrets.ts';
 
 /** Makes lab's own directory on a host. Only root can read it. */
 export const labDirectory = (lab: Lab): Task =>
@@ -17,10 +18,11 @@ export const labDirectory = (lab: Lab): Task =>
     return stat.mode === 0o700 ? [] : [$`chmod 0700 ${path}`];
   });
 
-/** Copies lab.yaml into that directory. */
+/** Copies lab.yaml into that directory. The plan does not show a copy that has a password. */
 export function labFileCopied(lab: LabOnHost): Task {
   // The mark is the first line. So lab removes a byte order mark of lab.yaml, which would be in the middle of the text.
   const text = `${markLine(lab.name)}\n${lab.source.replace(/^\uFEFF/, '').replace(/\n?$/, '\n')}`;
   const title = `Copy lab.yaml to ${lab.host.name}, for lab destroy`;
-  return ownFile(title, lab, { path: hostPaths(lab).lab, mode: 0o600, text });
+  const secret = withoutSecrets(text) !== text || undefined;
+  return ownFile(title, lab, { path: hostPaths(lab).lab, mode: 0o600, text, secret });
 }
