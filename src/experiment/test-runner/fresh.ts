@@ -40,12 +40,15 @@ export const beforeUp = <T>(session: Session, work: (context: Context) => Promis
     return undefined;
   });
 
-/** The snapshots of earlier tests of this lab. The user may have one such as `test-before-upgrade`. */
-export async function savedTests(context: Context): Promise<readonly string[]> {
+/**
+ * The snapshots of earlier tests of this lab. The user may have one such as `test-before-upgrade`.
+ * @returns undefined if lab cannot read them
+ */
+export async function savedTests(context: Context): Promise<readonly string[] | undefined> {
   try {
     return (await listSnapshots(context)).map(({ name }) => name).filter((name) => /^test-[\da-f]{12}$/.test(name));
   } catch (error) {
-    if (isFailure(error)) return []; // The host does not run yet. `lab up` follows, and reports any other cause.
+    if (isFailure(error)) return undefined; // The host does not run yet. `lab up` follows, and reports any other cause.
     throw error;
   }
 }
@@ -169,7 +172,7 @@ export async function startFirst(session: Session, snapshot: string, isAgreed: b
   const yes = { yes: true };
   // Restore any earlier snapshot first, because a test may have damaged the cluster so that `lab up` fails.
   const isRestored = await beforeUp(quietly(session), async (context) => {
-    const [earlier] = await savedTests(context);
+    const [earlier] = (await savedTests(context)) ?? [];
     return earlier !== undefined && succeeds(restoreSnapshot(context, earlier, yes));
   });
   // Restored guests have nothing of the user's that `lab up` could lose.
@@ -209,7 +212,7 @@ function mayRunOldPrograms({ guests }: Lab, steps: readonly StepEvent[]): boolea
 
 /** Saves the snapshot for tests, and deletes the older ones. @returns whether this snapshot existed already */
 async function saveOnly(context: Context, snapshot: string): Promise<boolean> {
-  const saved = await savedTests(context);
+  const saved = (await savedTests(context)) ?? [];
   for (const old of saved) if (old !== snapshot) await deleteSnapshot(inSilence(context), old);
   if (saved.includes(snapshot)) return true;
   await saveSnapshot(context, snapshot);

@@ -21,6 +21,7 @@ import { beforeUp, savedTests, startFirst, testCluster, type TestCluster } from 
 import { canCopy, copyFirst, type FurtherLab, labsBeside, removeFurther, startCopy } from '../further-clusters.ts';
 import { runsOf, type TestRun, type WhichRuns } from './runs.ts';
 import { type Fresh, schedule } from './schedule.ts';
+import { isAbsent } from '../../context/no-lab.ts';
 
 /** How `lab test` asks before it resets the guests. */
 export interface TestConsent {
@@ -66,14 +67,16 @@ export async function agreeToTests(
 ): Promise<readonly FurtherLab[]> {
   const question =
     'The tests take the guests back to how they were after lab up. What happened there since is lost. Go on?';
-  async function agree(context: Context) {
+  const found = await beforeUp(session, async (context) => {
     // Ask now, because nobody answers the questions of further clusters.
     await askForOutsideFiles(context, { yes });
     // Before the first test, there is no snapshot to go back to.
-    if (asks && !yes && (await savedTests(context)).length > 0) await confirm(session, 'lab test', question);
-    return labsBeside(context, jobs(context));
-  }
-  return (await beforeUp(session, agree)) ?? [];
+    const isFirst = (await isAbsent(context)) || (await savedTests(context))?.length === 0;
+    return { isFirst, further: labsBeside(context, jobs(context)) };
+  });
+  // A lab that is off, or does not answer now, may have such a snapshot too.
+  if (asks && !yes && !found?.isFirst) await confirm(session, 'lab test', question);
+  return found?.further ?? [];
 }
 
 /**
