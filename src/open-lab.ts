@@ -202,7 +202,6 @@ function asLabEvent(event: SessionEvent): LabEvent | undefined {
       return { event: 'notice', says: event.question.details.join('\n') };
     case 'run-began':
     case 'run-ended':
-    case 'examined':
       return undefined;
     default:
       return event;

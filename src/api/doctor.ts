@@ -7,22 +7,23 @@ import { chaptersOfUp, type Context, withContext } from '../context/context.ts';
 import { findingsOf, readersOfDoctor } from '../context/diagnosis.ts';
 import { assertExists } from '../context/no-lab.ts';
 import { askForOutsideFiles } from '../context/outside-files.ts';
-import { emit, notify, resumeCommand, type Session } from '../context/session.ts';
+import { notify, resumeCommand, type Session } from '../context/session.ts';
 import { runAtWork, runChapters, showRunAtWork } from '../context/run.ts';
 import { showHosts } from '../labs/where.ts';
 
 /**
  * Checks fencing layer by layer. Without `fix`, it only reads, needs no lock, and fences nobody.
- * Each examination is an event too.
  * @param fix whether to repair one cause after the other, as far as lab can.
  * A cause may leave another one behind: while fence_virtd is stopped, the fencing resources fail
+ * @param show gets each examination
  * @returns the last examination
  * @throws what `runChapters` throws, if the repair fails
  */
-export async function doctor(session: Session, fix = false): Promise<Examination> {
+export async function doctor(session: Session, fix = false, show?: (found: Examination) => void): Promise<Examination> {
   const tried = new Set<string>();
   for (;;) {
     const examination = await withContext(session, examine, { changes: fix });
+    show?.(examination);
     const { cause, layer } = examination.diagnosis;
     if (!fix || !cause || layer === undefined || tried.has(cause.name)) return examination;
     tried.add(cause.name);
@@ -36,9 +37,7 @@ async function examine(context: Context): Promise<Examination> {
   const [found, atWork] = await Promise.all([findingsOf(context), runAtWork(context)]);
   if (atWork) notify(session, `${showRunAtWork(atWork)}; the cause may be only that it has not ended`);
   const findings = found.map((one) => ({ ...one, cause: one.cause && withOptions(one.cause, session) }));
-  const examination = { lab: lab.name, where: showHosts(lab), findings, diagnosis: diagnose(findings) };
-  emit(session, { event: 'examined', ...examination });
-  return examination;
+  return { lab: lab.name, where: showHosts(lab), findings, diagnosis: diagnose(findings) };
 }
 
 /** Adds the --file, --name and --host of this session to the command that cures a cause. */

@@ -1,6 +1,5 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { isDeepStrictEqual } from 'node:util';
 import { chaptersFirst, chosenChapters, withEarlierSteps, withoutRun } from '../../recipes/runs/up.ts';
 import type { Lab } from '../config/lab.ts';
 import { chaptersOfUp, type Context, withContext } from '../context/context.ts';
@@ -155,9 +154,7 @@ async function rememberLab(context: Context): Promise<void> {
     for (const other of ofSameFile)
       notify(session, `the lab ${other.name} on ${other.where} stays; to remove it: ${destroyCommand(other)}`);
   try {
-    // JSON has no keys whose value is undefined.
-    const isCurrent = isDeepStrictEqual(before, JSON.parse(JSON.stringify(note)));
-    if (!isCurrent) await writeNote(pathOfLabNote(note, session.env), note);
+    await writeNote(pathOfLabNote(note, session.env), note);
     const machine = { where: note.where, directory: note.directory };
     const isKnown = [here, ...machineNotes(session.env)].some((other) => isSameMachine(other, machine));
     if (note.isSandbox && !isKnown) await writeNote(pathOfMachineNote(machine, session.env), machine);

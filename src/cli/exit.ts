@@ -10,8 +10,6 @@ export function onSignals(signals: readonly NodeJS.Signals[], handle: (signal: N
   return () => signals.forEach((signal) => process.off(signal, handle));
 }
 
-let isTerminalGone = false;
-
 /**
  * Handles an error of stdout or stderr.
  * lab goes on if the pipe (EPIPE: `lab up | head`) or the terminal (EIO) was closed.
@@ -35,8 +33,6 @@ export function outputClosed(): AbortSignal {
  * Otherwise Node tries to reset the closed terminal, and aborts (node.cc, ResetStdio).
  */
 export function terminalIsGone(): void {
-  if (isTerminalGone) return;
-  isTerminalGone = true;
   process.once('exit', () => {
     for (const descriptor of [0, 1, 2]) {
       try {

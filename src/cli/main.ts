@@ -170,7 +170,6 @@ function isWritable(directory: string): boolean {
 function prepare(command: Command): void {
   command.exitOverride().configureOutput({
     // The help keeps the plain word `lab`, because a long path would break its columns.
-    writeOut: (help) => process.stdout.write(help),
     writeErr: (text) => process.stderr.write(text.includes('Usage: ') ? text : typed(text)),
   });
   if (command.commands.length === 0)

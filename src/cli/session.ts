@@ -10,22 +10,20 @@ import { canOverwrite, showsColours, withColours } from './terminal.ts';
 
 /** A session whose user sits at this terminal. */
 export interface TerminalSession extends Session {
-  /** Handles Ctrl-C while `work` runs, so that an experiment can write its report. */
+  /** Handles Ctrl-C while `work` runs, so that an experiment can write its report. Then ends `waitLine.doing`. */
   readonly interruptibly: <T>(work: () => Promise<T>) => Promise<T>;
 }
 
 interface Display {
   /** Where the steps of a run go. Default: stdout. */
   readonly steps?: NodeJS.WriteStream;
-  /** Gets each event before lab shows it. */
-  readonly onEvent?: (event: SessionEvent) => void;
 }
 
 /**
  * Connects the library with the terminal: prints its events, asks its questions, and passes Ctrl-C on.
  * @throws BadInput
  */
-export function sessionFor(flags: LabFlags, { steps = process.stdout, onEvent }: Display = {}): TerminalSession {
+export function sessionFor(flags: LabFlags, { steps = process.stdout }: Display = {}): TerminalSession {
   const { file, name, mayBeNew, host, hypervisor, hosts, adopt, cookbook, json = false, debug = false } = flags;
   /** The run that lab shows now. */
   let run: { readonly reporter: ReturnType<typeof reporterFor>; readonly stopListening: () => void } | undefined;
@@ -52,7 +50,6 @@ export function sessionFor(flags: LabFlags, { steps = process.stdout, onEvent }:
   }
 
   function show(event: SessionEvent): Promise<void> | undefined {
-    onEvent?.(event);
     if (event.event === 'run-began') return begin(event);
     if (event.event === 'run-ended') return end();
     // Hide `reading HOST …`, because the reporter now shows what lab is doing.
@@ -61,7 +58,7 @@ export function sessionFor(flags: LabFlags, { steps = process.stdout, onEvent }:
     if (event.event === 'notice') note(typed(event.says));
     else if (event.event === 'resource-failed') note(event.says);
     else if (event.event === 'unasked') showDetails(event.question);
-    else if (event.event !== 'examined') run?.reporter.emit(event);
+    else run?.reporter.emit(event);
     return undefined;
   }
 
@@ -78,7 +75,7 @@ export function sessionFor(flags: LabFlags, { steps = process.stdout, onEvent }:
     program: labProgram,
     interruptibly(work) {
       const stopListening = interruptions.listen();
-      return work().finally(stopListening);
+      return work().finally(stopListening).finally(waitLine.doing);
     },
   };
 }

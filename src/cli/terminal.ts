@@ -1,10 +1,5 @@
 import { clean } from '../model/text.ts';
 
-/** An output stream, or a substitute for it in tests. */
-export interface Output {
-  write(text: string, written?: (error?: Error | null) => void): boolean;
-}
-
 /** Whether a terminal understands escape sequences. */
 const isSmart = ({ isTTY }: NodeJS.WriteStream) => isTTY && !['', 'dumb'].includes(process.env.TERM ?? '');
 

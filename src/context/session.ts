@@ -1,4 +1,3 @@
-import type { Examination } from '../doctor/examine.ts';
 import { quoteWord } from '../hosts/quote.ts';
 import type { Choice, ChosenLab } from '../labs/find-lab.ts';
 import type { Access } from '../labs/machines.ts';
@@ -56,8 +55,7 @@ export type SessionEvent =
   | Notice
   | ResourceFailed
   // lab does not ask this question, because the user has agreed beforehand, or because the run is dry.
-  | { readonly event: 'unasked'; readonly question: Question }
-  | ({ readonly event: 'examined' } & Examination);
+  | { readonly event: 'unasked'; readonly question: Question };
 
 /**
  * A lab, and the way to its user. Each function of the library gets one.

@@ -1,9 +1,9 @@
 import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { PassThrough } from 'node:stream';
-import { beforeEach, expect, it } from 'vitest';
-import { type InitIo, init, mistakeIn } from '../../src/cli/commands/init.ts';
+import { PassThrough, type Stream } from 'node:stream';
+import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { init, mistakeIn } from '../../src/cli/commands/init.ts';
 import { BadInput, Interrupted } from '../../src/model/errors.ts';
 import { labJsonSchema, readLab } from '../../src/drivers/read-lab.ts';
 import { DEFAULT_ANSWERS, labYaml } from '../../src/config/template.ts';
@@ -31,31 +31,36 @@ function answering(answers: readonly (readonly [question: string, ...typed: stri
     if (next.typed.length === 0) todo.shift();
     setTimeout(() => stdin.write(text), 50);
   });
-  return { io: { stdin, stdout } as unknown as InitIo, seen: () => seen };
+  for (const name of ['stdin', 'stdout'] as const) {
+    const spy = vi.spyOn<Record<typeof name, Stream>, typeof name>(process, name, 'get');
+    spy.mockReturnValue({ stdin, stdout }[name]);
+    onTestFinished(() => spy.mockRestore());
+  }
+  return { seen: () => seen };
 }
 
 it('writes the cookbook’s lab without asking for --yes', async () => {
-  const { io } = answering([], false);
-  await init({ yes: true, file }, io);
+  answering([], false);
+  await init({ yes: true, file });
   expect(readFileSync(file, 'utf8')).toBe(labYaml(DEFAULT_ANSWERS));
 });
 
 it('never asks without a terminal', async () => {
-  const { io } = answering([], false);
-  await expect(init({ file }, io)).rejects.toMatchObject({ exitCode: 2, message: expect.stringContaining('--yes') });
+  answering([], false);
+  await expect(init({ file })).rejects.toMatchObject({ exitCode: 2, message: expect.stringContaining('--yes') });
   expect(readdirSync(join(file, '..'))).toEqual([]);
 });
 
 it('never overwrites, and does not ask in vain', async () => {
   writeFileSync(file, 'mine');
-  const { io, seen } = answering([]);
-  for (const yes of [true, false]) await expect(init({ yes, file }, io)).rejects.toBeInstanceOf(BadInput);
+  const { seen } = answering([]);
+  for (const yes of [true, false]) await expect(init({ yes, file })).rejects.toBeInstanceOf(BadInput);
   expect(readFileSync(file, 'utf8')).toBe('mine');
   expect(seen()).toBe('');
 });
 
 it('writes what was answered; a wrong answer is told at once and can be mended', async () => {
-  const { io, seen } = answering([
+  const { seen } = answering([
     ['Containers or machines?', '\r'],
     ['Name of the cluster', 'dogs\r'],
     ['Guests (', 'rex, Bad:Name\r'],
@@ -64,7 +69,7 @@ it('writes what was answered; a wrong answer is told at once and can be mended',
     ['Host', 'ssh://root@ayanami\r'],
     ['Subnet', '\r'],
   ]);
-  await init({ file }, io);
+  await init({ file });
   const lab = readLab(readFileSync(file, 'utf8'), file);
   expect(lab).toMatchObject({
     name: 'dogs',
@@ -80,7 +85,7 @@ it('writes what was answered; a wrong answer is told at once and can be mended',
 });
 
 it('takes a count of guests', async () => {
-  const { io } = answering([
+  answering([
     ['Containers or machines?', '\r'],
     ['Name of the cluster', '\r'],
     ['Guests (', '3\r'],
@@ -88,17 +93,17 @@ it('takes a count of guests', async () => {
     ['Host', '\r'],
     ['Subnet', '\r'],
   ]);
-  await init({ file }, io);
+  await init({ file });
   expect(readLab(readFileSync(file, 'utf8'), file).guests.map(({ name }) => name)).toEqual(['node1', 'node2', 'node3']);
 });
 
 it('leaves nothing behind when it is interrupted', async () => {
-  const { io } = answering([
+  answering([
     ['Containers or machines?', '\r'],
     ['Name of the cluster', 'dogs\r'],
     ['Guests (', '\x03'],
   ]);
-  await expect(init({ file }, io)).rejects.toBeInstanceOf(Interrupted);
+  await expect(init({ file })).rejects.toBeInstanceOf(Interrupted);
   expect(readdirSync(join(file, '..'))).toEqual([]);
 });
 

@@ -11,7 +11,7 @@ export function collector() {
       return true;
     },
     text: () => written.join(''),
-  };
+  } as NodeJS.WriteStream & { text(): string };
 }
 
 /** A terminal that programs write to, and what one sees on it. */

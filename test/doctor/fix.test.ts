@@ -1,29 +1,17 @@
 // @module-tag slow
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { expect, test, vi } from 'vitest';
-import { doctorCommand } from '../../src/cli/commands/doctor.ts';
+import { expect, test } from 'vitest';
 import { hostPaths } from '../../src/config/paths.ts';
+import { lab as callLab } from '../cli/in-process.ts';
 import { freshKvmWorld, kvmLab as lab, kvmLabThatIsUp } from '../simulator/kvm-world.ts';
 import type { TestWorld } from '../simulator/world.ts';
 
 /** `lab doctor …` on a world, in this process. */
-async function run({ directory }: TestWorld, options: { fix?: boolean; json?: boolean } = {}) {
+function run({ directory }: TestWorld, ...flags: readonly string[]) {
   const file = join(directory, 'lab.yaml');
   writeFileSync(file, lab.source);
-  const told = { stdout: '', stderr: '' };
-  const spies = (['stdout', 'stderr'] as const).map((stream) =>
-    vi.spyOn(process[stream], 'write').mockImplementation(((text: string, done?: () => void) => {
-      told[stream] += text;
-      done?.();
-      return true;
-    }) as typeof process.stdout.write),
-  );
-  try {
-    return { code: await doctorCommand({ file, host: `simulated:${directory}`, ...options }), ...told };
-  } finally {
-    for (const spy of spies) spy.mockRestore();
-  }
+  return callLab(['doctor', '--file', file, '--host', `simulated:${directory}`, ...flags], { cwd: directory });
 }
 
 const rewrite = (from: string, to: string) => async (world: TestWorld) => {
@@ -51,7 +39,7 @@ const cured: readonly (readonly [string, (world: TestWorld) => unknown])[] = [
 test.each(cured)('--fix cures %s, and all layers work', async (name, provoke) => {
   const world = await kvmLabThatIsUp();
   await provoke(world);
-  const { code, stdout } = await run(world, { fix: true });
+  const { code, stdout } = await run(world, '--fix');
   expect(stdout).toContain(`cause: ${name}: `);
   expect(stdout.trimEnd().split('\n').at(-1)).toBe('all layers work');
   expect(code).toBe(0);
@@ -65,7 +53,7 @@ test.each([
   const world = await kvmLabThatIsUp();
   for (const unit of ['pacemaker', 'corosync']) await world.sh('frederick', `systemctl stop ${unit}`);
   for (const line of provoke) await world.sh('dom0', line);
-  const { code, stdout } = await run(world, { fix: true });
+  const { code, stdout } = await run(world, '--fix');
   expect(stdout).toContain(`cause: ${cause}`);
   expect(stdout).toContain('cause: cluster-stopped: the cluster does not run on frederick');
   expect(stdout.trimEnd().split('\n').at(-1)).toBe('all layers work');
@@ -77,7 +65,7 @@ test('a cure that lab must not make is left to whoever types it', async () => {
   const { key } = lab.fencing;
   mkdirSync(dirname(world.at('molly', key)), { recursive: true });
   writeFileSync(world.at('molly', key), Buffer.alloc(4096, 7));
-  const { code, stderr } = await run(world, { fix: true });
+  const { code, stderr } = await run(world, '--fix');
   expect(code).toBe(1);
   expect(stderr).toMatch(/nothing was changed, because .*lab down --file \S+ --host simulated:\S+ && lab up --file/);
   expect(readFileSync(world.at('molly', key))).toEqual(Buffer.alloc(4096, 7));
@@ -99,7 +87,7 @@ test('the report: a line a layer, the cause, the cure', async () => {
 test('--json: a line a finding, the diagnosis last; no key is in it', async () => {
   const world = await kvmLabThatIsUp();
   await world.sh('dom0', 'systemctl stop fence_virtd');
-  const { stdout } = await run(world, { json: true });
+  const { stdout } = await run(world, '--json');
   const key = readFileSync(world.at('dom0', lab.fencing.key));
   for (const form of ['hex', 'base64', 'latin1'] as const)
     expect(stdout).not.toContain(key.subarray(0, 12).toString(form));
@@ -121,7 +109,7 @@ test('--json: a line a finding, the diagnosis last; no key is in it', async () =
 test('it works on a lab that is not built, and while another run holds the lock', async () => {
   const world = await freshKvmWorld();
   const lock = await world.hosts.lock('host', hostPaths(lab).lock, 'somebody', () => {});
-  const { code, stdout } = await run(world, { fix: true });
+  const { code, stdout } = await run(world, '--fix');
   await lock.release();
   expect(code).toBe(1);
   expect(stdout).toContain('cause: guest-not-defined: host has no domain molly');

@@ -68,7 +68,7 @@ Exit codes: 0 no situation failed, although some may warn; 1 a situation failed,
     const view = options.json ? jsonCheckView() : checkView();
     const choices = { ...options, ...view, resources, typed: asTyped, command: again };
     const running = session.interruptibly(() => runCheck(session, choices));
-    const checked = await withLogsOfFailure(session, running.finally(view.close));
+    const checked = await withLogsOfFailure(session, running);
     view.onEnd(checked);
     const { results, hasPredicted, error } = checked;
     const hasFailed = results.some(({ verdict }) => isBad(verdict));

@@ -1,6 +1,6 @@
 import { doctor } from '../../api/doctor.ts';
 import type { Examination } from '../../doctor/examine.ts';
-import { resumeCommand, type SessionEvent } from '../../context/session.ts';
+import { resumeCommand } from '../../context/session.ts';
 import { type Finding, typedCommand } from '../../doctor/checks/check.ts';
 import type { BasicChange } from '../../model/change.ts';
 import { tidy } from '../../model/text.ts';
@@ -23,20 +23,13 @@ Examples:
   .option('--fix', 'repair the cause, if lab can, and check again')
   .addOption(json())
   .action(async (options: DoctorOptions) => {
-    process.exitCode = await doctorCommand(options);
+    const show = (found: Examination) =>
+      withColours(process.stdout).write(options.json ? asJson(found) : asText(found, options));
+    const { diagnosis } = await doctor(sessionFor(options), options.fix, show);
+    process.exitCode = diagnosis.allHold ? 0 : 1;
   });
 
 type DoctorOptions = LabFlags & { readonly fix?: boolean };
-
-/** @returns the exit code */
-export async function doctorCommand(options: DoctorOptions): Promise<number> {
-  const onEvent = (event: SessionEvent) => {
-    if (event.event === 'examined')
-      withColours(process.stdout).write(options.json ? asJson(event) : asText(event, options));
-  };
-  const { diagnosis } = await doctor(sessionFor(options, { onEvent }), options.fix);
-  return diagnosis.allHold ? 0 : 1;
-}
 
 function asJson({ findings, diagnosis: { cause, layer, says, allHold } }: Examination): string {
   const lines = [

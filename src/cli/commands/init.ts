@@ -21,22 +21,19 @@ interface InitOptions {
   readonly file: string;
 }
 
-/** The terminal on which lab asks its questions. */
-export type InitIo = Pick<typeof process, 'stdin' | 'stdout'>;
-
 /** Asks questions and writes a lab.yaml with comments. @throws BadInput if the file exists, or without a terminal */
-export async function init({ yes = false, file }: InitOptions, io: InitIo = process): Promise<void> {
-  if (!yes && !(io.stdin.isTTY && io.stdout.isTTY))
+export async function init({ yes = false, file }: InitOptions): Promise<void> {
+  if (!yes && !(process.stdin.isTTY && process.stdout.isTTY))
     throw badInput('lab init', 'found no terminal for the questions', 'lab init --yes writes the defaults.');
   // Check before asking questions, so that nobody answers them for nothing.
   // The `wx` flag below is the check that counts.
   if (existsSync(file)) throw badInput(file, 'exists already', 'Rename it, or choose another file with --file.');
-  const text = labYaml(yes ? DEFAULT_ANSWERS : await ask(io));
+  const text = labYaml(yes ? DEFAULT_ANSWERS : await ask());
   await writeFile(file, text, { flag: 'wx' }).catch((error: unknown) => {
     throw badInput(file, `cannot be written: ${(error as Error).message}`);
   });
   const option = file === 'lab.yaml' ? '' : ` --file ${quoteWord(file)}`;
-  io.stdout.write(`Wrote ${file}. To see what lab would do: ${typed(`lab up${option}`)} --dry-run\n`);
+  process.stdout.write(`Wrote ${file}. To see what lab would do: ${typed(`lab up${option}`)} --dry-run\n`);
 }
 
 /** Checks the answers as if they were in a lab.yaml. @returns true, or a message that says what is wrong */
@@ -76,7 +73,7 @@ const kindsOfGuests = [
 ];
 
 /** Checks each answer together with the earlier ones, because for example the guests may not fit into the subnet. */
-async function ask({ stdin, stdout }: InitIo): Promise<InitAnswers> {
+async function ask(): Promise<InitAnswers> {
   const { default: inquirer } = await import('inquirer');
   const question = (name: keyof InitAnswers, message: string, defaultValue: string | ((earlier: Typed) => string)) => ({
     type: 'input' as const,
@@ -89,7 +86,7 @@ async function ask({ stdin, stdout }: InitIo): Promise<InitAnswers> {
   // This machine if it is a Xen dom0, and else a sandbox on it. Containers always need a sandbox.
   const defaultHost = ({ hypervisor }: Typed) => (hypervisor ? 'sandbox' : showWhere(readWhere(undefined, 'here')));
   try {
-    const answers = await inquirer.createPromptModule({ input: stdin, output: withCursor(stdout) })<Required<Typed>>([
+    const answers = await inquirer.createPromptModule({ output: withCursor(process.stdout) })<Required<Typed>>([
       { type: 'select', name: 'hypervisor', message: 'Containers or machines?', choices: kindsOfGuests },
       question('name', 'Name of the cluster:', name),
       question('guests', 'Guests (a count, or names):', guests.join(', ')),

@@ -79,7 +79,7 @@ Exit codes: 0 all tests passed; 1 a test failed; 2 bad input; \
     const commandOf = ({ path, seed }: TestRun) =>
       typed(resumeCommand(quote(['lab', 'test', path, '--seed', String(seed), ...clientWords(options)]), options));
     const running = session.interruptibly(() => runTests(session, paths, { ...choices, ...view, commandOf }));
-    if (!(await withLogsOfFailure(session, running.finally(view.close)))) process.exitCode = 1;
+    if (!(await withLogsOfFailure(session, running))) process.exitCode = 1;
   });
 
 /** Prints `ready`. Then each line of stdin tells what the test does, and the end of stdin is the end of the test. */

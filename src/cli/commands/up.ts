@@ -11,9 +11,12 @@ import { full, json, labCommand, type LabFlags, repeated } from '../options.ts';
 import { sessionFor } from '../session.ts';
 import { withLogsOfFailure } from '../../experiment/report/saved-logs.ts';
 
+const inWords = (name: string) => name.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
+const chapterLines = Object.entries(chapterIds).map(([name, id]) => `${id.padStart(4)} ${inWords(name)}`);
+
 export const command = labCommand(`
 Chapters:
-${chapterList()}
+${chapterLines.join('\n')}
 
 Examples:
   lab up --hypervisor container
@@ -57,17 +60,6 @@ Examples:
     const { lab } = await (dryRun ? running : withLogsOfFailure(session, running));
     if (!dryRun && !isJson && !only && !brief) printNext(lab, options);
   });
-
-/** `4 guests`, from the names in `chapterIds`. */
-function chapterList(): string {
-  const inWords = (name: string) => name.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
-  const items = Object.entries(chapterIds).map(([name, id]) => `${id.padStart(4)} ${inWords(name)}`.padEnd(23));
-  return items
-    .map((item, n) => (n % 3 === 0 ? `\n${item}` : item))
-    .join('')
-    .replace(/ +$/gm, '')
-    .slice(1);
-}
 
 /** @throws BadInput */
 function hostCount(text: string): number {

@@ -7,8 +7,6 @@ import { wrapped } from '../layout.ts';
 import { painter, sayNotTried } from './words.ts';
 
 interface CheckView extends Listener {
-  /** Erases the line that tells what lab does now. */
-  readonly close: () => void;
   readonly onEnd: (checked: Checked) => void;
 }
 
@@ -74,7 +72,6 @@ export function checkView(): CheckView {
       if (hint !== undefined) print(wrapped(indent, `hint: ${hint}`));
       if (verdict === 'failed' || verdict === 'unknown') print(`${indent}again: ${again ?? ''}`);
     },
-    close: () => waitLine.doing(),
     onEnd(checked) {
       if (checked.error !== undefined) print(wrapped('FAILED   ', `lab could not go on: ${checked.error}`));
       if (checked.results.some(({ helped }) => helped)) print(wrapped('', afterFencing));
@@ -92,7 +89,6 @@ export function jsonCheckView(): CheckView {
     onRemark: print,
     onDoing: waitLine.doing,
     onResult: print,
-    close: () => waitLine.doing(),
     onEnd: (checked) =>
       print({
         event: 'summary',

@@ -1,5 +1,4 @@
 import type { DryRunFacts, Event } from '../../model/event.ts';
-import type { Output } from '../terminal.ts';
 import { shownStep } from '../../formats/shown-changes.ts';
 import { dryRunScreen } from '../dry-run/screen.ts';
 import { PlainView } from './plain.ts';
@@ -15,8 +14,8 @@ interface ReporterOptions {
   /** Whether the output for pipes leaves out its first line and the steps that are up to date. */
   readonly brief?: boolean;
   /** With `tty`, it must be a terminal. */
-  readonly stdout: Output;
-  readonly stderr: Output;
+  readonly stdout: NodeJS.WriteStream;
+  readonly stderr: NodeJS.WriteStream;
   /** The command that resumes the run after a failure: `lab up --file x.yaml`. */
   readonly resume: string;
   /** The options that choose the lab, each after a blank. */
@@ -37,7 +36,7 @@ export function reporterFor(chosen: ReporterOptions) {
   const paint = painter(colours);
   const history = new History();
   const textView = () =>
-    tty && isTerminal(stdout) ? new TerminalView(history, paint, stdout) : new PlainView(history, paint, stdout, brief);
+    tty ? new TerminalView(history, paint, stdout) : new PlainView(history, paint, stdout, brief);
   const shortView = (facts: DryRunFacts): View => ({
     tell() {},
     close() {
@@ -67,12 +66,10 @@ export function reporterFor(chosen: ReporterOptions) {
   };
 }
 
-const isTerminal = (output: Output): output is NodeJS.WriteStream => 'isTTY' in output;
-
 /** Resolves when all output is written, or when the reader has closed the pipe (`| head`). */
-const flushed = (output: Output) => new Promise((resolve) => output.write('', resolve));
+const flushed = (output: NodeJS.WriteStream) => new Promise((resolve) => output.write('', resolve));
 
-const jsonView = (stdout: Output) => ({
+const jsonView = (stdout: NodeJS.WriteStream) => ({
   tell(event: Event) {
     if (event.event === 'step') stdout.write(`${JSON.stringify(shownStep(event))}\n`);
     if (event.event === 'summary') stdout.write(`${JSON.stringify(event)}\n`);

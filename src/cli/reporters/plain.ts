@@ -1,5 +1,4 @@
 import type { Event, StepInfo, StepEvent } from '../../model/event.ts';
-import type { Output } from '../terminal.ts';
 import { changeAsText } from '../../formats/shown-changes.ts';
 import type { History } from './summary.ts';
 import { elapsed, indented, tidy } from '../../model/text.ts';
@@ -21,7 +20,7 @@ const withoutNumbers = (says: string) => says.replace(/\d+/g, '');
 export class PlainView {
   readonly #history: History;
   readonly #paint: Paint;
-  readonly #stdout: Output;
+  readonly #stdout: NodeJS.WriteStream;
   readonly #isBrief: boolean;
   /** The chapters that lab has not printed to their end. The first one is the current chapter. */
   #chapters: OutlinedChapter[] = [];
@@ -34,7 +33,7 @@ export class PlainView {
   readonly #timer = setInterval(() => this.#printProgress(), 1000).unref();
 
   /** @param isBrief whether to leave out the first line and the steps that are up to date */
-  constructor(history: History, paint: Paint, stdout: Output, isBrief: boolean) {
+  constructor(history: History, paint: Paint, stdout: NodeJS.WriteStream, isBrief: boolean) {
     this.#history = history;
     this.#paint = paint;
     this.#stdout = stdout;

@@ -24,5 +24,5 @@ export function testsView(paths: readonly string[], guest: string) {
     const keptNote = isKept ? `the cluster is kept: ${typed(`lab ssh ${guest}`)}; ` : '';
     print('', `${keptNote}see ${report}`);
   };
-  return { onRunning, onResult, close: () => waitLine.doing() };
+  return { onRunning, onResult };
 }
