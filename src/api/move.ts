@@ -11,9 +11,7 @@ import { poll } from '../model/until.ts';
 interface Moved {
   /** Whether the guest was on that host before. */
   readonly wasThere: boolean;
-  /**
-   * The longest time in which the guest answered no ping, in milliseconds. Undefined if it is off, and after a dry run.
-   */
+  /** The longest time in which the guest answered no ping, in milliseconds. Undefined if it answered none. */
   readonly pauseMs?: number;
 }
 
@@ -57,7 +55,8 @@ async function pinging({ lab, hosts }: Context, address: string): Promise<() => 
   const answers: number[] = [];
   // The errors of ping only say that the guest does not answer, which the numbers below show too.
   const stop = followLines(await hosts.argv(lab.firstHost.name, ping, false), (line) => {
-    const [, number] = /icmp_seq=(\d+)/.exec(line) ?? [];
+    // The line `Destination Host Unreachable` has a number too, but no ttl.
+    const [, number] = /icmp_seq=(\d+) ttl=/.exec(line) ?? [];
     if (number !== undefined) answers.push(Number(number));
   });
   return async () => {

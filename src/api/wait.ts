@@ -147,7 +147,8 @@ export async function waitForView(
     };
     return until(readOnce, timeoutMs, signal);
   };
-  const timeout = setTimeout(timeoutMs, undefined, { signal }).catch(() => undefined);
+  // Node fires a timer at once if its time does not fit into 31 bits, which is 24 days.
+  const timeout = setTimeout(Math.min(timeoutMs, 2 ** 31 - 1), undefined, { signal }).catch(() => undefined);
   const first = Promise.race([timeout, ...guests.map(watch)]).finally(() => stopper.abort());
   const seen = await waitingFor(session, () => lastProblem, first);
   if (seen) return seen;

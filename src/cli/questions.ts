@@ -20,10 +20,10 @@ export async function answer(question: Question): Promise<boolean> {
   const [{ default: inquirer }, { wrapped }] = await Promise.all([import('inquirer'), import('./layout.ts')]);
   // inquirer writes a sign and a blank before the question, and would break it in the middle of a word.
   const message = wrapped('  ', clean(text), ' (y/N) yes'.length).trimStart();
+  // Nobody would see the question in the file of `lab destroy --json > FILE`.
+  const output = withCursor(process.stdout.isTTY ? process.stdout : process.stderr);
   const { agrees } = await inquirer
-    .createPromptModule({ output: withCursor(process.stdout) })<{ agrees: boolean }>([
-      { type: 'confirm', name: 'agrees', message, default: false },
-    ])
+    .createPromptModule({ output })<{ agrees: boolean }>([{ type: 'confirm', name: 'agrees', message, default: false }])
     .catch(asInterrupted('interrupted'));
   return agrees;
 }

@@ -57,14 +57,15 @@ test('Ctrl-C on a terminal leaves a lab that goes on', { tags: 'slow' }, async (
   expect((await onTerminal(['up', '--host', 'simulated:world'], cwd)).code).toBe(0);
 });
 
-test('destroy asks, and no is the default', async () => {
+test.each([':', 'exec > log'])('after `%s`, destroy asks, and no is the default', async (before) => {
   const cwd = await labThatIsUp();
   let typed = false;
-  const asked = await onTerminal(['destroy', '--host', 'simulated:world'], cwd, (screen, write) => {
+  const pressEnter = (screen: string, write: (keys: string) => void) => {
     if (typed || !screen.includes('Lose all of that')) return;
     typed = true;
     write('\r');
-  });
+  };
+  const asked = await onTerminal(['destroy', '--host', 'simulated:world'], cwd, pressEnter, before);
   expect(asked.code).toBe(0);
   expect(asked.screen).toContain('/guests/molly.img');
   expect((await onTerminal(['status', '--host', 'simulated:world'], cwd)).screen).toMatch(

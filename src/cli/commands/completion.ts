@@ -58,7 +58,7 @@ function candidates(called: Command, expected: Option | Argument | undefined, ty
   if (expected?.argChoices) return expected.argChoices;
   if (expected instanceof Option && expected.flags === '--name <LAB>')
     return labNotes(process.env).map(({ name }) => name);
-  const takesGuest = expected instanceof Option ? expected.flags.endsWith('<guest>') : expected?.name() === 'guest';
+  const takesGuest = expected instanceof Option ? /<guest>$/i.test(expected.flags) : expected?.name() === 'guest';
   if (takesGuest) return writtenLab(called.opts()).guests.map(({ name }) => name);
   return expected ? [] : called.commands.map((one) => one.name());
 }

@@ -16,7 +16,7 @@ Example:
   .addOption(json())
   .action(async (guest: string, host: string, options: LabFlags & RunChoices) => {
     const { wasThere, pauseMs } = await moveGuest(sessionFor(options), guest, host, options);
-    const pause = pauseMs === undefined ? 'it is off, and lab up starts it' : `it did not answer for ${pauseMs} ms`;
+    const pause = pauseMs === undefined ? 'if it is off, lab up starts it' : `it did not answer for ${pauseMs} ms`;
     if (wasThere) (options.json ? process.stderr : process.stdout).write(`${guest} is on ${host} already\n`);
     else if (!options.dryRun && !options.json) process.stdout.write(`${guest} is on ${host}; ${pause}\n`);
   });
