@@ -9,7 +9,7 @@ import { notify, resumeCommand, type Session } from '../context/session.ts';
 import { disconnectIfUnused } from '../hosts/ssh.ts';
 import { type ChosenLab, copyInNote, noteOfName } from '../labs/find-lab.ts';
 import { writtenLab } from '../labs/lab-file.ts';
-import { answersPath, forgetLab, labNotes, sshDirectory } from '../labs/notes.ts';
+import { filesBeside, forgetLab, labNotes } from '../labs/notes.ts';
 import { showHosts } from '../labs/where.ts';
 import { textOf } from '../model/change.ts';
 import { BadInput, LabError } from '../model/errors.ts';
@@ -40,10 +40,9 @@ export async function destroyLab(given: Session, choices: RunChoices = {}): Prom
     if (choices.dryRun) return;
     await hosts.close();
     await Promise.all(sharedConnectionsOf(lab).map(disconnectIfUnused));
-    if (sandbox) return;
-    for (const path of [answersPath(context.journal.path), sshDirectory(context.state)])
-      await rm(path, { force: true, recursive: true });
-    if (!context.isSimulated) await forgetLab({ name: lab.name, where: showHosts(lab) }, session.env);
+    if (context.isSimulated)
+      for (const path of filesBeside(context.journal.path)) await rm(path, { force: true, recursive: true });
+    else if (!sandbox) await forgetLab({ name: lab.name, where: showHosts(lab) }, session.env);
   };
   await withContext(session, work, { destroys: true, changes: !choices.dryRun });
 }

@@ -4,7 +4,7 @@ import { hostPaths } from '../config/paths.ts';
 import type { Context } from '../context/context.ts';
 import { guestLogin, type LoginFiles } from '../drivers/guest-login.ts';
 import afterLogin from '../hosts/after-login.sh';
-import { sshDirectory } from '../labs/notes.ts';
+import { linkSshDirectory, sshDirectory } from '../labs/notes.ts';
 import { textOf } from '../model/change.ts';
 import { NotYet } from '../model/errors.ts';
 
@@ -17,7 +17,7 @@ interface SshConfig {
 
 /** Writes an ssh configuration and the key for the guests. @throws NotYet if the lab has no guests yet */
 export async function writeSshConfig(context: Context): Promise<SshConfig> {
-  const { lab, place, hosts, silent } = context;
+  const { lab, place, hosts, silent, journal } = context;
   const host = lab.hosts.find(({ name }) => !silent.has(name)) ?? lab.firstHost;
   const local = hosts.host('local');
   const { loginKey, knownHosts } = hostPaths(lab);
@@ -28,7 +28,7 @@ export async function writeSshConfig(context: Context): Promise<SshConfig> {
     throw new NotYet(lab.name, `${lab.name} has no guests yet`, 'to make them: lab up');
 
   const guests = lab.guests.map(({ name }) => name);
-  const inDirectory = (name: string) => join(sshDirectory(context.state), name);
+  const inDirectory = (name: string) => join(sshDirectory(journal.path), name);
   const [path, files] = [inDirectory('config'), { key: inDirectory('key'), knownHosts: inDirectory('known_hosts') }];
   // Only tests have LAB_USER, and `lab test` has written these files for them.
   // A test of an ordinary user could not write them, because it runs in the user namespace of the box.
@@ -41,6 +41,7 @@ export async function writeSshConfig(context: Context): Promise<SshConfig> {
   await local.writeFile(files.key, keyBytes, 0o600);
   await local.writeFile(files.knownHosts, knownHostsBytes, 0o600);
   await local.writeFile(path, Buffer.from(text), 0o600);
+  await linkSshDirectory(journal.path);
   return { path, text, guests };
 }
 

@@ -51,8 +51,6 @@ export interface Context {
   readonly isOff: boolean;
   readonly hosts: Hosts;
   readonly journal: Journal;
-  /** The directory on this machine for the journal and the ssh configuration. */
-  readonly state: string;
   readonly maker: Maker;
   /** How many times longer than usual lab waits (engine/run-options.ts). */
   readonly slowness: () => Promise<number>;
@@ -193,7 +191,6 @@ function contextOf(known: Reached & Pick<Context, 'session' | 'lab' | 'place' | 
     ...known,
     isSimulated,
     journal: new Journal(journal, (says) => notify(session, says)),
-    state,
     maker,
     // A sandbox gets more time, because it often has no KVM.
     slowness: async () => (isSimulated ? 1 : Math.max(sandbox ? 3 : 1, await load())),

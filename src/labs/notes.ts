@@ -1,6 +1,7 @@
-import { readdirSync, readFileSync } from 'node:fs';
-import { rename, rm, rmdir, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { hash } from 'node:crypto';
+import { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { rename, rm, rmdir, symlink, writeFile } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
 import * as z from 'zod';
 import type { Lab } from '../config/lab.ts';
 import { makeDirectory } from '../model/make-directory.ts';
@@ -65,7 +66,26 @@ export const journalPath = (state: string, where: string): string =>
 export const answersPath = (journal: string): string => `${journal}.agreed`;
 
 /** The directory on this machine that contains what ssh(1) needs for the guests of a lab. */
-export const sshDirectory = (state: string): string => join(state, 'ssh');
+export const sshDirectory = (journal: string): string =>
+  join(dirname(journal), `ssh-${hash('sha256', basename(journal)).slice(0, 12)}`);
+
+/** The path that users have in ~/.ssh/config. Labs with the same name share it. In 1.0.0, it was a directory. */
+const sshLink = (journal: string) => join(dirname(journal), 'ssh');
+
+/** Lets `sshLink` lead to the `sshDirectory` of this lab. */
+export async function linkSshDirectory(journal: string): Promise<void> {
+  await rm(sshLink(journal), { force: true, recursive: true });
+  await symlink(basename(sshDirectory(journal)), sshLink(journal)).catch((error: unknown) => {
+    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error; // Another command has just made the link.
+  });
+}
+
+/** The paths of a lab's answers, and of its files for ssh. A link to the files of another lab is not among them. */
+export function filesBeside(journal: string): readonly string[] {
+  const [link, own] = [sshLink(journal), sshDirectory(journal)];
+  const isOfOther = existsSync(link) && lstatSync(link).isSymbolicLink() && readlinkSync(link) !== basename(own);
+  return [answersPath(journal), ...(isOfOther ? [] : [link]), own];
+}
 
 /** The place of the first host in `LabNote.where`. */
 export const firstPlace = (where: string): string => where.replace(/, .*/, '');
@@ -142,7 +162,7 @@ export function filesAbout(lab: Pick<LabNote, 'name' | 'where'>, env: Environmen
   const note = pathOfLabNote(lab, env);
   const state = dirname(note);
   const journal = journalPath(state, lab.where);
-  return [journal, answersPath(journal), sshDirectory(state), note];
+  return [journal, ...filesBeside(journal), note];
 }
 
 /** A directory stays if it still has files, for example of a lab with the same name on another host. */

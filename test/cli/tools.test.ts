@@ -1,4 +1,4 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
 import { expect, test } from 'vitest';
@@ -7,6 +7,8 @@ import { exitCodeOf } from '../../src/cli/guests.ts';
 import { readLab } from '../../src/drivers/read-lab.ts';
 import { hostsFile, sharedConnections } from '../../src/experiment/test-environment.ts';
 import { startProgram } from '../../src/hosts/programs.ts';
+import { forgetLab, journalPath, linkSshDirectory, sshDirectory } from '../../src/labs/notes.ts';
+import { stateDirectory } from '../../src/sandbox/machines.ts';
 import { lab } from './in-process.ts';
 import { labThatIsUp, scratch } from './process.ts';
 
@@ -130,4 +132,22 @@ test('bash completes commands, options and guests', { tags: 'slow' }, async () =
     'lab snapshot re: restore',
     'lab up --dr: --dry-run',
   ]);
+});
+
+test('labs of one name on two hosts have their own ssh keys, and the path of 1.0.0 leads to the last one', async () => {
+  const env = { XDG_STATE_HOME: scratch() };
+  const state = stateDirectory('twin', env);
+  mkdirSync(join(state, 'ssh'), { recursive: true });
+  for (const where of ['ssh://a', 'ssh://b']) {
+    const journal = journalPath(state, where);
+    mkdirSync(sshDirectory(journal));
+    writeFileSync(join(sshDirectory(journal), 'key'), where);
+    await linkSshDirectory(journal);
+  }
+  expect(readFileSync(join(sshDirectory(journalPath(state, 'ssh://a')), 'key'), 'utf8')).toBe('ssh://a');
+
+  await forgetLab({ name: 'twin', where: 'ssh://a' }, env);
+  expect(readFileSync(join(state, 'ssh/key'), 'utf8')).toBe('ssh://b');
+  await forgetLab({ name: 'twin', where: 'ssh://b' }, env);
+  expect(existsSync(state)).toBe(false);
 });

@@ -1,11 +1,10 @@
-import { hash } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { inBackground, killGroup, startProgram } from '../../hosts/programs.ts';
 import { writtenLab } from '../../labs/lab-file.ts';
 import { showHosts } from '../../labs/where.ts';
 import { assertGoesOn, type Session, waitingFor } from '../../context/session.ts';
-import { sshDirectory } from '../../labs/notes.ts';
+import { journalPath, sshDirectory } from '../../labs/notes.ts';
 import { Held, LabError } from '../../model/errors.ts';
 import { sh } from '../../model/sh.ts';
 import type { BoxPaths } from '../../sandbox/box/paths.ts';
@@ -47,7 +46,7 @@ export async function testAlone(
   if (isInTest()) return () => {};
   const lab = writtenLab(session);
   const state = stateDirectory(lab.name, session.env);
-  const path = join(sshDirectory(state), `test-${hash('sha256', showHosts(lab)).slice(0, 12)}.lock`);
+  const path = join(sshDirectory(journalPath(state, showHosts(lab))), 'test.lock');
   await mkdir(dirname(path), { recursive: true });
   const argv = sh(alone, path, String(process.pid), String(seconds), ...further.map((box) => box.state));
   assertGoesOn(session);
