@@ -10,8 +10,9 @@ import type { Hosts } from '../model/host.ts';
 import { mustRun } from '../model/must-run.ts';
 import { inUnits } from '../model/text.ts';
 import { boxPaths } from '../sandbox/box/paths.ts';
-import { cacheEntriesOf, cacheEntryRemoval } from '../sandbox/cache.ts';
+import { cacheEntriesOf } from '../sandbox/cache.ts';
 import { diskUsage, ifReadable, labsWithBox } from '../sandbox/labs.ts';
+import { removal } from '../sandbox/namespaces.ts';
 import { runningBoxes } from '../sandbox/running-boxes.ts';
 import { distinctMachines, here, isSameMachine, withMachine } from '../labs/machines.ts';
 import {
@@ -93,14 +94,8 @@ const ofLab = /^(box|guests|packages|dom0|tag)-[0-9a-f]{16}(\.[0-9a-f]{8}|\.new|
 
 async function unusedOn(hosts: Hosts, machine: Machine): Promise<readonly Unused[]> {
   const host = hosts.host(machine.name);
-  const [entries = [], names, running] = await Promise.all([
-    host.list(machine.cache),
-    labsWithBox(host, machine),
-    runningBoxes(host, machine),
-  ]);
-  // A lab of an earlier version has no copies of its images. It needs this cache, also with another XDG_STATE_HOME.
-  const old = await filterAsync(running, async ({ paths }) => !(await ifReadable(host.stat(paths.systems))));
-  const boxes = [...names.map((name) => boxPaths(name, machine)), ...old.map(({ paths }) => paths)];
+  const [entries = [], names] = await Promise.all([host.list(machine.cache), labsWithBox(host, machine)]);
+  const boxes = names.map((name) => boxPaths(name, machine));
   const used = (await Promise.all(boxes.map((box) => ifReadable(cacheEntriesOf(host, box))))).flat();
   // What lab knows of KVM serves all labs.
   if (names.length > 0) used.push('kvm-starts-no-kernel');
@@ -110,6 +105,7 @@ async function unusedOn(hosts: Hosts, machine: Machine): Promise<readonly Unused
   return paths.map((path) => ({ host: machine.login?.at ?? 'here', path, disk: sizes.get(path) ?? 0 }));
 }
 
+/** Needs no lock: lab builds nothing in the cache, and a run that takes an image from there checks its copy. */
 async function removeEntries(
   hosts: Hosts,
   machine: Machine,
@@ -117,7 +113,7 @@ async function removeEntries(
   onEntry: (entry: Unused) => void,
 ) {
   for (const entry of entries) {
-    await mustRun(hosts.host(machine.name), cacheEntryRemoval(machine, entry.path.slice(machine.cache.length + 1)));
+    await mustRun(hosts.host(machine.name), removal(machine, entry.path));
     onEntry(entry);
   }
 }

@@ -1,10 +1,7 @@
-import { basename, dirname, join } from 'node:path/posix';
-import type { Machine } from '../config/lab.ts';
 import { textOf } from '../model/change.ts';
-import type { Argv, Reader } from '../model/host.ts';
+import type { Reader } from '../model/host.ts';
 import type { BoxPaths } from './box/paths.ts';
 import { imagesInUse } from './box/systems.ts';
-import { removal } from './namespaces.ts';
 
 /**
  * The names of the entries in the cache that a lab was made from. The cache may no longer have them.
@@ -12,20 +9,8 @@ import { removal } from './namespaces.ts';
  * @param first the first box of the lab
  */
 export async function cacheEntriesOf(host: Reader, first: BoxPaths): Promise<readonly string[]> {
-  const [own = [], layers = []] = await Promise.all([host.list(first.systems), host.list(first.layers)]);
-  // A lab of an earlier version has no copies. Its links lead into the cache: to an entry, or to `root` in an entry.
-  const links = await host.read(['readlink', first.host, ...layers.map((name) => join(first.layers, name))]);
-  const targets = links.stdout.split('\n').filter(Boolean);
-  const linked = targets.map((path) => basename(basename(path) === 'root' ? dirname(path) : path));
-  const all = [...new Set([...own, ...linked])];
+  const all = (await host.list(first.systems)) ?? [];
   // A lab keeps the OCI image that it began with, also when its guests have a later one.
   const inUse = textOf(await host.readFile(imagesInUse(first)))?.match(/\S+/g);
   return inUse ? [...all.filter((name) => !name.startsWith('guests-')), ...inUse] : all;
 }
-
-/**
- * The command that removes an entry of the cache, in whatever state it is. It needs no free block and no lock: lab
- * builds nothing in the cache, and a run that takes an image from there checks its copy (cached-image.ts).
- */
-export const cacheEntryRemoval = (machine: Pick<Machine, 'isRoot' | 'cache'>, name: string): Argv =>
-  removal(machine, join(machine.cache, name));

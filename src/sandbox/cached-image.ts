@@ -12,7 +12,7 @@ import { task } from '../steps/task.ts';
 import archive from '../steps/trees/archive.sh';
 import beginImage from './begin-image.sh';
 import finishImage from './finish-image.sh';
-import { inUserNamespace, removal, toBoxes, withOwnMounts } from './namespaces.ts';
+import { inUserNamespace, removedOn, toBoxes, withOwnMounts } from './namespaces.ts';
 import sendImage from './send-image.sh';
 import takeImage from './take-image.sh';
 import { usualSystemBytes } from '../steps/debian-image.ts';
@@ -107,11 +107,8 @@ function made({ machine, own, cached, unfinished }: Copies, filled: readonly Cha
   ];
 }
 
-const removed = (machine: Machine, path: string) =>
-  command(removal(machine, path), { on: machine.name, why: `rm -rf ${path}` });
-
 const unfinishedRemoved = ({ machine, own, unfinished }: Copies) =>
-  [`${own}.new`, unfinished].map((path) => removed(machine, path));
+  [`${own}.new`, unfinished].map((path) => removedOn(machine, path));
 
 /** The file in a layer that has the digest of its base. */
 const digestOfBase = 'root/digest-of-base';
@@ -139,7 +136,7 @@ export function cachedImage(title: string, { build, fetch, base }: Build, wanted
   const settle = { timeoutMs: 0, repeats: 5 };
   return task({ title, settle, cleanUp: places.flatMap(unfinishedRemoved) }, async (readers) => {
     if (base !== undefined && (await isOfOtherBase(readers, wanted, base)))
-      return [forBoxes.cached, forBoxes.own].map((path) => removed(forBoxes.machine, path));
+      return [forBoxes.cached, forBoxes.own].map((path) => removedOn(forBoxes.machine, path));
     if (await hasImage(readers, wanted)) return [];
     for (const copies of places) {
       if (await hasOwn(readers, copies)) return [];
@@ -182,6 +179,6 @@ export function copiedImage(title: string, build: Step, wanted: Wanted): Task {
       explain: whenDiskIsFull,
       timeoutMs: 3_600_000,
     });
-    return [...made(forBoxes, [sent]), removed(forBuild.machine, forBuild.own)];
+    return [...made(forBoxes, [sent]), removedOn(forBuild.machine, forBuild.own)];
   });
 }

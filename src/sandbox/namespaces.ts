@@ -1,5 +1,6 @@
 import { quote } from '../hosts/quote.ts';
 import type { Machine } from '../config/lab.ts';
+import { command } from '../model/change.ts';
 import type { Argv } from '../model/host.ts';
 import { sh } from '../model/sh.ts';
 import giveDirectory from './give-directory.sh';
@@ -52,6 +53,10 @@ export function removal(machine: Pick<Machine, 'isRoot'>, directory: string): Ar
   if (machine.isRoot) return remove;
   return ['sh', '-c', `${quote(remove)} 2> /dev/null || exec "$@"`, 'sh', ...inUserNamespace(remove)];
 }
+
+/** `removal` as a change. */
+export const removedOn = (machine: Machine, directory: string) =>
+  command(removal(machine, directory), { on: machine.name, why: `rm -rf ${directory}` });
 
 /**
  * The commands that give the files in a directory to root's boxes. An ordinary user needs none:

@@ -7,7 +7,7 @@ import { LabHosts } from '../../src/hosts/lab-hosts.ts';
 import { type Change, command } from '../../src/model/change.ts';
 import { Interrupted } from '../../src/model/errors.ts';
 import { sh } from '../../src/model/sh.ts';
-import { cacheEntryRemoval } from '../../src/sandbox/cache.ts';
+import { removal } from '../../src/sandbox/namespaces.ts';
 import { cachedImage } from '../../src/sandbox/cached-image.ts';
 import { thisMachine } from '../../src/sandbox/machines.ts';
 import { scratch } from '../cli/process.ts';
@@ -152,7 +152,7 @@ test('an entry of the cache can be removed from a full disk', async () => {
   await getImage(cache);
   await execa('sh', ['-c', 'cat /dev/zero > "$0/filler"', cache], { reject: false });
 
-  const [program, ...args] = cacheEntryRemoval({ ...thisMachine(), cache }, 'tiny');
+  const [program, ...args] = removal(thisMachine(), join(cache, 'tiny'));
   await execa(program, args);
 
   expect(existsSync(join(cache, 'tiny'))).toBe(false);

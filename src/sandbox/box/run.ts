@@ -1,14 +1,14 @@
 import { type Lab, type LabHost, linkPrefix } from '../../config/lab.ts';
-import { type Change, command, described, file, note, wait } from '../../model/change.ts';
+import { type Change, command, described, file, wait } from '../../model/change.ts';
 import { NotYet } from '../../model/errors.ts';
 import { type Argv, sayHost } from '../../model/host.ts';
 import { sh } from '../../model/sh.ts';
 import type { Readers, Task } from '../../model/step.ts';
 import { task } from '../../steps/task.ts';
-import { startedApart } from './apart.ts';
+import apart from './apart.sh';
 import makeKey from './make-key.sh';
 import type { Box, BoxPaths } from './paths.ts';
-import { removal, withTun } from '../namespaces.ts';
+import { removedOn, withTun } from '../namespaces.ts';
 import { closingRoutes, openingRoutes, routesChanged, routesIn } from './routes.ts';
 import slirp from './slirp.sh';
 import { intoBox, leaderOf } from './start.ts';
@@ -25,8 +25,7 @@ interface Copying {
 
 /** Copies the images of the guests to the directories of the boxes. */
 export function imagesCopied(title: string, boxes: readonly BoxPaths[], { from, more, afterwards }: Copying): Task {
-  const unfinishedRemoved = ({ machine, images }: BoxPaths) =>
-    command(removal(machine, `${images}.new`), { why: `rm -rf ${images}.new` });
+  const unfinishedRemoved = ({ machine, images }: BoxPaths) => removedOn(machine, `${images}.new`);
   const owners = boxes.filter(({ images }, n) => boxes.findIndex((box) => box.images === images) === n);
   // The first box comes last, because lab takes its images as the sign that it needs no more images (steps.ts).
   const ordered = owners.toReversed();
@@ -46,9 +45,6 @@ export function imagesCopied(title: string, boxes: readonly BoxPaths[], { from, 
     return missing.length === 0 ? [] : [...missing.flatMap(copied), ...afterwards];
   });
 }
-
-const needsCache = ({ cache }: BoxPaths) =>
-  note(`an earlier version of lab made this lab, which breaks if you delete ${cache} before you destroy the lab`);
 
 /**
  * Makes the directories of the boxes, and links to the system that they use from now on.
@@ -73,7 +69,6 @@ export function boxesMade(
     file(path, 0o644, names),
     command(sh(makeKey, ssh), { why: `make an ssh key in ${ssh}` }),
   ];
-  const [first] = boxes;
   return task({ title }, async ({ host: local }) => {
     // A link that leads somewhere stays, because a box must keep its systems.
     const missingLinks = async (box: BoxPaths) => {
@@ -84,12 +79,11 @@ export function boxesMade(
         ...(layer ? [] : layers.map((target, n) => command(['ln', '-sfn', target, `${box.layers}/${n}`])).reverse()),
       ];
     };
-    const [systems, directories, links] = await Promise.all([
-      local.stat(first.systems),
+    const [directories, links] = await Promise.all([
       Promise.all(boxes.map(({ changes }) => local.stat(changes))),
       Promise.all(boxes.map(missingLinks)),
     ]);
-    if (!directories.includes(undefined) && links.flat().length === 0) return systems ? [] : [needsCache(first)];
+    if (!directories.includes(undefined) && links.flat().length === 0) return [];
     return [
       // Five digits also clear the setgid bit of a shared directory, whose group no box has.
       ...boxes.map(({ state, layers }) => command(['install', '-d', '-m', '00700', state, layers])),
@@ -124,12 +118,9 @@ export function connected(box: Box, lab: Lab): Task {
     const closed = routesChanged(ip, found.closing, wanted, why);
     if (exists) return found.hasDefault ? closed : [...closed, wait('the box has no default route')];
     const program: Argv = ['slirp4netns', '--configure', '--mtu=65520', '--disable-host-loopback', '--netns-type=path'];
-    return [
-      ...closed,
-      command(startedApart(box, box.network, sh(slirp, leader, ...withTun(box.machine, program))), {
-        why: program.join(' '),
-      }),
-    ];
+    const unit = [`${box.unit}-network`, `The network of the box of lab in ${box.state}`];
+    const inUnit = sh(apart, box.network, ...unit, ...sh(slirp, leader, ...withTun(box.machine, program)));
+    return [...closed, command(['setsid', '--fork', ...inUnit], { why: program.join(' ') })];
   });
 }
 

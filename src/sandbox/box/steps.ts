@@ -8,7 +8,7 @@ import { packages } from '../../steps/packages.ts';
 import type { Build } from '../cached-image.ts';
 import { dom0Files, dom0Image, forDom0 } from '../dom0/image.ts';
 import { bootDom0 } from '../dom0/steps.ts';
-import { removal } from '../namespaces.ts';
+import { removedOn } from '../namespaces.ts';
 import { boxImage, type GuestImage, hostRoot } from './images.ts';
 import { type Box, boxesOf } from './paths.ts';
 import { boxesMade, connected, imagesCopied, linked, serversOpened } from './run.ts';
@@ -136,10 +136,7 @@ function makeFiles({ on }: Lines, { lab, guestImages }: Wanted, { root, xen }: S
   step('directories', boxesMade(`Make the directories of the ${whom}`, boxes, { host: own(root), layers }, lab.hosts));
 
   // Machines need only the copies. The empty directory still tells `lab prune` which image the lab was made from.
-  const emptied = (directory: string) => [
-    command(removal(machine, directory), { why: `rm -rf ${directory}` }),
-    command(['mkdir', directory]),
-  ];
+  const emptied = (directory: string) => [removedOn(machine, directory), command(['mkdir', directory])];
   const copies = imagesCopied('Copy the images', boxes, {
     from: ofMachines.map((guest) => join(allOf(guest).at(-1) ?? '', 'root', dirname(guest.image.path))),
     more: (fresh) => (xen ? lab.disks.flatMap((disk) => forDom0(fresh, join(own(xen), 'root'), disk, machine)) : []),

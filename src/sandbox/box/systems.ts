@@ -8,7 +8,7 @@ import type { Reader } from '../../model/host.ts';
 import { sh } from '../../model/sh.ts';
 import type { Task } from '../../model/step.ts';
 import { task } from '../../steps/task.ts';
-import { removal, withOwnMounts } from '../namespaces.ts';
+import { removedOn, withOwnMounts } from '../namespaces.ts';
 import copySystem from './copy-system.sh';
 import type { BoxPaths } from './paths.ts';
 
@@ -51,16 +51,15 @@ export function systemCopied(
   const [{ machine }] = boxes;
   // The unfinished copy is not among the images, because root in a box could put a link in its place there.
   const fresh = `${own}.copy`;
-  const removed = (path: string) => command(removal(machine, path), { why: `rm -rf ${path}` });
   const from = join(own, 'root', system.directory);
-  return task({ title, cleanUp: [removed(fresh)] }, async ({ host }) => {
+  return task({ title, cleanUp: [removedOn(machine, fresh)] }, async ({ host }) => {
     const missing = (await boxesWithout(host, boxes, system)) ?? [];
     if (missing.length === 0) return [];
     const copied = missing.map((box) => {
       const to = copyIn(box, system);
       return command(withOwnMounts(machine, sh(copySystem, from, fresh, to)), { why: `copy ${from} to ${to}` });
     });
-    return [...copied, removed(own)];
+    return [...copied, removedOn(machine, own)];
   });
 }
 
