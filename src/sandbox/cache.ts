@@ -1,7 +1,6 @@
-import { textOf } from '../model/change.ts';
 import type { Reader } from '../model/host.ts';
 import type { BoxPaths } from './box/paths.ts';
-import { imagesInUse } from './box/systems.ts';
+import { imagesNoted } from './box/systems.ts';
 
 /**
  * The names of the entries in the cache that a lab was made from. The cache may no longer have them.
@@ -11,6 +10,6 @@ import { imagesInUse } from './box/systems.ts';
 export async function cacheEntriesOf(host: Reader, first: BoxPaths): Promise<readonly string[]> {
   const all = (await host.list(first.systems)) ?? [];
   // A lab keeps the OCI image that it began with, also when its guests have a later one.
-  const inUse = textOf(await host.readFile(imagesInUse(first)))?.match(/\S+/g);
+  const inUse = await imagesNoted(host, first);
   return inUse ? [...all.filter((name) => !name.startsWith('guests-')), ...inUse] : all;
 }

@@ -217,7 +217,7 @@ export const installCommands = async (host: Reader, names: readonly Package[], s
  * The commands that install the missing packages.
  * @param inGuest set for a guest, where packages of lab.yaml may replace others.
  *   lab always installs the package files in `files`
- * @throws Refused as lackingOn
+ * @throws Refused as lackingOn; also for package files, if lab knows no package manager of the host
  */
 export async function missingPackages(
   host: Reader,
@@ -227,6 +227,11 @@ export async function missingPackages(
   const files = inGuest?.files ?? [];
   if (names.length + files.length === 0) return [];
   const { manager, missing, typed } = await lackingOn(host, names);
+  if (!manager && files.length > 0)
+    throw new Refused(
+      `lab knows no package manager of ${sayHost(host.name)}, so it cannot install ${files.join(' ')}`,
+      'in lab.yaml, copy the package with setup.files, and install it with setup.run',
+    );
   if (!manager || missing.length + files.length === 0) return [];
   const again = files.length > 0 ? manager.again : undefined;
   const keepOthers = inGuest ? undefined : manager.keepOthers;

@@ -7,9 +7,10 @@ import { LabHosts } from '../../src/hosts/lab-hosts.ts';
 import { withDigests } from '../../src/config/oci.ts';
 import { mustRun } from '../../src/model/must-run.ts';
 import { boxPaths } from '../../src/sandbox/box/paths.ts';
-import { tagsIn, tagsWritten } from '../../src/sandbox/box/systems.ts';
+import { systemCopied, tagsIn, tagsWritten } from '../../src/sandbox/box/systems.ts';
 import { cacheEntriesOf } from '../../src/sandbox/cache.ts';
 import { thisMachine } from '../../src/sandbox/machines.ts';
+import type { SharedSystem } from '../../src/steps/system-image.ts';
 
 test('a lab notes a new digest of its image once, also without a cache', async () => {
   const home = mkdtempSync(join(tmpdir(), 'tags-'));
@@ -34,4 +35,11 @@ test('a lab notes a new digest of its image once, also without a cache', async (
     // lab prune keeps these.
     expect((await cacheEntriesOf(host, box)).filter((name) => name.startsWith('guests-'))).toEqual([image]);
   }
+
+  // The lab changes to Debian, which has no tags.
+  const debian = systemCopied('copy', [box], { directory: '/d' } as SharedSystem, join(box.systems, 'guests-debian'));
+  for (const change of await debian.missing({ host, on: () => host }))
+    if (change.is === 'command') await mustRun(host, change.argv);
+  expect(await cacheEntriesOf(host, box)).toContain('guests-debian');
+  expect(await debian.missing({ host, on: () => host })).toEqual([]);
 });

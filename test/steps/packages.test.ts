@@ -93,6 +93,11 @@ test('in a guest, a package of lab.yaml may replace another one', async () => {
   expect((install as CommandChange).argv).not.toContain('--no-remove');
 });
 
+test('a package file does not count as installed on an unknown distribution', async () => {
+  const changes = missingPackages(hostWith('ID=unknown\n', ''), [], { files: ['/agent.rpm'] });
+  await expect(changes).rejects.toThrow('cannot install /agent.rpm');
+});
+
 test('dnf on Enterprise Linux: lab says where further packages are', async () => {
   const release = 'ID="almalinux"\nID_LIKE="rhel centos fedora"\nVERSION_ID="9.6"\n';
   const host = hostWith(release, 'no package provides mmdebstrap\n');

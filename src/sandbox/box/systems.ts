@@ -48,18 +48,21 @@ export function systemCopied(
   system: SharedSystem,
   own: string,
 ): Task {
-  const [{ machine }] = boxes;
+  const [first] = boxes;
+  const { machine } = first;
   // The unfinished copy is not among the images, because root in a box could put a link in its place there.
   const fresh = `${own}.copy`;
   const from = join(own, 'root', system.directory);
   return task({ title, cleanUp: [removedOn(machine, fresh)] }, async ({ host }) => {
-    const missing = (await boxesWithout(host, boxes, system)) ?? [];
-    if (missing.length === 0) return [];
+    const [missing = [], inUse] = await Promise.all([boxesWithout(host, boxes, system), imagesNoted(host, first)]);
+    // `tagsWritten` no longer runs after a lab has changed from OCI images to Debian.
+    const noted = inUse && !inUse.includes(basename(own)) ? [noteImages(first, [...inUse, basename(own)])] : [];
+    if (missing.length === 0) return noted;
     const copied = missing.map((box) => {
       const to = copyIn(box, system);
       return command(withOwnMounts(machine, sh(copySystem, from, fresh, to)), { why: `copy ${from} to ${to}` });
     });
-    return [...copied, removedOn(machine, own)];
+    return [...copied, removedOn(machine, own), ...noted];
   });
 }
 
@@ -82,7 +85,16 @@ export async function tagsIn(host: Reader, directory: string, lab: Pick<Lab, 'gu
 const writeTag = 'ln -sfn "$1" "$2" && { ln -sfn "$1" "$3" || [ ! -d "${3%/*}" ]; }';
 
 /** The file with the names that the images of the guests have in the cache now, a line each. */
-export const imagesInUse = ({ systems }: BoxPaths) => join(systems, 'in-use');
+const imagesInUse = ({ systems }: BoxPaths) => join(systems, 'in-use');
+
+/** The names in `imagesInUse`. Undefined for a lab that never had an OCI image. */
+export const imagesNoted = async (host: Reader, box: BoxPaths): Promise<readonly string[] | undefined> =>
+  textOf(await host.readFile(imagesInUse(box)))?.match(/\S+/g) ?? undefined;
+
+function noteImages(box: BoxPaths, images: readonly string[]) {
+  const write = sh('to=$1 && shift && printf "%s\\n" "$@" > "$to"', imagesInUse(box), ...images);
+  return command(write, { why: `note that the guests have ${images.join(', ')}` });
+}
 
 /** Writes the tags of a lab, and `imagesInUse`. @param images their names in the cache */
 export function tagsWritten(title: string, box: BoxPaths, lab: Pick<Lab, 'guests'>, images: readonly string[]): Task {
@@ -96,7 +108,6 @@ export function tagsWritten(title: string, box: BoxPaths, lab: Pick<Lab, 'guests
       return command(sh(writeTag, digest, ...links), { why: `note that ${from} is ${digest.slice(0, 12)}` });
     });
     if (textOf(inUse) === images.map((name) => `${name}\n`).join('')) return ofTags;
-    const write = sh('to=$1 && shift && printf "%s\\n" "$@" > "$to"', imagesInUse(box), ...images);
-    return [...ofTags, command(write, { why: `note that the guests have ${images.join(', ')}` })];
+    return [...ofTags, noteImages(box, images)];
   });
 }
