@@ -3,7 +3,7 @@
 #        chassis.sh GUEST set power 0|1
 # ipmi_sim(1) runs this script to read or switch a guest.
 case "$2 $3 $4" in
-  'get power '*) [ "$(sh "$HERE/power" "$1" status)" = on ] && echo power:1 || echo power:0 ;;
+  'get power '*) [ "$(sh "$HERE/power" "$1" status)" = off ] && echo power:0 || echo power:1 ;;
   'set power 0') sh "$HERE/power" "$1" off ;;
   'set power 1') sh "$HERE/power" "$1" on ;;
 esac

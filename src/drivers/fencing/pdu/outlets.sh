@@ -10,7 +10,7 @@ for one in $GUESTS; do [ "${one%%=*}" != "$outlet" ] || guest=${one#*=}; done
 [ "$guest" ] || exit 0
 case "$1 ${2%.*} $4" in
   '-g .1.3.6.1.4.1.318.1.1.12.3.5.1.1.4 ')
-    [ "$(sh "$HERE/power" "$guest" status)" = on ] && state=1 || state=2
+    [ "$(sh "$HERE/power" "$guest" status)" = off ] && state=2 || state=1
     printf '%s\ninteger\n%s\n' "$2" "$state" ;;
   '-s .1.3.6.1.4.1.318.1.1.12.3.3.1.1.4 1') sh "$HERE/power" "$guest" on > /dev/null 2>&1 & ;;
   '-s .1.3.6.1.4.1.318.1.1.12.3.3.1.1.4 2') sh "$HERE/power" "$guest" off > /dev/null 2>&1 & ;;

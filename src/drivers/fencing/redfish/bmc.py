@@ -26,7 +26,7 @@ class Handler(BaseHTTPRequestHandler):
             '/redfish/v1': lambda: {'Systems': {'@odata.id': '/redfish/v1/Systems'}},
             '/redfish/v1/Systems': lambda: {'Members': [{'@odata.id': system}]},
             system: lambda: {
-                'PowerState': power('status').capitalize(),
+                'PowerState': 'Off' if power('status') == 'off' else 'On',
                 'Actions': {'#ComputerSystem.Reset': {'target': reset}},
             },
         })

@@ -13,7 +13,7 @@ StrictModes no
 DisableForwarding yes
 UsePAM no
 PidFile none
-ForceCommand env HERE=$HERE FAULTS=$FAULTS LIBVIRT_DEFAULT_URI=$LIBVIRT_DEFAULT_URI sh $HERE/shell
+ForceCommand env HERE=$HERE FAULTS=$FAULTS GUESTS='$GUESTS' LIBVIRT_DEFAULT_URI=$LIBVIRT_DEFAULT_URI sh $HERE/shell
 END
 mkdir -p /run/sshd
 exec /usr/sbin/sshd -D -e -f sshd_config

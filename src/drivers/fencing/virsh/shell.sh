@@ -1,11 +1,18 @@
 #!/bin/sh
 # Answers fence_virsh. The agent types `virsh domstate molly`, `virsh destroy molly` or `virsh start molly`.
+
+# A guest must not reach the other domains of the host. fence_virsh fails if it reads `error:`.
+power() {
+  for one in $GUESTS; do [ "${one#*=}" != "$guest" ] || { sh "$HERE/power" "$guest" "$1"; return; }; done
+  echo "error: $guest is no guest of this lab" >&2
+}
+
 stty -echo
 while printf '[EXPECT]# ' && read -r program command guest; do
   case $program:$command in
-    virsh:domstate) [ "$(sh "$HERE/power" "$guest" status)" = on ] && echo running || echo 'shut off' ;;
-    virsh:destroy) sh "$HERE/power" "$guest" off ;;
-    virsh:start) sh "$HERE/power" "$guest" on ;;
+    virsh:domstate) [ "$(power status)" = off ] && echo 'shut off' || echo running ;;
+    virsh:destroy) power off ;;
+    virsh:start) power on ;;
     quit:*) exit ;;
   esac
 done
