@@ -1,19 +1,6 @@
 import type { LabOnHost } from '../../src/config/lab.ts';
 import { isEmulated } from '../../src/drivers/fencing/emulated.ts';
-import {
-  daemonStarted,
-  daemonUnitWritten,
-  daemonWritten,
-  fenceDaemon,
-} from '../../src/drivers/fencing/fence-daemon/index.ts';
-import { fenceDaemonOf } from '../../src/drivers/fencing/fence-daemon/unit.ts';
-import {
-  fenceVirtd,
-  virtdConfigured,
-  virtdLogging,
-  virtdStarted,
-} from '../../src/drivers/fencing/fence-virtd/index.ts';
-import { virtdOf } from '../../src/drivers/fencing/fence-virtd/unit.ts';
+import { fencingFilesWritten, fencingStarted, fencingUnitWritten } from '../../src/drivers/fencing/fencing-service.ts';
 import { fenceDevicesOf } from '../../src/drivers/index.ts';
 import { $ } from '../../src/model/change.ts';
 import { chapter } from '../../src/steps/chapter.ts';
@@ -24,25 +11,14 @@ export const theFencingHost = chapter('7', 'The fencing host', ({ on, sideBySide
 
   // "On domain-0, start the cluster software"
   // Today's daemons need no cluster on the host.
+  // fence_virtd is the successor of fence_xvmd. For xl, lab brings its own daemon, because fence_virtd needs libvirt.
+  // Not in the cookbook: lab emulates the devices ipmi, redfish, pdu and virsh.
   sideBySide(fenceDevicesOf(lab), (device) => {
-    // fence_virtd is the successor of fence_xvmd.
-    if (device === fenceVirtd) {
-      host.step('configuration', virtdConfigured(lab));
-      host.step('unit', virtdLogging(lab));
-      host.step('service', virtdStarted(lab, $`systemctl start ${virtdOf(lab).unit}`));
-    }
-
-    // For xl, lab brings its own daemon, because fence_virtd knows only the domains of libvirt.
-    if (device === fenceDaemon) {
-      host.step('configuration', daemonWritten(lab));
-      host.step('unit', daemonUnitWritten(lab));
-      host.step('service', daemonStarted(lab, $`systemctl start ${fenceDaemonOf(lab).unit}`));
-    }
-
-    // Not in the cookbook: lab emulates the devices ipmi, redfish, pdu and virsh.
-    if (isEmulated(device)) {
-      host.step(`${device.name}-files`, device.written(lab));
-      host.step(device.name, device.started(lab));
-    }
+    const service = device.service?.(lab);
+    if (!service) return;
+    const prefix = isEmulated(device) ? `${device.name}-` : '';
+    host.step(`${prefix}configuration`, fencingFilesWritten(lab, service));
+    host.step(`${prefix}unit`, fencingUnitWritten(lab, service));
+    host.step(`${prefix}service`, fencingStarted(lab, service, $`systemctl start ${service.unit}`));
   });
 });

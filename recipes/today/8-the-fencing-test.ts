@@ -2,10 +2,8 @@ import { onHost } from '../../src/config/lab.ts';
 import type { LabOfNodes } from '../../src/config/nodes.ts';
 import { asBroken } from '../../src/doctor/checks/check.ts';
 import { isEmulated } from '../../src/drivers/fencing/emulated.ts';
-import { fenceDaemon } from '../../src/drivers/fencing/fence-daemon/index.ts';
-import { fenceVirtd } from '../../src/drivers/fencing/fence-virtd/index.ts';
 import { pathOptions } from '../../src/drivers/fencing/fence-xvm.ts';
-import { pairsOf, pathTrial } from '../../src/drivers/fencing/null-test.ts';
+import { pairsOf } from '../../src/drivers/fencing/null-test.ts';
 import { definedTwice } from '../../src/drivers/hypervisors/guests-run.ts';
 import { driversFor, fenceDevicesOf } from '../../src/drivers/index.ts';
 import { $, command } from '../../src/model/change.ts';
@@ -28,18 +26,17 @@ export const theFencingTest = chapter('8', 'The fencing test', ({ on, sideBySide
   // sbd has no test, because it needs the quorum disk, which comes with the cluster.
   sideBySide(fenceDevicesOf(lab), (device) =>
     sideBySide(pairsOf(nodes), (pair) => {
+      if (!device.trial) return;
       const { from, at } = pair;
       const name = `${from.name}-at-${at.name}`;
 
-      // "fence_xvm -H frederick -ddd -o null"
-      const nullRequest = $`fence_xvm ${pathOptions(lab)} -H ${at.name} -ddd -o null`;
-      if (device === fenceVirtd) on(from.name).step(name, fenceVirtd.trial(lab, pair, nullRequest));
-      if (device === fenceDaemon) on(from.name).step(name, fenceDaemon.trial(lab, pair, nullRequest));
-
-      // Not in the cookbook: the agent of an emulated device asks whether the guest is on.
       if (isEmulated(device)) {
+        // Not in the cookbook: the agent of an emulated device asks whether the guest is on.
         const status = command(device.request(lab, at, 'status'));
-        on(from.name).step(`${device.name}-${name}`, pathTrial(lab, pair, status, { ...device, device: device.name }));
+        on(from.name).step(`${device.name}-${name}`, device.trial(lab, pair, status));
+      } else {
+        // "fence_xvm -H frederick -ddd -o null"
+        on(from.name).step(name, device.trial(lab, pair, $`fence_xvm ${pathOptions(lab)} -H ${at.name} -ddd -o null`));
       }
     }),
   );

@@ -27,15 +27,17 @@ export interface Attempt extends Pair {
   readonly onHost?: RequestOnHost;
 }
 
+const reinstallFenceXvm = 'apt-get update && apt-get install --reinstall fence-virt';
+
 /** What lab must know about a fencing daemon to explain why a request failed. */
 export interface Daemon {
   readonly name: string;
-  /** The command that installs fence_xvm again in a guest. */
-  readonly reinstall: string;
+  /** The command that installs fence_xvm again in a guest. Default: that of Debian. */
+  readonly reinstall?: string;
   /** How to restart the daemon. */
   again(lab: Lab): Cure;
-  /** The cause if a request fails and the daemon does not log requests. */
-  readonly silent: Cause;
+  /** The cause if a request fails and the daemon does not log requests. Default: `noAnswer`. */
+  readonly silent?: Cause;
 }
 
 /**
@@ -54,7 +56,7 @@ export function causeOf(daemon: Daemon, lab: LabOnHost, attempt: Attempt): Cause
   const { from, at, log } = attempt;
   if (!isAnswered(attempt)) {
     const cause = clientCause(daemon, lab, attempt);
-    if (cause || log === undefined) return cause ?? daemon.silent;
+    if (cause || log === undefined) return cause ?? daemon.silent ?? noAnswer;
     return logCause(lab, from, log) ?? unheard(daemon, lab, attempt);
   }
   // If the log does not contain the request, a host outside of the lab answered it.
@@ -78,7 +80,7 @@ function clientCause(daemon: Daemon, lab: LabOnHost, attempt: Attempt): Cause | 
     return {
       name: 'fence_xvm-missing',
       says: `fence_xvm cannot be run in ${from.name}: ${output.trim().split('\n').at(-1) ?? ''}`,
-      cure: { says: 'install its package again', command: daemon.reinstall, where: from.name },
+      cure: { says: 'install its package again', command: daemon.reinstall ?? reinstallFenceXvm, where: from.name },
     };
   if (/Invalid key file|trying without authentication/.test(output)) return keyMissingInGuest(lab, from);
   // With `onHost`, the cluster's fence_xvm keeps the port while it waits. The host then shows why no answer comes.
@@ -155,7 +157,7 @@ export const deniedCause = (daemon: Daemon, { name }: Guest): Cause => ({
 
 const hashCause = (says: string): Cause => ({ name: 'hash-differs', says, cure: configuredAgain });
 
-export const noAnswer: Cause = {
+const noAnswer: Cause = {
   name: 'no-answer',
   says: 'fencing does not work: the guest got no proper answer',
   cure: { says: 'see what the guest sent and what the host received', command: 'lab fence-test' },

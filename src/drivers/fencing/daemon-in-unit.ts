@@ -2,7 +2,6 @@ import { randomUUID } from 'node:crypto';
 import { chapterIds } from '../../../recipes/ids.ts';
 import type { Lab, LabOnHost } from '../../config/lab.ts';
 import { chaptersAgain } from '../../doctor/checks/check.ts';
-import type { CommandChange } from '../../model/change.ts';
 import type { Reader } from '../../model/host.ts';
 import { mustRead } from '../../model/must-run.ts';
 import type { Readers, Trial } from '../../model/step.ts';
@@ -12,18 +11,10 @@ import { agentFor, type FencingDriver, type Pair } from './fencing-driver.ts';
 import { nullTest, pathTrial, transcriptOf } from './null-test.ts';
 
 /** A daemon that answers fence_xvm, and that systemd runs. */
-interface DaemonInUnit extends Daemon {
+interface DaemonInUnit extends Daemon, Pick<FencingDriver, 'files'> {
   unit(lab: Lab): string;
-  /** The files on the host on which the result of the fencing test depends. */
-  readonly settings: (lab: Lab) => readonly string[];
   /** Whether the daemon logs its requests on this host. Default: it does. */
   readonly logsRequests?: (host: Reader, lab: Lab) => Promise<boolean>;
-}
-
-/** The driver of such a daemon. */
-export interface DaemonDriver extends FencingDriver {
-  /** The trial that one guest can fence another. */
-  trial(lab: LabOnHost, pair: Pair, nullRequest: CommandChange): Trial;
 }
 
 /** The part of a driver that fence_virtd and lab's own fence daemon have in common. */
@@ -53,15 +44,16 @@ export function daemonInUnit(daemon: DaemonInUnit) {
     claims: ({ fencing: { port } }) => [
       { what: `the port ${port} of ${daemon.name}`, instead: (port) => ({ fencing: { port } }) },
     ],
+    files: daemon.files,
     request,
     run: runFenceXvm,
     powersOn: true,
     test,
     trial(lab, pair, nullRequest) {
-      const trial = pathTrial(lab, pair, nullRequest, { test, files: daemon.settings });
+      const trial = pathTrial(lab, pair, nullRequest, { test, files: daemon.files });
       return { ...trial, basis: (readers) => whileAnswered(trial, readers, lab, pair) };
     },
-  } satisfies Partial<DaemonDriver>;
+  } satisfies Partial<FencingDriver>;
 }
 
 /**

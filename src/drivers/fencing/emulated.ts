@@ -7,18 +7,12 @@ import { type Guest, type Lab, type LabOnHost, libvirtUri } from '../../config/l
 import type { Mistake } from '../../config/mistakes.ts';
 import { hostPaths } from '../../config/paths.ts';
 import type { Spec } from '../../config/schema/index.ts';
-import { $, command, textOf } from '../../model/change.ts';
-import type { Task } from '../../model/step.ts';
-import { missingOwnFile } from '../../steps/own-file.ts';
-import { service } from '../../steps/service.ts';
-import { task } from '../../steps/task.ts';
+import { textOf } from '../../model/change.ts';
 import { type AgentOptions, byAgent, deviceCause, type FenceAgent, type FencingDriver } from './fencing-driver.ts';
-import { transcriptOf } from './null-test.ts';
+import { pathTrial, transcriptOf } from './null-test.ts';
 import power from './power.sh';
-import { misbehaviour } from './power.ts';
 import start from './start-devices.sh';
 import type { Program } from '../systems/system-driver.ts';
-import { journalOf, printedBy } from '../../steps/printed.ts';
 
 /**
  * A kind of fence device that real machines have, such as a BMC.
@@ -66,38 +60,43 @@ const addressIn = ({ isShared }: EmulatedDevice, { broadcast }: Subnet, nodeId: 
 const deviceOf = (device: EmulatedDevice, lab: Lab, { nodeId }: Guest) =>
   addressIn(device, parseSubnet(lab.network.subnet) as Subnet, nodeId);
 
-/** A fence device that lab emulates. */
-export interface EmulatedDriver extends FencingDriver {
-  /** Writes the programs and the unit of the devices. */
-  written(lab: LabOnHost): Task;
-  started(lab: LabOnHost): Task;
-}
+/** How an emulated device can misbehave, as devices in the field do. power.sh and start-devices.sh play these. */
+const misbehaviour = {
+  late: 'each answer comes 3 s late',
+  slow: 'the guest goes off only after 10 s',
+  stuck: 'the device accepts "off", and does nothing',
+  lies: 'the device says that the guest is off, although it runs',
+  'stays-off': 'the guest goes off, and never on again',
+  dead: 'nobody answers',
+  locked: 'the device has another password',
+} as const;
 
-export const isEmulated = (device: FencingDriver): device is EmulatedDriver => 'written' in device;
+/** Whether lab emulates a fence device. Only such a device can misbehave on purpose. */
+export const isEmulated = (device: FencingDriver): boolean => device.misbehaviour !== undefined;
+
+const usualAgent = (device: EmulatedDevice): FenceAgent => ({
+  name: device.agent,
+  // These are the packages for all kinds of devices, so that a lab can change its device without a new image.
+  packages: ['fence-agents', 'ipmitool', 'snmp'],
+  programs: [
+    { name: device.agent, packages: ['fence-agents', 'fence-agents-all', 'fence-agents'] },
+    ...(device.calls ? [device.calls] : []),
+  ],
+  timeout: 180,
+  usualSeconds: 10,
+  slowStart: true,
+  options: (lab, guest) => ({ ip: deviceOf(device, lab, guest), ...device.options(lab, guest) }),
+});
 
 /** The driver for an emulated device. Its service runs on the host of the lab. */
-export function emulated(device: EmulatedDevice): EmulatedDriver {
+export function emulated(device: EmulatedDevice): FencingDriver {
   const { name, packages } = device;
-  const usual: FenceAgent = {
-    name: device.agent,
-    // These are the packages for all kinds of devices, so that a lab can change its device without a new image.
-    packages: ['fence-agents', 'ipmitool', 'snmp'],
-    programs: [
-      { name: device.agent, packages: ['fence-agents', 'fence-agents-all', 'fence-agents'] },
-      ...(device.calls ? [device.calls] : []),
-    ],
-    timeout: 180,
-    usualSeconds: 10,
-    slowStart: true,
-    options: (lab, guest) => ({ ip: deviceOf(device, lab, guest), ...device.options(lab, guest) }),
-  };
-
-  const driver: EmulatedDriver = {
+  const driver: FencingDriver = {
     name,
     says: device.says,
     stacks: ['pacemaker', 'none'],
     rules: (spec, hosts) => mistakesWith(device, spec, hosts),
-    ...byAgent(() => usual),
+    ...byAgent(() => usualAgent(device)),
     packages,
     claims: ({ network: { subnet } }) => [
       {
@@ -105,10 +104,15 @@ export function emulated(device: EmulatedDevice): EmulatedDriver {
         instead: () => 'network: another bridge, with its subnet',
       },
     ],
-    files: (lab) => files(device, lab).map(({ path }) => path),
-
-    written: (lab) => filesWritten(device, lab),
-    started: (lab) => devicesStarted(device, lab),
+    files: (lab) => [...scriptsOf(device, lab).map(({ path }) => path), unitFile(device, lab)],
+    service: (lab) => ({
+      called: `the fence devices (${name})`,
+      files: scriptsOf(device, lab),
+      unit: unitOf(device, lab),
+      unitFile: unitFile(device, lab),
+      unitText: async () => unitText(device, lab),
+    }),
+    trial: (lab, pair, request) => pathTrial(lab, pair, request, { ...driver, device: name }),
     checks: (lab) => checksOf(device, lab),
 
     powersOn: true,
@@ -139,7 +143,8 @@ function unitText(device: EmulatedDevice, lab: Lab): string {
     const address = deviceOf(device, lab, guest);
     devices.set(address, [...(devices.get(address) ?? []), `${guest.nodeId}=${guest.name}`]);
   }
-  return `[Unit]
+  return `${markLine(lab.name)}
+[Unit]
 Description=Fence devices (${device.name}) of the lab ${lab.name}
 After=network-online.target libvirtd.service
 
@@ -159,13 +164,12 @@ Restart=always
 `;
 }
 
-const files = (device: EmulatedDevice, lab: Lab) => [
-  ...Object.entries({ power, start, ...device.scripts }).map(([file, script]) => ({
+const scriptsOf = (device: EmulatedDevice, lab: Lab) =>
+  Object.entries({ power, start, ...device.scripts }).map(([file, script]) => ({
     path: `${home(device, lab)}/${file}`,
+    mode: 0o644,
     text: markedScript(lab.name, script),
-  })),
-  { path: unitFile(device, lab), text: `${markLine(lab.name)}\n${unitText(device, lab)}` },
-];
+  }));
 
 function mistakesWith(device: EmulatedDevice, { fencing, network, guests }: Spec, hosts: number): readonly Mistake[] {
   const path = ['fencing', 'device'];
@@ -187,23 +191,6 @@ function mistakesWith(device: EmulatedDevice, { fencing, network, guests }: Spec
     const expected = `another address, because the fence device of ${owner} has this one`;
     return [{ path: ['guests', guest, 'address'], expected }];
   });
-}
-
-const filesWritten = (device: EmulatedDevice, lab: Lab): Task =>
-  task({ title: `Write the programs of the fence devices (${device.name})` }, async (readers) => {
-    const [state, ...missing] = await Promise.all([
-      unitState(readers.host, unitOf(device, lab)),
-      ...files(device, lab).map(({ path, text }) => missingOwnFile(readers, lab, { path, mode: 0o644, text })),
-    ]);
-    const changes = missing.flat();
-    return changes.length > 0 || state.reload ? [...changes, command(['systemctl', 'daemon-reload'])] : [];
-  });
-
-function devicesStarted(device: EmulatedDevice, lab: LabOnHost): Task {
-  const unit = unitOf(device, lab);
-  const settle = { timeoutMs: 30_000, diagnose: printedBy(journalOf(unit)) };
-  const staleAfter = [...files(device, lab).map(({ path }) => path), lab.fencing.key];
-  return service({ title: `Start the fence devices (${device.name})`, settle }, $`systemctl start ${unit}`, staleAfter);
 }
 
 const again = (device: EmulatedDevice, lab: Lab) =>

@@ -19,9 +19,6 @@ export const fenceXvm = (lab: Pick<Lab, 'fencing'>, ...args: readonly string[]):
   ...args,
 ];
 
-/** The command that installs fence_xvm again in a guest with Debian. */
-export const reinstallFenceXvm = 'apt-get update && apt-get install --reinstall fence-virt';
-
 export const says = 'the host itself, at the request of fence_xvm';
 
 /**

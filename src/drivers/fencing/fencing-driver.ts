@@ -1,7 +1,7 @@
 import type { Cause, Check } from '../../doctor/checks/check.ts';
-import type { Change } from '../../model/change.ts';
+import type { Change, CommandChange } from '../../model/change.ts';
 import type { Argv, Host, HostName, Ran } from '../../model/host.ts';
-import type { Readers } from '../../model/step.ts';
+import type { Readers, Trial } from '../../model/step.ts';
 import type { DaemonClaim } from '../../steps/claims.ts';
 import type { Mistake } from '../../config/mistakes.ts';
 import type { Guest, Lab, LabOnHost } from '../../config/lab.ts';
@@ -9,6 +9,7 @@ import type { LabOfNodes } from '../../config/nodes.ts';
 import type { Spec } from '../../config/schema/index.ts';
 import type { Package } from '../../steps/package-names.ts';
 import type { Program } from '../systems/system-driver.ts';
+import type { FencingService } from './fencing-service.ts';
 
 /** A fence agent: the program in the guests with which the cluster powers a guest off. */
 export interface FenceAgent {
@@ -73,6 +74,10 @@ export interface FencingDriver {
   claims(lab: Lab): readonly DaemonClaim[];
   /** Files that lab writes on the host for the device. */
   files(lab: Lab): readonly string[];
+  /** The service that runs the device on a host. Missing if systemd runs none. */
+  readonly service?: (lab: LabOnHost) => FencingService;
+  /** The trial that one guest can fence another through this service. @param request what the guest runs */
+  readonly trial?: (lab: LabOnHost, pair: Pair, request: CommandChange) => Trial;
   /** Tests whether a guest can fence the next one, without fencing it. @param request replaces the usual one */
   readonly test: (lab: LabOnHost, on: (name: HostName) => Host, pair: Pair, request?: Argv) => Promise<Tested>;
   /** What `lab doctor` checks between a guest and this device, in causal order. */

@@ -8,7 +8,7 @@ import { keptBefore, missingOwnFile, withoutOwnFile } from '../../../steps/own-f
 import { requirement, task } from '../../../steps/task.ts';
 import { confPath } from '../../clusters/cman/configuration.ts';
 import { initScript, serviceState } from '../../clusters/cman/init-service.ts';
-import { type Daemon, noAnswer } from '../causes.ts';
+import { type Daemon } from '../causes.ts';
 import { request, runFenceXvm, says, usual, xvmAgent } from '../fence-xvm.ts';
 import type { FencingDriver, Pair } from '../fencing-driver.ts';
 import { nullTest, pathTrial } from '../null-test.ts';
@@ -29,7 +29,6 @@ const daemon: Daemon = {
   name: 'fence_xvmd',
   reinstall: 'yum reinstall cman',
   again: () => restartXvmd,
-  silent: noAnswer,
 };
 
 /**

@@ -1,0 +1,44 @@
+import type { Lab } from '../../config/lab.ts';
+import { flatMapAsync } from '../../model/at-once.ts';
+import type { CommandChange } from '../../model/change.ts';
+import type { Reader } from '../../model/host.ts';
+import type { Task } from '../../model/step.ts';
+import { missingOwnFile, type OwnFile } from '../../steps/own-file.ts';
+import { journalOf, printedBy } from '../../steps/printed.ts';
+import { service } from '../../steps/service.ts';
+import { task } from '../../steps/task.ts';
+import { missingUnitFile, unitFileSettles } from '../../steps/unit-file.ts';
+
+/** The service of systemd that runs a fence device on a host. */
+export interface FencingService {
+  /** The service in the titles of steps: `the fence daemon`. */
+  readonly called: string;
+  /** Its programs and its configuration. */
+  readonly files: readonly OwnFile[];
+  readonly unit: string;
+  /** The file of the unit, or a drop-in. */
+  readonly unitFile: string;
+  readonly unitText: (host: Reader) => Promise<string>;
+  /** How long its start may take. Default: 30 s. */
+  readonly timeoutMs?: number;
+}
+
+/** Writes the programs and the configuration of the service. */
+export const fencingFilesWritten = (lab: Lab, { called, files }: FencingService): Task =>
+  task({ title: `Write the files of ${called}` }, (readers) =>
+    flatMapAsync(files, (file) => missingOwnFile(readers, lab, file)),
+  );
+
+/** Writes the unit of the service. */
+export const fencingUnitWritten = (lab: Lab, { called, unit, unitFile, unitText }: FencingService): Task =>
+  task({ title: `Write the unit of ${called}`, settle: unitFileSettles(unit) }, async (readers) =>
+    missingUnitFile(readers, lab, { unit, path: unitFile, text: await unitText(readers.host) }),
+  );
+
+/** Starts the service, also anew if the key or one of its files has changed. */
+export function fencingStarted(lab: Lab, wanted: FencingService, start: CommandChange): Task {
+  const { called, files, unit, unitFile, timeoutMs = 30_000 } = wanted;
+  const settle = { timeoutMs, diagnose: printedBy(journalOf(unit)) };
+  const staleAfter = [...files.map(({ path }) => path), unitFile, lab.fencing.key];
+  return service({ title: `Start ${called}`, settle }, start, staleAfter);
+}
