@@ -42,12 +42,14 @@ export function readXmLong(stdout: string): readonly Identity[] {
   });
 }
 
-export const xmDomains = async (dom0: Reader) => readXmLong((await dom0.read(['xm', 'list', '--long'])).stdout);
+export const xmDomains = async (dom0: Reader) => readXmLong(await listed(dom0, '--long'));
+export const xmStates = async (dom0: Reader) => readXmList(await listed(dom0));
 
-export async function xmStates(dom0: Reader): Promise<ReadonlyMap<string, string>> {
-  const { code, stdout, stderr } = await dom0.read(['xm', 'list']);
+/** @throws LabError if xm fails, because an empty list would mean that no domain runs */
+async function listed(dom0: Reader, ...options: readonly string[]): Promise<string> {
+  const { code, stdout, stderr } = await dom0.read(['xm', 'list', ...options]);
   // Exit code 127: xm is not installed. The step that checks the tools reports that.
-  if (code === 0 || code === 127) return readXmList(stdout);
+  if (code === 0 || code === 127) return stdout;
   const why = stderr.trim() || `exit code ${code}`;
   throw new LabError(`on ${dom0.name}: xm list: ${why}`, 'is xend running there? service xend status');
 }

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { readXmList, readXmLong } from '../../../../src/drivers/hypervisors/xen-xm/xm-list.ts';
+import { readXmList, readXmLong, xmDomains, xmStates } from '../../../../src/drivers/hypervisors/xen-xm/xm-list.ts';
+import type { Reader } from '../../../../src/model/host.ts';
 import { anyCharacter } from '../../../fuzz/any-character.ts';
 
 const states = (stdout: string) => Object.fromEntries(readXmList(stdout));
@@ -111,4 +112,9 @@ test('nothing is thrown for any text', () => {
     }),
     { numRuns: 500 },
   );
+});
+
+test.each([xmDomains, xmStates])('a failure of xm is not an empty list (%#)', async (list) => {
+  const dom0 = { name: 'dom0', read: async () => ({ code: 1, stdout: '', stderr: 'no xend' }) } as unknown as Reader;
+  await expect(list(dom0)).rejects.toThrow('on dom0: xm list: no xend');
 });
