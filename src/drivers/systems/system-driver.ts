@@ -85,14 +85,6 @@ export function resolvConf(lab: Lab): readonly GuestFile[] {
   return servers.length > 0 ? [{ path: '/etc/resolv.conf', mode: 0o644, text }] : [];
 }
 
-/** How lab gets the default image and the images of single guests (`by`), and the path of this setting in lab.yaml. */
-export const installsIn = ({ image, guests }: Spec) => [
-  { by: image.install.by, path: ['image', 'install'] },
-  ...Object.entries(guests).flatMap(([name, guest]) =>
-    guest.image ? { by: guest.image.install.by, path: ['guests', name, 'image', 'install'] } : [],
-  ),
-];
-
 /**
  * The files in a guest for host names and ssh.
  * @param otherKeyTypes types of ssh host keys that the image may contain.

@@ -2,7 +2,13 @@ import ipaddr from 'ipaddr.js';
 import { markLine } from '../../../formats/seal.ts';
 import { wayOut } from '../../../config/networks.ts';
 import type { Spec } from '../../../config/schema/index.ts';
-import { installsIn, loginFiles, type SystemDriver } from '../system-driver.ts';
+import { loginFiles, resolvConf, type SystemDriver } from '../system-driver.ts';
+
+/** Refuses an image of Debian. @param at the path in lab.yaml of the map that has the key `image` */
+function installRules(by: string | undefined, at: readonly string[], expected: string) {
+  const hint = 'Debian has no cman: name the installation tree of a Red Hat system of its day';
+  return by === 'debian' ? [{ path: [...at, 'image', 'install'], found: `${by} with stack cman`, expected, hint }] : [];
+}
 
 const noMounts = {
   path: ['mounts'],
@@ -36,12 +42,10 @@ const givesEth0Away = (rules: string, mac: string) =>
 export const redHat5: SystemDriver = {
   stacks: ['cman'],
   rules: (spec) => [
-    ...installsIn(spec).flatMap(({ by, path }) => {
-      if (by !== 'debian') return [];
-      const expected = path[0] === 'image' ? 'virtInstall, copy or none' : 'copy';
-      const hint = 'Debian has no cman: name the installation tree of a Red Hat system of its day';
-      return [{ path, found: `${by} with stack cman`, expected, hint }];
-    }),
+    ...installRules(spec.image.install.by, [], 'virtInstall, copy or none'),
+    ...Object.entries(spec.guests).flatMap(([name, { image }]) =>
+      installRules(image?.install.by, ['guests', name], 'copy'),
+    ),
     ...(spec.mounts.length > 0 ? [noMounts] : []),
     ...packageRules(spec.setup, []),
     ...Object.entries(spec.guests).flatMap(([name, { setup }]) => packageRules(setup, ['guests', name])),
@@ -55,8 +59,7 @@ export const redHat5: SystemDriver = {
    */
   identity(lab, guest, keys = []) {
     const mark = markLine(lab.name);
-    const { gateway, dns } = wayOut(lab);
-    const servers = dns.map((server) => `nameserver ${server}\n`).join('');
+    const { gateway } = wayOut(lab);
     const card = `${mark}
 DEVICE=eth0
 HWADDR=${guest.mac.toUpperCase()}
@@ -76,7 +79,7 @@ ${gateway ? `GATEWAY=${gateway.address}\n` : ''}`;
         absent: true,
         isStale: (rules) => givesEth0Away(rules, guest.mac),
       },
-      ...(servers ? [{ path: '/etc/resolv.conf', mode: 0o644, text: `${mark}\n${servers}` }] : []),
+      ...resolvConf(lab),
       // The files that lab writes have no SELinux labels. If SELinux were enforcing, sshd could not read them.
       { path: '/etc/selinux/config', mode: 0o644, text: `${mark}\nSELINUX=permissive\nSELINUXTYPE=targeted\n` },
       ...loginFiles(lab, guest, ['dsa', 'ecdsa']),
