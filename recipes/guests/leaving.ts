@@ -1,6 +1,6 @@
 import { command } from '../../src/model/change.ts';
 import type { Task } from '../../src/model/step.ts';
-import { type Former, hostOfDisks, type Lab, onHost } from '../../src/config/lab.ts';
+import { type Former, hostOfDisks, type Lab } from '../../src/config/lab.ts';
 import { hostPaths } from '../../src/config/paths.ts';
 import { driversFor } from '../../src/drivers/index.ts';
 import { chapter } from '../../src/steps/chapter.ts';
@@ -21,7 +21,10 @@ export const leaving = chapter('leaving', 'Guests that are no longer in lab.yaml
   stackOf(lab).stopMembership(nodes);
 
   forEach(lab.leaving, (guest) => {
-    on(guest.host).step('domain', driversFor(lab).hypervisor.forget(onHost(lab, guest.host), guest));
+    const removed = task({ title: `Remove the domain ${guest.name}` }, ({ host }) =>
+      driversFor(lab).hypervisor.forget(host, lab, guest),
+    );
+    on(guest.host).step('domain', removed);
 
     // The first host has all keys, and the host of the disks may have copies.
     on(lab.firstHost.name).step('files', filesGone(lab, guest));

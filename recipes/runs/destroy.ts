@@ -35,7 +35,9 @@ export const destroy = (lab: Lab, silent: ReadonlyMap<HostName, unknown> = new M
     stackOf(lab).stopMembership(nodes);
 
     // The hosts may share the disks. So lab removes the domains of all hosts before it removes a disk.
-    onEach(hosts).step('domains', (host) => driversFor(lab).hypervisor.forget({ ...lab, host }));
+    const { hypervisor } = driversFor(lab);
+    const work = { title: 'Remove its domains', settle: hypervisor.forgetSettles };
+    onEach(hosts).step('domains', () => task(work, ({ host }) => hypervisor.forget(host, lab)));
     forEach(hosts, (host) => removeFiles(lines, { ...lab, host }, silent.size === 0));
   })([]);
 

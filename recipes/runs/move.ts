@@ -14,7 +14,7 @@ import { editedDomainFile } from '../4-the-guests.ts';
  * A running guest stops only for a moment, which its cluster does not notice. The definition of the guest moves too.
  * If two hosts had it, fence_virtd could report a guest as fenced that still runs.
  */
-export function move(lab: Lab, moves: NonNullable<HypervisorDriver['moves']>, guest: Guest, to: LabHost): Chapter {
+export function move(lab: Lab, migrate: NonNullable<HypervisorDriver['migrate']>, guest: Guest, to: LabHost): Chapter {
   const { hypervisor } = driversFor(lab);
   const migrated = task({ title: `Move ${guest.name} to ${to.name}` }, async (readers) => {
     const { host } = readers;
@@ -27,7 +27,7 @@ export function move(lab: Lab, moves: NonNullable<HypervisorDriver['moves']>, gu
       throw new Refused(says, 'start it first: lab up');
     }
     const accelerator = await hypervisor.accelerator?.(host, lab);
-    return [moves.running(lab, guest, to, accelerator)];
+    return [migrate(lab, guest, to, accelerator)];
   });
   const forgotten = task({ title: `Remove ${guest.domainFile}` }, async ({ host }) => {
     const changes = await withoutOwnFile(host, lab.name, guest.domainFile);

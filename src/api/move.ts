@@ -27,13 +27,13 @@ export function moveGuest(session: Session, name: string, hostName: string, choi
         `only ${guest.host} has the disk of ${name}, because lab.yaml says image: {shared: false}`,
         `to make ${name} anew on ${host.name}: remove it from lab.yaml, lab up, add it with host: ${host.name}, lab up`,
       );
-    const { moves } = driversFor(lab).hypervisor;
-    if (!moves) throw new LabError(`lab cannot move guests of ${lab.hypervisor} with ${lab.toolstack}`);
+    const { migrate } = driversFor(lab).hypervisor;
+    if (!migrate) throw new LabError(`lab cannot move guests of ${lab.hypervisor} with ${lab.toolstack}`);
     const stopPinging = choices.dryRun ? undefined : await pinging(context, guest.address);
     const command = `lab move ${name} ${host.name}`;
     let pauseMs: number | undefined;
     try {
-      await runChapters(context, [move(lab, moves, guest, host)], { ...choices, command });
+      await runChapters(context, [move(lab, migrate, guest, host)], { ...choices, command });
     } finally {
       pauseMs = await stopPinging?.();
     }

@@ -25,6 +25,7 @@ type IsRunning = (readers: Readers, guest: Guest) => Promise<boolean>;
 
 /** What the system of a guest tells about its boot. */
 export interface BootReport {
+  readonly hasBooted?: boolean;
   /** Whether it is no use to wait for a boot that has not finished. */
   readonly hasFailed: boolean;
   /** Such as the failed units. Undefined if the system tells nothing. */
@@ -34,8 +35,7 @@ export interface BootReport {
 /** What the hypervisor knows of a guest without a login. */
 interface Guests {
   readonly isRunning: IsRunning;
-  /** Whether the system of a running guest has finished its boot. Default: lab reads the log of its console. */
-  readonly hasBooted?: (host: Reader, guest: Guest) => Promise<boolean>;
+  /** How far the boot of a running guest is. Default: lab reads the log of its console. */
   readonly bootReport?: (host: Reader, guest: Guest) => Promise<BootReport>;
 }
 
@@ -135,7 +135,7 @@ async function checkAddress(
   readers: Readers,
   lab: LabOnHost,
   guest: Guest,
-  { isRunning, hasBooted, bootReport }: Guests,
+  { isRunning, bootReport }: Guests,
 ): Promise<{ saw: string; cause?: Cause; off?: true }> {
   const { name, address } = guest;
   const { host } = readers;
@@ -146,25 +146,26 @@ async function checkAddress(
   if (answer === true) return { saw: `${name} has ${address}` };
   if (answer === false) return { saw: `${name} answers without ${address}`, cause: withoutAddress(guest) };
   const log = `${lab.host.consoles}/guest-${name}.log`;
-  const [wrongRoute, ping, booted] = await Promise.all([
+  const [wrongRoute, ping, report, hasLogin] = await Promise.all([
     lostOnHost(host, lab, guest),
     host.read(['ping', '-c', '1', '-W', '2', address]),
-    hasBooted ? hasBooted(readers.on(guest.host), guest) : showsLogin(readers.on(guest.host), log),
+    bootReport?.(readers.on(guest.host), guest),
+    !bootReport && showsLogin(readers.on(guest.host), log),
   ]);
+  const booted = report?.hasBooted ?? hasLogin;
   if (wrongRoute) return wrongRoute;
   const { mac } = ping.code === 0 ? await neighbour(host, address) : {};
   if (mac !== undefined && mac !== guest.mac.toLowerCase())
     return { saw: `${address} has the MAC ${mac}, not that of ${name}`, cause: taken(guest, mac) };
   if (ping.code === 0 && answer instanceof LabError)
     return { saw: firstLine(answer.message), cause: noLogin(guest, answer) };
-  const report = await bootReport?.(readers.on(guest.host), guest);
   if (!booted && report?.hasFailed) return { saw: `${name} does not boot`, cause: failedBoot(guest, report) };
   if (ping.code === 0) {
     // A slow machine shows its login before sshd answers.
-    const isLate = booted && (hasBooted !== undefined || (await isOld(readers.on(guest.host), log)));
+    const isLate = booted && (report !== undefined || (await isOld(readers.on(guest.host), log)));
     return { saw: `${name} answers ping, but not on TCP 22`, cause: isLate ? noSshd(guest, report) : booting(guest) };
   }
-  const although = hasBooted ? '; it has booted' : '; its console shows the login';
+  const although = report ? '; it has booted' : '; its console shows the login';
   return {
     saw: `${name} runs, but ${address} does not answer${booted ? although : ''}`,
     cause: booted ? withoutAddress(guest) : booting(guest),

@@ -21,7 +21,7 @@ import {
 /** The operations that differ between the toolstacks. */
 export interface DomainTool extends Pick<
   HypervisorDriver,
-  'argv' | 'stateOf' | 'ownerOf' | 'freeMemory' | 'spareMemory'
+  'argv' | 'stateOf' | 'ownerOf' | 'freeMemory' | 'spareMemory' | 'bootReport'
 > {
   /** @throws Foreign if another domain has a name, uuid or MAC of this lab */
   refuseOthers(host: Reader, lab: Lab): Promise<void>;
@@ -90,7 +90,8 @@ function booted(tool: Domains, ...[lab, guest, system, startCommand]: Parameters
     if (state === 'paused') return [command(argv('resume', guest))];
     if (state === 'pmsuspended') return [command(argv('dompmwakeup', guest))];
     if (state === 'crashed') return [command(argv('destroy', guest)), start];
-    if (state === 'shutdown' || state === 'dying') return [wait(`${name} is not gone`, `wait until ${name} is gone`)];
+    if (state === 'shutdown' || state === 'in shutdown' || state === 'dying')
+      return [wait(`${name} is not gone`, `wait until ${name} is gone`)];
     if ((await bootState(readers, system, guest))?.done) return [];
     return [wait(`${name} has not booted`, `wait for ${name} to boot`)];
   });

@@ -26,6 +26,12 @@ export const guestsRun = (
     return holds(saw, 'the fencing host can power them off');
   });
 
+/** The cause if the domain of a guest has another uuid than lab.yaml. @param found undefined without a domain */
+export function uuidDiffers({ name, uuid }: Guest, found: string | undefined, cure: Cause['cure']): Cause | undefined {
+  if (found === undefined || found.toLowerCase() === uuid.toLowerCase()) return undefined;
+  return { name: 'uuid-differs', says: `the domain ${name} has the uuid ${found}, and lab.yaml says ${uuid}`, cure };
+}
+
 function causeOf({ argv }: Tool, guest: Guest, state: string | undefined): Cause | undefined {
   const { name, host: where } = guest;
   if (state === undefined) {

@@ -2,7 +2,7 @@ import type { Check } from '../../doctor/checks/check.ts';
 import type { Change, CommandChange } from '../../model/change.ts';
 import type { Argv, HostName, Reader } from '../../model/host.ts';
 import type { Snapshots } from '../../model/snapshots.ts';
-import type { Readers, Task } from '../../model/step.ts';
+import type { Readers, Settle, Task } from '../../model/step.ts';
 import type { Guest, Image, Lab, LabHost, LabOnHost, Mount, Network } from '../../config/lab.ts';
 import type { WrittenLab } from '../../config/schema/index.ts';
 import type { SystemDriver } from '../systems/system-driver.ts';
@@ -59,11 +59,7 @@ export interface HypervisorDriver {
   freeMemory(host: Reader): Promise<number>;
   /** MiB that the host gives up if the free memory is not enough. Missing if the host never shrinks. */
   readonly spareMemory?: (host: Reader) => Promise<number>;
-  /**
-   * Whether the system of a running guest has finished its boot, without a login. Missing if only its console tells.
-   */
-  readonly hasBooted?: (host: Reader, guest: Guest) => Promise<boolean>;
-  /** What has gone wrong in the boot of a running guest, without a login. Missing if only its console tells. */
+  /** How far the boot of a running guest is, without a login. Missing if only its console tells. */
   readonly bootReport?: (host: Reader, guest: Guest) => Promise<BootReport>;
   /** What `lab doctor` checks of the host and its guests, in causal order. */
   checks(lab: LabOnHost): readonly Check[];
@@ -141,14 +137,13 @@ export interface HypervisorDriver {
    * An adopted domain becomes what it was before lab.
    * @param only removes the domain of this guest only
    */
-  forget(lab: LabOnHost, only?: Pick<Guest, 'name'>): Task;
+  forget(host: Reader, lab: Lab, only?: Pick<Guest, 'name'>): Promise<readonly Change[]>;
+  /** Set if `lab destroy` must read again after a change of `forget` has failed. */
+  readonly forgetSettles?: Settle;
   /** Saves and restores all guests. Missing if the hypervisor cannot save memory and disks at one point in time. */
   snapshots?(lab: Lab): Snapshots;
-  /** Moves guests between hosts that share their images. Missing if the hypervisor cannot. */
-  readonly moves?: {
-    /** Moves a running guest, with its definition, to another host. */
-    running(lab: Lab, guest: Guest, to: LabHost, accelerator: Accelerator | undefined): Change;
-  };
+  /** Moves a running guest, with its definition, to a host that shares its image. Missing if the hypervisor cannot. */
+  readonly migrate?: (lab: Lab, guest: Guest, to: LabHost, accelerator: Accelerator | undefined) => Change;
 }
 
 /**

@@ -33,3 +33,19 @@ network: {bridge: br0}
   expect(says).toContain('frederick runs, but 192.168.77.12 does not answer; its console shows the login');
   expect(says).toContain('rei has 100 MiB of memory free; frederick wants 512');
 });
+
+test('the reason why a container does not boot comes from its systemd', async () => {
+  const lab = labReader('hypervisor: container\nguests: [molly, frederick]', 'lab.yaml')();
+  const { hypervisor, system } = driversFor(lab);
+  const step = hypervisor.boot(lab, lab.guests[0] as Guest, system, $`start`);
+  const answers = { 'list --all': ' Id\n-----\n 3  molly  running\n', ActiveState: 'failed', ExecMainStatus: '255' };
+  const read = async (argv: Argv) => {
+    const [, stdout = ''] = Object.entries(answers).find(([asked]) => argv.join(' ').includes(asked)) ?? [];
+    return { argv, code: argv[0] === 'ping' ? 1 : 0, stdout, stderr: '' };
+  };
+  const host = { name: 'host', read, readFile: async () => undefined } as unknown as Reader;
+
+  const says = await step.settle?.diagnose?.({ host, on: () => host });
+
+  expect(says?.join('\n')).toContain('its systemd has ended with 255');
+});

@@ -22,7 +22,7 @@ test.each([
 async function changesOn(files: Readonly<Record<string, string>>) {
   const read = async (path: string) => (path in files ? Buffer.from(files[path] ?? '') : undefined);
   const host = { name: 'dom0', readFile: read, stat: read } as unknown as Reader;
-  const step = dom0Ready('dom0');
+  const step = dom0Ready();
   return (await step.missing({ host, on: () => host })).map(sayChange);
 }
 

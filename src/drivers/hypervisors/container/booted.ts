@@ -32,10 +32,6 @@ async function askSystemd(host: Reader, guest: Guest, ...args: readonly string[]
   return (await host.read([...enter, 'systemctl', ...args])).stdout.trim();
 }
 
-/** Whether the systemd of a container has finished its boot. */
-export const containerHasBooted = async (host: Reader, guest: Guest): Promise<boolean> =>
-  ['running', 'degraded'].includes(await askSystemd(host, guest, 'is-system-running'));
-
 /** Whether a process is older than a minute, or more on a very busy host. A container boots within seconds. */
 async function isOverdue(host: Reader, pid: string): Promise<boolean> {
   // The directory of a process is not older than the process.
@@ -65,6 +61,7 @@ export async function containerBoot(host: Reader, guest: Guest): Promise<BootRep
     ...(starting ? [`these units are still starting: ${starting.join(', ')}`] : []),
   ];
   return {
+    hasBooted: ['running', 'degraded'].includes(state),
     hasFailed: state !== 'stopping' && (await isOverdue(host, main)),
     says: facts.join('; ') || undefined,
   };

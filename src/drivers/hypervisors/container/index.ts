@@ -8,6 +8,7 @@ import { task } from '../../../steps/task.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
 import { hostCanRunGuests, kvmWith } from '../kvm/index.ts';
 import { libvirt } from '../libvirt/connection.ts';
+import { libvirtTool } from '../libvirt/driver.ts';
 import openConsole from './console.sh';
 import { containerDisk } from './files.ts';
 import { lackedByContainers } from './lacks.ts';
@@ -15,7 +16,7 @@ import { missingLimits } from './limits.ts';
 import { missingMounts } from './mounts.ts';
 import { containerSnapshots } from './snapshots.ts';
 import { firmware, namespaces, programsFor, unitOf } from './programs.ts';
-import { containerBoot, containerHasBooted, isFrozen } from './booted.ts';
+import { containerBoot, isFrozen } from './booted.ts';
 import { homeOf, sharedSystemOf } from './systems.ts';
 
 const script = (...commands: readonly Argv[]): Argv => ['sh', '-c', commands.map(quote).join(' && ')];
@@ -29,12 +30,19 @@ const resume =
   '{ virsh -c qemu:///system domstate "$2" | grep -qx running || virsh -c qemu:///system resume "$2"; }';
 
 const kvm = kvmWith({
-  isFrozen,
-  own: {
-    pause: (name) => script(libvirt.virsh('suspend', name), ['systemctl', 'freeze', unitOf(name)]),
-    resume: (name) => sh(resume, unitOf(name), name),
-    shutdown: (name) => sh(shutDown, unitOf(name)),
-    console: (name) => sh(openConsole, unitOf(name), ...namespaces),
+  ...libvirtTool,
+  bootReport: containerBoot,
+  argv(verb, guest) {
+    const unit = unitOf(guest.name);
+    if (verb === 'pause') return script(libvirt.virsh('suspend', guest.name), ['systemctl', 'freeze', unit]);
+    if (verb === 'resume') return sh(resume, unit, guest.name);
+    if (verb === 'shutdown') return sh(shutDown, unit);
+    if (verb === 'console') return sh(openConsole, unit, ...namespaces);
+    return libvirtTool.argv(verb, guest);
+  },
+  async stateOf(host, guest) {
+    const state = await libvirtTool.stateOf(host, guest);
+    return state === 'running' && (await isFrozen(host, guest.name)) ? 'paused' : state;
   },
 });
 
@@ -107,30 +115,22 @@ export const container: HypervisorDriver = {
   hasContainers: true,
   diskOf: (guest) => containerDisk(homeOf(guest), sharedSystemOf(guest.image).directory),
   missingMounts,
-  hasBooted: containerHasBooted,
-  bootReport: containerBoot,
   defaultDomainFile: async (_, { image }) => domain(image.uuid),
   // Containers have none of these features of KVM guests.
   accelerator: undefined,
-  moves: undefined,
+  migrate: undefined,
   snapshots: containerSnapshots,
   checks: (lab) => kvm.checks(lab).filter(({ layer }) => layer !== 'kvm'),
   // Also removes the directories with the files of the containers.
-  forget(lab, only) {
-    const domains = kvm.forget(lab, only);
+  async forget(host, lab, only) {
     const directories = (only ? [only] : [...lab.guests, ...lab.leaving]).map(({ name }) =>
       beside(lab.image.path, name),
     );
-    return {
-      ...domains,
-      async missing(readers) {
-        const [changes, ...found] = await Promise.all([
-          domains.missing(readers),
-          ...directories.map((path) => readers.host.stat(path)),
-        ]);
-        const left = directories.filter((_, n) => found[n]);
-        return [...changes, ...left.map((path) => command(['rm', '-rf', '--one-file-system', path]))];
-      },
-    };
+    const [changes, ...found] = await Promise.all([
+      kvm.forget(host, lab, only),
+      ...directories.map((path) => host.stat(path)),
+    ]);
+    const left = directories.filter((_, n) => found[n]);
+    return [...changes, ...left.map((path) => command(['rm', '-rf', '--one-file-system', path]))];
   },
 };

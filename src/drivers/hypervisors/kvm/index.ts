@@ -1,18 +1,19 @@
+import { labsDirectory } from '../../../config/paths.ts';
 import { hostAnswers } from '../../../doctor/checks/addresses.ts';
 import { holds } from '../../../doctor/checks/check.ts';
-import { availableMemory } from '../../../facts/machine.ts';
 import { processorOf, wrongProcessor } from '../../../facts/processor.ts';
 import { requirement } from '../../../steps/task.ts';
 import { bootFiles } from '../boot-files.ts';
+import { domainsBy, type DomainTool } from '../domains.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
 import { libvirtChecks } from '../libvirt/checks.ts';
 import { libvirt } from '../libvirt/connection.ts';
 import { hostPackages } from '../host-packages.ts';
-import { type LibvirtSpecial, libvirtDriver, libvirtHost } from '../libvirt/driver.ts';
+import { libvirtDriver, libvirtTool } from '../libvirt/driver.ts';
 import { makeBridge } from './bridge.ts';
 import { defaultDomainXml } from './default-domain.ts';
 import { usesKvm } from './emulation.ts';
-import { kvmMoves } from './moves.ts';
+import { kvmMigrate } from './moves.ts';
 import { kvmSnapshots } from './snapshots.ts';
 import { kvmRunsGuests } from './without-kvm.ts';
 
@@ -25,13 +26,16 @@ export const hostCanRunGuests =
       return wrong && { ...wrong, says: `${on} cannot run this lab: ${wrong.says}` };
     });
 
-/** The driver for KVM. On hosts without KVM, QEMU emulates the guests. `own` replaces commands of virsh(1). */
-export function kvmWith(special: Pick<LibvirtSpecial, 'own' | 'isFrozen'> = {}): HypervisorDriver {
-  const driver = libvirtDriver({ ...special, freeMemory: availableMemory });
+/** The driver for KVM. On hosts without KVM, QEMU emulates the guests. Containers have another `tool`. */
+export function kvmWith(tool: DomainTool): HypervisorDriver {
+  const driver = { ...domainsBy(tool), ...libvirtDriver };
   return {
     ...driver,
-    host: (spec) => ({
-      ...libvirtHost(spec),
+    host: ({ name }) => ({
+      runDirectory: '/run',
+      sshKeyType: 'ed25519',
+      addressOnBridge: true,
+      domainFiles: `${labsDirectory}/${name}/domains`,
       name: 'host',
       consoles: '/var/log/libvirt/qemu',
       disks: 'vd',
@@ -54,7 +58,7 @@ export function kvmWith(special: Pick<LibvirtSpecial, 'own' | 'isFrozen'> = {}):
     checks: (lab) => [
       hostAnswers(lab, async (host) => holds(`answers as ${(await host.read(['uname', '-n'])).stdout.trim()}`)),
       kvmRunsGuests(lab),
-      ...libvirtChecks(lab, 'qemu-system-x86', driver),
+      ...libvirtChecks(lab, driver),
     ],
     makeBridge,
 
@@ -67,9 +71,9 @@ export function kvmWith(special: Pick<LibvirtSpecial, 'own' | 'isFrozen'> = {}):
       const domain = lab.guests.map(({ name }) => definitions.get(name)).find(Boolean);
       return domain && (usesKvm(domain.xml) ? 'kvm' : 'emulation');
     },
-    moves: kvmMoves,
+    migrate: kvmMigrate,
     snapshots: kvmSnapshots,
   };
 }
 
-export const kvm = kvmWith();
+export const kvm = kvmWith(libvirtTool);

@@ -3,17 +3,17 @@ import { broken, type Check, check, commandCure, firstLine, holds } from '../../
 import type { Guest, LabOnHost } from '../../../config/lab.ts';
 import type { Reader } from '../../../model/host.ts';
 import { cardsOnBridge } from '../cards-on-bridge.ts';
-import { guestsRun } from '../guests-run.ts';
+import { guestsRun, uuidDiffers } from '../guests-run.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
 import { libvirt } from './connection.ts';
 
 type Tool = Pick<HypervisorDriver, 'argv' | 'stateOf' | 'cards'>;
 
-/** @param driver the package with libvirt's driver for this hypervisor */
-export const libvirtChecks = (lab: LabOnHost, driver: string, tool: Tool): readonly Check[] => [
+/** What `lab doctor` checks of libvirt and its domains. */
+export const libvirtChecks = (lab: LabOnHost, tool: Tool): readonly Check[] => [
   bridgeThere(lab),
-  libvirtAnswers(lab, driver),
-  guestsRun(lab, tool, (host) => specialCauses(host)),
+  libvirtAnswers(lab),
+  guestsRun(lab, tool, specialCauses),
   cardsOnBridge(lab, tool, (host) => libvirt.definitions(host, 'running')),
 ];
 
@@ -21,7 +21,7 @@ export const libvirtChecks = (lab: LabOnHost, driver: string, tool: Tool): reado
  * Checks that libvirt answers, because fence_virtd needs it.
  * systemd may start libvirtd only when somebody connects, so lab connects instead of reading its state.
  */
-const libvirtAnswers = (lab: LabOnHost, driver: string): Check =>
+const libvirtAnswers = (lab: LabOnHost): Check =>
   check('libvirt', lab, async ({ host }) => {
     const where = host.name;
     const { code, stdout, stderr } = await host.read(libvirt.virsh('list', '--all'));
@@ -35,7 +35,7 @@ const libvirtAnswers = (lab: LabOnHost, driver: string): Check =>
       return broken(saw, { name: 'libvirt-missing', says: `libvirt is not installed on ${where}`, cure });
     }
     if (/no connection driver|no hypervisor driver|unable to connect to qemu/i.test(stderr)) {
-      const install = `apt-get install ${driver} && systemctl restart libvirtd`;
+      const install = 'apt-get install qemu-system-x86 && systemctl restart libvirtd';
       return broken(saw.replace('failed to connect to the hypervisor', `no driver for ${libvirt.uri}`), {
         name: 'libvirt-driver-missing',
         says: `libvirt on ${where} has no driver for ${libvirt.uri}`,
@@ -49,16 +49,9 @@ const libvirtAnswers = (lab: LabOnHost, driver: string): Check =>
     });
   });
 
-/** The cause that only guests of libvirt have: libvirt may have another uuid for a domain. */
+/** libvirt may have another uuid for a domain, also for one that is off. */
 async function specialCauses(host: Reader) {
   const definitions = await libvirt.definitions(host);
-  return ({ name, uuid }: Guest) => {
-    const found = definitions.get(name)?.uuid ?? uuid;
-    if (found === uuid) return undefined;
-    return {
-      name: 'uuid-differs',
-      says: `the domain ${name} has the uuid ${found}, and lab.yaml says ${uuid}`,
-      cure: { says: 'define the domain again while it is off', command: 'lab down && lab up' },
-    };
-  };
+  const cure = { says: 'define the domain again while it is off', command: 'lab down && lab up' };
+  return (guest: Guest) => uuidDiffers(guest, definitions.get(guest.name)?.uuid, cure);
 }

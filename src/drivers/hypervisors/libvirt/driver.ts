@@ -1,78 +1,59 @@
+import { availableMemory } from '../../../facts/machine.ts';
 import { refuseHalfRestored } from '../../../facts/unfinished-restore.ts';
 import { readDomainXml } from '../../../formats/domain-facts.ts';
 import { editDomainXml, withLabMark } from '../../../formats/domain-xml.ts';
 import { type Guest, type Lab } from '../../../config/lab.ts';
-import { hostPaths, labsDirectory } from '../../../config/paths.ts';
+import { hostPaths } from '../../../config/paths.ts';
 import { type Change, command, file, textOf } from '../../../model/change.ts';
 import { Foreign, NotYet } from '../../../model/errors.ts';
-import type { Argv, Reader } from '../../../model/host.ts';
+import type { Reader } from '../../../model/host.ts';
 import type { Task } from '../../../model/step.ts';
 import { alsoAdopted, foreign } from '../../../steps/marks.ts';
 import { packages, packagesThere } from '../../../steps/packages.ts';
 import { task } from '../../../steps/task.ts';
-import { domainsBy, type DomainTool, refuseClash } from '../domains.ts';
+import { type DomainTool, refuseClash } from '../domains.ts';
 import { changedHardware, exchangedDisk, givenTo } from '../hardware.ts';
-import { type HypervisorDriver, isShutOff, isStopped, type Verb } from '../hypervisor-driver.ts';
+import { type HypervisorDriver, isShutOff, isStopped } from '../hypervisor-driver.ts';
 import { stepIds } from '../../../../recipes/ids.ts';
 import { refuseSleepingLibvirt } from './asleep.ts';
 import { libvirt } from './connection.ts';
 import { promisedAddresses } from './dhcp.ts';
 
-/** What differs between the hypervisors that libvirt manages. */
-export interface LibvirtSpecial extends Pick<DomainTool, 'freeMemory'> {
-  /** Commands to use instead of virsh(1), for example because a container shuts down in another way. */
-  readonly own?: Readonly<Partial<Record<Verb, (name: string) => Argv>>>;
-  /** Whether a guest stands still although libvirt says that it runs. */
-  readonly isFrozen?: (host: Reader, name: string) => Promise<boolean>;
-}
+/** The parts of the driver that are the same for machines and containers. Domain files are libvirt XML. */
+export const libvirtDriver = {
+  assertReadable: refuseSleepingLibvirt,
+  tools: (title, names, lab) => (lab.usersHosts ? packagesThere(lab.host.name, names) : packages(title, names)),
+  /** libvirt names the cards vnet0, vnet1 … */
+  async cards(host) {
+    const running = [...(await libvirt.definitions(host, 'running'))];
+    const cardsIn = (xml: string) => [...xml.matchAll(/<interface [^]*?<target dev='([^']+)'/g)];
+    return new Map(running.map(([name, { xml }]) => [name, cardsIn(xml).map(([, device = '']) => device)]));
+  },
+  async othersUsing(host, lab, paths) {
+    const others = [...(await libvirt.definitions(host)).values()].filter(({ mark }) => mark?.lab !== lab.name);
+    // The XML names a disk in an attribute, and a kernel as the text of an element.
+    const usersOf = (path: string) =>
+      others.filter(({ xml }) => xml.includes(`'${path}'`) || xml.includes(`>${path}<`));
+    return new Map(paths.map((path) => [path, usersOf(path).map(({ name }) => name)]));
+  },
+  startedWith: async (host, { name }) => (await libvirt.definitions(host, 'running')).get(name)?.mark?.given,
+  sparseOptions: ['--reflink=auto', '--sparse=always'],
+  editDomain: (text, hardware, { file }) => editDomainXml(text, hardware, file),
 
-/** How lab uses every host with libvirt. */
-export const libvirtHost = ({ name }: Parameters<HypervisorDriver['host']>[0]) =>
-  ({
-    runDirectory: '/run',
-    sshKeyType: 'ed25519',
-    addressOnBridge: true,
-    domainFiles: `${labsDirectory}/${name}/domains`,
-  }) as const;
+  async isOff({ on }, lab, guest) {
+    const { name, disk } = guest;
+    const host = on(guest.host);
+    const [states, definitions] = await Promise.all([libvirt.states(host), libvirt.definitions(host)]);
+    // A domain whose XML mentions the guest's disk must be off, and must use this disk directly.
+    // Otherwise the domain writes to a snapshot, which is only valid as long as the disk below it does not change.
+    const isUnused = [...definitions]
+      .filter(([, { xml }]) => xml.includes(`'${disk}'`))
+      .every(([other, { disks }]) => states.get(other) === 'shut off' && disks.some(({ path }) => path === disk));
+    return isShutOff(states.get(name)) && isUnused && !exchangedDisk(lab, guest, definitions.get(name));
+  },
 
-/** The parts of a driver that every hypervisor with libvirt has in common. Domain files are libvirt XML. */
-export function libvirtDriver(special: LibvirtSpecial) {
-  return {
-    ...domainsBy(toolOf(special)),
-    assertReadable: refuseSleepingLibvirt,
-    tools: (title, names, lab) => (lab.usersHosts ? packagesThere(lab.host.name, names) : packages(title, names)),
-    /** libvirt names the cards vnet0, vnet1 … */
-    async cards(host) {
-      const running = [...(await libvirt.definitions(host, 'running'))];
-      const cardsIn = (xml: string) => [...xml.matchAll(/<interface [^]*?<target dev='([^']+)'/g)];
-      return new Map(running.map(([name, { xml }]) => [name, cardsIn(xml).map(([, device = '']) => device)]));
-    },
-    async othersUsing(host, lab, paths) {
-      const others = [...(await libvirt.definitions(host)).values()].filter(({ mark }) => mark?.lab !== lab.name);
-      // The XML names a disk in an attribute, and a kernel as the text of an element.
-      const usersOf = (path: string) =>
-        others.filter(({ xml }) => xml.includes(`'${path}'`) || xml.includes(`>${path}<`));
-      return new Map(paths.map((path) => [path, usersOf(path).map(({ name }) => name)]));
-    },
-    startedWith: async (host, { name }) => (await libvirt.definitions(host, 'running')).get(name)?.mark?.given,
-    sparseOptions: ['--reflink=auto', '--sparse=always'],
-    editDomain: (text, hardware, { file }) => editDomainXml(text, hardware, file),
-
-    async isOff({ on }, lab, guest) {
-      const { name, disk } = guest;
-      const host = on(guest.host);
-      const [states, definitions] = await Promise.all([libvirt.states(host), libvirt.definitions(host)]);
-      // A domain whose XML mentions the guest's disk must be off, and must use this disk directly.
-      // Otherwise the domain writes to a snapshot, which is only valid as long as the disk below it does not change.
-      const isUnused = [...definitions]
-        .filter(([, { xml }]) => xml.includes(`'${disk}'`))
-        .every(([other, { disks }]) => states.get(other) === 'shut off' && disks.some(({ path }) => path === disk));
-      return isShutOff(states.get(name)) && isUnused && !exchangedDisk(lab, guest, definitions.get(name));
-    },
-
-    forget: (lab, only) => domainsRemoved(lab, only),
-  } satisfies Partial<HypervisorDriver>;
-}
+  forget: withoutDomains,
+} satisfies Partial<HypervisorDriver>;
 
 /** Tells libvirt about a guest. */
 export const guestDefined = (lab: Lab, guest: Guest): Task =>
@@ -82,15 +63,12 @@ export const guestDefined = (lab: Lab, guest: Guest): Task =>
   });
 
 /** How libvirt does the operations on domains. */
-const toolOf = ({ freeMemory, own = {}, isFrozen }: LibvirtSpecial): DomainTool => ({
-  freeMemory,
-  argv: (verb, { name }) => own[verb]?.(name) ?? libvirt.virsh(verb === 'pause' ? 'suspend' : verb, name),
-  async stateOf(host, { name }) {
-    const state = (await libvirt.states(host)).get(name);
-    return state === 'running' && (await isFrozen?.(host, name)) ? 'paused' : state;
-  },
+export const libvirtTool: DomainTool = {
+  freeMemory: availableMemory,
+  argv: (verb, { name }) => libvirt.virsh(verb === 'pause' ? 'suspend' : verb, name),
+  stateOf: async (host, { name }) => (await libvirt.states(host)).get(name),
   ownerOf: async (host, { name }) => (await libvirt.definitions(host)).get(name)?.mark?.lab,
-  promisedAddresses: (host, lab) => promisedAddresses(host, lab),
+  promisedAddresses,
   async refuseOthers(host, lab) {
     const definitions = await libvirt.definitions(host);
     for (const { name, uuid, interfaces, disks, mark } of definitions.values()) {
@@ -98,7 +76,7 @@ const toolOf = ({ freeMemory, own = {}, isFrozen }: LibvirtSpecial): DomainTool 
       if (mark?.lab !== lab.name) refuseClash(lab, identity, mark?.lab);
     }
   },
-});
+};
 
 /**
  * The changes that define a guest in libvirt. A new domain gets the content of the domain file. In an existing domain,
@@ -158,28 +136,23 @@ function removal(name: string, xml: string, state: string | undefined): readonly
   ];
 }
 
-/** The step that removes the domains of a lab, or `only` one, and brings back those that lab has adopted. */
-function domainsRemoved(...[lab, only]: Parameters<HypervisorDriver['forget']>): Task {
-  const title = only ? `Remove the domain ${only.name}` : 'Remove its domains';
-  return task({ title }, async ({ host }) => {
-    const backupPaths = (only ? [only] : [...lab.guests, ...lab.leaving]).map(hostPaths(lab).adoptedDomain);
-    const [definitions, states, ...backups] = await Promise.all([
-      libvirt.definitions(host),
-      libvirt.states(host),
-      ...backupPaths.map((path) => host.readFile(path)),
-    ]);
-    const removed = [...definitions].filter(
-      ([name, { mark }]) => mark?.lab === lab.name && (!only || name === only.name),
-    );
-    const remaining = new Set([...states.keys()].filter((name) => !removed.some(([other]) => other === name)));
-    // lab restores an adopted domain only if no other domain has its name now.
-    const restorable = backupPaths.filter(
-      (_, n) => backups[n] && !remaining.has(readDomainXml(textOf(backups[n])).name),
-    );
-    const why = (path: string) => `define the domain in ${path}, as it was before lab adopted it`;
-    return [
-      ...removed.flatMap(([name, { xml }]) => removal(name, xml, states.get(name))),
-      ...restorable.map((path) => command(libvirt.virsh('define', path), { why: why(path) })),
-    ];
-  });
+/** The changes that remove the domains of a lab, or `only` one, and bring back those that lab has adopted. */
+async function withoutDomains(host: Reader, lab: Lab, only?: Pick<Guest, 'name'>): Promise<readonly Change[]> {
+  const backupPaths = (only ? [only] : [...lab.guests, ...lab.leaving]).map(hostPaths(lab).adoptedDomain);
+  const [definitions, states, ...backups] = await Promise.all([
+    libvirt.definitions(host),
+    libvirt.states(host),
+    ...backupPaths.map((path) => host.readFile(path)),
+  ]);
+  const removed = [...definitions].filter(
+    ([name, { mark }]) => mark?.lab === lab.name && (!only || name === only.name),
+  );
+  const remaining = new Set([...states.keys()].filter((name) => !removed.some(([other]) => other === name)));
+  // lab restores an adopted domain only if no other domain has its name now.
+  const restorable = backupPaths.filter((_, n) => backups[n] && !remaining.has(readDomainXml(textOf(backups[n])).name));
+  const why = (path: string) => `define the domain in ${path}, as it was before lab adopted it`;
+  return [
+    ...removed.flatMap(([name, { xml }]) => removal(name, xml, states.get(name))),
+    ...restorable.map((path) => command(libvirt.virsh('define', path), { why: why(path) })),
+  ];
 }

@@ -5,7 +5,7 @@ import { broken, type Cause, chaptersAgain, type Check, check, holds } from '../
 import { unitState } from '../../../facts/unit-state.ts';
 import type { Reader } from '../../../model/host.ts';
 import { cardsOnBridge } from '../cards-on-bridge.ts';
-import { guestsRun } from '../guests-run.ts';
+import { guestsRun, uuidDiffers } from '../guests-run.ts';
 import { type HypervisorDriver, isAlive, savedToFile } from '../hypervisor-driver.ts';
 import { dom0Answers } from '../xen/dom0.ts';
 import { missingPrivacy } from './bridge.ts';
@@ -43,21 +43,12 @@ async function causesOfXl(host: Reader, { guests }: LabOnHost) {
     ...guests.map((guest) => unitState(host, guestUnit(guest))),
   ]);
   return (guest: Guest, state: string | undefined): Cause | undefined => {
-    const { name, uuid } = guest;
     if (state === savedToFile) return savedByXendomains(guest);
     if (!isAlive(state)) return undefined;
-    const found = domains.find((domain) => domain.name === name)?.uuid ?? uuid;
-    if (found.toLowerCase() !== uuid.toLowerCase())
-      return {
-        name: 'uuid-differs',
-        says: `the domain ${name} has the uuid ${found}, and lab.yaml says ${uuid}`,
-        cure: {
-          says: 'shut it down, if it is yours; then run lab up',
-          command: `xl shutdown ${name}`,
-          where: host.name,
-        },
-      };
-    return units[guests.indexOf(guest)]?.isOff ? outsideItsUnit(guest) : undefined;
+    const found = domains.find(({ name }) => name === guest.name)?.uuid;
+    const command = `xl shutdown ${guest.name}`;
+    const cure = { says: 'shut it down, if it is yours; then run lab up', command, where: host.name };
+    return uuidDiffers(guest, found, cure) ?? (units[guests.indexOf(guest)]?.isOff ? outsideItsUnit(guest) : undefined);
   };
 }
 

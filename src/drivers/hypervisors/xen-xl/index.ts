@@ -17,7 +17,7 @@ import { hostPackages } from '../host-packages.ts';
 import { type HypervisorDriver, isAlive, savedToFile } from '../hypervisor-driver.ts';
 import { dom0Ready, xenHost } from '../xen/dom0.ts';
 import { foreignDomains } from '../xen/others.ts';
-import { domainFiles, type Toolstack, xenDriver } from '../xen/toolstack.ts';
+import { type Toolstack, xenDriver } from '../xen/toolstack.ts';
 import { privateBridge, withoutPrivateBridges } from './bridge.ts';
 import { outsideItsUnit, savedByXendomains, xlChecks } from './checks.ts';
 import { guestUnit, guestUnitText, savedMemory } from './guest-unit.ts';
@@ -44,6 +44,9 @@ const xl: Toolstack = {
   states: xlStates,
   domains: xlDomains,
   isSaved: async (host, guest) => (await host.stat(savedMemory(guest))) !== undefined,
+  // With `tsc_mode = "native"`, a guest reads the processor's clock directly.
+  // Otherwise Xen may trap each read, and a boot takes an eighth longer.
+  bootLines: async (host, image) => `${await kernelLines(host, image)}\ntsc_mode = "native"`,
   disk: xlDisk,
   vif: xlVif,
 };
@@ -62,14 +65,13 @@ export const xenXl: HypervisorDriver = {
   ...shared,
   host: () => ({
     ...xenHost,
-    domainFiles,
     runDirectory: '/run',
     sshKeyType: 'ed25519',
     addressOnBridge: true,
     hasPrivateBridges: true,
   }),
   sandbox: 'machine',
-  ready: (on) => dom0Ready(on, refuseUnfitDom0),
+  ready: () => dom0Ready(refuseUnfitDom0),
   packages: (lab) => [
     ...hostPackages(lab),
     'procps',
@@ -98,24 +100,6 @@ export const xenXl: HypervisorDriver = {
   sparseOptions: ['--reflink=auto', '--sparse=always'],
   bootFiles,
 
-  /**
-   * lab copies this file for each guest. With `tsc_mode = "native"`, a guest reads the processor's clock directly.
-   * Otherwise Xen may trap each read, and a boot takes an eighth longer.
-   */
-  defaultDomainFile: async ({ host }, { image, network }) => `name = "Default"
-uuid = "${image.uuid}"
-maxmem = 256
-memory = 256
-vcpus = 1
-${await bootLines(host, image)}
-tsc_mode = "native"
-on_poweroff = "destroy"
-on_reboot = "restart"
-on_crash = "restart"
-disk = [ "${xlDisk({ path: image.path, device: 'xvda' })}" ]
-vif = [ "${xlVif(network)}" ]
-`,
-
   async startedWith(host, { name }) {
     const domain = (await xlDomains(host)).find((one) => one.name === name);
     if (domain?.memoryMiB === undefined) return undefined;
@@ -126,19 +110,14 @@ vif = [ "${xlVif(network)}" ]
     return [`memory=${memoryMiB}M`, `vcpus=${vcpus}`, bridges, ...disks].join(' ');
   },
 
-  forget(lab, only) {
-    const domains = shared.forget(lab, only);
+  async forget(host, lab, only) {
+    const changes = await shared.forget(host, lab, only);
     // `lab destroy` removes all units of the lab later (steps/own-services.ts).
-    if (!only) return domains;
+    if (!only) return changes;
     const unit = guestUnit(only);
-    return task(domains, async (readers) => {
-      const [changes, removed] = await Promise.all([
-        domains.missing(readers),
-        withoutOwnFile(readers.host, lab.name, unitFileOf(unit)),
-      ]);
-      if (removed.length === 0) return changes;
-      return [...changes, command(['systemctl', 'stop', unit]), ...removed, command(['systemctl', 'daemon-reload'])];
-    });
+    const removed = await withoutOwnFile(host, lab.name, unitFileOf(unit));
+    if (removed.length === 0) return changes;
+    return [...changes, command(['systemctl', 'stop', unit]), ...removed, command(['systemctl', 'daemon-reload'])];
   },
 };
 
@@ -146,7 +125,7 @@ vif = [ "${xlVif(network)}" ]
  * The lines of a domain file that find the kernel. A guest gets the copy that lab made of it, because pygrub would
  * parse the guest's disk as root. An image that lab did not install with such a copy needs pygrub.
  */
-async function bootLines(host: Reader, image: Image): Promise<string> {
+async function kernelLines(host: Reader, image: Image): Promise<string> {
   const [[, kernel], [, initrd]] = bootFiles(image);
   const [installed, copy] = await Promise.all([host.stat(image.path), host.stat(kernel)]);
   if (image.install.by !== 'debian' || (installed?.allocated && !copy)) return 'bootloader = "pygrub"';

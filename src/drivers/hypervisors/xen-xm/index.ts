@@ -3,12 +3,11 @@ import { bridgeThere } from '../../../doctor/checks/bridge.ts';
 import type { DiskSpec } from '../../../formats/disk-spec.ts';
 import { writeVif } from '../../../formats/vif-spec.ts';
 import { command } from '../../../model/change.ts';
-import { task } from '../../../steps/task.ts';
 import { rpms } from '../../rpms.ts';
 import { guestsRun } from '../guests-run.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
 import { dom0Answers, dom0Ready, xenHost } from '../xen/dom0.ts';
-import { domainFiles, xenDriver } from '../xen/toolstack.ts';
+import { xenDriver } from '../xen/toolstack.ts';
 import { installerOn } from './install.ts';
 import { xmDomains, xmStates } from './xm-list.ts';
 import { printedBy } from '../../../steps/printed.ts';
@@ -21,6 +20,7 @@ const shared = xenDriver({
   start: ({ domainFile }) => ['xm', 'create', domainFile],
   states: xmStates,
   domains: xmDomains,
+  bootLines: async () => 'bootloader = "/usr/bin/pygrub"',
   disk: xmDisk,
   vif: writeVif,
   diskNotes: [
@@ -48,7 +48,6 @@ export const xenXm: HypervisorDriver = {
   // The script network-bridge of xend makes xenbr0, and leaves the host's address on eth0.
   host: () => ({
     ...xenHost,
-    domainFiles,
     bridge: 'xenbr0',
     runDirectory: '/var/run',
     sshKeyType: 'rsa',
@@ -58,7 +57,7 @@ export const xenXm: HypervisorDriver = {
     const path = otherDisks(written);
     return shared.lacks(written) ?? (path && { path, because: 'with xm, lab makes only the disks of the cookbook' });
   },
-  ready: dom0Ready,
+  ready: () => dom0Ready(),
   packages: ({ image: { install } }) => [
     'xen',
     'attr',
@@ -81,31 +80,12 @@ export const xenXm: HypervisorDriver = {
   // cp(1) of RHEL 5 has no --reflink.
   sparseOptions: ['--sparse=always'],
 
-  /** lab copies this file for each guest. It never starts the domain `Default` from this file. */
-  defaultDomainFile: async (_readers, { image, network }) => `name = "Default"
-uuid = "${image.uuid}"
-maxmem = 256
-memory = 256
-vcpus = 1
-bootloader = "/usr/bin/pygrub"
-on_poweroff = "destroy"
-on_reboot = "restart"
-on_crash = "restart"
-vfb = [  ]
-disk = [ "${xmDisk({ path: image.path, device: 'xvda' })}" ]
-vif = [ "${writeVif(network)}" ]
-`,
-
   /** Also stops this lab's installer, if it runs. */
-  forget(lab, only) {
-    const domains = shared.forget(lab, only);
-    if (only) return domains;
-    // With `settle`, lab reads again if `xm destroy` fails. The installer may have ended by itself.
-    const settle = { timeoutMs: 30_000, diagnose: printedBy(['xm', 'list']) };
-    return task({ ...domains, settle }, async (readers) => {
-      const [changes, installer] = await Promise.all([domains.missing(readers), installerOn(readers.host)]);
-      if (installer?.uuid !== lab.image.uuid) return changes;
-      return [...changes, command(['xm', 'destroy', installer.name], { destroys: 'the installation under way' })];
-    });
+  async forget(host, lab, only) {
+    const [changes, installer] = await Promise.all([shared.forget(host, lab, only), installerOn(host)]);
+    if (only || installer?.uuid !== lab.image.uuid) return changes;
+    return [...changes, command(['xm', 'destroy', installer.name], { destroys: 'the installation under way' })];
   },
+  // `xm destroy` fails if the installer has ended by itself.
+  forgetSettles: { timeoutMs: 30_000, diagnose: printedBy(['xm', 'list']) },
 };

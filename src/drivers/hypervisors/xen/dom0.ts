@@ -3,15 +3,17 @@ import { hostAnswers } from '../../../doctor/checks/addresses.ts';
 import { capabilitiesFile, dom0StateOf } from '../../../facts/dom0.ts';
 import type { LabOnHost } from '../../../config/lab.ts';
 import { LabError, Refused } from '../../../model/errors.ts';
-import type { Argv, HostName, Reader } from '../../../model/host.ts';
+import type { Argv, Reader } from '../../../model/host.ts';
 import { command, textOf } from '../../../model/change.ts';
 import type { Task } from '../../../model/step.ts';
 import { chapterIds } from '../../../../recipes/ids.ts';
 import { task } from '../../../steps/task.ts';
 import { journalOf, printedBy } from '../../../steps/printed.ts';
+import { xenDirectory } from './others.ts';
 
 export const xenHost = {
   name: 'dom0',
+  domainFiles: xenDirectory,
   consoles: '/var/log/xen/console',
   disks: 'xvd',
   // Milliseconds without a token before the cluster counts a node as dead, as in the cookbook.
@@ -46,7 +48,7 @@ async function missingDom0(host: Reader): Promise<Cause | undefined> {
  * Checks that the host is a dom0, and starts the services of Xen if its boot has left them out.
  * @param refuseUnfit throws if the toolstack cannot work on this dom0
  */
-export function dom0Ready(on: HostName, refuseUnfit?: (host: Reader) => Promise<void>): Task {
+export function dom0Ready(refuseUnfit?: (host: Reader) => Promise<void>): Task {
   const settle = { timeoutMs: 60_000, diagnose: printedBy(journalOf('xen')) };
   return task({ title: 'Check that this is a Xen dom0', settle, unsettles: true }, async ({ host }) => {
     const cause = await missingDom0(host);

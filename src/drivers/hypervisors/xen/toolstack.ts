@@ -1,4 +1,4 @@
-import type { Guest } from '../../../config/lab.ts';
+import type { Guest, Image, Lab } from '../../../config/lab.ts';
 import type { WrittenLab } from '../../../config/schema/index.ts';
 import type { DiskSpec } from '../../../formats/disk-spec.ts';
 import { editDomainFile } from '../../../formats/domain-file.ts';
@@ -7,7 +7,6 @@ import type { writeVif } from '../../../formats/vif-spec.ts';
 import { filterAsync } from '../../../model/at-once.ts';
 import { command } from '../../../model/change.ts';
 import type { Argv, Reader } from '../../../model/host.ts';
-import { task } from '../../../steps/task.ts';
 import { type DomainTool, domainsBy } from '../domains.ts';
 import { type HypervisorDriver, isShutOff, savedToFile, type Unsupported } from '../hypervisor-driver.ts';
 import { freeMemoryOf, refuseAppliance } from './dom0.ts';
@@ -20,8 +19,6 @@ import {
   xenDirectory,
 } from './others.ts';
 
-export const domainFiles = xenDirectory;
-
 /** What differs between xm and its successor xl. */
 export interface Toolstack extends Pick<DomainTool, 'spareMemory' | 'logOfStart'> {
   readonly program: 'xl' | 'xm';
@@ -31,6 +28,8 @@ export interface Toolstack extends Pick<DomainTool, 'spareMemory' | 'logOfStart'
   readonly domains: RunningDomains;
   /** Whether xendomains has saved the memory of this guest to a file. Missing for xm. */
   isSaved?(host: Reader, guest: Pick<Guest, 'name'>): Promise<boolean>;
+  /** The lines of the default domain file that tell how a guest boots. */
+  bootLines(host: Reader, image: Image): Promise<string>;
   /** A string of `disk = [ … ]`. */
   readonly disk: (disk: DiskSpec) => string;
   /** A string of `vif = [ … ]`. */
@@ -61,14 +60,13 @@ const toolOf = (toolstack: Toolstack): DomainTool => ({
   logOfStart: toolstack.logOfStart,
   argv(verb, guest) {
     if (verb === 'start') return toolstack.start(guest);
-    if (verb === 'undefine') return ['rm', guest.domainFile];
     return [toolstack.program, verb === 'resume' ? 'unpause' : verb, guest.name];
   },
   // Xen lists only running domains. A domain that is off exists only as a domain file.
   async stateOf(host, guest) {
     const [states, file, isSaved] = await Promise.all([
       toolstack.states(host),
-      host.stat(`${domainFiles}/${guest.name}`),
+      host.stat(`${xenDirectory}/${guest.name}`),
       toolstack.isSaved?.(host, guest),
     ]);
     return states.get(guest.name) ?? (file && (isSaved ? savedToFile : 'shut off'));
@@ -76,6 +74,21 @@ const toolOf = (toolstack: Toolstack): DomainTool => ({
   ownerOf: (host, guest) => ownerOfDomain(host, guest, toolstack.domains),
   refuseOthers: (host, lab) => refuseOthers(host, lab, toolstack),
 });
+
+/** lab copies this file for each guest. It never starts the domain `Default` from this file. */
+const defaultDomain = async (toolstack: Toolstack, host: Reader, { image, network }: Pick<Lab, 'image' | 'network'>) =>
+  `name = "Default"
+uuid = "${image.uuid}"
+maxmem = 256
+memory = 256
+vcpus = 1
+${await toolstack.bootLines(host, image)}
+on_poweroff = "destroy"
+on_reboot = "restart"
+on_crash = "restart"${toolstack.program === 'xm' ? '\nvfb = [  ]' : ''}
+disk = [ "${toolstack.disk({ path: image.path, device: 'xvda' })}" ]
+vif = [ "${toolstack.vif(network)}" ]
+`;
 
 /** What the drivers of xm and xl have in common. */
 export function xenDriver(toolstack: Toolstack) {
@@ -85,6 +98,7 @@ export function xenDriver(toolstack: Toolstack) {
     modules: ['xen-blkfront', 'xen-netfront'],
     lacks: lackedByXen,
     assertHost: refuseAppliance,
+    defaultDomainFile: ({ host }, lab) => defaultDomain(toolstack, host, lab),
 
     /** The first network card of each running domain. Xen calls it `vifID.0`: vif5.0 for the domain with the ID 5. */
     async cards(dom0) {
@@ -108,24 +122,21 @@ export function xenDriver(toolstack: Toolstack) {
     },
 
     /** Powers off only the domains of this lab, also those that lab.yaml no longer names. Their disks go next. */
-    forget(lab, only) {
-      const title = only ? `Power off ${only.name}` : 'Power off its domains';
-      return task({ title }, async ({ host }) => {
-        const [states, others] = await Promise.all([
-          toolstack.states(host),
-          foreignDomains(host, lab, toolstack.domains),
-          refuseUsedDisks(host, lab, toolstack, 'marked'),
-        ]);
-        const isGuest = (name: string) =>
-          lab.guests.some((guest) => guest.name === name) && !others.some((other) => other.name === name);
-        const hasMark = async (name: string) =>
-          (await tool.ownerOf(host, { name, domainFile: `${domainFiles}/${name}` })) === lab.name;
-        // Skip names with other characters, because the names become parts of paths below.
-        const running = [...states.keys()].filter((name) => /^[\w.-]+$/.test(name));
-        const names = running.filter((name) => (only ? name === only.name : name !== 'Domain-0'));
-        const own = await filterAsync(names, async (name) => isGuest(name) || hasMark(name));
-        return own.map((name) => command([toolstack.program, 'destroy', name], { destroys: `what runs in ${name}` }));
-      });
+    async forget(host, lab, only) {
+      const [states, others] = await Promise.all([
+        toolstack.states(host),
+        foreignDomains(host, lab, toolstack.domains),
+        refuseUsedDisks(host, lab, toolstack, 'marked'),
+      ]);
+      const isGuest = (name: string) =>
+        lab.guests.some((guest) => guest.name === name) && !others.some((other) => other.name === name);
+      const hasMark = async (name: string) =>
+        (await tool.ownerOf(host, { name, domainFile: `${xenDirectory}/${name}` })) === lab.name;
+      // Skip names with other characters, because the names become parts of paths below.
+      const running = [...states.keys()].filter((name) => /^[\w.-]+$/.test(name));
+      const names = running.filter((name) => (only ? name === only.name : name !== 'Domain-0'));
+      const own = await filterAsync(names, async (name) => isGuest(name) || hasMark(name));
+      return own.map((name) => command([toolstack.program, 'destroy', name], { destroys: `what runs in ${name}` }));
     },
   } satisfies Partial<HypervisorDriver>;
 }

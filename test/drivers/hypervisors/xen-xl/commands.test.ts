@@ -8,7 +8,6 @@ test.each([
   ['start', 'systemctl start lab-guest-molly'],
   ['resume', 'xl unpause molly'],
   ['destroy', 'xl destroy molly'],
-  ['undefine', 'rm /etc/xen/molly'],
 ] as const)('the verb %s is `%s`', (verb, line) => {
   expect(xenXl.argv(verb, lab.guests[0] as Guest).join(' ')).toBe(line);
 });
