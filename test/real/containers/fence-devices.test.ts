@@ -85,3 +85,13 @@ locked fails fails runs on
 wrong answers: 0
 `);
 });
+
+test('lab fence-test fails while the device cannot read the power', async () => {
+  await lab.sh('host', "systemctl stop 'libvirtd*'");
+
+  const { exitCode, all } = await lab.run('fence-test');
+
+  await lab.sh('host', 'systemctl start libvirtd');
+  expect(all).toContain('libvirt');
+  expect(exitCode).toBe(1);
+});
