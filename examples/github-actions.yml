@@ -15,7 +15,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       # `npm pack` in a clone of lab makes this file. Add it to your repository.
-      - run: npm install --global ./cluster-lab-1.1.0.tgz
+      - run: npm install --global ./cluster-lab-1.2.0.tgz
       # The images take minutes to build. Change the number in the keys to get the updates of Debian.
       - uses: actions/cache/restore@v4
         id: images
