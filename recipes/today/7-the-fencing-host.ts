@@ -1,6 +1,10 @@
 import type { LabOnHost } from '../../src/config/lab.ts';
 import { isEmulated } from '../../src/drivers/fencing/emulated.ts';
-import { fencingFilesWritten, fencingStarted, fencingUnitWritten } from '../../src/drivers/fencing/fencing-service.ts';
+import {
+  fencingFilesWritten,
+  fencingServiceStarted,
+  fencingUnitWritten,
+} from '../../src/drivers/fencing/fencing-service.ts';
 import { fenceDevicesOf } from '../../src/drivers/index.ts';
 import { $ } from '../../src/model/change.ts';
 import { chapter } from '../../src/steps/chapter.ts';
@@ -19,6 +23,6 @@ export const theFencingHost = chapter('7', 'The fencing host', ({ on, sideBySide
     const prefix = isEmulated(device) ? `${device.name}-` : '';
     host.step(`${prefix}configuration`, fencingFilesWritten(lab, service));
     host.step(`${prefix}unit`, fencingUnitWritten(lab, service));
-    host.step(`${prefix}service`, fencingStarted(lab, service, $`systemctl start ${service.unit}`));
+    host.step(`${prefix}service`, fencingServiceStarted(lab, service, $`systemctl start ${service.unit}`));
   });
 });

@@ -36,7 +36,7 @@ export const fencingUnitWritten = (lab: Lab, { called, unit, unitFile, unitText 
   );
 
 /** Starts the service, also anew if the key or one of its files has changed. */
-export function fencingStarted(lab: Lab, wanted: FencingService, start: CommandChange): Task {
+export function fencingServiceStarted(lab: Lab, wanted: FencingService, start: CommandChange): Task {
   const { called, files, unit, unitFile, timeoutMs = 30_000 } = wanted;
   const settle = { timeoutMs, diagnose: printedBy(journalOf(unit)) };
   const staleAfter = [...files.map(({ path }) => path), unitFile, lab.fencing.key];
