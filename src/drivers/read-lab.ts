@@ -40,7 +40,7 @@ export function labReader(
   const data = withoutOldDefault(source.data);
   const removed = removedIn(data);
   if (removed.length > 0) throw asBadInput(source, removed);
-  const { data: parsed, error } = (schema ??= labSchema(names)).safeParse(data, { reportInput: true });
+  const { data: parsed, error } = (schema ??= labSchema(names)).safeParse(data, { reportInput: true, jitless: true });
   if (!parsed) throw asBadInput(source, mistakesOf(error.issues));
   const written = withPackagesForResources(withArchivesBeside(parsed, file), file);
   if (written.network && written.networks)
