@@ -3,7 +3,8 @@ import { followLines } from '../../hosts/lines.ts';
 import type { Hosts } from '../../model/host.ts';
 import { sh } from '../../model/sh.ts';
 import listen from './listen.sh';
-import { type Changed, changedBy, isOfJournal } from './news.ts';
+import { type Changed, changedBy, gainedAddress, isOfJournal } from './news.ts';
+import type { Gains } from './overlaps.ts';
 
 /** How long lab waits for the first line, in milliseconds. Until that line, it reads the guest for each sample. */
 const firstLineMs = 700;
@@ -17,6 +18,8 @@ export class GuestListener {
   #starting = new AbortController();
   /** False until the programs in the guest listen, and after the connection is lost. */
   #isListening = false;
+  #listensSince = 0;
+  readonly #gainedAt = new Map<string, number>();
   #hasVouched = false;
   /** The program in the guest that has ended. */
   #dead: string | undefined;
@@ -51,6 +54,10 @@ export class GuestListener {
     return this.#hasVouched && this.#dead ? `${this.#dead}, which told lab of changes, has ended` : undefined;
   }
 
+  get gains(): Gains {
+    return { since: this.#isListening && !this.#dead ? this.#listensSince : Infinity, at: this.#gainedAt };
+  }
+
   /** The next `start` begins anew. */
   close(): void {
     this.#disconnect();
@@ -69,6 +76,9 @@ export class GuestListener {
     this.#dead ??= /^ended: (\w+)$/.exec(line)?.[1];
     // The guest may have changed between lab's last reading and the first line.
     const changed = this.#isListening ? changedBy(line) : 'guest';
+    const address = gainedAddress(line);
+    if (address !== undefined) this.#gainedAt.set(address, Date.now());
+    if (!this.#isListening) this.#listensSince = Date.now();
     this.#isListening ||= isOfJournal(line);
     if (this.#isListening) this.#starting.abort();
     if (changed) this.#onChange(changed);

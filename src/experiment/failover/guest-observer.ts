@@ -10,6 +10,7 @@ import { GuestListener } from './guest-listener.ts';
 import type { GuestSample } from './history.ts';
 import look from './look.sh';
 import { type Changed, Processes } from './news.ts';
+import type { Gains } from './overlaps.ts';
 import { OwnShell } from './own-shell.ts';
 
 /** `reading` is missing if the guest did not answer. */
@@ -77,6 +78,10 @@ export class GuestObserver {
   /** The controller of the cluster, as the guest last saw it. */
   get controller(): string | undefined {
     return this.#last?.reading.cluster?.view.controller;
+  }
+
+  get gains(): Gains {
+    return this.#listener.gains;
   }
 
   /** Has the next sample read the guest again. */

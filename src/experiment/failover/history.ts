@@ -36,12 +36,20 @@ export interface Unconnected {
   readonly isUnknown?: true;
 }
 
+/** A guest has got the address of a resource while another guest kept it. It may have lost the address again. */
+export interface Overlap {
+  readonly resource: string;
+  readonly guest: string;
+}
+
 /** The whole cluster at one moment. */
 export interface Sample {
   readonly at: number;
   readonly guests: Readonly<Record<string, GuestSample>>;
   readonly belief: Belief;
   readonly refusals: readonly Refusal[];
+  /** Those since the sample before. Missing if there are none. */
+  readonly overlaps?: readonly Overlap[];
   /** lab does not look for them while a fault lasts. */
   readonly unconnected?: readonly Unconnected[];
 }

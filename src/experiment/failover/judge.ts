@@ -139,14 +139,15 @@ const thereAndBackMs = 2000;
 
 /**
  * One sample never proves that a resource was active twice, because the guests answer at different times. The proof is
- * a second such sample, or one guest that has the resource in the samples before and after.
+ * a second such sample, one guest that has the resource in the samples before and after, or an `Overlap`.
  */
 function twoActive(history: FaultHistory, { at, limits, samples }: Period): string | undefined {
   for (const [n, sample] of samples.entries()) {
     const [earlier, later] = [samples[n - 1], samples[n + 1]];
-    if (!earlier) continue;
     const booted = withLostPower(history, sample);
-    for (const { id, guests, says } of rivalriesIn(history, sample)) {
+    for (const { id, guests, says, isHeard } of rivalriesIn(history, sample)) {
+      if (isHeard) return says;
+      if (!earlier) continue;
       const mayStepDown = sample.at - at < limits.stepDownMs && !guests.some((one) => booted.includes(one));
       const isSecond = rivalriesIn(history, earlier).some((one) => one.id === id);
       const keeps = (guest: string) =>

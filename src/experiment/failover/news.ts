@@ -20,6 +20,9 @@ export function changedBy(line: string): Changed | undefined {
   return /^sshd|^[\w.-]+\(.+\)$/.test(program) ? undefined : 'guest';
 }
 
+/** The address that a guest has got, from a line of listen.sh. Behind a load balancer, each guest has it on `lo`. */
+export const gainedAddress = (line: string): string | undefined => /^\d+: (?!lo\s)\S+\s+inet ([\d.]+)/.exec(line)?.[1];
+
 /** Whether a line of listen.sh comes from the journal. */
 export const isOfJournal = (line: string): boolean => journalLine.test(line);
 

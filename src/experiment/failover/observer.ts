@@ -15,6 +15,7 @@ import { GuestObserver } from './guest-observer.ts';
 import type { Refusal, Sample, Unconnected } from './history.ts';
 import listeners from './listeners.sh';
 import type { Changed } from './news.ts';
+import { overlapsOf } from './overlaps.ts';
 import { OwnShell } from './own-shell.ts';
 import { corrected } from './promises.ts';
 import { unconnectedReplicas } from './replicas.ts';
@@ -38,6 +39,8 @@ export class ClusterObserver {
   readonly #host: OwnShell;
   /** Aborted if something has changed in a guest since the last sample began. */
   #calm = new AbortController();
+  /** When the last sample began, in milliseconds since 1970. */
+  #sampledAt = 0;
 
   /** @param guests the nodes, and further guests on which resources may run */
   constructor(context: Context, inspection: Inspection, nodes: readonly string[], guests: readonly string[]) {
@@ -71,6 +74,7 @@ export class ClusterObserver {
   async sample(resources: readonly Resource[], askedSince = 0): Promise<Sample> {
     assertGoesOn(this.#context.session);
     this.#calm = new AbortController();
+    const began = Date.now();
     const seen = await this.#readGuests(resources, askedSince);
     const readings = new Map(seen.flatMap(({ name, reading }) => (reading ? [[name, reading] as const] : [])));
     const read: Sample = {
@@ -79,11 +83,19 @@ export class ClusterObserver {
       belief: this.#inspection.belief(readings, { nodes: this.#nodes, guests: [...this.#guests.keys()] }, resources),
       refusals: [],
     };
+    const heard = new Map([...this.#guests].map(([name, { gains }]) => [name, gains]));
+    const overlapsUntil = (end: number) =>
+      resources.flatMap((one) => overlapsOf(one, read, heard, (at) => at >= this.#sampledAt && at <= end));
+    const overlaps = overlapsUntil(began);
+    // Only an answer from after the gain proves that the first guest has kept the address.
+    if (overlaps.length > overlapsUntil(askedSince).length) return this.sample(resources, Date.now());
+    this.#sampledAt = began;
     const refusals: Refusal[] = [];
     for (const endpoint of this.endpoints) refusals.push(...(await this.#connect(endpoint, read)));
     // Agents may print their passwords.
     const asPublic = (_: string, value: unknown) => (typeof value === 'string' ? withoutSecrets(value) : value);
-    return JSON.parse(JSON.stringify({ ...read, refusals }, asPublic)) as Sample;
+    const whole: Sample = { ...read, refusals, overlaps: overlaps.length > 0 ? overlaps : undefined };
+    return JSON.parse(JSON.stringify(whole, asPublic)) as Sample;
   }
 
   /**

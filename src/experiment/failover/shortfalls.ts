@@ -37,24 +37,29 @@ export interface Rivalry {
   readonly id: string;
   readonly guests: readonly string[];
   readonly says: string;
+  /** Whether the listeners prove it. */
+  readonly isHeard: boolean;
 }
 
 /** A part of a group is enough for a rivalry, because one address or one mount on two guests does the harm. */
 export function rivalriesIn(history: FaultHistory, sample: Sample): readonly Rivalry[] {
   const booted = withLostPower(history, sample);
   return history.wanted.flatMap(({ id, state, isSingle }) => {
+    const overlapping = (sample.overlaps ?? []).flatMap(({ resource, guest }) => (resource === id ? guest : []));
     const claims = Object.entries(sample.guests).flatMap(([guest, { power, resources }]) => {
       const hadIt = atFirst(history)[guest]?.resources[id]?.is === 'active';
       if (power === 'paused' && history.fences && hadIt)
         return { guest, why: `${guest} is only paused, and nobody has fenced it` };
       const { is, why } = resources[id] ?? {};
-      return is === 'active' || is === 'partly' ? { guest, why } : [];
+      if (is === 'active' || is === 'partly') return { guest, why };
+      return overlapping.includes(guest) ? { guest, why: `${guest} had its address for a moment` } : [];
     });
     if (!isSingle || claims.length < 2) return [];
     const guests = claims.map(({ guest }) => guest);
     const places = guests.map((guest) => `on ${guest}${booted.includes(guest) ? ' after its boot' : ''}`);
     const reasons = new Set(claims.flatMap(({ why }) => why ?? []));
-    return { id, guests, says: [`${id} ${state} ${withAnd(places)} at the same time`, ...reasons].join('; ') };
+    const says = [`${id} ${state} ${withAnd(places)} at the same time`, ...reasons].join('; ');
+    return { id, guests, says, isHeard: overlapping.length > 0 };
   });
 }
 

@@ -35,6 +35,11 @@ describe('before any fault', () => {
     ['it must not be active twice', { 0: 'AA' }, { ...fails(1, first(twice)), after: 'nothing' }],
     ['nor a part of it', { 0: 'Ap' }, fails(1, first(twice))],
     ['one sample does not prove that', { 0: 'AA', 1: 'A-' }, passes(2)],
+    [
+      'but what the listeners have heard does',
+      { 0: ['A-', { overlaps: [{ resource: 'web', guest: 'b' }] }] },
+      fails(0, first(`${twice}; b had its address for a moment`)),
+    ],
     ['a guest that is off gets no help', { 0: 'AO' }, fails(11, first('b is off'))],
     ['nor a paused one', { 0: 'AZ' }, fails(11, first('b is paused'))],
     ['the cluster software must run', { 0: ['A-', { out: { b: 'b is out' } }] }, fails(6, first('b is out'))],

@@ -1,7 +1,10 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
+import type { Resource } from '../../../src/experiment/clusters/inspection.ts';
 import { GuestListener } from '../../../src/experiment/failover/guest-listener.ts';
 import { changedBy, Processes } from '../../../src/experiment/failover/news.ts';
 import type { Argv } from '../../../src/model/host.ts';
+import { overlapsOf } from '../../../src/experiment/failover/overlaps.ts';
+import { sampleOf } from './story.ts';
 
 const logged = (text: string) => `1798654775.414263 node1 ${text}`;
 
@@ -54,4 +57,30 @@ test('a guest in which a program cannot listen is no error, because lab keeps no
 
   expect(listener.vouches()).toBe(false);
   expect(listener.gap).toBeUndefined();
+});
+
+test('a listener notes the addresses that its guest gets, except on lo', async () => {
+  const { gains } = await listenerOf(
+    '2: eth0 inet 10.0.0.1/24',
+    'Deleted 2: eth0 inet 10.0.0.2/24',
+    '1: lo inet 10.0.0.3/32',
+  );
+
+  expect([...gains.at.keys()]).toEqual(['10.0.0.1']);
+});
+
+test.each([
+  ['while a keeps it', 'A-', { since: 0, gainedAt: 1000 }, ['b']],
+  ['in a move', '-A', { since: 0, gainedAt: 1000 }, []],
+  ['in a move there and back', 'A-', { since: 0, gainedAt: 9500 }, []],
+  ['just after a, so that the order is not certain', 'A-', { since: 0, gainedAt: 8500 }, []],
+  ['before lab listens to a', 'A-', { since: 9500, gainedAt: 1000 }, []],
+])('b gets an address %s: lab knows whether that overlaps', (_, now, a, overlapping) => {
+  const web = { id: 'web', primitives: [{ agent: { address: '10.0.0.1' } }] } as unknown as Resource;
+  const gains = (since: number, gainedAt: number) => ({ since, at: new Map([['10.0.0.1', gainedAt]]) });
+  const heard = new Map(Object.entries({ a: gains(a.since, a.gainedAt), b: gains(0, 9000) }));
+
+  const overlaps = overlapsOf(web, sampleOf(now, 10_000), heard, () => true);
+
+  expect(overlaps.map(({ guest }) => guest)).toEqual(overlapping);
 });

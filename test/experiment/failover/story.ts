@@ -24,13 +24,13 @@ const letters: Readonly<Record<string, GuestSample>> = {
 };
 
 /** The letters of the guests. The cluster believes what is true, and is idle, unless the second element says more. */
-export type Moment = string | readonly [string, Partial<Belief> & Partial<Pick<Sample, 'refusals'>>];
+export type Moment = string | readonly [string, Partial<Belief> & Partial<Pick<Sample, 'refusals' | 'overlaps'>>];
 
 /** From which second on the cluster is how. */
 export type Story = Readonly<Record<number, Moment>>;
 
-function sampleOf(moment: Moment, at: number): Sample {
-  const [states, { refusals = [], ...belief }] = typeof moment === 'string' ? [moment, {}] : moment;
+export function sampleOf(moment: Moment, at: number): Sample {
+  const [states, { refusals = [], overlaps, ...belief }] = typeof moment === 'string' ? [moment, {}] : moment;
   const guests = ['a', 'b', 'c'].slice(0, states.length).map((name, n) => [name, letters[states.charAt(n)]] as const);
   const active = { web: guests.flatMap(([name], n) => (states[n] === 'A' ? name : [])) };
   const idle = { lost: [], unclean: [], isBusy: false, out: {}, failed: [], obstacles: [], troubles: [] };
@@ -39,6 +39,7 @@ function sampleOf(moment: Moment, at: number): Sample {
     guests: Object.fromEntries(guests) as Sample['guests'],
     belief: { active, ...idle, ...belief },
     refusals,
+    overlaps,
   };
 }
 

@@ -98,10 +98,10 @@ test('on request, lab check calls the agent of a package, and hits the guest tha
   expect(exitCode).toBe(0);
 });
 
-test('lab check sees an address that is on two guests only while lab ends a fault', async () => {
+test('lab check sees an address that is on two guests for half a second while lab ends a fault', async () => {
   const victim = await lab.must('wait', 'address');
   const change = (verb: string) => `ip address ${verb} 192.168.77.100/32 dev eth0`;
-  const settings = `[Service]\nExecStartPre=sh -c "${change('add')}; sleep 10; ${change('delete')}"`;
+  const settings = `[Service]\nExecStartPre=sh -c "sleep 1; ${change('add')}; sleep 0.5; ${change('delete')}"`;
   // The restore after the check removes this file, because the guest boots.
   const directory = '/run/systemd/system/corosync.service.d';
   await lab.sh(victim, `mkdir ${directory}; echo '${settings}' > ${directory}/rival.conf; systemctl daemon-reload`);
