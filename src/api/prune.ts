@@ -94,8 +94,14 @@ const ofLab = /^(box|guests|packages|dom0|tag)-[0-9a-f]{16}(\.[0-9a-f]{8}|\.new|
 
 async function unusedOn(hosts: Hosts, machine: Machine): Promise<readonly Unused[]> {
   const host = hosts.host(machine.name);
-  const [entries = [], names] = await Promise.all([host.list(machine.cache), labsWithBox(host, machine)]);
-  const boxes = names.map((name) => boxPaths(name, machine));
+  const [entries = [], names, running] = await Promise.all([
+    host.list(machine.cache),
+    labsWithBox(host, machine),
+    runningBoxes(host, machine),
+  ]);
+  // A lab of an earlier version has no copies of its images. It needs this cache, also with another XDG_STATE_HOME.
+  const old = await filterAsync(running, async ({ paths }) => !(await ifReadable(host.stat(paths.systems))));
+  const boxes = [...names.map((name) => boxPaths(name, machine)), ...old.map(({ paths }) => paths)];
   const used = (await Promise.all(boxes.map((box) => ifReadable(cacheEntriesOf(host, box))))).flat();
   // What lab knows of KVM serves all labs.
   if (names.length > 0) used.push('kvm-starts-no-kernel');

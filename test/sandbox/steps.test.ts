@@ -153,9 +153,10 @@ test('if a server cannot build images, lab builds them here and copies them; it 
   expect(copy).toMatch(/ssh .*ada@server .*\/home\/somebody\/\.local\/state\/lab\/box\/box\/systems\/box-/);
 });
 
-test('a box keeps the system that it began with', async () => {
-  const existing = { [box.changes]: '', [box.images]: '', [`${box.host}/root`]: '' };
+test('a lab of an earlier version keeps its system in the cache, and lab says that it needs the cache', async () => {
+  const earlier = { [box.changes]: '', [box.images]: '', [`${box.host}/root`]: '' };
 
-  expect(await changes('host-image', existing)).toEqual([]);
-  expect(await changes('directories', existing)).toEqual([]);
+  expect(await changes('host-image', earlier)).toEqual([]);
+  expect(await changes('directories', earlier)).toEqual(['wait']);
+  expect(await changes('directories', { ...earlier, [box.systems]: '' })).toEqual([]);
 });

@@ -1,5 +1,5 @@
 import { type Lab, type LabHost, linkPrefix } from '../../config/lab.ts';
-import { type Change, command, described, file, wait } from '../../model/change.ts';
+import { type Change, command, described, file, note, wait } from '../../model/change.ts';
 import { NotYet } from '../../model/errors.ts';
 import { type Argv, sayHost } from '../../model/host.ts';
 import { sh } from '../../model/sh.ts';
@@ -46,6 +46,9 @@ export function imagesCopied(title: string, boxes: readonly BoxPaths[], { from, 
   });
 }
 
+const needsCache = ({ cache }: BoxPaths) =>
+  note(`an earlier version of lab made this lab, which breaks if you delete ${cache} before you destroy the lab`);
+
 /**
  * Makes the directories of the boxes, and links to the system that they use from now on.
  * Several boxes also get a file with their names and addresses, and one ssh key for all.
@@ -69,6 +72,7 @@ export function boxesMade(
     file(path, 0o644, names),
     command(sh(makeKey, ssh), { why: `make an ssh key in ${ssh}` }),
   ];
+  const [first] = boxes;
   return task({ title }, async ({ host: local }) => {
     // A link that leads somewhere stays, because a box must keep its systems.
     const missingLinks = async (box: BoxPaths) => {
@@ -79,11 +83,12 @@ export function boxesMade(
         ...(layer ? [] : layers.map((target, n) => command(['ln', '-sfn', target, `${box.layers}/${n}`])).reverse()),
       ];
     };
-    const [directories, links] = await Promise.all([
+    const [systems, directories, links] = await Promise.all([
+      local.stat(first.systems),
       Promise.all(boxes.map(({ changes }) => local.stat(changes))),
       Promise.all(boxes.map(missingLinks)),
     ]);
-    if (!directories.includes(undefined) && links.flat().length === 0) return [];
+    if (!directories.includes(undefined) && links.flat().length === 0) return systems ? [] : [needsCache(first)];
     return [
       // Five digits also clear the setgid bit of a shared directory, whose group no box has.
       ...boxes.map(({ state, layers }) => command(['install', '-d', '-m', '00700', state, layers])),
