@@ -1,4 +1,4 @@
-import { broken, type Check, check, commandCure, holds } from '../../doctor/checks/check.ts';
+import { broken, type Cause, check, type Check, commandCure, holds } from '../../doctor/checks/check.ts';
 import { keysAreEqual } from '../../doctor/checks/keys.ts';
 import { unitState } from '../../facts/unit-state.ts';
 import { markedScript, markLine } from '../../formats/seal.ts';
@@ -8,6 +8,7 @@ import type { Mistake } from '../../config/mistakes.ts';
 import { hostPaths } from '../../config/paths.ts';
 import type { Spec } from '../../config/schema/index.ts';
 import { textOf } from '../../model/change.ts';
+import type { Host } from '../../model/host.ts';
 import { type AgentOptions, byAgent, deviceCause, type FenceAgent, type FencingDriver } from './fencing-driver.ts';
 import { pathTrial, transcriptOf } from './null-test.ts';
 import power from './power.sh';
@@ -120,7 +121,8 @@ export function emulated(device: EmulatedDevice): FencingDriver {
       const { from, at } = pair;
       const ran = await driver.run(on(from.name), request);
       const fault = textOf(await on(lab.firstHost.name).readFile(`${faultsPath(device, lab)}/${at.name}`))?.trim();
-      return { cause: deviceCause(ran, pair, fault), transcript: transcriptOf(from.name, ran) };
+      const cause = deviceCause(ran, pair, fault) ?? (await whyNoPower(on(lab.firstHost.name), device, lab, at));
+      return { cause, transcript: transcriptOf(from.name, ran) };
     },
 
     misbehaviour: {
@@ -135,6 +137,16 @@ export function emulated(device: EmulatedDevice): FencingDriver {
     },
   };
   return driver;
+}
+
+/** A device says "on" also if it cannot read the power (power.sh). So lab reads it in the same way. */
+async function whyNoPower(host: Host, device: EmulatedDevice, lab: Lab, { name }: Guest): Promise<Cause | undefined> {
+  const variables = [`FAULTS=${faultsPath(device, lab)}`, `LIBVIRT_DEFAULT_URI=${libvirtUri}`];
+  const argv = ['env', ...variables, 'sh', `${home(device, lab)}/power`, name, 'status'] as const;
+  const { stdout, stderr } = await host.run(argv, { timeoutMs: 120_000 });
+  if (stdout !== '') return undefined;
+  const says = `the fence device cannot read the power of ${name}: ${stderr.trim()}`;
+  return { name: 'device-fails', says, cure: { says: 'renew the devices; libvirtd must run', command: 'lab up' } };
 }
 
 function unitText(device: EmulatedDevice, lab: Lab): string {

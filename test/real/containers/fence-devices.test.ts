@@ -29,6 +29,16 @@ test('a second lab up changes nothing', async () => {
   expect(await lab.must('up')).toContain('nothing to do');
 });
 
+test('lab fence-test fails while a device cannot read the power, and lab up mends that', async () => {
+  await lab.sh('host', 'rm /var/lib/cluster-lab/devices/ipmi/power');
+
+  const { exitCode, all } = await lab.run('fence-test');
+
+  await lab.must('up');
+  expect(all).toContain('cannot read the power of');
+  expect(exitCode).toBe(1);
+});
+
 test('a trial fails if the device lies', async () => {
   await lab.must('fault', 'device', 'frederick', 'lies');
 
@@ -84,14 +94,4 @@ dead fails fails runs on
 locked fails fails runs on
 wrong answers: 0
 `);
-});
-
-test('lab fence-test fails while the device cannot read the power', async () => {
-  await lab.sh('host', "systemctl stop 'libvirtd*'");
-
-  const { exitCode, all } = await lab.run('fence-test');
-
-  await lab.sh('host', 'systemctl start libvirtd');
-  expect(all).toContain('libvirt');
-  expect(exitCode).toBe(1);
 });
