@@ -203,7 +203,7 @@ function editedList(source: string, value: Value, file: string, lineBreak: strin
   const indent = source.slice(source.lastIndexOf('\n', last.start) + 1, last.start);
   const gap = indent.trim() === '' ? lineBreak + indent : ' ';
   // A comment after the last item stays with it.
-  const [, comma, comment] = /^(?:[ \t]*(,))?([ \t]*#[^\r\n]*)/.exec(rest) ?? [];
+  const [, comma, comment] = /^(?:[ \t]*(,))?([ \t]*#[^\n]*?)\r*\n/.exec(rest) ?? [];
   if (comment === undefined) return [head, ...added].join(`,${gap}`) + rest;
   const below = gap === ' ' ? `${lineBreak}  ` : gap;
   const afterComment = rest.slice(rest.indexOf(comment) + comment.length);

@@ -223,6 +223,7 @@ test('whatever the text, it is edited for good or refused with BadInput', () => 
       examples: [
         // A lone carriage return does not end a comment.
         ['name = [\n#\r[ own line\n\n  ]\n', { name: '' }, false],
+        ['vif = [\n"a" #\r note\n]\n', { vif: ['a', 'b'] }, false],
         ['name = 1\\\n', { name: 'molly', disk: [] }, false],
       ],
     },
