@@ -168,7 +168,7 @@ test('the plan shows no password in its copy of lab.yaml', async () => {
   };
 
   expect(await shownOf('name: hunter2')).toContain('hunter2');
-  expect(await shownOf('# password: hunter2')).not.toContain('hunter2');
+  expect(await shownOf('# --password=hunter2')).not.toContain('hunter2');
 });
 
 describe('keys made for real, by somebody whose umask is 0', { tags: 'system' }, () => {

@@ -16,8 +16,9 @@ const writtenIn = (source: string) => readSource(source, 'lab.yaml').data as Val
  */
 export function linesWith({ source }: Pick<Lab, 'source'>, values: Values): readonly string[] {
   const all = merged(writtenIn(source), values);
+  const hidden = (key: unknown, value: unknown) => (/(passw(or)?d|secret)$/i.test(String(key)) ? '(secret)' : value);
   const flow = { collectionStyle: 'flow', lineWidth: 0 } as const;
-  return Object.keys(values).map((key) => withoutSecrets(`${key}: ${stringify(all[key], flow).trim()}`));
+  return Object.keys(values).map((key) => withoutSecrets(`${key}: ${stringify(all[key], hidden, flow).trim()}`));
 }
 
 /** Puts new values of a network under the right key of lab.yaml: `networks`, or `network` if the lab has only one. */

@@ -1,7 +1,7 @@
 import type { Lab, LabOnHost } from '../config/lab.ts';
 import { hostPaths } from '../config/paths.ts';
 import { markLine } from '../formats/seal.ts';
-import { $ } from '../model/change.ts';
+import { $, type Change, textOf } from '../model/change.ts';
 import { Refused } from '../model/errors.ts';
 import type { Task } from '../model/step.ts';
 import { ownFile } from './own-file.ts';
@@ -23,6 +23,12 @@ export function labFileCopied(lab: LabOnHost): Task {
   // The mark is the first line. So lab removes a byte order mark of lab.yaml, which would be in the middle of the text.
   const text = `${markLine(lab.name)}\n${lab.source.replace(/^\uFEFF/, '').replace(/\n?$/, '\n')}`;
   const title = `Copy lab.yaml to ${lab.host.name}, for lab destroy`;
-  const secret = withoutSecrets(text) !== text || undefined;
-  return ownFile(title, lab, { path: hostPaths(lab).lab, mode: 0o600, text, secret });
+  const copied = ownFile(title, lab, { path: hostPaths(lab).lab, mode: 0o600, text });
+  return task(copied, async (readers) => (await copied.missing(readers)).map(hidingPasswords));
+}
+
+function hidingPasswords(change: Change): Change {
+  if (change.is !== 'file') return change;
+  const texts = `${textOf(change.before) ?? ''}\n${textOf(change.after)}`;
+  return withoutSecrets(texts) === texts ? change : { ...change, secret: true };
 }

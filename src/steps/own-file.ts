@@ -25,7 +25,7 @@ function keptAs(path: string, digest: string): string {
 /** Whether a path on a host is one of these backups. */
 export const isCopy = (path: string): boolean => /\.(before-lab|by-hand-\w+)$/.test(path);
 
-export interface OwnFile extends Pick<FileChange, 'from' | 'secret'> {
+export interface OwnFile extends Pick<FileChange, 'from'> {
   readonly path: string;
   readonly mode: number;
   /** The text, with the mark of formats/seal.ts. lab adds the seal. */
@@ -46,13 +46,13 @@ export interface OwnFile extends Pick<FileChange, 'from' | 'secret'> {
 export async function missingOwnFile(
   { host }: Pick<Readers, 'host'>,
   owner: Owner,
-  { path, mode, text, broughtBy, instead, from, secret }: OwnFile,
+  { path, mode, text, broughtBy, instead, from }: OwnFile,
 ): Promise<readonly Change[]> {
   const wanted = withSeal(text, path);
   const [bytes, stat] = await Promise.all([host.readFile(path), host.stat(path)]);
   const now = textOf(bytes);
   if (stat?.mode === mode && now === wanted) return [];
-  const write = { ...file(path, mode, wanted, bytes), from, secret };
+  const write = { ...file(path, mode, wanted, bytes), from };
   const fromItsPackage = async () => broughtBy !== undefined && fromPackage(host, { name: broughtBy, path }, bytes);
   if (stat === undefined || bytes === undefined || now === undefined) {
     const directories = await missingDirectories(host, directoryOf(path), owner.name);
