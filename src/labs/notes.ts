@@ -69,7 +69,7 @@ export const answersPath = (journal: string): string => `${journal}.agreed`;
 export const sshDirectory = (journal: string): string =>
   join(dirname(journal), `ssh-${hash('sha256', basename(journal)).slice(0, 12)}`);
 
-/** The path that users have in ~/.ssh/config. Labs with the same name share it. In 1.0.0, it was a directory. */
+/** The path that users have in ~/.ssh/config. Labs with the same name share it. Before 1.2.0, it was a directory. */
 const sshLink = (journal: string) => join(dirname(journal), 'ssh');
 
 /** Lets `sshLink` lead to the `sshDirectory` of this lab. */

@@ -10,6 +10,7 @@ shift 2
 # because the setuid programs of guests would make any user root of the box.
 chgrp "$first_id" . && chmod 710 . || exit
 mkdir -p root work
+# A failure does not count, because a file may vanish meanwhile. The box reports a file that it cannot use.
 to_box "$first_id" "$count" .
 
 own=$(sed -n 's/^0:://p' /proc/self/cgroup)

@@ -115,7 +115,7 @@ const initrdConf = (modules: readonly string[]) => ({
  */
 const mergedUsr = [
   '--setup-hook=cd "$1" && for name in bin sbin lib lib64; do mkdir -p usr/$name && ln -s usr/$name; done',
-  '--setup-hook=printf "Package: usrmerge\\nPin: version *\\nPin-Priority: -1\\n" > "$1"/etc/apt/preferences.d/usrmerge',
+  '--setup-hook=printf "Package: usrmerge\\nPin: version *\\nPin-Priority: -1\\n" > "$1"/etc/apt/preferences.d/lab',
 ];
 
 /** The PATH for mmdebstrap(1). It has the programs of root, and no `python3` of pyenv, which starts slowly. */

@@ -1,17 +1,17 @@
 import { EventEmitter } from 'node:events';
+import { Writable } from 'node:stream';
 import xterm from '@xterm/headless';
 
 /** A stream that keeps what is written to it. */
 export function collector() {
   const written: string[] = [];
-  return {
-    write(text: string, done?: (error?: Error | null) => void): boolean {
-      written.push(text);
-      done?.();
-      return true;
+  const stream = new Writable({
+    write(bytes, _, done) {
+      written.push(String(bytes));
+      done();
     },
-    text: () => written.join(''),
-  } as NodeJS.WriteStream & { text(): string };
+  });
+  return Object.assign(stream as unknown as NodeJS.WriteStream, { text: () => written.join('') });
 }
 
 /** A terminal that programs write to, and what one sees on it. */

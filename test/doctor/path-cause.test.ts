@@ -145,7 +145,7 @@ test('the cards in a group', () => {
 });
 
 test('times as pacemaker writes them', () => {
-  expect(['10s', '2min', '500ms', '30', undefined, '1h', 'PT2M'].map(seconds)).toEqual([
-    10, 120, 0.5, 30, 0, 3600, 120,
+  expect(['10s', '2min', '500ms', '30', undefined, '1h', 'PT2M', '10mins'].map(seconds)).toEqual([
+    10, 120, 0.5, 30, 0, 3600, 120, 600,
   ]);
 });

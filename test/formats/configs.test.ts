@@ -21,7 +21,7 @@ const nodes = [
 const lolcats = {
   name: 'lolcats',
   guests: nodes.slice(0, 2),
-  cluster: { token: 21000, wait_for_all: true },
+  cluster: { token: 21000, perFurtherNode: 2500, wait_for_all: true },
 };
 
 describe('corosync.conf', () => {

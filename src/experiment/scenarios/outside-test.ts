@@ -1,4 +1,4 @@
-import type { Session } from '../../context/session.ts';
+import { notify, type Session } from '../../context/session.ts';
 import { badInput } from '../../model/errors.ts';
 import { prepareReports } from '../report/reports.ts';
 import type { Runner } from '../experiment.ts';
@@ -23,7 +23,8 @@ export async function recordOutsideTest(
   if (!/^[^./][^/]*$/.test(name)) throw badInput('--record', `found "${name}", expected the name of a directory`);
   prepareReports([name]);
   // Wait up to a week for other processes, because vitest and jest run their files side by side.
-  const release = await testAlone(session, [], 7 * 24 * 3600);
+  const notice = setTimeout(() => notify(session, 'another test uses this lab, so this one waits'), 5000);
+  const release = await testAlone(session, [], 7 * 24 * 3600).finally(() => clearTimeout(notice));
   const cluster = testCluster(session, { yes });
   try {
     await runExperiment(await cluster.fresh(), { name, scenario });

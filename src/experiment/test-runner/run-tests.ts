@@ -1,5 +1,5 @@
 import { writeFileSync } from 'node:fs';
-import { restoreUnasked } from '../../api/snapshot.ts';
+import { canSave, restoreUnasked } from '../../api/snapshot.ts';
 import { largeAbove } from '../../config/nodes.ts';
 import { type Context, withContext } from '../../context/context.ts';
 import { askForOutsideFiles } from '../../context/outside-files.ts';
@@ -71,7 +71,7 @@ export async function agreeToTests(
     // Ask now, because nobody answers the questions of further clusters.
     await askForOutsideFiles(context, { yes });
     // Before the first test, there is no snapshot to go back to.
-    const isFirst = (await isAbsent(context)) || (await savedTests(context))?.length === 0;
+    const isFirst = !canSave(context) || (await isAbsent(context)) || (await savedTests(context))?.length === 0;
     return { isFirst, further: labsBeside(context, jobs(context)) };
   });
   // A lab that is off, or does not answer now, may have such a snapshot too.

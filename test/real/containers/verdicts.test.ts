@@ -98,19 +98,30 @@ test('on request, lab check calls the agent of a package, and hits the guest tha
   expect(exitCode).toBe(0);
 });
 
-test('lab check sees an address that is on two guests for half a second while lab ends a fault', async () => {
-  const victim = await lab.must('wait', 'address');
-  const change = (verb: string) => `ip address ${verb} 192.168.77.100/32 dev eth0`;
-  const settings = `[Service]\nExecStartPre=sh -c "sleep 1; ${change('add')}; sleep 0.5; ${change('delete')}"`;
-  // The restore after the check removes this file, because the guest boots.
-  const directory = '/run/systemd/system/corosync.service.d';
-  await lab.sh(victim, `mkdir ${directory}; echo '${settings}' > ${directory}/rival.conf; systemctl daemon-reload`);
+// The events prove the first row. With a further parameter, only the agent knows, so a sample must see the second one.
+test.for([
+  [0.5, ''],
+  [10, ' arp_count=3'],
+] as const)(
+  'lab check sees an address that is on two guests for %s s while lab ends a fault',
+  async ([seconds, more]) => {
+    lab.write(pacemaker({ resources: address({ parameters: `ip=192.168.77.100${more}` }) }));
+    await lab.must('up', '--yes');
+    const victim = await lab.must('wait', 'address');
+    const change = (verb: string) => `ip address ${verb} 192.168.77.100/24 dev eth0`;
+    const settings = `[Service]\nExecStartPre=sh -c "sleep 1; ${change('add')}; sleep ${seconds}; ${change('delete')}"`;
+    // The restore after the check removes this file, because the guest boots.
+    const directory = '/run/systemd/system/corosync.service.d';
+    await lab.sh(victim, `mkdir ${directory}; echo '${settings}' > ${directory}/rival.conf; systemctl daemon-reload`);
 
-  const { exitCode, all, findings } = await lab.check('--yes', '--only', 'stop-cluster');
+    const { exitCode, all, findings } = await lab.check('--yes', '--only', 'stop-cluster');
 
-  expect(findings, all).toEqual([expect.stringMatching(/^failed stop-cluster: .*address runs on .* at the same time/)]);
-  expect(exitCode).toBe(1);
-});
+    expect(findings, all).toEqual([
+      expect.stringMatching(/^failed stop-cluster: .*address runs on .* at the same time/),
+    ]);
+    expect(exitCode).toBe(1);
+  },
+);
 
 test('lab doctor and lab fence-test find a device that names no machine of the host', async () => {
   const device = primitive('xvm', 'class="stonith" type="fence_xvm"', {

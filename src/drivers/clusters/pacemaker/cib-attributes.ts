@@ -18,7 +18,7 @@ export function referenced(cib: Element, item: Element): Element {
 /** Pacemaker counts INFINITY as a million. */
 export const scoreIn = (text = '0') => Number(text.replace('INFINITY', '1000000')) || 0;
 
-const msOf: Readonly<Record<string, number>> = { ms: 1, msec: 1, m: 60_000, min: 60_000, h: 3_600_000, hr: 3_600_000 };
+const msOf: Readonly<Record<string, number>> = { ms: 1, m: 60_000, h: 3_600_000 };
 
 /**
  * Reads a time of the CIB, such as `20`, `20s`, `2min` or `PT2M`.
@@ -27,7 +27,7 @@ const msOf: Readonly<Record<string, number>> = { ms: 1, msec: 1, m: 60_000, min:
 export function durationIn(text = ''): number | undefined {
   const [isIso, hours = 0, minutes = 0, seconds = 0] = /^PT(?:(\d+)H)?(?:(\d+)M)?(?:(\d+)S)?$/.exec(text) ?? [];
   if (isIso) return 1000 * (3600 * Number(hours) + 60 * Number(minutes) + Number(seconds)) || undefined;
-  const [, number, unit = ''] = /^\s*(\d+)\s*([a-z]*)\s*$/i.exec(text) ?? [];
+  const [, number, unit = ''] = /^\s*(\d+)(?:\.\d*)?\s*(ms|m|h)?[a-z]*\s*$/i.exec(text) ?? [];
   return Number(number) * (msOf[unit.toLowerCase()] ?? 1000) || undefined;
 }
 

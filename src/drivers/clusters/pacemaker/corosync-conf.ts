@@ -2,7 +2,6 @@ import { isDeepStrictEqual } from 'node:util';
 import { markLine } from '../../../formats/seal.ts';
 import { type Guest, hasContainers, type Lab } from '../../../config/lab.ts';
 import { cardsOf } from '../../../config/networks.ts';
-import { perFurtherNode } from '../../../config/token.ts';
 import { certain } from '../../../model/certain.ts';
 
 /** The files of corosync in a guest. */
@@ -38,7 +37,7 @@ const linesOf = (block: Block): readonly string[] =>
  */
 export function corosyncConfOf(lab: Lab): string {
   const { name, guests, cluster } = lab;
-  const { token, perFurtherNode: token_coefficient = perFurtherNode } = cluster;
+  const { token, perFurtherNode: token_coefficient } = cluster;
   const { wait_for_all, last_man_standing, auto_tie_breaker } = cluster;
   const isPairOfContainers = hasContainers(lab) && guests.length === 2;
   // With two nodes, a consensus below the token is safe (corosync.conf(5)). Emulated guests pause too long for that.

@@ -97,7 +97,7 @@ test('lab doctor notices a device for the BMC of another guest in a cluster that
   const checks = driversFor(byHand).cluster.checks(onHost(byHand, lab.firstHost.name), agents);
   const findingOn = (host: Host) =>
     checks.find(({ layer }) => layer === 'fencing resources')?.run({ host, on: () => host });
-  const [ofMolly, ofFrederick] = lab.guests.map((guest) => `"${String(agents[0]?.options(lab, guest).ip)}"`);
+  const [ofMolly, ofFrederick] = lab.guests.map((guest) => `"${String(agents[0].options(lab, guest).ip)}"`);
   const cib = wanted.replace(ofMolly ?? '', ofFrederick ?? '');
 
   expect(await findingOn(guestWith({}))).toMatchObject({ state: 'holds' });
