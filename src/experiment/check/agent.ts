@@ -1,3 +1,4 @@
+import type { Context } from '../../context/context.ts';
 import { assertGoesOn } from '../../context/session.ts';
 import { type Action, ocf, type ResourceAgent } from '../clusters/inspection.ts';
 import { isFailure, LabError } from '../../model/errors.ts';
@@ -11,6 +12,7 @@ import type { Ended, GuestProcess, Subreaper } from '../subreaper.ts';
 import guestState from './guest-state.sh';
 import { isPause, sayLeft } from './processes.ts';
 import { withoutSecrets } from '../../model/without-secrets.ts';
+import { slownessOf } from '../failover/own-shell.ts';
 
 /** An agent has broken a rule. The situation ends, and lab begins the next one afresh. */
 export class BrokenRule extends LabError {
@@ -86,6 +88,7 @@ export class AgentUnderTest {
   /** The warnings of the present situation. */
   readonly warnings: string[] = [];
   readonly #runner: Pick<Runner, 'tellAction' | 'signal'>;
+  readonly #context: Context;
   #runs = false;
   /** What `hasServer` has found. */
   #hasServer: boolean | undefined;
@@ -103,14 +106,15 @@ export class AgentUnderTest {
     agent: ResourceAgent,
     subreaper: Subreaper,
     runner: Pick<Runner, 'tellAction' | 'signal'>,
-    mounted: readonly string[],
+    context: Context,
   ) {
     this.id = id;
     this.guest = guest;
     this.agent = agent;
     this.subreaper = subreaper;
     this.#runner = runner;
-    this.mounted = mounted;
+    this.#context = context;
+    this.mounted = context.lab.mounts.map(({ to }) => to);
   }
 
   /** Notes how the guest is without the resource. @param earlier the agents before this one in its group */
@@ -133,7 +137,8 @@ export class AgentUnderTest {
     assertGoesOn(this.#runner);
     const { timeoutMs: configuredMs } = this.agent.call(action, this.guest);
     const call = this.agent.call(action, this.guest, toldMs && Math.min(toldMs, configuredMs));
-    const timeoutMs = Math.min(waitMs, configuredMs);
+    // On a busy machine, lab would otherwise end an action before it shows its mistake.
+    const timeoutMs = Math.min(Math.round(waitMs * (await slownessOf(this.#context))), configuredMs);
     const at = Date.now();
     if (action === 'stop') this.#runs = false;
     const ended = await this.subreaper.call({ ...call, timeoutMs });

@@ -90,8 +90,7 @@ export class BannedResource {
         throw new CannotGoOn(`${earlier.id} must run first, but ${error.message}`);
       });
       const subreaper = await Subreaper.on(this.#tested.context.hosts, this.#guest);
-      const mounted = this.#tested.context.lab.mounts.map(({ to }) => to);
-      const next = new AgentUnderTest(id, this.#guest, agent, subreaper, this.#runner, mounted);
+      const next = new AgentUnderTest(id, this.#guest, agent, subreaper, this.#runner, this.#tested.context);
       this.#agents.push(next);
       const before = primitives.slice(
         0,

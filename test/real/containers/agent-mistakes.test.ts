@@ -75,7 +75,8 @@ describe.for([
       );
       if (typeof calls !== 'object') throw new Error(`lab cannot call the agent: ${calls}`);
       const subreaper = await Subreaper.on(context.hosts, 'molly');
-      const agent = new AgentUnderTest(resource, 'molly', calls, subreaper, { tellAction() {}, signal: undefined }, []);
+      const runner = { tellAction() {}, signal: undefined };
+      const agent = new AgentUnderTest(resource, 'molly', calls, subreaper, runner, context);
       await agent.begin([]);
       await lab.plant(mistake);
       try {
