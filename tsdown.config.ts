@@ -2,7 +2,8 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
 import { build, defineConfig, type Rolldown, type UserConfig } from 'tsdown';
-import { dependencies } from './package.json';
+// Node 24 loads this file itself, and imports JSON only in this form.
+import manifest from './package.json' with { type: 'json' };
 import { sourceIn, sourcesFile } from './src/cli/build.ts';
 import { licences } from './tools/licences.ts';
 import { pageFilesRead, pageImports } from './tools/page-imports.ts';
@@ -15,7 +16,7 @@ const common = {
   fixedExtension: false,
   logLevel: 'warn',
   // zx is not bundled, because a pipe needs the same copy of zx at both ends.
-  noExternal: Object.keys(dependencies)
+  noExternal: Object.keys(manifest.dependencies)
     .filter((name) => name !== 'zx')
     .map((name) => new RegExp(`^${name}(/|$)`)),
   plugins: [scriptImports, pageImports, licences],
