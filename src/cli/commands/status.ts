@@ -51,6 +51,7 @@ function show(status: Status, lab: Lab, which: LabFlags): string {
     ...(dom0 === 'up' && guests.some(({ node }) => node !== 'none') ? [showCluster(status)] : []),
     ...showResources(status),
     ...warnings.map((warning) => `warning: ${warning}`),
+    ...guests.flatMap(({ name, system }) => (system === 'degraded' ? showDegraded(name, which) : [])),
     ...(isOff ? [] : fencingByHand(status, lab, which)),
     ...(isOff && !atWork ? [typed(elsewhere ?? `to start it: ${resumeCommand('lab up', which)}`)] : []),
     ...(atWork ? [showRunAtWork(atWork)] : []),
@@ -60,6 +61,11 @@ function show(status: Status, lab: Lab, which: LabFlags): string {
       : []),
     '',
   ].join('\n');
+}
+
+function showDegraded(guest: string, which: LabFlags): string {
+  const login = typed(resumeCommand(`lab ssh ${guest}`, which));
+  return `${guest} is degraded, because a unit has failed since its boot: ${login} -- systemctl --failed`;
 }
 
 function showAbsent({ lab, where, atWork, unfinished, elsewhere = '' }: Status): string {
