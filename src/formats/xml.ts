@@ -45,6 +45,9 @@ export function element(
   return `<${start}>\n${inner}\n</${name}>`;
 }
 
+const isDeeper = (parent: Element, levels: number): boolean =>
+  levels < 0 || parent.children.some((child) => child instanceof XmlElement && isDeeper(child, levels - 1));
+
 /**
  * Parses XML 1.0. Refuses entities that a DTD defines.
  * @param root the name that the root element must have, or the names that it may have
@@ -56,6 +59,8 @@ export function parseXml(text: string, root: string | readonly string[], file: s
   try {
     // The parser throws if there is no root element.
     parsed = certain(parse(text, { includeOffsets: true, preserveComments: true }).root, 'the root element');
+    // This is the limit of libxml2. The depth at which the parser overflows the stack depends on the version of Node.
+    if (isDeeper(parsed, 256)) throw new RangeError('too deep');
   } catch (error) {
     const place = error instanceof XmlError ? { file, line: error.line, column: error.column } : { file };
     throw new BadInput([{ place, message: `not well-formed XML: ${whyOf(error)}` }]);

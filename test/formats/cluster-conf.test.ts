@@ -219,8 +219,8 @@ test('nothing but BadInput is thrown for any text', () => {
   );
 });
 
-test('a file of thousands of levels, which libxml2 refuses too, is not read', () => {
-  const deep = `<cluster name="a" config_version="1">${'<a>'.repeat(9000)}${'</a>'.repeat(9000)}</cluster>`;
+test.each([300, 9000])('a file of %i levels, which libxml2 refuses too, is not read', (levels) => {
+  const deep = `<cluster name="a" config_version="1">${'<a>'.repeat(levels)}${'</a>'.repeat(levels)}</cluster>`;
   expect(() => readClusterConf(deep, 'f')).toThrow('not well-formed XML: too many elements, one within another');
 });
 

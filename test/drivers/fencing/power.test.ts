@@ -35,7 +35,7 @@ describe.each([
     ['the guest runs', 'echo running', on],
     ['libvirtd is down', 'exit 1', on],
     ['virsh prints nothing', 'true', on],
-  ])('%s', (_, virsh, answer) => {
+  ])('%s', { tags: command.startsWith('python3') ? ['system'] : [] }, (_, virsh, answer) => {
     expect(onDevice(command, virsh)).toMatchObject({ status: 0, answer: expect.stringContaining(`${answer}\n`) });
   });
 });
