@@ -80,7 +80,7 @@ export async function linkSshDirectory(journal: string): Promise<void> {
   });
 }
 
-/** The paths of a lab's answers, and of its files for ssh. A link to the files of another lab is not among them. */
+/** The paths of the user's saved answers, and of the lab's files for ssh. Another lab's `sshLink` is left out. */
 export function filesBeside(journal: string): readonly string[] {
   const [link, own] = [sshLink(journal), sshDirectory(journal)];
   const isOfOther = existsSync(link) && lstatSync(link).isSymbolicLink() && readlinkSync(link) !== basename(own);

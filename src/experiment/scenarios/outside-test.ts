@@ -22,7 +22,7 @@ export async function recordOutsideTest(
 ) {
   if (!/^[^./][^/]*$/.test(name)) throw badInput('--record', `found "${name}", expected the name of a directory`);
   prepareReports([name]);
-  // Wait up to a week for other processes, because vitest and jest run their files side by side.
+  // Another test may have the lab, because vitest and jest run their files side by side. lab waits up to a week.
   const notice = setTimeout(() => notify(session, 'another test uses this lab, so this one waits'), 5000);
   const release = await testAlone(session, [], 7 * 24 * 3600).finally(() => clearTimeout(notice));
   const cluster = testCluster(session, { yes });

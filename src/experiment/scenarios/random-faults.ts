@@ -196,7 +196,7 @@ async function aim(tested: TestedCluster, [name, target, ...others]: FaultWords)
   return [name, guest, ...others];
 }
 
-/** Tries shorter series, each on the cluster as it was before the run. */
+/** Searches for fewer faults that still fail. Each try gets the cluster as it was before the run. */
 function shorten(
   tested: TestedCluster,
   saved: Saved,
