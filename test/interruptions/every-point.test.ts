@@ -1,8 +1,8 @@
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { pointUpTo, seed, showSeedOnFailure } from '../seed.ts';
+import { pointUpTo, showSeedOnFailure } from '../seed.ts';
 import { disturbed, labs, points, undisturbed, type Which } from './kill-points.ts';
 
-// The tests interrupt `lab up` in four ways, two for each lab. The seed chooses the change at which that happens.
+// The tests interrupt `lab up` in each of four ways. The seed chooses the change at which that happens.
 
 beforeEach(showSeedOnFailure);
 
@@ -19,8 +19,7 @@ describe.each(Object.keys(labs) as Which[])('the %s lab', (which) => {
   });
 
   const changeFor = (way: number) => pointUpTo(points[which], Math.floor(((way + 0.5) * points[which]) / ways.length));
-  const isOfLab = (way: number) => (way + seed + Object.keys(labs).indexOf(which)) % 2 === 0;
-  const cases = ways.map((how, way) => [how, changeFor(way)] as const).filter((_, way) => isOfLab(way));
+  const cases = ways.map((how, way) => [how, changeFor(way)] as const);
 
   test.concurrent.each(cases)('%s, change %i', async (how, n) => {
     const { first, second, world } = await disturbed(which, `${how}:${n}`);

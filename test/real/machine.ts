@@ -76,7 +76,7 @@ export async function bootMachine(release: string) {
     const slirp = ['--configure', '--mtu=65520', '--disable-host-loopback', stdout, 'tap0'];
     return { systemd: stdout, network: execa('slirp4netns', slirp, { reject: false }) };
   };
-  const { systemd, network } = await powerOn();
+  let { systemd, network } = await powerOn();
 
   const run = (argv: readonly string[], input = '') =>
     execa('nsenter', ['--target', systemd, '--all', 'env', '-i', 'PATH=/usr/sbin:/usr/bin:/sbin:/bin', ...argv], {
@@ -88,7 +88,9 @@ export async function bootMachine(release: string) {
   const login = ['--uid=ada', '--property=PAMName=login', `--working-directory=${home}`];
   const machine = {
     /** The process id that the systemd of the new machine has on this one. */
-    systemd,
+    get systemd() {
+      return systemd;
+    },
     /** The directory on this machine that is /home on the new one. */
     home: join(directory, 'home'),
     /** Runs a shell script as root. */
@@ -113,6 +115,17 @@ export async function bootMachine(release: string) {
         const { exitCode, all } = await machine.ada(`mkdir -p .cache/lab/${name}/root && ${extract} && ${finish}`);
         if (exitCode !== 0) throw new Error(all);
       }
+    },
+    /** Shuts the machine down in an orderly way, and boots it again. @returns how many seconds the shutdown took */
+    async reboot() {
+      const began = performance.now();
+      await machine.root('systemctl poweroff --no-block');
+      await execa('tail', [`--pid=${systemd}`, '-s', '0.1', '-f', '/dev/null']);
+      const seconds = (performance.now() - began) / 1000;
+      network.kill();
+      ({ systemd, network } = await powerOn());
+      await machine.root(untilBooted);
+      return seconds;
     },
     async end() {
       const { argv } = powerCut({ state: directory });

@@ -21,34 +21,76 @@ export interface Breakage {
    * lab must ask before it goes.
    */
   readonly edit?: string;
+  /** Set if the breakage itself removes the user's line in corosync.conf, or the user's resource. */
+  readonly removesLines?: true;
 }
 
+/** Runs a command after the login has ended, because the command would cut the connection. */
+const later = (command: string) => `(sleep 0.2; ${command}) > /dev/null 2>&1 &`;
+
 const leave = ['victim', 'systemctl stop pacemaker corosync'] as const;
+const untilSilent = [
+  'host',
+  'while ssh-keyscan -T 1 VICTIM-ADDRESS 2> /dev/null | grep -q .; do sleep 0.2; done',
+] as const;
 const settle = ['other', 'crm_resource --wait'] as const;
 const device = 'crm_resource --resource fence-VICTIM';
 const virsh = 'virsh -c qemu:///system';
 
+const authorise = [
+  ['victim', 'echo hacluster:secret | chpasswd'],
+  ['other', 'echo hacluster:secret | chpasswd && pcs host auth anna berta -u hacluster -p secret'],
+] as const;
+
+/** The ways whose scripts call pcs need that package in the guests. */
 export const breakages: Readonly<Record<string, Breakage>> = {
   'the power of both guests is cut': { scripts: [['host', `${virsh} destroy anna && ${virsh} destroy berta`]] },
+  'corosync is killed': { scripts: [['victim', 'pkill -KILL -x corosync']] },
   'Pacemaker is masked': {
     scripts: [leave, ['victim', 'systemctl mask pacemaker']],
     says: /somebody masked pacemaker/,
+  },
+  'fence_virtd hangs': { scripts: [['host', 'pkill -STOP -x fence_virtd']], says: /does not read the requests/ },
+  'a guest loses its address': {
+    scripts: [
+      leave,
+      ['victim', later('systemctl stop systemd-networkd.socket systemd-networkd; ip address flush eth0')],
+      untilSilent,
+    ],
+    says: /guest-without-address/,
+  },
+  'sshd is stopped': { scripts: [['victim', 'systemctl stop ssh']], says: /guest-without-sshd/ },
+  'the key of corosync is replaced': { scripts: [leave, ['victim', 'corosync-keygen']] },
+  'a route keeps the nodes apart': {
+    scripts: [leave, ['victim', 'ip route add blackhole OTHER-ADDRESS']],
+    says: /nodes-apart/,
   },
   '/etc/hosts is edited': {
     scripts: [['victim', 'sed -i /OTHER/d /etc/hosts; echo 192.168.77.50 intranet >> /etc/hosts']],
     edit: 'grep intranet /etc/hosts',
   },
+  'a fence device of lab is deleted': { scripts: [['other', 'pcs stonith delete fence-VICTIM']] },
   'a fence device of lab is disabled': {
     scripts: [['other', `${device} --meta -p target-role -v Stopped`], settle],
     says: /somebody disabled fence-\w+, so the cluster cannot fence/,
+  },
+  'a fence device of lab is banned': {
+    scripts: [['other', `${device} --ban --node OTHER`], settle],
+    says: /constraints keep fence-\w+ off all other nodes/,
   },
   'a fence device is pointed at the wrong guest': {
     scripts: [['other', `${device} -p pcmk_host_map -v VICTIM:OTHER`]],
     edit: 'cibadmin -Q | grep VICTIM:OTHER',
   },
+  'pcs sets up another cluster': {
+    scripts: [...authorise, ['other', 'pcs cluster destroy --all && pcs cluster setup mine anna berta --start']],
+    edit: 'grep "cluster_name: mine" /etc/corosync/corosync.conf',
+    removesLines: true,
+  },
 };
 
-export type Victim = 'anna' | 'berta';
+const guests = { anna: '192.168.77.11', berta: '192.168.77.12' };
+export type Victim = keyof typeof guests;
 const otherOf = (victim: Victim): Victim => (victim === 'anna' ? 'berta' : 'anna');
 
 const usersLine = 'grep -q "syslog_priority: info" /etc/corosync/corosync.conf';
@@ -86,7 +128,12 @@ export async function expectWhole(lab: TouchedLab): Promise<void> {
  */
 export async function breakAndRepair(lab: TouchedLab, breakage: Breakage, victim: Victim): Promise<void> {
   const other = otherOf(victim);
-  const filled = (script: string) => script.replaceAll('VICTIM', victim).replaceAll('OTHER', other);
+  const filled = (script: string) =>
+    script
+      .replaceAll('VICTIM-ADDRESS', guests[victim])
+      .replaceAll('OTHER-ADDRESS', guests[other])
+      .replaceAll('VICTIM', victim)
+      .replaceAll('OTHER', other);
   await addUsersLines(lab);
   for (const [place, script] of breakage.scripts) await lab.sh({ victim, other, host: 'host' }[place], filled(script));
 
@@ -97,5 +144,6 @@ export async function breakAndRepair(lab: TouchedLab, breakage: Breakage, victim
   });
   if (breakage.says) expect(printed).toMatch(breakage.says);
   if (breakage.edit && !hasAsked) await lab.sh(victim, filled(breakage.edit));
-  for (const name of [victim, other]) await lab.sh(name, `${usersLine} && ${usersResource}`);
+  if (!breakage.removesLines)
+    for (const name of [victim, other]) await lab.sh(name, `${usersLine} && ${usersResource}`);
 }

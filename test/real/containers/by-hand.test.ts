@@ -7,7 +7,7 @@ import { TouchedLab } from '../touched-lab.ts';
 
 /* The tests build on each other. */
 
-const lab = new TouchedLab('by-hand', breakableLab);
+const lab = new TouchedLab('by-hand', breakableLab + 'setup: { packages: [pcs, crmsh, iptables, libxml2-utils] }\n');
 beforeAll(() => lab.must('up'));
 afterAll(() => lab.must('destroy', '--yes'));
 
@@ -22,6 +22,17 @@ describe('lab up and its hints make the lab whole', () => {
   beforeEach(showSeedOnFailure);
 
   test.for(ways)('after $way', ({ breakage, victim }) => breakAndRepair(lab, breakage, victim));
+});
+
+test('lab up does not wait for a Pacemaker that systemd has given up', async () => {
+  await lab.sh('berta', 'systemctl stop pacemaker && mv /usr/sbin/pacemakerd /root');
+
+  const { exitCode, all } = await lab.run('up');
+
+  expect(all).toContain('Pacemaker fails again and again on berta');
+  expect(exitCode).toBe(1);
+  await lab.sh('berta', 'mv /root/pacemakerd /usr/sbin');
+  await lab.must('up');
 });
 
 test('the cure for lines of the user that only one node has makes the files equal', async () => {
@@ -69,6 +80,20 @@ describe('with a fence device of the user', () => {
 });
 
 describe('a cluster that people made', () => {
+  test('is fenced by a trial, which leaves its configuration alone', async () => {
+    const copy = 'ssh berta "cat > /etc/corosync/authkey" < /etc/corosync/authkey';
+    await lab.sh('berta', 'systemctl stop pacemaker corosync');
+    await lab.sh('anna', `systemctl stop pacemaker corosync && corosync-keygen && ${copy}`);
+    for (const name of ['anna', 'berta']) await lab.sh(name, 'systemctl start pacemaker');
+    await lab.must('wait');
+    const key = await lab.sh('anna', 'sha256sum /etc/corosync/authkey');
+
+    await lab.must('fence-test', '--real', 'berta', '--yes');
+
+    expect(await lab.sh('berta', 'sha256sum /etc/corosync/authkey')).toBe(key);
+    await expectWhole(lab);
+  });
+
   test('is seen by status, wait, fault and doctor with stack none, and lab up brings a node back', async () => {
     appendFileSync(join(lab.directory, 'lab.yaml'), 'cluster: { stack: none }\n');
     const first = (await lab.must('wait', 'mine')).trim();

@@ -1,5 +1,8 @@
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { parseDocument } from 'yaml';
 import { hostPaths } from '../../../src/config/paths.ts';
-import { file, inGuest, onHost, spec } from '../lab.ts';
+import { directory, file, inGuest, lab, onHost, spec } from '../lab.ts';
 
 /** A way in which fencing fails, made on the real thing. */
 export interface Provocation {
@@ -16,10 +19,12 @@ export interface Provocation {
   readonly leaves?: string;
   /** Takes away every trace, also when it was healed already. */
   undo(): Promise<unknown>;
+  /** Another lab.yaml for the doctor. */
+  readonly file?: string;
 }
 
 const { network, fencing, guests } = spec;
-const { bridge, subnet } = network;
+const { bridge, prefix, subnet } = network;
 /** lab makes the sandbox's network. */
 const hostAddress = '192.168.77.1';
 const { key, port } = fencing;
@@ -81,7 +86,19 @@ const libvirtUnits = 'libvirtd.socket libvirtd-ro.socket libvirtd-admin.socket l
 const driver = '/usr/lib/x86_64-linux-gnu/libvirt/connection-driver/libvirt_driver_qemu.so';
 const routeBack = `ip route replace ${subnet} dev ${bridge} proto kernel scope link src ${hostAddress}`;
 
-/** One way to make each cause. The cluster runs throughout, and nobody notices. */
+/** lab.yaml with a typing error in a guest's uuid. */
+const mistyped = join(directory, 'mistyped.yaml');
+function mistype(): void {
+  const document = parseDocument(readFileSync(file, 'utf8'));
+  const own: object = (document.toJS() as { guests: Record<string, object | null> }).guests[second?.name ?? ''] ?? {};
+  document.setIn(
+    ['guests', second?.name],
+    document.createNode({ ...own, uuid: '6f2a7e0e-0000-4000-8000-000000000000' }),
+  );
+  writeFileSync(mistyped, String(document));
+}
+
+/** The cluster runs throughout, and nobody notices. */
 export const whileItRuns: readonly Provocation[] = [
   {
     cause: 'host-firewall',
@@ -112,6 +129,13 @@ export const whileItRuns: readonly Provocation[] = [
     undo: confBack,
   },
   {
+    cause: 'snooping-without-querier',
+    by: 'snooping on, the querier off',
+    provoke: dom0(`ip link set dev ${bridge} type bridge mcast_snooping 1 mcast_querier 0`),
+    heals: 'fix',
+    undo: dom0(`ip link set dev ${bridge} type bridge mcast_snooping 0 mcast_querier 0`),
+  },
+  {
     cause: 'fence_virtd-stopped',
     by: 'stopped',
     provoke: dom0('systemctl stop fence_virtd'),
@@ -137,6 +161,90 @@ export const whileItRuns: readonly Provocation[] = [
     undo: dom0('systemctl kill --signal=CONT fence_virtd'),
   },
   {
+    cause: 'daemon-stale',
+    by: 'its configuration touched',
+    provoke: dom0(`sleep 1; touch ${conf}`),
+    heals: 'fix',
+    undo: dom0(restart),
+  },
+  {
+    cause: 'host-firewall',
+    by: 'a rule of iptables on the host',
+    provoke: dom0(`iptables -I INPUT -i ${bridge} -p udp --dport ${port} -j DROP`),
+    heals: 'typed',
+    undo: dom0(`for to in DROP ACCEPT; do iptables -D INPUT -i ${bridge} -p udp --dport ${port} -j $to; done; true`),
+  },
+  {
+    cause: 'host-firewall',
+    by: 'the same rule, while a fence_xvm like that of a monitor waits for its answer',
+    async provoke() {
+      await onHost(`iptables -I INPUT -i ${bridge} -p udp --dport ${port} -j DROP`);
+      const waiting = `systemd-run -q fence_xvm -o status -H ${second.name} -t 600`;
+      await inGuest(first.name, `${waiting} && ${until(`ss -Hltn | grep -q ':${port} '`, 30)}`);
+    },
+    heals: 'typed',
+    undo: dom0(`for to in DROP ACCEPT; do iptables -D INPUT -i ${bridge} -p udp --dport ${port} -j $to; done; true`),
+  },
+  {
+    cause: 'host-firewall',
+    by: 'a last rule that rejects all, as RHEL has it',
+    provoke: dom0(
+      [
+        'iptables -N LABTEST',
+        ...['-i lo -j ACCEPT', `-i ${outside} -j ACCEPT`, '-p icmp -j ACCEPT'].map(
+          (rule) => `iptables -A LABTEST ${rule}`,
+        ),
+        'iptables -A LABTEST -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT',
+        'iptables -A LABTEST -j REJECT',
+        'iptables -A INPUT -j LABTEST',
+      ].join(' && '),
+    ),
+    heals: 'typed',
+    undo: dom0(
+      [
+        'iptables -D INPUT -j LABTEST',
+        'iptables -F LABTEST',
+        'iptables -X LABTEST',
+        `iptables -D INPUT -i ${bridge} -p udp --dport ${port} -j ACCEPT`,
+        'true',
+      ].join('; '),
+    ),
+  },
+  {
+    cause: 'host-firewall',
+    by: 'a table of nft of its own that drops, while iptables lets it in',
+    provoke: dom0(
+      `iptables -I INPUT -i ${bridge} -p udp --dport ${port} -j ACCEPT && ` +
+        nft(
+          `policy drop; iifname "${outside}" accept; iif lo accept; ` +
+            'ct state established,related accept; ip protocol icmp accept',
+        ),
+    ),
+    heals: 'undo',
+    undo: dom0(`${nftBack}; iptables -D INPUT -i ${bridge} -p udp --dport ${port} -j ACCEPT 2>&1 || true`),
+  },
+  {
+    cause: 'no-route',
+    by: 'a route to one guest over another card',
+    provoke: dom0(`ip route add ${second.address}/32 dev ${outside}`),
+    heals: 'fix',
+    undo: dom0(`ip route del ${second.address}/32 2>&1; ${routeBack}`),
+  },
+  {
+    cause: 'no-route',
+    by: 'a route that leads nowhere',
+    provoke: dom0(`ip route add blackhole ${second.address}/32`),
+    heals: 'fix',
+    undo: dom0(`ip route del ${second.address}/32 2>&1; ${routeBack}`),
+  },
+  {
+    cause: 'key-missing-in-guest',
+    by: 'no key in a guest',
+    provoke: guest(`mv ${key} ${aside(key)}`),
+    heals: 'undo',
+    undo: guest(back(key)),
+  },
+  {
     cause: 'key-missing-on-dom0',
     by: 'no key on the host: a new one is made, which the guests have not',
     provoke: dom0(`mv ${key} ${aside(key)}`),
@@ -152,6 +260,34 @@ export const whileItRuns: readonly Provocation[] = [
       until(`ip maddr show | grep -qF ${fencing.address}`, 60),
       `mv ${aside(conf)} ${conf}`,
     ),
+    heals: 'fix',
+    undo: confBack,
+  },
+  {
+    cause: 'listens-elsewhere',
+    by: 'an interface that is not there',
+    provoke: configured(`s/interface = "${bridge}"/interface = "labtest9"/`, givenUp),
+    heals: 'fix',
+    undo: confBack,
+  },
+  {
+    cause: 'wrong-family',
+    by: 'IPv6 instead of IPv4',
+    provoke: configured('s/family = "ipv4"/family = "ipv6"/', givenUp),
+    heals: 'fix',
+    undo: confBack,
+  },
+  {
+    cause: 'wrong-uri',
+    by: 'the URI of another hypervisor',
+    provoke: configured('s,uri = "qemu:///system",uri = "test:///default",'),
+    heals: 'fix',
+    undo: confBack,
+  },
+  {
+    cause: 'wrong-uri',
+    by: 'a URI that nobody answers',
+    provoke: configured('s,uri = "qemu:///system",uri = "lxc:///system",', givenUp),
     heals: 'fix',
     undo: confBack,
   },
@@ -182,6 +318,14 @@ export const whileItRuns: readonly Provocation[] = [
     undo: dom0(`${back(driver)}; systemctl restart libvirtd; ${restart}`),
   },
   {
+    cause: 'uuid-differs',
+    by: 'a typing error in lab.yaml',
+    provoke: async () => mistype(),
+    heals: 'undo',
+    undo: async () => rmSync(mistyped, { force: true }),
+    file: mistyped,
+  },
+  {
     cause: 'guest-port-taken',
     by: 'a program that listens',
     provoke: guest(
@@ -198,5 +342,68 @@ export const whileItRuns: readonly Provocation[] = [
     provoke: ruleInGuest(`tcp dport ${port} counter drop`),
     heals: 'undo',
     undo: ruleFromGuest,
+  },
+  {
+    cause: 'guest-firewall-out',
+    by: 'a rule of nft in a guest against its own requests',
+    provoke: ruleInGuest(`udp dport ${port} counter drop`, 'output'),
+    heals: 'undo',
+    undo: ruleFromGuest,
+  },
+  {
+    cause: 'guest-firewall-out',
+    by: 'a rule for packets that leave a guest after routing',
+    provoke: ruleInGuest(`udp dport ${port} counter drop`, 'postrouting'),
+    heals: 'undo',
+    undo: ruleFromGuest,
+  },
+  {
+    cause: 'denied-by-groups',
+    by: 'groups{} that have one guest only',
+    provoke: configured(
+      `$a groups { group { ip = "127.0.0.1"; ip = "${hostAddress}"; ip = "${first.address}"; ` +
+        `${guests.map((one) => `uuid = "${one.name}";`).join(' ')} } }\n/^groups {/,$d`,
+    ),
+    heals: 'fix',
+    undo: confBack,
+  },
+  {
+    cause: 'keys-differ',
+    by: 'a key longer than what counts of it, so that the path decides',
+    provoke: guest(`cp -a ${key} ${aside(key)} && dd if=/dev/urandom of=${key} bs=5000 count=1 conv=notrunc`),
+    heals: 'undo',
+    undo: guest(back(key)),
+  },
+];
+
+const up = ['up', '--file', file, '--host', 'sandbox'];
+async function whole(args: readonly string[] = up): Promise<void> {
+  const { code, stdout, stderr } = await lab(args);
+  if (code !== 0) throw new Error(`lab ${args[0]}: exit code ${code}: ${stdout.slice(-2000)}${stderr.slice(-2000)}`);
+}
+
+/**
+ * Whoever lost its address in a running cluster would be fenced: so the cluster is stopped there first,
+ * and started again.
+ */
+export const withoutCluster: readonly Provocation[] = [
+  {
+    cause: 'guest-without-address',
+    by: 'its address taken away for four minutes',
+    async provoke() {
+      const at = 'systemd-run -q --timer-property=AccuracySec=1s';
+      await inGuest(second.name, 'systemctl stop pacemaker && systemctl stop corosync');
+      await inGuest(
+        second.name,
+        `${at} --on-active=240 ip address replace ${second.address}/${prefix} dev eth0 && ` +
+          `${at} --on-active=3 ip address del ${second.address}/${prefix} dev eth0`,
+      );
+      await onHost(until(`! ping -c 1 -W 1 ${second.address}`, 60));
+    },
+    heals: 'undo',
+    async undo() {
+      await onHost(until(`ping -c 1 -W 1 ${second.address}`, 300));
+      await whole();
+    },
   },
 ];

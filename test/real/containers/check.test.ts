@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { FaultyLab } from './faulty/faulty-lab.ts';
 import { environment } from '../lab.ts';
 
-/* `lab check` and `lab fault random` on containers. agent-mistakes.test.ts has more mistakes of the agent. */
+/* `lab check` on containers. agent-mistakes.test.ts has more mistakes of the agent. */
 
 const lab = new FaultyLab('checked', 'web');
 beforeAll(() => lab.must('up'));
@@ -113,20 +113,9 @@ test.for([
   expect(await lab.run('check', ...args)).toMatchObject({ exitCode: 2, all: expect.stringContaining(says) as string });
 });
 
-test('lab fault random shortens three faults to the one that a mistake needs', async () => {
-  await lab.sh('molly', 'crm_resource --clear --resource web; touch /shared/crashed');
-  await lab.plant('no-move-after-a-crash');
-
-  // The faults of this seed are fail-monitor, kill-resource and move.
-  const { exitCode, all } = await lab.run('fault', 'random', '--faults=3', '--seed=444');
-
-  expect(exitCode, all).toBe(1);
-  expect(all).toContain('the fewest faults that fail: move web');
-  expect(textOf('test/random-444.sh')).toContain('lab fault replay');
-});
-
 // This test comes last, because Pacemaker remembers the failed stop.
 test('a move that ends in a fencing fails, also if no log tells of the failed stop', async () => {
+  await lab.sh('molly', 'crm_resource --clear --resource web');
   await lab.plant('no-move-after-a-crash');
   const quiet = 'printf "[Journal]\\nMaxLevelStore=emerg\\n" > /run/systemd/journald.conf.d/quiet.conf';
   const silenceJournal = `mkdir -p /run/systemd/journald.conf.d; ${quiet}; systemctl restart systemd-journald`;

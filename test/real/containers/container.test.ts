@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { directory as parent, environment } from '../lab.ts';
 
 const directory = join(parent, 'container');
@@ -72,6 +72,15 @@ describe('a lab with containers', () => {
     expect(await lab('fence-test', '--yes', '--cut-link', 'ring')).toContain('nobody was fenced');
   });
 
+  it('fences a guest that reboots itself', async () => {
+    await lab('ssh', 'frederick', '--', 'touch /root/kept; (sleep 1; systemctl reboot) > /dev/null 2>&1 &');
+
+    await lab('wait', '--fenced', 'frederick');
+
+    await lab('up');
+    expect(await lab('ssh', 'frederick', '--', 'ls /root')).toContain('kept');
+  });
+
   it('changes nothing with another lab up', async () => {
     expect(await lab('up')).toContain('nothing to do');
   });
@@ -109,5 +118,17 @@ lab ssh molly -- ls /root/used
 
     expect((await lab('status')).match(/running +\w+ +online/g)).toHaveLength(3);
     expect(await consensus()).toMatch(/= 3840$/);
+  });
+
+  it('is one cluster with nine nodes too, which start in another way', async () => {
+    const guests = Array.from({ length: 9 }, (_, n) => `n${n + 1}: {}`).join(', ');
+    writeFileSync(join(directory, 'nine.yaml'), `name: nine\nhypervisor: container\nguests: {${guests}}\n`);
+    const nine = (command: string, ...args: readonly string[]) => lab(command, '--file', 'nine.yaml', ...args);
+    onTestFinished(async () => {
+      await lab('sandbox', 'destroy', '--yes', '--file', 'nine.yaml');
+    });
+    await nine('up');
+    expect((await nine('status')).match(/running +\w+ +online/g)).toHaveLength(9);
+    expect(await nine('ssh', 'n9', '--', 'crm_attribute --name dc-deadtime --quiet')).toBe('9s');
   });
 });

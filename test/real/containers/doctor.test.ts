@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { type Provocation, whileItRuns } from './causes.ts';
+import { type Provocation, whileItRuns, withoutCluster } from './causes.ts';
 import { type Ended, expectDone, file, inGuest, lab, lines, onHost, spec, steps } from '../lab.ts';
 
 /*
@@ -58,6 +58,7 @@ for (const row of whileItRuns) it(`${row.cause}: ${row.by}`, () => namedAndHeale
 it('wakes the cluster’s monitors', async () => {
   await pacemaker(`cibadmin --replace --scope resources --xml-file ${saved} && crm_resource --wait --timeout=300`);
 });
+for (const row of withoutCluster) it(`${row.cause}: ${row.by}`, () => namedAndHealed(row));
 
 it('is whole after all of them', async () => {
   const run = await lab(['up', '--file', file, '--host', 'sandbox', '--json']);
@@ -71,7 +72,7 @@ async function namedAndHealed(row: Provocation): Promise<void> {
   let undone = false;
   try {
     await row.provoke();
-    const run = await doctor(file, '--fix');
+    const run = await doctor(row.file ?? file, '--fix');
     expect([0, 1], run.stderr).toContain(run.code);
     const [before, after] = diagnoses(run);
     expect(before?.cause?.name, told(run)).toBe(row.cause);

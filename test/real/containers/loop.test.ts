@@ -126,6 +126,20 @@ test('lab forward follows a floating address after a power cut, and leaves nothi
   await expect.poll(() => lab('sandbox', 'ssh', '--', 'pgrep -c perl || true'), { timeout: 30_000 }).toBe('0');
 });
 
+test('each test has the agent as it is then, and no restore changes a mounted directory', async () => {
+  const check = (version: string) => `#!/bin/sh -e
+ssh "$(lab wait web)" grep ${version} /run/web/version
+ssh molly 'echo ${version} >> /lib/out/tests'
+`;
+  for (const version of ['two', 'three']) {
+    write('agents/web', agent(version), 0o755);
+    write('test/agent.sh', check(version), 0o755);
+    await lab('test', '--yes');
+  }
+
+  expect(readFileSync(path('out/tests'), 'utf8')).toBe('two\nthree\n');
+});
+
 test('lab destroy leaves the mounted directories', async () => {
   await lab('destroy', '--yes');
 

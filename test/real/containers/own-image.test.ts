@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { directory as parent, environment } from '../lab.ts';
 import { layerOf, makeImage, nodeLayer } from '../oci.ts';
 
-/* Containers from OCI images. */
+/* Containers from OCI images. other-machine.test.ts has an ordinary user and a registry. */
 
 const directory = join(parent, 'own-image');
 const state = join(directory, 'state');

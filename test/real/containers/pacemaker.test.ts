@@ -176,10 +176,11 @@ beforeEach(async ({ onTestFailed }) => {
   await up();
 });
 
-const [vip, www] = ['vip', 'www'].map(dummy);
+const [vip, fs, www] = ['vip', 'fs', 'www'].map(dummy);
 
 test.each([
   ['a new member of a group starts in its place', group('vip', 'www'), group('vip', 'fs', 'www'), 'web(vip fs www)'],
+  ['resources move into a group', `${www}${fs}${vip}`, group('vip', 'www'), 'web(vip www)'],
   ['a resource becomes a clone, and the other one goes', `${vip}${www}`, `<clone id="all">${www}</clone>`, 'all(www)'],
 ])('%s', async (_, first, second, expected) => {
   await up(resources(first));
@@ -268,6 +269,7 @@ const ownDefault =
 
 test.each([
   ['a resource of the file', resources(timedResource('t1')), [180, 180]],
+  ['a monitor with its own timeout', resources(timedResource('t3', 'timeout="10s"')), [180, 10]],
   ['a file with its own default', resources(timedResource('t4')).replace('</conf', `${ownDefault}</conf`), [70, 70]],
 ])('operations have 180 s unless the user chose a timeout: %s', async (_, text, seconds) => {
   for (const one of hosts.values()) {
@@ -291,6 +293,7 @@ const missing = '<primitive id="db" class="ocf" provider="heartbeat" type="podma
 test.each([
   ['a resource', resources(missing)],
   ['a bundle', resources('<bundle id="db"><podman image="i"/><network ip-range-start="192.168.77.120"/></bundle>')],
+  ['commands', "cibadmin --modify --allow-create -o resources --xml-text '<resources>" + missing + "</resources>'"],
 ])('%s that cannot start make lab up fail with the reason', async (_, text) => {
   await expect(up(text)).rejects.toThrow(/db.*podman/);
 });

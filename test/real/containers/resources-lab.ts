@@ -34,8 +34,8 @@ case $1 in
 esac
 `;
 
-/** Writes lab.yaml, with further lines. */
-export function writeLab({ more = '' } = {}): void {
+/** Writes lab.yaml, with further entries of `setup.files` and `setup.run`, and further lines. */
+export function writeLab({ files = '', run = '', more = '' } = {}): void {
   write('moody', agent);
   write(
     'lab.yaml',
@@ -46,7 +46,8 @@ storage: none
 cluster: { resources: own }
 setup:
   packages: [pcs, crmsh, iptables, libxml2-utils] # as in images.ts, so that several tests have one image
-  files: [{ from: moody, to: /usr/lib/ocf/resource.d/pacemaker/moody, mode: 0755 }]
+  files: [{ from: moody, to: /usr/lib/ocf/resource.d/pacemaker/moody, mode: 0755 }, ${files}]
+  run: [${run}]
 ${more}
 `,
   );

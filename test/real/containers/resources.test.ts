@@ -37,6 +37,16 @@ test('the text of crm configure show is a file of resources, also that of the la
   expect(await inAnna('crm_resource --list-raw')).toBe('fence-anna\nfence-berta\nlb');
 });
 
+test('the nodes of crm text may have other ids, and a unit of systemd needs no systemd', async () => {
+  await upWith(
+    'node 1084777483: anna attributes rack=7\nnode 2000: berta\nprimitive lb systemd:rsync meta target-role=Stopped\n',
+  );
+
+  expect(await inAnna('crm_attribute --node anna --name rack --quiet; crm_node --list')).toBe(
+    '7\n1 anna member\n2 berta member',
+  );
+});
+
 test('commands that build a cluster are skipped with a note, and no command reaches the cluster', async () => {
   const before = await inAnna('pidof corosync pacemakerd; sha256sum /etc/corosync/corosync.conf');
 
@@ -71,6 +81,13 @@ crm configure primitive bmc2 stonith:fence_ipmilan params ${options}=berta`);
   expect(await inAnna('grep -rl hunter2 /etc /root /run /tmp /var; echo $?')).toBe('1');
 });
 
+test('a dry run fails with the error of the commands', async () => {
+  await upWith('');
+  write('own', 'pcs resource create web Nonesuch');
+
+  expect(await ends(1, 'up', '--dry-run')).toMatch(/Unable to find agent 'Nonesuch'[^]*The run would fail/);
+});
+
 test('commands that fail, remove the fencing, or compute a device outside the lab change nothing', async () => {
   await upWith('');
   const before = await cib();
@@ -80,6 +97,16 @@ test('commands that fail, remove the fencing, or compute a device outside the la
   expect(await upWith('cibadmin --delete-all --force --xpath //rsc_location', 1)).toContain('which lab makes itself');
   expect(await upWith(hidden, 1)).toContain('found the fence device cloud (fence_aws)');
   expect(await cib()).toBe(before);
+});
+
+test('a property of the file counts, whatever its id is', async () => {
+  const pair = '<nvpair id="option-1" name="no-quorum-policy" value="stop"/>';
+  await upWith(
+    `<configuration><crm_config><cluster_property_set id="set01">${pair}</cluster_property_set>` +
+      '</crm_config></configuration>',
+  );
+  expect(await inAnna('crm_mon --output-as=xml')).toContain('no-quorum-policy="stop"');
+  expect(await ends(0, 'up')).toContain('nothing to do');
 });
 
 test('a cluster is not whole if a resource cannot run on its spare guest, until the file bans it there', async () => {
@@ -103,4 +130,13 @@ test('a file that breaks its cluster is named, and one run with the corrected fi
   expect(state).toContain('Online: [ anna berta ]');
   expect(state).toMatch(/db\s.*Started/);
   expect(state).not.toMatch(/FAILED|Stopped|UNCLEAN|Failed Resource/);
+});
+
+test('a command of setup runs again when its file changes', async () => {
+  writeLab({ files: '{ from: cfg, to: /etc/cfg }', run: '{ command: cp /etc/cfg /run/served, files: [cfg] }' });
+  for (const version of ['version 1', 'version 2']) {
+    write('cfg', version);
+    await ends(0, 'up');
+    expect(await inAnna('cat /run/served')).toBe(version);
+  }
 });

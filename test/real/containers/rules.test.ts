@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -7,7 +7,7 @@ import { newProject } from '../project.ts';
 
 /* The parts of test/rules that need guests. They share one lab, whose names are all unusual. */
 
-const { directory, start, lab, inGuest, write, changedByUp, forward } = newProject();
+const { directory, start, lab, path, inGuest, write, changedByUp, forward } = newProject();
 const [first, second] = ['407888-db_1', '407888-db_1-monitor'];
 
 const dummy = (id: string) => `<primitive id="${id}" class="ocf" provider="heartbeat" type="Dummy">
@@ -48,8 +48,7 @@ test('lab sees each resource of the user, and the cluster fences a node with an 
   expect(await lab('check', '_Web.1', '--only', 'power')).toMatch(/^1 situation: 1 ok/m);
 });
 
-// test/rules/forward.test.ts has the other endings.
-test.for(endings.slice(2, 4))(
+test.for(endings)(
   '%s: through lab forward, both sides see what they see from another guest',
   async ([, ofClient, ofServer]) => {
     const { port } = await forward(`${first}:9000`);
@@ -105,4 +104,10 @@ test('a client that never works ends lab check once, with its name', async () =>
   const { exitCode, all } = await start('check', '--only', 'standby', '--read', 'answers.sh');
 
   expect([exitCode, all]).toEqual([2, expect.stringContaining('answers.sh: the first read failed')]);
+});
+
+test('lab test goes on after a change of lab.yaml that needs a restart', async () => {
+  write('lab.yaml', readFileSync(path('lab.yaml'), 'utf8').replace('cluster: {', 'cluster: { token: 4000,'));
+
+  expect(await lab('test')).toMatch(/^ok +test\/ok.sh/m);
 });

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { spawn as spawnOnTerminal } from '@lydell/node-pty';
@@ -10,7 +10,7 @@ import { directory as parent, environment, expectDone, start } from '../lab.ts';
 import { bootSshServer, password } from './ssh-server.ts';
 
 /*
- * The box on a server with systemd, logind and an sshd with PAM: a logout, a password, and a link that goes silent.
+ * The box on a server with systemd, logind and an sshd with PAM: logouts, reboots, passwords, and a link that goes silent.
  * The tests share one lab, and build on each other.
  */
 
@@ -42,6 +42,7 @@ const logins = async () => {
   return (await server.machine.root(forEachLogin('show-session --value -p State'))).stdout.split('\n').filter(Boolean);
 };
 const units = () => asRoot('ls /sys/fs/cgroup/user.slice/*/user@*/app.slice | grep ^lab- || true');
+const adasSystemd = async () => (await server.machine.root('systemctl is-active user@1000')).stdout;
 const inShell = (script: string, env = {}) =>
   execa('sh', ['-c', script], { cwd: directory, env: { ...environment, ...server.env, ...env }, reject: false });
 const expectFileKept = async () => expect((await done('ssh', 'molly', '--', 'cat /root/kept')).stdout).toBe('mine\n');
@@ -88,17 +89,42 @@ describe('the box', () => {
     await expectFileKept();
   });
 
+  it('ends with the last logout if logind kills the login, and lab says so before and after', async () => {
+    await inShell('lab sandbox down');
+    expect((await done('status')).stdout).toContain('host has ended: lab switched it off');
+    await asRoot('echo KillUserProcesses=yes >> /etc/systemd/logind.conf; systemctl restart systemd-logind');
+    await done('disconnect');
+    expect((await done('up')).stderr).toContain('the lab will end with your last logout from ada@server');
+    await logOut([]);
+    await expect.poll(adasSystemd, soon).toBe('inactive');
+    expect((await done('status')).stdout).toMatch(/host has ended: it ended with your last logout\n.*enable-linger/);
+  });
+
   it('outlives all logins with its network, after the hint was typed', async () => {
     const hint = /if that is denied: (.*)/.exec((await done('up')).stderr)?.[1] ?? '';
     await asRoot(`sudo() { "$@"; }; ${hint}`);
-    await inShell('lab sandbox down');
-
-    const { stderr } = await done('up');
     await logOut([]);
-
-    expect(stderr).not.toContain('linger');
     expect(await units()).toContain('lab-visitor-network-');
+    const { stdout, stderr } = await done('up');
+    expect(stdout).toMatch(/^nothing to do/m);
+    expect(stderr).not.toContain('linger');
     await expectFileKept();
+  });
+
+  it('does not delay a reboot of the server, and comes back with its files', async () => {
+    process.stdout.write(`  the shutdown took ${(await server.machine.reboot()).toFixed(1)} s\n`);
+    expect(await asRoot('journalctl --no-pager | grep -i "lab-visitor.*timed out" || true')).toBe('');
+    expect((await done('status')).stdout).toContain('host has ended: ada@server was shut down or rebooted');
+    await done('up');
+    await expectFileKept();
+  });
+
+  it('tells that somebody has killed it', async () => {
+    await asRoot('kill -KILL "$(pgrep -x -P "$(cat /home/Ada*/.local/state/lab/visitor/box/pid)" systemd)"');
+    await expect.poll(units, soon).toBe('');
+
+    expect((await done('status')).stdout).toContain('somebody killed it');
+    await done('up');
   });
 });
 
@@ -137,6 +163,20 @@ describe('one connection', () => {
   });
 });
 
+describe('the limits of the user', () => {
+  const limit = (to: number) => inShell(`lab sandbox ssh -- 'echo ${to} > /proc/sys/user/max_inotify_instances'`);
+
+  it('refuse containers if there are too few instances of inotify', async () => {
+    await done('down');
+    await limit(5);
+    expect(await lab('up')).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('sysctl fs.inotify.max_user_instances='),
+    });
+    await limit(100_000);
+  });
+});
+
 it('a link that goes silent in the middle of lab up does not stop the next one', async () => {
   const { child, ended } = begin('up');
   await new Promise((works) => child.stdout?.once('data', works));
@@ -155,4 +195,41 @@ it('leaves no process and no connection after lab destroy', async () => {
   await done('destroy', '--yes');
   await expect.poll(() => asRoot('ps -u ada -o comm= | sort'), soon).toBe('(sd-pam)\nsystemd');
   await expect.poll(() => isRunning(`${directory}/lab-`), soon).toBe(false);
+});
+
+// The large directory belongs to a group of Ada's project, as is usual on shared servers.
+describe('a small home', () => {
+  const scratch = '/home/scratch/ada';
+  const copiesImages = /changed +Copy the system of the host/;
+
+  beforeAll(() =>
+    asRoot(`set -e
+      mv ~ada/.cache/lab /home/cache
+      cp -a ~ada /home/was
+      mount -t tmpfs -o size=50M tmpfs ~ada
+      cp -aT /home/was ~ada
+      groupadd project
+      usermod -aG project ada
+      install -d -m 2755 -o ada -g project ${scratch}`),
+  );
+
+  it('is refused, and the hint leads to a lab in another directory', async () => {
+    const refused = await lab('up');
+    expect(refused.stderr).toContain('of free disk');
+    const line = /directory: \S+/.exec(refused.stderr)?.[0] ?? '';
+
+    appendFileSync(file, `${line.replace('/scratch/NAME', scratch)}\n`);
+
+    expect((await done('up')).stdout).toMatch(copiesImages);
+    expect((await server.machine.ada('find . -path "*/lab/*"')).all).toBe('');
+  });
+
+  it('after Ada has deleted what she can of the lab, lab names the command that removes the rest', async () => {
+    expect((await server.machine.ada(`rm -rf ${scratch}/state`)).all).toContain('Permission denied');
+
+    expect((await lab('up')).stderr).toContain('remove the rest: lab destroy');
+
+    await done('destroy', '--yes');
+    expect((await server.machine.ada(`ls ${scratch}/state/lab`)).all).toBe('');
+  });
 });

@@ -36,6 +36,12 @@ const mistakes: readonly (readonly [string, Files, readonly RegExp[]])[] = [
     exported(delayed, bmc(2, 'molly')),
     [/^failed risks: no fence device of resources.xml can fence frederick/],
   ],
+  ['no device', exported(), [/^failed risks: no fence device of resources.xml can fence molly/]],
+  [
+    'a disabled device',
+    exported(delayed, bmc(2, 'frederick', { meta: 'target-role=Stopped' })),
+    [/^failed risks: somebody disabled bmc2, so the cluster cannot fence frederick/],
+  ],
 ];
 
 test('lab check finds none of the mistakes in a right lab', async () => {

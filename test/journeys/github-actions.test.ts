@@ -1,0 +1,65 @@
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { execa } from 'execa';
+import { expect, onTestFinished, test } from 'vitest';
+import { parse } from 'yaml';
+import { thisMachine } from '../../src/sandbox/machines.ts';
+import { installed } from '../real/machine.ts';
+import { localRegistry } from '../registry.ts';
+import { npmDirectory } from './traveller.ts';
+
+interface Job {
+  readonly container: { readonly image: string; readonly options: string; readonly volumes: readonly string[] };
+  readonly env: Readonly<Record<string, string>>;
+  readonly steps: readonly { readonly run?: string }[];
+}
+
+test('examples/github-actions.yml runs its tests in a container that has only Debian 12 and Node', async () => {
+  const job = (parse(readFileSync('examples/github-actions.yml', 'utf8')) as { jobs: { cluster: Job } }).jobs.cluster;
+  // privileged-container.sh makes such a container.
+  // The real image has more packages, but no further one that lab needs.
+  expect(job.container).toEqual({
+    image: expect.stringMatching(/^node:\d+-bookworm$/),
+    options: '--privileged',
+    volumes: ['lab:/lab'],
+  });
+  const directory = mkdtempSync(join(tmpdir(), 'labtest-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const project = join(directory, 'project');
+  mkdirSync(project);
+  cpSync('examples/promotable', project, { recursive: true });
+  await execa('npm', ['pack', '--ignore-scripts', '--pack-destination', project]);
+  const commands = job.steps.flatMap(({ run }) => run ?? []).join('\n');
+  // The container shares the network of this machine, and has a cache of its own.
+  const { npm_config_cache: _, ...registry } = await localRegistry();
+  const variables = Object.entries({ ...job.env, ...registry }).map(([name, value]) => `${name}=${value}`);
+  const given = [
+    join(await installed('bookworm'), 'root'),
+    process.execPath,
+    await npmDirectory(),
+    thisMachine().cache,
+  ];
+
+  const { exitCode, all } = await execa(
+    'unshare',
+    [
+      '--mount',
+      '--pid',
+      '--fork',
+      'sh',
+      'test/journeys/privileged-container.sh',
+      directory,
+      ...given,
+      ...variables,
+      'CI=true',
+      'sh',
+      '-ec',
+      `trap 'lab destroy --yes' EXIT\n${commands}`,
+    ],
+    { all: true, reject: false, stdin: 'ignore' },
+  );
+
+  expect(exitCode, all.slice(-4000)).toBe(0);
+  expect(readFileSync(join(project, 'results.xml'), 'utf8')).toMatch(/tests="1" failures="0" errors="0"/);
+});

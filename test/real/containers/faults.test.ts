@@ -1,0 +1,55 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { FaultyLab } from './faulty/faulty-lab.ts';
+
+/* `lab fault` and `lab fault random` against a resource agent with injected bugs. */
+
+const lab = new FaultyLab('faults', 'web');
+beforeAll(() => lab.must('up'));
+afterAll(() => lab.must('destroy', '--yes'));
+
+const textOf = (path: string) => readFileSync(join(lab.directory, path), 'utf8');
+
+test('kill-resource finds a server that has lost the environment of its agent', async () => {
+  const agent = textOf('faulty');
+  writeFileSync(join(lab.directory, 'faulty'), agent.replace('setsid /usr', 'env -i setsid /usr'));
+  await lab.must('up');
+  await lab.sh('molly', 'crm_resource --restart --resource web');
+  const guest = await lab.must('wait', 'web');
+  const before = (await lab.sh(guest, 'pgrep -x faultyd')).split('\n');
+
+  expect(await lab.must('fault', 'kill-resource', 'web')).toContain('What to see');
+
+  const after = (await lab.sh(guest, 'pgrep -x faultyd || true')).split('\n');
+  expect(before.filter((pid) => after.includes(pid))).toEqual([]);
+  await lab.must('up');
+});
+
+test('lab fault random fails if the service loses acknowledged writes', async () => {
+  const forgetfulClients = ['--write', '/bin/true', '--read', '/bin/true'];
+
+  const { exitCode, all } = await lab.run(
+    'fault',
+    'random',
+    '--no-shorten',
+    '--faults=1',
+    '--seed=444',
+    ...forgetfulClients,
+  );
+
+  expect(all).toMatch(/ lab fault [^]*\nFAILED {2}\d+ acknowledged writes lost/);
+  expect(exitCode).toBe(1);
+  await lab.must('up');
+});
+
+test('lab fault random shortens three faults to the two that a mistake needs', async () => {
+  await lab.plant('no-move-after-a-crash');
+
+  // The faults of this seed are fail-monitor, kill-resource and move.
+  const { exitCode, all } = await lab.run('fault', 'random', '--faults=3', '--seed=444');
+
+  expect(exitCode, all).toBe(1);
+  expect(all).toContain('the fewest faults that fail: kill-resource web, move web');
+  expect(textOf('test/random-444.sh')).toContain('lab fault replay');
+});

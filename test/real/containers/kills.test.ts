@@ -1,0 +1,105 @@
+import { existsSync, readFileSync, rmSync } from 'node:fs';
+import fc from 'fast-check';
+import { afterAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { boxPaths } from '../../../src/sandbox/box/paths.ts';
+import { thisMachine } from '../../../src/sandbox/machines.ts';
+import {
+  directory,
+  environment,
+  expectDone,
+  expectNothingToDo,
+  file,
+  hostTree,
+  inGuest,
+  lab,
+  name,
+  spec,
+  start,
+} from '../lab.ts';
+import { seed, showSeedOnFailure } from '../../seed.ts';
+
+/*
+ * Kills `lab up`, or the whole box, at random moments.
+ */
+
+vi.hoisted(() => {
+  process.env.LAB_REAL_HYPERVISOR = 'container';
+});
+
+const kills = 3;
+const plan = fc.sample(
+  fc.record({
+    victim: fc.constantFrom('lab up', 'lab up', 'the box'),
+    /** The moment, in percent of the time that an undisturbed run takes. */
+    at: fc.noBias(fc.integer({ min: 1, max: 60 })),
+  }),
+  { seed, numRuns: kills },
+);
+
+const up = ['up', '--yes', '--file', file];
+
+/**
+ * Lines that differ between two labs. lab makes keys at random, and a container has its logs in /guests.
+ * overlayfs and journald give their files attributes with a uuid or a time.
+ */
+const differs = /^[0-9a-f]{64} .*(key|known_hosts)|\/guests\/\w+\/(changes|work)|^user\.(overlay\.|crtime_usec)/;
+
+/** The host and the guests as lines that can be compared with those of another run. */
+async function world(): Promise<readonly string[]> {
+  const files =
+    'sha256sum /etc/corosync/corosync.conf /etc/hostname /etc/hosts; stat -c "%A %n" /etc/cluster/* /root/.ssh/*';
+  const inGuests = await Promise.all(
+    spec.guests.map(
+      async (guest) => `${guest.name}: ${await inGuest(guest.name, `${files}; findmnt -n -o TARGET /shared`)}`,
+    ),
+  );
+  return [...(await hostTree()).filter((line) => !differs.test(line)), ...inGuests];
+}
+
+beforeEach(showSeedOnFailure);
+
+describe(`lab up with ${kills} kills`, () => {
+  let undisturbed: readonly string[];
+  let seconds = 0;
+
+  afterAll(async () => {
+    await lab(['sandbox', 'destroy', '--yes', '--file', file]);
+    rmSync(directory, { recursive: true, force: true });
+  });
+
+  it('is compared with a lab up that nobody disturbs', async () => {
+    const run = await lab(up);
+    expectDone(run);
+    ({ seconds } = run);
+    undisturbed = await world();
+    expectDone(await lab(['destroy', '--yes', '--file', file]));
+  });
+
+  it.each(plan)('$victim is killed after $at % of the time', async ({ victim, at }) => {
+    const { child, ended } = start(up);
+    const timer = setTimeout(
+      () => {
+        if (victim === 'lab up') child.kill('SIGKILL');
+        else killBox();
+      },
+      (at / 100) * seconds * 1000,
+    );
+    const { code, signal, stderr } = await ended;
+    clearTimeout(timer);
+    if (signal === null && code !== 0) expect(stderr).toContain('To resume: lab up');
+    // The next kill must find a run that has work.
+    if (code === 0) expectDone(await lab(['destroy', '--yes', '--file', file]));
+  });
+
+  it('comes to the same lab in the end', async () => {
+    expectDone(await lab(up));
+    await expectNothingToDo();
+    expect(await world()).toEqual(undisturbed);
+  });
+});
+
+/** Ends the box and its guests, like a power cut. Does nothing if the box does not run yet. */
+function killBox(): void {
+  const { pid } = boxPaths(name, thisMachine(environment));
+  if (existsSync(pid)) process.kill(Number(readFileSync(pid, 'utf8')), 'SIGKILL');
+}

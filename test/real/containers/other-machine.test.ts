@@ -1,0 +1,108 @@
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { bootMachine } from '../machine.ts';
+import { imagesOf } from '../images.ts';
+import { layerOf, makeImage } from '../oci.ts';
+
+/* Ada has a new Debian server, a home directory with a blank in its name, and no sudo. */
+
+const inCache = /^(box|guests|tag)-[0-9a-f]{16}$|^kvm-starts-no-kernel$/;
+
+describe('an ordinary user of a new machine', () => {
+  let machine: Awaited<ReturnType<typeof bootMachine>>;
+  beforeAll(async () => {
+    machine = await bootMachine('bookworm');
+  });
+  // eslint-disable-next-line @typescript-eslint/no-unnecessary-condition -- It is undefined if beforeAll failed.
+  afterAll(() => machine?.end());
+
+  /** Ada logs in, runs lab, and logs out. @returns what lab printed */
+  async function lab(args: string): Promise<string> {
+    const { exitCode, all } = await machine.ada(`lab ${args}`);
+    expect(exitCode, all.slice(-4000)).toBe(0);
+    return all;
+  }
+
+  it('learns at once what is missing, and which commands help', async () => {
+    // A program that starts lab for Ada without a login, as cron does.
+    const asAda = 'setpriv --reuid=ada --regid=ada --init-groups --reset-env sh -lc';
+    // Only an empty box shows that nesting is missing. For the mount, see the test of a container below.
+    await machine.root('cp /proc/meminfo /tmp/meminfo; mount --bind /tmp/meminfo /proc/meminfo');
+    const refused = await machine.root(`${asAda} "cd; lab up"`);
+    await machine.root('umount /proc/meminfo');
+    expect(refused.exitCode).toBe(1);
+    expect(refused.all).toContain('switch on nesting');
+    const hints = [...refused.all.matchAll(/^ +type: (.+)$/gm)].map(([, command]) => command);
+    expect(hints).toEqual([
+      expect.stringMatching(/^sudo apt-get .*mmdebstrap.* uidmap/),
+      'sudo loginctl enable-linger ada',
+    ]);
+    for (const hint of hints) {
+      const typed = await machine.root(`sudo() { "$@"; }; ${hint}`, 'y\n');
+      expect(typed.exitCode, typed.all).toBe(0);
+    }
+  });
+
+  it('gets images that exist already', async () => {
+    await machine.ada(`echo '{hypervisor: container, guests: [molly], cluster: {stack: none}}' > lab.yaml`);
+    await machine.giveImages(await imagesOf('containersWithoutCluster'));
+    expect((await machine.root('ls /home/Ada*/.cache/lab')).stdout.split('\n')).toHaveLength(2);
+  });
+
+  // LXC mounts files of its own over some files of /proc. The kernel then allows no new /proc in a user namespace.
+  it('learns that its container needs nesting before anything is built', async () => {
+    await machine.root('cp /proc/meminfo /tmp/meminfo; mount --bind /tmp/meminfo /proc/meminfo');
+    const { exitCode, all } = await machine.ada('lab sandbox up');
+    await machine.root('umount /proc/meminfo');
+    expect(exitCode).toBe(1);
+    expect(all).toContain('switch on nesting');
+    expect(all).not.toContain('Build');
+  });
+
+  it('starts a box after su, with the variables of root', async () => {
+    const ofRoot =
+      'PATH=/usr/local/bin:/usr/bin:/bin XDG_RUNTIME_DIR=/run/user/0 ' +
+      'DBUS_SESSION_BUS_ADDRESS=unix:path=/run/user/0/bus TMPDIR=/root';
+    const { exitCode, all } = await machine.root(`${ofRoot} su ada -c 'cd; /usr/local/bin/lab sandbox up'`);
+    expect(exitCode, all).toBe(0);
+  });
+
+  it('destroys the lab, and keeps only images and reports', async () => {
+    await lab('destroy --yes');
+    await machine.ada('rm -f lab.yaml');
+    const lines = async (script: string) => (await machine.root(`cd /home/Ada*; ${script}`)).stdout.split('\n');
+    expect((await lines('ls .cache/lab')).filter((name) => !inCache.test(name))).toEqual([]);
+    expect(await lines('find . -type f -not -path "./.cache/lab/*" -not -path "*/lab-report/*" | sort')).toEqual([
+      './.bash_logout',
+      './.bashrc',
+      './.profile',
+    ]);
+    expect(await lines('ps -eo uid=,comm= | awk "\\$1 >= 1000 { print \\$2 }" | sort')).toEqual([
+      '(sd-pam)',
+      'systemd',
+    ]);
+    expect(await lines('find /sys/fs/cgroup/user.slice -path "*/app.slice/*.scope"')).toEqual(['']);
+  });
+
+  it('is told of skopeo and umoci, and then gets an image from a registry or an archive', async () => {
+    const layer = await layerOf(join(machine.home, 'layer'), 'mkdir etc; echo ID=debian > etc/os-release');
+    await makeImage(`oci-archive:${join(machine.home, 'poor.tar')}`, [layer], '--dest-compress-format=zstd');
+    const registry = 'docker://127.0.0.1:5000/poor:latest';
+    const labWith = (image: string) => `{hypervisor: container, guests: 2, image: {oci: "${image}"}}`;
+    const upWith = (image: string) => machine.ada(`cd /tmp; echo '${labWith(image)}' > lab.yaml; lab up --yes`);
+    const [, typed = ''] = /type: sudo (apt-get .*)/.exec((await upWith(registry)).all) ?? [];
+    expect(typed).toMatch(/ skopeo umoci$/);
+    const installed = await machine.root(`set -e; sudo() { "$@"; }
+      ${typed} --yes --no-install-recommends docker-registry
+      sed -i '/^auth:/,/path:/d' /etc/docker/registry/config.yml && systemctl restart docker-registry
+      chmod 644 /home/poor.tar
+      skopeo copy --retry-times 5 --dest-tls-verify=false oci-archive:/home/poor.tar ${registry}`);
+    expect(installed.exitCode, installed.all).toBe(0);
+
+    // lab must unpack an image to see what it lacks.
+    for (const image of [registry, 'oci-archive:/home/poor.tar'])
+      expect((await upWith(image)).all).toContain('found an image without systemd');
+
+    await machine.root('systemctl stop docker-registry');
+  });
+});

@@ -1,0 +1,35 @@
+#!/usr/bin/perl
+# Plays a QEMU with KVM on a machine without it: the emulation of the real QEMU (qemu-real) stands in for KVM.
+# While the file /kvm-is-bad exists, it plays kvm_pvm: the BIOS of a guest runs, its kernel does not.
+use strict;
+use IO::Select;
+use IO::Socket::UNIX;
+
+my ($monitor, $kvm, @argv);
+while (defined(my $arg = shift)) {
+  $kvm = 1 if $arg eq 'kvm';
+  # libvirt names the accelerator before the kernel.
+  if ($kvm && -e '/kvm-is-bad' && $arg =~ /^-(kernel|initrd|append)$/) { shift; next }
+  $arg =~ s/^kvm$|(?<=accel=)kvm:tcg/tcg/;
+  $arg =~ s/^host\b.*/max/ if @argv && $argv[-1] eq '-cpu';
+  $monitor = $1 if $arg =~ s/^unix:(.*?),/unix:$1.real,/;
+  push @argv, $arg;
+}
+exec '/usr/bin/qemu-real', @argv unless $monitor;
+
+# libvirt starts a QEMU without a machine, and asks its monitor whether it has KVM.
+system('/usr/bin/qemu-real', @argv) == 0 or exit 1;
+my $server = IO::Socket::UNIX->new(Local => $monitor, Listen => 1) or die $!;
+exit if fork;
+open $_, '+<', '/dev/null' for *STDIN, *STDOUT, *STDERR;
+my $libvirt = $server->accept;
+my $qemu = IO::Socket::UNIX->new(Peer => "$monitor.real");
+my $both = IO::Select->new($libvirt, $qemu);
+while (my @ready = $both->can_read) {
+  for my $from (@ready) {
+    sysread $from, my $text, 1 << 20 or exit;
+    $text =~ s/"enabled": false/"enabled": true/g;
+    $text =~ s/"name":"host"/"name":"max"/g;
+    syswrite $from == $qemu ? $libvirt : $qemu, $text;
+  }
+}
