@@ -41,7 +41,7 @@ export interface StepLine {
 export const directory = mkdtempSync(join(tmpdir(), 'labtest-'));
 export const file = join(directory, 'lab.yaml');
 const hypervisor = process.env.LAB_REAL_HYPERVISOR ?? 'kvm';
-/** A line of lab.yaml. A cluster of emulated machines takes minutes, so only the first hour has one. */
+/** A line of lab.yaml. A cluster of emulated machines takes minutes, so most VM tests go without. */
 export const noCluster = 'cluster: { stack: none }\n';
 const cluster = hypervisor === 'container' ? '' : noCluster;
 // Each guest of Xen needs minutes to boot.

@@ -1,16 +1,13 @@
 import { rmSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { directory, expectDone, file, hostTree, lab, onHost, told } from '../lab.ts';
-import { expectMailUndisturbed, giveDom0OneCore, liveInDom0, login, typed } from './lived-in.ts';
+import { expectMailUndisturbed, liveInDom0, login, typed } from './lived-in.ts';
 
 vi.hoisted(() => {
   process.env.LAB_REAL_HYPERVISOR = 'xen';
 });
 
-/**
- * The guests are emulated twice. With two of them on one core, pacemakerd kills its daemons again and again,
- * because they do not answer within five seconds.
- */
+/** One guest is enough to test how lab treats the host. cluster.test.ts builds the whole cluster. */
 const smallLab = '{ guests: [molly], cluster: { stack: none } }';
 
 /** Runs a script in molly with ssh, which starts much faster on this dom0 than lab does. */
@@ -43,7 +40,6 @@ describe('lab on a real dom0 that has xl, and a guest of somebody else', () => {
 
   beforeAll(async () => {
     expectDone(await lab(['sandbox', 'up', '--file', file]));
-    await giveDom0OneCore();
     await liveInDom0();
     await onHost(`echo '${smallLab}' > /root/lab.yaml`);
     expect(await onHost('xl info; which virsh || true')).not.toMatch(/dom0_mem|virsh/);

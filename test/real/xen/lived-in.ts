@@ -1,30 +1,15 @@
-import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
 import { expect } from 'vitest';
 import { quote } from '../../../src/hosts/quote.ts';
-import { boxPaths } from '../../../src/sandbox/box/paths.ts';
-import { thisMachine } from '../../../src/sandbox/machines.ts';
-import { directory, type Ended, environment, file, lab, name, onHost } from '../lab.ts';
+import { directory, type Ended, environment, file, lab, onHost } from '../lab.ts';
 import { install } from '../oci.ts';
 import moveIn from './move-in.sh';
 
 /*
  * The dom0 of a sandbox, used as the dom0 of somebody else. It has Debian's Xen with its defaults. lab runs on it.
  */
-
-/**
- * Lets the dom0 use one core of this machine, and lets nothing else compete for that core.
- * libxl gives QEMU 10 s to start, which a dom0 misses if it must wait for the processor.
- */
-export async function giveDom0OneCore(): Promise<void> {
-  await onHost('xl vcpu-set 0 1 && xl cpupool-cpu-remove Pool-0 1');
-  const box = readFileSync(boxPaths(name, thisMachine(environment)).pid, 'utf8').trim();
-  const { stdout: systemd } = await execa('pgrep', ['--parent', box, '--exact', 'systemd']);
-  const { stdout: qemu } = await execa('pgrep', ['--ns', systemd, '--nslist', 'pid', 'qemu-system']);
-  // Linux shares the processors between sessions first (sched(7), "autogroup"). QEMU has a session of its own.
-  writeFileSync(`/proc/${qemu}/autogroup`, '-20');
-}
 
 /** Gives the dom0 a guest of its own, and installs the packed lab there. */
 export async function liveInDom0(): Promise<void> {
