@@ -1,14 +1,16 @@
+import { readFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { expect, test } from 'vitest';
 import { readLab } from '../../src/drivers/read-lab.ts';
 import { program } from '../../src/cli/main.ts';
 import { journeys } from './journey.ts';
+import { adaptToKvm } from './masks.ts';
 import { notRun } from './not-run.ts';
 import { blocksOf, commandsInText, commandsOf, pages, withoutComment } from './shown.ts';
 
 /*
  * The journeys must cover what lab shows to people. These tests only read files.
- * containers.test.ts and machines.test.ts prove that the files are true.
+ * The other tests in this folder prove that the files are true.
  */
 
 const all = journeys();
@@ -96,4 +98,8 @@ test('a journey types each command of lab', () => {
   );
 
   expect(names.filter((name) => !typed.some((command) => `${command} `.startsWith(`lab ${name} `)))).toEqual([]);
+});
+
+test.for(all)('with KVM, the journey $name expects no warning about emulation', ({ path }) => {
+  expect(adaptToKvm(readFileSync(path, 'utf8'))).not.toMatch(/\/dev\/kvm|nested virtualization|are emulated/);
 });

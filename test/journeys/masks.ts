@@ -31,3 +31,9 @@ const masks: readonly (readonly [RegExp, string])[] = [
 
 export const masked = (screen: string): string =>
   masks.reduce((text, [pattern, word]) => text.replace(pattern, word), screen);
+
+/** Converts a journey file, which is recorded without KVM, to the screens that a user with KVM must see. */
+export const adaptToKvm = (journey: string): string =>
+  journey
+    .replace(/^ {2}\| lab: this machine has no \/dev\/kvm.*\n( {2}\| {3}.*\n)+/gm, '')
+    .replace(/guests are emulated, .*(\n {2}\+ .*)*/g, 'guests run with KVM');

@@ -4,9 +4,10 @@ import { rootCertificates } from 'node:tls';
 import { execa } from 'execa';
 import type { ExpectStatic } from 'vitest';
 import { quote } from '../../src/hosts/quote.ts';
+import { hasHardwareKvm } from '../real/hardware-kvm.ts';
 import { bootMachine } from '../real/machine.ts';
 import { type Journey, writeTurn } from './journey.ts';
-import { masked } from './masks.ts';
+import { adaptToKvm, masked } from './masks.ts';
 import { blocksOf, pages } from './shown.ts';
 import { openTerminal, prompts, size } from './terminal.ts';
 
@@ -20,13 +21,13 @@ const home = '/home/Ada Lovelace';
 export const npmDirectory = async (): Promise<string> =>
   dirname(dirname(realpathSync((await execa('sh', ['-c', 'command -v npm'])).stdout)));
 
-/**
- * The machine has no /dev/kvm, so that the screens are the same wherever the journeys run.
- * Ada has sudo, but only hints may use it.
- */
+/** The machine has its own device node, so neither command affects this host's /dev/kvm. */
+const setUpKvm = hasHardwareKvm ? 'chmod 666 /dev/kvm' : '[ ! -e /dev/kvm ] || { umount /dev/kvm && rm /dev/kvm; }';
+
+/** Ada has sudo, but only hints may use it. */
 const prepare = `set -e
 rm -f /usr/local/bin/lab
-[ ! -e /dev/kvm ] || { umount /dev/kvm && rm /dev/kvm; }
+${setUpKvm}
 ln -s /home/npm/bin/npm-cli.js /usr/local/bin/npm
 ln -s /home/npm/bin/npx-cli.js /usr/local/bin/npx
 printf 'Defaults !fqdn\\nada ALL=(ALL) NOPASSWD: ALL\\n' > /etc/sudoers.d/ada
@@ -113,5 +114,8 @@ async function travel(machine: AdasMachine, { name, turns }: Journey): Promise<s
 
 /** Follows a journey, and compares the screens with its file. @param expect that of the test */
 export async function expectScreens(machine: AdasMachine, journey: Journey, expect: ExpectStatic): Promise<void> {
-  await expect(await travel(machine, journey)).toMatchFileSnapshot(resolve(journey.path));
+  const seen = await travel(machine, journey);
+  if (hasHardwareKvm && journey.guests === 'machines')
+    expect(seen).toBe(adaptToKvm(readFileSync(journey.path, 'utf8')));
+  else await expect(seen).toMatchFileSnapshot(resolve(journey.path));
 }

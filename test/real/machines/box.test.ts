@@ -5,6 +5,7 @@ import { afterAll, describe, expect, it, vi } from 'vitest';
 import { chaptersOfUp, withContext } from '../../../src/context/context.ts';
 import { runChapters } from '../../../src/context/run.ts';
 import { countRoundTrips } from '../../hosts/round-trips.ts';
+import { hasHardwareKvm } from '../hardware-kvm.ts';
 import {
   directory,
   environment,
@@ -94,6 +95,12 @@ describe('a lab in the box', () => {
     const last = await lab(up);
     expectDone(last);
     told('the rest of up', last);
+  });
+
+  it('runs its guests with KVM if the hardware supports it', async () => {
+    const info = await onHost('virsh qemu-monitor-command molly --hmp info kvm');
+
+    expect(info).toContain(hasHardwareKvm ? 'kvm support: enabled' : 'kvm support: disabled');
   });
 
   it('has a read-only copy of a mounted directory, which lab up renews and removes', async () => {
