@@ -1,22 +1,12 @@
-import { existsSync, mkdirSync, rmSync } from 'node:fs';
-import { homedir } from 'node:os';
+import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { devDependencies } from '../../../package.json';
+import { installNode } from '../node-versions.ts';
 import { newProject } from '../project.ts';
 
 /* The packed package in an empty project, with a real guest. The other packages come from the user's registry. */
-
-/** Installs a version of Node from conda-forge, once. @returns the directory of its programs */
-async function nodeOf(version: string): Promise<string> {
-  const prefix = join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'lab-tests', `node-${version}`);
-  if (!existsSync(join(prefix, 'bin/node')))
-    await execa('micromamba', ['create', '--yes', '--prefix', prefix, '--channel', 'conda-forge', `nodejs=${version}`]);
-  return join(prefix, 'bin');
-}
-
-const hasMicromamba = (await execa('micromamba', ['--version'], { reject: false })).exitCode === 0;
 
 /** Each file fails if the other one has the guest at the same time, or has left its file there. */
 const body = `async () => {
@@ -51,7 +41,6 @@ const setups = [
   { manager: 'pnpm', version: '24', runners: ['jest'] },
 ] as const;
 
-// Without micromamba, the Node of this test stands in for both versions.
 describe.for(setups)('installed by $manager, on Node $version', ({ manager, version, runners }) => {
   const { directory, write } = newProject();
   let PATH = process.env.PATH ?? '';
@@ -72,7 +61,7 @@ describe.for(setups)('installed by $manager, on Node $version', ({ manager, vers
   }
 
   beforeAll(async () => {
-    if (hasMicromamba) PATH = `${await nodeOf(version)}:${PATH}`;
+    PATH = `${await installNode(version)}/bin:${PATH}`;
     mkdirSync(join(directory, 'packed'));
     await execa('npm', ['pack', '--ignore-scripts', '--pack-destination', join(directory, 'packed')]);
     write('package.json', '{ "private": true }');
@@ -87,7 +76,7 @@ describe.for(setups)('installed by $manager, on Node $version', ({ manager, vers
     rmSync(directory, { recursive: true });
   });
 
-  test.runIf(hasMicromamba)('this is that Node', async () => {
+  test('this is that Node', async () => {
     expect(await type('node --version')).toContain(`v${version}.`);
   });
 

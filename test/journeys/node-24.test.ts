@@ -1,0 +1,19 @@
+import { join } from 'node:path';
+import { execa } from 'execa';
+import { expect, onTestFinished, test } from 'vitest';
+import { installNode } from '../real/node-versions.ts';
+import { bootAdasMachine } from './traveller.ts';
+
+test('npm ci && npm test passes for an ordinary user of a minimal Debian 13 with Node 24', async () => {
+  const machine = await bootAdasMachine('trixie');
+  onTestFinished(() => machine.end());
+  await execa('cp', ['--archive', await installNode('24'), join(machine.home, 'node')]);
+
+  const { exitCode, all } = await machine.ada(
+    'export PATH="/home/node/bin:$PATH" NO_COLOR=1; cd lab && node --version && npm ci && npm test',
+  );
+
+  expect(exitCode, all.slice(-6000)).toBe(0);
+  expect(all).toMatch(/^v24\./m);
+  expect(all).toMatch(/Tests +\d+ passed/);
+});
