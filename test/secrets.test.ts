@@ -1,7 +1,6 @@
 import * as fs from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { recipes } from '../recipes/index.ts';
 import { observerOf } from '../src/cli/observer.ts';
 import { diffOf } from '../src/formats/shown-changes.ts';
@@ -9,19 +8,14 @@ import { examine } from '../src/doctor/examine.ts';
 import { readersFor } from '../src/engine/readers.ts';
 import { Journal } from '../src/engine/journal.ts';
 import { up } from '../src/engine/up.ts';
-import { localChannel } from '../src/hosts/channel.ts';
 import { observed } from './simulator/host/observed.ts';
-import { ShellHost } from '../src/hosts/shell-host.ts';
 import type { Event } from '../src/model/event.ts';
 import type { Argv, Host, Hosts } from '../src/model/host.ts';
-import type { Readers, Step, Task } from '../src/model/step.ts';
+import type { Step, Task } from '../src/model/step.ts';
 import { dom0Image } from '../src/sandbox/dom0/image.ts';
 import { type Lab, onHost } from '../src/config/lab.ts';
-import { sshKeyPair } from '../src/steps/keys.ts';
 import { documentLab, freshWorld as freshDocument } from './simulator/red-hat/world.ts';
 import { freshWorld, lab as defaultLab } from './simulator/world.ts';
-import { theFencingKey } from '../recipes/1-the-fencing-key.ts';
-import { expanded } from '../src/engine/expand.ts';
 import { labFileCopied } from '../src/steps/lab-directory.ts';
 
 /** Every file of a world that is a key: the fencing key, authkey, private ssh keys. */
@@ -169,48 +163,6 @@ test('the plan shows no password in its copy of lab.yaml', async () => {
 
   expect(await shownOf('name: hunter2')).toContain('hunter2');
   expect(await shownOf('# --password=hunter2')).not.toContain('hunter2');
-});
-
-describe('keys made for real, by somebody whose umask is 0', { tags: 'system' }, () => {
-  const host = new ShellHost('local', async () => localChannel);
-  let readers: Readers;
-  beforeAll(() => {
-    readers = { host, on: () => host };
-  });
-  const labWithKey = (key: string) => ({ ...defaultLab, fencing: { ...defaultLab.fencing, key } });
-
-  test.each([
-    ['the fencing key', (path: string) => theFencingKey([], labWithKey(path)).steps[0] as Step<Task>],
-    ['an ssh key', (path: string) => sshKeyPair('', { path, comment: 'c', type: 'ed25519' })],
-  ])('%s is private at every instant', async (_, step) => {
-    const directory = fs.mkdtempSync(join(tmpdir(), 'lab-key-'));
-    onTestFinished(() => fs.rmSync(directory, { recursive: true, force: true }));
-    const old = process.umask(0);
-    onTestFinished(() => void process.umask(old));
-    const path = join(directory, 'key');
-    let looks = 0;
-    const open: string[] = [];
-    const watch = () => {
-      for (const name of fs.readdirSync(directory).filter((one) => !one.endsWith('.pub'))) {
-        looks++;
-        const mode = fs.lstatSync(join(directory, name), { throwIfNoEntry: false })?.mode ?? 0;
-        if ((mode & 0o077) !== 0) open.push(`${name} ${mode.toString(8)}`);
-      }
-    };
-    const timer = setInterval(watch, 1);
-    onTestFinished(() => clearInterval(timer));
-    for (const change of expanded(await step(path).missing(readers))) {
-      // Not every temporary directory takes extended attributes.
-      if (change.is !== 'command' || change.argv[0] === 'setfattr') continue;
-      expect(await host.run(change.argv)).toMatchObject({ code: 0 });
-      watch();
-    }
-    clearInterval(timer);
-    expect(looks).toBeGreaterThan(3);
-    expect(open).toEqual([]);
-    expect(fs.readdirSync(directory).filter((name) => name.includes('.new'))).toEqual([]);
-    expect(fs.statSync(path).size).toBeGreaterThan(200);
-  });
 });
 
 test('root of a dom0 in the sandbox can log in only with the key of the sandbox', () => {

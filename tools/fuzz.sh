@@ -5,6 +5,6 @@ set -eu
 for round in $(seq "${1:-100}"); do
   export LAB_SEED=$((RANDOM * 32768 + RANDOM))
   echo "== round $round, LAB_SEED=$LAB_SEED"
-  npx vitest run --project fast --project real/tagged --project real/interruptions \
+  npx vitest run --project fast --project integration --project interruptions \
     test/fuzz config/hostile interruptions/every- interruptions/destroy
 done

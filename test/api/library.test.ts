@@ -1,7 +1,5 @@
 import { readFileSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
-import { pathToFileURL } from 'node:url';
-import { execa } from 'execa';
+import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { $ as local, ProcessOutput } from 'zx/core';
 import { guestShell } from '../../src/api/guest-shell.ts';
@@ -14,34 +12,10 @@ import {
   openLab,
   RunFailed,
 } from '../../src/index.ts';
-import { environmentIn, lab as command, labThatIsUp, lines, scratch, tree } from '../cli/process.ts';
+import { lab as command, labThatIsUp, lines, scratch, tree } from '../cli/process.ts';
 
 const open = (cwd: string, options: LabOptions = {}) =>
   openLab({ host: `simulated:${join(cwd, 'world')}`, ...options });
-
-test(
-  'a program goes through the life of a lab, which prints nothing, and the program ends by itself',
-  { tags: 'slow' },
-  async () => {
-    const cwd = await labThatIsUp();
-    const script = `import { openLab } from '${pathToFileURL(resolve('dist/index.js')).href}';
-    const lab = await openLab({ host: 'simulated:world' });
-    await lab.up();
-    await lab.fault('power', 'molly');
-    await lab.waitFor({ fenced: 'molly' });
-    const { stdout } = await lab.guest('frederick').$\`uname -n\`;
-    await lab.up();
-    await lab.destroy();
-    console.log(stdout.trim(), (await lab.status()).guests.map(({ domain }) => domain).join());`;
-
-    const run = await execa(process.execPath, ['--input-type=module', '--eval', script], {
-      cwd,
-      env: environmentIn(cwd),
-    });
-
-    expect(run).toMatchObject({ stdout: 'frederick absent,absent', stderr: '' });
-  },
-);
 
 test('the plan has the steps of lab up --dry-run --json, and no event has a secret', async () => {
   const cwd = scratch();

@@ -1,82 +1,13 @@
-import { copyFileSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join, relative, resolve } from 'node:path';
+import { copyFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { execa } from 'execa';
 import { expect, test } from 'vitest';
-import { quote } from '../../src/hosts/quote.ts';
 import { typed } from '../../src/cli/called.ts';
 import { CommandFailed } from '../../src/model/errors.ts';
-import { environmentIn, lab, scratch } from './process.ts';
+import { environmentIn, scratch } from './process.ts';
 
 const clone = resolve('.');
 const link = (cwd: string) => symlinkSync(join(clone, 'lab'), join(cwd, 'lab'));
-
-/** A directory with a lab that nobody has started. */
-function directory(): string {
-  const cwd = scratch();
-  writeFileSync(join(cwd, 'lab.yaml'), 'name: called\nguests: {molly: {}}\n');
-  return cwd;
-}
-
-test.each<[string, (cwd: string) => string, string?]>([
-  ['lab', () => 'lab'],
-  ['a link', (cwd) => (link(cwd), './lab')],
-  ['another directory', (cwd) => (mkdirSync(join(cwd, 'tools')), link(join(cwd, 'tools')), 'tools/lab')],
-  [
-    'npx',
-    (cwd) => (
-      mkdirSync(join(cwd, 'node_modules/.bin'), { recursive: true }),
-      link(join(cwd, 'node_modules/.bin')),
-      'npx lab'
-    ),
-  ],
-  ['node', (cwd) => quote(['node', relative(cwd, join(clone, 'dist/lab.js'))])],
-])('hints begin with what was typed: %s', { tags: 'slow' }, async (_, called) => {
-  const cwd = directory();
-  const words = called(cwd);
-  const run = await execa('sh', ['-c', `${words} ssh molly`], { cwd, env: environmentIn(cwd), reject: false });
-  const [, hint] = /to start it: (.*) up$/m.exec(run.stderr) ?? [];
-  // The shorter path to the same file is as good.
-  expect([
-    words,
-    words.replace(/'(.*)'$|\S+$/, (path, quoted?: string) => quote([resolve(cwd, quoted ?? path)])),
-  ]).toContain(hint);
-});
-
-test('the help does not grow with the path of the program', { tags: 'slow' }, async () => {
-  const cwd = scratch();
-  link(cwd);
-
-  for (const words of [['--help'], ['up', '--help'], ['snapshot', 'save', '--help']]) {
-    const [near, far] = await Promise.all([execa('./lab', words, { cwd }), execa(`${cwd}/lab`, words, { cwd: '/' })]);
-
-    expect(far.stdout).toBe(near.stdout);
-    expect(far.stdout).toContain('Usage: lab ');
-  }
-});
-
-test(
-  'after sudo, the last lines work for the user who types them, with the same variables',
-  { tags: 'slow' },
-  async () => {
-    const cwd = scratch();
-    // As sudo(8) does by default, with a PATH of its own and without other variables.
-    const sudo = `#!/bin/sh
-case $1 in --preserve-env=http_proxy) keep="http_proxy=$http_proxy"; shift ;; esac
-exec env -i PATH=/usr/bin:/bin SUDO_COMMAND="$*" \${keep:+"$keep"} /usr/bin/"$@"
-`;
-    writeFileSync(join(cwd, 'sudo'), sudo, { mode: 0o755 });
-    const env = {
-      ...{ PATH: `${cwd}:${process.env.PATH}`, SUDO_COMMAND: `${clone}/lab up` },
-      ...{ http_proxy: 'http://ada:secret@proxy:3128', LAB_DEBUG: join(cwd, 'debug log'), LAB_SOAK: '' },
-    };
-    const run = await lab(['up', '--host', 'simulated:world'], { cwd, ...env });
-    expect(run.stdout).not.toContain('secret');
-    const [, hint = ''] = /^See the state: +(.*)$/m.exec(run.stdout) ?? [];
-    expect(hint).toMatch(/^sudo --preserve-env=http_proxy env XDG_STATE_HOME=.*'LAB_DEBUG=.*debug log'/);
-    const again = await execa('sh', ['-c', hint], { cwd, env });
-    expect(again.stdout).toContain('cluster: quorate');
-  },
-);
 
 test('a clone without dist says what to type', async () => {
   const cwd = scratch();

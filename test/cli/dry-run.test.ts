@@ -1,29 +1,19 @@
-import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { lab } from './in-process.ts';
 import { scratch } from './process.ts';
+import { captureDryRun, guestsYaml } from './dry-run-output.ts';
 
 /* The short form of a dry run, as the command line prints it. dry-run-screen.test.ts has its rules. */
 
 const world = ['--host', 'simulated:world'];
 const cookbook = ['--file', join(process.cwd(), 'examples/document.yaml'), ...world];
-const guests = (count: number) =>
-  `guests: {${Array.from({ length: count }, (_, n) => `node${n + 1}: {memory: 128M}`).join()}}`;
-
-async function dryRun(args: readonly string[], text?: string) {
-  const cwd = scratch();
-  if (text) writeFileSync(join(cwd, 'lab.yaml'), text);
-  const { code, stdout, stderr } = await lab(['up', '--dry-run', ...args], { cwd });
-  expect({ code, stderr }).toMatchObject({ code: 0 });
-  return stdout;
-}
 
 test.each([
   ['cookbook', cookbook],
   ['dom0', world],
 ])('the first dry run for a %s is this screen', async (name, args) => {
-  const screen = await dryRun(args);
+  const screen = await captureDryRun(args);
 
   await expect(screen.replace(/^[^]*?would\sdo/, 'Lab lolcats')).toMatchFileSnapshot(`golden/dry-run-${name}.txt`);
 });
@@ -32,30 +22,16 @@ test.each([
   ['the cookbook', cookbook, undefined, 80],
   ['a dom0', world, undefined, 80],
   ['a KVM host', [...world, '--hypervisor', 'kvm'], undefined, 80],
-  ['16 guests on a dom0', world, guests(16), 120],
+  ['16 guests on a dom0', world, guestsYaml(16), 120],
 ])('the first dry run of %s is short, and at most 100 columns wide', async (_, args, text, most) => {
-  const lines = (await dryRun(args, text)).trimEnd().split('\n');
+  const lines = (await captureDryRun(args, text)).trimEnd().split('\n');
 
-  expect(lines.length).toBeLessThanOrEqual(most);
-  expect(lines.filter((line) => line.length > 100)).toEqual([]);
-});
-
-test.each([
-  ['machines', 'hypervisor: kvm\nguests: 2', 80],
-  ['containers', 'hypervisor: container\nguests: 2', 80],
-  ['16 machines', `hypervisor: kvm\n${guests(16)}`, 120],
-  ['16 containers', 'hypervisor: container\nguests: 16', 120],
-])('the first dry run on a laptop is short too, with %s', { tags: 'system' }, async (_, text, most) => {
-  const lines = (await dryRun(['--host', 'sandbox'], text)).trimEnd().split('\n');
-
-  expect(lines).toContain('On this machine:');
-  expect(lines.join()).toContain('Nothing that exists is changed');
   expect(lines.length).toBeLessThanOrEqual(most);
   expect(lines.filter((line) => line.length > 100)).toEqual([]);
 });
 
 test('--full --only 4 shows every command and file of that chapter, before the earlier ones have run', async () => {
-  const screen = await dryRun([...cookbook, '--full', '--only', '4']);
+  const screen = await captureDryRun([...cookbook, '--full', '--only', '4']);
 
   expect(screen).toContain('$ mv -i /guests/molly.img.lolcats-new /guests/molly.img');
   expect(screen).toContain('+name = "frederick"');

@@ -1,5 +1,4 @@
 import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { lab } from './in-process.ts';
 import { labThatIsUp, scratch } from './process.ts';
@@ -25,28 +24,6 @@ test('a fault begins, is listed, and ends', async () => {
   expect(await fault('end')).toMatchObject({ code: 0, stdout: expect.stringMatching(/^ended: pause frederick/) });
   expect((await fault()).stdout).toMatch(/nothing\n$/);
 }, 60_000);
-
-test('a fault does not hit a domain of somebody else that has the name of a guest', { tags: 'slow' }, async () => {
-  const cwd = await labThatIsUp();
-  writeFileSync(join(cwd, 'world/dom0/etc/xen/molly'), 'name = "molly"\n');
-
-  for (const words of ['power molly', 'pause molly', 'cut frederick molly']) {
-    const { code, stderr } = await lab(['fault', ...words.split(' '), ...on], { cwd });
-
-    expect(code).not.toBe(0);
-    expect(stderr).toContain('a domain molly is there already, and lab did not make it');
-  }
-});
-
-test('lab up ends all faults, and says so', { tags: 'slow' }, async () => {
-  const cwd = await labThatIsUp();
-  await lab(['fault', 'pause', 'frederick', ...on], { cwd });
-  const plan = await lab(['up', '--dry-run', ...on], { cwd });
-  expect(plan.stdout).toMatch(/systemctl stop [^]*# end: pause frederick/);
-  const up = await lab(['up', ...on], { cwd });
-  expect(up).toMatchObject({ code: 0, stdout: expect.stringContaining('End the faults') });
-  expect((await lab(['fault', ...on], { cwd })).stdout).toMatch(/nothing\n$/);
-});
 
 test.each([
   ['pause fred', 'found "fred", expected a guest of lolcats: molly, frederick'],

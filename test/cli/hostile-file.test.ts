@@ -1,7 +1,7 @@
-import { chmodSync, mkdirSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { writtenLab } from '../../src/labs/lab-file.ts';
 import { Journal } from '../../src/engine/journal.ts';
 import { BadInput } from '../../src/model/errors.ts';
@@ -36,11 +36,21 @@ describe('a lab.yaml that is', () => {
     expect(() => writtenLab({ file: path })).toThrow(BadInput);
     expect(() => writtenLab({ file: path })).toThrow(says);
   });
-  test.skipIf(isRoot)('unreadable (root reads everything: skipped for root)', () => {
-    const path = join(scratch(), 'lab.yaml');
+  test('unreadable', () => {
+    // Only its owner can enter TMPDIR, and the error must come from the file's own mode.
+    const directory = mkdtempSync('/tmp/lab-unreadable-');
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    chmodSync(directory, 0o755);
+    const path = join(directory, 'lab.yaml');
     writeFileSync(path, 'guests: {a: }');
     chmodSync(path, 0);
-    expect(() => writtenLab({ file: path })).toThrow('cannot be read: EACCES');
+    // Root bypasses file permissions, so read as nobody.
+    if (isRoot) process.seteuid?.(65_534);
+    try {
+      expect(() => writtenLab({ file: path })).toThrow('cannot be read: EACCES');
+    } finally {
+      if (isRoot) process.seteuid?.(0);
+    }
   });
   test.each([
     ['with a NUL', 'a\0b'],

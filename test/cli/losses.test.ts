@@ -1,25 +1,13 @@
-import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { lab } from './in-process.ts';
-import { type Ended, labThatIsUp, scratch } from './process.ts';
+import { type Ended, labThatIsUp } from './process.ts';
 
 const world = ['--host', 'simulated:world'];
 const inLab = (cwd: string, ...args: readonly string[]): Promise<Ended> => lab([...args, ...world], { cwd });
 
 describe('lab up makes no empty disk for a guest that had one, unless the user agrees', () => {
-  test.each(['molly.img', 'shared.dsk'])('if somebody deleted %s', { tags: 'slow' }, async (name) => {
-    const cwd = await labThatIsUp();
-    await inLab(cwd, 'down');
-    const disk = join(cwd, 'world/dom0/guests', name);
-    rmSync(disk);
-    const refused = await inLab(cwd, 'up');
-    expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining(`what molly had on /guests/${name}`) });
-    expect(refused.stderr).toContain('agree beforehand: --yes');
-    expect(existsSync(disk)).toBe(false);
-    expect((await inLab(cwd, 'status')).stdout).not.toContain('interrupted');
-  });
-
   test('if lab.yaml looks for the disks in another directory', async () => {
     const cwd = await labThatIsUp();
     writeFileSync(join(cwd, 'lab.yaml'), 'guests: {molly: {}, frederick: {}}\nimage: {path: /elsewhere/default.img}\n');
@@ -40,39 +28,3 @@ describe('lab up makes no empty disk for a guest that had one, unless the user a
     expect(existsSync(join(cwd, 'world/dom0/guests/more.dsk'))).toBe(true);
   });
 });
-
-test(
-  'lab test agrees to nothing in the name of the user: a guest that lab.yaml no longer has stays',
-  { tags: 'slow' },
-  async () => {
-    const cwd = scratch();
-    const yaml = (guests: string) => writeFileSync(join(cwd, 'lab.yaml'), `hypervisor: kvm\nguests: {${guests}}\n`);
-    yaml('molly: {}, frederick: {}');
-    expect(await inLab(cwd, 'up')).toMatchObject({ code: 0 });
-    yaml('molly: {}');
-    const run = await inLab(cwd, 'test', '/bin/true');
-    expect(run).toMatchObject({ code: 3, stderr: expect.stringContaining('lab.yaml no longer has frederick') });
-    expect(existsSync(join(cwd, 'world/dom0/guests/frederick.img'))).toBe(true);
-  },
-);
-
-test(
-  'lab up starts no guest from disks that are half restored, and status says what to type',
-  { tags: 'slow' },
-  async () => {
-    const cwd = scratch();
-    writeFileSync(join(cwd, 'lab.yaml'), 'hypervisor: kvm\nguests: {molly: {}}\ncluster: {stack: none}\n');
-    expect(await inLab(cwd, 'up')).toMatchObject({ code: 0 });
-    await inLab(cwd, 'down');
-    const snapshots = join(cwd, 'world/dom0/var/lib/cluster-lab/lolcats/snapshots');
-    mkdirSync(join(snapshots, 'clean'), { recursive: true });
-    writeFileSync(join(snapshots, '.restoring'), 'clean');
-    expect((await inLab(cwd, 'status')).stdout).toMatch(/only partly restored from clean; to finish: .*lab up/);
-    // The snapshot is empty, so that the restore cannot go on.
-    expect(await inLab(cwd, 'up')).toMatchObject({
-      code: 1,
-      stderr: expect.stringContaining('the snapshot clean has the disks'),
-    });
-    expect((await inLab(cwd, 'status')).stdout).toMatch(/molly .* shut off/);
-  },
-);

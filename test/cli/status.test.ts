@@ -4,17 +4,6 @@ import { expect, test } from 'vitest';
 import { lab } from './in-process.ts';
 import { labThatIsUp, scratch } from './process.ts';
 
-test(
-  'status of a dom0 that cannot be reached is an error, and says nothing about the guests',
-  { tags: 'system' },
-  async () => {
-    // Nothing listens on port 1 of loopback.
-    const run = await lab(['status', '--host', 'ssh://127.0.0.1:1'], { cwd: scratch() });
-    expect(run).toMatchObject({ code: 1, stdout: '' });
-    expect(run.stderr).toMatch(/^lab: cannot reach dom0: .*Connection refused/m);
-  },
-);
-
 test('status of a sandbox that does not run says so, and names lab up', async () => {
   const cwd = scratch();
   // Another lab with this name may run on this machine, and lab would tell.

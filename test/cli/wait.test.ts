@@ -1,37 +1,8 @@
 import { expect, test } from 'vitest';
 import { lab } from './in-process.ts';
-import { lab as labProcess, labThatIsUp, scratch } from './process.ts';
+import { scratch } from './process.ts';
 
 const on = ['--host', 'simulated:world'];
-
-test('waits for the cluster, for resources and for a fencing', { tags: 'slow', timeout: 180_000 }, async () => {
-  const cwd = await labThatIsUp();
-  const wait = (...args: readonly string[]) => labProcess(['wait', ...args, ...on], { cwd });
-  const inVain = async (...args: readonly string[]) => {
-    const { code, stderr } = await wait(...args, '--within', '5s');
-    return [code, stderr.trim().split('\n').at(-1)];
-  };
-  expect(await wait()).toMatchObject({ code: 0, stdout: '' });
-  expect(await wait('fence-frederick')).toMatchObject({ code: 0, stdout: 'molly\n' });
-  expect(await wait('shared-storage-clone')).toMatchObject({ code: 0, stdout: 'frederick\nmolly\n' });
-  expect(
-    await Promise.all([
-      inVain('web'),
-      inVain('shared-storage', '--promoted'),
-      inVain('fence-frederick', '--not-on', 'molly'),
-      inVain('--fenced', 'frederick'),
-    ]),
-  ).toEqual([
-    [2, expect.stringMatching(/RESOURCE: found "web", expected a resource .*: dlm, dlm-clone, fence-frederick, /)],
-    [1, 'lab: after 5 s, shared-storage is promoted on no guest'],
-    [1, 'lab: after 5 s, fence-frederick still runs on molly'],
-    [1, 'lab: after 5 s, frederick is still in the cluster'],
-  ]);
-
-  await lab(['ssh', 'molly', ...on, '--', 'stonith_admin', '--reboot', 'frederick'], { cwd });
-  expect(await wait('--fenced', 'frederick')).toMatchObject({ code: 0 });
-  expect(await inVain()).toEqual([1, 'lab: after 5 s, the cluster lacks frederick']);
-});
 
 test.each([
   [['--not-on', 'molly'], 'expected RESOURCE'],

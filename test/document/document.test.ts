@@ -1,45 +1,21 @@
-import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
-import { beforeAll, describe, expect, it, test } from 'vitest';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
 import { lab } from '../cli/in-process.ts';
-import { type Ended, lines, scratch } from '../cli/process.ts';
+import { lines } from '../cli/process.ts';
 import type { State } from '../simulator/host/state.ts';
+import { useCookbookLab } from './cookbook-lab.ts';
 
 /* The cookbook's own lab (examples/document.yaml) on a simulated dom0 of its day. */
 
-const file = resolve('examples/document.yaml');
 const on = ['--host', 'simulated:world'];
 
-test('the dry-run reads like the cookbook', { tags: 'slow' }, async () => {
-  const run = await lab(['up', '--dry-run', '--full', '--file', file, ...on], { cwd: scratch() });
-  expect(run.code, run.stderr + run.stdout).toBe(0);
-  const text = run.stdout
-    .replaceAll(/simulated:\S+\/world/g, 'simulated:world')
-    .replaceAll(/ +[\d.]+ m?s$/gm, '')
-    .replace(/\S+@\S+ in .+\/examples$/m, 'ada@laptop in /home/ada/examples')
-    .replace(/in [\d.]+ s;/, 'in no time;');
-  await expect(text).toMatchFileSnapshot('golden/dry-run.txt');
-});
-
 describe('the run', () => {
-  const world: { cwd: string } = { cwd: '' };
-  const dom0 = (path: string) => readFileSync(join(world.cwd, 'world', 'dom0', path), 'utf8');
-  const inside = (guest: string, path: string) => readFileSync(join(world.cwd, 'world', guest, path), 'utf8');
-
-  let first: Ended;
-
-  // The lab comes up here, so that the slow tests also run without the others.
-  beforeAll(async () => {
-    world.cwd = mkdtempSync(join(tmpdir(), 'lab-document-'));
-    copyFileSync(file, join(world.cwd, 'lab.yaml'));
-    first = await lab(['up', '--json', ...on], world);
-    return () => rmSync(world.cwd, { recursive: true, force: true });
-  }, 60_000);
+  const { world, dom0, inside, firstRun } = useCookbookLab();
 
   it('comes to its end', () => {
-    expect(first.code, first.stderr + first.stdout).toBe(0);
-    expect(lines(first.stdout).at(-1)).toMatchObject({ later: 0, failed: 0 });
+    expect(firstRun().code, firstRun().stderr + firstRun().stdout).toBe(0);
+    expect(lines(firstRun().stdout).at(-1)).toMatchObject({ later: 0, failed: 0 });
   });
 
   it('and status tells it', async () => {
@@ -119,65 +95,12 @@ vif = [ "mac=00:16:3e:00:cf:fe,bridge=xenbr0" ]
     }
   });
 
-  it.each(['--real frederick', '--real molly --off --direct', '--crash frederick', '--crash molly --by pause'])(
-    'really fences: %s',
-    { tags: 'slow', timeout: 60_000 },
-    async (asked) => {
-      const [, victim] = asked.split(' ');
-      const run = await lab(['fence-test', ...asked.split(' '), '--yes', '--json', ...on], world);
-      expect(run.code, run.stderr + run.stdout).toBe(0);
-      expect(lines(run.stdout).at(-1)).toMatchObject({ event: 'report', passed: true, fenced: victim });
-      expect(lines((await lab(['up', '--json', ...on], world)).stdout).at(-1)).toMatchObject({ changed: 0, later: 0 });
-    },
-  );
-
   it.each([
     ['--split', 'bridges of its day cannot separate guests'],
     ['--real molly --off', 'fence_xvm -o off is --off --direct'],
   ])('does not: %s', async (asked, why) => {
     const run = await lab(['fence-test', ...asked.split(' '), '--yes', ...on], world);
     expect(run).toMatchObject({ code: 2, stderr: expect.stringContaining(why) });
-  });
-
-  it('writes a higher config_version when the content changes, and tells the cluster', { tags: 'slow' }, async () => {
-    const text = readFileSync(file, 'utf8').replace('token: 21000', 'token: 23000');
-    writeFileSync(join(world.cwd, 'other.yaml'), text);
-    const other = ['--file', 'other.yaml', '--host', 'simulated:world'];
-    const run = await lab(['up', '--json', ...other], world);
-    expect(lines(run.stdout).at(-1)).toMatchObject({ later: 0, failed: 0 });
-    for (const guest of ['molly', 'frederick']) {
-      expect(inside(guest, 'etc/cluster/cluster.conf')).toContain('config_version="42"');
-      expect(inside(guest, 'etc/cluster/cluster.conf')).toContain('<totem token="23000"/>');
-    }
-    const status = await lab(['ssh', 'molly', ...other, '--', 'cman_tool', 'status'], world);
-    expect(status.stdout).toContain('Config Version: 42');
-  });
-
-  it('keeps the services that people added to cluster.conf', { tags: 'slow' }, async () => {
-    const added = '<ip address="192.168.77.80" monitor_link="1"/>';
-    const service = '<service name="web" autostart="1" recovery="relocate"><ip ref="192.168.77.80"/></service>';
-    const conf = inside('molly', 'etc/cluster/cluster.conf')
-      .replace(/config_version="(\d+)"/, (_, version) => `config_version="${Number(version) + 1}"`)
-      .replace('<resources/>', `<resources>${added}</resources>`)
-      .replace('</rm>', `${service}</rm>`);
-    for (const guest of ['molly', 'frederick'])
-      writeFileSync(join(world.cwd, 'world', guest, 'etc/cluster/cluster.conf'), conf);
-
-    // `on` has the token of before, so that lab has something to change.
-    const run = await lab(['up', '--json', ...on], world);
-
-    expect(lines(run.stdout).at(-1)).toMatchObject({ later: 0, failed: 0 });
-    for (const guest of ['molly', 'frederick']) {
-      const text = inside(guest, 'etc/cluster/cluster.conf');
-      for (const part of [added, service, 'token="21000"', 'config_version="44"']) expect(text).toContain(part);
-    }
-    expect(lines((await lab(['up', '--json', ...on], world)).stdout).at(-1)).toMatchObject({ changed: 0 });
-  });
-
-  it('goes down without anybody being fenced, and comes up again', { tags: 'slow', timeout: 60_000 }, async () => {
-    expect((await lab(['down', ...on], world)).code).toBe(0);
-    const run = await lab(['up', '--json', ...on], world);
-    expect(lines(run.stdout).at(-1)).toMatchObject({ later: 0, failed: 0 });
   });
 
   it('destroys what is its own', async () => {

@@ -1,37 +1,9 @@
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { localChannel } from '../../src/hosts/channel.ts';
 import { ShellHost } from '../../src/hosts/shell-host.ts';
-
-// For real: a file system of 64 KiB, mounted for the test. Needs root.
-
-function smallDisk(): string {
-  const at = mkdtempSync(join(tmpdir(), 'lab-full-'));
-  execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64k', 'tmpfs', at]);
-  onTestFinished(() => {
-    execFileSync('umount', [at]);
-    rmSync(at, { recursive: true });
-  });
-  return at;
-}
-
-test(
-  'a file that does not fit is not written, and the one that was there stays whole',
-  { tags: 'system' },
-  async () => {
-    const at = smallDisk();
-    const host = new ShellHost('local', async () => localChannel);
-    const path = join(at, 'etc/x');
-    await host.writeFile(path, Buffer.from('before'), 0o600);
-    await expect(host.writeFile(path, Buffer.alloc(200_000, 'x'), 0o600)).rejects.toThrow(`write ${path}`);
-    expect(readFileSync(path, 'utf8')).toBe('before');
-    expect(readdirSync(join(at, 'etc'))).toEqual(['x']);
-    await host.close();
-  },
-);
 
 test('a file’s name is on the disk too when it counts as written', async () => {
   const at = mkdtempSync(join(tmpdir(), 'lab-sync-'));

@@ -11,10 +11,10 @@ import { Shell } from '../../src/hosts/shell.ts';
 import { CannotRead, CommandHangs } from '../../src/model/errors.ts';
 import type { Reader } from '../../src/model/host.ts';
 import { childrenOf } from '../processes.ts';
+import { createUnreadableFiles } from './unreadable-files.ts';
 
 /* Reads on this machine, with its real programs. */
 
-const isRoot = process.getuid?.() === 0;
 let directory: string;
 const at = (name: string) => join(directory, name);
 
@@ -66,39 +66,14 @@ test('virsh answers in English on a German machine', async () => {
 });
 
 describe('what lab may not read is an error that names it, not a missing file or a lost connection', () => {
-  const nobody = ['setpriv', '--reuid', '65534', '--clear-groups'] as const;
-  let host: ShellHost;
-  beforeEach(() => {
-    host = new ShellHost('dom0', async () => ({
-      ...localChannel,
-      wrap: (argv) => (isRoot ? [...nobody, ...argv] : argv),
-    }));
-    fs.writeFileSync(at('secret'), 'text', { mode: 0 });
-    fs.mkdirSync(at('closed'));
-    fs.writeFileSync(at('closed/file'), 'text');
-    fs.chmodSync(at('closed'), 0);
-  });
-  afterEach(async () => {
-    await host.close();
-    fs.chmodSync(at('closed'), 0o700);
-  });
-
   test('a file', async () => {
+    const { host, at } = createUnreadableFiles();
     const { message, hint } = new CannotRead('dom0', at('secret'), 'Permission denied');
     expect(message).toBe(`cannot read ${at('secret')} on dom0: Permission denied`);
     await expect(host.readFile(at('secret'))).rejects.toMatchObject({ name: 'CannotRead', message, hint });
     await expect(host.digest(at('secret'))).rejects.toThrow(message);
     for (const read of [host.readFile, host.stat, host.digest, host.list])
       await expect(read(at('closed/file'))).rejects.toThrow(CannotRead);
-  });
-
-  // A minimal Debian 13 has no debugfs(8).
-  test('a disk', { tags: 'system' }, async () => {
-    const denied = (image: string) => `cannot read ${image} on dom0: Permission denied`;
-    await expect(host.disk(at('secret')).readFile('/etc/hosts')).rejects.toThrow(denied(at('secret')));
-    await expect(host.disk(at('secret')).digest('/etc/hosts')).rejects.toThrow(denied(at('secret')));
-    for (const image of [at('closed/file'), at('secret')])
-      await expect(host.disk(image).stat('/etc/hosts')).rejects.toThrow(denied(image));
   });
 });
 

@@ -1,36 +1,13 @@
 import * as fs from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { execa } from 'execa';
-import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { localChannel } from '../../src/hosts/channel.ts';
-import { ShellHost, unsafePath } from '../../src/hosts/shell-host.ts';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { unsafePath } from '../../src/hosts/shell-host.ts';
 import writeScript from '../../src/hosts/write-file.sh';
-import { Refused } from '../../src/model/errors.ts';
+import { useWriteFixture } from './write-fixture.ts';
 
 /* The real script in a real directory: links and directories that somebody planted where a file of lab's will be. */
 
-const isRoot = process.getuid?.() === 0;
-const nobody = 65_534;
-const host = new ShellHost('local', async () => localChannel);
-const secret = Buffer.from('correct horse battery staple');
-let directory: string;
-let victim: string;
-
-beforeEach(() => {
-  directory = fs.mkdtempSync(join(tmpdir(), 'lab-write-'));
-  onTestFinished(() => fs.rmSync(directory, { recursive: true, force: true }));
-  victim = join(directory, 'victim');
-  fs.mkdirSync(join(directory, 'ours'));
-  fs.writeFileSync(victim, 'untouched', { mode: 0o600 });
-});
-
-const at = (...names: readonly string[]) => join(directory, ...names);
-const modeOf = (path: string) => fs.lstatSync(path).mode & 0o7777;
-const untouched = () => {
-  expect(fs.readFileSync(victim, 'utf8')).toBe('untouched');
-  expect(modeOf(victim)).toBe(0o600);
-};
+const { host, secret, at, modeOf, untouched, refused } = useWriteFixture();
 
 test('a new file has its bytes and mode, and its directories are not open to others, whatever the umask', async () => {
   const old = process.umask(0);
@@ -46,7 +23,7 @@ test('a new file has its bytes and mode, and its directories are not open to oth
 
 describe('a link is replaced, not followed', () => {
   test.each(['file', 'directory', 'nothing'])('at the name, to a %s', async (kind) => {
-    const target = kind === 'file' ? victim : at(kind === 'directory' ? 'elsewhere' : 'missing');
+    const target = kind === 'file' ? at('victim') : at(kind === 'directory' ? 'elsewhere' : 'missing');
     if (kind === 'directory') fs.mkdirSync(target);
     fs.symlinkSync(target, at('ours', 'key'));
     await host.writeFile(at('ours', 'key'), secret, 0o644);
@@ -61,7 +38,7 @@ describe('a link is replaced, not followed', () => {
     const plant = 'ln -s "$VICTIM" "${1%/*}/.lab.$$.tmp"\n';
     await execa('sh', ['-c', plant + writeScript, 'sh', at('ours', 'key'), '644', '28'], {
       input: secret,
-      env: { VICTIM: victim },
+      env: { VICTIM: at('victim') },
     });
     expect(fs.readFileSync(at('ours', 'key'))).toEqual(secret);
     untouched();
@@ -72,7 +49,7 @@ describe('a link is replaced, not followed', () => {
     expect(script).not.toBe(writeScript);
     const ran = await execa('sh', ['-c', script, 'sh', at('ours', 'key'), '644', '28'], {
       input: secret,
-      env: { VICTIM: victim },
+      env: { VICTIM: at('victim') },
       reject: false,
     });
     expect(ran.exitCode).not.toBe(0);
@@ -82,12 +59,6 @@ describe('a link is replaced, not followed', () => {
 });
 
 describe('a place that others can bend is refused, and nothing is made there', () => {
-  const refused = async (...names: readonly string[]) => {
-    await expect(host.writeFile(at(...names), secret, 0o600)).rejects.toThrow(Refused);
-    expect(fs.existsSync(at(...names))).toBe(false);
-    untouched();
-  };
-
   test('a directory that everybody can write', async () => {
     fs.chmodSync(at('ours'), 0o777);
     await refused('ours', 'key');
@@ -107,25 +78,6 @@ describe('a place that others can bend is refused, and nothing is made there', (
     fs.symlinkSync(at('open', 'deep'), at('ours', 'link'));
     await refused('ours', 'link', 'key');
     expect(fs.readdirSync(at('open', 'deep'))).toEqual([]);
-  });
-
-  test.skipIf(!isRoot)('a directory, or a link in a sticky one, that belongs to another user', async () => {
-    fs.mkdirSync(at('theirs'));
-    fs.chownSync(at('theirs'), nobody, nobody);
-    await refused('theirs', 'key');
-    fs.chmodSync(at('ours'), 0o1777);
-    fs.mkdirSync(at('elsewhere'));
-    fs.symlinkSync(at('elsewhere'), at('ours', 'link'));
-    fs.lchownSync(at('ours', 'link'), nobody, nobody);
-    await refused('ours', 'link', 'key');
-    await refused('ours', 'link', 'deeper', 'key');
-    expect(fs.readdirSync(at('elsewhere'))).toEqual([]);
-  });
-
-  test.skipIf(!isRoot)('a directory that another group can write', async () => {
-    fs.chownSync(at('ours'), 0, nobody);
-    fs.chmodSync(at('ours'), 0o775);
-    await refused('ours', 'key');
   });
 
   test('it says which place, whose it is, and what to do', async () => {

@@ -2,7 +2,8 @@ import { resolve } from 'node:path';
 import type { TestProject } from 'vitest/node';
 // This import chooses one seed for all workers.
 import '../seed.ts';
-import { imagesOf } from './images.ts';
+import suites from '../suites.json';
+import { imagesOf, kindsOfLabs } from './images.ts';
 import { installed } from './machine.ts';
 import { install } from './oci.ts';
 
@@ -17,9 +18,14 @@ async function prepareThisMachine(): Promise<void> {
   await install('skopeo', 'umoci');
 }
 
-/** Builds what several tests need. Without this, they would all build it at the same time. */
-export async function setup({ name }: TestProject): Promise<void> {
+const isLabKind = (name: string): name is keyof typeof kindsOfLabs => name in kindsOfLabs;
+
+/**
+ * Builds the images that a suite's files share, so that they do not race to build them.
+ * Each entry of the suite's `prebuild` is a key of `kindsOfLabs`, or a Debian release for `bootMachine`.
+ */
+export async function setup(project: TestProject): Promise<void> {
   await prepareThisMachine();
-  if (name === 'real/containers') await Promise.all([installed('bookworm'), imagesOf('containersWithoutCluster')]);
-  if (name === 'real/machines') await Promise.all([installed('trixie'), imagesOf('machines')]);
+  const prebuild = suites.find(({ name }) => name === project.name)?.prebuild ?? [];
+  await Promise.all(prebuild.map((name) => (isLabKind(name) ? imagesOf(name) : installed(name))));
 }

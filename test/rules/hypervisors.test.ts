@@ -1,12 +1,7 @@
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { whyImpossible } from '../../src/experiment/faults/begin.ts';
-import { program } from '../../src/cli/main.ts';
 import { faults } from '../../src/experiment/faults/all.ts';
 import { BadInput } from '../../src/model/errors.ts';
-import { lab } from '../cli/in-process.ts';
-import { type Ended, scratch } from '../cli/process.ts';
 import { allHypervisors, keysWithoutSample, read, samples, withKeys } from './lab-files.ts';
 
 /* What works with one hypervisor works with the others, or is refused with the reason and a way out. */
@@ -51,46 +46,4 @@ test.for(Object.entries(faults))('the fault %s works with each hypervisor, or te
 
   expect(reasons).toContain(undefined);
   for (const reason of reasons) expect(reason ?? 'needs').toMatch(/^needs/);
-});
-
-/**
- * The words after each command that takes a lab. test/journeys/commands.txt shows where each one runs with real
- * containers and machines.
- */
-const words: Readonly<Record<string, string>> = {
-  up: '--dry-run',
-  'sandbox up': '--dry-run',
-  ssh: 'molly -- true',
-  'sandbox ssh': '-- true',
-  copy: 'lab.yaml molly:',
-  forward: '0 molly:80',
-  console: 'molly',
-  move: 'molly host',
-  'snapshot save': 'clean',
-  'snapshot restore': 'clean',
-  'snapshot delete': 'clean',
-  'fault power': 'molly',
-};
-
-const { commands } = await program(() => true);
-const takingLab = commands
-  .flatMap((command) => [command, ...command.commands])
-  .filter(({ options }) => options.some(({ long }) => long === '--hypervisor'))
-  .map((command) => `${command.parent?.name() ?? ''} ${command.name()}`.replace('lab ', ''))
-  // These start the lab. The other faults are above.
-  .filter((name) => !/^(check|test|fault (?!power|end).*)$/.test(name));
-
-describe('before the lab exists', { tags: 'slow' }, () => {
-  test.for(takingLab)('lab %s ends in the same way with each hypervisor', async (name) => {
-    const cwd = scratch();
-    writeFileSync(join(cwd, 'lab.yaml'), 'name: rules\nhost: sandbox\nguests: [molly, frederick]\n');
-    const args = `${name} ${words[name] ?? ''}`.trim().split(' ');
-    const runs: Ended[] = [];
-
-    for (const LAB_HYPERVISOR of allHypervisors) runs.push(await lab(args, { cwd, LAB_HYPERVISOR }));
-
-    const refusals = runs.filter(({ code }) => code !== runs[0]?.code);
-    // A refusal has a second line with the way out.
-    for (const run of refusals) expect(run).toMatchObject({ code: 2, stderr: expect.stringMatching(/\n {2}\S/) });
-  });
 });

@@ -8,8 +8,9 @@ import { newReport, writeIndex } from '../../src/experiment/report/reports.ts';
 import { boxPaths } from '../../src/sandbox/box/paths.ts';
 import { thisMachine } from '../../src/sandbox/machines.ts';
 import { lab } from '../cli/in-process.ts';
-import { environmentIn, labThatIsUp, scratch, tree } from '../cli/process.ts';
+import { environmentIn, scratch, tree } from '../cli/process.ts';
 import { sourcesWith } from './sources.ts';
+import { approvalRefusal } from './approval-refusal.ts';
 
 /* lab removes, moves or overwrites only what it made, and never through a link. Any other loss is asked for. */
 
@@ -162,26 +163,6 @@ test('each command that can lose something takes --yes', async () => {
   );
 });
 
-const refusal = {
-  code: 2,
-  stderr: expect.stringMatching(/no terminal to ask on\n.*agree beforehand: --yes/) as unknown,
-};
-
-test.for(['destroy', 'up', 'fence-test --real molly'])(
-  'lab %s asks before its loss, and changes nothing',
-  { tags: 'slow' },
-  async (words) => {
-    const cwd = await labThatIsUp();
-    if (words === 'up') fs.writeFileSync(join(cwd, 'lab.yaml'), 'guests: [molly]');
-    const disks = () => fs.readdirSync(join(cwd, 'world/dom0/guests'));
-    const before = disks();
-
-    expect(await lab([...words.split(' '), '--host', 'simulated:world'], { cwd })).toMatchObject(refusal);
-
-    expect(disks()).toEqual(before);
-  },
-);
-
 test.for(['destroy', 'sandbox destroy', 'prune'])(
   'lab %s asks before it removes a sandbox or an image',
   async (words) => {
@@ -191,7 +172,7 @@ test.for(['destroy', 'sandbox destroy', 'prune'])(
     for (const path of made) fs.mkdirSync(path, { recursive: true });
 
     expect(await lab(words.split(' '), { cwd, LAB_HOST: words === 'prune' ? undefined : 'sandbox' })).toMatchObject(
-      refusal,
+      approvalRefusal,
     );
 
     expect(made.filter((path) => !fs.existsSync(path))).toEqual([]);

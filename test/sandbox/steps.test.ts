@@ -1,58 +1,22 @@
-import { once } from 'node:events';
-import { readdirSync } from 'node:fs';
-import { execa } from 'execa';
 import { expect, test } from 'vitest';
 import { readLab } from '../../src/drivers/read-lab.ts';
 import { imagesOf } from '../../src/config/lab.ts';
-import type { Change } from '../../src/model/change.ts';
-import type { Reader } from '../../src/model/host.ts';
-import type { Readers, Step, Task } from '../../src/model/step.ts';
+import type { Step, Task } from '../../src/model/step.ts';
 import { boxPaths } from '../../src/sandbox/box/paths.ts';
 import { boxChapter } from '../../src/sandbox/box/steps.ts';
-import { withOwnMounts } from '../../src/sandbox/namespaces.ts';
-import { scratch } from '../cli/process.ts';
 import { thisMachine } from '../../src/sandbox/machines.ts';
+import { guestImages, planChanges, sandboxLab } from './planned-changes.ts';
 
-const lab = readLab('name: box\nguests: {molly: {}, frederick: {}}', 'lab.yaml');
-const box = boxPaths(lab.name);
-const guestImages = [{ image: lab.image, system: undefined, bootFiles: [], layer: [] }];
-const steps = boxChapter({ lab, hostPackages: [], guestImages, dom0: { lab, packages: [] } })
-  .steps as readonly Step<Task>[];
+const box = boxPaths(sandboxLab.name);
 
 /** The systemd of a box whose first process is 7. */
 const systemdOf7 = { '/proc/7/task/7/children': '8', '/proc/8/comm': 'systemd\n' };
 
-const inFull = (change: Change) =>
-  change.is === 'command' ? `${change.argv.join(' ')}${change.input ? `\n${change.input}` : ''}` : change.is;
-
 /** The file that shows a finished image, for the changes of a build. Paths may contain blanks, as a home may. */
 const digestAfter = (lines: readonly string[]) => `/${lines.at(-1)?.split(' /').at(-3)}/digest`;
 
-/** @returns the changes of a step on a machine with these files, one line each */
-async function changes(
-  id: string,
-  files: Readonly<Record<string, string>>,
-  nodes: readonly Step<Task>[] = steps,
-  modified: Readonly<Record<string, number>> = {},
-): Promise<readonly string[]> {
-  const host: Partial<Reader> = {
-    name: 'local',
-    readFile: async (path) => (path in files ? Buffer.from(files[path] ?? '') : undefined),
-    stat: async (path) =>
-      path in files ? { kind: 'file', size: 1, allocated: 1, mode: 0o600, modified: modified[path] ?? 0 } : undefined,
-    read: async (argv) => ({
-      argv,
-      code: 0,
-      stdout: '4: eth0    inet 192.0.2.2/24 brd 192.0.2.255 scope global',
-      stderr: '',
-    }),
-  };
-  const step = nodes.find((one) => [`sandbox.${id}`, `sandbox.${id}-host`].includes(one.id));
-  return ((await step?.missing({ host, on: () => host } as Readers)) ?? []).map(inFull);
-}
-
 test.each(['host-image', 'guests-image', 'dom0-image'])('%s is built in the directory of the lab', async (id) => {
-  const lines = await changes(id, {});
+  const lines = await planChanges(id, {});
   expect(lines[0]).toContain(`${box.systems}/`);
   expect(lines.slice(0, -1).join('\n')).not.toContain(box.cache);
   expect(lines.join('\n')).not.toMatch(/\/dev\/shm|\/tmp/);
@@ -61,37 +25,19 @@ test.each(['host-image', 'guests-image', 'dom0-image'])('%s is built in the dire
 test('an image is built until it is finished, although the directories of the box exist', async () => {
   const begun = { [box.changes]: '', [box.host]: '' };
 
-  const finish = digestAfter(await changes('guests-image', begun));
+  const finish = digestAfter(await planChanges('guests-image', begun));
 
   expect(finish).toContain(box.systems);
   for (const result of [finish, box.images])
-    expect(await changes('guests-image', { ...begun, [result]: '' })).toEqual([]);
-});
-
-test('no other program can keep the mounts of an image build busy', { tags: 'system' }, async () => {
-  const commands = (await changes('guests-image', {})).filter((line) => line !== 'file');
-  expect(commands.filter((line) => !line.startsWith('unshare --mount '))).toEqual([]);
-
-  const root = scratch();
-  const [program, ...args] = withOwnMounts(thisMachine(), [
-    'sh',
-    '-c',
-    'mount -t proc proc "$0" && ls "$0/self" && read -r _',
-    root,
-  ]);
-  const build = execa(program, args);
-  await once(build.stdout, 'data');
-  expect(readdirSync(root)).toEqual([]);
-  build.stdin.end('\n');
-  await build;
+    expect(await planChanges('guests-image', { ...begun, [result]: '' })).toEqual([]);
 });
 
 test('slirp4netns runs outside of the box, where no process of the box can take it over', async () => {
   const running = { [box.pid]: '7\n', '/proc/7/cmdline': `${box.state}/`, ...systemdOf7 };
-  const kvm = readLab(`name: ${lab.name}\nhypervisor: kvm\nguests: {molly: {}}`, 'lab.yaml');
+  const kvm = readLab(`name: ${sandboxLab.name}\nhypervisor: kvm\nguests: {molly: {}}`, 'lab.yaml');
   const nodes = boxChapter({ lab: kvm, hostPackages: [], guestImages }).steps as readonly Step<Task>[];
 
-  const [before, connect] = await changes('network', running, nodes);
+  const [before, connect] = await planChanges('network', running, nodes);
 
   // Before the box is online, it loses the way to this machine, and to the servers where clouds hand out credentials.
   expect(before).toContain(' --net ip -batch -\n');
@@ -109,7 +55,7 @@ test('the box sees a copy of an image of lab.yaml, because root in the box could
   const copy = `${boxPaths(copying.name).state}/copied/home/me/done.img`;
   const copied = ` /home/me/done.img ${copy}\n`;
 
-  const start = (await changes('run', { '/home/me/done.img': '' }, nodes)).join('\n');
+  const start = (await planChanges('run', { '/home/me/done.img': '' }, nodes)).join('\n');
 
   expect(start).toContain(copied);
   expect(start).toContain(` ${copy} /home/me/done.img`);
@@ -117,7 +63,7 @@ test('the box sees a copy of an image of lab.yaml, because root in the box could
 
   // The next start copies the image only if it has changed, also if the new one is older.
   const next = async (modified: number) =>
-    (await changes('run', { '/home/me/done.img': '', [copy]: '' }, nodes, { [copy]: modified })).join('\n');
+    (await planChanges('run', { '/home/me/done.img': '', [copy]: '' }, nodes, { [copy]: modified })).join('\n');
   expect(await next(0)).not.toContain(copied);
   expect(await next(9)).toContain(copied);
 });
@@ -129,8 +75,8 @@ test('if one image is missing, the copies of the others keep their names', async
   const images = imagesOf(copying).map((image) => ({ image, system: undefined, bootFiles: [], layer: [] }));
   const nodes = boxChapter({ lab: copying, hostPackages: [], guestImages: images }).steps as readonly Step<Task>[];
   const pair = `${boxPaths(copying.name).state}/copied/srv/b.img /srv/b.img`;
-  expect((await changes('run', { '/srv/a.img': '', '/srv/b.img': '' }, nodes)).at(-1)).toContain(pair);
-  expect((await changes('run', { '/srv/b.img': '' }, nodes)).at(-1)).toContain(pair);
+  expect((await planChanges('run', { '/srv/a.img': '', '/srv/b.img': '' }, nodes)).at(-1)).toContain(pair);
+  expect((await planChanges('run', { '/srv/b.img': '' }, nodes)).at(-1)).toContain(pair);
 });
 
 test('if a server cannot build images, lab builds them here and copies them; it installs nothing there', async () => {
@@ -138,7 +84,7 @@ test('if a server cannot build images, lab builds them here and copies them; it 
   // No user of this machine has this home directory.
   const home = { state: '/home/somebody/.local/state/lab', cache: '/home/somebody/.cache/lab' };
   const machine = { name: 'ada@server', login, isRoot: false, processor: 'x86_64', buildsImages: false, ...home };
-  const kvm = readLab(`name: ${lab.name}\nhypervisor: kvm\nguests: {molly: {}}`, 'lab.yaml');
+  const kvm = readLab(`name: ${sandboxLab.name}\nhypervisor: kvm\nguests: {molly: {}}`, 'lab.yaml');
   const nodes = boxChapter({ lab: { ...kvm, machine }, hostPackages: [], guestImages }).steps as readonly Step<Task>[];
 
   const [here, there] = [nodes.filter(({ on }) => on === 'local'), nodes.filter(({ on }) => on === machine.name)];
@@ -147,16 +93,16 @@ test('if a server cannot build images, lab builds them here and copies them; it 
   );
   expect(there.map(({ id }) => id)).not.toContain('sandbox.packages');
 
-  const built = digestAfter(await changes('host-image', {}, nodes));
+  const built = digestAfter(await planChanges('host-image', {}, nodes));
   expect(built).toContain(thisMachine().state);
-  const [, copy] = await changes('host-image-copy', { [built]: '' }, nodes);
+  const [, copy] = await planChanges('host-image-copy', { [built]: '' }, nodes);
   expect(copy).toMatch(/ssh .*ada@server .*\/home\/somebody\/\.local\/state\/lab\/box\/box\/systems\/box-/);
 });
 
 test('a lab of an earlier version keeps its system in the cache, and lab says that it needs the cache', async () => {
   const earlier = { [box.changes]: '', [box.images]: '', [`${box.host}/root`]: '' };
 
-  expect(await changes('host-image', earlier)).toEqual([]);
-  expect(await changes('directories', earlier)).toEqual(['wait']);
-  expect(await changes('directories', { ...earlier, [box.systems]: '' })).toEqual([]);
+  expect(await planChanges('host-image', earlier)).toEqual([]);
+  expect(await planChanges('directories', earlier)).toEqual(['wait']);
+  expect(await planChanges('directories', { ...earlier, [box.systems]: '' })).toEqual([]);
 });

@@ -1,0 +1,18 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect } from 'vitest';
+import { lab } from './in-process.ts';
+import { scratch } from './process.ts';
+
+/** The `guests` key of a lab.yaml with `count` small guests. */
+export const guestsYaml = (count: number) =>
+  `guests: {${Array.from({ length: count }, (_, n) => `node${n + 1}: {memory: 128M}`).join()}}`;
+
+/** Runs `lab up --dry-run`, expects success and returns stdout. @param text the content of lab.yaml */
+export async function captureDryRun(args: readonly string[], text?: string) {
+  const cwd = scratch();
+  if (text) writeFileSync(join(cwd, 'lab.yaml'), text);
+  const { code, stdout, stderr } = await lab(['up', '--dry-run', ...args], { cwd });
+  expect({ code, stderr }).toMatchObject({ code: 0 });
+  return stdout;
+}

@@ -1,0 +1,93 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { recipes } from '../../recipes/index.ts';
+import type { DryRun } from '../../src/cli/dry-run/plan.ts';
+import { readLab } from '../../src/drivers/read-lab.ts';
+import { expanded } from '../../src/engine/expand.ts';
+import { $, type Change, command, described, file } from '../../src/model/change.ts';
+import type { StepEvent } from '../../src/model/event.ts';
+import { SimulatedHosts, seedSimulated } from '../simulator/host/index.ts';
+import { course } from '../simulator/trees.ts';
+import { scratch } from './process.ts';
+import { buildPlan, labDirectory, renderPlan } from './dry-run-plans.ts';
+
+/* The screen of a dry run is a function of its plan. */
+
+/** The plan of a new lab on a simulated host. */
+async function firstPlan(hypervisor: string, names: readonly string[], more: string): Promise<DryRun> {
+  const lab = readLab(
+    `hypervisor: ${hypervisor}\nguests: {${names.map((name) => `${name}: {memory: 128M}`).join()}}\n${more}`,
+    'lab.yaml',
+  );
+  const directory = scratch();
+  await seedSimulated(directory, hypervisor === 'kvm' ? { kvm: true } : {});
+  const hosts = new SimulatedHosts({ directory, guests: lab.guests, login: { key: '', knownHosts: '' }, bootTime: 40 });
+  return buildPlan((await course(hosts, recipes(lab), { dry: true })).steps, lab.guests);
+}
+
+const marker = 'zebra';
+const neverFolded: readonly Change[] = [
+  file(`${labDirectory}/domains/${marker}`, 0o644, 'new\n', Buffer.from('old\n')),
+  file('/etc/hosts', 0o644, `${marker}\n`, Buffer.from('old\n')),
+  command(['rm', '-rf', `${labDirectory}/x`], { destroys: marker }),
+  command(['sh', '-c', `${'true; '.repeat(60)}install ${marker}`], { installs: [marker] }),
+  $`systemctl stop ${marker}`,
+  $`service ${marker} start`,
+  command(['virsh', 'define', '/dev/stdin'], { input: `${marker}\n`, before: 'old\n' }),
+];
+/** Changes outside of lab's directory. Only the chapter of a sandbox may fold them. */
+const plain: readonly Change[] = [
+  file(`/etc/${marker}`, 0o644, ''),
+  file(`${labDirectory}/../../${marker}`, 0o644, ''),
+  $`cp ${labDirectory}/key /etc/${marker}`,
+  $`mv /etc/${marker} ${labDirectory}/x`,
+  $`${marker} ${labDirectory}/x`,
+  described(marker),
+  { is: 'new', path: `/guests/${marker}`, lab: 'lolcats', write: (path) => [$`touch ${path}`] },
+];
+const ofLab: readonly Change[] = [file(`${labDirectory}/${marker}`, 0o644, ''), $`rm -f ${labDirectory}/${marker}`];
+
+const countIn = (screen: string) => Number(/^Not shown: (\d+)/m.exec(screen)?.[1] ?? 0);
+
+const labs = fc.tuple(
+  fc.constantFrom('xen', 'kvm'),
+  fc.uniqueArray(fc.constantFrom('molly', 'a', 'b', 'db1', 'db10', 'etc', 'a-very-long-name'), {
+    minLength: 1,
+    maxLength: 6,
+  }),
+  fc.constantFrom('', 'cluster: {stack: none}', 'setup: {packages: [zstd], run: [date]}'),
+);
+
+test.each(fc.sample(labs, { seed: 1, numRuns: 5 }))(
+  'in any state of a lab with %s and %j, each further change is printed or counted',
+  async (hypervisor, names, more) => {
+    const first = await firstPlan(hypervisor, names, more);
+    const { length } = first.steps;
+    const states = fc.array(fc.boolean(), { minLength: length, maxLength: length });
+    const changes = fc.constantFrom(...neverFolded, ...plain, ...ofLab);
+
+    fc.assert(
+      fc.property(states, fc.nat(length - 1), changes, fc.boolean(), (isDone, at, change, inSandbox) => {
+        const steps = first.steps
+          .map((step, n): StepEvent => (isDone[n] && n !== at ? { ...step, verdict: 'met', changes: [] } : step))
+          .map((step, n): StepEvent =>
+            n === at ? { ...step, verdict: 'change', chapter: inSandbox ? 'sandbox' : step.chapter } : step,
+          );
+        const added = expanded([change]);
+        const further = steps.map((step, n) => (n === at ? { ...step, changes: [...step.changes, ...added] } : step));
+
+        const [before, after] = [
+          renderPlan(buildPlan(steps, first.guests)),
+          renderPlan(buildPlan(further, first.guests)),
+        ];
+
+        const mayBeFolded = ofLab.includes(change) || (inSandbox && plain.includes(change));
+        const [body = ''] = after.split(/^On .*:$/m);
+        if (mayBeFolded) expect(countIn(after) - countIn(before)).toBe(added.length);
+        else expect(body.replaceAll(/\s/g, '')).toContain(marker);
+        expect(after.split('\n').filter((line) => line.length > 100)).toEqual([]);
+      }),
+      { numRuns: 40 },
+    );
+  },
+);

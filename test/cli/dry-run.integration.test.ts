@@ -1,0 +1,18 @@
+import { expect, test } from 'vitest';
+import { captureDryRun, guestsYaml } from './dry-run-output.ts';
+
+/* The short form of a dry run, as the command line prints it. dry-run-screen.test.ts has its rules. */
+
+test.each([
+  ['machines', 'hypervisor: kvm\nguests: 2', 80],
+  ['containers', 'hypervisor: container\nguests: 2', 80],
+  ['16 machines', `hypervisor: kvm\n${guestsYaml(16)}`, 120],
+  ['16 containers', 'hypervisor: container\nguests: 16', 120],
+])('the first dry run on a laptop is short too, with %s', async (_, text, most) => {
+  const lines = (await captureDryRun(['--host', 'sandbox'], text)).trimEnd().split('\n');
+
+  expect(lines).toContain('On this machine:');
+  expect(lines.join()).toContain('Nothing that exists is changed');
+  expect(lines.length).toBeLessThanOrEqual(most);
+  expect(lines.filter((line) => line.length > 100)).toEqual([]);
+});

@@ -1,0 +1,106 @@
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { lab } from './in-process.ts';
+import { copyLabThatIsUp, labThatIsUp, lines, scratch } from './process.ts';
+import type { TrialSummary } from '../../src/experiment/fence-trials/fence-trial.ts';
+
+const on = ['--host', 'simulated:world'];
+
+describe('a guest that was really fenced is brought back in', { timeout: 60_000 }, () => {
+  let cwd = '';
+  beforeAll(async () => {
+    cwd = mkdtempSync(join(tmpdir(), 'lab-cli-'));
+    await copyLabThatIsUp(cwd);
+    return () => rmSync(cwd, { recursive: true, force: true });
+  }, 60_000);
+
+  async function fencesFrederick(asked: string): Promise<void> {
+    const run = await lab(['fence-test', ...asked.split(' '), '--yes', ...on], { cwd });
+    expect(run.code, run.stderr + run.stdout).toBe(0);
+    expect(run.stdout).toContain('frederick was fenced, molly stayed quorate and wrote on');
+    expect(run.stdout).toMatch(/frederick booted again and is back in the cluster, \d+ s after it began/);
+    // The repair shows only what it changed, below one heading.
+    expect(run.stdout).not.toMatch(/^ {2}ok /m);
+    expect(run.stdout.match(/(?<=\n\n)[^\n]+(?=\n {2}(changed|…))/g)).toEqual([
+      'A real fencing',
+      'Back in the cluster',
+    ]);
+    const [, path = ''] = /^Report: (lab-report\/.*\/report\.html)$/m.exec(run.stdout) ?? [];
+    expect(readFileSync(join(cwd, path), 'utf8')).toMatch(
+      /<title>\S+ passed in .*molly knows that frederick was fenced/s,
+    );
+    const again = await lab(['up', '--json', ...on], { cwd });
+    expect(lines(again.stdout).at(-1)).toMatchObject({ changed: 0, later: 0, failed: 0 });
+  }
+
+  test('--real frederick --off --direct', () => fencesFrederick('--real frederick --off --direct'));
+
+  // With --split, the first guest must live, because its fencing waits.
+  test.each(['--crash frederick', '--split'])('%s', fencesFrederick);
+
+  test('with --json, the last line has the verdict and the times', async () => {
+    const run = await lab(['fence-test', '--real', 'frederick', '--yes', '--json', ...on], { cwd });
+    const report = JSON.parse(run.stdout.trim().split('\n').at(-1) ?? '') as TrialSummary;
+    expect(report).toMatchObject({ event: 'report', lab: 'lolcats', passed: true, fenced: 'frederick' });
+    const times = ['detectedMs', 'fencedMs', 'wroteOnMs', 'rejoinedMs'].map((key) => Number(report.measured[key]));
+    expect(times).toEqual(times.filter(Number.isFinite).toSorted((a, b) => a - b));
+    expect(JSON.parse(readFileSync(report.path, 'utf8'))).toMatchObject({ passed: true });
+  });
+
+  test('a test that fails names the cause that the doctor finds', async () => {
+    writeFileSync(join(cwd, 'world/frederick/etc/cluster/fence_xvm.key'), 'of another lab');
+    const run = await lab(['fence-test', ...on], { cwd });
+    expect(run.code).toBe(1);
+    expect(run.stderr).toMatch(/layer "keys": .*frederick.* \(keys-differ\); the test said: /);
+  });
+});
+
+test('a trial whose guest does not come back fails, and its report tells why', async () => {
+  const cwd = await labThatIsUp();
+  // The first change of the repair fails.
+  const run = await lab(['fence-test', '--real', 'frederick', '--off', '--yes', ...on], {
+    cwd,
+    LAB_INTERRUPT: 'fail:1',
+  });
+  expect(run.code).toBe(1);
+  expect(run.stdout).toMatch(/off-frederick: FAILED .*\n.*; not all guests are back in the cluster: /);
+  expect(readFileSync(join(cwd, 'lab-report/off-frederick/report.html'), 'utf8')).toContain(
+    '<title>off-frederick failed',
+  );
+});
+
+test('asks first, and knows what it can do', async () => {
+  const cwd = scratch();
+  const nobody = await lab(['fence-test', '--real', 'frederick', ...on], { cwd });
+  expect(nobody).toMatchObject({ code: 2, stderr: expect.stringContaining('agree beforehand: --yes') });
+  const unknown = await lab(['fence-test', '--real', 'fred', ...on], { cwd });
+  expect(unknown).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('found "fred", expected a node of lolcats'),
+  });
+});
+
+test.each(['--real molly --split', '--off', '--direct --split', '--real molly --by pause'])(
+  'refuses %s before it connects to a host',
+  async (asked) => {
+    const message =
+      'lab: lab fence-test: expected one of --real, --crash, --split and --cut-link\n' +
+      '  --off and --direct belong to --real GUEST, --by to --crash GUEST\n';
+    const cwd = scratch();
+    for (const more of [['--yes'], ['--dry-run']]) {
+      const run = await lab(['fence-test', ...asked.split(' '), ...more], { cwd });
+      expect(run).toMatchObject({ code: 2, stdout: '', stderr: message });
+    }
+    expect(readdirSync(cwd)).toEqual([]);
+  },
+);
+
+test('a cluster that is not whole is not put to the test', async () => {
+  const cwd = scratch();
+  await lab(['up', '--only', '0', ...on], { cwd });
+  const run = await lab(['fence-test', '--real', 'frederick', '--yes', ...on], { cwd });
+  expect(run).toMatchObject({ code: 1, stderr: expect.stringContaining('not as lab.yaml says, and nobody is fenced') });
+  expect(run.stdout).not.toContain('Report:');
+});

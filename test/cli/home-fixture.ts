@@ -1,0 +1,85 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { ListedLab } from '../../src/labs/list.ts';
+import { type LabNote, pathOfLabNote, writeNote } from '../../src/labs/notes.ts';
+import { lab } from './in-process.ts';
+import { environmentIn, scratch } from './process.ts';
+
+/** A home directory with projects. */
+export function createHome(call = lab) {
+  const home = scratch();
+  const { XDG_STATE_HOME, XDG_CACHE_HOME } = environmentIn(home);
+  const env = { XDG_STATE_HOME, XDG_CACHE_HOME };
+
+  /** A project whose lab is off. A lab with `host` has only its note. */
+  async function project(name: string, more: Partial<LabNote> = {}): Promise<LabNote & { readonly file: string }> {
+    const source = `name: ${name}\nguests: {one: {}, two: {}}\n`;
+    const file = join(home, name, 'lab.yaml');
+    mkdirSync(join(home, name, 'test'), { recursive: true });
+    writeFileSync(file, source);
+    const where = more.host ?? 'sandbox';
+    const note = { name, where, hypervisor: 'container', isSandbox: true, guests: 2, source, ...more, file };
+    await writeNote(pathOfLabNote(note, env), note);
+    const domains = join(home, 'state/lab', name, 'box/changes/etc/libvirt/qemu');
+    if (more.host !== undefined) return note;
+    mkdirSync(domains, { recursive: true });
+    for (const guest of ['one', 'two']) writeFileSync(join(domains, `${guest}.xml`), '');
+    return note;
+  }
+
+  const run = (directory: string, words: string) => call(words.split(' '), { cwd: join(home, directory), ...env });
+  async function listed(): Promise<readonly ListedLab[]> {
+    const lines = (await run('', 'list --json')).stdout.split('\n').filter(Boolean);
+    // Root may have a lab on the machine that runs this test.
+    return lines.map((line) => JSON.parse(line) as ListedLab).filter(({ owner }) => owner === undefined);
+  }
+  return { home, env, project, run, listed };
+}
+
+/** What each command for one lab needs besides its name. Undefined: the command makes the lab, or needs none. */
+export const commandArguments: Readonly<Record<string, string | undefined>> = {
+  up: undefined,
+  test: undefined,
+  check: undefined,
+  disconnect: undefined,
+  'sandbox up': undefined,
+  'fault random': undefined,
+  status: '',
+  'fence-test': '',
+  wait: '',
+  watch: '',
+  logs: '',
+  doctor: '',
+  ssh: 'one -- true',
+  copy: 'lab.yaml one:/root',
+  forward: '8080 one:80',
+  'ssh-config': '',
+  inventory: '',
+  console: 'one',
+  down: '',
+  destroy: '--yes',
+  'fault end': '',
+  'fault power': 'one',
+  'sandbox down': '',
+  'sandbox ssh': '-- true',
+  'sandbox destroy': '',
+  'sandbox status': '',
+  'snapshot list': '',
+  'snapshot save': 'clean',
+  'snapshot restore': 'clean --yes',
+  'snapshot delete': 'clean',
+  move: 'one host',
+};
+
+/** Names of cached images. Only the first belongs to a lab. */
+export const [usedImage, unusedImage] = ['box-0000000000000001', 'guests-0000000000000002'];
+
+/** A home directory with one project and a populated image cache. */
+export async function createHomeWithImages() {
+  const made = createHome();
+  await made.project('a');
+  const cache = join(made.home, 'cache/lab');
+  for (const name of [usedImage, unusedImage, 'my-own']) mkdirSync(join(cache, name), { recursive: true });
+  mkdirSync(join(made.home, 'state/lab/a/box/systems', usedImage), { recursive: true });
+  return { ...made, cache };
+}

@@ -1,0 +1,89 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { chownSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { pathOfLabNote } from '../../src/labs/notes.ts';
+import { lab as labProcess } from './process.ts';
+import { commandArguments, createHome, createHomeWithImages, unusedImage } from './home-fixture.ts';
+
+/* Which lab a command means. These boxes are only directories; test/real/containers/labs.test.ts has real ones. */
+
+describe('lab list', () => {
+  test('calls the lab of a silent server unknown, and still shows the others', async () => {
+    const { project, listed } = createHome(labProcess);
+    const silent = createServer().listen(0, '127.0.0.1');
+    onTestFinished(() => void silent.close());
+    await once(silent, 'listening');
+    const host = `ssh://ada@127.0.0.1:${(silent.address() as AddressInfo).port}`;
+    await project('a');
+    await project('b', { host });
+
+    expect(await listed()).toMatchObject([
+      { name: 'a', state: 'off' },
+      { name: 'b', state: 'unknown', host, why: `${host} did not answer in time` },
+    ]);
+  });
+});
+
+describe('the lab of a command', () => {
+  test('is not that of a stranger in a directory above', async () => {
+    const { project, run } = createHome();
+    chownSync((await project('a')).file, 4711, 4711);
+
+    expect(await run('a/test', 'status')).toMatchObject({ code: 2, stderr: expect.stringContaining('another user') });
+    expect(await run('a/test', 'status --file ../lab.yaml')).toMatchObject({ code: 0 });
+  });
+});
+
+describe('a lab that never existed', () => {
+  const asked = Object.entries(commandArguments).flatMap(([name, more]) =>
+    more === undefined ? [] : `${name} ${more}`.trim(),
+  );
+
+  test.for(asked)('lab %s says so, and names the lab that exists', async (command) => {
+    const { project, run } = createHome();
+    const { file, source } = await project('b');
+    writeFileSync(file, source.replace('name: b', 'name: c'));
+
+    const { code, stdout, stderr } = await run('b', command);
+
+    expect(stdout + stderr).toMatch(/no lab here: sandbox has no lab c\n[^]* {4}b: off, made in /);
+    expect(stdout + stderr).not.toMatch(/is down|nothing to do/);
+    expect(code === 0).toBe(/down|destroy/.test(command));
+  });
+
+  test.for(['status', 'down', 'destroy --yes'])('lab %s says so on a host of the user too', async (command) => {
+    const { project, run } = createHome();
+    await project('a');
+
+    const { stderr } = await run('', `${command} --host simulated:world`);
+
+    expect(stderr).toMatch(/no lab here: simulated:\S+ has no lab lolcats\n[^]* {4}a: off/);
+  });
+
+  test('may be one that somebody else has', async () => {
+    const { project, home, run } = createHome();
+    rmSync(join(home, 'state/lab', (await project('of-nobody')).name), { recursive: true });
+    const nobody = { uid: 65_534, gid: 65_534, cwd: '/' };
+    const box = spawn('sh', ['-c', 'read -r line', '/nonexistent/lab/of-nobody/box/'], nobody);
+    onTestFinished(() => void box.kill());
+
+    expect((await run('of-nobody', 'status')).stdout).toContain('nobody has a lab of-nobody on this machine');
+  });
+});
+
+describe('lab prune', () => {
+  test('fails if a server does not answer, after it has pruned this machine', async () => {
+    const { project, run, cache, env } = await createHomeWithImages();
+    // Nothing listens on port 1 of loopback.
+    const note = await project('b', { host: 'ssh://127.0.0.1:1' });
+
+    const { code, stderr } = await run('', 'prune --yes');
+
+    expect(code).toBe(1);
+    expect(stderr).toContain(`let lab forget it: rm -r ${pathOfLabNote(note, env)}`);
+    expect(readdirSync(cache)).not.toContain(unusedImage);
+  });
+});

@@ -1,0 +1,66 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { lab } from './in-process.ts';
+import { lines, scratch } from './process.ts';
+
+/* A dom0 whose bridge is on an ordinary LAN: the router has the first address, and dom0 any other. */
+
+const on = ['--host', 'simulated:world'];
+
+async function dom0OnLan(yaml: string, address: string): Promise<string> {
+  const cwd = scratch();
+  writeFileSync(join(cwd, 'lab.yaml'), yaml);
+  await lab(['status', ...on], { cwd });
+  const interfaces = join(cwd, 'world/dom0/etc/network/interfaces');
+  writeFileSync(interfaces, readFileSync(interfaces, 'utf8').replace(/address 192\.168\S+/, `address ${address}`));
+  return cwd;
+}
+
+test('lab takes the address that the bridge has', async () => {
+  const yaml = 'guests: {molly: {}, frederick: {}}\nnetwork: {bridge: xenbr0, subnet: 192.168.1.0/24}\n';
+  const cwd = await dom0OnLan(yaml, '192.168.1.11/24');
+  const run = await lab(['up', '--json', ...on], { cwd });
+  expect(run.code, run.stderr).toBe(0);
+  const status = JSON.parse((await lab(['status', '--json', ...on], { cwd })).stdout);
+  expect(status).toMatchObject({ guests: [{ address: '192.168.1.12' }, { address: '192.168.1.13' }] });
+  expect(readFileSync(join(cwd, 'world/dom0/etc/systemd/system/lab-fence-lolcats.service'), 'utf8')).toContain(
+    '--host-address 192.168.1.11 ',
+  );
+  expect((await lab(['doctor', ...on], { cwd })).code).toBe(0);
+});
+
+test('a bridge in another network is told with the line for lab.yaml, and never given the first address', async () => {
+  const cwd = await dom0OnLan('guests: {molly: {}}\nnetwork: {bridge: xenbr0}\n', '192.168.1.37/24');
+  const run = await lab(['up', '--json', ...on], { cwd });
+  expect(run.code).toBe(1);
+  expect(lines(run.stdout).find(({ id }) => id === '0.bridge')).toMatchObject({
+    error: {
+      message: expect.stringContaining('xenbr0 has no address in 192.168.77.0/24'),
+      hint: expect.stringContaining('network: { bridge: xenbr0, subnet: 192.168.1.0/24 }'),
+    },
+  });
+  const doctor = await lab(['doctor', '--fix', ...on], { cwd });
+  expect(doctor.code).toBe(1);
+  expect(doctor.stdout).toContain('bridge-without-address');
+  expect(doctor.stdout + doctor.stderr).not.toContain('192.168.77.1/');
+  expect(readFileSync(join(cwd, 'world/dom0/etc/network/interfaces'), 'utf8')).toContain('address 192.168.1.37/24');
+});
+
+test('a bridge that lab made keeps its address, although lab.yaml no longer names it', async () => {
+  const cwd = scratch();
+  const up = async (network: string) => {
+    writeFileSync(join(cwd, 'lab.yaml'), `hypervisor: kvm\nguests: {molly: {}}\n${network}`);
+    const run = await lab(['up', '--json', ...on], { cwd });
+    expect(run.code, run.stderr).toBe(0);
+    return lines(run.stdout);
+  };
+  await up('network: {address: 192.168.77.5}\n');
+
+  const steps = await up('');
+
+  expect(steps.filter(({ event, verdict }) => event === 'step' && verdict === 'change')).toMatchObject([
+    { id: '0.lab' },
+  ]);
+  expect(readFileSync(join(cwd, 'world/molly/etc/resolv.conf'), 'utf8')).toContain('nameserver 192.168.77.5');
+});

@@ -1,0 +1,50 @@
+import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { lab } from './in-process.ts';
+import { scratch } from './process.ts';
+
+/** Two directories with a lab.yaml each, whose labs have the same name, on one host. */
+async function twoLabs() {
+  const parent = scratch();
+  const world = join(parent, 'world');
+  const clone = (name: string, guest: string) => {
+    const cwd = join(parent, name);
+    mkdirSync(cwd);
+    writeFileSync(join(cwd, 'lab.yaml'), `guests: {${guest}: {}}\ncluster: {stack: none}\n`);
+    return (...args: readonly string[]) => lab([...args, '--host', `simulated:${world}`], { cwd });
+  };
+  const ada = clone('ada', 'ann');
+  const bob = clone('bob', 'carl');
+  expect(await ada('up')).toMatchObject({ code: 0 });
+  return { parent, ada, bob, disk: join(world, 'dom0/guests/ann.img') };
+}
+
+test('a lab that was made from somewhere else is read, but not changed', async () => {
+  const { parent, bob, disk } = await twoLabs();
+  const changes = [['up', '--yes'], ['down'], ['destroy', '--yes'], ['fault', 'pause', 'ann']];
+  for (const args of changes) {
+    const refused = await bob(...args);
+    expect(refused, args.join(' ')).toMatchObject({ code: 2, stderr: expect.stringContaining(` in ${parent}/ada\n`) });
+    expect(refused.stderr).toContain('lab up --adopt lolcats --host simulated:');
+  }
+  expect(existsSync(disk)).toBe(true);
+  expect(await bob('status')).toMatchObject({ code: 0 });
+});
+
+test('--adopt takes the lab over, and then the first user is asked', async () => {
+  const { ada, bob } = await twoLabs();
+  expect(await bob('up', '--adopt', 'lolcats', '--yes')).toMatchObject({ code: 0 });
+  expect(await bob('up')).toMatchObject({ code: 0 });
+  expect(await ada('down')).toMatchObject({ code: 2 });
+});
+
+test('a lab follows its lab.yaml to another directory, and its name is enough to destroy it', async () => {
+  const { parent, bob, disk } = await twoLabs();
+  expect(await bob('destroy', '--name', 'lolcats', '--yes')).toMatchObject({ code: 0 });
+  expect(existsSync(disk)).toBe(false);
+  expect(await bob('up')).toMatchObject({ code: 0 });
+  renameSync(join(parent, 'bob'), join(parent, 'robert'));
+  const host = ['--host', `simulated:${parent}/world`];
+  expect(await lab(['down', ...host], { cwd: join(parent, 'robert') })).toMatchObject({ code: 0 });
+});

@@ -1,0 +1,23 @@
+import { expect, test } from 'vitest';
+import { faults } from '../../src/experiment/faults/all.ts';
+import { labThatIsUp } from '../simulator/world.ts';
+import { lab } from './in-process.ts';
+import { writeFileSync } from 'node:fs';
+
+/* One virsh starts libvirtd, and systemd then stops xendomains with all its guests. So does the package of libvirt. */
+
+const ofGuests = Object.entries(faults).filter(([, { takes }]) => takes.startsWith('<guest> [') || takes === '<guest>');
+const lines = [
+  ...['up', 'up --dry-run', 'status', 'doctor --fix', 'fence-test --real molly --yes', 'down', 'destroy --yes'],
+  ...['snapshot save one', 'move molly dom0', ...ofGuests.map(([name]) => `fault ${name} molly`)],
+];
+
+test.each(lines)('lab %s runs neither virsh nor apt-get on a dom0', async (line) => {
+  const world = await labThatIsUp();
+  writeFileSync(world.at('', 'lab.yaml'), world.lab.source);
+
+  const { stderr } = await lab([...line.split(' '), '--debug', '--host', 'simulated:.'], { cwd: world.directory });
+
+  expect(stderr).toMatch(/ dom0 .*exit code/);
+  expect(stderr).not.toMatch(/virsh|apt-get|\/libvirt\/qemu/);
+});

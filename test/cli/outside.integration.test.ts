@@ -1,0 +1,36 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { lab } from './in-process.ts';
+import { scratch } from './process.ts';
+
+test('no command takes a guest outside the cluster for a node', { timeout: 120_000 }, async () => {
+  const cwd = scratch();
+  writeFileSync(join(cwd, 'lab.yaml'), 'guests: {client: {cluster: false}, molly: {}, frederick: {}}\n');
+  const run = (...args: readonly string[]) => lab([...args, '--host', 'simulated:world'], { cwd });
+  const up = await run('up');
+  expect(up.code, up.stderr + up.stdout).toBe(0);
+  expect(up.stdout).toContain('lab fence-test --real molly');
+
+  expect(await run('wait', '--within', '5s')).toMatchObject({ code: 0 });
+  const status = JSON.parse((await run('status', '--json')).stdout);
+  expect(status).toMatchObject({ quorate: true, guests: [{ node: 'none' }, { node: 'online' }, { node: 'online' }] });
+  expect((await run('status')).stdout).toContain('cluster: quorate; fencing: fence-');
+  expect((await run('doctor')).stdout).toContain('all layers work');
+
+  const refused = await run('fence-test', '--real', 'client', '--yes');
+  expect(refused).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('expected a node of lolcats: molly, frederick'),
+  });
+  const split = await run('fence-test', '--split', '--yes');
+  expect(split.stdout).toContain('molly has not rebooted');
+  expect(split.code, split.stderr).toBe(0);
+
+  expect(await run('up', '--without', 'client')).toMatchObject({ code: 0 });
+  expect(JSON.parse((await run('status', '--json')).stdout)).toMatchObject({
+    quorate: true,
+    guests: [{ domain: 'shut off' }, {}, {}],
+  });
+  expect(await run('down')).toMatchObject({ code: 0 });
+});

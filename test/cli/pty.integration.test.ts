@@ -1,0 +1,39 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { labThatIsUp, scratch } from './process.ts';
+import { runOnTerminal } from './run-on-terminal.ts';
+
+test.each(['stty rows 0 cols 0', 'stty cols 0', 'unset TERM', 'export TERM=', 'export TERM=dumb'])(
+  'on a terminal after %s, each step has a line',
+  async (before) => {
+    const run = await runOnTerminal(['up', '--only', '0', '--host', 'simulated:world'], scratch(), undefined, before);
+    expect(run).toMatchObject({
+      code: 0,
+      screen: expect.stringMatching(/changed +Reserve names, addresses and files/),
+    });
+  },
+);
+
+test('Ctrl-C on a terminal leaves a lab that goes on', async () => {
+  const cwd = scratch();
+  let typed = false;
+  const cut = await runOnTerminal(['up', '--host', 'simulated:world'], cwd, (screen, write) => {
+    if (typed || !screen.includes('The guests')) return;
+    typed = true;
+    write('\x03');
+  });
+  expect(cut.code).toBe(130);
+  expect((await runOnTerminal(['up', '--host', 'simulated:world'], cwd)).code).toBe(0);
+});
+
+test('while a slow host is read, a line says so, and vanishes', async () => {
+  const cwd = await labThatIsUp();
+  writeFileSync(join(cwd, 'world/trouble.json'), '{ "answerMs": 1500 }');
+  const seen = new Set<string>();
+  const run = await runOnTerminal(['status', '--host', 'simulated:world'], cwd, (screen) => seen.add(screen.trim()));
+  expect([...seen]).toContainEqual(expect.stringMatching(/^reading dom0 … \d s$/));
+  expect([...seen]).toContainEqual(expect.stringMatching(/^reading molly, frederick … \d s$/));
+  expect(run.screen).toMatch(/^lolcats on simulated/);
+  expect(run.screen).not.toContain('reading');
+});

@@ -1,0 +1,44 @@
+import { chmodSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { execa } from 'execa';
+import { expect, test } from 'vitest';
+import { lab } from './in-process.ts';
+import { environmentIn, scratch, tree } from './process.ts';
+
+/* An ssh that runs everything on this machine, as the user nobody. */
+const ssh = `#!/bin/sh
+case "$*" in *'LocalCommand=echo ready'*) echo ready; exec cat > /dev/null ;; esac
+for command; do :; done
+exec setpriv --reuid 65534 --clear-groups sh -c "$command"
+`;
+
+/** Without the lines that lab prints when a read takes longer than a second. */
+const messages = (stderr: string) => stderr.replace(/^lab: reading .*\n/gm, '');
+
+test.each([['up', '--yes'], ['up', '--dry-run'], ['status']])(
+  'lab %s first says that the login is not root on dom0',
+  async (...command) => {
+    const cwd = scratch();
+    writeFileSync(join(cwd, 'ssh'), ssh, { mode: 0o755 });
+    writeFileSync(join(cwd, 'lab.yaml'), 'guests: { molly: {}, frederick: {} }\n');
+    chmodSync(cwd, 0o755);
+    const args = [...command, '--host', 'qemu+ssh://admin@dom0/system'];
+    const { code, stdout, stderr } = await lab(args, { cwd, PATH: `${cwd}:${process.env.PATH}` });
+    expect([code, stdout]).toEqual([1, '']);
+    expect(messages(stderr)).toMatch(
+      /^lab: nobody is not root on dom0, and lab needs root there\n.*--host qemu\+ssh:\/\/root@dom0\/system/,
+    );
+  },
+);
+
+test('on an unknown distribution, lab up first names the missing programs, and makes nothing', async () => {
+  const cwd = scratch();
+  writeFileSync(join(cwd, 'os-release'), 'ID=unknown\n');
+  const before = tree(cwd);
+  const script = 'mount --bind os-release /etc/os-release && mount -t tmpfs tmpfs /usr/share/keyrings && exec "$@"';
+  const argv = ['-m', 'sh', '-c', script, 'sh', process.execPath, resolve('dist/lab.js'), 'up', '--host', 'sandbox'];
+  const { exitCode, stdout, stderr } = await execa('unshare', argv, { cwd, env: environmentIn(cwd), reject: false });
+  expect([exitCode, stdout]).toEqual([1, '']);
+  expect(messages(stderr)).toMatch(/this machine needs .*debian-archive-keyring.gpg.*\n.*--host ssh:/);
+  expect(tree(cwd)).toEqual(before);
+});

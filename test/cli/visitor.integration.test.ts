@@ -1,0 +1,30 @@
+import { expect, test } from 'vitest';
+import { createStubDom0, createStubHost, hostCommands, kvmUri, socketActivatedUnits } from './stub-host.ts';
+
+/*
+ * Hosts that lab must leave alone. The host of this file is this machine with a few fake programs.
+ * real/xen/dom0.test.ts has a real dom0.
+ */
+
+test.for(hostCommands)('lab %s tells XCP-ng in one sentence, before anything else', async (line) => {
+  const dom0 = createStubDom0({ inventory: '' });
+
+  const { code, stdout, stderr } = await dom0.run(line);
+
+  expect(stderr).toContain('dom0 is XCP-ng or XenServer, whose guests belong to xapi, so lab cannot make guests there');
+  expect(stdout).toBe('');
+  expect(dom0.wasHarmed()).toBe(false);
+  // lab test has an exit code of its own for a lab that it cannot prepare.
+  expect(code).toBe(line.startsWith('test') ? 3 : 1);
+});
+
+const reads = ['status', 'doctor', 'wait', 'watch', 'inventory', 'ssh-config', 'up --dry-run', 'destroy --dry-run'];
+
+test.for(reads)('lab %s does not start the libvirtd of a KVM host', async (line) => {
+  const host = createStubHost(kvmUri, { units: socketActivatedUnits });
+
+  const { code, stderr } = await host.run(line);
+
+  expect([code, host.wasHarmed()]).toEqual([1, false]);
+  expect(stderr).toContain('host# systemctl start libvirtd');
+});

@@ -1,0 +1,338 @@
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { expect, test } from 'vitest';
+import { hostPaths } from '../../src/config/paths.ts';
+import { freshKvmWorld, kvmLab as lab, kvmLabThatIsUp } from '../simulator/kvm-world.ts';
+import { aMoment, loseFencer, type TestWorld } from '../simulator/world.ts';
+import { doctor, groups, stateOf, told } from './help.ts';
+
+const { key } = lab.fencing;
+const conf = '/etc/fence_virt.conf';
+
+function put(world: TestWorld, machine: string, path: string, text: string | Buffer): void {
+  mkdirSync(dirname(world.at(machine, path)), { recursive: true });
+  writeFileSync(world.at(machine, path), text);
+}
+
+/** The cluster's configuration as each node keeps it. */
+function editCib(world: TestWorld, edit: (cib: string) => string): void {
+  for (const machine of ['molly', 'frederick']) {
+    const path = '/var/lib/pacemaker/cib/cib.xml';
+    put(world, machine, path, edit(readFileSync(world.at(machine, path), 'utf8')));
+  }
+}
+
+const rewritten = (from: string | RegExp, to: string) => async (world: TestWorld) => {
+  put(world, 'dom0', conf, readFileSync(world.at('dom0', conf), 'utf8').replace(from, to));
+  await world.sh('dom0', 'systemctl restart fence_virtd');
+};
+
+const consoleOf = (name: string) => `/var/log/libvirt/qemu/guest-${name}.log`;
+const booted = `[    0.000000] Linux version 6.1.0-41-amd64\n\nDebian GNU/Linux 12 frederick hvc0\n\nfrederick login: `;
+/** The kernel of a cluster's node, below its login. */
+const chatter = `[   97.120117] dlm: Using TCP for communications
+[   97.310954] dlm: connecting to 1
+[  101.882043] gfs2: fsid=lolcats:shared: Trying to join cluster "lock_dlm", "lolcats:shared"
+[  102.904316] gfs2: fsid=lolcats:shared.1: journal 1 mapped with 1 extents in 0ms
+[  103.115580] gfs2: fsid=lolcats:shared.1: Done
+`;
+
+const withGroups =
+  (...addresses: readonly string[]) =>
+  async (world: TestWorld) => {
+    const lines = [...addresses.map((ip) => `ip = "${ip}";`), ...lab.guests.map(({ name }) => `uuid = "${name}";`)];
+    put(
+      world,
+      'dom0',
+      conf,
+      readFileSync(world.at('dom0', conf), 'utf8').replace(
+        /^groups \{[^]*/m,
+        `groups { group { ${lines.join(' ')} } }\n`,
+      ),
+    );
+    await world.sh('dom0', 'systemctl restart fence_virtd');
+  };
+
+/** What is done to a lab that is up, and the cause. */
+const provoked: readonly (readonly [string, string, (world: TestWorld) => unknown])[] = [
+  [
+    'a guest without fence_xvm',
+    'fence_xvm-missing',
+    (world) => {
+      const status = world.at('molly', '/var/lib/dpkg/status');
+      writeFileSync(status, readFileSync(status, 'utf8').replace(/^Package: fence-virt\n[^]*?\n\n/m, ''));
+    },
+  ],
+  ['the bridge is gone', 'bridge-missing', ({ sh }) => sh('dom0', 'rm -r /sys/class/net/br0')],
+  ['its name is a network card', 'bridge-missing', ({ sh }) => sh('dom0', 'rm -r /sys/class/net/br0/bridge')],
+  [
+    'the bridge has no address',
+    'bridge-without-address',
+    (world) => put(world, 'dom0', '/etc/network/interfaces', 'iface br0 inet static\n    address 10.9.9.1/24\n'),
+  ],
+  ['libvirtd is stopped', 'libvirtd-down', ({ sh }) => sh('dom0', 'systemctl stop libvirtd')],
+  ['a guest is off', 'guest-off', ({ sh }) => sh('dom0', 'virsh destroy frederick')],
+  [
+    'a guest is paused, and in no cluster that would fence it',
+    'guest-paused',
+    async ({ sh }) => {
+      await sh('frederick', 'systemctl stop pacemaker');
+      await sh('dom0', 'virsh suspend frederick');
+    },
+  ],
+  [
+    'a guest is no domain',
+    'guest-not-defined',
+    async ({ sh }) => {
+      await sh('dom0', 'virsh destroy frederick');
+      await sh('dom0', 'virsh undefine frederick');
+    },
+  ],
+  [
+    'a domain has another uuid',
+    'uuid-differs',
+    async ({ sh }) => {
+      const xml = (await sh('dom0', 'virsh dumpxml --inactive frederick')).stdout;
+      await sh('dom0', 'virsh destroy frederick');
+      await sh('dom0', 'virsh undefine frederick');
+      const other = xml.replace(/<uuid>.*<\/uuid>/, '<uuid>11111111-2222-4333-8444-555555555555</uuid>');
+      await sh('dom0', 'virsh define /dev/stdin', other);
+      await sh('dom0', 'virsh start frederick');
+    },
+  ],
+  [
+    'a card is on another bridge',
+    'card-on-another-bridge',
+    async (world) => {
+      const { sh } = world;
+      put(world, 'dom0', '/sys/class/net/br1/bridge/multicast_snooping', '0\n');
+      const xml = (await sh('dom0', 'virsh dumpxml --inactive frederick')).stdout;
+      await sh('dom0', 'virsh destroy frederick');
+      await sh('dom0', 'virsh define /dev/stdin', xml.replace("'br0'", "'br1'"));
+      await sh('dom0', 'virsh start frederick');
+      await aMoment();
+    },
+  ],
+  [
+    'a guest has no address',
+    'guest-without-address',
+    async (world) => {
+      await world.sh('frederick', 'systemctl stop systemd-networkd');
+    },
+  ],
+  [
+    'a guest has not booted yet',
+    'guest-not-booted',
+    async (world) => {
+      await world.sh('frederick', 'systemctl stop systemd-networkd');
+      put(world, 'dom0', consoleOf('frederick'), 'Loading initial ramdisk ...\n');
+    },
+  ],
+  [
+    'a guest has no address, and its kernel went on talking after the login',
+    'guest-without-address',
+    async (world) => {
+      await world.sh('frederick', 'systemctl stop systemd-networkd');
+      put(world, 'dom0', consoleOf('frederick'), booted + chatter);
+    },
+  ],
+  [
+    'a guest boots anew, and its console has the login of its last boot',
+    'guest-not-booted',
+    async (world) => {
+      await world.sh('frederick', 'systemctl stop systemd-networkd');
+      put(world, 'dom0', consoleOf('frederick'), `${booted}${chatter}[    0.000000] Linux version 6.1.0-41-amd64\n`);
+    },
+  ],
+  [
+    'a guest goes down, and shows its login above that',
+    'guest-not-booted',
+    async (world) => {
+      await world.sh('frederick', 'systemctl stop systemd-networkd');
+      put(world, 'dom0', consoleOf('frederick'), `${booted}[  612.004417] reboot: Power down\n`);
+    },
+  ],
+  [
+    'a guest’s host key is not known',
+    'guest-without-login',
+    (world) => put(world, 'dom0', hostPaths(lab).knownHosts, ''),
+  ],
+  ['fence_virtd is stopped', 'fence_virtd-stopped', ({ sh }) => sh('dom0', 'systemctl stop fence_virtd')],
+  ['its URI is another hypervisor', 'wrong-uri', rewritten('qemu:///system', 'xen:///system')],
+  [
+    'libvirtd was not there when it was started',
+    'hypervisor-not-found',
+    async ({ sh }) => {
+      for (const line of ['stop libvirtd', 'restart fence_virtd', 'start libvirtd'])
+        await sh('dom0', `systemctl ${line}`);
+    },
+  ],
+  [
+    'it is not configured',
+    'fence_virtd-not-set-up',
+    async ({ sh }) => {
+      for (const line of ['systemctl stop fence_virtd', `rm ${conf}`]) await sh('dom0', line);
+    },
+  ],
+  ['its configuration cannot be read', 'configuration-unreadable', rewritten('";', '"')],
+  ['it listens on another interface', 'listens-elsewhere', rewritten('"br0"', '"eth0"')],
+  ['it listens on an interface that is not there', 'listens-elsewhere', rewritten('"br0"', '"labtest9"')],
+  ['it listens to another address family', 'wrong-family', rewritten('"ipv4"', '"ipv6"')],
+  ['groups{} forget a guest', 'denied-by-groups', withGroups('127.0.0.1', '192.168.77.11')],
+  ['it listens to another address', 'address-differs', rewritten('225.0.0.12', '225.0.0.13')],
+  ['it listens on another port', 'port-differs', rewritten('1229', '1230')],
+  ['it wants a stronger hash', 'hash-differs', rewritten('family', 'hash = "sha512";\n        family')],
+  [
+    'its configuration is younger than it',
+    'daemon-stale',
+    async ({ sh }) => {
+      for (const line of ['true', 'true', `touch ${conf}`]) await sh('dom0', line);
+    },
+  ],
+  [
+    'the key of dom0 and guests is younger than it',
+    'daemon-stale',
+    async (world) => {
+      for (const machine of ['dom0', 'molly', 'frederick']) put(world, machine, key, Buffer.alloc(4096, 7));
+      for (const line of ['true', `touch ${key}`]) await world.sh('dom0', line);
+    },
+  ],
+  [
+    'the kernel joined the group elsewhere',
+    'group-not-joined',
+    (world) => put(world, 'dom0', '/proc/net/maddr', groups('eth0')),
+  ],
+  ['dom0 has no key', 'key-missing-on-dom0', ({ sh }) => sh('dom0', `rm ${key}`)],
+  [
+    'dom0 has no key, and fence_virtd was started without',
+    'key-missing-on-dom0',
+    async ({ sh }) => {
+      for (const line of [`rm ${key}`, 'systemctl restart fence_virtd']) await sh('dom0', line);
+    },
+  ],
+  ['a guest has no key', 'key-missing-in-guest', ({ sh }) => sh('frederick', `rm ${key}`)],
+  ['a guest has another key', 'keys-differ', (world) => put(world, 'frederick', key, Buffer.alloc(4096, 7))],
+  [
+    'a longer key differs in what counts',
+    'keys-differ',
+    (world) => put(world, 'frederick', key, Buffer.alloc(5000, 7)),
+  ],
+  [
+    'the bridge snoops without a querier',
+    'snooping-without-querier',
+    ({ sh }) => sh('dom0', 'ip link set dev br0 type bridge mcast_querier 0'),
+  ],
+  [
+    'corosync.conf of a guest is another',
+    'cluster-configuration-differs',
+    (world) => put(world, 'frederick', '/etc/corosync/corosync.conf', 'totem {}\n'),
+  ],
+  [
+    'the cluster is stopped on a guest',
+    'cluster-stopped',
+    async ({ sh }) => {
+      await sh('frederick', 'systemctl stop pacemaker');
+      await sh('frederick', 'systemctl stop corosync');
+    },
+  ],
+  ['pacemaker is stopped on a guest', 'cluster-stopped', ({ sh }) => sh('frederick', 'systemctl stop pacemaker')],
+  ['a fencer does without the configuration', 'fencer-without-configuration', (world) => loseFencer(world, 'molly')],
+  [
+    'fencing is switched off',
+    'stonith-disabled',
+    ({ sh }) =>
+      sh(
+        'molly',
+        'cibadmin --modify --allow-create -o crm_config --xml-pipe',
+        '<crm_config><cluster_property_set id="cib-bootstrap-options">' +
+          '<nvpair id="cib-bootstrap-options-stonith-enabled" name="stonith-enabled" value="false"/>' +
+          '</cluster_property_set></crm_config>',
+      ),
+  ],
+  [
+    'a fencing resource was removed',
+    'fencing-resource-missing',
+    (world) => editCib(world, (cib) => cib.replace(/<primitive id="fence-frederick"[^]*?<\/primitive>/, '')),
+  ],
+  [
+    'a fencing resource has another address',
+    'fencing-parameters-differ',
+    (world) => editCib(world, (cib) => cib.replace('value="225.0.0.12"', 'value="225.0.0.99"')),
+  ],
+  [
+    'a fencing resource runs on the node that it fences',
+    'fencing-on-itself',
+    (world) => editCib(world, (cib) => cib.replaceAll('score="-INFINITY"', 'score="0"')),
+  ],
+  [
+    'neither node waits',
+    'no-delay',
+    async ({ sh }) => {
+      const cib = (await sh('molly', 'cibadmin -Q')).stdout;
+      for (const [, id, set] of cib.matchAll(/<nvpair id="((fence-\w+-instance_attributes)-pcmk_delay_base)"/g)) {
+        const device = set?.replace('-instance_attributes', '');
+        await sh(
+          'molly',
+          'cibadmin --modify -o resources --xml-pipe',
+          `<resources><primitive id="${device}"><instance_attributes id="${set}">` +
+            `<nvpair id="${id}" name="pcmk_delay_base" value="0s"/></instance_attributes></primitive></resources>`,
+        );
+      }
+      await aMoment();
+    },
+  ],
+  [
+    'the cluster waits less than the agent takes',
+    'time-out-too-short',
+    async ({ sh }) => {
+      await sh(
+        'molly',
+        'cibadmin --modify -o crm_config --xml-pipe',
+        '<crm_config><cluster_property_set id="cib-bootstrap-options">' +
+          '<nvpair id="cib-bootstrap-options-stonith-timeout" name="stonith-timeout" value="60s"/>' +
+          '</cluster_property_set></crm_config>',
+      );
+      await aMoment();
+    },
+  ],
+];
+
+test.each(provoked)('%s: %s', async (_, name, provoke) => {
+  const world = await kvmLabThatIsUp();
+  await provoke(world);
+  const { cause, findings } = await doctor(world);
+  expect(cause, told(findings)).toBe(name);
+});
+
+test('a healthy lab: all layers work', async () => {
+  const { findings, diagnosis, cause } = await doctor(await kvmLabThatIsUp());
+  expect(cause, told(findings)).toBeUndefined();
+  expect(diagnosis).toEqual({ allHold: true, says: 'all layers work' });
+  expect(findings.filter(({ state }) => state === 'unknown').map(({ layer }) => layer)).toEqual(['listener']);
+});
+
+test('groups{} that let every guest fence the others are no cause', async () => {
+  const world = await kvmLabThatIsUp();
+  await withGroups('127.0.0.1', '192.168.77.11', '192.168.77.12')(world);
+  const { findings, diagnosis } = await doctor(world);
+  expect(diagnosis.allHold, told(findings)).toBe(true);
+});
+
+test('a host on which nothing was built yet', async () => {
+  const { findings, diagnosis } = await doctor(await freshKvmWorld());
+  expect(diagnosis.cause, told(findings)).toMatchObject({ name: 'guest-not-defined', cure: { command: 'lab up' } });
+  expect(stateOf(findings, 'path')).toBe('unknown');
+});
+
+test('what comes first in causal order is the cause, whatever else is broken', async () => {
+  const world = await kvmLabThatIsUp();
+  put(world, 'frederick', key, Buffer.alloc(4096, 7));
+  await world.sh('dom0', 'ip link set dev br0 type bridge mcast_querier 0');
+  expect((await doctor(world)).cause).toBe('keys-differ');
+  await world.sh('dom0', 'systemctl stop fence_virtd');
+  expect((await doctor(world)).cause).toBe('fence_virtd-stopped');
+  await world.sh('dom0', 'virsh destroy molly');
+  expect((await doctor(world)).cause).toBe('guest-off');
+  await world.sh('dom0', 'systemctl stop libvirtd');
+  expect((await doctor(world)).cause).toBe('libvirtd-down');
+});

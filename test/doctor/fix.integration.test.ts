@@ -1,0 +1,115 @@
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { expect, test } from 'vitest';
+import { hostPaths } from '../../src/config/paths.ts';
+import { lab as callLab } from '../cli/in-process.ts';
+import { freshKvmWorld, kvmLab as lab, kvmLabThatIsUp } from '../simulator/kvm-world.ts';
+import type { TestWorld } from '../simulator/world.ts';
+
+/** `lab doctor …` on a world, in this process. */
+function run({ directory }: TestWorld, ...flags: readonly string[]) {
+  const file = join(directory, 'lab.yaml');
+  writeFileSync(file, lab.source);
+  return callLab(['doctor', '--file', file, '--host', `simulated:${directory}`, ...flags], { cwd: directory });
+}
+
+const rewrite = (from: string, to: string) => async (world: TestWorld) => {
+  const path = world.at('dom0', '/etc/fence_virt.conf');
+  writeFileSync(path, readFileSync(path, 'utf8').replace(from, to));
+  await world.sh('dom0', 'systemctl restart fence_virtd');
+};
+
+const cured: readonly (readonly [string, (world: TestWorld) => unknown])[] = [
+  ['fence_virtd-stopped', ({ sh }) => sh('dom0', 'systemctl stop fence_virtd')],
+  ['libvirtd-down', ({ sh }) => sh('dom0', 'systemctl stop libvirtd')],
+  ['snooping-without-querier', ({ sh }) => sh('dom0', 'ip link set dev br0 type bridge mcast_querier 0')],
+  ['wrong-uri', rewrite('qemu:///system', 'xen:///system')],
+  ['listens-elsewhere', rewrite('"br0"', '"eth0"')],
+  // This ends it.
+  ['wrong-family', rewrite('"ipv4"', '"ipv6"')],
+  [
+    'cluster-stopped',
+    async ({ sh }) => {
+      for (const unit of ['pacemaker', 'corosync']) await sh('frederick', `systemctl stop ${unit}`);
+    },
+  ],
+];
+
+test.each(cured)('--fix cures %s, and all layers work', async (name, provoke) => {
+  const world = await kvmLabThatIsUp();
+  await provoke(world);
+  const { code, stdout } = await run(world, '--fix');
+  expect(stdout).toContain(`cause: ${name}: `);
+  expect(stdout.trimEnd().split('\n').at(-1)).toBe('all layers work');
+  expect(code).toBe(0);
+});
+
+test.each([
+  ['guest-off: frederick is off', ['virsh destroy frederick']],
+  // One whose cluster runs is fenced by the others, and never found paused.
+  ['guest-paused: frederick is paused', ['virsh suspend frederick']],
+])('--fix cures %s, waits for it; then it cures the next cause too', async (cause, provoke) => {
+  const world = await kvmLabThatIsUp();
+  for (const unit of ['pacemaker', 'corosync']) await world.sh('frederick', `systemctl stop ${unit}`);
+  for (const line of provoke) await world.sh('dom0', line);
+  const { code, stdout } = await run(world, '--fix');
+  expect(stdout).toContain(`cause: ${cause}`);
+  expect(stdout).toContain('cause: cluster-stopped: the cluster does not run on frederick');
+  expect(stdout.trimEnd().split('\n').at(-1)).toBe('all layers work');
+  expect(code).toBe(0);
+});
+
+test('a cure that lab must not make is left to whoever types it', async () => {
+  const world = await kvmLabThatIsUp();
+  const { key } = lab.fencing;
+  mkdirSync(dirname(world.at('molly', key)), { recursive: true });
+  writeFileSync(world.at('molly', key), Buffer.alloc(4096, 7));
+  const { code, stderr } = await run(world, '--fix');
+  expect(code).toBe(1);
+  expect(stderr).toMatch(/nothing was changed, because .*lab down --file \S+ --host simulated:\S+ && lab up --file/);
+  expect(readFileSync(world.at('molly', key))).toEqual(Buffer.alloc(4096, 7));
+});
+
+test('the report: a line a layer, the cause, the cure', async () => {
+  const world = await kvmLabThatIsUp();
+  const healthy = await run(world);
+  expect(healthy.code).toBe(0);
+  expect(healthy.stdout).toMatch(/^ {2}ok {7}bridge +br0 has 192\.168\.77\.1, 2 ports \(/m);
+  await world.sh('dom0', 'systemctl stop fence_virtd');
+  const { code, stdout } = await run(world);
+  expect(code).toBe(1);
+  expect(stdout).toMatch(/^ {2}broken {3}fence_virtd +it is inactive$/m);
+  expect(stdout).toMatch(/^ {2}unknown {2}path +not tried: fence_virtd is broken$/m);
+  expect(stdout).toMatch(/^cause: fence_virtd-stopped: .*\ncure: {2}start it\n {7}host# systemctl start fence_virtd$/m);
+});
+
+test('--json: a line a finding, the diagnosis last; no key is in it', async () => {
+  const world = await kvmLabThatIsUp();
+  await world.sh('dom0', 'systemctl stop fence_virtd');
+  const { stdout } = await run(world, '--json');
+  const key = readFileSync(world.at('dom0', lab.fencing.key));
+  for (const form of ['hex', 'base64', 'latin1'] as const)
+    expect(stdout).not.toContain(key.subarray(0, 12).toString(form));
+  const lines = stdout
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line) as Record<string, unknown>);
+  expect(lines.slice(0, -1).every(({ event, layer, state, saw }) => event === 'finding' && layer && state && saw)).toBe(
+    true,
+  );
+  expect(lines.at(-1)).toMatchObject({
+    event: 'diagnosis',
+    holds: false,
+    layer: 'fence_virtd',
+    cause: { name: 'fence_virtd-stopped', cure: { command: 'systemctl start fence_virtd', where: 'host' } },
+  });
+});
+
+test('it works on a lab that is not built, and while another run holds the lock', async () => {
+  const world = await freshKvmWorld();
+  const lock = await world.hosts.lock('host', hostPaths(lab).lock, 'somebody', () => {});
+  const { code, stdout } = await run(world, '--fix');
+  await lock.release();
+  expect(code).toBe(1);
+  expect(stdout).toContain('cause: guest-not-defined: host has no domain molly');
+});

@@ -1,0 +1,41 @@
+import { execa } from 'execa';
+import { v4 as uuid } from 'uuid';
+import { expect, onTestFinished, test } from 'vitest';
+import { administration } from '../../../../src/experiment/clusters/pacemaker/administration.ts';
+
+/** Starts a process with the variables that Pacemaker gives to an agent. It ends with 0 when its stdin is closed. */
+function startedByAgent(resource: string, intervalMs?: string) {
+  const env = { OCF_RESOURCE_INSTANCE: resource, OCF_RESKEY_CRM_meta_interval: intervalMs };
+  const child = execa('cat', { env, reject: false });
+  onTestFinished(() => void child.kill());
+  return async () => {
+    child.stdin.end();
+    return (await child).signal ?? 'survived';
+  };
+}
+
+function kill(resource: string) {
+  const [script] = administration.kill({ resource, outermost: resource, guest: 'molly', isPromoted: false });
+  return execa('sh', ['-c', script], { reject: false });
+}
+
+test('kill-resource kills the servers of a resource, but no running monitor and no other resource', async () => {
+  const db = `db-${uuid()}`;
+  const ends = [
+    startedByAgent(db),
+    startedByAgent(`${db}:1`, '0'),
+    startedByAgent(db, '2000'),
+    startedByAgent(`${db}2`),
+  ];
+
+  expect(await kill(db)).toMatchObject({ exitCode: 0 });
+
+  expect(await Promise.all(ends.map((end) => end()))).toEqual(['SIGKILL', 'SIGKILL', 'survived', 'survived']);
+});
+
+test('kill-resource refuses a resource without a server, also during its monitor', async () => {
+  const address = `address-${uuid()}`;
+  startedByAgent(address, '10000');
+
+  expect(await kill(address)).toMatchObject({ exitCode: 66, stderr: expect.stringContaining('found no process') });
+});

@@ -1,0 +1,226 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { recipes } from '../../../../recipes/index.ts';
+import { clusterChapters } from '../../../../recipes/today/index.ts';
+import { stepsOf } from '../../../../src/model/step.ts';
+import { changeAsJson, changeAsText } from '../../../../src/formats/shown-changes.ts';
+import { readLab } from '../../../../src/drivers/read-lab.ts';
+import { nodesOnly } from '../../../../src/config/nodes.ts';
+import { sayChange } from '../../../../src/model/change.ts';
+import type { Argv, Host } from '../../../../src/model/host.ts';
+import { scratch } from '../../../cli/process.ts';
+import { course } from '../../../simulator/trees.ts';
+import { lab, labThatIsUp, openWorld } from '../../../simulator/world.ts';
+
+const address = (ip: string) =>
+  `<configuration><resources><!-- a comment --><primitive id="address" class="ocf" provider="heartbeat" type="IPaddr2">
+<instance_attributes id="address-parameters"><nvpair id="address-ip" name="ip" value="${ip}"/></instance_attributes>
+</primitive></resources></configuration>`;
+
+/** Runs `lab up` with a file of this text as `cluster.resources`. @returns the number of changes */
+async function up(directory: string, xml: string): Promise<number> {
+  const resources = { path: '/own.xml', name: 'own.xml', read: () => Buffer.from(xml), mode: () => 0o644 };
+  const { summary, failed } = await openWorld(directory, 40, { ...lab, resources }).up();
+  expect(failed).toEqual([]);
+  return summary.changed;
+}
+
+test('lab up adds your own resources, changes them when the file changes, and keeps those of others', async () => {
+  const { directory, sh } = await labThatIsUp();
+  const others = '<resources><primitive id="others" class="ocf" provider="heartbeat" type="Dummy"/></resources>';
+  await sh('molly', 'cibadmin --modify --allow-create -o resources --xml-pipe', others);
+  expect(await up(directory, address('192.168.77.100'))).toBeGreaterThan(0);
+  expect(await up(directory, address('192.168.77.100'))).toBe(0);
+  expect(await up(directory, address('192.168.77.101'))).toBeGreaterThan(0);
+  const { stdout } = await sh('frederick', 'cibadmin -Q');
+  expect(stdout).toContain('id="address-ip" name="ip" value="192.168.77.101"');
+  expect(stdout).toContain('id="others"');
+});
+
+test('a resource that rests because of its configuration is no failure, and lab up says why at each run', async () => {
+  const { directory, hosts } = await labThatIsUp();
+  const ban = (node: string) => `<rsc_location id="not-${node}" rsc="address" node="${node}" score="-INFINITY"/>`;
+  const constraints = `<constraints>${ban('molly')}${ban('frederick')}</constraints>`;
+  const xml = address('192.168.77.100')
+    .replace('</primitive>', '<operations><op id="m" name="monitor" interval="9s"/></operations></primitive>')
+    .replace('</configuration>', `${constraints}</configuration>`);
+  await up(directory, xml);
+  const resources = { path: '/own.xml', name: 'own.xml', read: () => Buffer.from(xml), mode: () => 0o644 };
+  const { steps, failed } = await course(hosts, recipes({ ...lab, resources }));
+  expect(failed).toEqual([]);
+  expect(steps.find(({ id }) => id === 'resources.started')).toMatchObject({
+    verdict: 'met',
+    changes: [
+      {
+        tells: expect.stringMatching(
+          /^address does not run, .* has <rsc_location id="not-molly"[^>]*>, <rsc_location [^>]*>$/,
+        ),
+      },
+    ],
+  });
+});
+
+/**
+ * The changes with which lab waits for the resource `address` of the user's file,
+ * in a cluster in which also `others` was made by hand.
+ */
+async function waits(resources: string, failures = '', state = 'S_IDLE') {
+  const read = () => Buffer.from(address('192.168.77.100'));
+  const wanted = { ...nodesOnly(lab), resources: { path: '/own.xml', name: 'own.xml', read, mode: () => 0o644 } };
+  const started = stepsOf(clusterChapters([], wanted)).find(({ id }) => id === 'resources.started');
+  const others = '<resources><primitive id="others"/><primitive id="address"/></resources>';
+  const nodes = '<node name="molly" online="true"/><node name="frederick" online="true"/>';
+  const answers: Readonly<Record<string, string>> = {
+    crmadmin: `Controller on molly in state ${state}: ok`,
+    cibadmin: `<cib><configuration>${others}</configuration></cib>`,
+    crm_mon:
+      `<pacemaker-result><nodes>${nodes}</nodes><resources>${resources}</resources>` +
+      `<failures>${failures}</failures></pacemaker-result>`,
+  };
+  const host = {
+    name: 'molly',
+    read: async (argv: Argv) => ({ argv, code: 0, stdout: answers[argv[0]] ?? '', stderr: '' }),
+  } as Partial<Host> as Host;
+  if (!started || !('missing' in started)) throw new Error('no such step');
+  return (await started.missing({ host, on: () => host })).map(sayChange);
+}
+
+test.each(['Starting', 'Stopped'])('lab up waits for a resource that is %s while the cluster is busy', async (role) => {
+  const resource = `<resource id="address" role="${role}" managed="true"/>`;
+  expect(await waits(resource, '', 'S_TRANSITION_ENGINE')).toEqual([
+    'wait: the cluster is still starting or stopping resources',
+  ]);
+});
+
+test('lab up clears the failures of the resources in the file, and of no others', async () => {
+  const stopped = (id: string) => `<resource id="${id}" role="Stopped" managed="true"/>`;
+  const failure = (id: string) => `<failure op_key="${id}_start_0" node="molly" exitreason="no disk"/>`;
+  const both = [stopped('address') + stopped('others'), failure('address') + failure('others')] as const;
+  expect(await waits(...both)).toEqual([
+    'crm_resource --cleanup --resource address',
+    'wait until the cluster has started and stopped its resources',
+    expect.stringContaining('address_start_0 on molly: no disk'),
+  ]);
+  expect(await waits(stopped('others'), failure('others'))).toEqual([]);
+});
+
+test.each([
+  ['fence-molly-spare', 'fence_xvm'],
+  ['fence-molly_delayed', 'fence_xvm'],
+  ['fence-remote1', 'fence_xvm'],
+  ['fence-production', 'fence_dummy'],
+])('the fence device %s belongs to the user, although its name begins like those of lab', async (id, type) => {
+  const { directory, sh } = await labThatIsUp();
+  const device = `<primitive id="${id}" class="stonith" type="${type}"/>`;
+  const xml = `<configuration><resources>${device}</resources></configuration>`;
+  await up(directory, xml);
+  expect(await up(directory, xml)).toBe(0);
+  expect((await sh('molly', 'cibadmin -Q')).stdout).toContain(device);
+});
+
+test('if lab sets the same property, the value in the file counts', async () => {
+  const { directory, sh } = await labThatIsUp();
+  const pair = '<nvpair id="cib-bootstrap-options-no-quorum-policy" name="no-quorum-policy" value="stop"/>';
+  const xml =
+    `<configuration><crm_config><cluster_property_set id="cib-bootstrap-options">${pair}</cluster_property_set>` +
+    '</crm_config></configuration>';
+  expect(await up(directory, xml)).toBeGreaterThan(0);
+  expect(await up(directory, xml)).toBe(0);
+  expect((await sh('molly', 'cibadmin -Q')).stdout).toContain(pair);
+});
+
+test.each([
+  [
+    'no file',
+    undefined,
+    new RegExp(
+      /lab\.yaml:2:22: cluster\.resources: found "own\.xml", expected a file that lab can read\n/.source +
+        /.*own\.xml does not exist$/.source,
+    ),
+  ],
+  ['broken XML', '<configuration>\n  <resources>\n</configuration>', /own\.xml:3:\d+: not well-formed XML/],
+  ['other XML', '\n<resources/>', /own\.xml:2:1: <configuration> or <cib> was expected, not <resources>/],
+  ['an empty CIB', '\n<cib/>', /own\.xml:2:1: found a <cib> without a <configuration>/],
+])('%s is an error with its place', (_, xml, message) => {
+  const directory = scratch();
+  if (xml !== undefined) writeFileSync(join(directory, 'own.xml'), xml);
+  const wanted = readLab('guests: {molly: }\ncluster: {resources: own.xml}', join(directory, 'lab.yaml'));
+  expect(() => recipes(wanted)).toThrow(message);
+});
+
+test('passwords in your own resources are in no plan, whoever may read the file', async () => {
+  const { hosts } = await labThatIsUp();
+  const pairs = '<nvpair value="hunter2" id="p" name="passwd"/><nvpair id="u" name="login" value="ada"/>';
+  const xml = address('192.168.77.100').replace('</instance_attributes>', `${pairs}</instance_attributes>`);
+  const planOf = async (mode: number) => {
+    const resources = { path: '/own.xml', name: 'own.xml', read: () => Buffer.from(xml), mode: () => mode };
+    const { steps } = await course(hosts, recipes({ ...lab, resources }), { dry: true });
+    const changes = steps.flatMap((step) => step.changes);
+    return [changes.map(changeAsText), JSON.stringify(changes.map(changeAsJson))].join('\n');
+  };
+  const open = await planOf(0o644);
+  expect(open).toContain('name="login" value="ada"');
+  expect(open).not.toContain('hunter2');
+  expect(await planOf(0o600)).not.toMatch(/hunter2|ada/);
+});
+
+test('other cluster software has no such resources', () => {
+  expect(() => readLab('guests: {molly: }\ncluster: {stack: none, resources: own.xml}', 'lab.yaml')).toThrow(
+    /lab\.yaml:2:24: cluster: found resources, expected it with stack pacemaker only/,
+  );
+});
+
+test('fencing that the file switches off is an error with its place, because the shared disk needs it', () => {
+  const off = '<nvpair id="x" name="stonith-enabled" value="off"/>';
+  const read = () => Buffer.from(`<configuration><crm_config>\n${off}</crm_config></configuration>`);
+  const wanted = { ...nodesOnly(lab), resources: { path: '/own.xml', name: 'own.xml', read, mode: () => 0o644 } };
+  expect(() => recipes(wanted)).toThrow(
+    /^own\.xml:2:1: found fencing switched off, .*\n {2}remove this line, or write/,
+  );
+  const { storage: _, ...without } = wanted;
+  expect(() => recipes(without)).not.toThrow();
+});
+
+test.each([
+  [
+    'dlm',
+    '<group id="locking"><primitive id="dlm" class="ocf" provider="pacemaker" type="controld"/></group>',
+    /storage: none/,
+  ],
+  [
+    'dlm-clone',
+    '<clone id="dlm-clone"><primitive id="o2cb" class="ocf" provider="ocfs2" type="o2cb"/></clone>',
+    /storage: none/,
+  ],
+  ['shared-storage', '<primitive id="shared-storage" class="ocf" provider="heartbeat" type="LVM"/>', /storage: none/],
+])('%s is an error with its place, because lab makes it', (id, resource, hint) => {
+  const read = () => Buffer.from(`<configuration><resources>\n${resource}</resources></configuration>`);
+  const wanted = { ...nodesOnly(lab), resources: { path: '/own.xml', name: 'own.xml', read, mode: () => 0o644 } };
+  expect(() => recipes(wanted)).toThrow(
+    new RegExp(`^own\\.xml:2:\\d+: found ${id}, which lab makes itself\n.*${hint.source}`),
+  );
+});
+
+const property = (set: string, id: string, name: string, value: string) =>
+  `<configuration><crm_config><cluster_property_set id="${set}"><nvpair id="${id}" name="${name}" value="${value}"/>` +
+  '</cluster_property_set></crm_config></configuration>';
+
+test.each([
+  ['cib-bootstrap-options', 'no-quorum-policy', 'stop', 'freeze'],
+  ['set01', 'no-quorum-policy', 'stop', 'freeze'],
+  ['set01', 'stonith-timeout', '777s', expect.stringMatching(/^(?!777)/)],
+])(
+  'in the set %s, %s counts with any id, and is as before when it leaves the file',
+  async (set, name, value, usual) => {
+    const { directory, sh } = await labThatIsUp();
+    const values = async () =>
+      (await sh('molly', 'cibadmin -Q')).stdout.match(new RegExp(`(?<=name="${name}" value=")\\w+`, 'g'));
+    const xml = property(set, 'option-1', name, value);
+    await up(directory, xml);
+    expect(await up(directory, xml)).toBe(0);
+    expect(await values()).toEqual([value]);
+    await up(directory, '');
+    expect(await values()).toEqual([usual]);
+  },
+);

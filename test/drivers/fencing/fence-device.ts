@@ -1,0 +1,30 @@
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { fakeHost } from '../hypervisors/fake-host.ts';
+
+/** The directory that holds the fence devices' scripts. */
+export const fencingScripts = 'src/drivers/fencing';
+
+/** Runs a command with the variables of molly's device. @param virsh a line of sh that stands for virsh(1) */
+export function runOnDevice(command: string, virsh: string) {
+  const host = fakeHost({ virsh, stty: 'true' });
+  host.write('/power', readFileSync(`${fencingScripts}/power.sh`, 'utf8'));
+  const variables = 'HERE="$ROOT" FAULTS="$ROOT" GUESTS="1=molly 2=frederick" GUEST=molly ADDRESS= PASSWORD=';
+  const { status, stderr } = host.run(['sh', '-c', `export ${variables}; ${command} > "$ROOT/answer"`]);
+  return { status, stderr, answer: host.read('/answer') };
+}
+
+/** Registers tests that `command` prints `off` only when libvirt reports the guest as shut off, and `on` otherwise. */
+export function definePowerStateTests(command: string, on: string, off: string): void {
+  test.each([
+    ['the guest is off', 'echo shut off', off],
+    ['the guest runs', 'echo running', on],
+    ['libvirtd is down', 'exit 1', on],
+    ['virsh prints nothing', 'true', on],
+  ])('%s', (_, virsh, answer) => {
+    expect(runOnDevice(command, virsh)).toMatchObject({
+      status: 0,
+      answer: expect.stringContaining(`${answer}\n`) as unknown,
+    });
+  });
+}

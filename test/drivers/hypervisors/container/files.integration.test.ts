@@ -1,0 +1,82 @@
+import { execFileSync } from 'node:child_process';
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { containerDisk } from '../../../../src/drivers/hypervisors/container/files.ts';
+import { makeChange } from '../../../../src/engine/apply.ts';
+import { localChannel } from '../../../../src/hosts/channel.ts';
+import { ShellHost } from '../../../../src/hosts/shell-host.ts';
+import { textOf } from '../../../../src/model/change.ts';
+import { expanded } from '../../../../src/engine/expand.ts';
+
+/* Reads and writes a real overlay. The container has prepared it, and may want to reach the files of the host. */
+
+const host = new ShellHost('host', async () => localChannel);
+
+/** A container that has run a script. `$1` is a directory of the host, with the file `key`. */
+function containerAfter(script: string) {
+  const directory = fs.mkdtempSync(join(tmpdir(), 'lab-overlay-'));
+  onTestFinished(() => fs.rmSync(directory, { recursive: true }));
+  const put = (path: string, text: string) => {
+    fs.mkdirSync(dirname(join(directory, path)), { recursive: true });
+    fs.writeFileSync(join(directory, path), text, { mode: 0o600 });
+  };
+  put('system/root/etc/ssh/key', 'of the image');
+  put('host/key', 'of the host');
+  const mount = 'mount -t overlay -o lowerdir=../system/root,upperdir=changes,workdir=work,userxattr,volatile x root';
+  const run = `mkdir molly && cd molly && mkdir changes work root && ${mount} && cd root && ${script}`;
+  execFileSync('unshare', ['--mount', 'sh', '-ec', run, 'sh', join(directory, 'host')], { cwd: directory });
+  const disk = containerDisk(join(directory, 'molly'), join(directory, 'system'));
+  return {
+    disk,
+    read: async (path: string) => textOf(await disk.files(host).readFile(path)),
+    write: async (path: string, text: string) => {
+      put(`staging${path}`, text);
+      for (const change of expanded(await disk.copy(host, join(directory, 'staging'), [])))
+        await makeChange(change, host, () => {});
+    },
+    ofHost: () => fs.readFileSync(join(directory, 'host/key'), 'utf8'),
+  };
+}
+
+test.each([
+  ['has changed nothing', 'true', 'of the image'],
+  ['has edited the file', 'printf edited > etc/ssh/key', 'edited'],
+  ['has deleted the file', 'rm etc/ssh/key', undefined],
+  ['has deleted its directory', 'rm -r etc/ssh', undefined],
+  ['has made its directory anew', 'rm -r etc/ssh; mkdir etc/ssh', undefined],
+  ['has put a named pipe there', 'rm etc/ssh/key; mkfifo etc/ssh/key', undefined],
+  ['has a link to an own file', 'printf own > own; ln -sf /own etc/ssh/key', 'own'],
+  ['has a link to the host', 'ln -sf "$1/key" etc/ssh/key', undefined],
+  ['has a relative link to the host', 'ln -sf "../../../../../../../..$1/key" etc/ssh/key', undefined],
+  ['has a link through /proc', 'ln -sf "/proc/self/root$1/key" etc/ssh/key', undefined],
+])('if a container %s, lab reads what the container sees, and can write the file', async (_, script, seen) => {
+  const { disk, read, write, ofHost } = containerAfter(script);
+  expect(await read('/etc/ssh/key')).toBe(seen);
+
+  await write('/etc/ssh/key', 'of lab');
+
+  expect(await read('/etc/ssh/key')).toBe('of lab');
+  expect(await disk.files(host).stat('/etc/ssh/key')).toMatchObject({ kind: 'file', mode: 0o600 });
+  expect(await disk.files(host).list('/etc/ssh')).toEqual(['key']);
+  expect(textOf(await disk.original(host).readFile('/etc/ssh/key'))).toBe('of the image');
+  expect(ofHost()).toBe('of the host');
+});
+
+test('a directory that is a link to the host leads neither a read nor a write there', async () => {
+  const { disk, write, ofHost } = containerAfter('rm -r etc/ssh; ln -s "$1" etc/ssh');
+
+  expect(await disk.files(host).digest('/etc/ssh/key')).toBeUndefined();
+  expect(await disk.files(host).stat('/etc/ssh')).toMatchObject({ kind: 'other' });
+  await expect(write('/etc/ssh/key', 'of lab')).rejects.toThrow('/etc/ssh: File exists');
+  expect(ofHost()).toBe('of the host');
+});
+
+test('a huge file is an error with a command that removes it', async () => {
+  const { read } = containerAfter('truncate -s 1T etc/ssh/key');
+
+  await expect(read('/etc/ssh/key')).rejects.toMatchObject({
+    hint: expect.stringMatching(/run on host: rm \S+\/molly\/changes\/etc\/ssh\/key$/),
+  });
+});

@@ -1,0 +1,357 @@
+import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { recipes } from '../../../../recipes/index.ts';
+import { destroy } from '../../../../recipes/runs/destroy.ts';
+import { down } from '../../../../recipes/runs/down.ts';
+import type { Guest } from '../../../../src/config/lab.ts';
+import { hostPaths } from '../../../../src/config/paths.ts';
+import { readLab } from '../../../../src/drivers/read-lab.ts';
+import { sayChange } from '../../../../src/model/change.ts';
+import { setPackages } from '../../../simulator/host/packages.ts';
+import { rebootDom0 } from '../../../simulator/host/power.ts';
+import { Tree } from '../../../simulator/host/tree.ts';
+import { type Course, course, dom0Tree } from '../../../simulator/trees.ts';
+import { freshWorld, lab, labThatIsUp, preparedWorld, startWithXl, type TestWorld } from '../../../simulator/world.ts';
+
+/* lab on a simulated dom0 of somebody else. */
+
+const molly = lab.guests[0] as Guest;
+const bridge = `/sys/class/net/${lab.network.bridge}`;
+
+function put({ at }: TestWorld, path: string, text: string): void {
+  mkdirSync(dirname(at('dom0', path)), { recursive: true });
+  writeFileSync(at('dom0', path), text);
+}
+
+const labThatIsDown = () =>
+  preparedWorld('the lab of the tests, down', lab, async ({ up, hosts }) => {
+    await up();
+    await course(hosts, [down(lab)]);
+  });
+
+const planOf = ({ steps }: Course) => steps.flatMap(({ changes }) => changes.map(sayChange)).join('\n');
+const dryRun = ({ hosts }: TestWorld, wanted = lab) => course(hosts, recipes(wanted), { dry: true });
+const otherMac = '00:16:3e:77:00:02';
+const fileOfRescue = (lines: string) => `name = 'rescue'\nmemory = 128\n${lines}\n`;
+
+/** Each way in which lab can learn that another domain has a disk. */
+const usersOfDisk: readonly [string, (world: TestWorld) => unknown][] = [
+  ['runs', (world) => startWithXl(world, { name: 'rescue', mac: otherMac, disk: molly.disk })],
+  ['has a file', (world) => put(world, '/etc/xen/rescue.cfg', fileOfRescue(`disk = ['file:${molly.disk},xvda,w']`))],
+  ['has a .conf', (world) => put(world, '/etc/xen/rescue.conf', fileOfRescue(`disk = ['file:${molly.disk},xvda,w']`))],
+  [
+    'has the shared disk',
+    (world) => put(world, '/etc/xen/rescue.cfg', fileOfRescue('disk = ["vdev=xvdb, target=/guests/shared.dsk"]')),
+  ],
+  [
+    'starts from a link in auto/, and names the disk by a link',
+    (world) => {
+      put(world, '/srv/rescue.cfg', fileOfRescue("disk = [\n  '/srv/link,raw,xvda,rw',\n]"));
+      symlinkSync(molly.disk, world.at('dom0', '/srv/link'));
+      mkdirSync(world.at('dom0', '/etc/xen/auto'));
+      symlinkSync('/srv/rescue.cfg', world.at('dom0', '/etc/xen/auto/rescue'));
+    },
+  ],
+  [
+    'is defined in libvirt',
+    (world) => {
+      const devices = `<devices><disk><source file='${molly.disk}'/></disk></devices>`;
+      put(world, '/etc/libvirt/libxl/rescue.xml', `<domain type='xen'><name>rescue</name>${devices}</domain>`);
+    },
+  ],
+];
+
+describe.each(usersOfDisk)('a domain of somebody else that %s', (_, plant) => {
+  test.each([
+    ['lab up', recipes(lab)],
+    ['lab up --only 6', recipes(lab).filter(({ id }) => id === '6')],
+    ['lab destroy', [destroy(lab)]],
+  ])('%s names it, and changes nothing', async (_, chapters) => {
+    const world = await labThatIsDown();
+    await plant(world);
+    await world.sh('dom0', 'rm /var/lib/cluster-lab/lolcats/known_hosts');
+    const before = dom0Tree(world.at('dom0', ''));
+
+    const { failed } = await course(world.hosts, chapters);
+
+    expect(failed[0]).toMatch(/the domain rescue .*, which is not this lab's, has the disk \/guests\//);
+    expect(dom0Tree(world.at('dom0', ''))).toEqual(before);
+    expect((await world.sh('dom0', 'xl list')).stdout).not.toContain('molly');
+  });
+});
+
+test('lab destroy --name does not take a domain with the name of the lab for its own', async () => {
+  const world = await labThatIsDown();
+  await startWithXl(world, { name: lab.name, mac: otherMac, disk: molly.disk });
+
+  const { failed } = await course(world.hosts, [destroy({ ...lab, adopt: [lab.name] })]);
+
+  expect(failed[0]).toContain(`has the disk ${molly.disk}`);
+});
+
+test.each([
+  ['runs', labThatIsUp],
+  ['is off', labThatIsDown],
+])('lab destroy keeps the disk of a guest that %s, if somebody has made the domain file their own', async (_, make) => {
+  const world = await make();
+  put(world, molly.domainFile, `name = "molly"\nuuid = "${molly.uuid}"\ndisk = [ "file:${molly.disk},xvda,w" ]\n`);
+
+  const { failed } = await course(world.hosts, [destroy(lab)]);
+
+  expect(failed[0]).toMatch(/the domain molly .*, which is not this lab's, has the disk/);
+  expect(existsSync(world.at('dom0', molly.disk))).toBe(true);
+});
+
+test('lab destroy powers off a guest whose domain file is lost', async () => {
+  const world = await labThatIsUp();
+  await world.sh('dom0', `rm ${molly.domainFile}`);
+
+  const destroyed = await course(world.hosts, [destroy(lab)]);
+
+  expect(destroyed.failed).toEqual([]);
+  expect(planOf(destroyed)).toContain('xl destroy molly');
+});
+
+test('lab up --only 5 does not write into a disk on which another domain runs', async () => {
+  const world = await labThatIsDown();
+  await startWithXl(world, { name: 'rescue', mac: otherMac, disk: molly.disk });
+  await world.sh('dom0', 'rm /var/lib/cluster-lab/lolcats/known_hosts');
+
+  expect((await world.up('5')).failed[0]?.failure?.message).toContain('the domain rescue that xl runs');
+});
+
+test.each([
+  ['name = "molly"', 'the name of a guest'],
+  [fileOfRescue(`uuid = "${molly.uuid.toUpperCase()}"`), 'the uuid of molly'],
+  [fileOfRescue(`vif = [ 'bridge=xenbr0, mac=${molly.mac.toUpperCase()}' ]`), 'the MAC of molly'],
+])('lab takes nothing from a domain that is off: %j', async (text, what) => {
+  const world = await freshWorld();
+  put(world, '/etc/xen/other.cfg', text);
+
+  expect((await dryRun(world)).failed[0]).toMatch(new RegExp(`in /etc/xen/other.cfg, .* has ${what}`));
+});
+
+test('a link in auto/ to the file of a guest is no other domain', async () => {
+  const world = await labThatIsUp();
+  mkdirSync(world.at('dom0', '/etc/xen/auto'));
+  symlinkSync(molly.domainFile, world.at('dom0', '/etc/xen/auto/molly'));
+
+  expect((await dryRun(world)).failed).toEqual([]);
+});
+
+test('--adopt stops a running domain of xl after a question, and boots it in its unit', async () => {
+  const world = await labThatIsDown();
+  await world.sh('dom0', `rm ${molly.domainFile}`);
+  await world.sh('dom0', `ip link set dev ${lab.network.bridge} up`);
+  await startWithXl(world, { name: 'molly', mac: otherMac, disk: molly.disk });
+  const losses: string[] = [];
+  const agree = async (listed: readonly string[]) => void losses.push(...listed);
+
+  const refused = await course(world.hosts, recipes(lab));
+  const adopted = await course(world.hosts, recipes({ ...lab, adopt: ['molly'] }), { agree });
+
+  expect(refused.failed[0]).toContain("the domain molly that xl runs, which is not this lab's");
+  expect(adopted.failed).toEqual([]);
+  expect(losses.join()).toContain('what runs in molly');
+  expect((await world.sh('dom0', 'systemctl is-active lab-guest-molly')).code).toBe(0);
+});
+
+const fileOfMail = (disk: string) => `name = 'molly'\nmemory = 128\ndisk = [ 'file:${disk},xvda,w' ]\n`;
+
+test.each<[string, string, (world: TestWorld) => unknown]>([
+  [
+    'runs on another disk',
+    'disk',
+    (world) => startWithXl(world, { name: 'molly', mac: otherMac, disk: '/guests/default.img' }),
+  ],
+  ['has another disk in its file', 'disk', (world) => put(world, '/etc/xen/molly.cfg', fileOfMail('/srv/mail.img'))],
+  [
+    'has another disk in the file of the guest',
+    'disk',
+    (world) => put(world, molly.domainFile, fileOfMail('/srv/mail.img')),
+  ],
+  ['has the right disk in another file', 'file', (world) => put(world, '/etc/xen/molly.cfg', fileOfMail(molly.disk))],
+])('--adopt refuses a domain that %s, and changes nothing', async (_, what, plant) => {
+  const world = await labThatIsDown();
+  await world.sh('dom0', `rm ${molly.domainFile}`);
+  await plant(world);
+  const before = dom0Tree(world.at('dom0', ''));
+
+  const { failed } = await course(world.hosts, recipes({ ...lab, adopt: ['molly'] }));
+
+  expect(failed[0]).toContain(`lab cannot take it over, because its ${what} is not /`);
+  expect(dom0Tree(world.at('dom0', ''))).toEqual(before);
+});
+
+test('the plan of an adoption has the start of the guest', async () => {
+  const world = await labThatIsDown();
+  await world.sh('dom0', `rm ${molly.domainFile}`);
+  await startWithXl(world, { name: 'molly', mac: otherMac, disk: molly.disk });
+
+  const plan = planOf(await dryRun(world, { ...lab, adopt: ['molly'] }));
+
+  expect(plan).toMatch(/xl shutdown molly[^]*systemctl start lab-guest-molly/);
+});
+
+test('a domain file leaves neither its card to xl.conf, nor the disk of the guest to pygrub', async () => {
+  const text = readFileSync((await labThatIsUp()).at('dom0', molly.domainFile), 'utf8');
+
+  expect(text).toContain(`bridge=${lab.network.bridge},script=vif-bridge,backend=0`);
+  expect(text).toContain('kernel = "/guests/default.img.kernel"');
+  expect(text).not.toContain('pygrub');
+});
+
+test('a half-built lab whose image has no copy of its kernel still boots', async () => {
+  const world = await freshWorld();
+  await world.up('0', '1', '2', '3');
+  await world.sh('dom0', 'rm /etc/xen/Default /guests/default.img.kernel');
+
+  expect((await world.up()).failed).toEqual([]);
+});
+
+test('lab refuses an xl.conf with which xl would hide the disks of other domains', async () => {
+  const world = await freshWorld();
+  put(world, '/etc/xen/xl.conf', '#output_format="json"\noutput_format="sxp"\n');
+
+  expect((await dryRun(world)).failed[0]).toContain('xl.conf of dom0 has output_format="sxp"');
+});
+
+test('lab names all missing packages at once, and changes nothing', async () => {
+  const world = await freshWorld();
+  put(world, '/var/lib/dpkg/status', '');
+  const there = ['systemd-sysv', 'xen-system-amd64', 'e2fsprogs', 'iproute2', 'iputils-ping', 'openssh-client'];
+  setPackages(new Tree(world.at('dom0', ''), () => 0), there, 'installed');
+  const before = dom0Tree(world.at('dom0', ''));
+
+  const { failed } = await world.up();
+
+  expect(failed[0]?.failure?.hint).toMatch(/apt-get install attr mmdebstrap procps python3 qemu-system-xen$/);
+  expect(dom0Tree(world.at('dom0', ''))).toEqual(before);
+});
+
+describe('memory', () => {
+  async function withTrouble(trouble: object) {
+    const world = await freshWorld();
+    writeFileSync(world.at('', 'trouble.json'), JSON.stringify(trouble));
+    return world;
+  }
+
+  test('a dom0 that balloons is fine, and the plan says by how much it shrinks', async () => {
+    const world = await withTrouble({ memory: 120 });
+
+    expect(planOf(await dryRun(world))).toContain('dom0 shrinks by 904 MiB');
+    expect((await world.up()).failed).toEqual([]);
+  });
+
+  test('lab refuses guests that would starve dom0', async () => {
+    const large = readLab('guests: {molly: {memory: 2G}, frederick: {}}', 'lab.yaml');
+
+    const { failed } = await dryRun(await withTrouble({ memory: 120 }), large);
+
+    expect(failed[0]).toContain('it can shrink by 2088 MiB, and more would starve it');
+  });
+
+  test('a dom0 with dom0_mem gives nothing', async () => {
+    const { failed } = await dryRun(await withTrouble({ memory: 120, fixedDom0: true }));
+
+    expect(failed[0]).toMatch(/dom0 has 120 MiB free for them$/);
+  });
+});
+
+describe('the bridge', () => {
+  test('is private by default, and lab destroy leaves dom0 as it was', async () => {
+    const world = await freshWorld();
+    const before = dom0Tree(world.at('dom0', ''));
+
+    expect(planOf(await dryRun(world))).toContain(`ip link add name ${lab.network.bridge}`);
+    expect((await world.up()).failed).toEqual([]);
+    expect((await course(world.hosts, [destroy(lab)])).failed).toEqual([]);
+
+    const { '/run/cluster-lab': _, ...left } = dom0Tree(world.at('dom0', ''));
+    expect(left).toEqual(before);
+  });
+
+  test('that lab.yaml names is never changed', async () => {
+    const named = readLab(`${lab.source}\nnetwork: {bridge: xenbr0}`, 'lab.yaml');
+
+    expect(planOf(await dryRun(await freshWorld(named), named))).not.toMatch(/^ip /m);
+  });
+
+  test('that is missing, or of Open vSwitch, sends nobody to virsh', async () => {
+    const named = readLab(`${lab.source}\nnetwork: {bridge: xenbr0}`, 'lab.yaml');
+    const world = await freshWorld(named);
+    await world.sh('dom0', 'rm -r /sys/class/net/xenbr0/bridge');
+
+    const { steps } = await dryRun(world, named);
+
+    expect(steps.find(({ failure }) => failure)?.failure?.hint).toMatch(/^lab cannot use Open vSwitch; .*: lab up$/);
+  });
+
+  test('is refused if dom0 uses its subnet', async () => {
+    const world = await freshWorld();
+    put(world, '/etc/network/interfaces', 'iface eth0 inet static\n    address 192.168.0.7/16\n');
+
+    const { steps, failed } = await dryRun(world);
+
+    expect(failed[0]).toContain('dom0 uses addresses of 192.168.77.0/24 on eth0 already');
+    expect(steps.find(({ failure }) => failure)?.failure?.hint).toContain('172.29.77.0/24');
+  });
+
+  test('is refused if somebody else has made it', async () => {
+    const world = await freshWorld();
+    await world.sh('dom0', `ip link add name ${lab.network.bridge} address 02:00:00:00:00:01 type bridge`);
+
+    expect((await dryRun(world)).failed[0]).toContain('is there already, and lab did not make it');
+  });
+
+  test('stays while another lab uses it', async () => {
+    const world = await labThatIsUp();
+    put(world, `/var/lib/cluster-lab/dogs/bridge-${lab.network.bridge}`, '');
+
+    expect((await course(world.hosts, [destroy(lab)])).failed).toEqual([]);
+
+    expect(existsSync(world.at('dom0', bridge))).toBe(true);
+  });
+});
+
+describe('after a reboot of dom0', () => {
+  const { loginKey: key, knownHosts } = hostPaths(lab);
+  const reboot = ({ directory }: TestWorld) =>
+    rebootDom0({ directory, guests: lab.guests, login: { key, knownHosts } });
+
+  test('lab up brings the bridge, the daemon and the cluster back', async () => {
+    const world = await labThatIsUp();
+    reboot(world);
+    expect(existsSync(world.at('dom0', bridge))).toBe(false);
+
+    expect((await world.up()).failed).toEqual([]);
+
+    expect((await world.sh('molly', 'fence_xvm -o status -H frederick')).stdout).toBe('Status: ON\n');
+  });
+
+  test('a guest that xendomains has saved does not start, not even for the fence daemon', async () => {
+    const world = await labThatIsUp();
+    reboot(world);
+    put(world, '/var/lib/xen/save/molly', 'memory');
+
+    const { failed } = await world.up();
+
+    expect(failed[0]?.failure?.hint).toContain('dom0# rm /var/lib/xen/save/molly');
+    expect((await world.sh('dom0', 'systemctl start lab-guest-molly')).code).toBe(1);
+  });
+});
+
+test('guests may live on logical volumes, and only a shared one needs QEMU', async () => {
+  const text = `hypervisor: xen
+guests: { molly: { disk: { device: /dev/vg0/molly } }, frederick: { disk: { device: /dev/vg0/frederick } } }
+disks: { shared: { device: /dev/vg0/shared } }`;
+  const onVolumes = readLab(text, 'lab.yaml');
+
+  const { steps } = await dryRun(await freshWorld(onVolumes), onVolumes);
+
+  const [written] = steps.filter(({ id }) => id === '4.domain-file-molly').flatMap(({ changes }) => changes);
+  expect(written?.is === 'file' && Buffer.from(written.after).toString()).toMatch(
+    /backendtype=phy,target=\/dev\/vg0\/molly", ".*backendtype=qdisk,target=\/dev\/vg0\/shared"/,
+  );
+});

@@ -1,0 +1,51 @@
+import { readdirSync } from 'node:fs';
+import { execa } from 'execa';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { Subreaper } from '../../src/experiment/subreaper.ts';
+import { sh } from '../../src/model/sh.ts';
+import { scratch } from '../cli/process.ts';
+
+describe('the subreaper', () => {
+  async function subreaperHere() {
+    const subreaper = await Subreaper.on({ argv: (_, argv) => Promise.resolve(argv) }, 'local');
+    onTestFinished(() => subreaper.close());
+    const run = (script: string, timeoutMs = 60_000) => subreaper.call({ argv: sh(script), env: {}, timeoutMs });
+    return { subreaper, run };
+  }
+
+  test('knows a server that has left its session and its environment, and ends it at its own end', async () => {
+    const { subreaper, run } = await subreaperHere();
+    await subreaper.stranger();
+
+    expect(await run('env -i setsid tail -f /dev/null & echo started; exit 7')).toMatchObject({
+      code: 7,
+      output: 'started\n',
+    });
+
+    const [server, ...others] = await subreaper.processes();
+    expect(others).toEqual([]);
+    await subreaper.close(60_000);
+    const stateOf = async () => (await execa({ reject: false })`ps -o state= -p ${String(server?.pid)}`).stdout;
+    await expect.poll(stateOf).toMatch(/^Z?$/);
+  });
+
+  test('cleans up at its end, although a script of undoLater fails', async () => {
+    const { subreaper } = await subreaperHere();
+    const directory = scratch();
+    await subreaper.undoLater(`touch ${directory}/undone`);
+    await subreaper.undoLater('false');
+    const { output: pid } = await subreaper.call({ argv: sh('sleep 60 & printf $!'), env: {}, timeoutMs: 60_000 });
+
+    await subreaper.close(60_000);
+
+    expect(readdirSync(directory)).toEqual(['undone']);
+    await expect.poll(async () => (await execa({ reject: false })`ps -o state= -p ${pid}`).stdout).toMatch(/^Z?$/);
+  });
+
+  test('kills a program that is late, and tells of a signal to itself', async () => {
+    const { run } = await subreaperHere();
+
+    expect(await run('sleep 600', 100)).not.toHaveProperty('code');
+    expect(await run('kill -TERM $PPID; sleep 600')).toMatchObject({ signals: ['SIGTERM'] });
+  });
+});

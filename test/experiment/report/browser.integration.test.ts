@@ -1,0 +1,383 @@
+import { existsSync, writeFileSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import type { Browser, Page } from 'playwright-core';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import type { TestData } from '../../../src/experiment/report/data.ts';
+import { page as htmlOf } from '../../../src/experiment/report/page.ts';
+import { scratch } from '../../cli/process.ts';
+import { check } from './check.ts';
+import { failover } from './failover.ts';
+
+let browser: Browser;
+
+async function launchChromium(): Promise<Browser> {
+  const paths = (process.env.PATH ?? '').split(delimiter).map((directory) => join(directory, 'chromium'));
+  const executablePath = paths.find((path) => existsSync(path));
+  if (!executablePath) throw new Error('these tests need the package chromium');
+  const { chromium } = await import('playwright-core');
+  // No name resolves, so that Chromium cannot call its maker.
+  return chromium.launch({ executablePath, args: ['--host-resolver-rules=MAP * ~NOTFOUND', '--disable-quic'] });
+}
+
+interface Opened {
+  readonly page: Page;
+  readonly file: string;
+  /** The errors and warnings of the browser so far. If any is left at the end of a test, the test fails. */
+  readonly complaints: string[];
+}
+
+/** Opens the report of a test as a user does, from a file. The clock of the page stands at the end of the test. */
+async function open(data: TestData, { hash = '', html = htmlOf(data) } = {}): Promise<Opened> {
+  const file = join(scratch(), 'report.html');
+  writeFileSync(file, html);
+  const url = pathToFileURL(file).href;
+  const page = await browser.newPage({ viewport: { width: 1300, height: 900 } });
+  const complaints: string[] = [];
+  page.on('console', (message) => complaints.push(message.text()));
+  page.on('pageerror', (error) => complaints.push(error.message));
+  page.on('request', (request) => request.url().startsWith(url) || complaints.push(`loads ${request.url()}`));
+  onTestFinished(async () => {
+    await page.close();
+    expect(complaints).toEqual([]);
+  });
+  const end = Date.parse(data.began) + data.ms;
+  await page.clock.install({ time: Math.max(0, end - 3_600_000) });
+  await page.clock.pauseAt(end);
+  await page.goto(url + hash);
+  return { page, file, complaints };
+}
+
+const chartTexts = (page: Page) => page.locator('#chart text').allTextContents();
+const barTitles = (page: Page) => page.locator('#chart rect title').allTextContents();
+const logTexts = (page: Page) => page.locator('#log span').allTextContents();
+const shownRange = (page: Page) => page.locator('#range').textContent();
+/** Asks the page itself, because `page.url()` learns of a change only a little later. */
+const hashOf = (page: Page) => page.evaluate<string>('location.hash');
+
+async function boxOf(page: Page, selector: string, hasText?: string | RegExp) {
+  const box = await page.locator(selector, { hasText }).boundingBox();
+  if (!box) throw new Error(`the page does not show ${selector} with ${String(hasText)}`);
+  return box;
+}
+
+/** Where the axis shows a second, in pixels of the window. */
+async function xOf(page: Page, second: number): Promise<number> {
+  const { x, width } = await boxOf(page, '#chart text[text-anchor=middle]', new RegExp(`^${second} s$`));
+  return x + width / 2;
+}
+
+async function moveTo(page: Page, second: number): Promise<void> {
+  await page.mouse.move(await xOf(page, second), (await boxOf(page, '#chart')).y + 60);
+}
+
+async function drag(page: Page, fromSecond: number, toSecond: number): Promise<void> {
+  await moveTo(page, fromSecond);
+  await page.mouse.down();
+  await moveTo(page, toSecond);
+  await page.mouse.up();
+}
+
+/** The texts of the rows that are marked as the cause, and that people see without scrolling. */
+async function visibleCauses(page: Page, list: string): Promise<readonly string[]> {
+  const frame = await boxOf(page, list);
+  const texts = [];
+  for (const row of await page.locator(`${list} .cause`).all()) {
+    const { y = NaN, height = 0 } = (await row.boundingBox()) ?? {};
+    if (y >= frame.y && y + height <= frame.y + frame.height) texts.push(await row.innerText());
+  }
+  return texts;
+}
+
+/** The texts of the chart that cover another text, or that leave the chart. */
+const crowdedTexts = (page: Page) =>
+  page.evaluate<string[]>(`{
+    const chart = document.querySelector('#chart').getBoundingClientRect();
+    const boxes = [...document.querySelectorAll('#chart text')].map((text) => [text, text.getBoundingClientRect()]);
+    const covers = (a, b) => a !== b && a.left < b.right && b.left < a.right && Math.abs(a.top - b.top) < 11;
+    boxes
+      .filter(([, box]) => box.right > chart.right + 1 || boxes.some(([, other]) => covers(box, other)))
+      .map(([text]) => text.textContent);
+  }`);
+
+describe('report.html in Chromium', () => {
+  beforeAll(async () => {
+    browser = await launchChromium();
+    return () => browser.close();
+  }, 60_000);
+
+  test('the chart shows what the test did, the guests, the resources and the clients', async () => {
+    const { page } = await open(failover);
+
+    expect(await chartTexts(page)).toEqual(
+      expect.arrayContaining([
+        'lab fault power molly',
+        'fenced',
+        'frederick: promoted',
+        'no answer',
+        '1 write is lost',
+      ]),
+    );
+    expect(await barTitles(page)).toEqual(
+      expect.arrayContaining(['molly: lost, 10.0 s – 15.0 s', 'db on frederick: promoting, 15.0 s – 20.0 s']),
+    );
+    expect(await page.locator('#chart .wrong-writes').count()).toBe(1);
+  });
+
+  test('a bar lies below its times on the axis, also after the window got another width', async () => {
+    const { page } = await open(failover);
+    const expectBarAtItsTimes = async () => {
+      const { x, width } = await boxOf(page, '#chart rect', 'molly: fenced');
+      expect(Math.abs(x - (await xOf(page, 15)))).toBeLessThan(2);
+      expect(Math.abs(x + width - (await xOf(page, 25)))).toBeLessThan(2);
+    };
+    await expectBarAtItsTimes();
+
+    await page.setViewportSize({ width: 800, height: 900 });
+
+    await expect.poll(() => xOf(page, 40), { timeout: 30_000 }).toBeLessThan(800);
+    await expectBarAtItsTimes();
+  });
+
+  test('instances that run at the same time get a row each, and a resource that moves keeps its row', async () => {
+    const { page } = await open(failover);
+    const rowOf = async (title: string) => (await boxOf(page, '#chart rect', title)).y;
+
+    expect(await rowOf('db on molly: promoted')).not.toBe(await rowOf('db on frederick: promoted'));
+    expect(await rowOf('web on molly: started')).toBe(await rowOf('web on frederick: started'));
+  });
+
+  test('answers have the colour of their guest, and a slower answer lies higher', async () => {
+    const { page } = await open(failover);
+    const answersOf = async (guest: string) => {
+      const colour = await page.locator('#chart rect', { hasText: `${guest}: in the cluster, 0` }).getAttribute('fill');
+      return boxOf(page, `#chart .answers[stroke="${String(colour)}"]`);
+    };
+
+    const fast = await answersOf('molly');
+    const slow = await answersOf('frederick');
+
+    expect(fast.x).toBeLessThan(slow.x);
+    expect(slow.y + slow.height).toBeLessThan(fast.y);
+  });
+
+  test.each([
+    [10, 20],
+    [20, 10],
+  ])('a drag from %i s to %i s chooses this time, and a double click shows all again', async (from, to) => {
+    const { page } = await open(failover);
+
+    await drag(page, from, to);
+
+    const [begin = NaN, end = NaN] = (await hashOf(page)).slice(1).split('-').map(Number);
+    expect([Math.round(begin / 1000), Math.round(end / 1000)]).toEqual([10, 20]);
+    expect(await logTexts(page)).toEqual(['corosync: A processor failed', 'pacemaker-fenced: molly was fenced']);
+    expect((await barTitles(page)).join()).not.toContain('booting');
+
+    await page.locator('#chart').dblclick();
+
+    expect(await shownRange(page)).toBe('0.00 s – 40.0 s');
+    expect(await hashOf(page)).toBe('');
+  });
+
+  test('the page opens at the words of the failed action, however long the log is', async () => {
+    const { page } = await open({ ...check(), judged: [], wrong: ['app on frederick: start failed: error'] });
+
+    expect(await shownRange(page)).toBe('261.0 s – 321.0 s');
+    expect((await visibleCauses(page, '#log')).join()).toMatch(/Result of start.*cannot create \/run\/slowd\/pid/s);
+    expect((await visibleCauses(page, '#actions')).join()).toMatch(/app start: exit code 1 \(error\), 1.0 s.*cannot/s);
+
+    await page.getByRole('button', { name: 'show all' }).click();
+
+    expect(await shownRange(page)).toBe('0.00 s – 400.0 s');
+    expect((await visibleCauses(page, '#log')).join()).toContain('cannot create');
+  });
+
+  test('without a failed action, the page opens at the first lost write, or else at the last line', async () => {
+    const { page } = await open(failover);
+    const { x, width } = await boxOf(page, '#cause');
+    expect(Math.abs(x + width / 2 - (await xOf(page, 10)))).toBeLessThan(60);
+
+    const log = [...check().log, { at: 400_000, from: 'test', text: 'no greeting' }];
+    const ended = await open({ ...check(), judged: [], actions: [], log, wrong: ['no greeting'] });
+    expect(await visibleCauses(ended.page, '#log')).toEqual([expect.stringContaining('no greeting')]);
+  });
+
+  test('a check opens at its first failed situation, and lists the failures first', async () => {
+    const { page } = await open(check());
+
+    expect(await shownRange(page)).toBe('119.6 s – 128.4 s');
+    expect(await page.locator('#counts').textContent()).toBe('2 failed, 1 warning, 37 passed');
+    expect(await visibleCauses(page, '#judged')).toEqual([expect.stringContaining('again: lab check nginx')]);
+    expect(await visibleCauses(page, '#log')).toEqual([expect.stringContaining('2 processes still run')]);
+    expect(await page.locator('#actions').innerText()).toContain('nginx stop: exit code 0, 250 ms, called by lab');
+  });
+
+  test('the verdict of a further cluster leads to its moment in the picture of that cluster', async () => {
+    const other = await open(check());
+    const link = `${pathToFileURL(other.file).href}#verdict-35`;
+    const judged = [{ from: 0, to: 1000, verdict: 'failed', says: 'played elsewhere', link }] as const;
+    const { page, complaints } = await open({ ...check(), judged });
+    expect(await page.locator('#to-cause').isVisible()).toBe(false);
+
+    await page.getByRole('button', { name: 'played elsewhere' }).click();
+
+    await expect.poll(() => shownRange(page)).toBe('349.6 s – 358.4 s');
+    expect(complaints.splice(0)).toEqual([expect.stringContaining(`loads ${pathToFileURL(other.file).href}`)]);
+  });
+
+  test('a click on a situation shows its time, in the list and in the chart', async () => {
+    const { page } = await open(check());
+
+    await page.getByRole('button', { name: 'app on frederick: start failed' }).click();
+    expect(await shownRange(page)).toBe('299.6 s – 308.4 s');
+    expect((await visibleCauses(page, '#actions')).join()).toContain('cannot create');
+
+    await page.getByRole('button', { name: 'show all' }).click();
+    await page.locator('#chart rect', { hasText: 'passed: situation 35 ' }).click();
+    expect(await shownRange(page)).toBe('349.6 s – 358.4 s');
+    expect(await visibleCauses(page, '#judged')).toEqual([expect.stringContaining('situation 35 ')]);
+
+    await page.getByRole('button', { name: 'show the cause' }).click();
+    expect(await shownRange(page)).toBe('119.6 s – 128.4 s');
+  });
+
+  test.each([900, 1300])('no texts of the chart overlap in a window of %i pixels', async (width) => {
+    const { page, file } = await open({ ...check(), clients: failover.clients });
+    await page.setViewportSize({ width, height: 900 });
+
+    for (const hash of ['#0-400000', '#0-40000', '#295000-330000', '#305950-306050']) {
+      await page.goto('about:blank');
+      await page.goto(pathToFileURL(file).href + hash);
+      expect(await crowdedTexts(page), hash).toEqual([]);
+    }
+  });
+
+  test('a fault has its line, also if its text finds no room', async () => {
+    const { page } = await open(check(), { hash: '#0-400000' });
+
+    expect(await page.locator('#drawing line').count()).toBe(40);
+  });
+
+  test('the repairs of lab step back', async () => {
+    const { page } = await open(check(), { hash: '#0-20000' });
+
+    expect(await page.locator('#chart .aside').allTextContents()).toEqual(['lab fault end', 'lab fault end']);
+    expect(await page.locator('#log .aside span').allTextContents()).toEqual(['lab fault end', 'lab fault end']);
+  });
+
+  test('a click chooses no time', async () => {
+    const { page } = await open(failover);
+
+    await drag(page, 10, 10);
+
+    expect(await shownRange(page)).toBe('0.00 s – 40.0 s');
+  });
+
+  test.each([
+    ['#11000-16000', '11.0 s – 16.0 s'],
+    ['#30000-99999999999999', '30.0 s – 40.0 s'],
+    ['#5000-5000', '0.00 s – 40.0 s'],
+    ['#nonsense', '0.00 s – 40.0 s'],
+  ])('the address %s shows %s', async (hash, range) => {
+    const { page } = await open(failover, { hash });
+
+    expect(await shownRange(page)).toBe(range);
+  });
+
+  test('the log marks the line at the time of the mouse', async () => {
+    const { page } = await open(failover);
+
+    await moveTo(page, 15);
+
+    expect(await page.locator('#log .now span').allTextContents()).toEqual(['pacemaker-fenced: molly was fenced']);
+  });
+
+  test('the search finds texts and guests in any case, and boot messages only on request', async () => {
+    const { page } = await open(failover);
+
+    await page.getByRole('searchbox').fill('FENCED');
+    expect(await logTexts(page)).toEqual(['pacemaker-fenced: molly was fenced']);
+
+    await page.getByRole('searchbox').fill('molly kernel');
+    expect(await logTexts(page)).toEqual(['kernel: Linux version 6.1']);
+
+    await page.getByLabel('without boot messages').uncheck();
+    expect(await logTexts(page)).toEqual(['kernel: Linux version 6.1', 'kernel: ACPI: bus type PCI registered']);
+  });
+
+  test.each([
+    ['an ended test shows its first lines', undefined, 'line 0'],
+    ['a running watch shows its last lines', true, 'line 500'],
+  ] as const)('of a long log, %s, and says that there are more', async (_, isLive, first) => {
+    const log = Array.from({ length: 1500 }, (_, at) => ({ at, from: 'molly', text: `line ${at}` }));
+    const { page } = await open({ ...failover, passed: undefined, wrong: [], log, isLive });
+
+    const shown = await logTexts(page);
+
+    expect([shown[0], shown.length]).toEqual([first, 1000]);
+    expect(await page.locator('#log').textContent()).toContain('These are only 1000 lines');
+  });
+
+  test('the page of a running watch loads itself again, but not while somebody searches', async () => {
+    const { page, file } = await open({ ...failover, isLive: true });
+    writeFileSync(file, htmlOf({ ...failover, isLive: true, ms: 50_000 }));
+
+    await page.getByRole('searchbox').fill('fenced');
+    await page.clock.runFor(10_000);
+    expect(await page.getByRole('searchbox').inputValue()).toBe('fenced');
+
+    await page.getByRole('searchbox').clear();
+    await Promise.all([page.waitForEvent('load'), page.clock.runFor(2000)]);
+    expect(await shownRange(page)).toBe('0.00 s – 50.0 s');
+  });
+
+  test('a test that recorded nothing has a page without errors', async () => {
+    const { page } = await open({ ...failover, ms: 0, lanes: [], did: [], log: [], clients: undefined });
+
+    expect(await chartTexts(page)).toEqual(['0.00 s', 'what the test did', 'guests']);
+  });
+
+  test.each([
+    '</script><script>console.log(1)</script>',
+    '"><img src=x onerror=console.log(1)>',
+    '</title></text><image href="x"/>',
+    "<!--<script> &lt; $& $' SCRIPTS",
+  ])('a text of a guest stays a text: %s', async (text) => {
+    const entries = [{ at: 1000, from: text, text }];
+    const spans = [{ from: 0, to: 40_000, state: 'started' } as const];
+    const { page } = await open({
+      ...failover,
+      name: text,
+      wrong: [text, text],
+      command: text,
+      versions: [text],
+      labFile: text,
+      guests: [text],
+      lanes: [{ guest: text, resource: text, spans }],
+      did: entries,
+      log: entries,
+      actions: [{ at: 1000, guest: text, resource: text, action: text, result: text, isFailure: true, output: text }],
+      judged: [{ from: 0, to: 40_000, verdict: 'failed', says: text }],
+      clients: { requests: [], troubles: [{ from: 0, to: 1000, says: text }] },
+    });
+
+    expect(await page.title()).toBe(`${text} failed after 40.0 s: ${text}`);
+    expect(await logTexts(page)).toEqual([text]);
+    expect(await page.locator('#actions samp').textContent()).toBe(text);
+    expect(await page.locator('#judged span').textContent()).toBe(text);
+    // The situation, the command, the guest of the resource, and the trouble. The name of the resource may be cut.
+    expect((await chartTexts(page)).filter((shown) => shown === text).length).toBeGreaterThanOrEqual(4);
+    expect(await page.locator('img, image').count()).toBe(0);
+    expect(await page.locator('script').count()).toBe(2);
+  });
+
+  test('the browser refuses a script that lab did not write', async () => {
+    const html = htmlOf(failover).replace('</body>', '<script>document.title = "taken"</script></body>');
+
+    const { page, complaints } = await open(failover, { html });
+
+    expect(await page.title()).not.toBe('taken');
+    expect(complaints.splice(0)).toEqual([expect.stringContaining('Content Security Policy')]);
+  });
+});

@@ -1,0 +1,130 @@
+import fc from 'fast-check';
+import { describe, expect } from 'vitest';
+import { recipes } from '../../recipes/index.ts';
+import { diffOf } from '../../src/formats/shown-changes.ts';
+import { diagnose, examine } from '../../src/doctor/examine.ts';
+import { readersFor } from '../../src/engine/readers.ts';
+import { plan } from '../../src/engine/plan.ts';
+import type { Journal } from '../../src/engine/journal.ts';
+import { up } from '../../src/engine/up.ts';
+import { showable } from '../../src/model/change.ts';
+import type { Event, Failure } from '../../src/model/event.ts';
+import type { Hosts } from '../../src/model/host.ts';
+import type { Step, Task } from '../../src/model/step.ts';
+import { type Lab, onHost } from '../../src/config/lab.ts';
+import { driversFor } from '../../src/drivers/index.ts';
+import { documentLab, freshWorld as freshDocument } from '../simulator/red-hat/world.ts';
+import { freshWorld, lab as defaultLab, labThatIsUp } from '../simulator/world.ts';
+import { fuzz, isForeseen } from './cases.ts';
+import { type Answers, type Falsify, falsified, liar, lying, replayed } from './hostile.ts';
+import * as errors from '../../src/model/errors.ts';
+
+/* The output of every command that is read, the bytes of every file: falsified, one to three at a time. */
+
+/** The names of the errors that lab foresees. */
+const foreseen = Object.keys(errors);
+const proofs = { evidence: async () => undefined };
+
+interface Recorded {
+  readonly lab: Lab;
+  readonly real: Hosts;
+  readonly answers: Answers;
+}
+
+/** Everything that lab looks at in a world, once. */
+async function record(lab: Lab, real: Hosts): Promise<Recorded> {
+  const recorded: Recorded = { lab, real, answers: new Map() };
+  await everyLook(recorded, replayed(real, recorded.answers));
+  return recorded;
+}
+
+const nowhere: Step<Task> = {
+  id: 'doctor',
+  title: '',
+  on: 'dom0',
+  after: [],
+  missing: async () => [],
+};
+
+async function everyLook({ lab }: Recorded, hosts: Hosts) {
+  const planned = await plan(
+    recipes(lab).flatMap(({ steps }) => steps),
+    { hosts, proofs },
+  );
+  const status = await Promise.allSettled(
+    lab.guests.flatMap((guest) => [
+      driversFor(lab).hypervisor.stateOf(hosts.host(guest.host), guest),
+      driversFor(lab).system.bootState(hosts.host(guest.name)),
+      driversFor(lab).cluster.view(hosts.host(guest.name)),
+      driversFor(lab).cluster.clusterOf?.(hosts.host(guest.name)) ?? Promise.resolve(),
+    ]),
+  );
+  return { planned, status };
+}
+
+/** The path is tried as well; only that its port is free is not lied about: that would be waited for. */
+async function examined({ lab, answers, real }: Recorded, hosts: Hosts, falsify: Falsify) {
+  const readers = readersFor(nowhere, { hosts, gate: async () => {} });
+  const trying = replayed(real, answers, (look, answer) => (look.endsWith('ss -ltn') ? answer : falsify(look, answer)));
+  return examine(onHost(lab), readers, (name) => trying.host(name));
+}
+
+const upDocument = async () => {
+  const world = await freshDocument();
+  expect((await world.up()).failed).toEqual([]);
+  return world;
+};
+
+const worlds: readonly (readonly [string, Lab, () => Promise<{ readonly hosts: Hosts }>])[] = [
+  ['a fresh dom0', defaultLab, freshWorld],
+  ['a lab that is up', defaultLab, labThatIsUp],
+  ['the cookbook’s dom0, fresh', documentLab(), freshDocument],
+  ['the cookbook’s lab, up', documentLab(), upDocument],
+];
+
+describe.each(worlds)('%s', (_, lab, open) => {
+  let opened: Promise<Recorded> | undefined;
+  fuzz(
+    'hostile answers',
+    fc.asyncProperty(lying, async (lies) => {
+      opened ??= open().then(({ hosts }) => record(lab, hosts));
+      const world = await opened;
+      const falsify = liar([...world.answers.keys()], lies);
+      const hosts = replayed(world.real, world.answers, falsify);
+      const { planned, status } = await everyLook(world, hosts);
+      for (const [node, judged] of planned) {
+        if (judged.is === 'failed' && !isForeseen(judged.error)) throw new Error(node.id, { cause: judged.error });
+        // Nothing is worked out from what is no number, and told to a person.
+        if (judged.is === 'failed') expect(String(judged.error)).not.toMatch(/NaN|undefined|\[object/);
+        if (judged.is !== 'change' && judged.is !== 'later') continue;
+        for (const change of judged.changes) {
+          expect(showable(change)).not.toMatch(/undefined|NaN|\[object/);
+          if (change.is === 'file') diffOf(change);
+        }
+      }
+      for (const one of status) if (one.status === 'rejected' && !isForeseen(one.reason)) throw one.reason;
+      expect(diagnose(await examined(world, hosts, falsify)).says).not.toBe('');
+    }),
+    10,
+  );
+});
+
+describe('up', () => {
+  const options = { where: 'simulated', proofs, pause: 5, slowness: async () => 0.002 };
+  fuzz(
+    'up on hostile answers',
+    fc.asyncProperty(lying, fc.constantFrom(...worlds), async (lies, [, lab, open]) => {
+      const { hosts: real } = await open();
+      const { answers } = await record(lab, real);
+      const hosts = falsified(real, liar([...answers.keys()], lies));
+      const failures: Failure[] = [];
+      const emit = (event: Event) => {
+        if (event.event === 'step' && event.failure) failures.push(event.failure);
+      };
+      const journal = { add: async () => {} } as unknown as Journal;
+      await up({ ...options, lab: lab.name, chapters: recipes(lab), hosts, journal, emit });
+      for (const { name, message } of failures) expect(foreseen, message).toContain(name);
+    }),
+    3,
+  );
+});

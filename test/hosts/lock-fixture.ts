@@ -1,0 +1,35 @@
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach } from 'vitest';
+import { localChannel } from '../../src/hosts/channel.ts';
+import { LabHosts } from '../../src/hosts/lab-hosts.ts';
+import { isRunning, processes } from '../processes.ts';
+
+/** Registers hooks that give each test its own lock directory and close the connections it opened. */
+export function useLockFixture() {
+  let directory: string;
+  const opened: LabHosts[] = [];
+  const at = (name: string) => join(directory, name);
+  const open = () => {
+    const hosts = new LabHosts({ hosts: new Map([['dom0', async () => localChannel]]) });
+    opened.push(hosts);
+    return hosts;
+  };
+  const lock = (hosts: LabHosts, said: string[] = []) =>
+    hosts.lock('dom0', at('run/lab.lock'), 'me, since noon', (says) => said.push(says));
+  const isAt = (name: string) => isRunning(at(name));
+  /** The process id of the `tail` that reads `endless`. Undefined if there is none. */
+  const tail = () => processes().find(({ command }) => command === `tail -f ${at('endless')}`)?.pid;
+
+  beforeEach(() => {
+    directory = fs.mkdtempSync(join(tmpdir(), 'lab-lock-'));
+    fs.writeFileSync(at('endless'), '');
+  });
+  afterEach(async () => {
+    for (const hosts of opened.splice(0)) await hosts.close();
+    fs.rmSync(directory, { recursive: true, force: true });
+  });
+
+  return { opened, at, open, lock, isAt, tail };
+}

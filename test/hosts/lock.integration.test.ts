@@ -1,0 +1,57 @@
+import { once } from 'node:events';
+import * as fs from 'node:fs';
+import { execa } from 'execa';
+import { expect, test } from 'vitest';
+import lockScript from '../../src/hosts/lock.sh';
+import { sh } from '../../src/model/sh.ts';
+import { useLockFixture } from './lock-fixture.ts';
+
+/* The lock of a lab. This machine plays dom0. */
+
+const { at, open, lock, isAt, tail } = useLockFixture();
+
+test('a run waits for what a killed run began, and is the holder meanwhile', async () => {
+  fs.mkdirSync(at('run'));
+  const before = execa('flock', ['-s', at('run/lab.lock.work'), 'tail', '-f', at('endless')], { reject: false });
+  await expect.poll(() => isAt('endless'), { timeout: 60_000 }).toBe(true);
+  const said: string[] = [];
+  let isTaken = false;
+
+  const taken = lock(open(), said).then(() => (isTaken = true));
+
+  await expect.poll(() => said, { timeout: 60_000 }).toHaveLength(1);
+  expect(said[0]).toContain('one of its commands still runs on dom0');
+  expect(await open().lockHolder('dom0', at('run/lab.lock'))).toBe('me, since noon');
+  expect(isTaken).toBe(false);
+  process.kill(Number(tail()), 'SIGTERM');
+  await before;
+  await taken;
+});
+
+test('the next run waits for a command that was stopped and has not ended yet', { timeout: 120_000 }, async () => {
+  const [first, said] = [open(), [] as string[]];
+  const taken = await lock(first);
+  const stopped = first.host('dom0').run(['sh', '-c', `trap '' TERM; tail -f "$0"; true`, at('endless')]);
+  await expect.poll(tail, { timeout: 60_000 }).toBeDefined();
+  first.kill();
+  await taken.release();
+  const next = lock(open(), said);
+  await expect.poll(() => said, { timeout: 60_000 }).toHaveLength(1);
+  process.kill(Number(tail()), 'SIGKILL');
+  await Promise.all([stopped, next]);
+});
+
+/** A run behind a network, whose lock ends after so many seconds without a line on stdin. */
+async function remoteHolder(silence: number) {
+  const [program, ...args] = sh(lockScript, at('run/lab.lock'), at('run/lab.lock.work'), 'far', '900', String(silence));
+  const holder = execa(program, args, { stdin: 'pipe' });
+  await once(holder.stdout, 'data');
+  return { holder };
+}
+
+test('the next run waits for the lock of a run that has gone silent', async () => {
+  const { holder } = await remoteHolder(3);
+  await lock(open());
+  expect(fs.readFileSync(at('run/lab.lock'), 'utf8')).toBe('me, since noon');
+  await holder;
+});

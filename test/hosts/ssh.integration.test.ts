@@ -1,0 +1,232 @@
+import { spawn } from 'node:child_process';
+import * as fs from 'node:fs';
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { tmpdir, userInfo } from 'node:os';
+import { dirname, join } from 'node:path';
+import { execa } from 'execa';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { LabHosts, type Routes } from '../../src/hosts/lab-hosts.ts';
+import { disconnect, type Login, openSsh, openSshBriefly, sharedConnection } from '../../src/hosts/ssh.ts';
+import { NotTrusted, Unreachable } from '../../src/model/errors.ts';
+import { isRunning } from '../processes.ts';
+
+/* A real sshd on loopback: which hosts lab trusts. LAB_SSHD: where it is, if not where Debian puts it. */
+
+const sshd = process.env.LAB_SSHD ?? '/usr/sbin/sshd';
+
+function freePort(): Promise<number> {
+  return new Promise((resolve) => {
+    const server = createServer().listen(0, '127.0.0.1', () => {
+      const { port } = server.address() as { port: number };
+      server.close(() => resolve(port));
+    });
+  });
+}
+
+describe(`a real sshd (${sshd})`, () => {
+  const usualTmpdir = process.env.TMPDIR;
+  let directory: string;
+  let port: number;
+  let server: ReturnType<typeof spawn> | undefined;
+  /** Logins so far. */
+  let accepted = 0;
+  const at = (name: string) => join(directory, name);
+  const keygen = (name: string) => execa('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', at(name)]);
+
+  beforeAll(async () => {
+    directory = fs.mkdtempSync(join(tmpdir(), 'lab-sshd-'));
+    // The sockets are there.
+    process.env.TMPDIR = directory;
+    port = await freePort();
+    for (const name of ['host', 'other', 'login']) await keygen(name);
+    fs.copyFileSync(at('login.pub'), at('authorized_keys'));
+    const lines = [
+      'ListenAddress 127.0.0.1',
+      'AcceptEnv LC_*',
+      'StrictModes no',
+      'UsePAM no',
+      'PasswordAuthentication no',
+    ];
+    const files = [`HostKey ${at('host')}`, `AuthorizedKeysFile ${at('authorized_keys')}`, 'PidFile none'];
+    fs.writeFileSync(at('sshd_config'), [...lines, ...files, `Port ${port}`].join('\n'));
+    server = spawn(sshd, ['-D', '-e', '-f', at('sshd_config')], { stdio: ['ignore', 'ignore', 'pipe'] });
+    await new Promise((resolve) => server?.stderr?.once('data', resolve));
+    server.stderr?.on('data', (chunk: Buffer) => (accepted += chunk.toString().split('Accepted publickey').length - 1));
+  }, 120_000);
+  afterAll(() => {
+    server?.kill();
+    if (usualTmpdir === undefined) delete process.env.TMPDIR;
+    else process.env.TMPDIR = usualTmpdir;
+    fs.rmSync(directory, { recursive: true, force: true });
+  });
+
+  /** @param more lines of the user's own ssh configuration */
+  const login = (known: string, ...more: readonly string[]) => {
+    const lines = ['Host *', 'StrictHostKeyChecking accept-new', 'GlobalKnownHostsFile /dev/null', ...more];
+    fs.writeFileSync(at('config'), `${lines.join('\n')}\n`);
+    fs.writeFileSync(at('known_hosts'), known);
+    const options = ['-F', at('config'), '-i', at('login'), '-o', `UserKnownHostsFile=${at('known_hosts')}`];
+    return { destination: `${userInfo().username}@127.0.0.1`, port, options };
+  };
+  const known = (key: string) =>
+    `[127.0.0.1]:${port} ${fs
+      .readFileSync(at(`${key}.pub`), 'utf8')
+      .split(' ')
+      .slice(0, 2)
+      .join(' ')}\n`;
+
+  /** Of processes. No empty line among them: `kill` would take it for 0, which is this process and its whole group. */
+  const children = async (...pids: readonly (string | number | undefined)[]) =>
+    (await execa('pgrep', ['-P', pids.join(',')], { reject: false })).stdout.split('\n').filter(Boolean);
+
+  const dom0 = (to: Login, shared?: string) => new Map([['dom0', () => openSsh(to, 'dom0', shared)]]);
+
+  /** One command that looks at a host. @returns how many logins it took */
+  const loginsOf = async (routes: Routes, name: string) => {
+    const before = accepted;
+    const hosts = new LabHosts(routes);
+    expect(await hosts.host(name).readFile(at('known_hosts'))).toEqual(Buffer.from(known('host')));
+    await hosts.close();
+    return accepted - before;
+  };
+
+  test('a host with the known key is reached, and what is made there does not depend on its umask', async () => {
+    const hosts = new LabHosts({ hosts: dom0(login(known('host'))) });
+    try {
+      const host = hosts.host('dom0');
+      expect((await host.run(['sh', '-c', 'umask'])).stdout.trim()).toBe('0022');
+      await host.writeFile(at('made'), Buffer.from('x'), 0o640);
+      expect(await host.stat(at('made'))).toMatchObject({ mode: 0o640, size: 1 });
+    } finally {
+      await hosts.close();
+    }
+  }, 120_000);
+
+  test.each(['own', 'shared'])(
+    'settings that people have for their own logins do not disturb lab (%s connection)',
+    async (kind) => {
+      const busy = createServer().listen(0, '127.0.0.1');
+      await once(busy, 'listening');
+      const forward = `LocalForward ${(busy.address() as AddressInfo).port} 127.0.0.1:9`;
+      const settings = ['RemoteCommand tmux new -A -s work', 'RequestTTY yes', forward, 'ExitOnForwardFailure yes'];
+      const local = ['PermitLocalCommand yes', 'LocalCommand echo welcome'];
+      const shared = kind === 'shared' ? 'people' : undefined;
+      const to = login(known('host'), ...settings, ...local);
+      const hosts = new LabHosts({ hosts: dom0(to, shared) });
+      try {
+        expect((await hosts.host('dom0').read(['uname'])).stdout).toBe('Linux\n');
+        expect((await hosts.host('dom0').run(['echo', 'done'])).stdout).toBe('done\n');
+      } finally {
+        await hosts.close();
+        if (shared !== undefined) await disconnect(shared);
+        busy.close();
+      }
+    },
+    120_000,
+  );
+
+  test('programs speak English to lab on dom0 and in guests, and the user’s language in `lab ssh`', async () => {
+    vi.stubEnv('LC_ALL', 'de_DE.UTF-8');
+    const to = login(known('host'), 'SendEnv LC_*');
+    const hosts = new LabHosts({ hosts: dom0(to) });
+    hosts.setGuests(new Map([['molly', to]]), ['dom0']);
+    try {
+      for (const name of ['dom0', 'molly']) {
+        expect(String(await hosts.host(name).readFile('/proc/self/environ'))).toContain('LC_ALL=C\0');
+        expect((await hosts.host(name).run(['printenv', 'LC_ALL'])).stdout).toBe('C\n');
+      }
+      const [program, ...rest] = await hosts.argv('dom0', ['printenv', 'LC_ALL'], false);
+      expect((await execa(program, rest)).stdout).toBe('de_DE.UTF-8');
+    } finally {
+      vi.unstubAllEnvs();
+      await hosts.close();
+    }
+  }, 120_000);
+
+  test('the next command uses the open connection, until `disconnect` ends it', async () => {
+    const shared = 'dom0';
+    const sharedSocket = at(`lab-${userInfo().uid}/dom0`);
+    const routes = { hosts: dom0(login(known('host')), shared) };
+    const command = () => loginsOf(routes, 'dom0');
+    try {
+      expect([await command(), await command(), await command()]).toEqual([1, 0, 0]);
+      expect(fs.statSync(sharedSocket).mode & 0o777).toBe(0o600);
+      expect(fs.statSync(dirname(sharedSocket)).mode & 0o777).toBe(0o700);
+      expect([await disconnect(shared), await disconnect(shared), fs.existsSync(sharedSocket)]).toEqual([
+        true,
+        false,
+        false,
+      ]);
+      // What a master that was killed leaves.
+      fs.writeFileSync(sharedSocket, '');
+      expect([await command(), await command()]).toEqual([1, 0]);
+    } finally {
+      await disconnect(shared);
+    }
+  }, 120_000);
+
+  test('a connection that stood, and says no word, is made anew, and the lock is taken over the new one', async () => {
+    const shared = 'dead';
+    const routes = { hosts: dom0(login(known('host')), shared) };
+    const before = await children(server?.pid);
+    expect(await loginsOf(routes, 'dom0')).toBe(1);
+    const dead = (await children(server?.pid)).filter((pid) => !before.includes(pid));
+    expect(dead).toHaveLength(1);
+    // For an ordinary user, a child of this sshd speaks to ssh.
+    const pids = [...dead, ...(await children(...dead))].map(Number);
+    for (const pid of pids) process.kill(pid, 'SIGSTOP');
+    const [hosts, logins] = [new LabHosts(routes), accepted];
+    try {
+      const taken = hosts.lock('dom0', at('dead.lock'), 'me', () => {});
+      taken.catch(() => {});
+      expect(await hosts.host('dom0').readFile(at('known_hosts'))).toEqual(Buffer.from(known('host')));
+      await (await taken).release();
+      expect(accepted - logins).toBe(1);
+    } finally {
+      for (const pid of pids) process.kill(pid, 'SIGKILL');
+      await hosts.close();
+      await disconnect(shared);
+    }
+  }, 120_000);
+
+  test('a short read uses the shared connection, and leaves no connection of its own', async () => {
+    const to = login(known('host'));
+    const briefly = { hosts: new Map([['dom0', () => openSshBriefly(to, 'dom0', AbortSignal.timeout(100_000))]]) };
+    expect([await loginsOf(briefly, 'dom0'), await loginsOf(briefly, 'dom0')]).toEqual([1, 1]);
+    await expect.poll(() => isRunning(at('lab-')), { timeout: 60_000 }).toBe(false);
+    await openSsh(to, 'dom0', sharedConnection(to));
+    expect(await loginsOf(briefly, 'dom0')).toBe(0);
+    expect(await disconnect(sharedConnection(to))).toBe(true);
+  }, 120_000);
+
+  test('a short read gives up on a host that does not answer, and leaves no process', async () => {
+    const to = login(known('host'), `ProxyCommand tail -n 0 -f ${at('host.pub')}`);
+    await expect(openSshBriefly(to, 'dom0', AbortSignal.timeout(1000))).rejects.toThrow('did not answer in time');
+    await expect.poll(() => isRunning(at('host.pub')), { timeout: 60_000 }).toBe(false);
+  }, 120_000);
+
+  test('a host with another key is not: nothing is sent, and nobody waits', async () => {
+    for (const shared of [undefined, 'other']) {
+      const failed = openSsh(login(known('other')), 'dom0', shared);
+      await expect(failed).rejects.toThrow(NotTrusted);
+      await expect(failed).rejects.toThrow(
+        /^the host key of dom0 has changed to SHA256:\S+; lab sent nothing to it\. The old key is in \S+known_hosts:1$/,
+      );
+      await expect(failed).rejects.toMatchObject({ hint: expect.stringContaining('ssh-keygen -R') });
+    }
+    expect(await disconnect('other')).toBe(false);
+  }, 120_000);
+
+  test('a host that is not known is not trusted because it answered, and is not made known', async () => {
+    const failed = openSsh(login(''), 'dom0');
+    await expect(failed).rejects.toThrow(Unreachable);
+    await expect(failed).rejects.toThrow(/the host key of \[127.0.0.1\]:\d+ is not in known_hosts/);
+    expect(fs.readFileSync(at('known_hosts'), 'utf8')).toBe('');
+
+    // The command in the hint reaches the host.
+    const { hint = '' } = (await failed.catch((error: unknown) => error)) as Unreachable;
+    const [, byHand = ''] = / (ssh .*)$/.exec(hint) ?? [];
+    expect((await execa('sh', ['-c', `${byHand} echo reached`])).stdout).toBe('reached');
+  }, 120_000);
+});

@@ -1,0 +1,30 @@
+import * as fs from 'node:fs';
+import { describe, expect, test } from 'vitest';
+import { useWriteFixture } from './write-fixture.ts';
+
+/* The real script in a real directory: links and directories that somebody planted where a file of lab's will be. */
+
+const nobody = 65_534;
+
+const { at, refused } = useWriteFixture();
+
+describe('a place that others can bend is refused, and nothing is made there', () => {
+  test('a directory, or a link in a sticky one, that belongs to another user', async () => {
+    fs.mkdirSync(at('theirs'));
+    fs.chownSync(at('theirs'), nobody, nobody);
+    await refused('theirs', 'key');
+    fs.chmodSync(at('ours'), 0o1777);
+    fs.mkdirSync(at('elsewhere'));
+    fs.symlinkSync(at('elsewhere'), at('ours', 'link'));
+    fs.lchownSync(at('ours', 'link'), nobody, nobody);
+    await refused('ours', 'link', 'key');
+    await refused('ours', 'link', 'deeper', 'key');
+    expect(fs.readdirSync(at('elsewhere'))).toEqual([]);
+  });
+
+  test('a directory that another group can write', async () => {
+    fs.chownSync(at('ours'), 0, nobody);
+    fs.chmodSync(at('ours'), 0o775);
+    await refused('ours', 'key');
+  });
+});

@@ -1,0 +1,24 @@
+import { afterAll, beforeAll, test } from 'vitest';
+import { imagesOf } from '../real/images.ts';
+import { type Journey, journeys } from './journey.ts';
+import { bootAdasMachine, expectScreens, installLab } from './traveller.ts';
+
+/** Whether the landing gate runs this journey. The others belong to the `guides` suite. */
+export const isSmokeJourney = ({ name, guests }: Journey): boolean => name === 'example-tutorial' || guests === 'none';
+
+/** Defines a test for each selected journey without VMs. They share a machine that already has lab and its images. */
+export function testContainerJourneys(isSelected: (journey: Journey) => boolean): void {
+  let machine: Awaited<ReturnType<typeof bootAdasMachine>>;
+  beforeAll(async () => {
+    machine = await bootAdasMachine();
+    await installLab(machine);
+    await machine.giveImages(await imagesOf('containers'));
+  });
+  // eslint-disable-next-line @typescript-eslint/no-unnecessary-condition -- It is undefined if beforeAll failed.
+  afterAll(() => machine?.end());
+
+  const selected = journeys().filter((journey) => journey.guests !== 'machines' && isSelected(journey));
+  test.concurrent.for(selected)('the journey $name shows what its file shows', (journey, { expect }) =>
+    expectScreens(machine, journey, expect),
+  );
+}

@@ -1,0 +1,3 @@
+import { isSmokeJourney, testContainerJourneys } from './container-journeys.ts';
+
+testContainerJourneys(isSmokeJourney);

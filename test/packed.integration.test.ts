@@ -1,0 +1,73 @@
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { execa } from 'execa';
+import { expect, test } from 'vitest';
+import { scripts } from '../package.json';
+import { environmentIn, scratch } from './cli/process.ts';
+import { localRegistry } from './registry.ts';
+import { listBundledLibraries } from './bundled-libraries.ts';
+
+/* The program as `npm pack` packs it. `npm test` builds it first. */
+
+test('npm install -g and npx run the packed program, which rehearses the cookbook in any directory', async () => {
+  const directory = scratch();
+  const env = await localRegistry();
+  const npm = (...args: readonly string[]) => execa('npm', args, { env });
+  const { stdout } = await npm('pack', '--pack-destination', directory);
+  const packed = join(directory, stdout.trim().split('\n').at(-1) ?? '');
+  await npm('install', '--global', '--prefix', directory, packed);
+  const schema = await execa(join(directory, 'bin/lab'), ['schema']);
+  expect(JSON.parse(schema.stdout)).toHaveProperty('properties.guests');
+  const elsewhere = { cwd: scratch(), env: environmentIn(directory) };
+  const preview = await execa(join(directory, 'bin/lab'), ['up', '--cookbook', '--dry-run'], elsewhere);
+  expect(preview).toMatchObject({
+    stdout: expect.stringContaining('xm create'),
+    stderr: expect.not.stringContaining('old build'),
+  });
+  const rehearsal = await execa(join(directory, 'bin/lab'), ['up', '--cookbook'], elsewhere);
+  expect(rehearsal.stdout.match(/(?<=\n\n)\d+(?= [A-Z])/g)?.join(' ')).toBe('0 1 2 3 4 5 6 7 8 9 10');
+  expect(rehearsal.stdout).toMatch(/^See the state: .*lab status --cookbook$/m);
+  expect(readdirSync(elsewhere.cwd)).toEqual([]);
+  const npx = await execa('npx', ['--yes', `--package=${packed}`, 'lab', '--version'], { cwd: directory, env });
+  expect(npx.stdout).toMatch(/^\d+\.\d+\.\d+(\+[\da-f]{8,})?$/);
+});
+
+/** Packs the build, and unpacks it. @returns the directory of the package */
+async function unpacked(): Promise<string> {
+  const directory = scratch();
+  const env = { npm_config_cache: join(directory, 'cache'), npm_config_ignore_scripts: 'true' };
+  const { stdout } = await execa('npm', ['pack', '--pack-destination', directory], { env });
+  await execa('tar', ['-xf', stdout.trim().split('\n').at(-1) ?? ''], { cwd: directory });
+  return join(directory, 'package');
+}
+
+test('the packed package has only what users need, and all that its pages link to', async () => {
+  const root = await unpacked();
+  const pages = readdirSync(root, { encoding: 'utf8', recursive: true }).filter((path) =>
+    /^(?!dist).*\.md$/.test(path),
+  );
+
+  const linked = pages.flatMap((page) =>
+    (readFileSync(join(root, page), 'utf8').match(/(?<=\]\()(?!\w+:)[^)#\s]+/g) ?? []).map((link) =>
+      join(dirname(page), link),
+    ),
+  );
+
+  expect(readdirSync(root).join(' ')).toBe('CHANGELOG.md LICENSE README.md dist docs examples package.json');
+  expect(linked).toContain('docs/pictures/failover.svg');
+  expect(linked.filter((path) => !existsSync(join(root, path)))).toEqual([]);
+  expect(Object.keys(scripts).filter((name) => name.endsWith('install'))).toEqual([]);
+});
+
+test('the packed package has the licence of each library that it contains', async () => {
+  const dist = join(await unpacked(), 'dist');
+
+  const sections = readFileSync(join(dist, 'LICENSES.md'), 'utf8').split(/^## /m);
+
+  const libraries = listBundledLibraries(dist);
+  expect(libraries).toContain('zod');
+  for (const name of libraries) {
+    const section = sections.find((text) => text.startsWith(`${name} `)) ?? '';
+    expect(section, name).toMatch(/permission|redistribution|licensed under/i);
+  }
+});

@@ -1,0 +1,68 @@
+import { expect } from 'vitest';
+import { recipes } from '../../recipes/index.ts';
+import { labReader, readLab } from '../../src/drivers/read-lab.ts';
+import type { Lab } from '../../src/config/lab.ts';
+import { hostPaths } from '../../src/config/paths.ts';
+import { type BasicChange, sayChange } from '../../src/model/change.ts';
+import type { Chapter } from '../../src/model/step.ts';
+import { readExistingGuests } from '../../src/steps/domain-file.ts';
+import { scratch } from '../cli/process.ts';
+import { type SeedOptions, SimulatedHosts, seedSimulated } from '../simulator/host/index.ts';
+import { course } from '../simulator/trees.ts';
+
+/** The lines that name a change: its command or path, or each part of what it says. */
+function linesOf(change: BasicChange): readonly string[] {
+  if (change.is === 'wait') return [];
+  if (change.is === 'file') return [change.path];
+  if (change.is === 'command') return [change.argv.join(' ')];
+  // An act that copies files into a disk also lists its requests for debugfs.
+  return change.says.startsWith('copy these files') ? change.says.split('; ') : [change.says];
+}
+
+/** The words that a description in the dry run must contain, so that it stands for this line of the real run. */
+function wordsOf(line: string): readonly string[] {
+  const [program = '', argument = ''] = line.split(' ');
+  // /etc/rc.d/rc3.d/S21cman is the link that starts cman at boot.
+  const service = /^\/etc\/rc\.d\/.*\/[SK]\d\d(.+)/.exec(argument)?.[1];
+  if (service !== undefined) return ['turn off at boot', service];
+  if (line.includes('apt-get install')) return ['install', line.slice(line.lastIndexOf(' '))];
+  if (line.startsWith('wait until')) return [];
+  return program === 'rm' ? ['remove', argument] : [program];
+}
+
+function isShown(line: string, planned: readonly BasicChange[]): boolean {
+  const exact = planned.flatMap(linesOf);
+  const descriptions = planned.filter(({ is }) => is === 'act').map(sayChange);
+  // The options at the end of this command depend on the installed version, as its comment in the dry run says.
+  if (exact.includes(line.replace(/^(fence_xvmd.*) -I \S+ -U \S+$/, '$1')) || exact.includes(line)) return true;
+  return descriptions.some((says) => wordsOf(line).every((word) => says.includes(word)));
+}
+
+/** A simulated host. `run` makes a dry run and a real run of a lab.yaml there. */
+export async function createDryRunHost(seed: SeedOptions) {
+  const directory = scratch();
+  await seedSimulated(directory, seed);
+  const hostsOf = (lab: Lab) => {
+    const { loginKey: key, knownHosts } = hostPaths(lab);
+    const guests = [...lab.guests, ...lab.leaving];
+    return new SimulatedHosts({ directory, guests, login: { key, knownHosts }, bootTime: 40 });
+  };
+  async function run(text: string, chaptersOf: (lab: Lab) => readonly Chapter[] = recipes) {
+    const first = readLab(text, 'lab.yaml');
+    const existing = await readExistingGuests(hostsOf(first).host(first.firstHost.name), first);
+    const lab = labReader(text, 'lab.yaml')({ existing });
+    const dry = await course(hostsOf(lab), chaptersOf(lab), { dry: true });
+    const real = await course(hostsOf(lab), chaptersOf(lab));
+    expect([...dry.failed, ...real.failed]).toEqual([]);
+    expect(real.steps.some(({ changes }) => changes.length > 0)).toBe(true);
+    const planned = (id: string) => dry.steps.find((step) => step.id === id)?.changes ?? [];
+    const notShown = real.steps.flatMap(({ id, changes }) =>
+      changes.flatMap(linesOf).flatMap((line) => (isShown(line, planned(id)) ? [] : `${id}: ${line}`)),
+    );
+    return { planned, notShown };
+  }
+  return { run };
+}
+
+/** Seeds the simulator with the cookbook's Red Hat dom0. */
+export const redHatSeed = { era: 'red-hat', hostname: 'ayanami' } as const;

@@ -1,0 +1,41 @@
+import { expect, test } from 'vitest';
+import { destroy } from '../../recipes/runs/destroy.ts';
+import { down } from '../../recipes/runs/down.ts';
+import type { SeedOptions } from '../simulator/host/index.ts';
+import { createDryRunHost, redHatSeed } from './dry-run-host.ts';
+
+/* The dry run must show each change of the real run, in the same step. */
+
+const installed = (release: string) => `toolstack: xm
+image: {size: 2G, install: {virtInstall: {location: 'http://ayanami.example/${release}'}}}
+disks: {quorum: {size: 10M}, shared: {size: 2400M}}`;
+const debian = 'image: {size: 1G}\ndisks: {quorum: {size: 10M}, shared: {size: 400M}}';
+
+const stacks: readonly (readonly [name: string, seed: SeedOptions, settings: string])[] = [
+  [
+    'cman on Red Hat 5',
+    redHatSeed,
+    `${installed('rhel5')}
+cluster: {stack: cman, services: {test: {}}, tieBreaker: quorum-disk}
+dom0Cluster: {name: londesktop, node: ayanami}
+fencing: {address: 225.0.0.13}`,
+  ],
+  ['cman on Red Hat 6', redHatSeed, `${installed('rhel6')}\ncluster: {stack: cman}\ndom0Cluster: none`],
+  ['Pacemaker on Xen', {}, debian],
+  ['Pacemaker on KVM', { kvm: true }, `${debian}\nhypervisor: kvm\ncluster: {tieBreaker: quorum-disk}`],
+  ['no cluster', {}, `${debian}\ncluster: {stack: none}`],
+];
+
+test.each(stacks)('with %s, each dry run in the life of a lab shows all changes', async (_, seed, settings) => {
+  const { run } = await createDryRunHost(seed);
+  const setup = seed.era ? '' : ', setup: {packages: [zstd], run: [touch /root/one]}';
+  const withGuests = (names: string) =>
+    `guests: {${names.replaceAll(/\w+/g, `$&: {memory: 128M${setup}}`)}}\n${settings}`;
+  const notShown = async (...args: Parameters<typeof run>) => (await run(...args)).notShown;
+
+  expect(await notShown(withGuests('a, b, c, d')), 'a new lab').toEqual([]);
+  expect(await notShown(withGuests('a, b, c, e')), 'a guest replaces another').toEqual([]);
+  expect(await notShown(withGuests('a, b, c, e'), (lab) => [down(lab)]), 'down').toEqual([]);
+  expect(await notShown(withGuests('a, b, c, f, g, h')), 'guests come and go while the lab is down').toEqual([]);
+  expect(await notShown(withGuests('a, b, c, f, g, h'), (lab) => [destroy(lab)]), 'destroy').toEqual([]);
+});

@@ -1,0 +1,7 @@
+import { expect } from 'vitest';
+
+/** Matches a run that needs approval for a destructive change but has no terminal to prompt on. */
+export const approvalRefusal = {
+  code: 2,
+  stderr: expect.stringMatching(/no terminal to ask on\n.*agree beforehand: --yes/) as unknown,
+};

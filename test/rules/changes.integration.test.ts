@@ -1,0 +1,54 @@
+import { cpSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { stringify } from 'yaml';
+import { lab } from '../cli/in-process.ts';
+import { labThatIsUp, lines } from '../cli/process.ts';
+import { samples, withKeys } from './lab-files.ts';
+
+/* lab up applies a change of lab.yaml, refuses it, or tells that it cannot apply it. */
+
+/** The keys whose samples ask nothing of `lab up` on the simulated dom0, by the reason. */
+const askNothing = {
+  'the lab has this value': ['toolstack', 'system', 'network.cluster', 'networks.NAME.cluster'],
+  'only experiments read it': [
+    'clients.write',
+    'cluster.accept.NAME',
+    'cluster.promise.NAME.with',
+    'cluster.promise.NAME.replicas',
+  ],
+  'it is about other hosts than that of --host': ['host', 'directory', 'image.shared'],
+  'no guest depends on it': ['annotate', 'image.uuid'],
+};
+
+async function upWith(cwd: string, keys: Record<string, unknown>, ...options: readonly string[]) {
+  writeFileSync(join(cwd, 'lab.yaml'), stringify(withKeys(keys)));
+  return lab(['up', '--host', 'simulated:world', ...options], { cwd });
+}
+
+test('no change of a key is passed over in silence', async () => {
+  const cwd = await labThatIsUp();
+  cpSync('examples/resource-agent', cwd, { recursive: true });
+  await upWith(cwd, {});
+  const silent: string[] = [];
+
+  for (const sample of samples) {
+    const { code, stdout } = await upWith(cwd, sample, '--dry-run', '--json');
+    if (code !== 0 || stdout.includes('existing guests keep')) continue;
+    // A new copy of lab.yaml, a new claim or a new image does not reach the guests.
+    const changed = lines(stdout).filter(({ id, verdict }) => verdict === 'change' && !/^0.(lab|claims)|^3/.test(id));
+    if (changed.length === 0) silent.push(Object.keys(sample)[0] ?? '');
+  }
+
+  expect(silent.toSorted()).toEqual(Object.values(askNothing).flat().toSorted());
+});
+
+test('a run tells what the guests keep, and a default that is written out is no change', async () => {
+  const cwd = await labThatIsUp();
+
+  const same = await upWith(cwd, { 'image.install.debian': 'bookworm', 'setup.packages': ['procps'] });
+  const other = await upWith(cwd, { 'image.install.debian': 'trixie' }, '--brief');
+
+  expect(same).toMatchObject({ code: 0, stdout: expect.not.stringContaining('keep') });
+  expect(other.stdout).toContain('existing guests keep procps and their old image');
+});

@@ -1,0 +1,22 @@
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { lab } from '../cli/in-process.ts';
+import { labThatIsUp } from '../cli/process.ts';
+import { approvalRefusal } from './approval-refusal.ts';
+
+/* lab removes, moves or overwrites only what it made, and never through a link. Any other loss is asked for. */
+
+test.for(['destroy', 'up', 'fence-test --real molly'])(
+  'lab %s asks before its loss, and changes nothing',
+  async (words) => {
+    const cwd = await labThatIsUp();
+    if (words === 'up') fs.writeFileSync(join(cwd, 'lab.yaml'), 'guests: [molly]');
+    const disks = () => fs.readdirSync(join(cwd, 'world/dom0/guests'));
+    const before = disks();
+
+    expect(await lab([...words.split(' '), '--host', 'simulated:world'], { cwd })).toMatchObject(approvalRefusal);
+
+    expect(disks()).toEqual(before);
+  },
+);

@@ -1,0 +1,127 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { execa } from 'execa';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { healthProgram } from '../../src/config/paths.ts';
+import { assertGuestPrograms } from '../../src/context/guest-programs.ts';
+import { healthCommand } from '../../src/drivers/clusters/service/health.ts';
+import { readLab } from '../../src/drivers/read-lab.ts';
+import { chosenClients } from '../../src/experiment/clients/choices.ts';
+import { assertProgram, runProgram } from '../../src/experiment/program.ts';
+import { Subreaper } from '../../src/experiment/subreaper.ts';
+import { withoutProxies } from '../../src/experiment/test-environment.ts';
+import { messageOf } from '../../src/model/errors.ts';
+import type { Argv } from '../../src/model/host.ts';
+import { runScript } from '../../src/steps/script.ts';
+import { scratch } from '../cli/process.ts';
+
+/** Whether a program has passed, and what lab has of its output. */
+interface Outcome {
+  readonly passed: boolean;
+  readonly says: string;
+}
+
+/**
+ * Runs a command locally with the environment it would have in a guest.
+ * ssh gives a guest none of the user's variables.
+ */
+export async function runAsInGuest([program, ...args]: Argv): Promise<Outcome> {
+  const { failed, stdout, stderr } = await execa(program, args, {
+    reject: false,
+    extendEnv: false,
+    env: { PATH: process.env.PATH },
+  });
+  return { passed: !failed, says: `${stdout.slice(-200)}${stderr.slice(-200)}` };
+}
+
+async function here(path: string): Promise<Outcome> {
+  const { failure, stdout } = await runProgram([path], withoutProxies(process.env), 60_000, undefined, () => {});
+  return { passed: failure === undefined, says: failure ?? stdout };
+}
+
+const labWith = (path: string, keys: string) => readLab(`guests: 1\n${keys}`, join(path, '../lab.yaml'));
+
+/** How lab checks and starts each kind of program. */
+export const programRunners: Readonly<Record<string, (path: string) => Promise<Outcome>>> = {
+  test(path) {
+    assertProgram(path);
+    return here(path);
+  },
+  client(path) {
+    chosenClients(labWith(path, 'clients: { read: program }'), { backWithin: 0 });
+    return here(path);
+  },
+  setup(path) {
+    // YAML itself drops the CR of a line.
+    const text = readFileSync(path, 'utf8')
+      .replace('\uFEFF', '')
+      .replace(/^/gm, (_, at: number, all: string) => (all[at - 1] === '\r' ? '' : '      '));
+    const [command] = labWith(path, `setup:\n  run:\n    - |\n${text}`).guests[0]?.setup?.run ?? [];
+    return runAsInGuest(runScript(command?.text ?? ''));
+  },
+  health(path) {
+    assertGuestPrograms(labWith(path, 'cluster: { stack: none, health: program, units: [etcd] }'));
+    return runAsInGuest(healthCommand.map((word) => (word === healthProgram ? path : word)) as unknown as Argv);
+  },
+  async agent(path) {
+    assertGuestPrograms(labWith(path, 'mounts: [{ from: ., to: /usr/lib/ocf/resource.d/mine }]'));
+    const subreaper = await Subreaper.on({ argv: (_, argv) => Promise.resolve(argv) }, 'molly');
+    onTestFinished(() => subreaper.close());
+    const { code, output } = await subreaper.call({ argv: [path], env: {}, timeoutMs: 60_000 });
+    return { passed: code === 0, says: output };
+  },
+};
+
+/** Writes `text` to an executable file and runs it as the given kind of program. */
+export async function runProgramAs(kind: string, text: string): Promise<Outcome> {
+  const path = join(scratch(), 'program');
+  writeFileSync(path, text, { mode: 0o755 });
+  try {
+    return await (programRunners[kind] as (path: string) => Promise<Outcome>)(path);
+  } catch (error) {
+    return { passed: false, says: messageOf(error) };
+  }
+}
+
+const passes = (says: RegExp) => ({ passed: true, says: expect.stringMatching(says) as unknown });
+
+/** Matches a failed outcome by its output. */
+export const failsWith = (says: RegExp) => ({ passed: false, says: expect.stringMatching(says) as unknown });
+
+/** Registers the tests that every kind of program must pass. */
+export function defineProgramTests(kind: string): void {
+  test.for([
+    ['CRLF', '#!/bin/sh\r\necho fine\r\n', /has Windows line ends \(CRLF\)/],
+    ['a byte order mark', '\uFEFF#!/bin/sh\necho fine\n', /begins with a byte order mark/],
+  ] as const)('with %s is refused before it starts, unless it is a text in lab.yaml', async ([, text, says]) => {
+    expect(await runProgramAs(kind, text)).toEqual(kind === 'setup' ? passes(/fine/) : failsWith(says));
+  });
+
+  // For the health program, the step `setup` names the interpreter: see programs.test.ts.
+  if (kind !== 'health')
+    test.for(['/bin/missing', '/usr/bin/env missing'])('names its interpreter %s', async (line) => {
+      expect(await runProgramAs(kind, `#!${line}\n`)).toEqual(failsWith(/missing/));
+    });
+
+  test('ends although its child in the background keeps the output open', async () => {
+    const gate = join(scratch(), 'gate');
+    writeFileSync(gate, '');
+
+    const outcome = await runProgramAs(kind, `#!/bin/sh\nwhile [ -e ${gate} ]; do sleep 0.1; done &\nprintf fine\n`);
+
+    expect(outcome).toEqual(passes(/^fine/));
+  });
+
+  test('gets no proxy', async () => {
+    for (const name of ['http_proxy', 'HTTPS_PROXY', 'all_proxy']) vi.stubEnv(name, 'http://127.0.0.1:3128');
+    onTestFinished(() => void vi.unstubAllEnvs());
+
+    expect(await runProgramAs(kind, '#!/bin/sh\necho "[$http_proxy$HTTPS_PROXY$all_proxy]"\n')).toEqual(passes(/\[\]/));
+  });
+
+  test('may close a pipe, and its own output', async () => {
+    const text = '#!/bin/sh\nwhile :; do echo fine; done | head -n 1\nexec >&- 2>&-\nexit 3\n';
+
+    expect(await runProgramAs(kind, text)).toEqual(failsWith(/^fine\s*$/));
+  });
+}

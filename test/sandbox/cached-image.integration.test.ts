@@ -1,0 +1,157 @@
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs';
+import { join } from 'node:path';
+import { execa } from 'execa';
+import { expect, onTestFinished, test } from 'vitest';
+import { up } from '../../src/engine/up.ts';
+import { LabHosts } from '../../src/hosts/lab-hosts.ts';
+import { type Change, command } from '../../src/model/change.ts';
+import { Interrupted } from '../../src/model/errors.ts';
+import { sh } from '../../src/model/sh.ts';
+import { removal } from '../../src/sandbox/namespaces.ts';
+import { cachedImage } from '../../src/sandbox/cached-image.ts';
+import { thisMachine } from '../../src/sandbox/machines.ts';
+import { scratch } from '../cli/process.ts';
+import { rig } from '../engine/rig.ts';
+
+/* The real steps and scripts, with an image of a few files. test/real/containers/cache.test.ts has real images. */
+
+const files = ['bin/sh', 'etc/crontab', 'var/lib/qemu/state'];
+const fill = 'mkdir "$1" && cd "$1" && shift && for f; do mkdir -p "${f%/*}" && echo "$f" > "$f"; done';
+
+interface Options {
+  /** Changes at the end of the build. */
+  readonly more?: readonly Change[];
+  readonly signal?: AbortSignal;
+  /** The directory of the lab. */
+  readonly state?: string;
+}
+
+/** Gives a new lab the image. */
+async function getImage(cache: string, { more = [], signal, state = scratch() }: Options = {}) {
+  const cached = join(cache, 'tiny');
+  const own = join(state, 'systems/tiny');
+  const copies = { machine: thisMachine(), own, cached, unfinished: `${cached}.${state.slice(-6)}` };
+  let wasBuilt = false;
+  const noted: Change = { is: 'act', says: 'note the build', act: async () => void (wasBuilt = true) };
+  const build = (root: string) => [noted, command(sh(fill, root, ...files)), ...more];
+  const wanted = { forBoxes: copies, forBuild: copies, isUsed: () => Promise.resolve(false) };
+  const step = cachedImage('image', { name: 'tiny', build }, wanted);
+  const { options, steps } = rig([{ ...step, id: 'image', on: 'local', after: [] }]);
+  const hosts = new LabHosts({ hosts: new Map() });
+  await up({ ...options, hosts, signal }).finally(() => hosts.close());
+  return { own, state, wasBuilt, failure: steps[0]?.failure };
+}
+
+function expectWhole({ own, failure }: Awaited<ReturnType<typeof getImage>>): void {
+  expect(failure).toBeUndefined();
+  for (const file of files) expect(readFileSync(join(own, 'root', file), 'utf8')).toBe(`${file}\n`);
+}
+
+async function smallDisk(size: string): Promise<string> {
+  const directory = join(scratch(), 'disk');
+  mkdirSync(directory);
+  await execa('mount', ['-t', 'tmpfs', '-o', `size=${size}`, 'tmpfs', directory]);
+  onTestFinished(async () => {
+    await execa('umount', ['--lazy', directory]);
+  });
+  return directory;
+}
+
+test('a second lab takes the image from the cache, and both keep it when the cache is deleted', async () => {
+  const cache = join(scratch(), 'cache');
+  const [first, second] = [await getImage(cache), await getImage(cache)];
+  expect([first.wasBuilt, second.wasBuilt]).toEqual([true, false]);
+  const linksOf = (file: string) => statSync(join(second.own, 'root', file)).nlink;
+  expect([linksOf('bin/sh'), linksOf('etc/crontab')]).toEqual([3, 1]);
+  for (const directory of [second.own, join(cache, 'tiny')]) expect(statSync(directory).mode & 0o777).toBe(0o700);
+
+  rmSync(cache, { recursive: true });
+
+  expectWhole(first);
+  expectWhole(second);
+  expect((await getImage(cache, { state: first.state })).wasBuilt).toBe(false);
+});
+
+test.each<[string, (image: string) => unknown]>([
+  ['lacks a file', (image) => rmSync(join(image, 'root/bin/sh'))],
+  ['lacks its digest', (image) => rmSync(join(image, 'digest'))],
+  ['has only its digest', (image) => rmSync(join(image, 'root'), { recursive: true })],
+  ['has only directories', (image) => execa('find', [image, '-type', 'f', '-delete'])],
+  ['has a file that is cut short', (image) => truncateSync(join(image, 'root/bin/sh'), 1)],
+  ['has other owners', (image) => execa('chown', ['-R', '1000', image])],
+])('an image that %s is built again', async (_, damage) => {
+  const cache = scratch();
+  await getImage(cache);
+  await damage(join(cache, 'tiny'));
+
+  const next = await getImage(cache);
+
+  expect(next.wasBuilt).toBe(true);
+  expectWhole(next);
+  expect((await getImage(cache)).wasBuilt).toBe(false);
+});
+
+test('labs that start at the same moment all get the image, also if it is damaged', async () => {
+  const cache = scratch();
+  for (let round = 0; round < 3; round++) {
+    const labs = await Promise.all([getImage(cache), getImage(cache), getImage(cache)]);
+
+    labs.forEach(expectWhole);
+    expect(readdirSync(cache)).toEqual(['tiny']);
+    expect((await getImage(cache)).wasBuilt).toBe(false);
+    rmSync(join(cache, 'tiny/root/bin/sh'));
+  }
+});
+
+test('labs get the image while somebody deletes the cache again and again', async () => {
+  const cache = join(scratch(), 'cache');
+  const cleaner = execa('sh', ['-c', 'while sleep 0.02; do rm -rf "$0"; done', cache], { reject: false });
+  onTestFinished(() => void cleaner.kill());
+
+  for (let round = 0; round < 5; round++) (await Promise.all([getImage(cache), getImage(cache)])).forEach(expectWhole);
+});
+
+test('a build that fails or is interrupted leaves nothing', async () => {
+  const [cache, state] = [scratch(), scratch()];
+  const { failure } = await getImage(cache, { state, more: [command(['false'])] });
+  expect(failure?.name).toBe('CommandFailed');
+  expect([...readdirSync(cache), ...readdirSync(join(state, 'systems'))]).toEqual([]);
+
+  const ctrlC = new AbortController();
+  const press: Change = { is: 'act', says: 'Ctrl-C', act: async () => ctrlC.abort() };
+  await expect(getImage(cache, { state, more: [press], signal: ctrlC.signal })).rejects.toThrow(Interrupted);
+  expect([...readdirSync(cache), ...readdirSync(join(state, 'systems'))]).toEqual([]);
+});
+
+test('a cache on another file system gets a copy', async () => {
+  const cache = await smallDisk('1M');
+  await getImage(cache);
+
+  const second = await getImage(cache);
+
+  expect(second.wasBuilt).toBe(false);
+  expectWhole(second);
+});
+
+test('if the disk of the lab is full, the image in the cache stays, and the hint names `directory`', async () => {
+  const cache = scratch();
+  await getImage(cache);
+  const state = await smallDisk('4k');
+
+  const { failure } = await getImage(cache, { state });
+
+  expect(failure?.hint).toContain('directory: ');
+  expect(readdirSync(join(state, 'systems'))).toEqual([]);
+  expect((await getImage(cache)).wasBuilt).toBe(false);
+});
+
+test('an entry of the cache can be removed from a full disk', async () => {
+  const cache = await smallDisk('1M');
+  await getImage(cache);
+  await execa('sh', ['-c', 'cat /dev/zero > "$0/filler"', cache], { reject: false });
+
+  const [program, ...args] = removal(thisMachine(), join(cache, 'tiny'));
+  await execa(program, args);
+
+  expect(existsSync(join(cache, 'tiny'))).toBe(false);
+});

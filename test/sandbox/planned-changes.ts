@@ -1,0 +1,44 @@
+import { readLab } from '../../src/drivers/read-lab.ts';
+import type { Change } from '../../src/model/change.ts';
+import type { Reader } from '../../src/model/host.ts';
+import type { Readers, Step, Task } from '../../src/model/step.ts';
+import { boxChapter } from '../../src/sandbox/box/steps.ts';
+
+/** The two-guest lab that `sandboxSteps` provisions. */
+export const sandboxLab = readLab('name: box\nguests: {molly: {}, frederick: {}}', 'lab.yaml');
+
+/** The default guest image, without extra layers. */
+export const guestImages = [{ image: sandboxLab.image, system: undefined, bootFiles: [], layer: [] }];
+
+const sandboxSteps = boxChapter({
+  lab: sandboxLab,
+  hostPackages: [],
+  guestImages,
+  dom0: { lab: sandboxLab, packages: [] },
+}).steps as readonly Step<Task>[];
+
+const formatChange = (change: Change) =>
+  change.is === 'command' ? `${change.argv.join(' ')}${change.input ? `\n${change.input}` : ''}` : change.is;
+
+/** @returns the changes of a step on a machine with these files, one line each */
+export async function planChanges(
+  id: string,
+  files: Readonly<Record<string, string>>,
+  nodes: readonly Step<Task>[] = sandboxSteps,
+  modified: Readonly<Record<string, number>> = {},
+): Promise<readonly string[]> {
+  const host: Partial<Reader> = {
+    name: 'local',
+    readFile: async (path) => (path in files ? Buffer.from(files[path] ?? '') : undefined),
+    stat: async (path) =>
+      path in files ? { kind: 'file', size: 1, allocated: 1, mode: 0o600, modified: modified[path] ?? 0 } : undefined,
+    read: async (argv) => ({
+      argv,
+      code: 0,
+      stdout: '4: eth0    inet 192.0.2.2/24 brd 192.0.2.255 scope global',
+      stderr: '',
+    }),
+  };
+  const step = nodes.find((one) => [`sandbox.${id}`, `sandbox.${id}-host`].includes(one.id));
+  return ((await step?.missing({ host, on: () => host } as Readers)) ?? []).map(formatChange);
+}

@@ -1,0 +1,156 @@
+import { execFileSync } from 'node:child_process';
+import { chmodSync, copyFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { spawn } from '@lydell/node-pty';
+import { execa } from 'execa';
+import { afterEach, expect, test, vi } from 'vitest';
+import { localChannel } from '../../src/hosts/channel.ts';
+import { ShellHost } from '../../src/hosts/shell-host.ts';
+import { messageOf } from '../../src/model/errors.ts';
+import { boxPaths } from '../../src/sandbox/box/paths.ts';
+import { boxChannel } from '../../src/sandbox/box/reach.ts';
+import { inUserNamespace } from '../../src/sandbox/namespaces.ts';
+import { systemdIn } from '../../src/sandbox/box/start.ts';
+import { powerCut } from '../../src/sandbox/box/stop.ts';
+import { scratch } from '../cli/process.ts';
+import { thisMachine } from '../../src/sandbox/machines.ts';
+
+const { isRoot } = thisMachine();
+
+afterEach(() => vi.unstubAllEnvs());
+
+/** Writes a program for sh into a system. */
+function program(path: string, text: string): void {
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, `#!/bin/sh\n${text}\n`, { mode: 0o755 });
+}
+
+const printMounts =
+  'while read -r id parent device root place rest; do echo "mount $place"; done < /proc/self/mountinfo; echo end';
+
+/** A systemd that lets lab enter the box, and then waits. */
+const ready = 'mkdir -p /run/libvirt; : > /run/libvirt/libvirt-sock; echo end; read -r line < /dev/ptmx';
+
+/** Makes a box whose system has only a few programs. @param systemd what it runs: a script for sh */
+function smallBox(systemd: string) {
+  const state = join(scratch(), 'box');
+  const system = join(state, 'system/root');
+  for (const name of ['proc', 'sys', 'dev', 'run', 'tmp']) mkdirSync(join(system, name), { recursive: true });
+  for (const name of ['changes', 'images']) mkdirSync(join(state, name));
+  symlinkSync(join(state, 'system'), join(state, 'host'));
+  const programs = ['/bin/sh', '/bin/mkdir', '/usr/bin/env', '/bin/umount', '/bin/cat'];
+  const libraries = execFileSync('ldd', programs, { encoding: 'utf8' }).match(/\/[^\s:]+(?= \()/g) ?? [];
+  for (const path of [...programs, ...libraries]) {
+    mkdirSync(dirname(system + path), { recursive: true });
+    copyFileSync(path, system + path);
+  }
+  program(join(system, 'lib/systemd/systemd'), systemd);
+  return { state, changes: join(state, 'changes') };
+}
+
+/** Runs a box while `use` runs. The box prints `end` when it is ready. @returns its output */
+async function running(state: string, use: () => Promise<void> = async () => {}): Promise<string> {
+  const [start, ...args] = systemdIn(
+    'lab-small',
+    state,
+    'small',
+    [join(state, 'images'), '/guests'],
+    inUserNamespace,
+    isRoot,
+  );
+  await execa(start, args, { stdio: 'ignore' });
+  const log = () => readFileSync(join(state, 'console.log'), 'utf8');
+  try {
+    await expect.poll(log, { timeout: 10_000 }).toMatch(/^end$/m);
+    await use();
+  } finally {
+    const [stop, ...rest] = powerCut({ state }).argv;
+    await execa(stop, rest);
+  }
+  return log();
+}
+
+/** The places of the mounts that a box sees. */
+const mountsIn = async (state: string) =>
+  [...(await running(state)).matchAll(/^mount (.*)$/gm)].map(([, place = '']) => place);
+
+test('a box sees no file of the machine, whatever its root did before the last start', async () => {
+  const { state, changes } = smallBox(printMounts);
+  const own = await mountsIn(state);
+  expect(own).toEqual(expect.arrayContaining(['/', '/proc', '/run', '/guests']));
+
+  // A program that does nothing, and links that lead to other places before lab has left the root
+  // directory of the machine.
+  program(join(changes, 'bin/umount'), 'exit 0');
+  for (const path of ['run2', 'root/run2/machine']) mkdirSync(join(changes, path), { recursive: true });
+  for (const [name, target] of Object.entries({ run: '../root/run2', tmp: 'root/run2/machine', guests: '/tmp' })) {
+    execFileSync('rm', ['-rf', join(changes, name)]);
+    symlinkSync(target, join(changes, name));
+  }
+  expect(await mountsIn(state)).toEqual(own);
+});
+
+test('a program in the box gets neither the terminal nor the open files of the user', async () => {
+  const { state } = smallBox(ready);
+  const local = new ShellHost('local', async () => localChannel);
+  // The seventh field is the terminal (proc_pid_stat(5)).
+  const tell = 'read -r a b c d e f terminal rest < /proc/$$/stat; echo "$0 $terminal" /proc/$$/fd/*';
+  let output = '';
+  await running(state, async () => {
+    const { wrap } = await boxChannel(local, { ...boxPaths('small'), state, pid: join(state, 'pid') });
+    const inBox = wrap(['sh', '-c', tell, 'box'], true);
+    const user = spawn('bash', ['-c', `exec 20< /etc/hostname; sh -c '${tell}' user; "$@"`, 'bash', ...inBox], {
+      cols: 200,
+    });
+    user.onData((data) => (output += data));
+    await new Promise((done) => user.onExit(done));
+  });
+  const [, outside, files] = /^user (\d+) (.*)$/m.exec(output) ?? [];
+  const [, inside, filesInside] = /^box (\d+) (.*)$/m.exec(output) ?? [];
+  expect(files).toContain('/fd/20');
+  expect(filesInside).toMatch(/fd\/2\b/);
+  expect(filesInside).not.toContain('/fd/20');
+  expect(Number(inside)).toBeGreaterThan(0);
+  expect(inside).not.toBe(outside);
+});
+
+test('the first program that lab starts in a box gets no variable of the user', async () => {
+  const { state, changes } = smallBox(ready);
+  program(join(changes, 'usr/bin/env'), 'cat /proc/$$/environ');
+  vi.stubEnv('MARKER_TOKEN', 's3cret');
+  const local = new ShellHost('local', async () => localChannel);
+
+  await running(state, async () => {
+    const { wrap } = await boxChannel(local, { ...boxPaths('small'), state, pid: join(state, 'pid') });
+    const [enter, ...args] = wrap(['env']);
+    const { stdout } = await execa(enter, args);
+    expect(stdout.match(/[^\0=]+(?==)/g)?.sort()).toEqual(['HOME', 'PATH', 'SHELL']);
+  });
+});
+
+test('other users cannot enter the files of a box of root', async () => {
+  const { state } = smallBox('echo end');
+  chmodSync(dirname(state), 0o755);
+  const nobodyEnters = async (path: string) =>
+    !(await execa('test', ['-x', path], { cwd: dirname(state), uid: 65_534, gid: 65_534, reject: false })).failed;
+
+  await running(state);
+
+  expect(await nobodyEnters('.')).toBe(true);
+  expect(await nobodyEnters('box')).toBe(false);
+});
+
+test.for([
+  ['still boots', '/run/libvirt', 'the sandbox does not run'],
+  ['has a libvirt that somebody stopped', '/run/libvirt/qemu', 'entered'],
+] as const)('lab enters a box only after its boot: one that %s', async ([, directory, expected]) => {
+  const { state } = smallBox(`mkdir -p ${directory}; echo end; read -r line < /dev/ptmx`);
+  const host = new ShellHost('local', async () => localChannel);
+  const paths = { ...boxPaths('small', thisMachine()), state, pid: join(state, 'pid') };
+
+  await running(state, async () => {
+    const result = await boxChannel(host, paths).then(() => 'entered', messageOf);
+
+    expect(result).toBe(expected);
+  }).finally(() => host.close());
+});

@@ -1,0 +1,53 @@
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { localChannel } from '../src/hosts/channel.ts';
+import { ShellHost } from '../src/hosts/shell-host.ts';
+import type { Readers, Step, Task } from '../src/model/step.ts';
+import { sshKeyPair } from '../src/steps/keys.ts';
+import { lab as defaultLab } from './simulator/world.ts';
+import { theFencingKey } from '../recipes/1-the-fencing-key.ts';
+import { expanded } from '../src/engine/expand.ts';
+
+describe('keys made for real, by somebody whose umask is 0', () => {
+  const host = new ShellHost('local', async () => localChannel);
+  let readers: Readers;
+  beforeAll(() => {
+    readers = { host, on: () => host };
+  });
+  const labWithKey = (key: string) => ({ ...defaultLab, fencing: { ...defaultLab.fencing, key } });
+
+  test.each([
+    ['the fencing key', (path: string) => theFencingKey([], labWithKey(path)).steps[0] as Step<Task>],
+    ['an ssh key', (path: string) => sshKeyPair('', { path, comment: 'c', type: 'ed25519' })],
+  ])('%s is private at every instant', async (_, step) => {
+    const directory = fs.mkdtempSync(join(tmpdir(), 'lab-key-'));
+    onTestFinished(() => fs.rmSync(directory, { recursive: true, force: true }));
+    const old = process.umask(0);
+    onTestFinished(() => void process.umask(old));
+    const path = join(directory, 'key');
+    let looks = 0;
+    const open: string[] = [];
+    const watch = () => {
+      for (const name of fs.readdirSync(directory).filter((one) => !one.endsWith('.pub'))) {
+        looks++;
+        const mode = fs.lstatSync(join(directory, name), { throwIfNoEntry: false })?.mode ?? 0;
+        if ((mode & 0o077) !== 0) open.push(`${name} ${mode.toString(8)}`);
+      }
+    };
+    const timer = setInterval(watch, 1);
+    onTestFinished(() => clearInterval(timer));
+    for (const change of expanded(await step(path).missing(readers))) {
+      // Not every temporary directory takes extended attributes.
+      if (change.is !== 'command' || change.argv[0] === 'setfattr') continue;
+      expect(await host.run(change.argv)).toMatchObject({ code: 0 });
+      watch();
+    }
+    clearInterval(timer);
+    expect(looks).toBeGreaterThan(3);
+    expect(open).toEqual([]);
+    expect(fs.readdirSync(directory).filter((name) => name.includes('.new'))).toEqual([]);
+    expect(fs.statSync(path).size).toBeGreaterThan(200);
+  });
+});

@@ -1,0 +1,113 @@
+import { appendFileSync, cpSync, readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { recipes } from '../../recipes/index.ts';
+import type { Guest, Lab } from '../../src/config/lab.ts';
+import { certain } from '../../src/model/certain.ts';
+import { course } from './trees.ts';
+import { kvmLab as lab, kvmLabThatIsUp } from './kvm-world.ts';
+
+/** What people add in virt-manager or with `virsh edit`. */
+const added: readonly (readonly [string, string])[] = [
+  ['<os>', "<cputune><vcpupin vcpu='0' cpuset='1'/></cputune>\n  <os>"],
+  ['<os>', '<memoryBacking><hugepages/></memoryBacking>\n  <os>'],
+  ["<source bridge='br0'/>", "<source bridge='br0'/>\n      <bandwidth><inbound average='1000'/></bandwidth>"],
+  ['</devices>', "<hostdev mode='subsystem' type='usb'><source><vendor id='0x1234'/></source></hostdev>\n  </devices>"],
+  ['<metadata>', '<title>ask Ada first</title>\n  <metadata>'],
+  ['</devices>', "<graphics type='vnc' port='5907' autoport='no'/>\n  </devices>"],
+  [
+    '</devices>',
+    "<disk type='network' device='disk'><source protocol='rbd' name='p/x'/><target dev='xvdz'/></disk>\n  </devices>",
+  ],
+  ['</devices>', "<interface type='network'><source network='default'/></interface>\n  </devices>"],
+];
+
+const withMemory = (memoryMiB: number): Lab => ({
+  ...lab,
+  guests: lab.guests.map((guest) => ({ ...guest, memoryMiB })),
+});
+
+/** A lab whose domain molly was edited in libvirt. */
+async function editedLab(edits: readonly (readonly [string, string])[]) {
+  const { sh, hosts } = await kvmLabThatIsUp();
+  const read = async () => (await sh('dom0', 'virsh dumpxml --inactive molly')).stdout.trim();
+  let text = await read();
+  for (const [from, to] of edits) text = text.replace(from, to);
+  expect(text).not.toBe(await read());
+  expect(await sh('dom0', 'virsh define /dev/stdin', text)).toMatchObject({ code: 0 });
+  const off = () => Promise.all(lab.guests.map(({ name }) => sh('dom0', `virsh destroy ${name}`)));
+  return { read, off, up: async (of = lab) => (await course(hosts, recipes(of))).failed };
+}
+
+test('a change in lab.yaml changes its own values in a domain, and what people added stays', async () => {
+  const { read, up, off } = await editedLab(added);
+  const before = await read();
+  expect(await up()).toEqual([]);
+  expect(await read()).toBe(before);
+
+  await off();
+  // The simulated host does not start a domain with these additions.
+  expect(await up(withMemory(700))).toEqual([expect.stringMatching(/^6.boot-molly: /)]);
+  const [old, lines] = [before.split('\n'), (await read()).split('\n')];
+  expect(lines.filter((line) => !old.includes(line)).map((line) => line.trim())).toEqual([
+    expect.stringContaining('<lab:guest '),
+    "<memory unit='KiB'>716800</memory>",
+    "<currentMemory unit='KiB'>716800</currentMemory>",
+  ]);
+  expect(lines).toHaveLength(old.length);
+});
+
+test('memory that people changed in libvirt stays until lab.yaml changes it', async () => {
+  const { read, up, off } = await editedLab([['>524288<', '>1048576<']]);
+  const before = await read();
+  expect(await up()).toEqual([]);
+  expect(await read()).toBe(before);
+  await off();
+  expect(await up(withMemory(700))).toEqual([]);
+  expect(await read()).toContain('>716800<');
+});
+
+test('a disk of lab.yaml does not replace a disk that somebody gave the domain', async () => {
+  const disk = "<disk type='file' device='disk'><source file='/srv/own.img'/><target dev='xvdd'/></disk>\n  </devices>";
+  const { up } = await editedLab([['</devices>', disk]]);
+  const [shared] = lab.disks;
+  const more = {
+    ...lab,
+    disks: [
+      ...lab.disks,
+      { ...certain(shared, 'the shared disk'), name: 'data', path: '/guests/data.dsk', device: 'xvdd' },
+    ],
+  };
+  expect(await up(more)).toContain(
+    '6.define-molly: the domain molly has a disk xvdd, which lab did not give it: /srv/own.img',
+  );
+});
+
+test.each<readonly [string, string, (guest: Guest) => Guest]>([
+  ['more memory', 'memory=1024M', (guest) => ({ ...guest, memoryMiB: 1024 })],
+  ['more processors', 'vcpus=2', (guest) => ({ ...guest, vcpus: 2 })],
+  ['another disk', 'vda=/srv/molly.img', (guest) => ({ ...guest, disk: '/srv/molly.img' })],
+])('a running guest needs a restart for %s, and lab up says so until then', async (_, value, change) => {
+  const { sh, hosts } = await kvmLabThatIsUp();
+  const changed = { ...lab, guests: lab.guests.map((guest) => (guest.name === 'molly' ? change(guest) : guest)) };
+  const verified = async () => (await course(hosts, recipes(changed))).failed.filter((says) => says.includes('verify'));
+  const says = [expect.stringContaining(`it needs a restart for ${value}`)];
+
+  expect(await verified()).toEqual(says);
+  expect(await verified()).toEqual(says);
+
+  await sh('dom0', 'virsh destroy molly');
+  expect(await verified()).toEqual([]);
+});
+
+test('a running guest needs a restart for another bridge, and lab up says so', async () => {
+  const { at, hosts } = await kvmLabThatIsUp();
+  cpSync(at('dom0', 'sys/class/net/br0'), at('dom0', 'sys/class/net/br1'), { recursive: true });
+  const interfaces = at('dom0', 'etc/network/interfaces');
+  appendFileSync(interfaces, readFileSync(interfaces, 'utf8').replaceAll('br0', 'br1'));
+  const network = { ...lab.network, bridge: 'br1' };
+  const changed: Lab = { ...lab, network, networks: [network] };
+
+  const { failed } = await course(hosts, recipes(changed));
+
+  expect(failed).toContainEqual(expect.stringContaining('it needs a restart for bridges=br1'));
+});

@@ -1,0 +1,61 @@
+import { expect, test } from 'vitest';
+import { changingLab, type Stack } from './coming-and-going.ts';
+
+/* Guests outside the cluster: `cluster: false` in lab.yaml. */
+
+const nodes = ['molly', 'frederick'];
+const client = 'client: {memory: 128M, cluster: false}';
+const configuration: Readonly<Record<Stack, string>> = {
+  pacemaker: 'etc/corosync/corosync.conf',
+  cman: 'etc/cluster/cluster.conf',
+};
+
+test.each(['pacemaker', 'cman'] as const)(
+  '%s: a client comes and goes, and the cluster notices nothing',
+  { timeout: 120_000 },
+  async (stack) => {
+    const lab = await changingLab(stack);
+    expect((await lab.up(...nodes)).failed).toEqual([]);
+    const before = lab.text('molly', configuration[stack]);
+
+    const joined = await lab.up(client, ...nodes);
+    expect(joined.failed).toEqual([]);
+    expect(joined.changes.filter((change) => /^(9|10)\./.test(change))).toEqual([]);
+    expect(lab.text('molly', configuration[stack])).toBe(before);
+    expect(lab.text('molly', 'etc/hosts')).toContain('192.168.77.13 client\n');
+    expect(lab.text('client', 'etc/hosts')).toContain('192.168.77.11 molly\n');
+    for (const path of [configuration[stack], 'etc/corosync/authkey', 'etc/cluster/fence_xvm.key'])
+      expect(lab.text('client', path), path).toBeUndefined();
+    expect((await lab.up(client, ...nodes)).summary).toMatchObject({ changed: 0, failed: 0, later: 0 });
+
+    const left = await lab.up(...nodes);
+    expect(left.failed).toEqual([]);
+    expect(left.changes.filter((change) => /^(9|10|down)\./.test(change))).toEqual([]);
+    expect(Object.keys(lab.state().running).sort()).toEqual(['frederick', 'molly']);
+  },
+);
+
+test(
+  'a client becomes a node while the lab is off, and a node becomes a client only if lab makes it anew',
+  {
+    timeout: 120_000,
+  },
+  async () => {
+    const lab = await changingLab('pacemaker');
+    expect((await lab.up(...nodes, client)).failed).toEqual([]);
+    const running = await lab.up(...nodes, 'client');
+    expect(running.failed).toEqual([
+      expect.stringMatching(/client runs, and is not as lab.yaml says.*lab down && lab up/),
+    ]);
+    expect(running.changes).toEqual([]);
+    expect((await lab.down(...nodes, 'client')).failed).toEqual([]);
+    expect((await lab.up(...nodes, 'client')).failed).toEqual([]);
+    expect((await lab.sh('client', 'corosync-quorumtool -s')).stdout).toMatch(/Total votes: +3/);
+
+    const refused = await lab.up(...nodes, client);
+    expect(refused.failed).toEqual([expect.stringMatching(/client is a node .* has cluster: false \(.*remove client/)]);
+    expect(refused.changes).toEqual([]);
+    expect((await lab.up(...nodes)).failed).toEqual([]);
+    expect((await lab.up(...nodes, client)).failed).toEqual([]);
+  },
+);

@@ -1,0 +1,122 @@
+import { writeFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import type { Disk } from '../../../src/config/lab.ts';
+import { $ } from '../../../src/model/change.ts';
+import type { SeedOptions } from '../host/index.ts';
+import { versionTold } from '../../../src/drivers/clusters/cman/configuration.ts';
+import { makeQdisk, quorumVotes } from '../../../src/drivers/clusters/cman/quorum-disk.ts';
+import { lookAt, withQuorumDisk } from '../world.ts';
+import { aMoment, documentLab, domainFile, guestsThatRun, lolcats, londesktop, type TestWorld } from './world.ts';
+
+const conf = 'etc/cluster/cluster.conf';
+
+function configure({ at }: TestWorld, text: string, ...machines: readonly string[]): void {
+  for (const machine of machines) writeFileSync(at(machine, conf), text);
+}
+
+const delayed = (seconds: number) => `<fence_daemon post_join_delay="${seconds}"/>`;
+
+/** A cluster of one on dom0, and a cluster of both guests. */
+async function clustered(kind: string): Promise<TestWorld> {
+  const world = await guestsThatRun(kind);
+  configure(world, londesktop, 'dom0');
+  configure(world, lolcats(41, undefined, delayed(60)), 'molly', 'frederick');
+  for (const name of ['dom0', 'molly', 'frederick'])
+    expect(await world.sh(name, 'service cman start')).toMatchObject({ code: 0 });
+  await aMoment(1);
+  return world;
+}
+
+test.each([
+  ['rhel5', 'ccs_tool update /etc/cluster/cluster.conf', 0],
+  ['rhel6', 'cman_tool version -r 42 -S -Dwarn', 1],
+])('%s: a running cluster takes a new configuration only by %s', async (kind, command, code) => {
+  const world = await clustered(kind);
+  const { sh, at } = world;
+  expect(await sh('molly', command)).toMatchObject({ code: 1 });
+  for (const name of ['molly', 'frederick']) writeFileSync(at(name, conf), lolcats(42));
+  expect(await versionTold().missing(lookAt(world.hosts, 'molly'))).toMatchObject([{ argv: command.split(' ') }]);
+  // cman 2 exits with 0 and does nothing.
+  expect(await sh('molly', 'cman_tool version -r 42')).toMatchObject({ code });
+  expect((await sh('molly', 'cman_tool status')).stdout).toContain('Config Version: 41\n');
+  expect(await sh('molly', command)).toMatchObject({ code: 0 });
+  expect((await sh('frederick', 'cman_tool status')).stdout).toContain('Config Version: 42\n');
+  expect((await sh('frederick', 'cman_tool nodes')).stdout).toMatch(/M .* molly\n/);
+});
+
+const tied = withQuorumDisk(documentLab());
+
+const check = ({ hosts }: TestWorld) =>
+  makeQdisk('molly', tied, tied.cluster.tieBreaker as Disk, $`mkqdisk -c /dev/xvdb -l lolcats`).missing(
+    lookAt(hosts, 'molly'),
+  );
+
+/** Two guests made by hand, which share a blank disk. */
+async function withDisk(seed: SeedOptions = {}): Promise<TestWorld> {
+  const world = await guestsThatRun('rhel5', seed);
+  const { sh, hosts } = world;
+  await sh('dom0', 'dd if=/dev/null of=/guests/quorum.dsk bs=1 count=0 seek=10485760');
+  for (const { name, uuid, mac } of tied.guests) {
+    const text = domainFile(name, uuid, mac, ', "tap:aio:/guests/quorum.dsk,xvdb,w!"');
+    await hosts.host('dom0').writeFile(`/etc/xen/${name}`, Buffer.from(text), 0o644);
+    await sh('dom0', `xm destroy ${name}`);
+    expect(await sh('dom0', `xm create /etc/xen/${name}`)).toMatchObject({ code: 0 });
+  }
+  await aMoment(3);
+  return world;
+}
+
+test('“Good thinking.” is no quorum disk, though it ends with 0', async () => {
+  const world = await withDisk();
+  const make = ['mkqdisk', '-c', '/dev/xvdb', '-l', 'lolcats'];
+  for (const input of ['', 'n\n', 'Y\n', 'yes'.toUpperCase()])
+    expect(await world.sh('molly', make.join(' '), input)).toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(/proceed \[N\/y\] \? Good thinking\.\n$/),
+    });
+  const [change] = await check(world);
+  expect(change).toMatchObject({ argv: make, input: 'y\n' });
+  expect((await world.sh('molly', make.join(' '), 'y\n')).stdout).toContain('status block for node 16...');
+  expect(await check(world)).toEqual([]);
+  // As the real mkqdisk writes it on x86.
+  expect((await world.sh('molly', 'od -A n -t x1 -j 0 -N 4 /dev/xvdb')).stdout).toBe(' 1e bb de 00\n');
+});
+
+test('cut short, it is finished; of another label, or anything else, it is refused', async () => {
+  const world = await withDisk();
+  const death = () => {
+    throw new Error('killed');
+  };
+  const make = ['mkqdisk', '-c', '/dev/xvdb', '-l', 'lolcats'] as const;
+  const killed = world.hosts.host('molly').run(make, { input: 'y', midway: death });
+  await expect(killed).rejects.toThrow('killed');
+  expect((await world.sh('molly', 'mkqdisk -L')).stdout).toContain('Label:                lolcats\n');
+  expect(await check(world)).toMatchObject([{ argv: make }]);
+
+  await world.sh('molly', 'mkqdisk -c /dev/xvdb -l catlols', 'y\n');
+  await expect(check(world)).rejects.toThrow('its label is catlols, not lolcats');
+
+  await world.sh('dom0', 'dd if=/dev/urandom of=/guests/quorum.dsk bs=1M count=10');
+  await expect(check(world)).rejects.toThrow('/dev/xvdb is not blank, and no quorum disk: ');
+});
+
+test.each(['old', 'new'] as const)(
+  'the vote of the quorum disk is seen with %s versions of cman',
+  async (fenceXvmd) => {
+    const world = await withDisk({ fenceXvmd });
+    const guests = ['molly', 'frederick'];
+    const quorumd = '<cman expected_votes="3"/><quorumd interval="1" tko="10" votes="1" label="lolcats"/>';
+    for (const name of guests) writeFileSync(world.at(name, conf), lolcats(41, quorumd, delayed(60)));
+    await world.sh('molly', 'mkqdisk -c /dev/xvdb -l lolcats', 'y\n');
+    await Promise.all(guests.map((name) => world.sh(name, 'service cman start')));
+    const vote = quorumVotes('molly', tied);
+    const missing = () => vote.missing(lookAt(world.hosts, 'molly'));
+    expect(await missing()).toMatchObject([{ says: 'wait: the quorum disk has 0 votes, not 1' }]);
+    for (const name of guests) expect(await world.sh(name, 'service qdiskd start')).toMatchObject({ code: 0 });
+    await aMoment(3);
+    expect((await world.sh('molly', 'cman_tool status')).stdout.includes('Quorum device votes')).toBe(
+      fenceXvmd === 'new',
+    );
+    expect(await missing()).toEqual([]);
+  },
+);

@@ -1,0 +1,145 @@
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { onHost } from '../../src/config/lab.ts';
+import { recipes } from '../../recipes/index.ts';
+import { checksOf, diagnose } from '../../src/doctor/examine.ts';
+import { readLab } from '../../src/drivers/read-lab.ts';
+import { course } from './trees.ts';
+import { freshWorld, lookAt, preparedWorld, type TestWorld } from './world.ts';
+
+const lab = readLab(
+  'hypervisor: kvm\nguests: {molly: {}, frederick: {}}\nimage: {size: 1G}\ncluster: {stack: none}',
+  'lab.yaml',
+);
+
+beforeEach(() => vi.stubEnv('LAB_ACCEL', undefined));
+afterEach(() => vi.unstubAllEnvs());
+
+function withKvm(world: TestWorld): TestWorld {
+  mkdirSync(world.at('dom0', 'dev'), { recursive: true });
+  writeFileSync(world.at('dom0', 'dev/kvm'), '');
+  return world;
+}
+
+const hostWithKvm = async (wanted = lab) => withKvm(await freshWorld(wanted));
+
+const guestsWithKvm = () => preparedWorld('guests with KVM', lab, (world) => up(withKvm(world)));
+
+/** As on a virtual machine with kvm_pvm: the BIOS of a guest runs, its kernel does not. */
+const breakKvm = ({ at }: TestWorld) => writeFileSync(at('', 'trouble.json'), '{"kvm": "bios-only"}');
+
+async function up({ hosts }: TestWorld, adopt?: readonly string[]) {
+  const { steps, failed } = await course(hosts, recipes({ ...lab, adopt }));
+  expect(failed).toEqual([]);
+  const changes = steps.filter(({ verdict }) => verdict === 'change').flatMap((step) => step.changes);
+  return changes.flatMap((change) => ('tells' in change && change.tells ? [change.tells] : []));
+}
+
+const typesOf = async ({ sh, at }: TestWorld) =>
+  Promise.all(
+    lab.guests.map(async ({ name, domainFile }) => {
+      const texts = [readFileSync(at('dom0', domainFile), 'utf8'), (await sh('dom0', `virsh dumpxml ${name}`)).stdout];
+      return texts.map((text) => /<domain type='(\w+)'/.exec(text)?.[1]).join(' ');
+    }),
+  );
+
+const why = 'because KVM on host does not start their kernel';
+
+test('guests use KVM if it starts their kernel, and lab does not try it again while they answer', async () => {
+  const world = await hostWithKvm();
+  expect(await up(world)).toEqual([]);
+  expect(await typesOf(world)).toEqual(['kvm kvm', 'kvm kvm']);
+
+  const read = vi.spyOn(world.hosts.host('host'), 'read');
+  expect(await up(world)).toEqual([]);
+  expect(read.mock.calls.filter(([argv]) => argv.includes('-accel'))).toEqual([]);
+});
+
+test('if KVM starts the BIOS but no kernel, the first lab up emulates the guests, and says why', async () => {
+  const world = await hostWithKvm();
+  breakKvm(world);
+
+  expect(await up(world)).toEqual([`QEMU emulates molly, frederick, ${why}`]);
+
+  expect(await typesOf(world)).toEqual(['qemu qemu', 'qemu qemu']);
+  expect(await up(world)).toEqual([]);
+});
+
+test('if KVM starts no kernel, a guest that replaces an adopted domain is emulated, too', async () => {
+  const world = await hostWithKvm();
+  await course(world.hosts, recipes(lab).slice(0, 1));
+  const theirs = `<domain type='kvm'><name>frederick</name><uuid>11111111-2222-4333-8444-555555555555</uuid>
+    <memory unit='MiB'>64</memory><os><type>hvm</type></os><devices/></domain>`;
+  expect(await world.sh('dom0', 'virsh define /dev/stdin', theirs)).toMatchObject({ code: 0 });
+  breakKvm(world);
+
+  expect(await up(world, ['frederick'])).toEqual([`QEMU emulates molly, frederick, ${why}`]);
+
+  expect(await typesOf(world)).toEqual(['qemu qemu', 'qemu qemu']);
+});
+
+test.each([
+  ['run without a word', 'virsh list', why],
+  ['are paused', 'virsh suspend', why],
+  ['are off', 'virsh destroy', why],
+  ['have no /dev/kvm any more', 'virsh destroy', 'because host has no /dev/kvm'],
+  ['run without a word, and LAB_ACCEL=tcg', 'virsh list', 'because LAB_ACCEL=tcg forbids KVM'],
+])(
+  'if guests that were defined with KVM %s, lab doctor names the cause, and lab up emulates them',
+  async (given, command, cause) => {
+    const world = await guestsWithKvm();
+    breakKvm(world);
+    if (given.includes('/dev/kvm')) rmSync(world.at('dom0', 'dev/kvm'));
+    if (given.includes('LAB_ACCEL')) vi.stubEnv('LAB_ACCEL', 'tcg');
+    for (const { name } of lab.guests)
+      await world.sh('dom0', command === 'virsh list' ? command : `${command} ${name}`);
+
+    const readers = lookAt(world.hosts, 'host');
+    const checks = await checksOf(onHost(lab), readers);
+    const findings = await Promise.all(checks.map((check) => check.run(readers)));
+    expect(diagnose(findings).cause).toMatchObject({ name: 'kvm-does-not-work', cure: { command: 'lab up' } });
+
+    expect(await up(world)).toEqual([`QEMU emulates molly, frederick, ${cause}`]);
+    expect(await typesOf(world)).toEqual(['qemu qemu', 'qemu qemu']);
+  },
+);
+
+test('a guest is emulated after an internal error of KVM, but continues with KVM if somebody paused it', async () => {
+  const world = await guestsWithKvm();
+  for (const { name } of lab.guests) await world.sh('dom0', `virsh suspend ${name}`);
+  // What QEMU prints in target/i386/kvm/kvm.c.
+  writeFileSync(
+    world.at('dom0', `${lab.firstHost.consoles}/molly.log`),
+    'KVM internal error. Suberror: 1\nEAX=00000000\n',
+  );
+
+  expect(await up(world)).toEqual(['QEMU emulates molly, because KVM on host had an internal error']);
+  expect(await typesOf(world)).toEqual(['qemu qemu', 'kvm kvm']);
+});
+
+test('LAB_ACCEL=tcg leaves guests alone that answer', async () => {
+  const world = await guestsWithKvm();
+  vi.stubEnv('LAB_ACCEL', 'tcg');
+  expect(await up(world)).toEqual([]);
+  expect(await typesOf(world)).toEqual(['kvm kvm', 'kvm kvm']);
+});
+
+test.each<readonly [string, (world: TestWorld) => void]>([
+  ['LAB_ACCEL=tcg is set', () => void vi.stubEnv('LAB_ACCEL', 'tcg')],
+  ['/dev/kvm is gone', ({ at }) => rmSync(at('dom0', 'dev/kvm'))],
+  ['KVM starts no kernel', breakKvm],
+])('corosync.conf stays the same if %s at the next start', async (_, change) => {
+  const read = () =>
+    readLab('hypervisor: kvm\nguests: {molly: {}, frederick: {}}\nimage: {size: 1G}\nstorage: none', 'lab.yaml');
+  const world = await hostWithKvm(read());
+  const conf = () => readFileSync(world.at('molly', 'etc/corosync/corosync.conf'), 'utf8');
+  expect((await course(world.hosts, recipes(read()))).failed).toEqual([]);
+  const before = conf();
+  for (const { name } of lab.guests) await world.sh('dom0', `virsh destroy ${name}`);
+
+  change(world);
+
+  expect((await course(world.hosts, recipes(read()))).failed).toEqual([]);
+  expect(await typesOf(world)).toEqual(['qemu qemu', 'qemu qemu']);
+  expect(conf()).toBe(before);
+});

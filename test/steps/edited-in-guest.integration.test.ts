@@ -1,0 +1,83 @@
+import { appendFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { expect, test } from 'vitest';
+import { down } from '../../recipes/runs/down.ts';
+import { keptByHand } from '../../src/steps/own-file.ts';
+import { recipes } from '../../recipes/index.ts';
+import type { FileChange } from '../../src/model/change.ts';
+import { course } from '../simulator/trees.ts';
+import { lab, labThatIsUp, preparedWorld } from '../simulator/world.ts';
+
+/* Files that lab wrote into a guest, and that somebody edited there. */
+
+const untilBooted = recipes(lab).filter(({ id }) => Number(id) <= 6);
+
+const labThatIsDown = () =>
+  preparedWorld('a lab that is down', lab, async ({ hosts, up }) => {
+    expect((await up()).failed).toEqual([]);
+    expect((await course(hosts, [down(lab)])).failed).toEqual([]);
+  });
+
+test.each([
+  ['/etc/corosync/corosync.conf', (text: string) => text.replace(/token: \d+/, 'token: 1000')],
+  ['/etc/hosts', (text: string) => text.replace('localhost', 'localhost printer')],
+  ['/etc/hostname', () => 'molly.example.org\n'],
+  ['/root/.ssh/authorized_keys', () => 'ssh-ed25519 AAAA somebody\n'],
+  // Somebody copied their own file over it, which has no mark of lab.
+  ['/etc/corosync/corosync.conf', () => 'totem {\n    version: 2\n}\n'],
+])('an edit of %s is shown and asked about, and stays as a backup', async (path, edit) => {
+  const world = await labThatIsDown();
+  const file = world.at('molly', path);
+  const written = readFileSync(file, 'utf8');
+  const edited = edit(written);
+  writeFileSync(file, edited);
+
+  const refused = await course(world.hosts, untilBooted);
+  expect(refused.failed).toEqual([`5.disk-molly: molly:${path} was edited by hand since lab wrote it`]);
+  expect(refused.steps.filter(({ verdict }) => verdict === 'change')).toEqual([]);
+  expect(readFileSync(file, 'utf8')).toBe(edited);
+
+  const asked: FileChange[] = [];
+  const consent = async (files: readonly FileChange[]) => asked.push(...files) > 0;
+  expect((await course(world.hosts, untilBooted, { consent })).failed).toEqual([]);
+  expect(asked.map(({ before }) => String(Buffer.from(before ?? [])))).toEqual([edited]);
+  expect(readFileSync(file, 'utf8')).toBe(written);
+  const backup = readdirSync(dirname(file)).find((name) => name.includes('.by-hand-')) ?? '';
+  expect(readFileSync(join(dirname(file), backup), 'utf8')).toBe(edited);
+});
+
+test.each([
+  ['/etc/hosts', '192.168.77.50 intranet\n'],
+  ['/root/.ssh/authorized_keys', 'ssh-ed25519 AAAA somebody\n'],
+  ['/etc/systemd/network/10-cluster-lab.network', '[Route]\nDestination=10.9.0.0/16\nGateway=192.168.77.1\n'],
+])('lines that people add at the end of %s stay', async (path, added) => {
+  const world = await labThatIsUp();
+  const file = world.at('molly', path);
+  appendFileSync(file, added);
+  const edited = readFileSync(file, 'utf8');
+
+  const running = await course(world.hosts, untilBooted);
+  const stopped = await course(world.hosts, [down(lab), ...untilBooted]);
+
+  expect([...running.failed, ...stopped.failed]).toEqual([]);
+  expect(running.steps.filter(({ verdict }) => verdict === 'change')).toEqual([]);
+  expect(readFileSync(file, 'utf8')).toBe(edited);
+});
+
+test('lab changes its own lines without a question, and keeps those that people added', async () => {
+  const world = await labThatIsUp();
+  const file = world.at('molly', '/etc/corosync/corosync.conf');
+  const added = 'logging {\n    debug: on\n}\n';
+  appendFileSync(file, added);
+  expect((await course(world.hosts, [down(lab)])).failed).toEqual([]);
+  const token = { ...lab, cluster: { ...lab.cluster, token: 30_000 } };
+  const chapters = recipes(token).filter(({ id }) => Number(id) <= 6);
+  expect((await course(world.hosts, chapters)).failed).toEqual([]);
+  const text = readFileSync(file, 'utf8');
+  expect(text).toContain('token: 30000');
+  expect(text.endsWith(`}\n${added}`)).toBe(true);
+});
+
+test('Red Hat’s network script does not start the backup of an edited ifcfg file', () => {
+  expect(keptByHand('/etc/sysconfig/network-scripts/ifcfg-eth0', 'mine')).toMatch(/ifcfg-eth0\.by-hand-\w{8}\.bak$/);
+});

@@ -1,0 +1,159 @@
+import { execFileSync } from 'node:child_process';
+import * as fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { beforeEach, expect, onTestFinished, test } from 'vitest';
+import { makeChange } from '../../src/engine/apply.ts';
+import { localChannel } from '../../src/hosts/channel.ts';
+import { ShellHost } from '../../src/hosts/shell-host.ts';
+import { filesOnGuestDisk, imageDisk } from '../../src/steps/guest-disk.ts';
+import type { GuestFile } from '../../src/steps/guest-files.ts';
+import { expanded } from '../../src/engine/expand.ts';
+
+/*
+ * Writes to real ext4 images. The guest has prepared them, and may want to reach the files of the host.
+ * The tests need root, as lab on a host.
+ */
+
+process.env.PATH = `${process.env.PATH}:/usr/sbin:/sbin`;
+const host = new ShellHost('host', async () => localChannel);
+const readers = { host, on: () => host };
+let directory: string;
+let victim: string;
+
+beforeEach(() => {
+  directory = fs.mkdtempSync(join(tmpdir(), 'lab-disk-'));
+  onTestFinished(() => fs.rmSync(directory, { recursive: true }));
+  victim = join(directory, 'host/.ssh');
+  fs.mkdirSync(victim, { recursive: true });
+  fs.writeFileSync(join(victim, 'authorized_keys'), 'key of the administrator');
+  fs.writeFileSync(join(directory, 'key'), 'secret', { mode: 0o600 });
+});
+
+/** Makes an image whose files `write` creates below a directory. */
+function imageWith(write: (root: string) => void): string {
+  const [root, image] = [join(directory, 'root'), join(directory, 'an image.img')];
+  fs.mkdirSync(join(root, 'etc/rc.d/rc3.d'), { recursive: true });
+  fs.mkdirSync(join(root, 'root'));
+  write(root);
+  execFileSync('mke2fs', ['-q', '-F', '-t', 'ext4', '-d', root, image, '8192k']);
+  return image;
+}
+
+const authorizedKeys = '/root/.ssh/authorized_keys';
+const wanted: readonly GuestFile[] = [
+  { path: '/etc/hostname', mode: 0o644, text: 'molly\n' },
+  { path: '/etc/a directory/key', mode: 0o600, from: '' },
+  { path: authorizedKeys, mode: 0o600, text: 'key of lab\n' },
+];
+
+const stepFor = (image: string, files = wanted) =>
+  filesOnGuestDisk('Write files', {
+    guest: 'molly',
+    disk: imageDisk('molly', image, join(directory, 'default.img')),
+    staging: join(directory, 'staging'),
+    files: files.map((file) => ('from' in file ? { ...file, from: join(directory, 'key') } : file)),
+    isOff: async () => true,
+  });
+
+async function write(image: string, files = wanted) {
+  const changes = await stepFor(image, files).missing(readers);
+  for (const change of expanded(changes)) await makeChange(change, host, () => {});
+  expect(await stepFor(image, files).missing(readers)).toEqual([]);
+  expect(fs.existsSync(join(directory, 'staging'))).toBe(false);
+  fsck(image);
+}
+
+const fsck = (image: string) => execFileSync('e2fsck', ['-fn', image], { stdio: 'pipe' });
+const read = async (image: string, path: string) => String(await host.disk(image).readFile(path));
+
+test('files get their content and mode, belong to root, and replace files and links', async () => {
+  const image = imageWith((root) => {
+    fs.writeFileSync(join(root, 'etc/hostname'), 'localhost');
+    fs.symlinkSync(join(victim, 'authorized_keys'), join(root, 'etc/linked'));
+  });
+
+  await write(image, [...wanted, { path: '/etc/linked', mode: 0o600, from: '' }]);
+
+  expect(await read(image, '/etc/hostname')).toBe('molly\n');
+  expect(await read(image, '/etc/a directory/key')).toBe('secret');
+  const { stdout } = await host.run(['debugfs', '-R', 'stat /etc/linked', image]);
+  expect(stdout).toMatch(/Type: regular +Mode: +0600[^]*User: +0 +Group: +0 .*Size: 6\n[^]*Links: 1 /);
+  expect(fs.readFileSync(join(victim, 'authorized_keys'), 'utf8')).toBe('key of the administrator');
+});
+
+test.each([
+  ['an absolute link', () => victim],
+  ['a relative link', () => `../../../../../../../../${victim}`],
+  ['a link through /proc', () => `/proc/self/root${victim}`],
+  ['a link to a link', () => '/etc/first'],
+  ['a link to itself', () => '.ssh'],
+])('%s of the guest does not lead to the files of the host', async (_, target) => {
+  const image = imageWith((root) => {
+    fs.symlinkSync(victim, join(root, 'etc/first'));
+    fs.symlinkSync(target(), join(root, 'root/.ssh'));
+  });
+
+  const says = 'on the disk of molly, /root/.ssh is not a directory';
+  const refused = await stepFor(image)
+    .missing(readers)
+    .catch((error: unknown) => error as Error & { hint: string });
+
+  expect(refused).toMatchObject({ message: says });
+  expect(fs.readFileSync(join(victim, 'authorized_keys'), 'utf8')).toBe('key of the administrator');
+  const [, remove = ''] = /^if it may go, run on the host: (.*)$/.exec((refused as { hint: string }).hint) ?? [];
+  execFileSync('sh', ['-c', remove], { stdio: 'pipe' });
+  await write(image);
+  expect(await read(image, authorizedKeys)).toBe('key of lab\n');
+  expect(fs.readFileSync(join(victim, 'authorized_keys'), 'utf8')).toBe('key of the administrator');
+});
+
+test('the file system is clean after each write that only replaces files', async () => {
+  const image = imageWith(() => {});
+  const key = { path: '/etc/a directory/key', mode: 0o600, from: '' };
+
+  for (const secret of ['first', 'second', 'third']) {
+    fs.writeFileSync(join(directory, 'key'), secret);
+    await write(image, [key]);
+    expect(await read(image, key.path)).toBe(secret);
+  }
+});
+
+test('a run that was killed is completed by the next one', async () => {
+  const image = imageWith(() => {});
+  const changes = await stepFor(image).missing(readers);
+  for (const change of expanded(changes).slice(0, -1)) await makeChange(change, host, () => {});
+  fs.writeFileSync(join(directory, 'staging/etc/stale'), '');
+  // debugfs was killed before it marked the inode of /etc as used.
+  execFileSync('debugfs', ['-w', '-R', 'freei /etc', image], { stdio: 'pipe' });
+
+  await write(image);
+
+  expect(await host.disk(image).stat('/etc/stale')).toBeUndefined();
+});
+
+test('a disk that is full is an error', async () => {
+  const image = imageWith((root) => fs.writeFileSync(join(root, 'full'), Buffer.alloc(5 * 1024 ** 2, 1)));
+  fs.writeFileSync(join(directory, 'key'), Buffer.alloc(3 * 1024 ** 2, 1));
+  await expect(write(image)).rejects.toThrow(/write the files of molly into [^]*Could not allocate block/);
+});
+
+test('a file system that only people can repair is an error with a command for them', async () => {
+  const image = imageWith((root) => fs.mkdirSync(join(root, 'srv')));
+  execFileSync('debugfs', ['-w', '-R', 'sif /srv mode 0100644', image], { stdio: 'pipe' });
+  await expect(write(image)).rejects.toMatchObject({
+    message: expect.stringContaining('RUN fsck MANUALLY'),
+    hint: `repair its file system; run on the host: e2fsck -f '${image}?offset=0'`,
+  });
+});
+
+test('services do not start at boot', async () => {
+  const image = imageWith((root) => {
+    for (const name of ['S21cman', 'S10network', 'K79clvmd'])
+      fs.symlinkSync(`../init.d/${name.slice(3)}`, join(root, 'etc/rc.d/rc3.d', name));
+  });
+
+  await write(image, [{ path: '/etc/rc.d/rc3.d', absent: ['cman', 'clvmd'] }]);
+
+  expect(await host.disk(image).list('/etc/rc.d/rc3.d')).toEqual(['.', '..', 'K21cman', 'K79clvmd', 'S10network']);
+});

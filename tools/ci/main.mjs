@@ -1,0 +1,86 @@
+// The command line of .ci/run. It starts before `npm ci`, so this folder imports only Node's own modules.
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import process from 'node:process';
+import { runStage } from './stage.mjs';
+import { summarize } from './summary.mjs';
+
+const usage = `Usage:
+  .ci/run            run the landing gate
+  .ci/run SUITE...   run the named suites, for example: .ci/run fencing vms
+  .ci/run --all      run every suite (the release gate)
+  .ci/run --list     list the suites
+
+Every suite except "fast" needs root on Debian, and installs system packages.
+Exits with 0 if everything passed, 1 on a failure, and 2 on a usage error.`;
+
+const suites = JSON.parse(readFileSync('test/suites.json', 'utf8'));
+const needsOnlyNode = ({ kind }) => kind === 'fast';
+
+function exitWithUsageError(message) {
+  console.error(`.ci/run: ${message}\n\n${usage}`);
+  process.exit(2);
+}
+
+/** Returns the suites that the arguments select, in the order of test/suites.json. */
+function selectSuites(args) {
+  if (args.length === 0) return suites.filter(({ gate }) => gate === 'landing');
+  if (args.length === 1 && args[0] === '--all') return suites;
+  const unknown = args.find((arg) => !suites.some(({ name }) => name === arg));
+  if (unknown !== undefined) exitWithUsageError(`"${unknown}" is not a suite`);
+  return suites.filter(({ name }) => args.includes(name));
+}
+
+function listSuites() {
+  for (const gate of ['landing', 'release']) {
+    console.log(gate === 'landing' ? 'Landing gate (.ci/run):' : '\nRelease suites (added by .ci/run --all):');
+    for (const { name, description } of suites.filter((suite) => suite.gate === gate))
+      console.log(`  ${name.padEnd(15)}${description}`);
+  }
+}
+
+/** Returns the stage that runs a suite. vitest writes its JSON report into `reportDirectory`. */
+function toStage(suite, reportDirectory) {
+  const { name, script } = suite;
+  if (script) return { name, command: ['npm', 'run', script] };
+  const reportFile = join(reportDirectory, `${name}.json`);
+  const vitest = needsOnlyNode(suite) ? ['npm', 'test', '--'] : ['npx', 'vitest', 'run', '--project', name];
+  const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${reportFile}`];
+  return { name, command: [...vitest, ...reporters], reportFile };
+}
+
+/** Orders the stages. The fast suite precedes the system packages, which proves that it needs only Node. */
+function planStages(selected, reportDirectory) {
+  const fast = selected.filter(needsOnlyNode);
+  const others = selected.filter((suite) => !needsOnlyNode(suite));
+  const packages = { name: 'system packages', command: ['sh', 'tools/ci/install-packages.sh'], isPrerequisite: true };
+  return [
+    { name: 'npm ci', command: ['npm', 'ci'], isPrerequisite: true },
+    ...fast.map((suite) => toStage(suite, reportDirectory)),
+    ...(others.length > 0 ? [packages] : []),
+    ...others.map((suite) => toStage(suite, reportDirectory)),
+  ];
+}
+
+async function runSuites(selected) {
+  const privileged = selected.find((suite) => !needsOnlyNode(suite));
+  if (privileged && process.getuid() !== 0) exitWithUsageError(`the suite "${privileged.name}" needs root`);
+  const reportDirectory = mkdtempSync(join(tmpdir(), 'lab-ci-'));
+  process.on('exit', () => rmSync(reportDirectory, { recursive: true }));
+
+  const results = [];
+  for (const stage of planStages(selected, reportDirectory)) {
+    const result = await runStage(stage);
+    results.push(result);
+    if (stage.isPrerequisite && !result.passed) break;
+  }
+
+  console.log(summarize(results, suites));
+  process.exitCode = results.every(({ passed }) => passed) ? 0 : 1;
+}
+
+const args = process.argv.slice(2);
+if (args.includes('--help') || args.includes('-h')) console.log(usage);
+else if (args.includes('--list')) listSuites();
+else await runSuites(selectSuites(args));
