@@ -8,6 +8,7 @@ import { writtenLab } from '../../src/labs/lab-file.ts';
 import { readShard, runsOf, type WhichRuns } from '../../src/experiment/test-runner/runs.ts';
 import { lab } from '../cli/in-process.ts';
 import { scratch } from '../cli/process.ts';
+import { processes } from '../processes.ts';
 import { testsView } from '../../src/cli/reporters/tests.ts';
 import type { ClientChoices } from '../../src/experiment/clients/choices.ts';
 import { runOn, type TestChoices } from '../../src/experiment/test-runner/run-tests.ts';
@@ -93,8 +94,11 @@ test('a test ends although a process outside its group keeps its output open', a
   const pid = join(scratch(), 'pid');
   const script = `setsid sh -c 'echo $$ > ${pid}; exec sleep 600' & until [ -s ${pid} ]; do sleep 0.05; done`;
   const { code } = await run({ 'a.sh': script });
-  process.kill(Number(readFileSync(pid, 'utf8')));
   expect(code).toBe(0);
+  // lab kills the process. It remains a zombie, without a command line, until init reaps it.
+  const orphan = Number(readFileSync(pid, 'utf8'));
+  const isAlive = () => processes().some((entry) => entry.pid === orphan && entry.command !== '');
+  await expect.poll(isAlive, { timeout: 30_000 }).toBe(false);
 });
 
 test('two clusters run two tests at the same time, and each result is in one piece', async () => {
