@@ -19,22 +19,17 @@ import {
 import { seed, showSeedOnFailure } from '../../seed.ts';
 
 /*
- * Kills `lab up`, or the whole box, at random moments.
+ * Kills `lab up`, or the whole sandbox, at random moments.
  */
 
 vi.hoisted(() => {
   process.env.LAB_REAL_HYPERVISOR = 'container';
 });
 
-const kills = 3;
-const plan = fc.sample(
-  fc.record({
-    victim: fc.constantFrom('lab up', 'lab up', 'the box'),
-    /** The moment, in percent of the time that an undisturbed run takes. */
-    at: fc.noBias(fc.integer({ min: 1, max: 60 })),
-  }),
-  { seed, numRuns: kills },
-);
+const victims = ['lab up', 'the sandbox', 'lab up', 'the sandbox'] as const;
+/** When to kill each victim, as a percentage of an undisturbed run's duration. */
+const moments = fc.sample(fc.noBias(fc.integer({ min: 1, max: 60 })), { seed, numRuns: victims.length });
+const plan = moments.map((at, index) => ({ victim: victims[index], at }));
 
 const up = ['up', '--yes', '--file', file];
 
@@ -58,9 +53,10 @@ async function world(): Promise<readonly string[]> {
 
 beforeEach(showSeedOnFailure);
 
-describe(`lab up with ${kills} kills`, () => {
+describe(`lab up with ${plan.length} kills`, () => {
   let undisturbed: readonly string[];
   let seconds = 0;
+  let interruptedRuns = 0;
 
   afterAll(async () => {
     await lab(['sandbox', 'destroy', '--yes', '--file', file]);
@@ -80,7 +76,7 @@ describe(`lab up with ${kills} kills`, () => {
     const timer = setTimeout(
       () => {
         if (victim === 'lab up') child.kill('SIGKILL');
-        else killBox();
+        else killSandbox();
       },
       (at / 100) * seconds * 1000,
     );
@@ -89,17 +85,20 @@ describe(`lab up with ${kills} kills`, () => {
     if (signal === null && code !== 0) expect(stderr).toContain('To resume: lab up');
     // The next kill must find a run that has work.
     if (code === 0) expectDone(await lab(['destroy', '--yes', '--file', file]));
+    else interruptedRuns++;
   });
 
   it('comes to the same lab in the end', async () => {
+    expect(interruptedRuns).toBeGreaterThan(0);
     expectDone(await lab(up));
     await expectNothingToDo();
     expect(await world()).toEqual(undisturbed);
   });
 });
 
-/** Ends the box and its guests, like a power cut. Does nothing if the box does not run yet. */
-function killBox(): void {
-  const { pid } = boxPaths(name, thisMachine(environment));
-  if (existsSync(pid)) process.kill(Number(readFileSync(pid, 'utf8')), 'SIGKILL');
+/** Kills the sandbox and its guests, like a power cut. Does nothing if it is not running. */
+function killSandbox(): void {
+  const pidFile = boxPaths(name, thisMachine(environment)).pid;
+  const pid = existsSync(pidFile) ? Number(readFileSync(pidFile, 'utf8')) : 0;
+  if (existsSync(`/proc/${pid}`)) process.kill(pid, 'SIGKILL');
 }
