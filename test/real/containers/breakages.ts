@@ -144,6 +144,7 @@ export async function breakAndRepair(lab: TouchedLab, breakage: Breakage, victim
   });
   if (breakage.says) expect(printed).toMatch(breakage.says);
   if (breakage.edit && !hasAsked) await lab.sh(victim, filled(breakage.edit));
-  if (!breakage.removesLines)
-    for (const name of [victim, other]) await lab.sh(name, `${usersLine} && ${usersResource}`);
+  // Later tests rely on the user's resource.
+  if (breakage.removesLines) await addUsersLines(lab);
+  else for (const name of [victim, other]) await lab.sh(name, `${usersLine} && ${usersResource}`);
 }
