@@ -8,6 +8,8 @@ test('npm ci && npm test passes for an ordinary user of a minimal Debian 13 with
   const machine = await bootAdasMachine('trixie');
   onTestFinished(() => machine.end());
   await execa('cp', ['--archive', await installNode('24'), join(machine.home, 'node')]);
+  // This Node looks for openssl.cnf under its original prefix. It tolerates ENOENT there, but not EACCES.
+  await machine.root('chmod 711 /root');
 
   const { exitCode, all } = await machine.ada(
     'export PATH="/home/node/bin:$PATH" NO_COLOR=1; cd lab && node --version && npm ci && npm test',
@@ -15,5 +17,5 @@ test('npm ci && npm test passes for an ordinary user of a minimal Debian 13 with
 
   expect(exitCode, all.slice(-6000)).toBe(0);
   expect(all).toMatch(/^v24\./m);
-  expect(all).toMatch(/Tests +\d+ passed/);
+  expect(all, 'no test may be skipped').toMatch(/Tests +(\d+) passed \(\1\)/);
 });
