@@ -15,7 +15,7 @@ function startCi(args: readonly string[], { match = '', outcome = '' } = {}) {
   return { run: execa('.ci/run', args, { env, reject: false }), readCalls: () => readFileSync(log, 'utf8') };
 }
 
-test('the landing gate runs npm test before it installs packages, and names the suites that it leaves out', async () => {
+test('the landing gate runs npm test before installing packages, and names the suites that it omits', async () => {
   const { run, readCalls } = startCi([]);
 
   const { exitCode, stdout } = await run;

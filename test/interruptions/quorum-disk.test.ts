@@ -2,7 +2,8 @@ import { expect, test } from 'vitest';
 import { documentLab, freshWorld } from '../simulator/red-hat/world.ts';
 import { withQuorumDisk } from '../simulator/world.ts';
 
-// Whole labs with a quorum disk: too much for each `npm test`. Pacemaker's is in test/simulated/storage.integration.test.ts.
+// Whole labs with a quorum disk: too much for each `npm test`. Pacemaker's is in
+// test/simulator/storage.integration.test.ts.
 
 test.each(['rhel5/os', 'rhel6'])(
   'the cookbook’s lab with a quorum disk, %s, twice',

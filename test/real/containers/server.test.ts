@@ -10,7 +10,7 @@ import { directory as parent, environment, expectDone, start } from '../lab.ts';
 import { bootSshServer, password } from './ssh-server.ts';
 
 /*
- * The box on a server with systemd, logind and an sshd with PAM: logouts, reboots, passwords, and a link that goes silent.
+ * The sandbox on a server with systemd, logind and sshd with PAM: logouts, reboots, passwords and a dead connection.
  * The tests share one lab, and build on each other.
  */
 

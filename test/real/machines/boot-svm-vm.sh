@@ -3,7 +3,7 @@
 # Copies the machine to a disk image and boots it with Debian's kernel, udev, logind and AppArmor.
 # QEMU emulates AMD's SVM, so the VM has a real /dev/kvm on any hardware. Log in with `ssh root@vm` or `ssh ada@vm`.
 set -eu
-home=$(echo ~ada)
+home=~ada
 
 ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519
 cp /root/.ssh/id_ed25519.pub /root/.ssh/authorized_keys
