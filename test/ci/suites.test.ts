@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import suites from '../suites.json';
 
 test('every test file belongs to exactly one suite', async () => {
-  // The tests in examples/ are sample projects, which the smoke and fencing suites run.
+  // test/real/containers/examples.test.ts finds and runs the test files in examples/.
   const testFiles = ['test', 'src', 'recipes', 'tools', 'bench']
     .flatMap((root) => readdirSync(root, { encoding: 'utf8', recursive: true }).map((path) => resolve(root, path)))
     .filter((path) => /\.(test|spec)\.[cm]?[jt]s$/.test(path));

@@ -56,7 +56,7 @@ beforeEach(showSeedOnFailure);
 describe(`lab up with ${plan.length} kills`, () => {
   let undisturbed: readonly string[];
   let seconds = 0;
-  let interruptedRuns = 0;
+  const killedVictims = new Set<string | undefined>();
 
   afterAll(async () => {
     await lab(['sandbox', 'destroy', '--yes', '--file', file]);
@@ -85,11 +85,11 @@ describe(`lab up with ${plan.length} kills`, () => {
     if (signal === null && code !== 0) expect(stderr).toContain('To resume: lab up');
     // The next kill must find a run that has work.
     if (code === 0) expectDone(await lab(['destroy', '--yes', '--file', file]));
-    else interruptedRuns++;
+    else killedVictims.add(victim);
   });
 
   it('comes to the same lab in the end', async () => {
-    expect(interruptedRuns).toBeGreaterThan(0);
+    expect(killedVictims).toEqual(new Set(victims));
     expectDone(await lab(up));
     await expectNothingToDo();
     expect(await world()).toEqual(undisturbed);

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { bootMachine } from '../machine.ts';
 import { imagesOf } from '../images.ts';
-import { layerOf, makeImage } from '../oci.ts';
+import { layerOf, makeImage, nodeLayer } from '../oci.ts';
 
 /* Ada has a new Debian server, a home directory with a blank in its name, and no sudo. */
 
@@ -102,7 +102,18 @@ describe('an ordinary user of a new machine', () => {
     // lab must unpack an image to see what it lacks.
     for (const image of [registry, 'oci-archive:/home/poor.tar'])
       expect((await upWith(image)).all).toContain('found an image without systemd');
+  });
 
-    await machine.root('systemctl stop docker-registry');
+  it('boots a guest from an image in the registry', async () => {
+    const image = 'docker://127.0.0.1:5000/node:latest';
+    await makeImage(`oci-archive:${join(machine.home, 'node.tar')}`, [await nodeLayer('trixie')]);
+    const pushed = await machine.root(`skopeo copy --dest-tls-verify=false oci-archive:/home/node.tar ${image}`);
+    expect(pushed.exitCode, pushed.all).toBe(0);
+    const yaml = `{hypervisor: container, guests: [molly], image: {oci: "${image}"}, cluster: {stack: none}}`;
+    await machine.ada(`echo '${yaml}' > lab.yaml`);
+
+    await lab('up --yes');
+
+    expect(await lab('ssh molly -- cat /etc/os-release')).toContain('VERSION_CODENAME=trixie');
   });
 });

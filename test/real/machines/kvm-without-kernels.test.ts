@@ -46,7 +46,7 @@ describe('guests that were defined with a KVM that starts no kernel', () => {
     expectDone(await lab(['sandbox', 'up', '--file', file]));
     await onHost(standIn);
     // While lab tries it, this KVM works.
-    await killedAt(up, /Boot molly: /);
+    expect((await killedAt(up, /Boot molly: /)).signal).toBe('SIGKILL');
     await onHost(`: > /kvm-is-bad; ${virsh} destroy molly; ${virsh} start molly`);
     expect(await onHost(`${virsh} dumpxml molly`)).toMatch(/^<domain type='kvm'/);
   });
