@@ -52,10 +52,14 @@ test.for([
   expect(stdout.split('\n').at(-1)).toBe(lastLine);
 });
 
-test.for(['smok', '--al', '--all'])('smoke %s is a usage error, and runs nothing', async (arg) => {
+test.for([
+  { arg: 'smok', message: 'unknown suite "smok"' },
+  { arg: '--al', message: 'unknown option --al' },
+  { arg: '--all', message: 'cannot be combined' },
+])('a suite followed by $arg is a usage error, and runs nothing', async ({ arg, message }) => {
   const { run, readCalls } = startCi(['smoke', arg]);
 
-  expect(await run).toMatchObject({ exitCode: 2, stderr: expect.stringContaining(`"${arg}" is not a suite`) });
+  expect(await run).toMatchObject({ exitCode: 2, stderr: expect.stringContaining(message) });
   expect(readCalls()).toBe('');
 });
 

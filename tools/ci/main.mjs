@@ -12,29 +12,33 @@ const usage = `Usage:
   .ci/run --all      run every suite (the release gate)
   .ci/run --list     list the suites
 
-Every suite except "fast" needs root on Debian, and installs system packages.
+Every suite except "fast" needs root on Debian 12, and installs system packages.
 Exits with 0 if everything passed, 1 on a failure, and 2 on a usage error.`;
 
 const suites = JSON.parse(readFileSync('test/suites.json', 'utf8'));
 const needsOnlyNode = ({ kind }) => kind === 'fast';
 
 function exitWithUsageError(message) {
-  console.error(`.ci/run: ${message}\n\n${usage}`);
+  console.error(`.ci/run: ${message}`);
   process.exit(2);
 }
 
 /** Returns the suites that the arguments select, in the order of test/suites.json. */
 function selectSuites(args) {
   if (args.length === 0) return suites.filter(({ gate }) => gate === 'landing');
-  if (args.length === 1 && args[0] === '--all') return suites;
+  if (args.includes('--all')) {
+    if (args.length > 1) exitWithUsageError('--all cannot be combined with other arguments');
+    return suites;
+  }
   const unknown = args.find((arg) => !suites.some(({ name }) => name === arg));
-  if (unknown !== undefined) exitWithUsageError(`"${unknown}" is not a suite`);
+  if (unknown?.startsWith('-')) exitWithUsageError(`unknown option ${unknown}; see .ci/run --help`);
+  if (unknown !== undefined) exitWithUsageError(`unknown suite "${unknown}"; see .ci/run --list`);
   return suites.filter(({ name }) => args.includes(name));
 }
 
 function listSuites() {
   for (const gate of ['landing', 'release']) {
-    console.log(gate === 'landing' ? 'Landing gate (.ci/run):' : '\nRelease suites (added by .ci/run --all):');
+    console.log(gate === 'landing' ? 'Landing gate (.ci/run):' : 'Release suites (added by .ci/run --all):');
     for (const { name, description } of suites.filter((suite) => suite.gate === gate))
       console.log(`  ${name.padEnd(15)}${description}`);
   }
@@ -43,11 +47,12 @@ function listSuites() {
 /** Returns the stage that runs a suite. vitest writes its JSON report into `reportDirectory`. */
 function toStage(suite, reportDirectory) {
   const { name, script } = suite;
-  if (script) return { name, command: ['npm', 'run', script] };
+  const timeout = suite.gate === 'release' ? '4h' : undefined;
+  if (script) return { name, timeout, command: ['npm', 'run', script] };
   const reportFile = join(reportDirectory, `${name}.json`);
   const vitest = needsOnlyNode(suite) ? ['npm', 'test', '--'] : ['npx', 'vitest', 'run', '--project', name];
   const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${reportFile}`];
-  return { name, command: [...vitest, ...reporters], reportFile };
+  return { name, timeout, command: [...vitest, '--allowOnly=false', ...reporters], reportFile };
 }
 
 /** Orders the stages. The fast suite precedes the system packages, which proves that it needs only Node. */

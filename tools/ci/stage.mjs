@@ -3,12 +3,10 @@ import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import process from 'node:process';
 
-/** vitest cannot stop a test that blocks its process. After this timeout, the files without a result line hung. */
-const timeout = '50m';
 const stopSignals = ['SIGINT', 'SIGTERM', 'SIGHUP'];
 
 /** Runs a command and returns its exit code. On a stop signal, it terminates the command and exits with 130. */
-async function runWithTimeout(command) {
+async function runWithTimeout(command, timeout) {
   const child = spawn('timeout', ['--verbose', '--kill-after=30', timeout, ...command], {
     stdio: ['ignore', 'inherit', 'inherit'],
   });
@@ -23,12 +21,13 @@ async function runWithTimeout(command) {
 
 /**
  * Runs one stage of .ci/run. A stage with a `reportFile` passes only if that vitest report shows a passed test.
+ * `timeout` is a duration for timeout(1). It is needed because vitest cannot stop a test that blocks its process.
  * @returns `{ name, passed, minutes, report }`, where `report` is undefined if vitest wrote none
  */
-export async function runStage({ name, command, reportFile }) {
+export async function runStage({ name, command, reportFile, timeout = '45m' }) {
   console.log(`== ${name}`);
   const started = performance.now();
-  const exitCode = await runWithTimeout(command);
+  const exitCode = await runWithTimeout(command, timeout);
   const minutes = (performance.now() - started) / 60_000;
 
   const report = reportFile && existsSync(reportFile) ? JSON.parse(readFileSync(reportFile, 'utf8')) : undefined;

@@ -12,6 +12,11 @@ function describeSlowestFiles(files) {
   return rows.length > 0 ? ['== Slowest files', ...rows] : [];
 }
 
+function describeSkips({ name, assertionResults }) {
+  const skipped = assertionResults.filter(({ status }) => status !== 'passed' && status !== 'failed');
+  return skipped.length > 0 ? [`== Skipped: ${skipped.length} in ${relative('', name)}`] : [];
+}
+
 /** Repeats a file's failures, because a CI service may keep only the end of the log. */
 function describeFailures({ name, message, assertionResults }) {
   const failedTests = assertionResults.filter(({ status }) => status === 'failed');
@@ -38,6 +43,7 @@ export function summarize(results, suites) {
     '== Stages',
     ...results.map(({ name, passed, minutes }) => formatRow(minutes, passed ? name : `${name}: FAILED`)),
     formatRow(sum(results.map(({ minutes }) => minutes)), 'total'),
+    ...files.flatMap(describeSkips),
     ...files.filter(({ status }) => status === 'failed').flatMap(describeFailures),
     ...(notRun.length > 0 ? [`== Suites not run: ${notRun.map(({ name }) => name).join(' ')}`] : []),
     `${passedCount} passed, ${failedCount} failed`,
