@@ -82,7 +82,8 @@ describe(`lab up with ${plan.length} kills`, () => {
     );
     const { code, signal, stderr } = await ended;
     clearTimeout(timer);
-    if (signal === null && code !== 0) expect(stderr).toContain('To resume: lab up');
+    // A step that starts after the sandbox has died prints its own hint, which replaces the summary's.
+    if (signal === null && code !== 0) expect(stderr).toMatch(/(To resume|Hint: to start it): lab up/);
     // The next kill must find a run that has work.
     if (code === 0) expectDone(await lab(['destroy', '--yes', '--file', file]));
     else killedVictims.add(victim);
