@@ -11,7 +11,7 @@ export function createHome(call = lab) {
   const { XDG_STATE_HOME, XDG_CACHE_HOME } = environmentIn(home);
   const env = { XDG_STATE_HOME, XDG_CACHE_HOME };
 
-  /** A project whose lab is off. A lab with `host` has only its note. */
+  /** A project whose lab is off. A lab with `host` has only its registry entry. */
   async function project(name: string, more: Partial<LabNote> = {}): Promise<LabNote & { readonly file: string }> {
     const source = `name: ${name}\nguests: {one: {}, two: {}}\n`;
     const file = join(home, name, 'lab.yaml');
