@@ -196,12 +196,14 @@ export function createLibrarySession(options: LabOptions): Session {
     if (labEvent) onEvent?.(labEvent);
   };
   // The CLI reads the same variables, and `lab test` sets them for its tests.
-  const { LAB_FILE, LAB_NAME, LAB_HOST, LAB_HYPERVISOR } = others.env ?? process.env;
+  const variables = Object.entries(others.env ?? process.env).filter(([, value]) => value !== '');
+  const { LAB_FILE, LAB_NAME, LAB_HOST, LAB_HYPERVISOR } = Object.fromEntries(variables);
   const { file = others.name === undefined ? LAB_FILE : undefined } = others;
   const { name = LAB_NAME, host = LAB_HOST, hypervisor = LAB_HYPERVISOR } = others;
   // A CI job uses LAB_NAME to name a lab of its own, which may not exist yet.
-  const mayBeNew = others.name === undefined;
-  const session = { ...others, file, name, mayBeNew, host, hypervisor, onEvent: onEvent && forwardEvent };
+  const isNameFromEnv = others.name === undefined;
+  const selection = { file, name, isNameFromEnv, mayBeNew: isNameFromEnv, host, hypervisor };
+  const session = { ...others, ...selection, onEvent: onEvent && forwardEvent };
   loadLabConfig(session);
   return session;
 }

@@ -8,7 +8,7 @@ import { listSharedConnectionNames } from '../context/places/user-hosts.ts';
 import { runChapters, type CommonRunOptions } from '../context/run.ts';
 import { emitNotice, appendLabSelectionFlags, type Session } from '../context/session.ts';
 import { closeSshConnectionIfUnused } from '../hosts/ssh.ts';
-import { type SelectedLab, getStoredLabConfig, findRegistryEntryByName } from '../labs/find-lab.ts';
+import { type SelectedLab, getStoredLabConfig, findLabFileForName, findRegistryEntryByName } from '../labs/find-lab.ts';
 import { loadLabConfig } from '../labs/lab-file.ts';
 import { listApprovalAndSshPaths, removeLocalLabState, readLabRegistry } from '../labs/registry.ts';
 import { formatLabLocation } from '../labs/host-location.ts';
@@ -22,12 +22,7 @@ import { removeSandbox } from './sandbox.ts';
  * @throws LabError if an unreachable host could not be cleaned up, or any error from `runChapters`
  */
 export async function destroyLab(baseSession: Session, options: CommonRunOptions = {}): Promise<void> {
-  const { name } = baseSession;
-  // A lab selected explicitly by name can be destroyed regardless of who created it.
-  const session =
-    name === undefined || baseSession.chosen || baseSession.file !== undefined
-      ? baseSession
-      : { ...baseSession, chosen: await loadLabByName(name, baseSession), adopt: [name] };
+  const session = await selectLabToDestroy(baseSession);
   const work = async (context: LabContext) => {
     const { lab, sandbox, unreachableHosts, hosts } = context;
     const runOptions = {
@@ -51,6 +46,15 @@ export async function destroyLab(baseSession: Session, options: CommonRunOptions
     else if (!sandbox) await removeLocalLabState({ name: lab.name, where: formatLabLocation(lab) }, session.env);
   };
   await withLabContext(session, work, { destroys: true, changes: !options.dryRun, ignoresEdits: true });
+}
+
+/** A lab that is selected by its name alone can be destroyed regardless of who created it. */
+async function selectLabToDestroy(session: Session): Promise<Session> {
+  const { name, chosen, env } = session;
+  if (name === undefined || chosen) return session;
+  const entry = findRegistryEntryByName(name, session, readLabRegistry(env));
+  if (findLabFileForName(session, entry) !== undefined) return session;
+  return { ...session, chosen: await loadLabByName(name, session), adopt: [name] };
 }
 
 function createPartialDestroyError({ session, lab, unreachableHosts }: LabContext): LabError {

@@ -7,27 +7,33 @@ const commandNames =
   'inventory|console|move|down|destroy|disconnect|sandbox|snapshot|rewrite|init|schema';
 
 /**
- * Matches the start of a lab command in a hint (`lab ssh molly`, `sudo lab up`) or usage line (`lab [options]`).
+ * Matches the start of a lab command in a hint (`lab ssh`, `sudo lab sandbox up`) or usage line (`lab [options]`).
  */
-const commandPattern = new RegExp(`(?<![\\w./-]|npx )(sudo )?lab (?=(?:${commandNames})(?![\\w-])|\\[)`, 'g');
+const commandPattern = new RegExp(
+  `(?<![\\w./-]|npx )(sudo )?lab ((?:(?:fault|sandbox|snapshot) [a-z][a-z-]*|${commandNames})(?![\\w-])|\\[)`,
+  'g',
+);
 
 /**
  * Rewrites the commands in a hint to match how the user invoked lab, which may not be on the PATH:
  * `./lab ssh molly`. Never apply this to JSON or to another program's output.
  */
 export const localizeCommands = (hint: string): string =>
-  hint.replace(commandPattern, (_, sudo: string | undefined, at: number) =>
-    sudo || isUnderSudo() ? `${formatSudoInvocation()} ` : `${getLabNamePrefix(hint.slice(at))}${formatInvocation()} `,
-  );
+  hint.replace(commandPattern, (_, sudo: string | undefined, command: string, at: number) => {
+    const program = sudo || isUnderSudo() ? formatSudoInvocation() : formatInvocation();
+    return `${program} ${command}${formatNameOption(command, hint.slice(at))}`;
+  });
+
+const commandsWithoutLab = ['list', 'prune', 'rewrite', 'init', 'schema', 'fault', 'sandbox', 'snapshot', '['];
 
 /**
- * Returns a `LAB_NAME=…` prefix that carries the current `--name` over to a suggested command. Without it, `lab up`
- * would create the current directory's lab. Empty if the hint already selects a lab or applies to all labs.
+ * Carries the current `--name` over to a suggested command. Without it, `lab up` would create the current
+ * directory's lab. Returns an empty string if the hint already selects a lab or does not need one.
  */
-function getLabNamePrefix(hint: string): string {
-  const [, command, name] = /^(\S+) (?:(?!-- ).)*?--name[ =]([\w-]+)/.exec(process.argv.slice(2).join(' ')) ?? [];
-  const needsNoPrefix = /^lab (list|prune|\[)|^[^;\n]*--(name |file |cookbook)/.test(hint);
-  return name === undefined || command === 'rewrite' || needsNoPrefix ? '' : `LAB_NAME=${name} `;
+function formatNameOption(suggested: string, hint: string): string {
+  const [, current = '', name] = /^(\S+) (?:(?!-- ).)*?--name[ =]([\w-]+)/.exec(process.argv.slice(2).join(' ')) ?? [];
+  const isUnneeded = commandsWithoutLab.includes(suggested) || /^[^;\n]*--(name |file |cookbook)/.test(hint);
+  return name === undefined || current === 'rewrite' || isUnneeded ? '' : ` --name ${name}`;
 }
 
 /** The path that the user invoked, which may be a symlink. */

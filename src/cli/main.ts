@@ -124,6 +124,9 @@ export async function main(argv: readonly string[]): Promise<void> {
   process.setMaxListeners(0);
   // After su(1), TMPDIR may still point to another user's directory (pam_tmpdir). Fall back to /tmp.
   if (process.env.TMPDIR && !isWritable(process.env.TMPDIR)) delete process.env.TMPDIR;
+  // CI services expand an undefined setting to an empty string.
+  for (const [name, value] of Object.entries(process.env))
+    if (name.startsWith('LAB_') && value === '') Reflect.deleteProperty(process.env, name);
   // Users may delete a project and then look for its lab, but programs cannot start in a deleted directory.
   if (!hasWorkingDirectory()) process.chdir('/');
   for (const stream of [process.stdout, process.stderr]) {

@@ -10,11 +10,15 @@ import { getCookbookFile, getCookbookHost } from '../labs/cookbook.ts';
 /** The options shared by all commands that operate on a lab. */
 export interface CommonCliOptions extends Pick<
   Session,
-  'file' | 'name' | 'mayBeNew' | 'host' | 'hypervisor' | 'hosts' | 'adopt' | 'cookbook'
+  'file' | 'name' | 'isNameFromEnv' | 'mayBeNew' | 'host' | 'hypervisor' | 'hosts' | 'adopt' | 'cookbook'
 > {
   readonly json?: boolean;
   readonly full?: boolean;
   readonly debug?: boolean;
+}
+
+function recordNameSource(command: Command): void {
+  command.setOptionValue('isNameFromEnv', command.getOptionValueSource('name') === 'env');
 }
 
 /** Expands `--cookbook` into `--file` and, by default, a simulated `--host`. */
@@ -62,6 +66,7 @@ export function createLabCliCommand(help = ''): Command {
       ).conflicts(['file', 'name', 'hypervisor']),
     )
     .optionsGroup('Options:')
+    .hook('preAction', recordNameSource)
     .hook('preAction', applyCookbookOption);
 }
 

@@ -48,7 +48,8 @@ export function createTerminalSession(
   flags: CommonCliOptions,
   { steps = process.stdout }: DisplayOptions = {},
 ): TerminalSession {
-  const { file, name, mayBeNew, host, hypervisor, hosts, adopt, cookbook, json = false, debug = false } = flags;
+  const { file, name, isNameFromEnv, mayBeNew, host, hypervisor, hosts, adopt, cookbook } = flags;
+  const { json = false, debug = false } = flags;
   /** The run currently being displayed. */
   let run: { readonly reporter: ReturnType<typeof createRunReporter>; readonly stopListening: () => void } | undefined;
   const note = (message: string) => (run ? run.reporter.note(message) : void process.stderr.write(`lab: ${message}\n`));
@@ -80,7 +81,7 @@ export function createTerminalSession(
     return undefined;
   }
 
-  const selection = { file, name, mayBeNew, host, hypervisor, hosts, adopt, cookbook };
+  const selection = { file, name, isNameFromEnv, mayBeNew, host, hypervisor, hosts, adopt, cookbook };
   return {
     ...selection,
     onEvent: show,

@@ -63,6 +63,8 @@ export interface LabSelector extends LabSelectionOptions {
   readonly cookbook?: boolean;
   /** Whether the command can create a lab. If so, an unknown `name` overrides the name in the nearest lab.yaml. */
   readonly mayBeNew?: boolean;
+  /** Whether `name` comes from LAB_NAME, which applies to the current project. `--name` can select any lab. */
+  readonly isNameFromEnv?: boolean;
 }
 
 /** The file to look for without `--file`. If there is none, the default lab (molly and frederick) is used. */
@@ -77,23 +79,42 @@ export function findLab(selection: LabSelector, entries = readLabRegistry(select
   if (selection.chosen) return selection.chosen;
   if (selection.name === undefined) return selectByFile(selection.file ?? findNearestLabFile(), selection, entries);
   const entry = findRegistryEntryByName(selection.name, selection, entries);
-  // Two checkouts may use the same lab name. The second must not end up testing the first one's files.
-  const file = selection.file ?? (selection.mayBeNew && entry?.isRenamed ? findNearestLabFile() : undefined);
-  if (file !== undefined) {
-    const fromFile = selectByFile(file, selection, entries);
-    if (entry?.file === undefined || !existsSync(entry.file) || entry.file === realpathSync(file)) return fromFile;
-    throw invalidInput(
-      '--name',
-      `"${entry.name}" is already used by the lab defined in ${entry.file}`,
-      'choose another name',
-    );
-  }
+  const file = findLabFileForName(selection, entry);
+  if (file !== undefined) return selectByFile(file, selection, entries);
   const chosen = entry ? selectByEntry(entry, selection) : findUnregisteredLab(selection.name, selection, entries);
   if (chosen) return chosen;
   if (selection.mayBeNew) return selectByFile(findNearestLabFile(), selection, entries);
   const names = [...new Set(filterByHost(selection, entries).map(({ name }) => name))].join(', ') || 'none';
   const available = `available labs${selection.host === undefined ? '' : ` on ${selection.host}`}: ${names}`;
-  throw invalidInput('--name', `unknown lab "${selection.name}"; ${available}`, 'to list all labs, run: lab list');
+  throw invalidInput(
+    getNameSource(selection),
+    `unknown lab "${selection.name}"; ${available}`,
+    'to list all labs, run: lab list',
+  );
+}
+
+const getNameSource = ({ isNameFromEnv }: LabSelector) => (isNameFromEnv ? 'LAB_NAME' : '--name');
+
+/**
+ * Finds the lab.yaml that a lab name applies to. Two checkouts may use the same name, as on a shared CI runner, and
+ * neither may test or destroy the other's lab.
+ * @param entry - the registry entry with that name, if any
+ * @returns undefined if the name alone selects the lab
+ * @throws InvalidInputError if another lab.yaml already uses the name
+ */
+export function findLabFileForName(selection: LabSelector, entry: LabRegistryEntry | undefined): string | undefined {
+  const { isNameFromEnv = false, mayBeNew = false } = selection;
+  const appliesToProject = isNameFromEnv || (mayBeNew && entry?.isRenamed);
+  const file = selection.file ?? (appliesToProject ? findNearestLabFile() : undefined);
+  if (file === undefined || !entry || !existsSync(file)) return file;
+  if (entry.file !== undefined && existsSync(entry.file) && entry.file !== realpathSync(file))
+    throw invalidInput(
+      getNameSource(selection),
+      `"${entry.name}" is already used by the lab defined in ${entry.file}`,
+      'choose another name',
+    );
+  // Other commands use the registry entry, which still describes the lab if its checkout has been deleted.
+  return mayBeNew ? file : selection.file;
 }
 
 /** Returns the lab.yaml path to show in messages. */
@@ -151,10 +172,11 @@ function selectByFile(
  * @param entries - the registry entries of the labs created from this file
  * @throws InvalidInputError
  */
-function resolveName(config: Lab, { name }: LabSelector, entries: readonly LabRegistryEntry[]): string {
+function resolveName(config: Lab, selection: LabSelector, entries: readonly LabRegistryEntry[]): string {
+  const { name } = selection;
   if (name !== undefined) {
     const [issue] = clusterNameSchema.safeParse(name).error?.issues ?? [];
-    if (issue) throw invalidInput('--name', `invalid lab name "${name}": use ${issue.message}`);
+    if (issue) throw invalidInput(getNameSource(selection), `invalid lab name "${name}": use ${issue.message}`);
     return name;
   }
   if (entries.some((entry) => entry.name === config.name)) return config.name;

@@ -39,8 +39,8 @@ export function createHome(runner = runLab) {
     return registryEntry;
   }
 
-  const run = (directory: string, command: string) =>
-    runner(command.split(' '), { cwd: join(home, directory), ...env });
+  const run = (directory: string, command: string, variables: NodeJS.ProcessEnv = {}) =>
+    runner(command.split(' '), { cwd: join(home, directory), ...env, ...variables });
   async function listed(): Promise<readonly ListedLab[]> {
     const lines = (await run('', 'list --json')).stdout.split('\n').filter(Boolean);
     // Root may have a lab on the machine that runs this test.

@@ -140,13 +140,47 @@ describe('lab selection', () => {
     },
   );
 
+  test.for([false, true])("LAB_NAME never selects another checkout's lab (renamed: %s)", async (isRenamed) => {
+    const { project, run, listed } = createHome();
+    await project('ci', isRenamed ? { isRenamed } : {});
+    await project('b');
+
+    for (const [command, args = ''] of Object.entries(commandArguments))
+      expect(await run('b', `${command} ${args}`.trim(), { LAB_NAME: 'ci' }), command).toMatchObject({
+        code: 2,
+        stderr: expect.stringMatching(/LAB_NAME: "ci" is already used by the lab defined in .*ci.lab.yaml/),
+      });
+
+    expect(await listed()).toHaveLength(2);
+  });
+
+  test("LAB_NAME lets a job destroy its own lab, a deleted checkout's lab, or none at all", async () => {
+    const { home, project, run, listed } = createHome();
+    for (const name of ['own', 'deleted', 'kept']) await project(name);
+    rmSync(join(home, 'deleted'), { recursive: true });
+
+    for (const LAB_NAME of ['own', 'deleted', 'never-created'])
+      expect(await run('own', 'destroy --yes', { LAB_NAME })).toMatchObject({ code: 0 });
+
+    expect(await listed()).toMatchObject([{ name: 'kept' }]);
+  });
+
+  test('treats empty variables as unset', async () => {
+    const { project, run } = createHome();
+    await project('a');
+
+    const { stdout } = await run('a', 'status', { LAB_NAME: '', LAB_FILE: '', LAB_HOST: '', LAB_HYPERVISOR: '' });
+
+    expect(stdout).toMatch(/^a on sandbox/);
+  });
+
   test('preserves --name in every hint', async () => {
     const { project, run } = createHome();
     await project('a');
 
     const { stderr } = await run('', 'ssh --name a one');
 
-    expect(stderr).toMatch(/to start it, run: LAB_NAME=a \S*lab up\n/);
+    expect(stderr).toMatch(/to start it, run: \S*lab up --name a\n/);
   });
 
   test('still finds a lab after its directory changes in lab.yaml', async () => {
