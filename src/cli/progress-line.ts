@@ -44,7 +44,7 @@ function overwrite(text: string): void {
 
 function refresh(): void {
   readsStartedAt = isPaused || pendingReads.length === 0 ? undefined : (readsStartedAt ?? getReadStartTime());
-  const text = isPrompting ? undefined : describeProgress();
+  const text = isPrompting || process.env.LAB_NO_PROGRESS ? undefined : describeProgress();
   if (text === undefined) return;
   hasShown = true;
   if (readProgressLine.terminal) overwrite(text);

@@ -3,7 +3,7 @@ import type { TimedClusterEvent } from './report/events.ts';
 import type { ClientOperation, RunningClients } from './clients/start-clients.ts';
 import type { ClientConfig } from './clients/client-options.ts';
 import type { AgentAction } from './report/actions.ts';
-import type { TimedVerdict } from './report/data.ts';
+import type { TestOutputLine, TimedVerdict } from './report/data.ts';
 
 /**
  * A scenario that disrupts a cluster, plus the checkers that evaluate the outcome. Every experiment is run by
@@ -88,6 +88,8 @@ export class AnomalyError extends LabError {
 export interface ExperimentResult {
   /** One message per violation. Empty if the experiment passed. */
   readonly violations: readonly string[];
+  /** The lines that the scenario logged. For `lab test`, these are the test's stdout and stderr. */
+  readonly output: readonly TestOutputLine[];
   /** One message per resource action that failed during the experiment. */
   readonly failedActions: readonly string[];
   /** A one-sentence summary of the client requests. Undefined if there were no clients. */

@@ -16,8 +16,10 @@ import type { Argv } from '../model/host.ts';
 import { formatElapsed } from '../util/text.ts';
 
 interface ProgramResult {
-  /** Why the program failed: its last line of output, if any. Undefined if it exited with 0. */
+  /** How the program failed, such as `exit code 1`. Undefined if it exited with 0. */
   readonly failure?: string;
+  /** The last line of output, if the program exited with an error. */
+  readonly lastLine?: string;
   /** Excludes stderr because warnings are not part of a client's response. */
   readonly stdout: string;
 }
@@ -63,7 +65,7 @@ export async function runUserProgram(
     // exits.
     drainTimer = setTimeout(() => streams.forEach((stream) => stream.destroy()), drainTimeoutMs);
   });
-  const { exitCode: code, originalMessage = '' } = await child;
+  const { exitCode: code, signal: fatalSignal, originalMessage = '' } = await child;
   clearTimeout(drainTimer);
   for (const abortSignal of abortSignals) abortSignal.removeEventListener('abort', kill);
   assertNotInterrupted({ signal });
@@ -72,7 +74,8 @@ export async function runUserProgram(
   if (length > maxUserProgramOutputBytes) return { stdout, failure: outputLimitMessage };
   if (code === 0) return { stdout };
   if (timeout.aborted) return { stdout, failure: `timed out after ${formatElapsed(timeoutMs)}` };
-  return { stdout, failure: lastLine || `exit code ${String(code ?? null)}` };
+  if (code === undefined) return { stdout, failure: `killed by ${String(fatalSignal)}` };
+  return { stdout, failure: `exit code ${code}`, lastLine: lastLine || undefined };
 }
 
 /**

@@ -87,7 +87,7 @@ export async function runExperiment(testbed: Testbed, experiment: Experiment): P
     await recording.end({ ...getOutcome(), passed });
   }
   const failedActions = describeFailedActions(recording);
-  return { violations: findings.violations, failedActions, clientSummary: clients?.summary(), ms, report };
+  return { violations: findings.violations, output, failedActions, clientSummary: clients?.summary(), ms, report };
 }
 
 function addInterruptHint(error: InterruptedError, experiment: Experiment, report: string): InterruptedError {

@@ -96,6 +96,8 @@ export async function prepareTestEnvironment(
     ...omitProxyVariables(baseEnv),
     ...getLabVariables(session),
     PATH: `${directory}:${path}`,
+    // Progress lines in a test's output would look like the reason for a later failure.
+    LAB_NO_PROGRESS: '1',
     LAB_USER: getUsername(),
     LAB_GUESTS: lab.guests.map(({ name }) => name).join(' '),
     LAB_ADDRESSES: lab.guests.map(({ address }) => address).join(' '),

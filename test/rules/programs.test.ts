@@ -25,7 +25,7 @@ test("a report includes a test's first and last lines, even an unterminated one"
   const { failure } = await runUserProgram(argv, process.env, 60_000, undefined, (line) => lines.push(line));
 
   expect(lines.slice(9999, 10_002)).toEqual(['10000', '… (lines omitted)', '19802']);
-  expect([lines.at(-1), failure]).toEqual(['end', 'end']);
+  expect([lines.at(-1), failure]).toEqual(['end', 'exit code 1']);
 });
 
 test('output is available while a setup command is still running', async () => {

@@ -75,8 +75,6 @@ Exit codes: 0 the cluster survived every fault; 1 it did not; 2 invalid input.`)
       replayFaults(session, faults, { ...options, command, onLine }),
     );
     printVerdict(verdict);
-    // `lab test` reports a test's last line of output as the failure reason.
-    if (verdict.violations[0] !== undefined && process.env.LAB_SEED !== undefined) print('', verdict.violations[0]);
   });
 
 const formatRerunCommand = (words: readonly string[], options: Options) =>

@@ -14,7 +14,7 @@ export function createTestResultsView(paths: readonly string[], guest: string) {
   const onRunning = (runs: readonly TestRun[]) =>
     waitProgressLine.setActivity(runs.map(({ path }) => path).join(', ') || undefined);
 
-  const onResult = ({ run, ms, failure, report, isKept }: TestRunResult) => {
+  const onResult = ({ run, ms, failure, failureDetails, report, isKept }: TestRunResult) => {
     // Whole seconds: `12 s`, not `12.0 s`.
     const line = `${run.path.padEnd(width)}    ${formatElapsed(1000 * Math.round(ms / 1000)).replace('.0', '')}`;
     if (failure === undefined) {
@@ -22,6 +22,7 @@ export function createTestResultsView(paths: readonly string[], guest: string) {
       return;
     }
     print('FAILED', `${line}: ${failure}`);
+    for (const detail of failureDetails?.split('\n') ?? []) print('', detail);
     const keptNote = isKept
       ? `the cluster was kept for debugging (log in with ${localizeCommands(`lab ssh ${guest}`)}); `
       : '';

@@ -35,8 +35,8 @@ export async function startUserClients(
   const sendRequest: ClientRequestSender = async (number) => {
     const argv =
       number === undefined ? wrap([resolve(read)]) : wrap([resolve(assertDefined(write, 'a writer')), String(number)]);
-    const { failure, stdout } = await runUserProgram(argv, clientEnv, requestTimeoutMs, signal);
-    return { answered: failure === undefined, message: failure ?? stdout.replace(/\n$/, '') };
+    const { failure, lastLine, stdout } = await runUserProgram(argv, clientEnv, requestTimeoutMs, signal);
+    return { answered: failure === undefined, message: lastLine ?? failure ?? stdout.replace(/\n$/, '') };
   };
   const began = Date.now();
   const log = (line: JepsenHistoryLine) => appendFileSync(historyPath, `${JSON.stringify(line)}\n`);

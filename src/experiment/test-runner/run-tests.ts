@@ -12,6 +12,7 @@ import { renderJunitXml, type TestsNotRun, type JunitTestResult } from '../repor
 import { isStreamPath, prepareJunitFile } from '../report/junit-file.ts';
 import { prepareReportsDirectory } from '../report/reports.ts';
 import { resolveClientConfig, type ClientConfig, type ClientOptions } from '../clients/client-options.ts';
+import type { ExperimentResult } from '../experiment.ts';
 import { assertRunnableProgram } from '../run-program.ts';
 import { runExperiment, type Testbed } from '../run.ts';
 import { createUserTestExperiment } from '../scenarios/user-test.ts';
@@ -236,18 +237,19 @@ export async function runTestsOnClusters(
       command: options.getRerunCommand(run),
     });
     const describeWait = () => `running ${run.path}`;
-    const { violations, failedActions, ms, report } = await awaitWithProgress(
-      options,
-      describeWait,
-      runExperiment(cluster, experiment),
-    );
+    const outcome = await awaitWithProgress(options, describeWait, runExperiment(cluster, experiment));
     running.delete(run);
-    const [failure] = violations;
-    if (keep && failure !== undefined) waiting.length = 0;
+    if (keep && outcome.violations.length > 0) waiting.length = 0;
     // Any later test resets the cluster, and workers are removed when lab exits.
     const isKept = isFirst && waiting.length === 0;
-    const output = failure && failedActions.length > 0 ? failedActions.join('; ') : undefined;
-    const result = { run, name: run.name, ms, failure, output, report, isKept };
+    const result = {
+      run,
+      name: run.name,
+      ms: outcome.ms,
+      report: outcome.report,
+      isKept,
+      ...summarizeFailure(outcome),
+    };
     results.push(result);
     writeJunit();
     onResult(result);
@@ -265,4 +267,18 @@ export async function runTestsOnClusters(
   }
   writeJunit({ why: 'an earlier test failed, and --keep stops the run at the first failure', isSkipped: true });
   return results.every(({ failure }) => failure === undefined);
+}
+
+/** How many of a failed test's last lines appear on screen and in the JUnit file. The report has the rest. */
+const outputTailLength = 10;
+
+function summarizeFailure({ violations, output, failedActions }: ExperimentResult): Partial<JunitTestResult> {
+  const [failure] = violations;
+  if (failure === undefined) return {};
+  const lines = output.map(({ text }) => text).filter((text) => text.trim() !== '');
+  return {
+    failure,
+    failureDetails: lines.length > 0 ? ['last output:', ...lines.slice(-outputTailLength)].join('\n  ') : undefined,
+    output: failedActions.join('; ') || undefined,
+  };
 }

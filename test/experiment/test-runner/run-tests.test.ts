@@ -63,7 +63,9 @@ async function runScripts(
 test('each test has a fresh cluster, and a failure reports its reason and log location', async () => {
   const { code, calls, printed } = await runScripts({ 'moves.sh': 'true', 'no-loss.sh': 'echo too long >&2; exit 3' });
   expect(printed.replaceAll(/\d s/g, '0 s')).toBe(`passed  moves.sh      0 s
-FAILED  no-loss.sh    0 s: too long
+FAILED  no-loss.sh    0 s: exit code 3
+        last output:
+          too long
         the cluster was kept for debugging (log in with lab ssh molly); see lab-report/no-loss/report.html
 `);
   expect(calls).toEqual([
@@ -73,6 +75,11 @@ FAILED  no-loss.sh    0 s: too long
     'no-loss false lab test no-loss.sh --seed 1',
   ]);
   expect(code).toBe(1);
+});
+
+test('a failure shows only the end of a long output, and names a fatal signal', async () => {
+  const { printed } = await runScripts({ 'a.sh': 'seq 100; kill -KILL $$' });
+  expect(printed).toMatch(/: killed by SIGKILL\n +last output:\n +91\n[^]* 100\n/);
 });
 
 test('each repetition uses a new seed, and --keep stops after the first failure', async () => {
@@ -113,11 +120,11 @@ test('two clusters run two tests in parallel without interleaving the results', 
     { 'a.sh': rendezvousScript('a', 'b'), 'b.sh': rendezvousScript('b', 'a') },
     { jobs: 2 },
   );
-  const results = printed.replaceAll(/\d s/g, '0 s').match(/FAILED.*\n {8}.*\n/g);
+  const results = printed.replaceAll(/\d s/g, '0 s').match(/FAILED.*\n( {8}.*\n)+/g);
   expect(results?.toSorted()).toEqual([
-    'FAILED  a.sh    0 s: on 0\n' +
+    'FAILED  a.sh    0 s: exit code 1\n        last output:\n          on 0\n' +
       '        the cluster was kept for debugging (log in with lab ssh molly); see lab-report/a/report.html\n',
-    'FAILED  b.sh    0 s: on 1\n        see lab-report/b/report.html\n',
+    'FAILED  b.sh    0 s: exit code 1\n        last output:\n          on 1\n        see lab-report/b/report.html\n',
   ]);
   expect(code).toBe(1);
 });
@@ -126,8 +133,8 @@ test('with a spare, one test runs at a time, and the last one runs on the cluste
   const directory = createTempDirectory();
   const script = `mkdir ${directory}/running || exit; sleep 0.1; rmdir ${directory}/running; echo on $CLUSTER; exit 1`;
   const { printed } = await runScripts({ 'a.sh': script }, { jobs: 2, repeat: 6, hasSpare: true });
-  expect(printed.match(/: on \d/g)).toHaveLength(6);
-  expect(printed).toContain(': on 1');
+  expect(printed.match(/ on \d/g)).toHaveLength(6);
+  expect(printed).toContain(' on 1');
   expect(printed.match(/the cluster was kept.*/g)).toEqual([
     'the cluster was kept for debugging (log in with lab ssh molly); see lab-report/a-6/report.html',
   ]);
