@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { TestProject } from 'vitest/node';
 // This import chooses one seed for all workers.
-import './seed.ts';
 
 const tmpfsPath = '/dev/shm';
 

@@ -1,17 +1,11 @@
 import type { TestContext } from 'vitest';
 
-/* The global setup of a project must import this file, so that all workers get the same seed and no LAB_SEED. */
-
-const configuredSeed = process.env.LAB_SEED ?? process.env.TEST_WORKER_SEED;
+const configuredSeed = process.env.LAB_SEED;
 if (configuredSeed !== undefined && !/^\d+$/.test(configuredSeed))
   throw new Error(`LAB_SEED must be a non-negative integer, but is "${configuredSeed}"`);
 
 /** Seeds all random choices. It is fixed so that results are reproducible; `npm run fuzz` tries other seeds. */
 export const seed = Number(configuredSeed ?? 1);
-
-// If LAB_SEED is set, `lab` assumes that `lab test` started it, so workers receive the seed under another name.
-delete process.env.LAB_SEED;
-process.env.TEST_WORKER_SEED = String(seed);
 
 /** Appends the variable that reproduces a failure. Randomised tests call `beforeEach(showSeedOnFailure)`. */
 export function showSeedOnFailure({ onTestFailed }: TestContext): void {

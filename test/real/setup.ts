@@ -1,7 +1,6 @@
 import { resolve } from 'node:path';
 import type { TestProject } from 'vitest/node';
 // This import chooses one seed for all workers.
-import '../seed.ts';
 import suites from '../suites.json';
 import { ensureImages, labKinds } from './images.ts';
 import { ensureMinimalDebian } from './machine.ts';

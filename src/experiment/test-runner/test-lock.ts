@@ -12,8 +12,8 @@ import { getLabStateDirectory } from '../../sandbox/machines.ts';
 import testLockScript from './alone.sh';
 import killMarkedScript from './end-marked.sh';
 
-/** Returns whether this process was started by `lab test`, which sets LAB_SEED for its tests. */
-export const isInsideLabTest = (): boolean => process.env.LAB_SEED !== undefined;
+/** Returns whether this process was started by a test that `lab test` is running. */
+export const isInsideLabTest = (): boolean => process.env.LAB_TEST_MARKER !== undefined;
 
 let testsStarted = 0;
 
@@ -22,9 +22,9 @@ let testsStarted = 0;
  * first, alone.sh cleans up instead. A nested test's marker is prefixed with the outer test's marker.
  */
 export async function runWithProcessCleanup<T>(test: (env: NodeJS.ProcessEnv) => Promise<T>): Promise<T> {
-  const marker = [process.env.LAB_JOB, process.pid, ++testsStarted].filter(Boolean).join('/');
+  const marker = [process.env.LAB_TEST_MARKER, process.pid, ++testsStarted].filter(Boolean).join('/');
   try {
-    return await test({ LAB_JOB: marker });
+    return await test({ LAB_TEST_MARKER: marker });
   } finally {
     await startProgram(sh(`${killMarkedScript}end_marked "$1"`, marker), { stdio: 'ignore' });
   }

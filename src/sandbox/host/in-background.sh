@@ -7,7 +7,7 @@ directory=$1
 shift
 end_box "$directory"
 # The sandbox must outlive the test that started it (end-marked.sh).
-unset LAB_JOB
+unset LAB_TEST_MARKER
 setsid --fork "$@"
 # Errors are suppressed because the PID file and processes may come and go while being read.
 for _ in $(seq 100); do

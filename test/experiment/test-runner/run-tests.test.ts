@@ -173,6 +173,17 @@ test('a test waits for the lock until the other test finishes or Ctrl-C is press
   (await next)();
 });
 
+test('an exported LAB_SEED does not disable the test lock', async () => {
+  vi.stubEnv('LAB_SEED', '7');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const directory = createTempDirectory();
+  const session = { file: join(directory, 'lab.yaml'), env: { XDG_STATE_HOME: directory } };
+  writeFileSync(session.file, 'guests: 1\nhypervisor: container\n');
+  onTestFinished(await acquireTestLock(session));
+
+  await expect(acquireTestLock(session, [], 0)).rejects.toThrow('in use by another test run');
+});
+
 test('if the clients never receive a response, the test fails and the next one runs', async () => {
   const clients = { write: '/bin/false', read: '/bin/false', maxDowntime: 60_000 };
   const { printed } = await runScripts({ 'a.sh': 'true', 'b.sh': 'true' }, { clients });
