@@ -187,7 +187,7 @@ export interface SetupFile {
   readonly from: LocalFile | LocalDirectory;
   readonly to: string;
   /**
-   * Defaults to 0644 (0755 for a program), or stricter if `from` is secret. Files in a directory keep their modes.
+   * Defaults to 0644 (0755 if executable), or stricter if `from` is secret. Files in a directory keep their modes.
    */
   readonly mode?: number;
   readonly isProgram?: true;
@@ -259,6 +259,9 @@ export interface Mount {
  * @throws InvalidInputError
  */
 export const isSecretFile = (local: Pick<LocalFile, 'mode'>): boolean => (local.mode() & 0o004) === 0;
+
+/** Whether a local file's owner may execute it. This is the only permission bit that Git tracks. */
+export const hasExecutableBit = (local: Pick<LocalFile, 'mode'>): boolean => (local.mode() & 0o100) !== 0;
 
 /** A guest that is no longer in lab.yaml, with the values that lab needs to remove it. */
 export type RemovedGuest = Pick<

@@ -2,6 +2,7 @@ import { hash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { join } from 'node:path/posix';
 import {
+  hasExecutableBit,
   isSecretFile,
   type LocalDirectory,
   type LocalDirectoryEntry,
@@ -55,14 +56,14 @@ export function createSetupFileCopy({ from, ...desired }: SetupFile): SetupFileC
 }
 
 /**
- * Creates the change that copies a local file to the guest. A private file stays private unless lab.yaml sets its
- * mode.
+ * Creates the change that copies a local file to the guest. Unless lab.yaml sets a mode, a private file stays
+ * private and an executable file stays executable.
  */
 export function createUploadChange(
   from: LocalFile,
   { to, mode: configuredMode, isProgram }: Omit<SetupFile, 'from' | 'place'>,
 ): FileChange {
-  const defaultMode = isProgram ? 0o755 : 0o644;
+  const defaultMode = isProgram || hasExecutableBit(from) ? 0o755 : 0o644;
   const mode = configuredMode ?? (isSecretFile(from) ? defaultMode & (from.mode() | 0o700) : defaultMode);
   const secret = isSecretFile(from) || (mode & 0o077) === 0 || undefined;
   if (!from.isLarge()) return { ...file(to, mode, from.read()), secret };

@@ -133,6 +133,21 @@ it.each([
   },
 );
 
+it.each([
+  [0o775, '', 0o755],
+  [0o700, '', 0o700],
+  [0o664, '', 0o644],
+  [0o755, ', mode: 0644', 0o644],
+])('a file keeps its executable bit unless lab.yaml sets a mode: %o%s', async (localMode, setting, mode) => {
+  await setUpLab();
+  write('tool', '#!/bin/sh\n');
+  chmodSync(join(directory, 'tool'), localMode);
+
+  await up(`setup: {files: [{from: tool, to: /root/tool${setting}}]}`);
+
+  expect(await world.hosts.host('molly').stat('/root/tool')).toMatchObject({ mode });
+});
+
 it('a world-readable fence agent becomes world-executable', async () => {
   await setUpLab();
   write('fence_mine', '#!/bin/sh\n');

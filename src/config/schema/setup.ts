@@ -31,7 +31,8 @@ export const setupSchema = sectionSchema({
       mode: values.fileModeSchema
         .optional()
         .describe(
-          'The permissions of the copied file. Defaults to `0644`, but if the source file is not world-readable, ' +
+          'The permissions of the copied file. Defaults to `0644`, or `0755` if the source file is executable. ' +
+            'If the source file is not world-readable, ' +
             'the copy keeps its stricter group and other permissions. By default, files copied as part of ' +
             'a directory keep their permissions, except that only the owner can write to them.',
         ),

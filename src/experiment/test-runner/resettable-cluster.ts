@@ -10,7 +10,14 @@ import {
 } from '../../api/snapshot.ts';
 import { stopLab } from '../../api/down.ts';
 import { provisionLab } from '../../api/up.ts';
-import { hasContainerGuests, type Lab, type GuestSetup } from '../../config/lab.ts';
+import {
+  hasContainerGuests,
+  hasExecutableBit,
+  type Lab,
+  type LocalDirectory,
+  type LocalFile,
+  type GuestSetup,
+} from '../../config/lab.ts';
 import { type OciDigestMap, listOciSources, applyOciDigests } from '../../config/oci.ts';
 import {
   buildUpChapters,
@@ -37,13 +44,17 @@ import { buildSshMultiplexingArgs, prepareTestEnvironment } from '../test-enviro
 export function getTestSnapshotName(lab: Lab): string {
   // A value with a `digest` method is a file or directory referenced by lab.yaml.
   const withContent = (_: string, value: { readonly digest?: unknown } | null | undefined) =>
-    typeof value?.digest === 'function' ? (value as { digest(): string }).digest() : value;
+    typeof value?.digest === 'function' ? fingerprint(value as LocalFile | LocalDirectory) : value;
   const mounts = lab.mounts.map(({ from, to, writable }) => [from.path, to, writable]);
   // Version 1.0.0 had a `hostCluster` key in this position. Keep it in the digest so that old snapshots stay valid.
   const { name, firstHost, hosts, machine, directory, ...rest } = lab;
   const values = { name, firstHost, hosts, machine, directory, hostCluster: 'none', ...rest, mounts };
   return `test-${hash('sha256', JSON.stringify(values, withContent)).slice(0, 12)}`;
 }
+
+/** A directory's digest covers its files' modes, but a file's digest covers only its content. */
+const fingerprint = (local: LocalFile | LocalDirectory) =>
+  'mode' in local && hasExecutableBit(local) ? `${local.digest()}+x` : local.digest();
 
 /**
  * Runs `work` on a lab that may not be running yet.

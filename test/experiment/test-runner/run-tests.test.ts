@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { acquireTestLock } from '../../../src/experiment/test-runner/test-lock.ts';
@@ -327,4 +327,6 @@ test('the test snapshot’s name changes with lab.yaml or any file it references
 
   expect(new Set(names).size).toBe(3);
   expect(getSnapshotName('1G', 'old')).toBe(names[0]);
+  chmodSync(join(directory, 'agent'), 0o755);
+  expect(names).not.toContain(getSnapshotName('1G', 'old'));
 });
