@@ -1,8 +1,17 @@
 import { type BasicChange, type CommandChange, type FileChange, describeChange } from '../model/change.ts';
-import { invalidInput, truncateCommand, CommandFailedError, LabError } from '../model/errors.ts';
+import { invalidInput, truncateCommand, CommandFailedError, CommandTimeoutError, LabError } from '../model/errors.ts';
 import type { CommandOptions, Host } from '../model/host.ts';
 
 const defaultTimeoutMs = 600_000;
+
+/** By default, systemd allows 90 s to start a unit and 90 s to stop it (systemd-system.conf(5)). */
+const timeoutsMsByCommand = new Map([
+  ['systemctl start', 120_000],
+  ['systemctl restart', 240_000],
+]);
+
+const getCommandTimeoutMs = ({ argv, timeoutMs }: CommandChange) =>
+  timeoutMs ?? timeoutsMsByCommand.get(argv.slice(0, 2).join(' ')) ?? defaultTimeoutMs;
 
 const interruptionModes = ['fail', 'kill-before', 'kill-after', 'kill-during'] as const;
 
@@ -82,18 +91,13 @@ async function writeStagedFile({ path, mode, after }: FileChange, host: Host, mi
 /** @throws CommandFailedError if the command fails or times out */
 async function runCommand(change: CommandChange, host: Host, timeoutScale: number, options: CommandOptions) {
   const { argv, input, stream, leavesNoProcess, retryAfterTimeout, explain } = change;
-  const timeoutMs = (change.timeoutMs ?? defaultTimeoutMs) * timeoutScale;
+  const timeoutMs = getCommandTimeoutMs(change) * timeoutScale;
   const runOnce = () => host.run(argv, { ...options, timeoutMs, input, stream, leavesNoProcess });
   let result = await runOnce();
   if (result.timedOut && retryAfterTimeout) result = await runOnce();
   const { code, stderr, stdout, timedOut } = result;
   if (code === 0) return;
-  const hint = timedOut ? `the command timed out after ${Math.round(timeoutMs / 1000)} s` : explain?.(result);
-  throw new CommandFailedError({
-    host: host.name,
-    argv: [describeChange(change)],
-    code,
-    stderr: stderr || stdout,
-    hint,
-  });
+  const failure = { host: host.name, argv: [describeChange(change)], code, stderr: stderr || stdout };
+  if (timedOut) throw new CommandTimeoutError(failure, timeoutMs);
+  throw new CommandFailedError({ ...failure, hint: explain?.(result) });
 }

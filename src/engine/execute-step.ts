@@ -7,6 +7,7 @@ import {
 } from '../model/change.ts';
 import {
   CommandFailedError,
+  CommandTimeoutError,
   StepTimeoutError,
   InterruptedError,
   LabError,
@@ -192,6 +193,10 @@ async function applyWithRetries(
       reportProgress(`${error.message.replace(/\n.*/s, '')}; checking whether the command took effect anyway`);
       const assessment = await assessStep(step, run.readContext);
       if (assessment.is === 'failed') throw assessment.error instanceof UnreachableError ? assessment.error : error;
+      // A hung command may already have used up the step's time, in which case neither a retry nor a wait follows.
+      const isOutOfTime =
+        error instanceof CommandTimeoutError && error.timeoutMs >= step.waitPolicy.timeoutMs * timeoutScale;
+      if (isOutOfTime && assessment.is !== 'met') throw error;
       const isStillNeeded =
         assessment.is === 'change' &&
         assessment.changes.some((pending) => describeChange(pending) === describeChange(change));

@@ -2,6 +2,7 @@ import type { ChildProcess } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { execa, type Options, type ResultPromise } from 'execa';
 import type { Argv } from '../model/host.ts';
+import { poll } from '../util/poll.ts';
 
 /**
  * Each program runs in its own process group with no controlling terminal. As a result, Ctrl-C does not reach it,
@@ -34,9 +35,24 @@ export function unrefChildProcess(child: Pick<ChildProcess, 'unref'> & { readonl
 
 /** Signals a process that lab started, along with its local children. */
 export function killProcessGroup(pid: number | undefined, signal: NodeJS.Signals = 'SIGTERM'): void {
+  signalProcessGroup(pid, signal);
+}
+
+/** Returns whether the group still has any processes. Signal 0 only checks this (kill(2)). */
+function signalProcessGroup(pid: number | undefined, signal: NodeJS.Signals | 0): boolean {
   try {
-    if (pid !== undefined) process.kill(-pid, signal);
+    return pid !== undefined && process.kill(-pid, signal);
   } catch {
-    // The process has already exited.
+    return false; // All processes have already exited.
   }
+}
+
+/** How long a process has to clean up after SIGTERM. */
+const gracePeriodMs = 5000;
+
+/** Sends SIGTERM to a process group, followed by SIGKILL if the group outlives the grace period. */
+export async function terminateProcessGroup(pid: number | undefined): Promise<void> {
+  killProcessGroup(pid);
+  const hasExited = () => Promise.resolve(!signalProcessGroup(pid, 0));
+  if (!(await poll(hasExited, { timeoutMs: gracePeriodMs, intervalMs: 50 }))) killProcessGroup(pid, 'SIGKILL');
 }

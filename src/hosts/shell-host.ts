@@ -4,6 +4,7 @@ import { setImmediate } from 'node:timers/promises';
 import { CommandFailedError, LabError, getErrorMessage, RefusedError } from '../model/errors.ts';
 import type { Argv, FileReader, Host, HostName, LargeContent, CommandResult, CommandOptions } from '../model/host.ts';
 import { sh } from '../model/sh.ts';
+import { awaitWithTimeout } from './await-with-timeout.ts';
 import type { HostChannel } from './channel.ts';
 import { ShellPool, canUsePooledShell } from './shell-pool.ts';
 import { lockHolderScriptlet, wrapArgvWithWorkLock } from './lock.ts';
@@ -174,22 +175,11 @@ export class ShellHost implements Host {
     if (onLine) for (const input of [child.stdout, child.stderr]) createInterface({ input }).on('line', onLine);
     const { pid } = child;
     if (pid !== undefined) this.#running.add(pid);
-    const timeout = { isOver: false };
-    const onTimeout = () => {
-      timeout.isOver = true;
-      killProcessGroup(pid);
-    };
-    const timer = timeoutMs === undefined ? undefined : setTimeout(onTimeout, timeoutMs);
-    const { exitCode, stdout, stderr, shortMessage } = await child;
-    clearTimeout(timer);
+    const result = await awaitWithTimeout(child, timeoutMs);
     if (pid !== undefined) this.#running.delete(pid);
     this.#assertUsable();
     for (const error of failures) throw error instanceof LabError ? error : new LabError(getErrorMessage(error));
-    const timedOut = timeout.isOver;
-    const code = timedOut ? 124 : exitCode;
-    // There is no exit code if the local program failed to start or was killed by a signal.
-    if (code === undefined) return { argv, code: 127, stdout: '', stderr: shortMessage ?? '' };
-    return { argv, code, stdout, stderr, timedOut };
+    return { argv, ...result };
   }
 
   /**

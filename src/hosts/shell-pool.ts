@@ -1,9 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
-import { assertDefined } from '../util/assert-defined.ts';
-import { CommandHungError } from '../model/errors.ts';
 import type { Argv, CommandOptions, CommandResult } from '../model/host.ts';
 import { quoteArgv } from '../util/quote.ts';
-import type { ScriptletResult } from './scriptlets.ts';
 import { PersistentShell } from './shell.ts';
 
 /** These programs leave no processes behind, so they can share a shell's process group. */
@@ -68,24 +65,15 @@ export class ShellPool {
     this.#busy.add(shell);
     // printf is a builtin, so secrets in the input never appear in a process's arguments.
     const octal = [...Buffer.from(input)].map((byte) => `\\${byte.toString(8)}`).join('');
-    const results: ScriptletResult[] = [];
-    try {
-      await shell.read([`printf '${octal}' | ${quoteArgv(argv)}`], timeoutMs, (result) => results.push(result));
-    } catch (error) {
-      shell.kill();
-      // This error's message would reveal the input.
-      if (error instanceof CommandHungError) return { argv, code: 124, stdout: '', stderr: '', timedOut: true };
-      throw error;
-    } finally {
-      this.#busy.delete(shell);
-    }
+    const result = await shell
+      .run(`printf '${octal}' | ${quoteArgv(argv)}`, timeoutMs)
+      .finally(() => this.#busy.delete(shell));
     const timer = setTimeout(() => {
       this.#idle.delete(shell);
       shell.close();
     }, idleTimeoutMs);
     this.#idle.set(shell, { open, timer: timer.unref() });
-    const { code, stdout, stderr } = assertDefined(results[0], 'the shell response');
-    return { argv, code, stdout: stdout.toString(), stderr };
+    return { argv, ...result };
   }
 
   /** Kills the running commands. */

@@ -2,8 +2,8 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { assertDefined } from '../util/assert-defined.ts';
 import { truncateCommand, CommandHungError, UnreachableError } from '../model/errors.ts';
-import type { Argv } from '../model/host.ts';
-import { unrefChildProcess, killProcessGroup, startProgram } from './programs.ts';
+import type { Argv, CommandResult } from '../model/host.ts';
+import { unrefChildProcess, killProcessGroup, startProgram, terminateProcessGroup } from './programs.ts';
 import type { ScriptletResult } from './scriptlets.ts';
 import { createSshError } from './ssh-error.ts';
 
@@ -33,6 +33,15 @@ function batchScript(scriptlets: readonly string[], token: string): string {
   return `wait\n${ended}{\n${each.join('')}} 4>&1 < /dev/null &\n`;
 }
 
+/**
+ * Builds a script that runs one command. Unlike `batchScript`, it streams stderr, so that nothing is lost if the
+ * command hangs. Both streams are enclosed in the lines TOKEN.begin and TOKEN.end; the exit code follows on stdout.
+ */
+function commandScript(command: string, token: string): string {
+  const mark = (name: string) => `printf '\\n%s\\n' ${token}.${name}; printf '\\n%s\\n' ${token}.${name} >&2`;
+  return `wait; { ${mark('begin')}; ${command}; code=$?; ${mark('end')}; echo $code; } < /dev/null &\n`;
+}
+
 /** How long to wait for ssh's stderr to close after ssh exits. A daemon started by ssh may keep it open. */
 const closeTimeoutMs = 1000;
 
@@ -42,8 +51,10 @@ const closeTimeoutMs = 1000;
  */
 const maxResponseMB = 100;
 
-/** Only the tail of ssh's stderr is kept, since programs in a guest can write to it without limit. */
-const maxStderrLength = 10_000;
+/** Only the tail of stderr is kept, since programs in a guest can write to it without limit. */
+const maxStderrLength = 1_000_000;
+/** How much of that tail is used to explain a lost connection. */
+const maxSshErrorLength = 10_000;
 
 /** A long-lived shell on a host. It runs a batch of scriptlets in a single round trip. */
 export class PersistentShell {
@@ -54,6 +65,7 @@ export class PersistentShell {
   /** Output chunks that `#readUntil` has not consumed yet. */
   #chunks: Buffer[] = [];
   #length = 0;
+  #stderr = '';
   /** The scriptlet whose result is awaited, for error messages. */
   #currentScriptlet = '';
   /** Whether the shell has returned at least one result. */
@@ -72,8 +84,8 @@ export class PersistentShell {
     this.#child = child;
     // During a read, the timeout timer keeps Node alive.
     unrefChildProcess(child);
-    let stderr = '';
-    child.stderr.on('data', (chunk: Buffer) => (stderr = (stderr + chunk.toString()).slice(-maxStderrLength)));
+    child.stderr.setEncoding('utf8');
+    child.stderr.on('data', (text: string) => (this.#stderr = (this.#stderr + text).slice(-maxStderrLength)));
     child.stdin.on('error', () => {}); // Reported through `#end` instead.
     this.#end = new Promise((_, reject) => {
       child.stdout.on('data', (chunk: Buffer) => {
@@ -95,10 +107,10 @@ export class PersistentShell {
         }
         this.ended = true;
         this.mayRetry = this.#hasResponded;
-        reject(createSshError(host, stderr, child.exitCode ?? undefined));
+        reject(createSshError(host, this.#getCommandStderr().slice(-maxSshErrorLength), child.exitCode ?? undefined));
       };
       child.once('error', ({ message }) => {
-        stderr += message;
+        this.#stderr += message;
         end();
       });
       child.once('exit', () => setTimeout(end, closeTimeoutMs).unref());
@@ -115,15 +127,6 @@ export class PersistentShell {
    */
   async read(scriptlets: readonly string[], timeoutMs: number, onResult: (result: ScriptletResult, n: number) => void) {
     this.#child.stdin.write(batchScript(scriptlets, this.#token));
-    let timer: NodeJS.Timeout | undefined;
-    const timeout = new Promise<never>((_, reject) => {
-      const timeoutMessage = `timed out after ${Math.round(timeoutMs / 1000)} s`;
-      timer = setTimeout(
-        () =>
-          reject(new CommandHungError(this.#host, `\`${truncateCommand(this.#currentScriptlet)}\` ${timeoutMessage}`)),
-        timeoutMs,
-      );
-    });
     const readResults = async () => {
       // Skip any output from the guest's login scripts.
       if (!this.#hasResponded) await this.#readUntil(`\n${this.#token}.start\n`);
@@ -137,8 +140,57 @@ export class PersistentShell {
         this.#hasResponded = true;
       }
     };
+    await this.#awaitResponse(readResults(), timeoutMs);
+  }
+
+  /**
+   * Runs a single command line, which may contain secrets. On timeout, terminates the shell and returns the output
+   * so far with exit code 124.
+   * @throws UnreachableError
+   */
+  async run(command: string, timeoutMs: number): Promise<Omit<CommandResult, 'argv'>> {
+    this.#child.stdin.write(commandScript(command, this.#token));
+    const end = `\n${this.#token}.end\n`;
+    const readResult = async () => {
+      await this.#readUntil(`\n${this.#token}.begin\n`);
+      const stdout = String(await this.#readUntil(end));
+      const code = Number(String(await this.#readUntil('\n')));
+      while (!this.#stderr.includes(end)) await once(this.#child.stderr, 'data');
+      const [stderr = ''] = this.#getCommandStderr().split(end);
+      this.#stderr = '';
+      return { code, stdout, stderr };
+    };
     try {
-      await Promise.race([readResults(), this.#end, timeout]);
+      return await this.#awaitResponse(readResult(), timeoutMs);
+    } catch (error) {
+      if (!(error instanceof CommandHungError)) {
+        this.kill();
+        throw error;
+      }
+      await terminateProcessGroup(this.#child.pid);
+      const stdout = String(Buffer.concat(this.#chunks));
+      return { code: 124, stdout, stderr: this.#getCommandStderr(), timedOut: true };
+    }
+  }
+
+  /** Returns the stderr output since `run` started a command, or all of it if no command has started. */
+  #getCommandStderr(): string {
+    return this.#stderr.split(`\n${this.#token}.begin\n`).at(-1) ?? '';
+  }
+
+  /** @throws UnreachableError or CommandHungError, after closing the shell */
+  async #awaitResponse<T>(response: Promise<T>, timeoutMs: number): Promise<T> {
+    let timer: NodeJS.Timeout | undefined;
+    const timeout = new Promise<never>((_, reject) => {
+      const timeoutMessage = `timed out after ${Math.round(timeoutMs / 1000)} s`;
+      timer = setTimeout(
+        () =>
+          reject(new CommandHungError(this.#host, `\`${truncateCommand(this.#currentScriptlet)}\` ${timeoutMessage}`)),
+        timeoutMs,
+      );
+    });
+    try {
+      return await Promise.race([response, this.#end, timeout]);
     } catch (error) {
       this.close();
       throw error;

@@ -169,6 +169,15 @@ export class CommandFailedError extends LabError {
   }
 }
 
+/** A command was killed because it exceeded its timeout. */
+export class CommandTimeoutError extends CommandFailedError {
+  readonly timeoutMs: number;
+  constructor(failure: ConstructorParameters<typeof CommandFailedError>[0], timeoutMs: number) {
+    super({ ...failure, hint: `the command timed out after ${Math.round(timeoutMs / 1000)} s` });
+    this.timeoutMs = timeoutMs;
+  }
+}
+
 /** A step's changes were applied but did not take effect before the timeout. */
 export class StepTimeoutError extends LabError {}
 

@@ -95,7 +95,7 @@ test('if lab dies, a running command continues and holds the work lock until it 
   const shellArgv = wrapArgvWithWorkLock(tempPath('lock'), ['sh']);
   const shell = new PersistentShell(shellArgv, 'box', 'wait');
   const copy = `touch ${tempPath('begun')}; cp ${tempPath('fifo')} ${tempPath('copy')}`;
-  const lost = shell.read([copy], 60_000, () => {}).catch(() => {});
+  const lost = shell.run(copy, 60_000).catch(() => {});
   await expect.poll(() => existsSync(tempPath('begun')), { timeout: 30_000 }).toBe(true);
   shell.close();
   expect((await execa('flock', ['-w', '0.5', tempPath('lock.work'), 'true'], { reject: false })).exitCode).toBe(1);
