@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto';
-import { readFileSync, statSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import Module, { createRequire } from 'node:module';
-import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { Script } from 'node:vm';
 import { createDirectory } from '../util/create-directory.ts';
@@ -34,15 +33,11 @@ export function loadWithCompileCache(path: string): unknown {
 const computeDigest = (source: Buffer, code: Buffer) => createHash('sha1').update(source).update(code).digest();
 const digestBytes = 20;
 
-/** root, the current user, and root as seen from inside a user namespace. */
-const trustedOwners = [0, process.geteuid?.(), 65_534];
-
 /**
  * Returns the cache file path for a bundle.
- * @throws Error if another user could replace the code; after su(1), TMPDIR may still belong to the previous user
+ * @throws LabError if another user could replace the code
  */
 function getCachePath(path: string): string {
-  if (!trustedOwners.includes(statSync(tmpdir()).uid)) throw new Error(`${tmpdir()} belongs to another user`);
   return join(createPrivateTempDirectory(), `compiled-${process.version}-${process.arch}`, basename(path));
 }
 

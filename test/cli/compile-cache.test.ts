@@ -1,13 +1,14 @@
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { execa } from 'execa';
 import { expect, test } from 'vitest';
 
 function createUser() {
   const TMPDIR = mkdtempSync(join(tmpdir(), 'compiled-'));
   const directory = join(TMPDIR, `lab-${userInfo().uid}`);
-  const start = () => execa(process.execPath, ['dist/lab.js', '--version'], { env: { TMPDIR } });
+  const HOME = mkdtempSync(join(tmpdir(), 'home-'));
+  const start = () => execa(process.execPath, ['dist/lab.js', '--version'], { env: { TMPDIR, HOME } });
   return { start, directory, file: join(directory, `compiled-${process.version}-${process.arch}/main.cjs`) };
 }
 
@@ -33,4 +34,13 @@ test('no code is cached in a directory that other users can write to', async () 
   await start();
 
   expect(readdirSync(directory)).toEqual([]);
+});
+
+test('no code is cached under a world-writable directory without the sticky bit', async () => {
+  const { start, directory } = createUser();
+  chmodSync(dirname(directory), 0o777);
+
+  await start();
+
+  expect(readdirSync(dirname(directory))).toEqual([]);
 });
