@@ -1,5 +1,5 @@
 #!/bin/sh
-# Usage: power.sh GUEST status|on|off
+# Usage: power.sh GUEST status|on|off|reset
 # Queries or sets a guest's power state on behalf of any emulated device. FAULTS/GUEST contains the injected fault
 # (see emulated-device.ts). With the `lies` fault, the guest is reported as off while GUEST.claims-off exists.
 # start-devices.sh handles `dead` and `locked`.
@@ -8,6 +8,10 @@
 # fenced. Devices therefore report "off" only if this script prints `off`, and "on" otherwise. They must report
 # something, because fence_apc_snmp and fence_virsh treat an unrecognised response as "off".
 guest=$1 asked=$2 claim=$FAULTS/$1.claims-off
+if [ "$asked" = reset ]; then
+  sh "$0" "$guest" off && sh "$0" "$guest" on
+  exit
+fi
 # The file exists only while a fault is injected.
 read -r fault 2> /dev/null < "$FAULTS/$guest"
 domain=$(virsh domstate "$guest") || exit

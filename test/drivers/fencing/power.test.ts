@@ -9,8 +9,8 @@ describe.each([
 
 test.each([
   ['frederick', '--quiet destroy frederick\n'],
-  ['mail', 'error: mail is no guest of this lab\n'],
-  ['*', 'error: * is no guest of this lab\n'],
+  ['mail', 'error: mail is not a guest in this lab\n'],
+  ['*', 'error: * is not a guest in this lab\n'],
 ])('a guest can control power only within its lab: %s', (name, expected) => {
   const virsh = '[ "$1" = domstate ] && echo running || echo "$*" >&2';
   expect(

@@ -19,6 +19,14 @@ async function upWith(fencing: string): Promise<void> {
 
 const domainId = () => lab.sh('host', 'virsh domid frederick');
 
+/** Reads the options of frederick's fence device from the CIB. */
+async function readDeviceOptions(agent: string): Promise<Record<string, string>> {
+  const device = `//primitive[@type="${agent}"][contains(@id, "frederick")]/instance_attributes`;
+  const xml = await lab.sh('molly', `cibadmin --query --xpath '${device}'`);
+  const pairs = [...xml.matchAll(/<nvpair [^>]*name="(\w+)" value="([^"]*)"/g)];
+  return Object.fromEntries(pairs.map(([, name = '', value = '']) => [name, value]));
+}
+
 beforeAll(async () => {
   cpSync('examples/fence-agent', lab.directory, { recursive: true });
   await upWith('{ device: [ipmi, pdu, virsh, redfish] }');
@@ -64,9 +72,7 @@ test('the cluster uses the next device if the first one fails', async () => {
 test.for(['fence_ipmilan', 'fence_apc_snmp', 'fence_virsh', 'fence_redfish'])(
   '%s reboots a guest using the options in the CIB',
   async (agent) => {
-    const device = `//primitive[@type="${agent}"][contains(@id, "frederick")]/instance_attributes`;
-    const xml = await lab.sh('molly', `cibadmin --query --xpath '${device}'`);
-    const options = [...xml.matchAll(/<nvpair [^>]*name="(\w+)" value="([^"]*)"/g)].map(([, name, value = '']) =>
+    const options = Object.entries(await readDeviceOptions(agent)).map(([name, value]) =>
       name === 'pcmk_host_map' ? `plug=${value.replace('frederick:', '')}` : `${name}=${value}`,
     );
     const input = [...options.filter((line) => !line.startsWith('pcmk_')), 'action=reboot'].join('\n');
@@ -78,6 +84,43 @@ test.for(['fence_ipmilan', 'fence_apc_snmp', 'fence_virsh', 'fence_redfish'])(
     expect([before, '-']).not.toContain(await domainId());
   },
 );
+
+const redfishRequest = (type: string) =>
+  `python3 -c 'import requests, sys; requests.post(sys.argv[1], auth=("admin", sys.argv[2]), verify=False, ` +
+  `json={"ResetType": "${type}"}).raise_for_status()' ` +
+  'https://$ip/redfish/v1/Systems/1/Actions/ComputerSystem.Reset $password';
+const ipmiRequest = (action: string) => `ipmitool -I lanplus -C 3 -N 20 -H $ip -U admin -P $password power ${action}`;
+const pduRequest = (value: number) =>
+  `snmpset -t 20 -v3 -l authNoPriv -u admin -a SHA -A $password $ip .1.3.6.1.4.1.318.1.1.12.3.3.1.1.4.2 i ${value}`;
+
+/** Sends a request to one of frederick's devices, and returns whether the device accepted it. */
+async function sendRequest(agent: string, request: string): Promise<boolean> {
+  const { ip, password_script } = await readDeviceOptions(agent);
+  const script = `ip=${ip} password=$(${password_script}); ${request} >&2 && echo accepted || echo rejected`;
+  return (await lab.sh('molly', script)).endsWith('accepted');
+}
+
+test.for([
+  ['fence_redfish', redfishRequest('GracefulShutdown'), redfishRequest('ForceRestart')],
+  ['fence_ipmilan', ipmiRequest('soft'), ipmiRequest('reset')],
+  ['fence_apc_snmp', pduRequest(5), pduRequest(3)],
+] as const)('the device for %s rejects an unsupported request and performs a reset', async ([agent, other, reset]) => {
+  const before = await domainId();
+
+  expect(await sendRequest(agent, other)).toBe(false);
+  expect(await domainId()).toBe(before);
+
+  expect(await sendRequest(agent, reset)).toBe(true);
+  await expect.poll(domainId, { timeout: 120_000, interval: 1000 }).not.toBeOneOf([before, '-']);
+});
+
+test('a Redfish ForceOn request leaves a running guest running', async () => {
+  const before = await domainId();
+
+  expect(await sendRequest('fence_redfish', redfishRequest('ForceOn'))).toBe(true);
+
+  expect(await domainId()).toBe(before);
+});
 
 test('the agent in examples/fence-agent handles every device failure correctly', async () => {
   await upWith('{ device: redfish, agent: ./fence_mine }');

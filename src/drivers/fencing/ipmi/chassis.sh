@@ -1,9 +1,12 @@
 #!/bin/sh
 # Usage: chassis.sh GUEST get power
 #        chassis.sh GUEST set power 0|1
-# Called by ipmi_sim(1) to query or set a guest's power state.
+#        chassis.sh GUEST set reset 1
+# Called by ipmi_sim(1) to query or set a guest's power state. Other requests, such as a soft shutdown, fail.
 case "$2 $3 $4" in
   'get power '*) [ "$(sh "$HERE/power" "$1" status)" = off ] && echo power:0 || echo power:1 ;;
   'set power 0') sh "$HERE/power" "$1" off ;;
   'set power 1') sh "$HERE/power" "$1" on ;;
+  'set reset 1') sh "$HERE/power" "$1" reset ;;
+  *) exit 1 ;;
 esac

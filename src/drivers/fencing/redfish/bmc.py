@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-# A minimal Redfish server for fence_redfish, which reads a system's power state and posts `On` or `ForceOff`.
+# A minimal Redfish server for fence_redfish, which reads a system's power state and posts a reset type.
+# Requests that it cannot carry out fail, because a fence agent would take status 200 as proof of fencing.
 import base64, json, os, ssl, subprocess
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
@@ -7,10 +8,26 @@ env = os.environ
 system = '/redfish/v1/Systems/1'
 reset = system + '/Actions/ComputerSystem.Reset'
 password = base64.b64encode(('admin:' + env['PASSWORD']).encode()).decode()
+# Maps each supported ResetType (DMTF DSP2046) to an action of power.sh.
+actions = {'On': 'on', 'ForceOn': 'on', 'ForceOff': 'off', 'ForceRestart': 'reset', 'PowerCycle': 'reset'}
 
 def power(asked):
     command = ['sh', env['HERE'] + '/power', env['GUEST'], asked]
-    return subprocess.run(command, capture_output=True, text=True).stdout.strip()
+    return subprocess.run(command, capture_output=True, text=True)
+
+def read_system():
+    return 200, {
+        'PowerState': 'Off' if power('status').stdout.strip() == 'off' else 'On',
+        'Actions': {'#ComputerSystem.Reset': {'target': reset, 'ResetType@Redfish.AllowableValues': list(actions)}},
+    }
+
+def reset_system(request):
+    try:
+        action = actions[json.loads(request)['ResetType']]
+    except (KeyError, TypeError, ValueError):
+        return 400, {'error': 'ResetType must be one of ' + ', '.join(actions)}
+    result = power(action)
+    return (200, {}) if result.returncode == 0 else (500, {'error': result.stderr.strip()})
 
 class Handler(BaseHTTPRequestHandler):
     def answer(self, code, body):
@@ -23,24 +40,21 @@ class Handler(BaseHTTPRequestHandler):
 
     def do_GET(self):
         self.handle_path({
-            '/redfish/v1': lambda: {'Systems': {'@odata.id': '/redfish/v1/Systems'}},
-            '/redfish/v1/Systems': lambda: {'Members': [{'@odata.id': system}]},
-            system: lambda: {
-                'PowerState': 'Off' if power('status') == 'off' else 'On',
-                'Actions': {'#ComputerSystem.Reset': {'target': reset}},
-            },
+            '/redfish/v1': lambda: (200, {'Systems': {'@odata.id': '/redfish/v1/Systems'}}),
+            '/redfish/v1/Systems': lambda: (200, {'Members': [{'@odata.id': system}]}),
+            system: read_system,
         })
 
     def do_POST(self):
-        wanted = json.loads(self.rfile.read(int(self.headers['Content-Length'])))['ResetType']
-        self.handle_path({reset: lambda: {'done': power('on' if wanted == 'On' else 'off')}})
+        request = self.rfile.read(int(self.headers.get('Content-Length', 0)))
+        self.handle_path({reset: lambda: reset_system(request)})
 
     def handle_path(self, answers):
         path = self.path.rstrip('/')
         if path != '/redfish/v1' and self.headers.get('Authorization') != 'Basic ' + password:
             self.answer(401, {'error': 'wrong user or password'})
         elif path in answers:
-            self.answer(200, answers[path]())
+            self.answer(*answers[path]())
         else:
             self.answer(404, {'error': 'no such path'})
 

@@ -5,7 +5,7 @@
 # Guests must not control the host's other domains. fence_virsh fails if the output contains `error:`.
 power() {
   for one in $GUESTS; do [ "${one#*=}" != "$guest" ] || { sh "$HERE/power" "$guest" "$1"; return; }; done
-  echo "error: $guest is no guest of this lab" >&2
+  echo "error: $guest is not a guest in this lab" >&2
 }
 
 stty -echo
@@ -14,6 +14,8 @@ while printf '[EXPECT]# ' && read -r program command guest; do
     virsh:domstate) [ "$(power status)" = off ] && echo 'shut off' || echo running ;;
     virsh:destroy) power off ;;
     virsh:start) power on ;;
+    virsh:reset) power reset ;;
+    virsh:*) echo "error: unsupported command: $command" >&2 ;;
     quit:*) exit ;;
   esac
 done
