@@ -2,7 +2,7 @@ import { type Guest, type Lab, scopeLabToHost } from '../../src/config/lab.ts';
 import { ensureEmulationFallback } from '../../src/drivers/hypervisors/kvm/emulation-fallback.ts';
 import { libvirtClient } from '../../src/drivers/hypervisors/libvirt/connection.ts';
 import { ensureLibvirtDomainDefined } from '../../src/drivers/hypervisors/libvirt/driver.ts';
-import { getXlGuestUnitName } from '../../src/drivers/hypervisors/xen-xl/guest-unit.ts';
+import { getXlGuestUnitName, xlGuestUnitTimeoutMs } from '../../src/drivers/hypervisors/xen-xl/guest-unit.ts';
 import { ensureXlGuestUnit } from '../../src/drivers/hypervisors/xen-xl/index.ts';
 import { $ } from '../../src/model/change.ts';
 import type { Step } from '../../src/model/step.ts';
@@ -43,9 +43,10 @@ export function addXlBootSteps({ on, forEach }: RecipeBuilder, lab: Lab, guests:
   forEach(guests, (guest) =>
     on(guest.host).step('define', ensureXlGuestUnit(lab, guest, $`xl create ${guest.domainFile}`)),
   );
-  return forEach(guests, (guest) =>
-    on(guest.host).step('boot', ensureGuestBooted(lab, guest, $`systemctl start ${getXlGuestUnitName(guest)}`, guests)),
-  );
+  return forEach(guests, (guest) => {
+    const start = { ...$`systemctl start ${getXlGuestUnitName(guest)}`, timeoutMs: xlGuestUnitTimeoutMs };
+    return on(guest.host).step('boot', ensureGuestBooted(lab, guest, start, guests));
+  });
 }
 
 /** Boots VMs or containers with libvirt, which reads a domain config file only during `virsh define`. */

@@ -117,7 +117,7 @@ export interface CommandChange extends WithNotice, ChangeTarget, ChangeEffect {
   readonly explain?: (result: CommandResult) => string | undefined;
   /** Returns a handler that turns lines of output into progress reports. */
   readonly progress?: (reportProgress: (text: string) => void) => (line: string) => void;
-  /** Default: 10 minutes. */
+  /** Default: 10 minutes, or less for starting a systemd unit (engine/apply.ts). */
   readonly timeoutMs?: number;
   /** Retries the command once if it times out. */
   readonly retryAfterTimeout?: true;

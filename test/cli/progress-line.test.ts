@@ -32,6 +32,18 @@ test('a terminal shows each slow host within a second', async () => {
   }
 });
 
+test("progress lines stay out of a test's output", async () => {
+  vi.stubEnv('LAB_NO_PROGRESS', '1');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const { readProgressLine, waitProgressLine, lines } = await loadProgressLine();
+
+  readProgressLine.begin('molly');
+  waitProgressLine.begin(() => ({ message: 'waiting for web' }));
+  vi.advanceTimersByTime(60_000);
+
+  expect(lines).toEqual([]);
+});
+
 test('piped output has a heartbeat for a slow host every 10 s, and none earlier', async () => {
   const { readProgressLine, lines } = await loadProgressLine();
 

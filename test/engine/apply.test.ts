@@ -37,6 +37,18 @@ describe('a command', () => {
     },
   );
 
+  test.each([
+    ['start', 120_000],
+    ['restart', 240_000],
+    ['stop', 600_000],
+  ])('such as systemctl %s is allowed %i ms by default', async (verb, timeoutMs) => {
+    const { host, runs } = createFakeHost();
+
+    await applyChange(command(['systemctl', verb, 'corosync']), host, ignoreProgress);
+
+    expect(runs).toEqual([{ timeoutMs }]);
+  });
+
   test('fails when it times out, and the hint reports the timeout', async () => {
     const applying = applyChange(
       command(['sleep'], { timeoutMs: 5000 }),

@@ -1,7 +1,13 @@
 import { describe, expect, test, vi } from 'vitest';
 import { executeRun } from '../../src/engine/scheduler.ts';
 import { type Change, file, noticeChange, wait } from '../../src/model/change.ts';
-import { CommandFailedError, LabError, NotReadyError, UnreachableError } from '../../src/model/errors.ts';
+import {
+  CommandFailedError,
+  CommandTimeoutError,
+  LabError,
+  NotReadyError,
+  UnreachableError,
+} from '../../src/model/errors.ts';
 import type { Evidence, Step, Task } from '../../src/model/step.ts';
 import {
   createActionStep,
@@ -149,6 +155,19 @@ describe('a command that fails', () => {
     expect(result.messages).toContain(
       'command failed on molly with exit code 1: start; checking whether the command took effect anyway',
     );
+  });
+
+  test('fails at once if it hung for as long as the step may take, unless it took effect', async () => {
+    const step = { waitPolicy: { ...waitPolicy, timeoutMs: 120_000 } };
+    const hang = (ms: number) => new CommandTimeoutError({ host: 'molly', argv: ['start'], code: 124, stderr: '' }, ms);
+    const followedBy = (changes: readonly Change[]) => (start: Change, attempts: number) =>
+      attempts === 0 ? [start] : changes;
+    const failed = { attempts: 1, failure: { name: 'CommandTimeoutError', detail: ['out of memory'] } };
+
+    expect(await runFailingStep((start) => [start], step, hang(120_000))).toMatchObject(failed);
+    expect(await runFailingStep(followedBy([other]), step, hang(120_000))).toMatchObject(failed);
+    expect(await runFailingStep(followedBy([]), step, hang(120_000))).toMatchObject({ verdict: 'change' });
+    expect(await runFailingStep((start) => [start], step, hang(10_000))).toMatchObject({ attempts: 3 });
   });
 
   test('is retried only if its change is still pending', async () => {

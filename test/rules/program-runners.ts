@@ -35,14 +35,14 @@ export async function runAsInGuest([program, ...args]: Argv): Promise<Outcome> {
 }
 
 async function runLocally(path: string): Promise<Outcome> {
-  const { failure, stdout } = await runUserProgram(
+  const { failure, lastLine, stdout } = await runUserProgram(
     [path],
     omitProxyVariables(process.env),
     60_000,
     undefined,
     () => {},
   );
-  return { passed: failure === undefined, message: failure ?? stdout };
+  return { passed: failure === undefined, message: lastLine ?? failure ?? stdout };
 }
 
 const parseLabWithKeys = (path: string, keys: string) => parseLab(`guests: 1\n${keys}`, join(path, '../lab.yaml'));

@@ -294,7 +294,7 @@ test('--junit writes XML that CI services can read', async () => {
     "<testsuite name="lab test" tests="2" failures="1" errors="0" skipped="0">
       <testcase classname="lab" …a.sh" …/>
       <testcase classname="lab" …b.sh" …>
-        <failure message="a &lt; b \\u001b[1m"/>
+        <failure message="exit code 1">last output:&#10;  a &lt; b&#9;\\u001b[1m</failure>
       </testcase>
     </testsuite>
     "

@@ -12,6 +12,7 @@ const directory = join(parent, 'test-run');
 
 const tests = {
   'fresh.sh': `test "$LAB_GUESTS" = 'molly frederick'
+    test "$LAB_NO_PROGRESS" = 1
     getent hosts frederick
     ssh molly 'findmnt /shared && ! ls /shared/used && touch /shared/used'
     lab ssh frederick -- ls /shared/used`,

@@ -16,6 +16,9 @@ export const getXlGuestUnitName = ({ name }: Pick<Guest, 'name'>): string => `la
 /** Returns the file where xendomains saves a domain's memory (XENDOMAINS_SAVE in /etc/default/xendomains). */
 export const xendomainsSavePath = ({ name }: Pick<Guest, 'name'>): string => `/var/lib/xen/save/${name}`;
 
+/** How long a guest's unit may take to start or stop. */
+export const xlGuestUnitTimeoutMs = 600_000;
+
 /**
  * Renders a guest's systemd unit.
  *
@@ -44,5 +47,5 @@ ExecStartPre=sh -c '! xl list -l | grep -F "$$0"' '"${guest.disk}"'
 ExecStart=${create.argv.join(' ')}
 ExecStop=-sh -c 'xl list -v ${guest.name} | grep -qi ${guest.uuid} && \\
   (timeout 120 xl shutdown -w -w ${guest.name} || xl destroy ${guest.name})'
-TimeoutSec=600
+TimeoutSec=${xlGuestUnitTimeoutMs / 1000}
 `;
