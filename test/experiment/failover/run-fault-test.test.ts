@@ -31,6 +31,7 @@ function fakeHealthyCluster(): ClusterUnderTest {
 async function recordFault(
   states: { before?: ScriptedState; during?: ScriptedState },
   options: Partial<FaultTestOptions> = {},
+  injection: { noEffect?: string; isUnseen?: true } = {},
 ) {
   const steps: string[] = [];
   const logStep = <T>(step: string, result: T) => {
@@ -38,7 +39,7 @@ async function recordFault(
     return Promise.resolve(result);
   };
   onTestFinished(() => void vi.restoreAllMocks());
-  vi.spyOn(faults, 'reinjectResourceFault').mockImplementation(() => logStep('inject', {}));
+  vi.spyOn(faults, 'reinjectResourceFault').mockImplementation(() => logStep('inject', injection));
   vi.spyOn(faults, 'clearAllFaults').mockImplementation(() => logStep('clear', [] as never));
   vi.spyOn(evidence, 'collectViolationEvidence').mockImplementation(() => logStep('evidence', {}));
   const cluster = fakeHealthyCluster();
@@ -84,6 +85,17 @@ test('after a violation, collects evidence before clearing the fault, and record
     steps: ['inject', 'evidence', 'clear', 'final read', 'evidence'],
     types: ['fencing', 'lost-writes'],
   });
+});
+
+test('a fault that has no effect is an error, not a pass', async () => {
+  await expect(recordFault({}, {}, { noEffect: 'a is still online' })).rejects.toThrow('a is still online');
+});
+
+test('a fault that the cluster does not notice is recorded as a violation', async () => {
+  const { steps, types } = await recordFault({}, {}, { noEffect: 'a is still online', isUnseen: true });
+
+  expect(steps.slice(0, 2)).toEqual(['inject', 'clear']);
+  expect(types).toHaveLength(1);
 });
 
 test('injects no fault into an unhealthy cluster', async () => {
