@@ -28,7 +28,7 @@ function canCloneByDefault(context: LabContext): boolean {
 
 /** Returns the worker cluster used to verify fixes, or undefined if the lab may not be cloned. */
 export const getFixTestLab = (context: LabContext): WorkerCluster | undefined =>
-  canCloneByDefault(context) ? allocateWorkerClusters(toQuietContext(context), 2, 'cure-')[0] : undefined;
+  canCloneByDefault(context) ? allocateWorkerClusters(toQuietContext(context), 2, 'fix-')[0] : undefined;
 
 /**
  * Lists the worker clusters that a check may use.
