@@ -18,5 +18,7 @@ export default defineConfig({
     globalSetup: 'test/scratch.ts',
     setupFiles: 'test/mutation/setup.ts',
     isolate: false,
+    // On a busy machine, a slow test must not count as killing a mutant. Stryker reports hangs separately.
+    testTimeout: 60_000,
   },
 });
