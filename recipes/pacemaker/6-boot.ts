@@ -1,5 +1,5 @@
 import { type Guest, type Lab, scopeLabToHost } from '../../src/config/lab.ts';
-import { ensureEmulationFallback } from '../../src/drivers/hypervisors/kvm/emulation-fallback.ts';
+import { ensureEmulationFallback } from '../../src/drivers/hypervisors/kvm/accelerator.ts';
 import { libvirtClient } from '../../src/drivers/hypervisors/libvirt/connection.ts';
 import { ensureLibvirtDomainDefined } from '../../src/drivers/hypervisors/libvirt/driver.ts';
 import { getXlGuestUnitName, xlGuestUnitTimeoutMs } from '../../src/drivers/hypervisors/xen-xl/guest-unit.ts';

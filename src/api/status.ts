@@ -17,7 +17,7 @@ import { decodeText } from '../model/change.ts';
 import { readIfReachable, LabError, NotReadyError, UnreachableError } from '../model/errors.ts';
 import type { HostReader } from '../model/host.ts';
 import { readSandboxExitReason } from '../sandbox/host/exit-reason.ts';
-import { diagnoseKvmAccess } from '../sandbox/host/kvm.ts';
+import { diagnoseKvmAccess } from '../steps/kvm-access.ts';
 import { type SandboxHost, listSandboxHosts } from '../sandbox/host/paths.ts';
 import { findOtherUserSandboxHint } from '../sandbox/running-sandboxes.ts';
 import { readFaultDescriptions } from '../steps/active-faults.ts';

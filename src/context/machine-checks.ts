@@ -1,6 +1,6 @@
 import { hasContainerGuests, listLabImages } from '../config/lab.ts';
 import { LabError, RunFailedError } from '../model/errors.ts';
-import { diagnoseKvmAccess } from '../sandbox/host/kvm.ts';
+import { diagnoseKvmAccess } from '../steps/kvm-access.ts';
 import { isSandboxPartlyDeleted } from '../sandbox/host/paths.ts';
 import { assertSandboxRequirements, assertSupportedCpu } from '../sandbox/host/requirements.ts';
 import { listSandboxPackages } from '../sandbox/host/steps.ts';

@@ -13,7 +13,7 @@ import type { DryRunFacts, EngineEvent, Progress, StepEvent } from '../model/eve
 import type { Lock } from '../model/host.ts';
 import { type Chapter, type Step, listChapterSteps } from '../model/step.ts';
 import { groupStepFailures } from '../model/failures.ts';
-import { canSandboxUseKvm } from '../sandbox/host/kvm.ts';
+import { canSandboxUseKvm } from '../steps/kvm-access.ts';
 import type { LabContext } from './context.ts';
 import { createStallOptions, addRootCauseToEvidence } from './diagnosis.ts';
 import { assertLabExists } from './lab-not-found.ts';

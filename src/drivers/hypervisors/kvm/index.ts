@@ -15,7 +15,7 @@ import { renderBaseDomainXml } from './base-domain.ts';
 import { isKvmDomainXml } from './emulation.ts';
 import { kvmMigrateCommand } from './migrate.ts';
 import { createKvmSnapshotter } from './snapshots.ts';
-import { kvmUsableCheck } from './emulation-fallback.ts';
+import { kvmUsableCheck } from './accelerator.ts';
 
 /**
  * Returns the factory for the step that checks the host's CPU.

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import type { HostReader } from '../../../src/model/host.ts';
-import { diagnoseKvmAccess } from '../../../src/sandbox/host/kvm.ts';
+import type { HostReader } from '../../src/model/host.ts';
+import { diagnoseKvmAccess } from '../../src/steps/kvm-access.ts';
 
 beforeEach(() => vi.stubEnv('LAB_ACCEL', undefined));
 afterEach(() => vi.unstubAllEnvs());

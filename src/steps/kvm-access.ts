@@ -1,9 +1,9 @@
-import { isKvmAllowed } from '../../facts/kvm-support.ts';
-import { decodeText } from '../../model/change.ts';
-import { RefusedError } from '../../model/errors.ts';
-import { type HostReader, formatHostName } from '../../model/host.ts';
-import { buildPackageInstallHint } from '../../steps/packages.ts';
-import type { UnmetRequirement } from '../../steps/task.ts';
+import { isKvmAllowed } from '../facts/kvm-support.ts';
+import { decodeText } from '../model/change.ts';
+import { RefusedError } from '../model/errors.ts';
+import { type HostReader, formatHostName } from '../model/host.ts';
+import { buildPackageInstallHint } from './packages.ts';
+import type { UnmetRequirement } from './task.ts';
 
 const kvmPath = '/dev/kvm';
 const accessTestArgv = ['test', '-r', kvmPath, '-a', '-w', kvmPath] as const;
