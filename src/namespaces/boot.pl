@@ -28,6 +28,16 @@ sub controller_v1 {
   rmdir $path or die "rmdir: $path: $!\n";
 }
 
+# Adds the hostname to /etc/hosts. libvirt resolves it whenever a domain starts, and would otherwise wait for DNS.
+# The hosts of a multi-host lab are already listed.
+sub add_own_name {
+  my $hosts = -e "/etc/hosts" ? text_of("/etc/hosts") : "";
+  return if $hosts =~ /^[^#\n]*[ \t]\Q$name\E(\s|$)/m;
+  my ($file, $line) = (undef, ($hosts =~ /[^\n]\z/ ? "\n" : "") . "127.0.1.1\t$name\n");
+  # A sandbox on a full disk must still start, so errors are only logged.
+  open($file, ">>", "/etc/hosts") && print($file $line) && close($file) or warn "/etc/hosts: $!\n";
+}
+
 syscall(number_of("sethostname"), $name, length $name) == 0 or die "hostname $name: $!\n";
 directory($_) for qw(root work);
 # Layers are numbered, with higher numbers on top.
@@ -78,6 +88,7 @@ syscall(number_of("pivot_root"), $here, $here) == 0 or die "pivot_root: $!\n";
 detach($here);
 # An empty instance exits here, having shown that the machine can run a sandbox (sandbox/host/preflight.ts).
 -e "usr" or print("ready\n"), exit;
+add_own_name() unless $isContainer;
 # In a VM, systemd marks all mounts as shared, so that later mounts propagate to services with private namespaces.
 # In a container, it leaves that to the container manager.
 mount("none", "/", "none", undef, $shared | $recursive) if $isContainer;

@@ -55,6 +55,10 @@ describe('a lab in the sandbox', () => {
     logDuration('sandbox up', run);
   });
 
+  it('resolves its own hostname without DNS', async () => {
+    expect(await onHost('getent -s files hosts "$(uname -n)"')).toMatch(/^127\.0\.1\.1\s+host$/m);
+  });
+
   it('plans the first lab up in a dry run that changes nothing', async () => {
     const before = await readHostChecksum(true);
     const run = await lab([...up, '--dry-run', '--json']);

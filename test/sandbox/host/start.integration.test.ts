@@ -95,6 +95,20 @@ test('a sandbox sees none of the machine’s files, whatever its root user did b
   expect(await readMountPoints(state)).toEqual(originalMounts);
 });
 
+test.each([
+  ['is added to', '127.0.0.1 localhost smaller # small', '\n127.0.1.1\tsmall\n'],
+  ['keeps its address in', '192.168.77.1 small\n', ''],
+])('a sandbox’s hostname %s /etc/hosts, however often it starts', async (_, original, added) => {
+  const { state } = createMinimalSandbox('echo begin; cat /etc/hosts; echo end');
+  mkdirSync(join(state, 'system/root/etc'));
+  writeFileSync(join(state, 'system/root/etc/hosts'), original);
+
+  await withRunningSandbox(state);
+
+  expect(await withRunningSandbox(state)).toContain(`begin\n${original}${added}end`);
+  expect(readFileSync(join(state, 'system/root/etc/hosts'), 'utf8')).toBe(original);
+});
+
 test('a program in the sandbox inherits neither the user’s terminal nor open files', async () => {
   const { state } = createMinimalSandbox(fakeSystemd);
   const local = new ShellHost('local', async () => localChannel);
