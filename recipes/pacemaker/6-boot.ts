@@ -1,5 +1,5 @@
 import { type Guest, type Lab, scopeLabToHost } from '../../src/config/lab.ts';
-import { ensureEmulationFallback } from '../../src/drivers/hypervisors/kvm/accelerator.ts';
+import { ensureAcceleratorChosen } from '../../src/drivers/hypervisors/kvm/accelerator.ts';
 import { libvirtClient } from '../../src/drivers/hypervisors/libvirt/connection.ts';
 import { ensureLibvirtDomainDefined } from '../../src/drivers/hypervisors/libvirt/driver.ts';
 import { getXlGuestUnitName, xlGuestUnitTimeoutMs } from '../../src/drivers/hypervisors/xen-xl/guest-unit.ts';
@@ -14,11 +14,7 @@ import { ensureGuestMatchesConfig } from '../guests/config-drift.ts';
 
 /** Boots each guest with xl or libvirt, then checks its MAC address, hostname, IP address and files. */
 export const bootChapter = chapter('6', 'Boot', (lines, lab: Lab) => {
-  const { on, onEach, forEach } = lines;
-
-  // Fall back to QEMU emulation on hosts where KVM does not work.
-  if (lab.hypervisor === 'kvm')
-    onEach(lab.hosts).step('kvm', ({ name }) => ensureEmulationFallback(scopeLabToHost(lab, name)));
+  const { on, forEach } = lines;
 
   // "Boot each domain one at a time"
   // The guests are already configured, so they can boot in parallel.
@@ -51,10 +47,14 @@ export function addXlBootSteps({ on, forEach }: RecipeBuilder, lab: Lab, guests:
 
 /** Boots VMs or containers with libvirt, which reads a domain config file only during `virsh define`. */
 export function addLibvirtBootSteps(
-  { on, forEach }: RecipeBuilder,
+  { on, onEach, forEach }: RecipeBuilder,
   lab: Lab,
   guests: readonly Guest[],
 ): readonly Step[] {
+  // Not in the cookbook: use KVM if it works at this moment, and QEMU emulation otherwise.
+  const hosts = lab.hosts.filter(({ name }) => guests.some(({ host }) => host === name));
+  if (lab.hypervisor === 'kvm')
+    onEach(hosts).step('kvm', ({ name }) => ensureAcceleratorChosen(scopeLabToHost(lab, name), guests));
   forEach(guests, (guest) => on(guest.host).step('define', ensureLibvirtDomainDefined(lab, guest)));
   return forEach(guests, (guest) =>
     on(guest.host).step(

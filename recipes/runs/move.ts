@@ -33,7 +33,7 @@ export function moveGuestChapter(
         'or a disk that is not managed by lab';
       throw new RefusedError(message, 'to start the guest so that it can be live-migrated, run: lab up');
     }
-    const accelerator = await hypervisor.accelerator?.(host, lab);
+    const accelerator = await hypervisor.accelerator?.(host, { ...lab, guests: [guest] });
     return [migrate(lab, guest, to, accelerator)];
   });
   const removeOldFile = task({ title: `Remove ${guest.domainFile}` }, async ({ host }) => {

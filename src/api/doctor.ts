@@ -50,7 +50,7 @@ async function buildDoctorReport(context: LabContext): Promise<DoctorReport> {
 /** Adds the session's --file, --name and --host options to the suggested fix command. */
 function withSessionOptions(cause: Cause, { file, name, host }: Session): Cause {
   // Skip commands that already specify a host, such as `lab up --host sandbox`.
-  const commands = /\blab (up|down|ssh|fence-test)\b(?! --host)/g;
+  const commands = /\blab (up|down|sandbox down|ssh|fence-test)\b(?! --host)/g;
   const command = cause.fix.command.replace(commands, (labCall) =>
     appendLabSelectionFlags(labCall, { file, name, host }),
   );

@@ -1,4 +1,4 @@
-import type { Guest, Lab } from '../config/lab.ts';
+import { type Guest, type Lab, scopeLabToHost } from '../config/lab.ts';
 import { filterLabToNodes } from '../config/nodes.ts';
 import { type LabContext, withLabContext } from '../context/context.ts';
 import { isLabAbsent, createLabNotFoundError, notifyIfNeverProvisioned } from '../context/lab-not-found.ts';
@@ -10,14 +10,11 @@ import { describeBarredPlacement } from '../drivers/clusters/view.ts';
 import { isDomainAlive } from '../drivers/hypervisors/hypervisor-driver.ts';
 import { getDrivers } from '../drivers/index.ts';
 import type { UnfinishedRun } from '../engine/journal.ts';
-import { readCachedKvmFailure } from '../facts/kvm-support.ts';
 import { formatLabLocation } from '../labs/host-location.ts';
 import { filterAsync } from '../util/async-arrays.ts';
 import { decodeText } from '../model/change.ts';
 import { readIfReachable, LabError, NotReadyError, UnreachableError } from '../model/errors.ts';
-import type { HostReader } from '../model/host.ts';
 import { readSandboxExitReason } from '../sandbox/host/exit-reason.ts';
-import { diagnoseKvmAccess } from '../steps/kvm-access.ts';
 import { type SandboxHost, listSandboxHosts } from '../sandbox/host/paths.ts';
 import { findOtherUserSandboxHint } from '../sandbox/running-sandboxes.ts';
 import { readFaultDescriptions } from '../steps/active-faults.ts';
@@ -144,9 +141,7 @@ async function collectStatus(context: LabContext): Promise<Status> {
     unreachable: unreachableHosts.size > 0 ? [...unreachableHosts.keys()] : undefined,
     accelerator,
     emulationReason:
-      accelerator === 'emulation' && hostWithGuest
-        ? await readEmulationReason(context, hosts.host(hostWithGuest))
-        : undefined,
+      accelerator === 'emulation' && hostWithGuest ? await explainEmulation(context, hostWithGuest) : undefined,
     ...membership,
     resources: cluster && !serviceView ? getUserResourceLocations(cluster, getStorageResourceIds(lab)) : undefined,
     failedResources: cluster && findFailedResources(cluster),
@@ -261,14 +256,9 @@ async function readHostExitReasons({ lab, hosts, sandbox }: LabContext): Promise
 }
 
 /** Explains why the guests are running without KVM and how to fix it. */
-async function readEmulationReason({ hosts, sandbox }: LabContext, host: HostReader): Promise<string> {
-  const kvmProblem = sandbox && (await diagnoseKvmAccess(hosts.host(sandbox.machine.name)));
-  if (kvmProblem) return `${kvmProblem.message}; ${kvmProblem.hint}`;
-  const kvmRecord = sandbox && (await readCachedKvmFailure(hosts.host(sandbox.machine.name), sandbox.machine));
-  if (kvmRecord?.why) return kvmRecord.why;
-  return (await host.stat('/dev/kvm'))
-    ? 'KVM was unusable when the lab was created; recreate the lab to try KVM again'
-    : `${host.name} has no /dev/kvm`;
+async function explainEmulation({ hosts, lab }: LabContext, host: string): Promise<string | undefined> {
+  const on = (name: string) => hosts.host(name);
+  return getDrivers(lab).hypervisor.readEmulationReason?.({ host: on(host), on }, scopeLabToHost(lab, host));
 }
 
 /** The cluster as one guest sees it. */

@@ -29,8 +29,16 @@ export async function assertSandboxCanStart({ session, lab, hosts, sandbox }: Lo
   const containerCommand = appendLabSelectionFlags('lab up', { ...session, hypervisor: 'container' });
   await assertSupportedCpu(machine, hasContainerGuests(lab) ? undefined : containerCommand);
   const noKvm = hasContainerGuests(lab) ? undefined : await diagnoseKvmAccess(machine);
-  const instead = 'to use containers instead, run: lab up --hypervisor container';
-  if (noKvm) emitNotice(session, `${noKvm.message}, so the guests will be slow\n  ${noKvm.hint}\n  ${instead}`);
+  if (noKvm) {
+    const restart = ['lab sandbox down', 'lab up'].map((call) => appendLabSelectionFlags(call, { file, name, host }));
+    const lines = [
+      `${noKvm.message}, so the guests will be slow`,
+      noKvm.hint,
+      `to switch to KVM afterwards, run: ${restart.join(' && ')}`,
+      'to use containers instead, run: lab up --hypervisor container',
+    ];
+    emitNotice(session, lines.join('\n  '));
+  }
   await assertSandboxRequirements(
     machine,
     listSandboxPackages(sandbox.machine, listLabImages(lab)),

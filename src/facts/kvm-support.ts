@@ -1,20 +1,28 @@
 import type { SandboxMachine } from '../config/lab.ts';
 import { type Change, file, decodeText } from '../model/change.ts';
 import { NotReadyError } from '../model/errors.ts';
-import { type HostReader, formatHostName } from '../model/host.ts';
+import { type CommandResult, type HostReader, formatHostName } from '../model/host.ts';
 import type { HostReaders } from '../model/step.ts';
 import { stepIds } from '../model/ids.ts';
+import { sh } from '../model/sh.ts';
+import probeScript from './probe-kvm.sh';
+
+const probeTimeoutSeconds = 10;
+/** RHEL installs QEMU only at this path. */
+const redHatQemuPath = '/usr/libexec/qemu-kvm';
 
 /** Returns false if KVM is disabled with `LAB_ACCEL=tcg`. */
 export const isKvmAllowed = (): boolean => process.env.LAB_ACCEL !== 'tcg';
 
-/** Checks that KVM is allowed and /dev/kvm exists. Only `detectKvmProblem` tests whether it actually works. */
+/** Checks that KVM is allowed and /dev/kvm exists. Only a `KvmProbe` tests whether it actually works. */
 export const isKvmAvailable = async (host: Pick<HostReader, 'stat'>): Promise<boolean> =>
   isKvmAllowed() && (await host.stat('/dev/kvm')) !== undefined;
 
 /** Why guests cannot use KVM. */
-interface KvmProblem {
+export interface KvmProblem {
   readonly why: string;
+  /** Set if QEMU was started and failed. */
+  readonly isProbeFailure?: true;
   /** The changes that cache this failure, so that later labs can skip the boot test. */
   readonly cacheChanges?: readonly Change[];
 }
@@ -24,7 +32,7 @@ interface KvmProblem {
  * 10 s. The cache file contains the boot ID (random(4)), so it is valid only until the machine reboots.
  * @returns `why` if a valid failure is cached, and the change that writes the cache file
  */
-export async function readCachedKvmFailure(reader: HostReader, { name, cache }: SandboxMachine) {
+async function readCachedKvmFailure(reader: HostReader, { name, cache }: SandboxMachine) {
   const path = `${cache}/kvm-starts-no-kernel`;
   const [cachedBootId, bootId] = await Promise.all([
     reader.readFile(path),
@@ -38,42 +46,64 @@ export async function readCachedKvmFailure(reader: HostReader, { name, cache }: 
   };
 }
 
-/**
- * Finds out why guests cannot use KVM on a host. Returns undefined if KVM works.
- *
- * /dev/kvm is no guarantee: one implementation (kvm_pvm) runs the BIOS but boots only specially built kernels. So
- * this boots the guest kernel in QEMU, without disks or network, and looks for its banner, which appears within 1
- * to 6 s even under emulation. The kernel then finds no disk, and QEMU exits.
- * @param machine - the underlying machine, for a sandbox host
- * @param kernel - the guest kernel's path on the host; if omitted, only the BIOS is tested
- * @throws NotReadyError if the kernel does not exist
- */
-export async function detectKvmProblem(
+/** Returns a reason why guests cannot use KVM, if one is evident without starting QEMU. */
+export async function detectKnownKvmProblem(
   { host, on }: HostReaders,
   machine?: SandboxMachine,
-  kernel?: string,
 ): Promise<KvmProblem | undefined> {
   if (!isKvmAllowed()) return { why: 'LAB_ACCEL=tcg disables KVM' };
   if (!(await isKvmAvailable(host))) return { why: `${host.name} has no /dev/kvm` };
   const cached = machine && (await readCachedKvmFailure(on(machine.name), machine));
-  if (cached?.why) return { why: cached.why };
-  const [redHatQemu, kernelFile] = await Promise.all([host.stat('/usr/libexec/qemu-kvm'), kernel && host.stat(kernel)]);
-  if (kernel && !kernelFile) throw new NotReadyError(stepIds.install, `${kernel} does not exist`);
-  const kvmArgs = ['-accel', 'kvm', '-cpu', 'host', '-m', '256', '-no-reboot'];
-  const noDeviceArgs = ['-nographic', '-monitor', 'none', '-net', 'none'];
-  const { stdout, code } = await host.read([
-    'timeout',
-    '10',
-    // RHEL installs QEMU only at this path.
-    redHatQemu ? '/usr/libexec/qemu-kvm' : 'qemu-system-x86_64',
-    ...kvmArgs,
-    ...noDeviceArgs,
-    ...(kernel ? ['-kernel', kernel, '-append', 'console=ttyS0 earlyprintk=ttyS0 panic=-1'] : []),
-  ]);
-  if (stdout.includes(kernel ? 'Linux version' : 'SeaBIOS')) return undefined;
-  // Cache only hangs (timeout(1) exits with 124). Other failures, such as low memory, are quick and may be
-  // transient.
-  const hasHung = code === 124 && stdout.includes('SeaBIOS');
-  const why = `KVM on ${host.name} failed to boot ${kernel ? 'the guest kernel' : 'a VM'}`;
-  return { why, cacheChanges: hasHung ? cached?.write : undefined };
+  return cached?.why ? { why: cached.why } : undefined;
+}
+
+/**
+ * Finds out why guests cannot use KVM on a host. Returns undefined if KVM works.
+ * @param kernel - the guest kernel's path on the host; if omitted, only the BIOS is tested
+ * @throws NotReadyError if the kernel does not exist
+ */
+export type KvmProbe = (readers: HostReaders, kernel?: string) => Promise<KvmProblem | undefined>;
+
+/**
+ * Creates the probe for one host and one run. It starts QEMU once, however often its step is reassessed.
+ *
+ * /dev/kvm is no guarantee: one implementation (kvm_pvm) runs the BIOS but boots only specially built kernels. So
+ * the probe waits for the guest kernel's banner, which appears within 1 to 6 s even under emulation.
+ * @param machine - the underlying machine, for a sandbox host
+ */
+export function createKvmProbe(machine?: SandboxMachine): KvmProbe {
+  const results = new Map<string, CommandResult>();
+  return async (readers, kernel) => {
+    const { host, on } = readers;
+    const knownProblem = await detectKnownKvmProblem(readers, machine);
+    if (knownProblem) return knownProblem;
+    const [redHatQemu, otherQemu, kernelFile] = await Promise.all([
+      host.stat(redHatQemuPath),
+      host.stat('/usr/bin/qemu-system-x86_64'),
+      kernel ? host.stat(kernel) : undefined,
+    ]);
+    if (kernel && !kernelFile) throw new NotReadyError(stepIds.install, `${kernel} does not exist`);
+    const qemu = redHatQemu ? redHatQemuPath : 'qemu-system-x86_64';
+    // An earlier step of the same run may install QEMU or replace the kernel.
+    const key = [kernel, kernelFile?.modified, (redHatQemu ?? otherQemu)?.modified].join();
+    const result =
+      results.get(key) ?? (await host.read(sh(probeScript, qemu, String(probeTimeoutSeconds), kernel ?? '')));
+    results.set(key, result);
+    if (result.code === 0) return undefined;
+    // Cache only hangs. Other failures, such as low memory, are quick and may be transient.
+    const hasHung = result.code === 124 && result.stdout.includes('SeaBIOS');
+    const cache = hasHung && machine ? await readCachedKvmFailure(on(machine.name), machine) : undefined;
+    const target = kernel ? 'the guest kernel' : 'a VM';
+    const why = `KVM on ${host.name} failed to boot ${target}: ${describeProbeFailure(result)}`;
+    return { why, isProbeFailure: true, cacheChanges: cache?.write };
+  };
+}
+
+/** Returns QEMU's first two error lines. A register dump may follow them. */
+function describeProbeFailure({ code, stderr }: CommandResult): string {
+  const errors = stderr
+    .split('\n')
+    .filter((line) => line.trim() !== '' && !/warning:|terminating on signal/.test(line));
+  if (errors.length > 0) return errors.slice(0, 2).join('; ');
+  return code === 124 ? `timed out after ${probeTimeoutSeconds} s` : 'QEMU exited without an error message';
 }

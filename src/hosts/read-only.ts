@@ -29,10 +29,7 @@ const readOnlyPrograms = [
 ];
 
 /** Read-only virsh commands. */
-const virshReads = 'list|domstate|domstats|dumpxml|domid|net-list|net-dumpxml|net-dhcp-leases';
-
-/** Matches QEMU arguments for a VM with no disks or network, which cannot modify files. Used to probe KVM. */
-const disklessVmArgs = /^(?!.*(^| )-(drive|hd|blockdev|netdev|nic|serial|chardev|pidfile|daemonize)).*-monitor none/;
+const virshReads = 'list|domcapabilities|domstate|domstats|dumpxml|domid|net-list|net-dumpxml|net-dhcp-leases';
 
 /**
  * The allowlist of read-only arguments for all other programs. A Reader rejects anything else, so a dry run cannot
@@ -69,12 +66,12 @@ const readOnlyArgs: Readonly<Record<string, RegExp>> = {
   nsenter: /^--target \d+ --mount --pid systemctl (is-system-running$|list-units |status )/,
   // `-T` only reports missing packages.
   pacman: /^-T /,
-  'qemu-system-x86_64': disklessVmArgs,
-  '/usr/libexec/qemu-kvm': disklessVmArgs,
   rpm: /^-q( |$)/,
   sbd: /^-d [^ ]+ (dump|list)$/,
   service: /^[^ ]+ status$/,
   sfdisk: /^-d /,
+  // This script's VM has no disks or network.
+  sh: /^-c # probe-kvm\.sh\n/,
   // `-y` prints the public key. The empty passphrase prevents a prompt.
   'ssh-keygen': /^-y -P {2}-f [^ ]+$/,
   stonith_admin: /^-l [^ ]+$/,

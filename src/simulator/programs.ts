@@ -31,15 +31,13 @@ import { unwrapUserProgramArgv } from '../util/user-program.ts';
 const env: ProgramHandler = (call) =>
   runProgram(call, call.args.slice(call.args.findIndex((arg) => !arg.includes('='))));
 
-/**
- * QEMU as used by the KVM probe. It prints the BIOS and kernel banners, then exits because the kernel finds no
- * disk. If no kernel boots, it runs until timeout(1) kills it.
- */
-const qemu: ProgramHandler = ({ world, machine, args }) => {
-  if (!args.join(' ').startsWith('-accel kvm')) throw new UsageError('simulated with -accel kvm only');
-  if (!machine.tree.has('/dev/kvm')) return fail(1, 'Could not access KVM kernel module: No such file or directory');
-  const bios = 'SeaBIOS (version 1.16.2-debian-1.16.2-1)\nBooting from ROM..';
-  if (!args.includes('-kernel') || world.faults.kvm) return { code: 0, stdout: bios, seconds: Infinity };
+/** `probe-kvm.sh QEMU SECONDS KERNEL` prints the BIOS and kernel banners, or times out if no kernel boots. */
+const probeKvm: ProgramHandler = ({ world, machine, args: [qemu = '', seconds, kernel] }) => {
+  if (!findHandler(machine.tree, qemu))
+    return fail(1, `timeout: failed to run command '${qemu}': No such file or directory`);
+  const bios = 'SeaBIOS (version 1.16.2-debian-1.16.2-1)\n';
+  if (!kernel) return succeed(bios);
+  if (world.faults.kvm) return { code: 124, stdout: bios, seconds: Number(seconds) };
   return { code: 0, stdout: `${bios}[    0.000000] Linux version 6.1.0-41-amd64\n`, seconds: 1 };
 };
 
@@ -58,6 +56,7 @@ const shell: ProgramHandler = (call) => {
     // Retrying the command would fail in the same way.
     return first.code === 0 || line.endsWith('"$@"; }') ? first : fail(2, `sh: not simulated: ${line}`);
   }
+  if (line.startsWith('# probe-kvm.sh\n')) return probeKvm({ ...call, args: extra.slice(1) });
   // cibadmin with a file, followed by crm_verify(8) to explain a rejection.
   if (flag === '-c' && line.startsWith('cibadmin '))
     return runProgram(call, [...(line.split(' "$0"')[0] ?? '').split(' '), ...extra]);
@@ -112,7 +111,7 @@ const programs: Readonly<Record<string, ProgramHandler>> = {
   mmdebstrap,
   nft,
   od,
-  'qemu-system-x86_64': qemu,
+  'qemu-system-x86_64': () => fail(1, 'qemu-system-x86_64: simulated only through probe-kvm.sh'),
   sh: shell,
   sbd,
   'ssh-keygen': sshKeygen,

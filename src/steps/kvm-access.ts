@@ -3,10 +3,20 @@ import { decodeText } from '../model/change.ts';
 import { RefusedError } from '../model/errors.ts';
 import { type HostReader, formatHostName } from '../model/host.ts';
 import { buildPackageInstallHint } from './packages.ts';
-import type { UnmetRequirement } from './task.ts';
 
 const kvmPath = '/dev/kvm';
 const accessTestArgv = ['test', '-r', kvmPath, '-a', '-w', kvmPath] as const;
+
+/** A sandbox gets its devices and groups when it starts, so only a restart picks up new access to /dev/kvm. */
+const restartCommand = 'lab sandbox down && lab up';
+
+/** Why /dev/kvm cannot be opened. */
+interface KvmAccessProblem {
+  readonly message: string;
+  readonly hint: string;
+  /** The hint as a `lab doctor` fix. Omitted if the device does not exist. */
+  readonly fix?: { readonly message: string; readonly command: string };
+}
 
 /**
  * Returns whether the CPU supports KVM. Some machines provide /dev/kvm without hardware support (kvm_pvm), but can
@@ -27,7 +37,7 @@ export async function canSandboxUseKvm(machine: HostReader): Promise<boolean> {
  * Explains why this user cannot open /dev/kvm and how to fix it.
  * @returns undefined if the device is accessible or `LAB_ACCEL=tcg` disables KVM
  */
-export async function diagnoseKvmAccess(machine: HostReader): Promise<UnmetRequirement | undefined> {
+export async function diagnoseKvmAccess(machine: HostReader): Promise<KvmAccessProblem | undefined> {
   const [device, usable, cpuinfo, ...names] = await Promise.all([
     machine.stat(kvmPath),
     machine.read(accessTestArgv),
@@ -40,13 +50,31 @@ export async function diagnoseKvmAccess(machine: HostReader): Promise<UnmetRequi
   if (device && user !== 'root') {
     // In a container, the device often belongs to the root group or to an unnamed group.
     const hasJoinableGroup = group !== undefined && group !== 'root' && group !== 'UNKNOWN';
-    const hint = hasJoinableGroup
-      ? `run: sudo usermod -aG ${group} ${user}, then log in again`
-      : await buildAclHint(machine, user);
-    return { message: `${user} does not have permission to open ${kvmPath}`, hint };
+    const message = `${user} does not have permission to open ${kvmPath}`;
+    if (!hasJoinableGroup) {
+      const fix = { message: 'grant access until the next reboot', command: await buildAclCommand(machine, user) };
+      return { message, hint: `to ${fix.message}, run: ${fix.command}`, fix };
+    }
+    const command = `sudo usermod -aG ${group} ${user}`;
+    // logind grants access to whoever has the active seat (70-uaccess.rules).
+    const advice =
+      'switch back to your desktop session, ' +
+      `or join the ${group} group, log in again and restart the sandbox (${restartCommand})`;
+    return { message, hint: `run: ${command}, then log in again`, fix: { message: advice, command } };
   }
   const hint = getMissingDeviceHint(decodeText(cpuinfo) ?? '');
   return { message: `${kvmPath} does not exist on ${formatHostName(machine.name)}`, hint };
+}
+
+/** Explains why a running sandbox has no access to /dev/kvm. The hint lists every step that is needed to get KVM. */
+export async function explainSandboxWithoutKvm(machine: HostReader): Promise<KvmAccessProblem> {
+  const problem = await diagnoseKvmAccess(machine);
+  if (problem) return { ...problem, hint: `${problem.hint}; afterwards, run: ${restartCommand}` };
+  return {
+    message: `the sandbox was started before you were given access to ${kvmPath}`,
+    hint: `to use KVM, run: ${restartCommand}`,
+    fix: { message: 'restart the sandbox', command: restartCommand },
+  };
 }
 
 function getMissingDeviceHint(cpuinfo: string): string {
@@ -56,12 +84,12 @@ function getMissingDeviceHint(cpuinfo: string): string {
   return 'enable virtualisation (VT-x or AMD-V) in the firmware settings';
 }
 
-/** Builds the hint for granting one user access to /dev/kvm (acl(5)). */
-async function buildAclHint(machine: HostReader, user: string): Promise<string> {
+/** Builds the command that grants one user access to /dev/kvm (acl(5)). */
+async function buildAclCommand(machine: HostReader, user: string): Promise<string> {
   const install = await buildPackageInstallHint(machine, ['acl'], 'sudo ').catch((error: unknown) => {
     if (error instanceof RefusedError) return ''; // No package is known for this distribution.
     throw error;
   });
   const commands = [...(install ? [install] : []), `sudo setfacl -m u:${user}:rw ${kvmPath}`];
-  return `to grant access until the next reboot, run: ${commands.join(' && ')}`;
+  return commands.join(' && ');
 }

@@ -1,9 +1,14 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { execa } from 'execa';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { detectKvmProblem } from '../../src/facts/kvm-support.ts';
+import { createKvmProbe } from '../../src/facts/kvm-support.ts';
+import probeScript from '../../src/facts/probe-kvm.sh';
 import { assertReadOnlyCommand } from '../../src/hosts/read-only.ts';
 import type { FileChange } from '../../src/model/change.ts';
 import type { Argv, HostReader } from '../../src/model/host.ts';
 import type { HostReaders } from '../../src/model/step.ts';
+import { createTempDirectory } from '../cli/process.ts';
 
 beforeEach(() => vi.stubEnv('LAB_ACCEL', undefined));
 afterEach(() => vi.unstubAllEnvs());
@@ -13,27 +18,48 @@ afterEach(() => vi.unstubAllEnvs());
  * @param program - the name of its QEMU binary
  * @param stdout - QEMU's output
  */
-const createKvmHost = (program: string, stdout: string, code = 0) =>
+const createKvmHost = (program: string, stdout: string, code = 0, stderr = '') =>
   ({
     name: 'host',
     stat: async (path: string) => (path === '/usr/libexec/qemu-kvm' && path !== program ? undefined : {}),
     read: async (argv: Argv) => {
       assertReadOnlyCommand(argv);
-      return { stdout: argv.includes(program) ? stdout : '', code };
+      expect(argv).toContain(program);
+      return { stdout, code, stderr };
     },
   }) as unknown as HostReader;
 
 const bios = 'SeaBIOS (version 1.16)\nBooting from ROM..';
 
+const busy = 'qemu-system-x86_64: failed to initialize kvm: Device or resource busy';
+const noKernel = 'KVM on host failed to boot the guest kernel';
+
 test.each([
-  ['boots the kernel on Debian', 'qemu-system-x86_64', `${bios}[    0.0] Linux version 6.1`, '/k', undefined],
-  ['boots the kernel on Enterprise Linux', '/usr/libexec/qemu-kvm', 'Linux version 6.1', '/k', undefined],
-  ['starts only the BIOS', 'qemu-system-x86_64', bios, '/k', 'KVM on host failed to boot the guest kernel'],
-  ['starts the BIOS, when the kernel is inside the image', 'qemu-system-x86_64', bios, undefined, undefined],
-  ['aborts', 'qemu-system-x86_64', '', undefined, 'KVM on host failed to boot a VM'],
-])('KVM that %s', async (_, program, stdout, kernel, reason) => {
-  const readers = { host: createKvmHost(program, stdout) } as HostReaders;
-  expect((await detectKvmProblem(readers, undefined, kernel))?.why).toBe(reason);
+  ['boots the kernel on Debian', 'qemu-system-x86_64', 0, '', '/k', undefined],
+  ['boots the kernel on Enterprise Linux', '/usr/libexec/qemu-kvm', 0, '', '/k', undefined],
+  ['hangs', 'qemu-system-x86_64', 124, 'qemu: terminating on signal 15\n', '/k', `${noKernel}: timed out after 10 s`],
+  ['is in use', 'qemu-system-x86_64', 1, `qemu: warning: no x2apic\n${busy}\n`, '/k', `${noKernel}: ${busy}`],
+  ['aborts', 'qemu-system-x86_64', 1, 'Aborted\n', undefined, 'KVM on host failed to boot a VM: Aborted'],
+])('KVM that %s', async (_, program, code, stderr, kernel, reason) => {
+  const readers = { host: createKvmHost(program, bios, code, stderr) } as HostReaders;
+  expect((await createKvmProbe()(readers, kernel))?.why).toBe(reason);
+});
+
+const runForever = 'exec tail -f /dev/null > /dev/null';
+
+test.each([
+  ['stops QEMU at the kernel’s first line', `echo '..[ 0.0] Linux version 6.1'; ${runForever}`, '600', '/k', 0],
+  ['stops QEMU at the BIOS if the kernel is inside the image', `echo SeaBIOS; ${runForever}`, '600', '', 0],
+  ['times out if only the BIOS runs', `printf '${bios}'; ${runForever}`, '0.2', '/k', 124],
+  ['fails if QEMU exits before the kernel starts', 'echo SeaBIOS', '600', '/k', 1],
+  ['fails if QEMU is killed', 'kill -KILL $$', '600', '/k', 1],
+])('probe-kvm.sh %s', async (_, behaviour, seconds, kernel, exitCode) => {
+  const qemu = join(createTempDirectory(), 'qemu');
+  writeFileSync(qemu, `#!/bin/sh\n${behaviour}\n`, { mode: 0o755 });
+
+  const result = await execa('sh', ['-c', probeScript, 'sh', qemu, seconds, kernel], { reject: false });
+
+  expect(result.exitCode).toBe(exitCode);
 });
 
 /** Creates a machine with its boot ID in `files`. `newLab` probes KVM in a new sandbox and applies the changes. */
@@ -50,7 +76,7 @@ function createMachine(sandbox: HostReader) {
   const boot = (id: string) => files.set('/proc/sys/kernel/random/boot_id', Buffer.from(id));
   const on = () => ({ readFile: async (path: string) => files.get(path) }) as HostReader;
   async function newLab() {
-    const problem = await detectKvmProblem({ host: sandbox, on }, machine, '/k');
+    const problem = await createKvmProbe(machine)({ host: sandbox, on }, '/k');
     for (const change of (problem?.cacheChanges ?? []) as FileChange[])
       if (change.on === machine.name) files.set(change.path, change.after);
     return problem?.why;

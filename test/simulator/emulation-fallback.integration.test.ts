@@ -2,6 +2,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { scopeLabToHost } from '../../src/config/lab.ts';
 import { buildRecipeChapters } from '../../recipes/index.ts';
+import { partialClusterChapter } from '../../recipes/runs/partial-cluster.ts';
 import { listDoctorChecks, diagnoseFindings } from '../../src/doctor/run-checks.ts';
 import { parseLab } from '../../src/drivers/parse-lab.ts';
 import { runTestChapters } from './run-chapters.ts';
@@ -43,7 +44,13 @@ const readDomainTypes = async ({ sh, at }: TestWorld) =>
     }),
   );
 
-const bootFailureReason = 'because KVM on host failed to boot the guest kernel';
+const bootFailureReason = 'because KVM on host failed to boot the guest kernel: timed out after 10 s';
+const switchNotice = 'switching molly, frederick from QEMU emulation to KVM';
+const isProbe = ([argv]: readonly [readonly string[], ...unknown[]]) => argv.join().includes('probe-kvm.sh');
+
+async function powerOff({ sh }: TestWorld): Promise<void> {
+  for (const { name } of lab.guests) await sh('dom0', `virsh destroy ${name}`);
+}
 
 test('guests use KVM if it boots their kernel, and it is not probed again while they respond', async () => {
   const world = await createKvmHost();
@@ -52,7 +59,7 @@ test('guests use KVM if it boots their kernel, and it is not probed again while 
 
   const read = vi.spyOn(world.hosts.host('host'), 'read');
   expect(await up(world)).toEqual([]);
-  expect(read.mock.calls.filter(([argv]) => argv.includes('-accel'))).toEqual([]);
+  expect(read.mock.calls.filter(isProbe)).toEqual([]);
 });
 
 test('if KVM starts the BIOS but no kernel, the first lab up emulates the guests and reports why', async () => {
@@ -142,4 +149,61 @@ test.each<readonly [string, (world: TestWorld) => void]>([
   expect((await runTestChapters(world.hosts, buildRecipeChapters(loadLab()))).failed).toEqual([]);
   expect(await readDomainTypes(world)).toEqual(['qemu qemu', 'qemu qemu']);
   expect(readConf()).toBe(before);
+});
+
+test('a lab built without KVM switches to it at the next start, as the dry run shows, after one probe', async () => {
+  const world = await createTestWorld(lab);
+  await up(world);
+  expect(await up(withKvm(world))).toEqual([]);
+  await powerOff(world);
+
+  const { steps } = await runTestChapters(world.hosts, buildRecipeChapters(lab), { dry: true });
+  expect(steps.find(({ id }) => id === '6.kvm-host')?.changes[0]).toMatchObject({ notice: switchNotice });
+  expect(await readDomainTypes(world)).toEqual(['qemu qemu', 'qemu qemu']);
+
+  const read = vi.spyOn(world.hosts.host('host'), 'read');
+  expect(await up(world)).toEqual([switchNotice]);
+  expect(await readDomainTypes(world)).toEqual(['kvm kvm', 'kvm kvm']);
+  expect(read.mock.calls.filter(isProbe)).toHaveLength(1);
+});
+
+test.each<readonly [string, (world: TestWorld) => void]>([
+  ['LAB_ACCEL=tcg', () => void vi.stubEnv('LAB_ACCEL', 'tcg')],
+  ['a missing /dev/kvm', ({ at }) => rmSync(at('dom0', 'dev/kvm'))],
+  ['a failed probe', breakKvm],
+])('%s affects only one start', async (_, disableKvm) => {
+  const world = await createKvmGuests();
+  const readFiles = () => lab.guests.map(({ domainFile }) => readFileSync(world.at('dom0', domainFile), 'utf8'));
+  const original = readFiles();
+  await powerOff(world);
+  disableKvm(world);
+  await up(world);
+  await powerOff(world);
+  vi.stubEnv('LAB_ACCEL', undefined);
+  writeFileSync(world.at('', 'trouble.json'), '{}');
+
+  expect(await up(withKvm(world))).toEqual([switchNotice]);
+
+  expect(await readDomainTypes(world)).toEqual(['kvm kvm', 'kvm kvm']);
+  expect(readFiles()).toEqual(original);
+});
+
+test('a template that requests emulation is respected', async () => {
+  const world = await createKvmHost();
+  await runTestChapters(
+    world.hosts,
+    buildRecipeChapters(lab).filter(({ id }) => Number(id) <= 3),
+  );
+  const template = world.at('dom0', `${lab.firstHost.domainFiles}/Default`);
+  writeFileSync(template, readFileSync(template, 'utf8').replace("type='kvm'", "type='qemu'"));
+
+  expect(await up(world)).toEqual([]);
+
+  expect(await readDomainTypes(world)).toEqual(['qemu qemu', 'qemu qemu']);
+});
+
+test('lab up --without also chooses the accelerator', () => {
+  const cluster = parseLab('hypervisor: kvm\nguests: [molly, frederick]', 'lab.yaml');
+
+  expect(partialClusterChapter([], cluster, ['molly']).steps.map(({ id }) => id)).toContain('without.kvm-host');
 });

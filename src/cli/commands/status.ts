@@ -55,7 +55,8 @@ function formatStatus(status: Status, lab: Lab, selection: CommonCliOptions): st
   ];
   const isOff = dom0 === 'down' || guests.every(({ system }) => system === 'off');
   const kvmSuffix = accelerator ? '; guests use KVM' : '';
-  const acceleration = why ? `; guests are emulated because ${why}` : kvmSuffix;
+  const reason = why?.replace(/\blab (up|down|sandbox down)\b/g, (call) => appendLabSelectionFlags(call, selection));
+  const acceleration = reason ? `; guests are emulated because ${localizeCommands(reason)}` : kvmSuffix;
   return [
     ...faults.map(
       (fault) =>

@@ -283,13 +283,8 @@ export function simulateFreshSandbox(lab: Lab, hasKvm: boolean): FutureHostSimul
     ...emptyFiles,
     name: lab.firstHost.name,
     disk: (image) => (images.has(image) ? builtImage : emptyFiles),
-    // Every command succeeds silently, except that the KVM probe needs output (facts/kvm-support.ts).
-    read: async (argv) => ({
-      argv,
-      code: 0,
-      stdout: argv.includes('-accel') ? 'SeaBIOS, Linux version' : '',
-      stderr: '',
-    }),
+    // Every command succeeds silently, including the KVM probe.
+    read: async (argv) => ({ argv, code: 0, stdout: '', stderr: '' }),
   };
   const sandboxHosts = { host: (name: HostName) => ({ ...sandboxHost, name }) as Host };
   return (name) => (lab.hosts.some((host) => host.name === name) ? sandboxHosts : undefined);

@@ -130,6 +130,8 @@ export interface HypervisorDriver {
   readNics(host: HostReader): Promise<ReadonlyMap<string, readonly string[]>>;
   /** Reads the guests' accelerator, or undefined if none is defined. Omitted if the hypervisor offers no choice. */
   accelerator?(host: HostReader, lab: Lab): Promise<Accelerator | undefined>;
+  /** Explains why `accelerator` returned `emulation`, as it does if any guest is emulated, and how to get KVM. */
+  readEmulationReason?(readers: HostReaders, lab: LabOnHost): Promise<string>;
   /** Checks that no other domain on the host uses one of this lab's names, UUIDs or MAC addresses. */
   requireNoConflicts(lab: LabOnHost): Task;
   /** Returns the changes that mount local directories in a running guest. Omitted if guests only receive copies. */

@@ -10,7 +10,7 @@ import type { RecipeBuilder } from '../../steps/chapter.ts';
 import { ensureFilesOnGuestDisk, createImageGuestDisk } from '../../steps/guest-disk.ts';
 import type { GuestFileSpec } from '../../steps/guest-files.ts';
 import { ensureSshKeyPair } from '../../steps/keys.ts';
-import { detectKvmProblem } from '../../facts/kvm-support.ts';
+import { createKvmProbe } from '../../facts/kvm-support.ts';
 import { assertNoUnfinishedRestore } from '../../facts/unfinished-restore.ts';
 import { task } from '../../steps/task.ts';
 import { type SandboxPaths, getSandboxPaths } from '../host/paths.ts';
@@ -40,6 +40,7 @@ const withExpectedChange = (work: Task, description: string): Task => ({
 
 function ensureDom0Booted(lab: Lab, outerLab: Lab, guest: Guest): Task {
   const consoleLog = `${outerLab.firstHost.consoles}/guest-dom0.log`;
+  const probeKvm = createKvmProbe(outerLab.machine);
   const readConsoleTail = async (host: HostReader, count: number) => {
     const { stdout } = await host.read(['tail', '-n', String(4 * count), consoleLog]);
     // Xen ends each line with two line breaks.
@@ -61,9 +62,10 @@ function ensureDom0Booted(lab: Lab, outerLab: Lab, guest: Guest): Task {
     },
     async plan(readers) {
       if (await isDom0Off(readers.host, outerLab)) {
-        const noKvm = await detectKvmProblem(readers, outerLab.machine, join(dirname(guest.disk), 'vmlinuz'));
+        const noKvm = await probeKvm(readers, join(dirname(guest.disk), 'vmlinuz'));
         const input = renderDom0DomainXml(outerLab, guest, consoleLog, noKvm === undefined);
-        return [...(noKvm?.cacheChanges ?? []), command(sandboxVirshArgv('create', '/dev/stdin'), { input })];
+        const notice = noKvm?.isProbeFailure && `using QEMU emulation for dom0 because ${noKvm.why}`;
+        return [...(noKvm?.cacheChanges ?? []), command(sandboxVirshArgv('create', '/dev/stdin'), { input, notice })];
       }
       return (await hasHostBooted(readers, 'dom0')) ? [] : [wait('dom0 has not booted', 'wait for dom0 to boot')];
     },

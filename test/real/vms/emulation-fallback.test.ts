@@ -64,4 +64,18 @@ describe('guests defined for a KVM that cannot boot a kernel', () => {
     expect(await inGuest('molly', 'hostname')).toBe('molly\n');
     await expectNothingToDo();
   });
+
+  it('return to KVM at their next start once it works, after a single probe', async () => {
+    await inGuest('molly', 'sync');
+    await onHost(`${virsh} destroy molly && rm /kvm-is-bad /kvm-probes`);
+    rmSync(join(getLocalMachine(environment).cache, 'kvm-starts-no-kernel'), { force: true });
+
+    const run = await lab(up);
+
+    expectSuccess(run);
+    expect(run.stdout).toContain('switching molly from QEMU emulation to KVM');
+    expect(await onHost('cat /kvm-probes')).toMatch(/^probe\n?$/);
+    expect(await onHost(`${virsh} dumpxml molly`)).toMatch(/^<domain type='kvm'/);
+    await expectNothingToDo();
+  });
 });

@@ -47,6 +47,7 @@ test('a user outside the kvm group gets a sandbox without KVM, and the command t
   const probe = await runAs('ada', startProbe);
 
   expect(output).toContain(joinKvmGroup);
+  expect(output).toMatch(/to switch to KVM afterwards, run: \S*lab sandbox down && \S*lab up/);
   expect(probe.exitCode).toBe(1);
   expect(probe.all).toMatch(/error: .*kvm/i);
 });
@@ -61,4 +62,20 @@ test('a user in the kvm group runs a KVM domain in a rootless sandbox', async ()
   expect(output).not.toContain('/dev/kvm');
   const info = await expectSuccess(runAs('ada', 'lab sandbox ssh -- virsh qemu-monitor-command probe --hmp info kvm'));
   expect(info).toContain('kvm support: enabled');
+});
+
+test('lab doctor reports lost access to /dev/kvm, and then that the sandbox needs a restart', async () => {
+  // The check needs only a domain config file that requests KVM.
+  const domains = '/var/lib/cluster-lab/lolcats/domains';
+  const write = `mkdir -p ${domains} && cat > ${domains}/molly`;
+  await expectSuccess(runAs('ada', `echo '${probeDomain}' | lab sandbox ssh -- '${write}'`));
+  await expectSuccess(runAs('root', 'groupadd vmusers && chgrp vmusers /dev/kvm'));
+
+  const { all: denied } = await runAs('ada', 'lab doctor');
+  await expectSuccess(runAs('root', 'usermod -aG vmusers ada'));
+  const { all: joined } = await runAs('ada', 'lab doctor');
+
+  expect(denied).toContain('kvm-access-lost: molly cannot be restarted with KVM: ada does not have permission');
+  expect(denied).toContain('sudo usermod -aG vmusers ada');
+  expect(joined).toContain('the sandbox was started before you were given access to /dev/kvm');
 });

@@ -5,6 +5,9 @@ use strict;
 use IO::Select;
 use IO::Socket::UNIX;
 
+# Record each run of lab's probe.
+system 'echo probe >> /kvm-probes' if grep { /earlyprintk/ } @ARGV;
+
 my ($monitor, $kvm, @argv);
 while (defined(my $arg = shift)) {
   $kvm = 1 if $arg eq 'kvm';
@@ -12,6 +15,8 @@ while (defined(my $arg = shift)) {
   if ($kvm && -e '/kvm-is-bad' && $arg =~ /^-(kernel|initrd|append)$/) { shift; next }
   $arg =~ s/^kvm$|(?<=accel=)kvm:tcg/tcg/;
   $arg =~ s/^host\b.*/max/ if @argv && $argv[-1] eq '-cpu';
+  # The guest is still emulated, so it needs the kernel arguments that lab omits under KVM.
+  $arg .= ' norandmaps no_timer_check' if $kvm && $argv[-1] eq '-append';
   $monitor = $1 if $arg =~ s/^unix:(.*?),/unix:$1.real,/;
   push @argv, $arg;
 }

@@ -1,3 +1,4 @@
+import type { Guest, LabOnHost } from '../../../config/lab.ts';
 import {
   brokenResult,
   type DoctorCheck,
@@ -5,32 +6,41 @@ import {
   okResult,
   joinNames,
 } from '../../../doctor/checks/check.ts';
-import { detectKvmProblem } from '../../../facts/kvm-support.ts';
+import {
+  createKvmProbe,
+  detectKnownKvmProblem,
+  isKvmAllowed,
+  type KvmProbe,
+  type KvmProblem,
+} from '../../../facts/kvm-support.ts';
 import { parseOwnershipMarker, addMarkerChecksum } from '../../../formats/ownership-marker.ts';
-import type { LabOnHost } from '../../../config/lab.ts';
-import { filterAsync } from '../../../util/async-arrays.ts';
-import { type Change, command, file, decodeText } from '../../../model/change.ts';
-import type { HostReaders, Task } from '../../../model/step.ts';
-import { task } from '../../../steps/task.ts';
-import { isDomainAlive } from '../hypervisor-driver.ts';
-import { libvirtClient } from '../libvirt/connection.ts';
+import { type Change, command, file, decodeText, noticeChange } from '../../../model/change.ts';
+import type { HostReader } from '../../../model/host.ts';
 import { chapterIds } from '../../../model/ids.ts';
-import { convertDomainToEmulation, isKvmDomainXml } from './emulation.ts';
+import type { HostReaders, Task } from '../../../model/step.ts';
+import { canSandboxUseKvm, explainSandboxWithoutKvm } from '../../../steps/kvm-access.ts';
+import { task } from '../../../steps/task.ts';
+import { filterAsync } from '../../../util/async-arrays.ts';
+import { type Accelerator, isDomainAlive } from '../hypervisor-driver.ts';
+import { libvirtClient } from '../libvirt/connection.ts';
+import { convertDomainToEmulation, convertDomainToKvm, isFallbackDomainXml, isKvmDomainXml } from './emulation.ts';
 
-/**
- * Finds a host's guests that are configured for KVM but cannot use it. A responsive guest proves that KVM works for
- * it, so KVM is only probed if a guest is off or unresponsive.
- * @returns the affected guests and the reason, or undefined if there are none
+/*
+ * KVM comes and goes: a user joins the kvm group, logind revokes an ACL, another hypervisor takes over the CPU. The
+ * accelerator is therefore chosen each time a stopped guest is about to start.
  */
-async function detectKvmFailure(readers: HostReaders, lab: LabOnHost) {
-  const { host } = readers;
-  const guests = lab.guests.filter((guest) => guest.host === host.name);
+
+type GuestDomain = Awaited<ReturnType<typeof readGuestDomains>>[number];
+
+/** Reads the state, libvirt definition and domain config file of each of these guests that is on the host. */
+async function readGuestDomains(host: HostReader, lab: LabOnHost, candidates: readonly Guest[] = lab.guests) {
+  const guests = candidates.filter((guest) => guest.host === host.name);
   const [definitions, states, ...files] = await Promise.all([
     libvirtClient.readDefinitions(host),
     libvirtClient.readStates(host),
     ...guests.map(({ domainFile }) => host.readFile(domainFile)),
   ]);
-  const found = guests.map((guest, n) => {
+  return guests.map((guest, n) => {
     const domain = definitions.get(guest.name);
     // Ignore an unmanaged domain with the same name. The guest's domain config file is still checked, because
     // `--adopt` defines the guest from it.
@@ -39,65 +49,144 @@ async function detectKvmFailure(readers: HostReaders, lab: LabOnHost) {
     const state = isManaged ? states.get(guest.name) : undefined;
     return { ...guest, definition, state, isOn: isDomainAlive(state), bytes: files[n], text: decodeText(files[n]) };
   });
-  // Skip guests with saved memory, which libvirt can only restore with the same CPU model.
-  const withKvm = found.filter(
-    ({ definition, state, text }) => (isKvmDomainXml(text) || isKvmDomainXml(definition)) && state !== 'saved',
-  );
-  const silent = await filterAsync(
-    withKvm,
-    async ({ isOn, address }) => !isOn || (await host.read(['ping', '-c', '1', '-W', '1', address])).code !== 0,
-  );
-  if (silent.length === 0) return undefined;
-  const kernel = /<kernel>(.+?)<\/kernel>/.exec(silent[0]?.text ?? '')?.[1];
-  const noKvm = await detectKvmProblem(readers, lab.machine, kernel);
-  if (noKvm) return { silent, ...noKvm };
-  // KVM can also fail while a guest is running. QEMU then logs the error and pauses the guest permanently.
-  const paused = silent.filter(({ state }) => state === 'paused');
-  const failed = await filterAsync(paused, async ({ name }) => {
-    const log = await host.read(['tail', '-n', '30', `${lab.host.consoles}/${name}.log`]);
-    return /KVM internal error|KVM: entry failed/.test(log.stdout);
-  });
-  return failed.length === 0 ? undefined : { silent: failed, why: `KVM on ${host.name} reported an internal error` };
 }
 
-/** Switches guests that cannot use KVM to QEMU emulation. Responsive guests are left running. */
-export function ensureEmulationFallback(lab: LabOnHost): Task {
-  return task({ title: 'Emulate guests that cannot use KVM', purpose: 'boot' }, async (readers) => {
-    const found = await detectKvmFailure(readers, lab);
-    if (!found) return [];
-    const notice = `using QEMU emulation for ${joinNames(found.silent)} because ${found.why}`;
-    const changes = found.silent.flatMap(({ name, domainFile, definition, isOn, bytes, text }): readonly Change[] => [
-      ...(isOn
-        ? [command(libvirtClient.virshArgv('destroy', name), { destroys: `the running state of ${name}` })]
-        : []),
-      ...(isKvmDomainXml(definition)
-        ? [command(libvirtClient.virshArgv('define', '/dev/stdin'), { input: convertDomainToEmulation(definition) })]
-        : []),
-      // Update the domain config file last, so that an interrupted run still detects the guest next time.
-      ...(isKvmDomainXml(text)
-        ? [
-            file(
-              domainFile,
-              0o644,
-              parseOwnershipMarker(text)?.intact
-                ? addMarkerChecksum(convertDomainToEmulation(text), domainFile)
-                : convertDomainToEmulation(text),
-              bytes,
-            ),
-          ]
-        : []),
-    ]);
-    // Report the reason only once.
-    return [...changes, ...(found.cacheChanges ?? [])].map((change, n) => (n === 0 ? { ...change, notice } : change));
+const listDomainXml = ({ definition, text }: GuestDomain) => [definition, text].filter((xml) => xml !== undefined);
+const isConfiguredForKvm = (guest: GuestDomain) => listDomainXml(guest).some(isKvmDomainXml);
+const isEmulatedByUser = (guest: GuestDomain) =>
+  listDomainXml(guest).some((xml) => !isFallbackDomainXml(xml) && !isKvmDomainXml(xml));
+const isEmulatedByLab = (guest: GuestDomain) =>
+  listDomainXml(guest).some(isFallbackDomainXml) && !isEmulatedByUser(guest);
+
+/**
+ * Explains why a sandbox cannot open /dev/kvm, or returns undefined if it can. Only libvirt knows: it has the groups
+ * of the login that started the sandbox, whereas lab's commands have those of the current login.
+ */
+async function detectAccessProblem({ host, on }: HostReaders, { machine }: LabOnHost) {
+  if (!machine || !isKvmAllowed()) return undefined;
+  if (await host.stat('/dev/kvm')) {
+    const { stderr } = await host.read(libvirtClient.virshArgv('domcapabilities', '--virttype', 'kvm'));
+    if (!stderr.includes("the accel 'kvm' is not supported")) return undefined;
+  }
+  return explainSandboxWithoutKvm(on(machine.name));
+}
+
+/** Whether KVM failed during a guest's most recent run. QEMU then logs the error and pauses the guest permanently. */
+async function hasLoggedKvmError(host: HostReader, lab: LabOnHost, { name, state }: GuestDomain): Promise<boolean> {
+  if (state !== 'paused' && state !== 'shut off') return false;
+  const { stdout } = await host.read(['tail', '-n', '60', `${lab.host.consoles}/${name}.log`]);
+  return /KVM internal error|KVM: entry failed/.test(stdout.split('starting up libvirt').at(-1) ?? '');
+}
+
+/** The guests that can use KVM, those that cannot, and why. Any other guest must be left as it is. */
+interface AcceleratorChoice extends Readonly<Record<Accelerator, readonly GuestDomain[]>> {
+  readonly problem?: KvmProblem;
+}
+
+/** Chooses the accelerator for each stopped guest, and for each running guest that KVM may have hung. */
+async function chooseAccelerators(
+  readers: HostReaders,
+  lab: LabOnHost,
+  guests: readonly GuestDomain[],
+  probe: KvmProbe,
+): Promise<AcceleratorChoice> {
+  const { host } = readers;
+  const candidates = await filterAsync(guests, async (guest) => {
+    // libvirt can only restore saved memory with the same CPU model.
+    if (guest.state === 'saved') return false;
+    if (!guest.isOn) return isConfiguredForKvm(guest) || isEmulatedByLab(guest);
+    return isConfiguredForKvm(guest) && (await host.read(['ping', '-c', '1', '-W', '1', guest.address])).code !== 0;
+  });
+  if (candidates.length === 0) return { kvm: [], emulation: [] };
+  const stopped = candidates.filter(({ isOn }) => !isOn);
+  const noAccess = await detectAccessProblem(readers, lab);
+  // A running guest already has the device open.
+  if (noAccess) return { kvm: [], emulation: stopped, problem: { why: `${noAccess.message}; ${noAccess.hint}` } };
+  const problem = await probe(readers, /<kernel>(.+?)<\/kernel>/.exec(candidates[0]?.text ?? '')?.[1]);
+  if (problem) return { kvm: [], emulation: candidates, problem };
+  const failed = await filterAsync(candidates, (guest) => hasLoggedKvmError(host, lab, guest));
+  return {
+    kvm: stopped.filter((guest) => !failed.includes(guest)),
+    emulation: failed,
+    problem: failed.length > 0 ? { why: `KVM on ${host.name} reported an internal error` } : undefined,
+  };
+}
+
+/** Returns the changes that switch guests to an accelerator. The first one carries `notice`. */
+function planSwitch(guests: readonly GuestDomain[], to: Accelerator, notice: string): readonly Change[] {
+  const convert = to === 'kvm' ? convertDomainToKvm : convertDomainToEmulation;
+  const needsConversion = to === 'kvm' ? isFallbackDomainXml : isKvmDomainXml;
+  const changes: Change[] = [];
+  for (const { name, domainFile, definition, isOn, bytes, text } of guests) {
+    if (isOn)
+      changes.push(command(libvirtClient.virshArgv('destroy', name), { destroys: `the running state of ${name}` }));
+    if (definition !== undefined && needsConversion(definition)) {
+      const options = { input: convert(definition), before: definition };
+      changes.push(command(libvirtClient.virshArgv('define', '/dev/stdin'), options));
+    }
+    if (text !== undefined && needsConversion(text)) {
+      const after = parseOwnershipMarker(text)?.intact ? addMarkerChecksum(convert(text), domainFile) : convert(text);
+      changes.push(file(domainFile, 0o644, after, bytes));
+    }
+  }
+  return changes.map((change, n) => (n === 0 ? { ...change, notice } : change));
+}
+
+/** Returns a notice if restarting the sandbox would give its emulated guests access to KVM. */
+async function planRestartNotice(readers: HostReaders, lab: LabOnHost): Promise<readonly Change[]> {
+  if (!lab.machine || !(await canSandboxUseKvm(readers.on(lab.machine.name)))) return [];
+  const noAccess = await detectAccessProblem(readers, lab);
+  return noAccess ? [noticeChange(`the guests are emulated because ${noAccess.message}; ${noAccess.hint}`)] : [];
+}
+
+/**
+ * Configures a host's stopped guests for KVM if it works now, and for QEMU emulation otherwise. Responsive guests are
+ * left running, and a domain that the user configured for emulation stays emulated.
+ * @param starting - the guests that this run boots
+ */
+export function ensureAcceleratorChosen(lab: LabOnHost, starting: readonly Guest[]): Task {
+  const probe = createKvmProbe(lab.machine);
+  return task({ title: 'Choose KVM or emulation', purpose: 'boot' }, async (readers) => {
+    const guests = await readGuestDomains(readers.host, lab, starting);
+    const { kvm, emulation, problem } = await chooseAccelerators(readers, lab, guests, probe);
+    const toKvm = kvm.filter(isEmulatedByLab);
+    const changes = [...planSwitch(toKvm, 'kvm', `switching ${joinNames(toKvm)} from QEMU emulation to KVM`)];
+    if (problem) {
+      const notice = `using QEMU emulation for ${joinNames(emulation)} because ${problem.why}`;
+      const fallback = planSwitch(emulation.filter(isConfiguredForKvm), 'emulation', notice);
+      changes.push(...fallback, ...(problem.cacheChanges ?? []));
+      // `lab status` does not probe, so this is the only place where the user can see QEMU's error.
+      if (fallback.length === 0 && problem.isProbeFailure) changes.push(noticeChange(notice));
+    }
+    return changes.length === 0 && guests.some(isEmulatedByLab) ? planRestartNotice(readers, lab) : changes;
   });
 }
 
-/** Checks for guests that cannot use KVM on their host, and reports why. */
+/** Explains why a host's guests are emulated and how to get KVM, without running the probe. */
+export async function readEmulationReason(readers: HostReaders, lab: LabOnHost): Promise<string> {
+  const [guests, noAccess, problem] = await Promise.all([
+    readGuestDomains(readers.host, lab),
+    detectAccessProblem(readers, lab),
+    detectKnownKvmProblem(readers, lab.machine),
+  ]);
+  if (guests.some(isEmulatedByUser) && !guests.some(isEmulatedByLab))
+    return `the domain XML of ${joinNames(guests.filter(isEmulatedByUser))} requests emulation`;
+  if (noAccess) return `${noAccess.message}; ${noAccess.hint}`;
+  return problem?.why ?? 'KVM was unavailable when they last booted; to try KVM again, run: lab down && lab up';
+}
+
+/** Checks that the guests that are configured for KVM can use it, including after they are fenced. */
 export const kvmUsableCheck = (lab: LabOnHost): DoctorCheck =>
   createDoctorCheck('kvm', lab, async (readers) => {
-    const found = await detectKvmFailure(readers, lab);
-    if (!found) return okResult('no KVM problems detected');
-    const message = `${joinNames(found.silent)} cannot use KVM: ${found.why}`;
-    const fix = { message: 'fall back to QEMU emulation', command: 'lab up', chapters: [chapterIds.boot] };
+    const guests = (await readGuestDomains(readers.host, lab)).filter(isConfiguredForKvm);
+    const noAccess = guests.length > 0 ? await detectAccessProblem(readers, lab) : undefined;
+    if (noAccess?.fix) {
+      const message = `${joinNames(guests)} cannot be restarted with KVM: ${noAccess.message}`;
+      return brokenResult(message, { name: 'kvm-access-lost', message, fix: noAccess.fix });
+    }
+    const { emulation, problem } = await chooseAccelerators(readers, lab, guests, createKvmProbe(lab.machine));
+    if (!problem || emulation.length === 0) return okResult('no KVM problems detected');
+    const message = `${joinNames(emulation)} cannot use KVM: ${problem.why}`;
+    const fix = { message: 'use QEMU emulation until KVM works again', command: 'lab up', chapters: [chapterIds.boot] };
     return brokenResult(message, { name: 'kvm-does-not-work', message, fix });
   });

@@ -15,7 +15,7 @@ import { renderBaseDomainXml } from './base-domain.ts';
 import { isKvmDomainXml } from './emulation.ts';
 import { kvmMigrateCommand } from './migrate.ts';
 import { createKvmSnapshotter } from './snapshots.ts';
-import { kvmUsableCheck } from './accelerator.ts';
+import { kvmUsableCheck, readEmulationReason } from './accelerator.ts';
 
 /**
  * Returns the factory for the step that checks the host's CPU.
@@ -72,10 +72,13 @@ export function createKvmDriver(tool: DomainOperations): HypervisorDriver {
     defaultDomainFile: renderBaseDomainXml,
 
     async accelerator(host, lab) {
-      const definitions = await libvirtClient.readDefinitions(host);
-      const domain = lab.guests.map(({ name }) => definitions.get(name)).find(Boolean);
-      return domain && (isKvmDomainXml(domain.xml) ? 'kvm' : 'emulation');
+      // A guest restored from a snapshot runs as it was saved, whatever its definition says.
+      const definitions = await libvirtClient.readDefinitions(host, 'running');
+      const domains = lab.guests.flatMap(({ name }) => definitions.get(name)?.xml ?? []);
+      if (domains.length === 0) return undefined;
+      return domains.every(isKvmDomainXml) ? 'kvm' : 'emulation';
     },
+    readEmulationReason,
     migrate: kvmMigrateCommand,
     snapshots: createKvmSnapshotter,
   };

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { getDrivers } from '../../../../src/drivers/index.ts';
 import { parseLab } from '../../../../src/drivers/parse-lab.ts';
-import { convertDomainToEmulation } from '../../../../src/drivers/hypervisors/kvm/emulation.ts';
+import { convertDomainToEmulation, convertDomainToKvm } from '../../../../src/drivers/hypervisors/kvm/emulation.ts';
 import type { HostReaders } from '../../../../src/model/step.ts';
 
 /** A domain definition as printed by libvirt 9, with manual additions. */
@@ -44,10 +44,22 @@ test('emulation changes only the KVM-specific lines of a domain', () => {
     '</tcg>',
     "<cpu mode='custom' match='exact'>",
     "<model fallback='forbid'>Westmere</model>",
+    '<metadata>',
+    "<lab-kvm:cpu xmlns:lab-kvm='urn:cluster-lab:kvm' mode='host-passthrough' check='none' migratable='on'>",
+    "<feature policy='disable' name='vmx'/>",
+    '</lab-kvm:cpu>',
+    '</metadata>',
     "<qemu:capabilities xmlns:qemu='http://libvirt.org/schemas/domain/qemu/1.0'>",
     "<qemu:del capability='cpu-unavailable-features'/>",
     '</qemu:capabilities>',
   ]);
+});
+
+test.each([
+  ['a custom CPU', editedDomainXml],
+  ['the default CPU', editedDomainXml.replace(/<cpu [^]*<\/cpu>/, "<cpu mode='host-passthrough'/>")],
+])('switching back to KVM restores a domain with %s', (_, xml) => {
+  expect(convertDomainToKvm(convertDomainToEmulation(xml))).toBe(xml);
 });
 
 test.each([
