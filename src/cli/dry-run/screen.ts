@@ -1,5 +1,6 @@
 import { chapterIds, preflightChapterId } from '../../model/ids.ts';
 import { pluralize, toPlainText } from '../../util/text.ts';
+import { localizeCommands } from '../localize-commands.ts';
 import { formatChapterHeading, type OutlinedChapter, type TextStyler, formatStepTitle } from '../reporters/format.ts';
 import { formatFullPlanHint, formatPlanFooter } from './footer.ts';
 import { type DryRunPlan, isGuestInPlan, listChangedPaths, type DisplayedStep, toDisplayedStep } from './plan.ts';
@@ -26,7 +27,7 @@ export function formatCompactPlan(plan: DryRunPlan, paint: TextStyler): string {
   const remaining = chapters.filter(({ steps }) => steps.some(({ step }) => step.verdict !== 'met'));
   const title = wrapParagraph(`Lab ${outline.lab} on ${outline.where} (dry run)`);
   const notes = listNotices(plan.steps.filter(({ chapter }) => chapter !== preflightChapterId));
-  const noteLines = [...new Set(notes)].flatMap((note) => wrapParagraph(toPlainText(note)));
+  const noteLines = [...new Set(notes)].flatMap((note) => wrapParagraph(localizeCommands(toPlainText(note))));
   if (remaining.length === 0)
     return joinParagraphs([
       title,

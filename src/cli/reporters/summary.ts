@@ -80,7 +80,9 @@ export function buildRunSummary(
   const changes = [...history.listByOutcome('met'), ...history.listByOutcome('change')].flatMap((step) => step.changes);
   // Several guests may produce the same message.
   const messages = new Set(
-    changes.flatMap((change) => ('notice' in change && change.notice ? toPlainText(change.notice) : [])),
+    changes.flatMap((change) =>
+      'notice' in change && change.notice ? localizeCommands(toPlainText(change.notice)) : [],
+    ),
   );
   if (succeeded || history.outline.dryRun)
     return { succeeded, text: [...failures, ...messages, history.formatCounts()].join('\n') };
