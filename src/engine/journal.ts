@@ -12,7 +12,7 @@ const evidenceSchema = z.looseObject({ passed: z.boolean(), message: text, trans
 const newEntrySchema = z.discriminatedUnion('is', [
   z.object({ is: z.literal('run'), command: text }),
   z.object({ is: z.enum(['started', 'done']), id: text }),
-  z.object({ is: z.literal('ended') }),
+  z.object({ is: z.literal('ended'), isIncomplete: z.boolean().optional() }),
   z.object({
     is: z.literal('evidence'),
     id: text,
@@ -122,6 +122,17 @@ export class Journal {
   /** Returns the last run if it has not finished and was not started by this process. */
   async findUnfinishedRun(): Promise<UnfinishedRun | undefined> {
     return this.#read().at(-1)?.is === 'ended' ? undefined : this.findLastRun();
+  }
+
+  /**
+   * Whether the last run was `command` and failed or was interrupted. lab then suggests rerunning that command, which
+   * must not reject its own partial result, such as a snapshot that already exists.
+   * @param command - without the lab selection options
+   */
+  isResuming(command: string): boolean {
+    const last = this.#read().at(-1);
+    if (last?.is === 'ended' && !last.isIncomplete) return false;
+    return this.findLastRun()?.command.split(' --')[0] === command;
   }
 
   /** Returns the last run, unless this process has started one. */

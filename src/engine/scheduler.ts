@@ -72,7 +72,7 @@ export async function executeRun(options: EngineOptions): Promise<SummaryEvent> 
     await Promise.race(running.keys());
   }
   for (const step of waiting) report.finished(step, { verdict: 'later' });
-  await journal.add({ is: 'ended' });
+  await journal.add({ is: 'ended', isIncomplete: report.hasFailure() || signal?.aborted });
   const summary = report.summary();
   if (signal?.aborted) throw signal.reason instanceof LabError ? signal.reason : new InterruptedError('interrupted');
   return summary;

@@ -148,3 +148,17 @@ test('an unwritable journal proves nothing, because a failed verification may be
   expect(await journal.evidence('fence', 'key 1')).toBeUndefined();
   expect(await reopen(journal).evidence('fence', 'key 1')).toBeUndefined();
 });
+
+test('a command resumes only its own killed or incomplete run', async () => {
+  const command = 'lab snapshot save ab';
+  expect(new Journal(createJournalPath()).isResuming(command)).toBe(false);
+  const journal = await startJournal(undefined, `${command} --name x`);
+  expect(reopen(journal).isResuming(command)).toBe(true);
+  expect(reopen(journal).isResuming('lab snapshot save a')).toBe(false);
+
+  for (const isIncomplete of [true, false]) {
+    await journal.add({ is: 'ended', isIncomplete });
+
+    expect(reopen(journal).isResuming(command)).toBe(isIncomplete);
+  }
+});
