@@ -3,7 +3,7 @@ import { type HypervisorDriver, isDomainAlive } from '../../src/drivers/hypervis
 import type { Guest, Lab, LabHost } from '../../src/config/lab.ts';
 import { type Change, command } from '../../src/model/change.ts';
 import { RefusedError } from '../../src/model/errors.ts';
-import type { Chapter } from '../../src/model/step.ts';
+import type { Chapter, Task } from '../../src/model/step.ts';
 import { chapter } from '../../src/steps/chapter.ts';
 import { planManagedFileRemoval } from '../../src/steps/managed-file.ts';
 import { task } from '../../src/steps/task.ts';
@@ -36,16 +36,27 @@ export function moveGuestChapter(
     const accelerator = await hypervisor.accelerator?.(host, { ...lab, guests: [guest] });
     return [migrate(lab, guest, to, accelerator)];
   });
-  const removeOldFile = task({ title: `Remove ${guest.domainFile}` }, async ({ host }) => {
+  return chapter('move', `Move ${guest.name}`, ({ on }) => {
+    on(to.name).step('domain-file', ensureGuestDomainFile(lab, { ...guest, host: to.name }));
+    on(guest.host).step('domain', migrateDomain);
+    on(guest.host).step('old-file', ensureOldFileRemoved(lab, guest));
+  })([]);
+}
+
+/** Finishes a move that was interrupted after the guest had reached its new host. */
+export const finishMoveChapter = (lab: Lab, guest: Guest): Chapter =>
+  chapter('move', `Move ${guest.name}`, ({ onEach }) => {
+    onEach(lab.hosts.filter(({ name }) => name !== guest.host)).step('old-file', () =>
+      ensureOldFileRemoved(lab, guest),
+    );
+  })([]);
+
+function ensureOldFileRemoved(lab: Lab, guest: Guest): Task {
+  return task({ title: `Remove ${guest.domainFile}` }, async ({ host }) => {
     const changes = await planManagedFileRemoval(host, lab.name, guest.domainFile);
     // The new host has the file now, so deleting it is only destructive if it was edited, which `destroys`
     // indicates.
     const isMoved = (change: Change) => 'destroys' in change && change.destroys === guest.domainFile;
     return changes.map((change) => (isMoved(change) ? { ...change, destroys: undefined } : change));
   });
-  return chapter('move', `Move ${guest.name}`, ({ on }) => {
-    on(to.name).step('domain-file', ensureGuestDomainFile(lab, { ...guest, host: to.name }));
-    on(guest.host).step('domain', migrateDomain);
-    on(guest.host).step('old-file', removeOldFile);
-  })([]);
 }

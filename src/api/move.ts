@@ -1,4 +1,4 @@
-import { moveGuestChapter } from '../../recipes/runs/move.ts';
+import { finishMoveChapter, moveGuestChapter } from '../../recipes/runs/move.ts';
 import { getDrivers } from '../drivers/index.ts';
 import { getGuestByName, getHostByName } from '../config/lab.ts';
 import { followProgramOutput } from '../hosts/follow-output.ts';
@@ -29,7 +29,12 @@ export function moveGuest(
     const { lab } = context;
     const guest = getGuestByName(lab, name);
     const host = getHostByName(lab, hostName);
-    if (guest.host === host.name) return { wasThere: true };
+    const command = `lab move ${name} ${host.name}`;
+    if (guest.host === host.name) {
+      if (context.journal.isResuming(command))
+        await runChapters(context, [finishMoveChapter(lab, guest)], { ...options, command });
+      return { wasThere: true };
+    }
     if (!lab.image.shared)
       throw new LabError(
         `cannot migrate ${name} because its disk is local to ${guest.host} (image.shared is false in lab.yaml)`,
@@ -40,7 +45,6 @@ export function moveGuest(
     if (!migrate)
       throw new LabError(`migration is not supported for ${lab.hypervisor} guests managed by ${lab.toolstack}`);
     const stopPinging = options.dryRun ? undefined : await startPinging(context, guest.address);
-    const command = `lab move ${name} ${host.name}`;
     let pauseMs: number | undefined;
     try {
       await runChapters(context, [moveGuestChapter(lab, migrate, guest, host)], { ...options, command });

@@ -37,8 +37,9 @@ exec nsenter ${getSandboxNsenterArgs(getLocalMachine(), '$leader').join(' ')} --
 --ipc --net --pid -- env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root "$@"
 `;
 const onHost = async (pidFile: string, script: string) => (await execa(enter, [pidFile, 'sh', '-c', script])).stdout;
+const withSshStub = { PATH: `${join(directory, 'bin')}:${process.env.PATH}` };
 const run = (verb: string, ...args: readonly string[]): Promise<CliResult> =>
-  lab([verb, '--file', file, ...args], { PATH: `${join(directory, 'bin')}:${process.env.PATH}` });
+  lab([verb, '--file', file, ...args], withSshStub);
 /** Lets ssh reach these hosts, and no others. */
 function setReachableHosts(hosts: Readonly<Record<string, string>>): void {
   const proxies = Object.entries(hosts).map(
@@ -156,5 +157,19 @@ network: { bridge: br0, subnet: 10.9.8.0/24 }
     expect(await onHost(rei, 'virsh list --name')).toContain('molly');
     await mustRun('ssh', 'molly', '--', 'ls /run/kept');
     expect(parseSummary(await mustRun('up', '--json'))).toMatchObject({ changed: 0, later: 0, failed: 0 });
+  });
+
+  it('lab move resumes after failing at each of its changes', async () => {
+    // Each run applies one more change: it writes the new config file, migrates the guest, or removes the old file.
+    for (const step of ['move.domain', 'move.old-file']) {
+      const move = await lab(['move', '--file', file, 'molly', 'ayanami'], { ...withSshStub, LAB_INTERRUPT: 'fail:2' });
+      expect(move.stderr).toContain(`(${step})`);
+      expect(move.stderr).toMatch(/To resume: .*lab move molly ayanami/);
+    }
+
+    expect(parseSummary(await mustRun('move', 'molly', 'ayanami', '--json'))).toMatchObject({ changed: 1, failed: 0 });
+
+    expect(await onHost(ayanami, 'virsh list --name')).toContain('molly');
+    expect(await onHost(rei, 'find /var/lib/cluster-lab/own/domains -name molly')).toBe('');
   });
 });
