@@ -1,4 +1,6 @@
 import type { Lab } from '../../src/config/lab.ts';
+import { isDomainAlive } from '../../src/drivers/hypervisors/hypervisor-driver.ts';
+import { libvirtClient } from '../../src/drivers/hypervisors/libvirt/connection.ts';
 import { getDrivers } from '../../src/drivers/index.ts';
 import { command } from '../../src/model/change.ts';
 import type { SnapshotDriver } from '../../src/model/snapshots.ts';
@@ -7,12 +9,22 @@ import { chapter, type RecipeBuilder, singleStepChapter } from '../../src/steps/
 import { ensureFaultsCleared } from '../../src/steps/active-faults.ts';
 import { task } from '../../src/steps/task.ts';
 
-/** Implements `lab snapshot save`. */
-export const saveSnapshotChapter = (lab: Lab, snapshots: SnapshotDriver, name: string): Chapter =>
+/**
+ * Implements `lab snapshot save`.
+ * @param unfinished - the snapshot whose save left the guests suspended, if any
+ */
+export const saveSnapshotChapter = (lab: Lab, snapshots: SnapshotDriver, name: string, unfinished?: string): Chapter =>
   chapter('snapshot', 'Save a snapshot', (lines) => {
-    const save = snapshots.save(name);
-    lines.on(snapshots.on).step('save', save);
-    if (!snapshots.boots) addClockSyncSteps(lines, lab, save);
+    if (unfinished !== undefined) lines.on(snapshots.on).step('resume', snapshots.resume(unfinished));
+    lines.on(snapshots.on).step('save', snapshots.save(name));
+    addClockSyncSteps(lines, lab, snapshots);
+  })([]);
+
+/** Ends an unfinished save before `lab up`, which then boots any guest that could not be resumed. */
+export const finishSaveChapter = (lab: Lab, snapshots: SnapshotDriver, name: string): Chapter =>
+  chapter('snapshot', 'Recover from an interrupted snapshot', (lines) => {
+    lines.on(snapshots.on).step('resume', snapshots.resume(name, { mayDiscardMemory: true }));
+    addClockSyncSteps(lines, lab, snapshots);
   })([]);
 
 /** Implements `lab snapshot delete`. */
@@ -25,22 +37,26 @@ export const deleteSnapshotChapter = (snapshots: SnapshotDriver, name: string): 
  */
 export const restoreSnapshotChapter = (lab: Lab, snapshots: SnapshotDriver, name: string): Chapter =>
   chapter('snapshot', 'Restore a snapshot', (lines) => {
-    const restore = snapshots.restore(name);
     lines.on(snapshots.on).step('faults', ensureFaultsCleared(lab));
-    lines.on(snapshots.on).step('restore', restore);
-    if (!snapshots.boots) addClockSyncSteps(lines, lab, restore);
+    lines.on(snapshots.on).step('restore', snapshots.restore(name));
+    addClockSyncSteps(lines, lab, snapshots);
   })([]);
 
 /**
  * Resets the clocks that were paused for a snapshot: on running guests, and on the host if it was paused too.
  * Guests that boot pick up the correct time themselves.
  */
-function addClockSyncSteps({ onEach }: RecipeBuilder, lab: Lab, snapshot: Task): void {
+function addClockSyncSteps({ onEach }: RecipeBuilder, lab: Lab, snapshots: SnapshotDriver): void {
+  if (snapshots.boots) return;
   const { isRunning } = getDrivers(lab).hypervisor;
-  // A task `provides` the hosts that it restarts.
-  const isHostStopped = [snapshot.provides].flat().includes(lab.firstHost.name);
-  if (isHostStopped) onEach([lab.firstHost]).step('clock', ({ name }) => ensureClockSet(name, async () => true));
-  onEach(lab.guests).step('clock', (guest) => ensureClockSet(guest.name, (readers) => isRunning(readers, guest)));
+  // A sandboxed dom0 is itself a libvirt guest.
+  const isHostNested = snapshots.on !== lab.firstHost.name;
+  const isHostRunning = async ({ on }: HostReaders) =>
+    !isHostNested || isDomainAlive((await libvirtClient.readStates(on(snapshots.on))).get(lab.firstHost.name));
+  if (isHostNested) onEach([lab.firstHost]).step('clock', ({ name }) => ensureClockSet(name, isHostRunning));
+  onEach(lab.guests).step('clock', (guest) =>
+    ensureClockSet(guest.name, async (readers) => (await isHostRunning(readers)) && isRunning(readers, guest)),
+  );
 }
 
 /**

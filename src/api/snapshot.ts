@@ -1,7 +1,13 @@
 import { selectRestartChapters } from '../../recipes/runs/parts.ts';
-import { deleteSnapshotChapter, restoreSnapshotChapter, saveSnapshotChapter } from '../../recipes/runs/snapshot.ts';
+import {
+  deleteSnapshotChapter,
+  finishSaveChapter,
+  restoreSnapshotChapter,
+  saveSnapshotChapter,
+} from '../../recipes/runs/snapshot.ts';
 import { getDrivers } from '../drivers/index.ts';
 import { readUnfinishedRestore } from '../facts/unfinished-restore.ts';
+import { readUnfinishedSave } from '../facts/unfinished-save.ts';
 import type { Lab } from '../config/lab.ts';
 import { getMountCopyReason } from '../config/mounts.ts';
 import { invalidInput, readIfReachable } from '../model/errors.ts';
@@ -10,6 +16,7 @@ import { buildUpChapters, type LabContext } from '../context/context.ts';
 import { confirmFilesOutsideProject } from '../context/outside-files.ts';
 import { getOuterSandboxLab } from '../context/places/sandbox.ts';
 import { confirmDangerousCommand } from '../context/confirm.ts';
+import { emitNotice } from '../context/session.ts';
 import { assertLabOwnership, type CommonRunOptions, runChapters } from '../context/run.ts';
 
 interface RestoreOptions extends CommonRunOptions {
@@ -66,6 +73,9 @@ function assertValidName(name: unknown): void {
 export const listSnapshots = (context: LabContext): Promise<readonly Snapshot[]> =>
   getSnapshotDriver(context).list((host) => context.hosts.host(host));
 
+const hasSnapshot = async (context: LabContext, name: string) =>
+  (await listSnapshots(context)).some((snapshot) => snapshot.name === name);
+
 /** @throws InvalidInputError if the lab has no such snapshot */
 async function assertSnapshotExists(context: LabContext, name: string): Promise<void> {
   const names = (await listSnapshots(context)).map((snapshot) => snapshot.name);
@@ -82,10 +92,12 @@ async function assertSnapshotExists(context: LabContext, name: string): Promise<
  */
 export async function saveSnapshot(context: LabContext, name: string): Promise<void> {
   assertValidName(name);
-  if ((await listSnapshots(context)).some((snapshot) => snapshot.name === name))
+  const command = `lab snapshot save ${name}`;
+  const [exists, unfinished] = await Promise.all([hasSnapshot(context, name), readInterruptedSave(context)]);
+  if (exists && unfinished !== name && !context.journal.isResuming(command))
     throw createSnapshotError(`snapshot "${name}" already exists`, `to delete it, run: lab snapshot delete ${name}`);
-  const chapters = [saveSnapshotChapter(context.lab, getSnapshotDriver(context), name)];
-  await runChapters(context, chapters, { command: `lab snapshot save ${name}` });
+  const chapters = [saveSnapshotChapter(context.lab, getSnapshotDriver(context), name, unfinished)];
+  await runChapters(context, chapters, { command });
 }
 
 /**
@@ -94,8 +106,8 @@ export async function saveSnapshot(context: LabContext, name: string): Promise<v
  */
 export async function deleteSnapshot(context: LabContext, name: string): Promise<void> {
   assertValidName(name);
-  await assertSnapshotExists(context, name);
   const command = `lab snapshot delete ${name}`;
+  if (!context.journal.isResuming(command)) await assertSnapshotExists(context, name);
   await runChapters(context, [deleteSnapshotChapter(getSnapshotDriver(context), name)], {
     isDestructionRequested: true,
     command,
@@ -144,6 +156,27 @@ export async function restoreWithoutPrompt(
     brief: true,
     mayRerunSteps: true,
   });
+}
+
+/**
+ * Finishes any interrupted save or restore, so that the guests are safe to boot.
+ * @throws any error from `runChapters`
+ */
+export async function finishInterruptedSnapshot(context: LabContext, options: CommonRunOptions): Promise<void> {
+  const [saving, restoring] = await Promise.all([readInterruptedSave(context), readInterruptedRestore(context)]);
+  if (restoring !== undefined) await restoreWithoutPrompt(context, restoring, options);
+  else if (saving !== undefined) {
+    const chapters = [finishSaveChapter(context.lab, getSnapshotDriver(context), saving)];
+    await runChapters(context, chapters, { ...options, command: 'lab up' });
+    if (!(await hasSnapshot(context, saving)))
+      emitNotice(context.session, `snapshot "${saving}" was not saved because the save was interrupted`);
+  }
+}
+
+/** Returns the name of the snapshot whose save left the guests suspended, if any. */
+export function readInterruptedSave(context: LabContext): Promise<string | undefined> {
+  const lab = getSnapshotTarget(context);
+  return readIfReachable(() => readUnfinishedSave(context.hosts.host(lab.firstHost.name), lab));
 }
 
 /** Returns the name of the snapshot whose restore was interrupted, if any. */

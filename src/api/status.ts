@@ -18,7 +18,7 @@ import { readSandboxExitReason } from '../sandbox/host/exit-reason.ts';
 import { type SandboxHost, listSandboxHosts } from '../sandbox/host/paths.ts';
 import { findOtherUserSandboxHint } from '../sandbox/running-sandboxes.ts';
 import { readFaultDescriptions } from '../steps/active-faults.ts';
-import { readInterruptedRestore } from './snapshot.ts';
+import { readInterruptedRestore, readInterruptedSave } from './snapshot.ts';
 import { getUserResourceLocations, describeResourceProblems } from '../drivers/clusters/resource-locations.ts';
 
 /** The state of one guest. */
@@ -85,6 +85,8 @@ export interface Status {
   readonly unfinished?: UnfinishedRun;
   /** The snapshot whose restore was interrupted. */
   readonly restoring?: string;
+  /** The snapshot whose save left the guests suspended. */
+  readonly saving?: string;
   /** How to access a lab of the same name created by `sudo lab up` or, if the lab is absent, which labs exist. */
   readonly elsewhere?: string;
 }
@@ -121,13 +123,14 @@ async function collectStatus(context: LabContext): Promise<Status> {
   const reachable = guests
     .filter(({ isStateKnown, guest }) => isStateKnown && guest.system !== 'off')
     .map(({ guest }) => guest.name);
-  const [sharedFilesystem, clusterWarnings, guestWarnings, unfinished, restoring, faults, accelerator] =
+  const [sharedFilesystem, clusterWarnings, guestWarnings, unfinished, restoring, saving, faults, accelerator] =
     await Promise.all([
       readSharedFilesystem(context, reachable),
       readClusterWarnings(context, views),
       readStoppedNodeWarnings(context, withoutView),
       journal.findUnfinishedRun(),
       readInterruptedRestore(context),
+      readInterruptedSave(context),
       readFaultDescriptions(context),
       hostWithGuest ? drivers.hypervisor.accelerator?.(hosts.host(hostWithGuest), lab) : undefined,
     ]);
@@ -151,6 +154,7 @@ async function collectStatus(context: LabContext): Promise<Status> {
     activeRun,
     unfinished: activeRun ? undefined : unfinished,
     restoring: activeRun ? undefined : restoring,
+    saving: activeRun ? undefined : saving,
   };
 }
 

@@ -34,7 +34,7 @@ import type { StepEvent } from '../model/event.ts';
 import { type Chapter, listChapterSteps } from '../model/step.ts';
 import { joinWithAnd } from '../util/text.ts';
 import { buildLogoutWarning } from '../sandbox/host/logout.ts';
-import { readInterruptedRestore, restoreWithoutPrompt } from './snapshot.ts';
+import { finishInterruptedSnapshot } from './snapshot.ts';
 import { assertGuestProgramsRunnable } from '../context/guest-programs.ts';
 import { assertPersistentMountPoints } from '../config/mounts.ts';
 
@@ -114,7 +114,7 @@ async function findUnmetDependencies(
 
 /**
  * Opens a lab and runs `work` on it. Stopped hosts are started first, since only they know which guests exist.
- * Any interrupted restore is also completed, so that no guest boots from a partly restored disk.
+ * Any interrupted snapshot save or restore is also finished before a guest can boot.
  * @param work - receives the options for its run, which request brief output if the hosts had to be started.
  *   In a dry run, it also receives the chapter that lists the edits to lab.yaml
  * @throws any error from `runChapters`, including RunFailedError if the preflight refuses an edit
@@ -128,8 +128,7 @@ export function withStartedHosts<T>(
   const restoreAndWork = async (context: LabContext, workOptions: CommonRunOptions) => {
     const edits = await assertEditsApplicable(context, workOptions);
     if (!options.dryRun) await registerLab(context);
-    const snapshot = await readInterruptedRestore(context);
-    if (snapshot !== undefined) await restoreWithoutPrompt(context, snapshot, workOptions);
+    await finishInterruptedSnapshot(context, workOptions);
     return work(context, workOptions, options.dryRun ? edits : []);
   };
   const start = async (opened: LabContext) => {

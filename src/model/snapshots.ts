@@ -20,6 +20,11 @@ export interface SnapshotDriver {
   /** Lists all snapshots, oldest first. */
   list(host: (name: HostName) => HostReader): Promise<readonly Snapshot[]>;
   save(name: string): Task;
+  /**
+   * Resumes the guests that an unfinished save left suspended. Its snapshot is kept only if it is complete.
+   * With `mayDiscardMemory`, a guest whose memory cannot be restored is left shut off instead of failing the task.
+   */
+  resume(name: string, options?: { readonly mayDiscardMemory: boolean }): Task;
   restore(name: string): Task;
   remove(name: string): Task;
   /** Set if memory is not saved, so that a restore must boot the guests and restart the cluster. */

@@ -3,6 +3,7 @@ import { describeActiveRun } from '../../context/run.ts';
 import { readLabStatus, type Status } from '../../api/status.ts';
 import { isClusterManaged } from '../../drivers/manual-cluster.ts';
 import type { UnfinishedRun } from '../../engine/journal.ts';
+import { describeUnfinishedSave } from '../../facts/unfinished-save.ts';
 import type { Lab } from '../../config/lab.ts';
 import { localizeCommands } from '../localize-commands.ts';
 import { createJsonOption, createLabCliCommand, type CommonCliOptions } from '../options.ts';
@@ -19,8 +20,8 @@ export const command = createLabCliCommand('\nExits with 1 if the lab does not e
 
 /** Suggests a command for offline nodes and failed resources, unless a fault or another run accounts for them. */
 function formatRepairHints(status: Status, lab: Lab, selection: CommonCliOptions): readonly string[] {
-  const { guests, failedResources = [], faults, activeRun, unfinished, restoring } = status;
-  if (faults || activeRun || unfinished || restoring) return [];
+  const { guests, failedResources = [], faults, activeRun, unfinished, restoring, saving } = status;
+  if (faults || activeRun || unfinished || restoring || saving) return [];
   const hints: string[] = [];
   const offline = guests.filter(({ node }) => node === 'offline').map(({ name }) => name);
   if (offline.length > 0 && isClusterManaged(lab))
@@ -46,7 +47,7 @@ function formatSharedFilesystem({ sharedFilesystem, guests }: Status): readonly 
 
 function formatStatus(status: Status, lab: Lab, selection: CommonCliOptions): string {
   const { where, dom0, unreachable = [], accelerator, emulationReason: why, guests } = status;
-  const { faults = [], warnings = [], exitReasons = {}, activeRun, unfinished, restoring, elsewhere } = status;
+  const { faults = [], warnings = [], exitReasons = {}, activeRun, unfinished, elsewhere } = status;
   if (dom0 === 'absent') return formatAbsent(status);
   const reachable = lab.hosts.map(({ name }) => name).filter((name) => !unreachable.includes(name));
   const states = [
@@ -76,14 +77,15 @@ function formatStatus(status: Status, lab: Lab, selection: CommonCliOptions): st
       : []),
     ...(activeRun ? [describeActiveRun(activeRun)] : []),
     ...(unfinished ? [formatUnfinished(unfinished)] : []),
-    ...(restoring
-      ? [
-          `snapshot "${restoring}" is only partially restored; ` +
-            `to finish restoring it, run: ${localizeCommands(appendLabSelectionFlags('lab up', selection))}`,
-        ]
-      : []),
+    ...formatUnfinishedSnapshot(status, selection),
     '',
   ].join('\n');
+}
+
+function formatUnfinishedSnapshot({ restoring, saving }: Status, selection: CommonCliOptions): readonly string[] {
+  const up = localizeCommands(appendLabSelectionFlags('lab up', selection));
+  if (restoring) return [`snapshot "${restoring}" is only partially restored; to finish restoring it, run: ${up}`];
+  return saving ? [`${describeUnfinishedSave(saving)}; to resume them, run: ${up}`] : [];
 }
 
 function formatDegraded(guest: string, selection: CommonCliOptions): string {

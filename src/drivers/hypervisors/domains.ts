@@ -2,6 +2,7 @@ import { guestsReachableCheck, detectAddressConflict } from '../../doctor/checks
 import { formatFixHint } from '../../doctor/checks/check.ts';
 import { type Guest, hasContainerGuests, type Lab, type LabOnHost, scopeLabToHost } from '../../config/lab.ts';
 import { listGuestNics } from '../../config/networks.ts';
+import { assertNoUnfinishedSave } from '../../facts/unfinished-save.ts';
 import { command, wait } from '../../model/change.ts';
 import { UnmanagedObjectError, readIfReachable } from '../../model/errors.ts';
 import type { Argv, HostReader } from '../../model/host.ts';
@@ -92,6 +93,7 @@ function ensureDomainBooted(
   return task({ title: `Boot ${name}`, provides: name, purpose: 'boot', waitPolicy }, async (readers) => {
     const state = await readState(readers.host, guest);
     const start = { ...startCommand, starts: name };
+    if (state === savedToFileState || state === 'paused') await assertNoUnfinishedSave(readers.host, lab);
     if (state === savedToFileState)
       throw new UnmanagedObjectError(
         `${name} is off because its state was saved to a file (virsh save)`,

@@ -9,7 +9,11 @@ import type { HostReaders, Task } from '../../../src/model/step.ts';
 import { lab } from '../../simulator/world.ts';
 
 const molly = lab.guests[0] as Guest;
-const host = { name: 'host', read: async () => ({ code: 1, stdout: '', stderr: '' }) } as unknown as HostReader;
+const host = {
+  name: 'host',
+  read: async () => ({ code: 1, stdout: '', stderr: '' }),
+  readFile: async () => undefined,
+} as unknown as HostReader;
 const readers = { host, on: () => host } as unknown as HostReaders;
 
 /** Creates the lifecycle operations for a domain in the given state. */
@@ -54,3 +58,12 @@ test.each([
     expect(await describePlan(lifecycle.stop(lab, molly))).toBe(down);
   },
 );
+
+test.each(['saved to a file', 'paused'])('a guest that an unfinished save left %s is not booted', async (state) => {
+  const boot = createLifecycle(state).boot(lab, molly, getDrivers(lab).system, command(['start']));
+  const withMarker = { name: 'host', readFile: async () => Buffer.from('b') } as unknown as HostReader;
+
+  await expect(boot.plan({ ...readers, host: withMarker })).rejects.toMatchObject({
+    hint: 'to resume them, run: lab up',
+  });
+});

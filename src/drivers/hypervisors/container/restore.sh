@@ -14,7 +14,7 @@ restore() {
   # Unpack all archives before stopping any guest, so that a corrupt archive does no harm.
   rm -rf "$files/.new" && mkdir "$files/.new" || exit
   for name; do unpack -C "$files/.new" -f "$from/$name.tar" || exit; done
-  printf %s "${from##*/}" > "$note" || exit
+  printf %s "${from##*/}" > "$note.new" && mv "$note.new" "$note" || exit
 
   # virsh also fails if a guest is already off, so its errors only matter if one is still running.
   errors=$(guests "$@" | xargs -P 0 -I {} virsh -k 0 -c qemu:///system -q destroy {} 2>&1) || {

@@ -3,12 +3,13 @@
 # Saves SNAPSHOT in the SNAPSHOTS directory. Each NAME is a subdirectory of FILES: either a guest's or the shared
 # one. The guests are frozen throughout, so that all archives capture the same point in time.
 . ../../../steps/trees/archive.sh
+. ../begin-save.sh
 
 # Ignore signals, which would leave the guests frozen.
 trap '' HUP INT TERM
-new=$1/.new to=$1/$2 files=$3
+new=$1/.new to=$1/$2 marker=$1/.saving files=$3
+begin_save "$1" "$2" || exit
 shift 3
-rm -rf "$new" && mkdir -p "$new" || exit
 code=0
 systemctl freeze 'container@*.service' || code=1
 for name; do
@@ -16,8 +17,8 @@ for name; do
   # A guest's files are only valid on top of its current root filesystem.
   [ ! -L "$files/$name/host" ] || cp -P "$files/$name/host" "$new/$name.host" || { code=1; break; }
 done
+[ $code = 0 ] && mv "$new" "$to" || code=1
 # After a failure, free the disk space before the guests resume.
-[ $code = 0 ] || rm -rf "$new"
-systemctl thaw 'container@*.service' && [ $code = 0 ] && mv "$new" "$to" && exit
 rm -rf "$new"
+systemctl thaw 'container@*.service' && rm "$marker" && exit $code
 exit 1

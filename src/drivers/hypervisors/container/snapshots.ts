@@ -1,14 +1,17 @@
-import { getRestoreMarkerPath } from '../../../facts/unfinished-restore.ts';
+import { assertNoUnfinishedRestore, getRestoreMarkerPath } from '../../../facts/unfinished-restore.ts';
+import { assertNoUnfinishedSave, getSaveMarkerPath, readUnfinishedSave } from '../../../facts/unfinished-save.ts';
 import type { Lab } from '../../../config/lab.ts';
 import { getHostPaths } from '../../../config/paths.ts';
-import { command } from '../../../model/change.ts';
-import type { CommandResult } from '../../../model/host.ts';
+import { type Change, command } from '../../../model/change.ts';
+import type { CommandResult, HostReader } from '../../../model/host.ts';
 import { sh } from '../../../model/sh.ts';
 import type { SnapshotDriver } from '../../../model/snapshots.ts';
 import { getParentDirectory } from '../../../steps/ownership.ts';
 import { task } from '../../../steps/task.ts';
+import { filterAsync } from '../../../util/async-arrays.ts';
 import { createKvmSnapshotter } from '../kvm/snapshots.ts';
-import { sharedDirectoryName } from './programs.ts';
+import { isContainerFrozen } from './boot-report.ts';
+import { getContainerUnitName, sharedDirectoryName } from './programs.ts';
 import restoreScript from './restore.sh';
 import saveScript from './save.sh';
 
@@ -22,6 +25,18 @@ const explain = ({ stderr }: CommandResult) =>
   /No space left on device|Disk quota exceeded|Wrote only/.test(stderr)
     ? 'free up disk space, or delete a snapshot: lab snapshot delete NAME'
     : undefined;
+
+/** Returns the changes that thaw the guests and remove any incomplete snapshot, if a save is unfinished. */
+async function planSaveCleanup(host: HostReader, lab: Lab): Promise<readonly Change[]> {
+  if ((await readUnfinishedSave(host, lab)) === undefined) return [];
+  const frozen = await filterAsync([...lab.guests, ...lab.leaving], ({ name }) => isContainerFrozen(host, name));
+  const units = frozen.map(({ name }) => getContainerUnitName(name));
+  return [
+    command(['rm', '-rf', `${getHostPaths(lab).snapshots}/.new`]),
+    ...(units.length > 0 ? [command(['systemctl', 'thaw', ...units])] : []),
+    command(['rm', '-f', getSaveMarkerPath(lab)]),
+  ];
+}
 
 export function createContainerSnapshotter(lab: Lab): SnapshotDriver {
   const { snapshots } = getHostPaths(lab);
@@ -37,14 +52,17 @@ export function createContainerSnapshotter(lab: Lab): SnapshotDriver {
     save: (name) =>
       task({ title: `Save snapshot ${name}`, provides }, async ({ host }) => {
         if (await host.stat(`${snapshots}/${name}`)) return [];
+        await Promise.all([assertNoUnfinishedRestore(host, lab), assertNoUnfinishedSave(host, lab)]);
         const argv = sh(saveScript, snapshots, name, files, ...names);
         return [command(argv, { why: `copy files from ${names.join(', ')}`, explain })];
       }),
+    resume: () => task({ title: 'Resume the guests', provides }, ({ host }) => planSaveCleanup(host, lab)),
     restore: (name) =>
-      task({ title: `Restore snapshot ${name}`, provides, once: true }, async () => {
+      task({ title: `Restore snapshot ${name}`, provides, once: true }, async ({ host }) => {
         const argv = sh(restoreScript, `${snapshots}/${name}`, getRestoreMarkerPath(lab), files, ...names);
         const destroys = `all changes to the guests since snapshot ${name}`;
         return [
+          ...(await planSaveCleanup(host, lab)),
           command(argv, {
             why: `power off the guests, restore them from snapshot ${name} and restart them`,
             destroys,

@@ -10,9 +10,12 @@
 check_space=$1 overwrite=$2 note=$3 from=$4 disks=$5 running=$6 saved=$7
 shift 7
 
+# shellcheck disable=SC2010 # Guest names contain no special characters.
+memory_files() { ls "$from" | grep '[.]save$'; }
+
 # Check as much as possible before stopping any guest.
 perl -e "$check_space" "$from" "$disks" "$@" || exit 1
-memory_files "$from" | each save-image-dumpxml "$from/{}" > /dev/null || exit 1
+memory_files | each save-image-dumpxml "$from/{}" > /dev/null || exit 1
 printf %s "${from##*/}" > "$note.new" && sync "$note.new" || exit 1
 # shellcheck disable=SC2086 # The guest list is space-separated.
 printf '%s\n' $running | each destroy {} || exit 1
@@ -24,6 +27,7 @@ mv "$note.new" "$note" && sync "${note%/*}" || exit 1
   printf '%s\n' "$@" | xargs -d '\n' -P 0 -I {} perl -e "$overwrite" "$from/{}" "$disks/{}" &&
   (cd "$disks" && sync -- "$@") || exit 2
 code=0
-resume "$from" "$saved" || code=3
+# shellcheck disable=SC2086 # The guest list is space-separated.
+memory_files | each restore "$from/{}" && printf '%s\n' $saved | each resume {} || code=3
 rm "$note"
 exit $code

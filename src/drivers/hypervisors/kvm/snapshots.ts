@@ -1,18 +1,18 @@
 import { readDiskSpace } from '../../../facts/machine.ts';
 import { assertNoUnfinishedRestore, readUnfinishedRestore } from '../../../facts/unfinished-restore.ts';
+import { assertNoUnfinishedSave, readUnfinishedSave } from '../../../facts/unfinished-save.ts';
 import { isDevicePath, type Lab } from '../../../config/lab.ts';
 import { getHostPaths } from '../../../config/paths.ts';
 import { command } from '../../../model/change.ts';
 import { RefusedError } from '../../../model/errors.ts';
 import type { HostReader } from '../../../model/host.ts';
-import { sh } from '../../../model/sh.ts';
 import type { Snapshot, SnapshotDriver } from '../../../model/snapshots.ts';
 import { task } from '../../../steps/task.ts';
-import { isDomainAlive, isDomainShutOff } from '../hypervisor-driver.ts';
+import { isDomainAlive, isDomainShutOff, savedToFileState } from '../hypervisor-driver.ts';
 import { findReplacedDisk } from '../hardware.ts';
 import { libvirtClient } from '../libvirt/connection.ts';
-import { diskCopyTimeoutMs, restoreSnapshotCommand } from './restore.ts';
-import saveScript from './save.sh';
+import { restoreSnapshotCommand } from './restore.ts';
+import { abandonSaveCommand, ensureSavedGuestsResumed, saveSnapshotCommand } from './save.ts';
 
 /*
  * A snapshot is a host directory with each running guest's memory (molly.save) and a copy of every disk. The guests
@@ -41,25 +41,28 @@ export function createKvmSnapshotter(lab: Lab): SnapshotDriver {
     save: (name) =>
       task({ title: `Save snapshot ${name}`, provides: names }, async ({ host }) => {
         if (await host.stat(`${directory}/${name}`)) return [];
-        await assertNoUnfinishedRestore(host, lab);
+        await Promise.all([assertNoUnfinishedRestore(host, lab), assertNoUnfinishedSave(host, lab)]);
         assertCanSnapshot(lab, disks, 'lab up');
         const guests = await readRunningGuests(host, lab);
         await assertEnoughSpace(host, lab, disks, guests);
-        const argv = sh(saveScript, directory, name, guests.join(' '), ...disks);
-        const why = `virsh save ${guests.join(', ')}; copy ${disks.join(', ')}`;
-        return [command(argv, { timeoutMs: diskCopyTimeoutMs, why })];
+        return [saveSnapshotCommand(lab, name, guests, disks)];
       }),
+
+    resume: (...args) => ensureSavedGuestsResumed(lab, disks, ...args),
 
     restore: (name) =>
       task({ title: `Restore snapshot ${name}`, provides: names, once: true }, async ({ host }) => {
         const hint = "edit lab.yaml to match the snapshot's guests and disks, then run: lab up";
         assertCanSnapshot(lab, disks, hint);
         const from = `${directory}/${name}`;
-        const [files = [], now] = await Promise.all([host.list(from), readRunningGuests(host, lab)]);
+        const [files = [], saving] = await Promise.all([host.list(from), readUnfinishedSave(host, lab)]);
+        const now = await readRunningGuests(host, lab, saving !== undefined);
+        const abandon = saving === undefined ? [] : [abandonSaveCommand(lab, saving)];
         const then = files.flatMap((file) => /^(.+)\.save$/.exec(file)?.[1] ?? []);
         const copies = files.filter((file) => !file.endsWith('.save'));
         const expected = disks.map((path) => path.slice(path.lastIndexOf('/') + 1)).sort();
-        if (copies.join() === expected.join()) return [restoreSnapshotCommand(lab, name, { now, then, disks: copies })];
+        if (copies.join() === expected.join())
+          return [...abandon, restoreSnapshotCommand(lab, name, { now, then, disks: copies })];
         const message = `snapshot ${name} contains disks ${copies.join(', ')}, but the lab has ${expected.join(', ')}`;
         throw new RefusedError(message, hint);
       }),
@@ -71,23 +74,23 @@ export function createKvmSnapshotter(lab: Lab): SnapshotDriver {
 function ensureSnapshotDeleted(lab: Lab, directory: string, name: string) {
   return task({ title: `Delete snapshot ${name}` }, async ({ host }) => {
     const path = `${directory}/${name}`;
-    if (!(await host.stat(path))) return [];
-    if ((await readUnfinishedRestore(host, lab)) === name) await assertNoUnfinishedRestore(host, lab);
     // Rename the directory first, so that a partly deleted one never looks like a snapshot. `list` skips dotfiles.
-    const trash = `${directory}/.new`;
-    return [
-      command(['rm', '-rf', trash]),
-      command(['mv', path, trash], { destroys: `snapshot ${name}` }),
-      command(['rm', '-rf', trash]),
-    ];
+    const trash = `${directory}/.trash`;
+    const emptyTrash = command(['rm', '-rf', trash]);
+    const leftovers = (await host.stat(trash)) ? [emptyTrash] : [];
+    if (!(await host.stat(path))) return leftovers;
+    if ((await readUnfinishedRestore(host, lab)) === name) await assertNoUnfinishedRestore(host, lab);
+    if ((await readUnfinishedSave(host, lab)) === name) await assertNoUnfinishedSave(host, lab);
+    return [...leftovers, command(['mv', path, trash], { destroys: `snapshot ${name}` }), emptyTrash];
   });
 }
 
 /**
  * Reads the names of the running guests.
+ * @param isSaving - whether a save is unfinished, which accounts for guests that are saved to a file
  * @throws RefusedError if a guest is neither running nor fully shut off, or if one of its disks has been replaced
  */
-async function readRunningGuests(host: HostReader, lab: Lab): Promise<readonly string[]> {
+async function readRunningGuests(host: HostReader, lab: Lab, isSaving = false): Promise<readonly string[]> {
   const names = lab.guests.map(({ name }) => name);
   const [states, definitions] = await Promise.all([
     libvirtClient.readStates(host),
@@ -102,7 +105,8 @@ async function readRunningGuests(host: HostReader, lab: Lab): Promise<readonly s
           libvirtClient.virshArgv('blockcommit', guest.name, disk.device, '--active', '--pivot').join(' '),
       );
   }
-  const unreadyGuest = names.find((name) => !isDomainAlive(states.get(name)) && !isDomainShutOff(states.get(name)));
+  const isOff = (state: string | undefined) => isDomainShutOff(state) || (isSaving && state === savedToFileState);
+  const unreadyGuest = names.find((name) => !isDomainAlive(states.get(name)) && !isOff(states.get(name)));
   if (unreadyGuest !== undefined)
     throw new RefusedError(
       `${unreadyGuest} is ${states.get(unreadyGuest) ?? 'not defined'}`,

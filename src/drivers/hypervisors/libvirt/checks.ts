@@ -1,6 +1,7 @@
 import { bridgeCheck } from '../../../doctor/checks/bridge.ts';
 import {
   brokenResult,
+  type Cause,
   type DoctorCheck,
   createDoctorCheck,
   createCommandFix,
@@ -8,6 +9,8 @@ import {
   okResult,
 } from '../../../doctor/checks/check.ts';
 import type { Guest, LabOnHost } from '../../../config/lab.ts';
+import { readUnfinishedRestore } from '../../../facts/unfinished-restore.ts';
+import { describeUnfinishedSave, readUnfinishedSave } from '../../../facts/unfinished-save.ts';
 import type { HostReader } from '../../../model/host.ts';
 import { nicsOnBridgeCheck } from '../nics-on-bridge.ts';
 import { guestsRunningCheck, findUuidMismatch } from '../guest-checks.ts';
@@ -20,7 +23,7 @@ type Tool = Pick<HypervisorDriver, 'argv' | 'readState' | 'readNics'>;
 export const listLibvirtChecks = (lab: LabOnHost, tool: Tool): readonly DoctorCheck[] => [
   bridgeCheck(lab),
   libvirtRespondingCheck(lab),
-  guestsRunningCheck(lab, tool, createLibvirtCauseFinder),
+  guestsRunningCheck(lab, tool, (host) => createLibvirtCauseFinder(host, lab)),
   nicsOnBridgeCheck(lab, tool, (host) => libvirtClient.readDefinitions(host, 'running')),
 ];
 
@@ -59,9 +62,21 @@ const libvirtRespondingCheck = (lab: LabOnHost): DoctorCheck =>
     });
   });
 
-/** Detects UUID mismatches, which with libvirt can also affect a domain that is off. */
-async function createLibvirtCauseFinder(host: HostReader) {
-  const definitions = await libvirtClient.readDefinitions(host);
+/** Detects an unfinished save or restore, during which guests must not be started or resumed individually. */
+async function detectUnfinishedSnapshot(host: HostReader, lab: LabOnHost): Promise<Cause | undefined> {
+  const [saving, restoring] = await Promise.all([readUnfinishedSave(host, lab), readUnfinishedRestore(host, lab)]);
+  const fix = { message: 'finish the interrupted snapshot operation', command: 'lab up' };
+  if (restoring !== undefined)
+    return { name: 'restore-unfinished', message: `snapshot "${restoring}" is only partially restored`, fix };
+  return saving === undefined ? undefined : { name: 'save-unfinished', message: describeUnfinishedSave(saving), fix };
+}
+
+/** Detects unfinished snapshots and UUID mismatches, which with libvirt can also affect a domain that is off. */
+async function createLibvirtCauseFinder(host: HostReader, lab: LabOnHost) {
+  const [definitions, unfinished] = await Promise.all([
+    libvirtClient.readDefinitions(host),
+    detectUnfinishedSnapshot(host, lab),
+  ]);
   const fix = { message: 'restart the guests to update their libvirt definitions', command: 'lab down && lab up' };
-  return (guest: Guest) => findUuidMismatch(guest, definitions.get(guest.name)?.uuid, fix);
+  return (guest: Guest) => unfinished ?? findUuidMismatch(guest, definitions.get(guest.name)?.uuid, fix);
 }

@@ -19,7 +19,9 @@ function hostWithContainers(virshScript = 'true') {
     virsh: `echo "$*" >> "$ROOT/virsh.log"; ${virshScript}`,
   });
   for (const { disk } of lab.guests) host.write(disk, '');
-  const readers = { host: { stat: async (path: string) => existsSync(host.root + path) || undefined } };
+  const readers = {
+    host: { stat: async (path: string) => existsSync(host.root + path) || undefined, readFile: async () => undefined },
+  };
   return {
     ...host,
     /** Writes a file in each guest and in the shared directory. */

@@ -8,6 +8,7 @@ import { createFakeHostRoot, cleanExitResult } from '../fake-host.ts';
 const virsh = `shift 5
 case $1 in
   suspend) printf 'at the stop' > "$ROOT/guests/$2.img" ;;
+  list) [ "$3" != --state-paused ] || echo molly ;;
   save) printf memory > "$3" ;;
   resume) printf 'after the save' > "$ROOT/guests/$2.img" ;;
 esac`;

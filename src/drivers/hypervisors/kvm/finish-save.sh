@@ -1,0 +1,34 @@
+#!/bin/sh
+# The functions that end a save. They act on the guests' current state, so they can be rerun after any interruption.
+# The calling script's first arguments must be SNAPSHOTS NAME GUESTS, as for save.sh.
+. ./all-guests.sh
+new=$1/.new to=$1/$2 marker=$1/.saving guests=$3
+
+# Usage: list_guests [OPTION]
+# Like virsh list, but omits other labs' domains.
+list_guests() {
+  domains=$(virsh -k 0 -c qemu:///system -q list --name "$@") || return
+  for guest in $guests; do printf '%s\n' "$domains" | grep -xF "$guest" || [ $? = 1 ] || return; done
+}
+
+# Prints the paths of the memory files whose guests are off.
+list_unrestored() {
+  active=$(list_guests) || return
+  for guest in $guests; do
+    for memory in "$new/$guest.save" "$to/$guest.save"; do
+      [ ! -e "$memory" ] || printf '%s\n' "$active" | grep -qxF "$guest" || printf '%s\n' "$memory"
+    done
+  done
+}
+
+# Restores the guests that are off. They stay paused.
+restore_memory() {
+  # The disk may be full and the guests need space to resume, so keep only the memory of an incomplete snapshot.
+  [ ! -d "$new" ] || find "$new" -type f ! -name '*.save' -delete || return
+  files=$(list_unrestored) && printf '%s\n' "$files" | each restore {}
+}
+
+# Resumes the paused guests together, then removes any incomplete snapshot and the marker.
+finish_save() {
+  paused=$(list_guests --state-paused) && printf '%s\n' "$paused" | each resume {} && rm -rf "$new" "$marker"
+}
