@@ -13,13 +13,14 @@ import {
   inGuest,
   lab,
   name,
+  onHost,
   spec,
   spawnLab,
 } from '../lab.ts';
 import { seed, showSeedOnFailure } from '../../seed.ts';
 
 /*
- * Kills `lab up`, or the whole sandbox, at random moments.
+ * Kills `lab up`, or the whole sandbox, at random moments, then kills the other commands that change the lab.
  */
 
 vi.hoisted(() => {
@@ -94,6 +95,35 @@ describe(`lab up with ${plan.length} kills`, () => {
     expectSuccess(await lab(up));
     await expectNothingToDo();
     expect(await snapshotLab()).toEqual(baseline);
+  });
+
+  const run = (command: string, LAB_INTERRUPT?: string) =>
+    lab([...command.split(' '), '--file', file], { LAB_INTERRUPT });
+
+  it.each([
+    ['first', 'snapshot save first'],
+    ['second', 'up'],
+  ])('thaws the guests after the %s save script is killed, with lab %s', async (snapshot, command) => {
+    // This tar precedes the real one in PATH. It removes itself and kills its caller.
+    await onHost(String.raw`printf '#!/bin/sh\nrm $0; kill -9 $PPID\n' > /usr/sbin/tar; chmod +x /usr/sbin/tar`);
+    expect((await run(`snapshot save ${snapshot}`)).stderr).toMatch(/To resume: .*lab snapshot save/);
+
+    expectSuccess(await run(command));
+
+    expect((await run('status')).stdout).not.toMatch(/paused|suspended/);
+    expect((await onHost(`ls -A /var/lib/cluster-lab/${name}/snapshots`)).trim()).toBe('first');
+  });
+
+  it.each([
+    ['snapshot save b', 'kill-during:1', ''],
+    ['snapshot restore b', 'kill-during:1', ' --yes'],
+    ['snapshot delete b', 'kill-after:1', ''],
+    ['down', 'kill-during:2', ''],
+    ['destroy', 'kill-during:2', ' --yes'],
+  ])('resumes lab %s after %s', async (command, interruption, flags) => {
+    expect((await run(command + flags, interruption)).signal).toBe('SIGKILL');
+
+    expectSuccess(await run(command + flags));
   });
 });
 

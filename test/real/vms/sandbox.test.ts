@@ -1,7 +1,7 @@
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execa } from 'execa';
-import { afterAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { buildUpChapters, withLabContext } from '../../../src/context/context.ts';
 import { runChapters } from '../../../src/context/run.ts';
 import { countRoundTrips } from '../../hosts/round-trips.ts';
@@ -213,6 +213,36 @@ describe('a lab in the sandbox', () => {
     const run = await lab(['up', '--yes', '--file', join(other, 'lab.yaml')]);
     expect(run.code).toBe(2);
     expect(run.stderr).toContain(` in ${directory}`);
+  });
+
+  describe('after virsh restore fails during lab snapshot save', () => {
+    const snapshot = (...args: readonly string[]) => ['snapshot', ...args, '--file', file];
+
+    beforeEach(async () => {
+      await inGuest('molly', 'touch /run/in-memory');
+      await onHost('chmod -x /usr/bin/qemu-system-x86_64');
+      const saved = await lab(snapshot('save', 'b'));
+      await onHost('chmod +x /usr/bin/qemu-system-x86_64');
+      expect(saved.stderr).toMatch(/snapshot b is complete, but .*lab up[^]*To resume: .*lab snapshot save b/);
+    });
+    afterEach(async () => {
+      await inGuest('molly', 'rm /run/in-memory');
+      expectSuccess(await lab(snapshot('delete', 'b')));
+    });
+
+    it('lab up resumes the guests', async () => {
+      expectSuccess(await lab([...up, '--dry-run', '--only', '6']));
+      expectSuccess(await lab(up));
+    });
+
+    it('the same command resumes them, even if it is killed again before setting their clocks', async () => {
+      expect((await lab(snapshot('save', 'b'), { LAB_INTERRUPT: 'kill-before:2' })).signal).toBe('SIGKILL');
+      expectSuccess(await lab(snapshot('save', 'b')));
+    });
+
+    it('the snapshot can be restored', async () => {
+      expectSuccess(await lab(snapshot('restore', 'b', '--yes')));
+    });
   });
 
   describe('faults', defineFaultTests);
