@@ -3,7 +3,6 @@ import { execFileSync } from 'node:child_process';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { TestProject } from 'vitest/node';
-// This import chooses one seed for all workers.
 
 const tmpfsPath = '/dev/shm';
 

@@ -2,15 +2,18 @@ import { defineConfig } from 'vitest/config';
 import { pageImports } from '../../tools/page-imports.ts';
 import { scriptImports } from '../../tools/script-imports.ts';
 
-/** The tests that must kill the mutants. They rerun for each mutant, so they must not spawn processes. */
+/**
+ * The tests that must kill the mutants. They are reloaded for each mutant, so they must import few modules and must
+ * not spawn processes.
+ */
 export default defineConfig({
   plugins: [scriptImports, pageImports],
   test: {
     include: [
       'test/engine/*.test.ts',
       'test/drivers/clusters/quorum.test.ts',
-      'test/experiment/checkers*.test.ts',
-      'test/experiment/wrong-verdicts.test.ts',
+      'test/experiment/checkers.test.ts',
+      'test/experiment/shared-disk.test.ts',
       'test/experiment/verdict/*.test.ts',
     ],
     // Too slow to repeat for each mutant.

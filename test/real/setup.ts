@@ -1,6 +1,5 @@
 import { resolve } from 'node:path';
 import type { TestProject } from 'vitest/node';
-// This import chooses one seed for all workers.
 import suites from '../suites.json';
 import { ensureImages, labKinds } from './images.ts';
 import { ensureMinimalDebian } from './machine.ts';
