@@ -37,7 +37,8 @@ export const fenceTestChapter = chapter('8', 'Fence test', ({ on, inParallel }, 
 
       if (isEmulatedFenceDevice(device)) {
         // Not in the cookbook: test an emulated device by querying the guest's power status.
-        const status = command(device.request(lab, at, 'status'));
+        const { argv, input } = device.request(lab, at, 'status');
+        const status = command(argv, { input, why: 'query the power status' });
         on(from.name).step(`${device.name}-${name}`, device.verifyPath(lab, pair, status));
       } else {
         // "fence_xvm -H frederick -ddd -o null"

@@ -134,7 +134,7 @@ export function createEmulatedDeviceDriver(device: EmulatedDevice): FencingDrive
       const cause =
         diagnoseFenceDevice(result, pair, fault) ??
         (await diagnosePowerStatus(on(lab.firstHost.name), device, lab, at));
-      return { cause, transcript: formatCommandTranscript(from.name, result) };
+      return { cause, transcript: formatCommandTranscript(from.name, result, request.input) };
     },
 
     misbehaviour: {

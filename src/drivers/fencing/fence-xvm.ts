@@ -1,7 +1,7 @@
 import type { Lab } from '../../config/lab.ts';
 import type { Argv, Host, CommandResult } from '../../model/host.ts';
 import { poll } from '../../util/poll.ts';
-import type { FenceAgent, FencingDriver } from './fencing-driver.ts';
+import type { FenceAgent, FenceCommand, FencingDriver } from './fencing-driver.ts';
 
 /** The default settings for fence_xvm(8) and its daemons. */
 export const fenceXvmDefaults = { key: '/etc/cluster/fence_xvm.key', address: '225.0.0.12', port: 1229 };
@@ -25,8 +25,9 @@ export const fenceXvmDescription = "the host's fence daemon, via fence_xvm";
  * Builds a fence_xvm request. The timeout is 180 s because fence_virtd responds only after the domain has
  * restarted, which takes up to 80 s on an emulated host.
  */
-export const fenceXvmRequestArgv: FencingDriver['request'] = (lab, guest, operation) =>
-  fenceXvmArgv(lab, '-o', operation, '-H', guest.name, '-t', '180');
+export const buildFenceXvmRequest: FencingDriver['request'] = (lab, guest, operation) => ({
+  argv: fenceXvmArgv(lab, '-o', operation, '-H', guest.name, '-t', '180'),
+});
 
 /**
  * The agent for fence_virtd and fence_xvmd.
@@ -56,7 +57,7 @@ export const addressInUseMessage = 'Address already in use';
  * Runs fence_xvm on a guest, retrying for up to 30 s while another instance holds the TCP port. The cluster's
  * monitor holds the port for a few seconds every minute, or continuously if no daemon is responding.
  */
-export async function runFenceXvm(guest: Host, argv: Argv): Promise<CommandResult> {
+export async function runFenceXvm(guest: Host, { argv }: FenceCommand): Promise<CommandResult> {
   const run = () => guest.run(argv, { timeoutMs: 240_000 });
   const runIfPortFree = async () => {
     const result = await run();

@@ -10,6 +10,7 @@ import type { LabSpec } from '../../config/schema/index.ts';
 import type { PackageSpec } from '../../steps/package-names.ts';
 import type { RequiredProgram } from '../systems/system-driver.ts';
 import type { FencingService } from './fencing-service.ts';
+import { quoteArgv } from '../../util/quote.ts';
 
 /** The program that the cluster runs on one guest to power off another. */
 export interface FenceAgent {
@@ -32,6 +33,13 @@ export interface FenceAgent {
 }
 
 export type FenceAgentOptions = Readonly<Record<string, string | number | true>>;
+
+/** A call to a fence agent. Options from lab.yaml belong in `input`, because other users can see arguments. */
+export type FenceCommand = Pick<CommandChange, 'argv' | 'input'>;
+
+/** Formats a fence agent call as a shell command. printf is a builtin, so the options stay out of `ps`. */
+export const formatFenceCommand = ({ argv, input }: FenceCommand): string =>
+  (input === undefined ? '' : `printf '%s\\n' ${quoteArgv(input.trimEnd().split('\n'))} | `) + quoteArgv(argv);
 
 /** Two guests: `from` must be able to fence `at`. */
 export interface FenceGuestPair {
@@ -87,14 +95,14 @@ export interface FencingDriver {
     lab: LabOnHost,
     on: (name: HostName) => Host,
     pair: FenceGuestPair,
-    request?: Argv,
+    request?: FenceCommand,
   ) => Promise<FencePathTestResult>;
   /** Returns the `lab doctor` checks for the path from a guest to this device, in causal order. */
   readonly checks: (lab: LabOnHost & NodesOnlyLab) => readonly DoctorCheck[];
   /** Returns the command that a guest runs to set or query another guest's power state, bypassing the cluster. */
-  request(lab: Lab, guest: Guest, operation: 'reboot' | 'off' | 'on' | 'status'): Argv;
+  request(lab: Lab, guest: Guest, operation: 'reboot' | 'off' | 'on' | 'status'): FenceCommand;
   /** Runs a command from `request` on a guest, waiting if the agent is busy with another request. */
-  run(guest: Host, argv: Argv): Promise<CommandResult>;
+  run(guest: Host, request: FenceCommand): Promise<CommandResult>;
   /** Whether `request` supports the `on` and `status` operations. */
   readonly powersOn?: true;
   /** The faults that `lab fault device` can inject into a guest's device. Omitted unless the device is emulated. */
@@ -129,22 +137,21 @@ export const createAgentDriverBase = (
 ): Pick<FencingDriver, 'agents' | 'request' | 'run'> => ({
   agents: (lab) => [applyFenceAgentOverrides(lab, getDefaultAgent(lab))],
   request: (lab, guest, action) =>
-    agentRequestArgv(applyFenceAgentOverrides(lab, getDefaultAgent(lab)), lab, guest, action),
-  run: (guest, argv) => guest.run(argv, { timeoutMs: 600_000 }),
+    buildAgentCommand(applyFenceAgentOverrides(lab, getDefaultAgent(lab)), lab, guest, action),
+  run: (guest, { argv, input }) => guest.run(argv, { input, timeoutMs: 600_000 }),
 });
 
 /**
- * Builds an agent's command line with the same options that the cluster uses. `--plug` identifies the guest on the
- * device (FenceAgentAPI).
+ * Builds an agent call as Pacemaker does, with a `NAME=VALUE` line on stdin for each option. `plug` identifies the
+ * guest on the device (FenceAgentAPI).
  */
-function agentRequestArgv({ name, options }: FenceAgent, lab: Lab, guest: Guest, action: string): Argv {
+function buildAgentCommand({ name, options }: FenceAgent, lab: Lab, guest: Guest, action: string): FenceCommand {
   const allOptions: FenceAgentOptions = { ...options(lab, guest), action };
-  const flags = Object.entries(allOptions).map(([option, value]) => {
-    // The value is GUEST:PLUG.
-    if (option === 'pcmk_host_map') return `--plug=${String(value).split(':')[1] ?? ''}`;
-    return `--${option.replaceAll('_', '-')}${value === true ? '' : `=${value}`}`;
-  });
-  return [name, ...flags];
+  const lines = Object.entries(allOptions).map(([option, value]) =>
+    // A host map has the form GUEST:PLUG.
+    option === 'pcmk_host_map' ? `plug=${String(value).split(':')[1] ?? ''}\n` : `${option}=${String(value)}\n`,
+  );
+  return { argv: [name], input: lines.join('') };
 }
 
 /**

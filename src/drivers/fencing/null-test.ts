@@ -3,13 +3,19 @@ import { formatFixHint } from '../../doctor/checks/check.ts';
 import { readTcpListener, traceFenceRequestOnHost } from '../../doctor/checks/firewall-checks.ts';
 import type { Lab, LabOnHost } from '../../config/lab.ts';
 import type { NodesOnlyLab } from '../../config/nodes.ts';
-import { command, type CommandChange } from '../../model/change.ts';
+import type { CommandChange } from '../../model/change.ts';
 import type { Host, HostName, CommandResult } from '../../model/host.ts';
 import type { Verification } from '../../model/step.ts';
 import { poll } from '../../util/poll.ts';
 import { diagnoseNullRequest, isRequestLogged, hasDaemonResponded, type FenceDaemonInfo } from './diagnose-request.ts';
 import { addressInUseMessage, fenceXvmArgv, runFenceXvm } from './fence-xvm.ts';
-import type { FencingDriver, FenceGuestPair, FencePathTestResult } from './fencing-driver.ts';
+import {
+  type FenceCommand,
+  type FencingDriver,
+  type FenceGuestPair,
+  type FencePathTestResult,
+  formatFenceCommand,
+} from './fencing-driver.ts';
 
 /** Pairs the guests in a ring: each must be able to fence the next, wrapping around to the first. */
 export const listFenceGuestPairs = ({ guests }: NodesOnlyLab): readonly FenceGuestPair[] =>
@@ -22,8 +28,9 @@ const nullRequestArgv = (lab: Lab, { at }: FenceGuestPair) => fenceXvmArgv(lab, 
 export const formatCommandTranscript = (
   host: HostName,
   { argv, code, stdout, stderr }: CommandResult,
+  input?: string,
 ): readonly string[] => [
-  `${host}# ${argv.join(' ')}`,
+  `${host}# ${formatFenceCommand({ argv, input })}`,
   ...`${stdout}${stderr}`.trimEnd().split('\n'),
   `(exit code ${code})`,
 ];
@@ -37,7 +44,7 @@ export async function runNullFenceTest(
   lab: LabOnHost,
   on: (name: HostName) => Host,
   pair: FenceGuestPair,
-  request = nullRequestArgv(lab, pair),
+  request: FenceCommand = { argv: nullRequestArgv(lab, pair) },
   readLog?: () => Promise<readonly string[]>,
 ): Promise<FencePathTestResult> {
   const { from } = pair;
@@ -71,14 +78,14 @@ export async function runNullFenceTest(
 export function verifyFencePath(
   lab: LabOnHost,
   pair: FenceGuestPair,
-  { argv: request }: CommandChange,
+  request: CommandChange,
   { files, test, device }: Pick<FencingDriver, 'files' | 'test'> & { device?: string },
 ): Verification {
   const { from, at } = pair;
   return {
     title: `Test that ${from.name} can fence ${at.name}${device ? ` (${device})` : ''}`,
     purpose: 'fencing-test',
-    changes: [command(request, { why: `${request.join(' ')}  (test only; no node is fenced)` })],
+    changes: [{ ...request, why: request.why ?? `${request.argv.join(' ')}  (test only; no node is fenced)` }],
     async basis(readers) {
       const host = readers.on(lab.host.name);
       const digests = await Promise.all([

@@ -6,7 +6,7 @@ import type { HostReader } from '../../model/host.ts';
 import { readOrThrow } from '../../util/run-or-throw.ts';
 import type { HostReaders, Verification } from '../../model/step.ts';
 import { type FenceDaemonInfo, requestDeniedCause, isFenceRequestDenied } from './diagnose-request.ts';
-import { fenceXvmArgv, fenceXvmRequestArgv, runFenceXvm, fenceXvmDescription, fenceXvmAgent } from './fence-xvm.ts';
+import { fenceXvmArgv, buildFenceXvmRequest, runFenceXvm, fenceXvmDescription, fenceXvmAgent } from './fence-xvm.ts';
 import { applyFenceAgentOverrides, type FencingDriver, type FenceGuestPair } from './fencing-driver.ts';
 import { runNullFenceTest, verifyFencePath, formatCommandTranscript } from './null-test.ts';
 
@@ -35,7 +35,7 @@ export function createDaemonDriverBase(daemon: SystemdFenceDaemon) {
       await followFenceDaemonLog(daemon, hosts, lab),
     );
     if (nullResult.cause) return nullResult;
-    const status = await runFenceXvm(on(from.name), fenceXvmRequestArgv(lab, at, 'status'));
+    const status = await runFenceXvm(on(from.name), buildFenceXvmRequest(lab, at, 'status'));
     const { code, stdout: output } = status;
     const statusCause = code === 0 ? undefined : notListedCause(daemon, at.name);
     const cause = isFenceRequestDenied({ output, code }) ? requestDeniedCause(daemon, from) : statusCause;
@@ -52,7 +52,7 @@ export function createDaemonDriverBase(daemon: SystemdFenceDaemon) {
       { what: `the port ${port} of ${daemon.name}`, alternative: (port) => ({ fencing: { port } }) },
     ],
     files: daemon.files,
-    request: fenceXvmRequestArgv,
+    request: buildFenceXvmRequest,
     run: runFenceXvm,
     powersOn: true,
     test,

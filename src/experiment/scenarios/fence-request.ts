@@ -12,6 +12,7 @@ import {
   clusterReactionTimeoutMs,
   type FenceTestObserver,
 } from '../fence-tests/fence-test-observer.ts';
+import { type FenceCommand, formatFenceCommand } from '../../drivers/fencing/fencing-driver.ts';
 
 interface FenceRequest {
   readonly operation: 'reboot' | 'off';
@@ -35,11 +36,12 @@ export function createFenceRequestScenario(
   const { fencing } = getDrivers(lab);
   const { victim, survivor } = pickVictimAndSurvivor(lab, guest);
   const clusterArgv = direct ? undefined : getClusterTestAdapter(lab).fence?.(guest, operation);
-  const argv = clusterArgv ?? fencing.request(lab, victim, operation);
+  const request: FenceCommand = clusterArgv ? { argv: clusterArgv } : fencing.request(lab, victim, operation);
+  const { argv, input } = request;
   return {
     name: [operation, ...(direct ? ['direct'] : []), guest].join('-'),
     title: `Fence ${guest} (${operation}${direct ? ', direct' : ''})`,
-    message: `fence ${guest} from ${survivor.name}: ${argv.join(' ')}`,
+    message: `fence ${guest} from ${survivor.name}: ${formatFenceCommand(request)}`,
     powersOff: guest,
     victim,
     survivor,
@@ -47,8 +49,8 @@ export function createFenceRequestScenario(
     async run(observer) {
       const requester = observer.host(survivor.name);
       const result = await (direct
-        ? fencing.run(requester, argv)
-        : requester.run(argv, { timeoutMs: clusterReactionTimeoutMs }));
+        ? fencing.run(requester, request)
+        : requester.run(argv, { input, timeoutMs: clusterReactionTimeoutMs }));
       observer.recordMilestone('answeredMs', `${argv[0]} ${describeCommandExit(result)}`);
       if (result.code !== 0)
         throw new AnomalyError('fencing', `${truncateCommand(argv.join(' '))} ${describeCommandExit(result)}`);
@@ -83,10 +85,10 @@ async function assertRestarted(observer: FenceTestObserver, victim: Guest): Prom
  */
 async function powerOn(observer: FenceTestObserver, victim: Guest): Promise<void> {
   const { fencing } = getDrivers(observer.lab);
-  const argv = fencing.request(observer.lab, victim, 'on');
-  const result = await fencing.run(observer.host(observer.survivor.name), argv);
+  const command = fencing.request(observer.lab, victim, 'on');
+  const result = await fencing.run(observer.host(observer.survivor.name), command);
   const domain = await observer.readDomainId(victim);
-  const request = `${argv[0]} -o on`;
+  const request = `${command.argv[0]} -o on`;
   if (result.code !== 0 || domain === '')
     throw new AnomalyError('fencing', `${request} ${describeCommandExit(result)}`);
   observer.recordMilestone('onMs', `${victim.name} is running again after "${request}" (domain ID ${domain})`);

@@ -5,6 +5,7 @@ import { getDrivers, listFencingDrivers } from '../../../src/drivers/index.ts';
 import { createLabResolver, parseLab } from '../../../src/drivers/parse-lab.ts';
 import type { Guest } from '../../../src/config/lab.ts';
 import { getLocalMachine } from '../../../src/sandbox/machines.ts';
+import { formatFenceCommand } from '../../../src/drivers/fencing/fencing-driver.ts';
 
 const guests = 'guests: {molly: {}, frederick: {}}\n';
 const buildLab = (fencing: string) => parseLab(`${guests}hypervisor: kvm\nfencing: {${fencing}}`, 'lab.yaml');
@@ -27,21 +28,15 @@ test('guests share a power switch, with the node id as the outlet number', () =>
   ]);
 });
 
-test('the fence command can be run manually and contains no password', () => {
+test('the fence command passes its options on stdin, can be run manually and contains no password', () => {
   const lab = buildLab('device: pdu, options: {power_wait: 5}');
-  const argv = getDrivers(lab).fencing.request(lab, lab.guests[1] as Guest, 'off');
-  expect(argv).toEqual([
-    'fence_apc_snmp',
-    '--ip=192.168.77.254',
-    '--username=admin',
-    '--password-script=sha256sum /etc/cluster/fence_xvm.key | cut -c 1-16',
-    '--snmp-version=3',
-    '--snmp-auth-prot=SHA',
-    '--snmp-sec-level=authNoPriv',
-    '--plug=2',
-    '--power-wait=5',
-    '--action=off',
-  ]);
+  const request = getDrivers(lab).fencing.request(lab, lab.guests[1] as Guest, 'off');
+  expect(request.argv).toEqual(['fence_apc_snmp']);
+  expect(formatFenceCommand(request)).toBe(
+    "printf '%s\\n' ip=192.168.77.254 username=admin " +
+      "'password_script=sha256sum /etc/cluster/fence_xvm.key | cut -c 1-16' snmp_version=3 snmp_auth_prot=SHA " +
+      'snmp_sec_level=authNoPriv plug=2 power_wait=5 action=off | fence_apc_snmp',
+  );
 });
 
 test('the cluster falls back to the second device if the first fails', () => {

@@ -10,7 +10,7 @@ import { cmanClusterConfPath } from '../../clusters/cman/configuration.ts';
 import { initScriptCommand, readInitServiceState } from '../../clusters/cman/init-service.ts';
 import { type FenceDaemonInfo } from '../diagnose-request.ts';
 import {
-  fenceXvmRequestArgv,
+  buildFenceXvmRequest,
   runFenceXvm,
   fenceXvmDescription,
   fenceXvmDefaults,
@@ -61,7 +61,7 @@ export const fenceXvmdDriver: FencingDriver = {
   ],
   files: () => [cmanClusterConfPath],
   checks: fenceXvmdChecks,
-  request: fenceXvmRequestArgv,
+  request: buildFenceXvmRequest,
   run: runFenceXvm,
   test: (lab, on, pair) => runNullFenceTest(daemon, lab, on, pair),
 
@@ -103,7 +103,7 @@ export function verifyFencingInForeground(
   const { stop, listen, restart } = commands;
   const test: FencingDriver['test'] = (_, on) =>
     withXvmdInForeground(on(lab.host.name), lab, commands, (readLog) =>
-      runNullFenceTest(daemon, lab, on, pair, request.argv, readLog),
+      runNullFenceTest(daemon, lab, on, pair, request, readLog),
     );
   const verification = verifyFencePath(lab, pair, request, { ...fenceXvmdDriver, test });
   const changes = [

@@ -39,7 +39,11 @@ export const sbdDriver: FencingDriver = {
   files: () => [],
   checks: () => [],
   async test(lab, on, pair) {
-    const result = await sbdDriver.run(on(pair.from.name), sbdDriver.request(lab, pair.at, 'status'));
-    return { cause: diagnoseFenceDevice(result, pair), transcript: formatCommandTranscript(pair.from.name, result) };
+    const request = sbdDriver.request(lab, pair.at, 'status');
+    const result = await sbdDriver.run(on(pair.from.name), request);
+    return {
+      cause: diagnoseFenceDevice(result, pair),
+      transcript: formatCommandTranscript(pair.from.name, result, request.input),
+    };
   },
 };
