@@ -24,7 +24,7 @@ export interface FenceScenario {
   /** Set if the cluster was configured manually. Recovery then only starts the guests and their cluster stack. */
   readonly isManualCluster?: boolean;
   /** The commands that inject the fault, as shown in a dry run. */
-  readonly injectCommands: readonly HostCommand[];
+  readonly injectCommands: readonly (readonly [...command: HostCommand, input?: string])[];
   /**
    * Injects the fault and waits until the cluster has handled it.
    * @throws AnomalyError

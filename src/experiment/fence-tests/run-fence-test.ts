@@ -219,7 +219,7 @@ function faultChapter(
   work: StepWork,
 ): Chapter {
   const details = { why: message, destroys: powersOff && `the in-memory state of ${powersOff}` };
-  const changes = injectCommands.map(([on, argv]) => command(argv, { ...details, on }));
+  const changes = injectCommands.map(([on, argv, input]) => command(argv, { ...details, on, input }));
   return { id: 'real', title: 'Live fence test', steps: [{ ...verifyWith(observer, name, title, work), changes }] };
 }
 

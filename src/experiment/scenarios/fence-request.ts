@@ -45,7 +45,7 @@ export function createFenceRequestScenario(
     powersOff: guest,
     victim,
     survivor,
-    injectCommands: [[survivor.name, argv]],
+    injectCommands: [[survivor.name, argv, input]],
     async run(observer) {
       const requester = observer.host(survivor.name);
       const result = await (direct
