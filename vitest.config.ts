@@ -7,7 +7,7 @@ import { scriptImports } from './tools/script-imports.ts';
 /* Each suite in test/suites.json that has test files is a vitest project. See CONTRIBUTING.md. */
 
 // Without isolation, a worker loads each module and prepares each simulated lab only once. No test modifies them.
-const withoutGuests = { globalSetup: 'test/scratch.ts', isolate: false };
+const withoutGuests = { globalSetup: 'test/scratch.ts', setupFiles: 'test/forget-secrets.ts', isolate: false };
 const withGuests = { globalSetup: 'test/real/setup.ts', testTimeout: 3_600_000, hookTimeout: 1_800_000 };
 
 /** The worker counts suit two cores. Most tests spend much of their time waiting, but an emulated VM fills a core. */

@@ -22,11 +22,12 @@ import { deleteSnapshot, listSnapshots, restoreSnapshot, saveSnapshot } from './
 import { readLabStatus, type Status } from './api/status.ts';
 import { provisionLab, type ProvisionOptions } from './api/up.ts';
 import { awaitClusterCondition, type WaitCondition, toWaitArgs } from './api/wait.ts';
+import { maskSecretsInData } from './model/secrets.ts';
 
 /**
  * An event emitted while a call is in progress. A run emits `outline`, then `started`, `progress` and `step` for
  * each step, and finally `summary`. The `step` and `summary` events match the output of `lab up --json`.
- * Events omit secret keys, but see "Known gaps" in SECURITY.md.
+ * Secrets are masked.
  */
 export type LabEvent = Exclude<EngineEvent, StepEvent> | StepRecord | NoticeEvent | ResourceFailedEvent;
 
@@ -190,10 +191,10 @@ function checkOptions<T>(call: keyof typeof schemas, options: T): T {
  * @throws InvalidInputError if lab.yaml or an option is invalid
  */
 export function createLibrarySession(options: LabOptions): Session {
-  const { onEvent, ...others } = checkOptions('openLab', options);
+  const { onEvent, ask, ...others } = checkOptions('openLab', options);
   const forwardEvent = (event: SessionEvent) => {
     const labEvent = toLabEvent(event);
-    if (labEvent) onEvent?.(labEvent);
+    if (labEvent) onEvent?.(maskSecretsInData(labEvent));
   };
   // The CLI reads the same variables, and `lab test` sets them for its tests.
   const variables = Object.entries(others.env ?? process.env).filter(([, value]) => value !== '');
@@ -203,7 +204,12 @@ export function createLibrarySession(options: LabOptions): Session {
   // A CI job uses LAB_NAME to name a lab of its own, which may not exist yet.
   const isNameFromEnv = others.name === undefined;
   const selection = { file, name, isNameFromEnv, mayBeNew: isNameFromEnv, host, hypervisor };
-  const session = { ...others, ...selection, onEvent: onEvent && forwardEvent };
+  const session = {
+    ...others,
+    ...selection,
+    onEvent: onEvent && forwardEvent,
+    ask: ask && ((question: Question) => ask(maskSecretsInData(question))),
+  };
   loadLabConfig(session);
   return session;
 }
@@ -231,7 +237,7 @@ export function createLabHandle(session: Session, onCall?: CallListener): LabHan
   async function trackCall<T>(words: readonly string[], work: () => Promise<T>): Promise<T> {
     const onEnd = onCall?.(['lab', ...words].join(' '));
     try {
-      return await work();
+      return maskSecretsInData(await work());
     } finally {
       onEnd?.();
     }
@@ -243,11 +249,11 @@ export function createLabHandle(session: Session, onCall?: CallListener): LabHan
   const yes = session.ask === undefined;
   return {
     up: (options = {}) => trackCall(['up'], () => runUp(options, false)),
-    plan: (options = {}) => runUp(options, true),
+    plan: (options = {}) => runUp(options, true).then(maskSecretsInData),
     down: () => trackCall(['down'], () => stopLab(session)),
     destroy: () => trackCall(['destroy'], () => destroyLab(session, { yes })),
-    status: async () => (await readLabStatus(session)).status,
-    doctor: async ({ fix } = {}) => omitChanges(await runDoctor(session, fix)),
+    status: async () => maskSecretsInData((await readLabStatus(session)).status),
+    doctor: async ({ fix } = {}) => maskSecretsInData(omitChanges(await runDoctor(session, fix))),
     fenceTest: () => trackCall(['fence-test'], () => runNoOpFenceTest(session)),
     fault(name, ...args) {
       const last = args.at(-1);

@@ -3,6 +3,7 @@ import type { CommandObserver } from '../hosts/shell-host.ts';
 import { invalidInput } from '../model/errors.ts';
 import { readProgressLine } from './progress-line.ts';
 import { indentLines, toPlainText } from '../util/text.ts';
+import { maskSecrets } from '../model/secrets.ts';
 
 /** Elides the middle of a long command. Some embed a whole script between the shell and its arguments. */
 const elideMiddle = (command: string) =>
@@ -25,8 +26,8 @@ export function createCommandObserver(debug: boolean): CommandObserver {
       if (!debug && file === undefined) return;
       const seconds = ((performance.now() - startedAt) / 1000).toFixed(3);
       const result = code === undefined ? 'failed' : `exit code ${code}`;
-      const command = elideMiddle(toPlainText(operation).replaceAll('\n', ' '));
-      const lines = toPlainText(stderr).split('\n', 3).filter(Boolean);
+      const command = elideMiddle(maskSecrets(toPlainText(operation)).replaceAll('\n', ' '));
+      const lines = maskSecrets(toPlainText(stderr)).split('\n', 3).filter(Boolean);
       const text = [`${at} ${host} ${seconds} s, ${result}: ${command}`, ...lines.map((line) => indentLines(line, 4))];
       if (debug) process.stderr.write(`${text.join('\n')}\n`);
       if (file !== undefined) writeSync(file, `${text.join('\n')}\n`);

@@ -1,4 +1,5 @@
 import { escapeControlCharacters } from '../util/text.ts';
+import { maskSecrets } from '../model/secrets.ts';
 
 /** Whether a terminal understands escape sequences. */
 const supportsEscapes = ({ isTTY }: NodeJS.WriteStream) => isTTY && !['', 'dumb'].includes(process.env.TERM ?? '');
@@ -14,14 +15,14 @@ const cursorToggles = ['\x1b[?25l', '\x1b[?25h'];
 
 /**
  * Patches a stream to strip escape sequences from every string, so that text from guests and hosts cannot move the
- * cursor and overwrite lab's output.
- * Buffers pass through unchanged, which `lab ssh --all`, `createColourStream` and `createRawStream` rely on.
+ * cursor and overwrite lab's output. Also masks secrets.
+ * Buffers pass through unchanged, which `lab ssh`, `lab rewrite`, `createColourStream` and `createRawStream` rely on.
  */
 export function installEscapeFilter(stream: NodeJS.WriteStream): void {
   const write = stream.write.bind(stream) as (chunk: string | Uint8Array, ...more: unknown[]) => boolean;
   stream.write = (chunk: string | Uint8Array, ...more: unknown[]) =>
     write(
-      typeof chunk === 'string' && !cursorToggles.includes(chunk) ? escapeControlCharacters(chunk) : chunk,
+      typeof chunk === 'string' && !cursorToggles.includes(chunk) ? escapeControlCharacters(maskSecrets(chunk)) : chunk,
       ...more,
     );
 }
@@ -54,7 +55,7 @@ const bypassFilter = (stream: NodeJS.WriteStream, transform: (text: string) => s
     get(target, key) {
       if (key !== 'write') return Reflect.get(target, key) as unknown;
       return (chunk: string | Uint8Array, ...more: []) =>
-        target.write(typeof chunk === 'string' ? Buffer.from(transform(chunk)) : chunk, ...more);
+        target.write(typeof chunk === 'string' ? Buffer.from(transform(maskSecrets(chunk))) : chunk, ...more);
     },
     set: (target, key, value) => key === 'write' || Reflect.set(target, key, value),
   });

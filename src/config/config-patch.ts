@@ -15,9 +15,8 @@ const parseValues = (source: string) => parseYamlSource(source, 'lab.yaml').data
  */
 export function formatPatchedYamlLines({ source }: Pick<Lab, 'source'>, values: ConfigPatch): readonly string[] {
   const all = mergeConfigPatch(parseValues(source), values);
-  const redact = (key: unknown, value: unknown) => (/(passw(or)?d|secret)$/i.test(String(key)) ? '(secret)' : value);
   const flow = { collectionStyle: 'flow', lineWidth: 0 } as const;
-  return Object.keys(values).map((key) => redactSecrets(`${key}: ${stringify(all[key], redact, flow).trim()}`));
+  return Object.keys(values).map((key) => redactSecrets(`${key}: ${stringify(all[key], flow).trim()}`));
 }
 
 /** Nests new network settings under the key that this lab.yaml uses: `networks` or `network`. */

@@ -2,6 +2,7 @@ import { isIP } from 'node:net';
 import { isInSubnet, parseSubnet, type Subnet } from './addresses.ts';
 import type { Lab } from './lab.ts';
 import type { ConfigError } from './config-errors.ts';
+import { isSecretName } from '../model/secrets.ts';
 
 /** A fence agent option. */
 export type FenceOptionEntry = readonly [name: string, value: string];
@@ -14,7 +15,7 @@ const addressOptionPattern = /^(ip|ipaddr|multicast_address)$/;
 /** Returns the machine that an option refers to, if any: as the device address, as an IP address or in a URL. */
 export function findFenceOptionAddress([name, value]: FenceOptionEntry): string | undefined {
   // A password must never appear in a message, even if it looks like an address.
-  if (/passw|secret|token/i.test(name)) return undefined;
+  if (isSecretName(name)) return undefined;
   if (URL.canParse(value) && value.includes('://')) return new URL(value).hostname || undefined;
   return addressOptionPattern.test(name) || isIP(value) ? value : undefined;
 }

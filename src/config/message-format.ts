@@ -1,10 +1,14 @@
 import { closest, distance } from 'fastest-levenshtein';
+import { redactSecrets } from '../util/redact-secrets.ts';
+import { secretPlaceholder } from '../model/secrets.ts';
 
 /** The maximum number of characters of untrusted text, such as a lab.yaml value, to repeat in a message. */
 const MAX_EXCERPT_LENGTH = 60;
 
-/** Makes untrusted text safe for a terminal by truncating it and escaping control and bidirectional characters. */
-export function toPrintableExcerpt(text: string, maxLength = MAX_EXCERPT_LENGTH): string {
+/** Makes untrusted text safe for a terminal by redacting it, truncating it and escaping control characters. */
+export function toPrintableExcerpt(input: string, maxLength = MAX_EXCERPT_LENGTH): string {
+  // A rejected proxy or image reference may have credentials but no scheme.
+  const text = redactSecrets(input).replace(/^([^\s/:@]+:)[^\s/]+(?=@(?!sha\d))/, `$1${secretPlaceholder}`);
   const truncated = text.length > maxLength ? `${text.slice(0, maxLength)}…` : text;
   return truncated.replace(
     /[\p{C}\p{Zl}\p{Zp}]/gu,

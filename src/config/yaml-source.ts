@@ -2,6 +2,7 @@ import { type Document, isAlias, isMap, isScalar, isSeq, Lexer, type Node, Parse
 import { InvalidInputError, maxDiagnostics, type SourceLocation, getLocationAtOffset } from '../model/errors.ts';
 import { pluralize } from '../util/text.ts';
 import { toPrintableExcerpt, quoteForMessage } from './message-format.ts';
+import { isSecretName, registerOptionSecrets } from '../model/secrets.ts';
 
 /** The keys and list indices that lead from the root of lab.yaml to a value. */
 export type ConfigKeyPath = readonly (string | number)[];
@@ -30,6 +31,7 @@ export function parseYamlSource(input: string, file: string) {
 
   // These options override a %YAML directive. Parser warnings, such as unknown tags, are treated as errors.
   const document = parseDocument(text, { schema: 'core', resolveKnownTags: false, prettyErrors: false });
+  registerFencingSecrets(document);
   const errors = [...document.errors, ...document.warnings];
   const diagnostics = errors.slice(0, maxDiagnostics).map(({ code, message, pos: [offset] }) => {
     const [key = ''] = /^[^\s:,}]*/.exec(text.slice(offset, offset + 100)) ?? [];
@@ -39,7 +41,10 @@ export function parseYamlSource(input: string, file: string) {
     };
     return {
       place: getLocationAtOffset(text, offset, file),
-      message: messages[code] ?? `invalid YAML: ${toPrintableExcerpt(message, 300)}`,
+      message:
+        messages[code] ??
+        describeSecretSyntaxError(text, offset) ??
+        `invalid YAML: ${toPrintableExcerpt(message, 300)}`,
     };
   });
   if (diagnostics.length > 0) throw new InvalidInputError(diagnostics, errors.length);
@@ -53,10 +58,14 @@ export function parseYamlSource(input: string, file: string) {
         );
     },
   });
+  const createAliasError = (alias: string, message: string) => {
+    const offset = Math.max(0, text.indexOf(`*${alias}`));
+    return errorAt(offset, describeSecretSyntaxError(text, offset) ?? message);
+  };
 
   return {
     /** The content as plain objects, arrays and scalars. Not validated yet. An empty file is an empty mapping. */
-    data: toPlainData(document, (alias, message) => errorAt(Math.max(0, text.indexOf(`*${alias}`)), message)) ?? {},
+    data: toPlainData(document, createAliasError) ?? {},
     /** Returns the position of a value or its key. A missing value falls back to the nearest existing mapping. */
     place(path: ConfigKeyPath, at: 'key' | 'value'): SourceLocation {
       const { key, value, exists } = findNode(document, path);
@@ -73,6 +82,23 @@ export function parseYamlSource(input: string, file: string) {
       return exists && value ? describeNode(value) : 'nothing';
     },
   };
+}
+
+/** Registers the secrets in `fencing.options`. This precedes validation, whose errors quote values. */
+function registerFencingSecrets(document: Document.Parsed): void {
+  const { value: options, exists } = findNode(document, ['fencing', 'options']);
+  if (!exists || !isMap(options)) return;
+  for (const { key, value } of options.items) {
+    const node = isAlias(value) ? value.resolve(document) : value;
+    if (isScalar(key) && isScalar(node)) registerOptionSecrets(key.toString(), node.toString());
+  }
+}
+
+/** Describes a syntax error in a secret, such as `password: !abc`, which the parser's own message would quote. */
+function describeSecretSyntaxError(text: string, offset: number): string | undefined {
+  const line = text.slice(text.lastIndexOf('\n', offset) + 1, offset);
+  const key = [...line.matchAll(/\b([\w-]+)["']?: /g)].at(-1)?.[1] ?? '';
+  return isSecretName(key) ? `invalid YAML in the value of ${quoteForMessage(key)}; check its quoting` : undefined;
 }
 
 /** Returns the offset at which nesting gets too deep. Uses Parser, as parseDocument would overflow the stack. */

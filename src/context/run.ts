@@ -20,6 +20,7 @@ import { assertLabExists } from './lab-not-found.ts';
 import { simulateFreshSandbox } from './places/sandbox.ts';
 import { confirmDestructiveChanges, confirmOverwriteEdits } from './confirm.ts';
 import { assertNotInterrupted, emitSessionEvent, emitNotice, appendLabSelectionFlags } from './session.ts';
+import { maskSecrets } from '../model/secrets.ts';
 
 /** User options that apply to every run. */
 export interface CommonRunOptions {
@@ -63,8 +64,8 @@ function createRunFailedError(
     isConflictList ? [failure.message] : steps.map(({ title, id }) => `${title} (${id}): ${failure.message}`),
   );
   const error = new RunFailedError(lines.join('\n'), failures[0]?.failure.hint);
-  error.reason = failures.map(({ failure }) => failure.message).join('; ');
-  error.detail = failures.flatMap(({ failure }) => failure.detail ?? []);
+  error.reason = failures.map(({ failure }) => maskSecrets(failure.message)).join('; ');
+  error.detail = failures.flatMap(({ failure }) => failure.detail ?? []).map(maskSecrets);
   const hasChanged = ended.some(({ verdict }) => verdict === 'change');
   error.isRefusal = !hasChanged && failed.every(({ failure }) => failure?.permanent && !failure.detail);
   error.needsRestart = failed.some(({ failure }) => failure?.needsRestart);

@@ -17,6 +17,8 @@ import { parseYamlSource, type YamlSource } from '../config/yaml-source.ts';
 import { validateDriverSupport, driverNames, applyDriverDefaults } from './driver-selection.ts';
 import { clusterDrivers, listFencingDrivers, findHypervisorDriver, assertDriverDefined } from './index.ts';
 import { InvalidInputError } from '../model/errors.ts';
+import { registerPublicNames, registerScriptSecrets } from '../model/secrets.ts';
+import { registerCibSecrets } from '../formats/xml.ts';
 
 /** Cached, because building the schema takes longer than parsing a file with it. */
 let schema: ReturnType<typeof buildLabSchema> | undefined;
@@ -29,13 +31,20 @@ function parseConfig(source: YamlSource, file: string): LabConfig {
   schema ??= buildLabSchema(driverNames);
   const { data: parsed, error } = schema.safeParse(data, { reportInput: true, jitless: true });
   if (!parsed) throw toInvalidInputError(source, zodIssuesToConfigErrors(error.issues));
-  const config = addResourcePackages(resolveOciArchivePaths(parsed, file), file);
+  const config = scanResourceFile(resolveOciArchivePaths(parsed, file), file);
   if (config.network && config.networks)
     throw toInvalidInputError(source, [
       { path: ['network'], at: 'key', message: 'cannot be combined with "networks"; remove one of the two keys' },
     ]);
   return config;
 }
+
+/** Lists the names and addresses that appear in suggested commands and in the output of `lab ssh-config`. */
+const listLabNames = ({ name, hosts, guests }: Pick<Lab, 'name' | 'hosts' | 'guests'>) => [
+  name,
+  ...hosts.flatMap((host) => [host.name, host.at ?? '']),
+  ...guests.flatMap((guest) => [guest.name, guest.address]),
+];
 
 /**
  * Loads lab.yaml in two phases. This function parses the text, and the function it returns builds the lab. In
@@ -90,6 +99,7 @@ export function createLabResolver(
     if (discovered.usersHosts) errors.push(...validateLanOnUserHosts(spec));
     if (errors.length > 0) throw toInvalidInputError(source, errors);
     const lab = resolveLabFromSpec(spec, hosts, discovered);
+    registerPublicNames([resolve(file), ...excludedDirectories, ...listLabNames(lab)]);
     const resolvedLabErrors = [...validateFenceOptionAddresses(lab), ...validateMounts(spec, lab)];
     if (resolvedLabErrors.length > 0) throw toInvalidInputError(source, resolvedLabErrors);
     const { resources } = spec.cluster;
@@ -107,10 +117,10 @@ export function createLabResolver(
 }
 
 /**
- * Adds the packages that the `cluster.resources` file needs to `setup.packages`. An unreadable file is ignored,
- * because some commands have only a copy of lab.yaml; `lab up` reports it later.
+ * Registers the secrets in the `cluster.resources` file, and adds the packages that it needs to `setup.packages`.
+ * An unreadable file is ignored, because some commands have only a copy of lab.yaml; `lab up` reports it later.
  */
-function addResourcePackages(config: LabConfig, file: string): LabConfig {
+function scanResourceFile(config: LabConfig, file: string): LabConfig {
   const { setup, cluster } = config;
   const path = resolve(dirname(file), cluster.resources ?? '');
   let text: string;
@@ -119,6 +129,8 @@ function addResourcePackages(config: LabConfig, file: string): LabConfig {
   } catch {
     return config;
   }
+  registerCibSecrets(text);
+  if (!text.trimStart().startsWith('<')) registerScriptSecrets(text);
   const needed = Object.values(clusterDrivers).flatMap(
     ({ packagesForResources }) => packagesForResources?.(text) ?? [],
   );

@@ -4,21 +4,13 @@ import { quoteArgv } from '../util/quote.ts';
 import { type BasicChange, getNewContentDigest, type FileChange } from '../model/change.ts';
 import { escapeControlCharacters, indentLines } from '../util/text.ts';
 import type { Failure, StepEvent } from '../model/event.ts';
+import { redactFileContent } from '../util/redact-secrets.ts';
 
 const formatMode = (mode: number) => mode.toString(8).padStart(4, '0');
 
 /** Returns undefined for binary data. */
 const decodeIfText = (bytes: Uint8Array) =>
   isUtf8(bytes) && !bytes.includes(0) ? Buffer.from(bytes).toString() : undefined;
-
-/** Redacts passwords in Pacemaker XML, cluster.conf and lab.yaml. */
-function redactPasswords(text: string): string {
-  const secret = /<nvpair\b[^>]*\bname="[^"]*(passw|secret|token)[^"]*"[^>]*>/gi;
-  return text
-    .replace(secret, (pair) => pair.replace(/\bvalue="[^"]*"/, 'value="(secret)"'))
-    .replace(/(<(?:fence)?device\b[^>]*\bpassw(?:or)?d=)("[^"]*"|'[^']*')/g, '$1"(secret)"')
-    .replace(/((?:[{,] *|^[-+ ] +)passw(?:or)?d: +)("[^"]*"|'[^']*'|[^,}\n]+)/gm, '$1(secret)');
-}
 
 /**
  * Larger diffs are omitted. Diffing is quadratic in the number of edits, and a guest can write files that differ on
@@ -36,7 +28,7 @@ export function formatFileDiff({ path, before, after, secret, large }: FileChang
   const maxEditLength = old === undefined ? Infinity : maxDiffEdits;
   const options = { context: 3, headerOptions: FILE_HEADERS_ONLY, maxEditLength };
   const diff = createTwoFilesPatch(from, path, old ?? '', text, undefined, undefined, options);
-  return redactPasswords(diff ?? `(diff omitted: more than ${maxDiffEdits} lines differ)`);
+  return redactFileContent(diff ?? `(diff omitted: more than ${maxDiffEdits} lines differ)`);
 }
 
 /** A change as printed by `--json`. For a secret file, only the digest is included. */
@@ -83,7 +75,7 @@ export function toChangeRecord(change: BasicChange): ChangeRecord {
   if (change.is === 'wait') return { is: change.is, message: change.message };
   if (change.is === 'act') return { is: change.is, on: change.on, message: change.message, destroys: change.destroys };
   const { is, on, argv, input, why, destroys } = change;
-  return { is, on, argv, input: input && redactPasswords(input), why, destroys };
+  return { is, on, argv, input: input && redactFileContent(input), why, destroys };
 }
 
 export function formatChange(change: BasicChange): string {
@@ -96,7 +88,7 @@ function formatChangeBody(change: BasicChange): string {
   if (change.is !== 'command') return `* ${change.message}`;
   const why = change.why === undefined ? '' : `# ${change.why}\n`;
   const stdin =
-    change.input === undefined ? '' : ` <<'EOF'\n${indentLines(redactPasswords(change.input).trimEnd(), 4)}\nEOF`;
+    change.input === undefined ? '' : ` <<'EOF'\n${indentLines(redactFileContent(change.input).trimEnd(), 4)}\nEOF`;
   return `${why}${change.on ?? ''}$ ${quoteArgv(change.argv)}${stdin}`;
 }
 

@@ -1,6 +1,7 @@
 import { parseXml as parse, XmlComment, XmlElement, XmlError, type XmlNode, XmlText } from '@rgrove/parse-xml';
 import { assertDefined } from '../util/assert-defined.ts';
 import { InvalidInputError, invalidInput, getLocationAtOffset } from '../model/errors.ts';
+import { getRawAttribute, nvpairPattern, registerOptionSecrets, registerPublicNames } from '../model/secrets.ts';
 
 /** An XML element. Names keep their namespace prefixes. */
 export type Element = XmlElement;
@@ -60,16 +61,25 @@ export function renderXmlElement(
   return `<${start}>\n${inner}\n</${name}>`;
 }
 
+/** Registers the secrets and resource IDs in any CIB XML within `text`, which need not be well-formed. */
+export function registerCibSecrets(text: string): void {
+  for (const [tag] of text.matchAll(nvpairPattern))
+    registerOptionSecrets(getRawAttribute(tag, 'name'), unescapeXml(getRawAttribute(tag, 'value')));
+  const resources = text.match(/<(?:primitive|group|clone|master|bundle)\s[^<>]*/g) ?? [];
+  registerPublicNames(resources.map((tag) => getRawAttribute(tag, 'id')));
+}
+
 const exceedsDepth = (parent: Element, levels: number): boolean =>
   levels < 0 || parent.children.some((child) => child instanceof XmlElement && exceedsDepth(child, levels - 1));
 
 /**
- * Parses XML 1.0. Rejects entities defined in a DTD.
+ * Parses XML 1.0. Rejects entities defined in a DTD. If the text is a CIB, its secrets are masked from now on.
  * @param root - the permitted name or names of the root element
  * @param file - describes the input in messages, such as "the XML of domain molly"
  * @throws InvalidInputError with the line and column
  */
 export function parseXml(text: string, root: string | readonly string[], file: string): Element {
+  registerCibSecrets(text);
   let parsed: Element;
   try {
     // The parser throws if there is no root element.

@@ -98,7 +98,7 @@ export interface ManuallyEditedFile {
 export interface CommandChange extends WithNotice, ChangeTarget, ChangeEffect {
   readonly is: 'command';
   readonly argv: Argv;
-  /** Text for stdin. It appears in the plan, so it must not be secret. */
+  /** Text for stdin. It appears in the plan, where only registered secrets are masked. */
   readonly input?: string;
   /**
    * The text that `input` replaces, such as a domain's XML. A dry run shows only the differences.

@@ -1,4 +1,5 @@
 import { describeCommand } from './sh.ts';
+import { maskSecrets, maskSecretsInData } from './secrets.ts';
 
 /** A location in a text file. Lines and columns are 1-based. */
 export interface SourceLocation {
@@ -24,9 +25,9 @@ export class LabError extends Error {
   readonly exitCode: number = 1;
   readonly hint: string | undefined;
   constructor(message: string, hint?: string) {
-    super(message);
+    super(maskSecrets(message));
     this.name = new.target.name;
-    this.hint = hint;
+    this.hint = hint && maskSecrets(hint);
   }
 
   /**
@@ -64,7 +65,7 @@ export class InvalidInputError extends LabError {
     const all =
       more === 0 ? shown : [...shown, { place: { file: shown[0]?.place.file ?? '' }, message: `and ${more} more` }];
     super(all.map(formatDiagnostic).join('\n'));
-    this.diagnostics = all;
+    this.diagnostics = maskSecretsInData(all);
   }
 
   override explain(localize: (hint: string) => string): string {
@@ -145,7 +146,7 @@ const maxCommandLength = 200;
 
 /** Shortens a command for use in a message. `lab up --dry-run` and `--debug` show it in full. */
 export function truncateCommand(command: string): string {
-  const [line = '', ...more] = command.split('\n');
+  const [line = '', ...more] = maskSecrets(command).split('\n');
   return more.length > 0 || line.length > maxCommandLength ? `${line.slice(0, maxCommandLength)} …` : line;
 }
 
@@ -165,7 +166,7 @@ export class CommandFailedError extends LabError {
     );
     this.host = failure.host;
     this.code = failure.code;
-    this.stderr = failure.stderr;
+    this.stderr = maskSecrets(failure.stderr);
   }
 }
 

@@ -1,4 +1,5 @@
 import { redactSecrets } from './redact-secrets.ts';
+import { maskSecrets } from '../model/secrets.ts';
 
 /** Limits on how much of a file is quoted in a list of destructive changes. */
 const maxLines = 10;
@@ -7,7 +8,8 @@ const maxLineLength = 100;
 /** Matches a password setting. Unlike `redactSecrets`, this does not stop at `&` or `;`. */
 const passwordPattern = /((?:passwd|password|secret) ?= ?)(?:"[^"]*"|'[^']*'|[^\s,]+)/gi;
 
-const formatLine = (line: string) => redactSecrets(line.replace(passwordPattern, '$1(secret)')).slice(0, maxLineLength);
+const formatLine = (line: string) =>
+  redactSecrets(maskSecrets(line).replace(passwordPattern, '$1(secret)')).slice(0, maxLineLength);
 
 const parseSettingLines = (text: string) =>
   text

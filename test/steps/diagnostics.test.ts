@@ -28,6 +28,17 @@ test.for([
   'SECRET_KEY="hunter2"',
   'Authorization: Bearer hunter2',
   'GET /notes?token=hunter2&page=2',
+  'fence_ipmilan -a 10.0.0.1 -p hunter2 -o status',
+  'ipmitool -p 623 -P hunter2 chassis',
+  'pcs host auth a b -u hacluster -p hunter2; mkdir -p x',
+  'sshpass -p hunter2 ssh -p 22 db',
+  'mysql -u root -phunter2',
+  'redis-cli -a hunter2 ping',
+  'auth_pass hunter2',
+  'requirepass hunter2',
+  'DB_PASS=hunter2 fence_xvm -p 1229',
+  '{"token":"hunter2","user":"ada"}',
+  '<nvpair value="hunter2" id="a" name="passwd"/>',
 ])('only the secret is redacted from the log or file line %s', (line) => {
   expect(redactSecrets(line)).toBe(line.replace('hunter2', '(secret)'));
   expect(describeRemovedLines('a file', line, '')).not.toContain('hunter2');

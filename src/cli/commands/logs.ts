@@ -26,7 +26,7 @@ interface Options extends CommonCliOptions {
 
 export const command = createLabCliCommand(`
 Prints the last ${maxJournalLines} lines of each systemd journal. Times are in UTC.
-Passwords are redacted on a best-effort basis.
+Passwords from lab.yaml and the CIB are masked; others are redacted on a best-effort basis.
 
 Examples:
   lab logs | grep -i fenc

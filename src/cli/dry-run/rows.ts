@@ -9,6 +9,7 @@ import { describeCommand } from '../../model/sh.ts';
 import { escapeControlCharacters, pluralize } from '../../util/text.ts';
 import { formatFileDiff } from '../../formats/change-output.ts';
 import { isAlwaysShown, type DisplayedChange } from './plan.ts';
+import { maskSecrets } from '../../model/secrets.ts';
 
 /** The width of the dry-run output, in columns. */
 export const planOutputWidth = 100;
@@ -25,7 +26,7 @@ export interface PlanRow {
 
 /** Word-wraps `text` after `prefix`, with a hanging indent. */
 export function wrapWithPrefix(prefix: string, text: string, width = contentWidth): readonly string[] {
-  const lines = wrapAnsi(escapeControlCharacters(text), width - prefix.length, { hard: true }).split('\n');
+  const lines = wrapAnsi(escapeControlCharacters(maskSecrets(text)), width - prefix.length, { hard: true }).split('\n');
   return lines.map((line, n) => (n === 0 ? prefix : ' '.repeat(prefix.length)) + line);
 }
 

@@ -14,6 +14,7 @@ import {
   startClients,
 } from './start-clients.ts';
 import { assertDefined } from '../../util/assert-defined.ts';
+import { maskSecretsInData } from '../../model/secrets.ts';
 
 const requestTimeoutMs = 10_000;
 
@@ -39,7 +40,7 @@ export async function startUserClients(
     return { answered: failure === undefined, message: lastLine ?? failure ?? stdout.replace(/\n$/, '') };
   };
   const began = Date.now();
-  const log = (line: JepsenHistoryLine) => appendFileSync(historyPath, `${JSON.stringify(line)}\n`);
+  const log = (line: JepsenHistoryLine) => appendFileSync(historyPath, `${JSON.stringify(maskSecretsInData(line))}\n`);
   const clients = await startClients(sendRequest, log, write !== undefined).catch((error: unknown) => {
     if (!(error instanceof FirstRequestFailedError)) throw error;
     const program = error.f === 'add' && write ? write : read;

@@ -13,6 +13,7 @@ import type { ReportLogEntry } from '../report/log-entry.ts';
 import { LogFollower } from './log-follower.ts';
 import { HostJournal } from './host-journal.ts';
 import serverLogsScript from './server-logs.sh';
+import { registerCibSecrets } from '../../formats/xml.ts';
 
 /* Collects guest and host logs for `lab logs` and for failure reports. */
 
@@ -60,12 +61,15 @@ async function readJournalText(context: LabContext, name: HostName): Promise<str
   });
 }
 
+/** Prints a node's CIB even if Pacemaker is stopped. Logs may quote secrets that were added to it manually. */
+export const savedCibArgv: Argv = ['cat', '/var/lib/pacemaker/cib/cib.xml'];
+
 const byTime = (a: ReportLogEntry, b: ReportLogEntry) => a.at - b.at;
 
 /** Reads the journals and merges them chronologically. `unread` has a message for each unreadable journal. */
 export async function readJournals(context: LabContext, names: readonly HostName[]) {
   const unread: string[] = [];
-  const entries = await flatMapAsync(names, async (name) => {
+  const reading = flatMapAsync(names, async (name) => {
     const requestedAt = Date.now();
     const text = await catchLabError(() => readJournalText(context, name));
     if (text instanceof LabError) {
@@ -78,6 +82,11 @@ export async function readJournals(context: LabContext, names: readonly HostName
     for (const line of lines) log.add(line, Date.now());
     return log.entries;
   });
+  // An unreachable guest is reported along with its journal.
+  const cibs = context.lab.guests
+    .filter(({ name }) => names.includes(name))
+    .map(({ name }) => catchLabError(() => readCommandOutput(context, name, savedCibArgv).then(registerCibSecrets)));
+  const [entries] = await Promise.all([reading, ...cibs]);
   return { entries: entries.toSorted(byTime), unread };
 }
 

@@ -23,7 +23,8 @@ import { version } from '../../util/version.ts';
 import { redactSecrets } from '../../util/redact-secrets.ts';
 import { HealthFollower } from './health-follower.ts';
 import { LogFollower } from './log-follower.ts';
-import { collectDiagnosticFiles } from './logs.ts';
+import { savedCibArgv, collectDiagnosticFiles } from './logs.ts';
+import { registerCibSecrets } from '../../formats/xml.ts';
 
 /** An active recording, which follows a lab's logs and writes them to a report. */
 export interface Recording {
@@ -71,6 +72,7 @@ export async function startRecording(context: LabContext, name: string, callLogP
     cluster.service?.view((node) => hosts.host(node)) ??
       queryAnyNode(context, (node) => cluster.view(hosts.host(node))),
     readVersions(context),
+    registerClusterSecrets(context),
     callLogPath !== undefined && rm(callLogPath, { force: true }),
   ]);
   const began = Date.now();
@@ -145,6 +147,12 @@ function queryAnyNode<T>(
     async ({ name }) => (await query(name)) ?? Promise.reject(new Error('no answer')),
   );
   return Promise.any(responses).catch(() => undefined);
+}
+
+async function registerClusterSecrets(context: LabContext): Promise<void> {
+  if (context.isSimulated) return;
+  const result = await queryAnyNode(context, (node) => context.hosts.host(node).run(savedCibArgv, { timeoutMs }));
+  registerCibSecrets(result?.stdout ?? '');
 }
 
 /** Reads the versions of lab and the guest software, one per line. */

@@ -4,6 +4,7 @@ import { parseAgentActions, type AgentAction } from './actions.ts';
 import type { ReportLogEntry } from './log-entry.ts';
 import { findAgentErrorLines } from './error-lines.ts';
 import { sanitizeForDisplay } from '../../util/redact-secrets.ts';
+import { maskSecrets } from '../../model/secrets.ts';
 
 /** The cluster stack's parsers for journal lines. Both are undefined if there is no cluster. */
 export type JournalParsers = Pick<ClusterTestAdapter, 'parseEvent' | 'parseAction'>;
@@ -132,7 +133,7 @@ export function describeClusterEvent({ guest, resource, state, failure }: Cluste
 
 /** Returns the suffix `; the agent printed "…"` for a failure message, or '' if there is no relevant output. */
 export function describeAgentOutput(output: string, result?: string): string {
-  const quotes = findAgentErrorLines(output, result).map((line) => `"${elideMiddle(line)}"`);
+  const quotes = findAgentErrorLines(output, result).map((line) => `"${elideMiddle(maskSecrets(line))}"`);
   return quotes.length === 0 ? '' : `; the agent printed ${quotes.join(' and ')}`;
 }
 

@@ -1,6 +1,7 @@
 import { appendFileSync, lstatSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { renameSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { maskSecrets } from '../../model/secrets.ts';
 
 /*
  * Tracks the files that lab writes into the user's project. Each report directory has a manifest of the entries
@@ -50,12 +51,13 @@ export function createTrackedDirectory(path: string): void {
 
 /**
  * Writes a file and adds it to the manifest. The write is atomic because a browser or another test may be reading
- * the file.
+ * the file. Secrets are masked.
  */
 export function writeTrackedFile(path: string, text: string): void {
   const tempPath = `${path}.${process.pid}.new`;
   rmSync(tempPath, { force: true });
-  writeFileSync(tempPath, text, { flag: 'wx' });
+  // Pages are rendered from masked data, because masking the markup could break their script.
+  writeFileSync(tempPath, path.endsWith('.html') ? text : maskSecrets(text), { flag: 'wx' });
   addToManifest(path);
   renameSync(tempPath, path);
 }

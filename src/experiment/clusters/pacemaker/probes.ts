@@ -23,6 +23,7 @@ import {
   readPacemakerState,
   isPacemakerIdle,
 } from '../../../drivers/clusters/pacemaker/crm-mon.ts';
+import { maskSecrets } from '../../../model/secrets.ts';
 
 /*
  * Reads a guest's actual state for the observer: units from systemd, IP addresses from the kernel, and everything
@@ -92,7 +93,7 @@ function parseProbeResult(
   // timeout(1) exits with 127 if the agent is not installed on the guest.
   if (inactiveCodes.includes(code) || (code === 127 && /^timeout: /.test(stdout))) return { is: 'stopped' };
   const result = code === 124 || code === 137 ? 'timed out' : `returned ${code}`;
-  const lastLine = toPlainText(stdout).split('\n').at(-1)?.slice(0, 200);
+  const lastLine = maskSecrets(toPlainText(stdout)).split('\n').at(-1)?.slice(0, 200);
   return { is: 'unknown', why: `the probe of ${id} ${result}${lastLine ? `: ${lastLine}` : ''}` };
 }
 
