@@ -23,6 +23,6 @@ test('a failed test’s verdict includes output from a failed start but not a fa
   };
 
   await expect(scenario(runner as ExperimentRunner)).rejects.toThrow(
-    'no answer; before that, app on molly: start failed: error; the agent printed "no licence"',
+    'exit code 1; before that, app on molly: start failed: error; the agent printed "no licence"',
   );
 });
