@@ -9,9 +9,10 @@ if [ -n "$kernel" ]; then
   set -- "$@" -kernel "$kernel" -append 'console=ttyS0 earlyprintk=ttyS0 panic=-1'
 fi
 
-# QEMU ignores a closed pipe, so the reader needs a PID to stop it.
+# QEMU ignores a closed pipe, so the reader needs its PID to stop it. Signalling timeout(1) is not enough: just after
+# starting QEMU, it exits without passing the signal on.
 {
-  sh -c 'echo $$; exec "$@"' sh timeout --kill-after=2 "$seconds" "$qemu" "$@" < /dev/null
+  timeout --kill-after=2 "$seconds" sh -c 'echo $$; exec "$@"' sh "$qemu" "$@" < /dev/null
   printf '\nexit code %s\n' $?
 } | {
   read -r pid
