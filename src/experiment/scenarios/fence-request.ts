@@ -57,14 +57,22 @@ export function createFenceRequestScenario(
       // Some fence devices preserve the domain. The restart is then only detectable once the guest responds again,
       // which can take longer.
       if (!fencing.keepsDomain) await assertRestarted(observer, victim);
+      // After a direct request, the cluster fences the lost node too, which may power it back on.
+      const mayBePoweredOn = direct && !fencing.keepsDomain;
+      if (operation === 'off' && mayBePoweredOn) await assertPoweredOff(observer, victim);
       await assertFenceOutcome(observer, [victim]);
       if (operation !== 'off') return;
-      if ((await observer.readDomainId(victim)) !== '')
-        throw new AnomalyError('fencing', `${guest} was not powered off`);
       // A guest that the cluster powered off stays off until `lab up` starts it.
-      if (direct && fencing.powersOn) await powerOn(observer, victim);
+      if (!mayBePoweredOn) await assertPoweredOff(observer, victim);
+      else if (fencing.powersOn && (await observer.readDomainId(victim)) === '') await powerOn(observer, victim);
     },
   };
+}
+
+/** @throws AnomalyError */
+async function assertPoweredOff(observer: FenceTestObserver, victim: Guest): Promise<void> {
+  if ((await observer.readDomainId(victim)) !== '')
+    throw new AnomalyError('fencing', `${victim.name} was not powered off`);
 }
 
 /**

@@ -153,7 +153,7 @@ async function checkRunningLab(): Promise<void> {
   expect.soft(JSON.stringify(events)).toContain('agent got (secret)');
   expect.soft(findLeaks(JSON.stringify(events))).toEqual([]);
 
-  await expectNoLeak('plain', ['fence-test', '--real', 'frederick', '--direct', '--yes']);
+  await expectNoLeak('plain', ['fence-test', '--real', 'frederick', '--direct', '--off', '--yes']);
   await expectNoLeak('plain', ['logs', '--output', 'out/logs']);
   expect
     .soft(await expectNoLeak('plain', ['logs', '--follow'], { until: /agent got .*\n/ }))
