@@ -33,8 +33,7 @@ const env: ProgramHandler = (call) =>
 
 /** `probe-kvm.sh QEMU SECONDS KERNEL` prints the BIOS and kernel banners, or times out if no kernel boots. */
 const probeKvm: ProgramHandler = ({ world, machine, args: [qemu = '', seconds, kernel] }) => {
-  if (!findHandler(machine.tree, qemu))
-    return fail(1, `timeout: failed to run command '${qemu}': No such file or directory`);
+  if (!findHandler(machine.tree, qemu)) return fail(1, `sh: 1: exec: ${qemu}: not found`);
   const bios = 'SeaBIOS (version 1.16.2-debian-1.16.2-1)\n';
   if (!kernel) return succeed(bios);
   if (world.faults.kvm) return { code: 124, stdout: bios, seconds: Number(seconds) };
