@@ -87,7 +87,7 @@ export function classifyEdits(applied: LabVersion, desired: LabVersion): readonl
 }
 
 /** Returns what must happen before an edit can be applied, or undefined if `lab up` can apply it now. */
-export function findObstacle(
+export function findRequiredAction(
   { key, effect, isOptional, guests }: ConfigEdit,
   states: GuestStates,
 ): 'restart' | 'rebuild' | undefined {
@@ -102,7 +102,7 @@ export function findObstacle(
 export function describeEdit(edit: ConfigEdit, states: GuestStates): string {
   if (edit.isOptional) return `${edit.key}: ${edit.summary} (existing guests keep the old value until a rebuild)`;
   const blocked = { restart: 'requires a guest restart', rebuild: 'requires rebuilding the lab' };
-  const obstacle = findObstacle(edit, states);
+  const obstacle = findRequiredAction(edit, states);
   const unblocked = edit.effect === 'in-place' ? 'applies in place' : 'applies when the guests start';
   return `${edit.key}: ${edit.summary} (${obstacle ? blocked[obstacle] : unblocked})`;
 }

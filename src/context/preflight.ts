@@ -1,7 +1,7 @@
 import { listHostRequirements } from '../../recipes/0-prerequisites.ts';
 import { getBaseDomainFilePath } from '../../recipes/hosts/base-domain-file.ts';
 import { getGuestDiskHost, type Guest, isDevicePath, type Lab, scopeLabToHost } from '../config/lab.ts';
-import { describeEdit, findObstacle, type GuestStates } from '../config/preflight.ts';
+import { describeEdit, findRequiredAction, type GuestStates } from '../config/preflight.ts';
 import { isDomainAlive } from '../drivers/hypervisors/hypervisor-driver.ts';
 import { getDrivers } from '../drivers/index.ts';
 import { tryParseLabConfig } from '../drivers/parse-lab.ts';
@@ -35,7 +35,7 @@ export async function assertEditsApplicable(
 
   const states = await readGuestStates(context, applied);
   const descriptions = edits.map((edit) => describeEdit(edit, states));
-  const obstacles = edits.flatMap((edit) => findObstacle(edit, states) ?? []);
+  const obstacles = edits.flatMap((edit) => findRequiredAction(edit, states) ?? []);
   const check = task({ title: 'Compare lab.yaml with the last applied version' }, async (readers) => {
     if (obstacles.length === 0) return descriptions.map(noticeChange);
     const isRebuild = obstacles.includes('rebuild');

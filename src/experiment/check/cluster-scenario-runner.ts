@@ -7,7 +7,7 @@ import type { ScenarioRecord } from '../verdict/record.ts';
 import { violationCategories } from '../verdict/violation.ts';
 import type { CheckRun } from './check-run.ts';
 import { findFixForFailure } from './find-fix.ts';
-import { describeScenarioCase, type ScenarioCase, ScenarioDriver } from './scenario-driver.ts';
+import { describeScenarioCase, type ScenarioCase, ScenarioExecutor } from './scenario-executor.ts';
 import type { ClusterScenario } from './scenario.ts';
 import { findSlowActions } from './slow-actions.ts';
 
@@ -40,9 +40,9 @@ const planRecord = ({ name, scenario: { source, buildsOn, hint }, service }: Sce
 async function recordScenario(run: CheckRun, scenarioCase: ScenarioCase, on?: string, previousVictim?: string) {
   await run.resetIfDirty();
   const from = Date.now();
-  const driver = new ScenarioDriver(run, scenarioCase);
-  const ending = await driver.run(on, previousVictim);
-  const { histories, victim } = driver;
+  const executor = new ScenarioExecutor(run, scenarioCase);
+  const ending = await executor.run(on, previousVictim);
+  const { histories, victim } = executor;
   const events = run.runner.events().filter(({ at }) => at >= from);
   const record: ScenarioRecord = {
     ...planRecord(scenarioCase),
@@ -51,9 +51,9 @@ async function recordScenario(run: CheckRun, scenarioCase: ScenarioCase, on?: st
     from,
     to: Date.now(),
     histories,
-    violations: [...driver.violations, ...findSlowActions(events, run.tested.resources)],
+    violations: [...executor.violations, ...findSlowActions(events, run.tested.resources)],
   };
-  return { record, ending, victim, violations: [...driver.violations, ...histories.flatMap(checkHistory)] };
+  return { record, ending, victim, violations: [...executor.violations, ...histories.flatMap(checkHistory)] };
 }
 
 /** Runs a batch of scenarios against one service, resetting the cluster whenever one of them leaves it dirty. */

@@ -21,7 +21,7 @@ export const listCrashablePrimitives = ({ resources }: ClusterService): readonly
  * Returns a resource followed by those that are tied to it, nearest first. A clone runs on every node, so it does
  * not tie together the resources that depend on it.
  */
-export function listTiedResources(
+export function listLinkedResources(
   start: TopLevelResource,
   resources: readonly TopLevelResource[],
   areTied: (a: TopLevelResource, b: TopLevelResource) => boolean,
@@ -63,7 +63,7 @@ export function groupIntoServices(
   for (const anchor of anchors) {
     const unassigned = resources.filter((resource) => !services.some((other) => other.resources.includes(resource)));
     if (!unassigned.includes(anchor)) continue;
-    const members = listTiedResources(anchor, unassigned, areTied);
+    const members = listLinkedResources(anchor, unassigned, areTied);
     // A clone without clients, such as a ping monitor, is hit by any node fault and needs none of its own.
     if (services[0] && !anchor.isSingle && !isServer(anchor)) services[0].resources.push(...members);
     else services.push({ id: (members.find(isServer) ?? anchor).id, anchor, resources: [...members] });

@@ -7,7 +7,7 @@ import type { FailureEvidence } from '../verdict/evidence.ts';
 import { isPlacementViolation, type Violation } from '../verdict/violation.ts';
 
 /** A cluster at the time of a failure. */
-export interface FailureScene {
+export interface FailureContext {
   readonly tested: ClusterUnderTest;
   readonly history: FaultHistory;
   readonly sample: ClusterSample;
@@ -24,7 +24,7 @@ function listExcludedGuests({ rule, periods }: FaultHistory): readonly string[] 
 }
 
 /** Returns the nodes whose cluster stack can be queried, those unaffected by the fault first. */
-function listMemberHosts({ tested, history, sample }: FailureScene) {
+function listMemberHosts({ tested, history, sample }: FailureContext) {
   const { out, unclean } = sample.reported;
   const isExcluded = (name: string) => Number(listExcludedGuests(history).includes(name));
   return listGuestsByPowerState(sample, 'on')
@@ -34,7 +34,7 @@ function listMemberHosts({ tested, history, sample }: FailureScene) {
 }
 
 /** Finds out why the cluster cannot fence a guest. Any other node may have run the fence device. */
-async function readFencerCauses(scene: FailureScene): Promise<readonly string[]> {
+async function readFencerCauses(scene: FailureContext): Promise<readonly string[]> {
   for (const node of listMemberHosts(scene)) {
     const cause = await scene.tested.inspection.readFencingFailure?.(node, scene.sample.reported.unclean);
     if (cause !== undefined) return [cause];
@@ -43,7 +43,7 @@ async function readFencerCauses(scene: FailureScene): Promise<readonly string[]>
 }
 
 /** Finds out why the cluster does not start or move a resource. */
-async function readSchedulerCauses(scene: FailureScene): Promise<readonly string[]> {
+async function readSchedulerCauses(scene: FailureContext): Promise<readonly string[]> {
   const { tested, history, sample, violations } = scene;
   const [node] = listMemberHosts(scene);
   const misplaced = violations.filter(isPlacementViolation);
@@ -65,7 +65,7 @@ async function readSchedulerCauses(scene: FailureScene): Promise<readonly string
 }
 
 /** Returns the service's risky settings that are known to cause one of these violations. */
-async function readRiskCauses(scene: FailureScene): Promise<readonly string[]> {
+async function readRiskCauses(scene: FailureContext): Promise<readonly string[]> {
   const { tested, history, violations } = scene;
   const [first, ...others] = listMemberHosts(scene);
   const risks = first && (await tested.inspection.readRisks?.([first, ...others], tested.context.lab));
@@ -81,7 +81,7 @@ async function readRiskCauses(scene: FailureScene): Promise<readonly string[]> {
  * Asks the cluster stack for the cause of a failure.
  * @throws LabError
  */
-export async function readClusterEvidence(scene: FailureScene): Promise<readonly FailureEvidence[]> {
+export async function readClusterEvidence(scene: FailureContext): Promise<readonly FailureEvidence[]> {
   const { violations, sample } = scene;
   const has = (type: Violation['type']) => violations.some((violation) => violation.type === type);
   const read = async () => {

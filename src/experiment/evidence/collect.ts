@@ -6,7 +6,7 @@ import { listFormerHolders, listGuestsByPowerState } from '../failover/samples.t
 import type { FailureEvidence, EvidenceByCategory } from '../verdict/evidence.ts';
 import { sortViolations } from '../verdict/findings.ts';
 import { type Violation, type ViolationCategory, violationCategories } from '../verdict/violation.ts';
-import { type FailureScene, readClusterEvidence } from './cluster.ts';
+import { type FailureContext, readClusterEvidence } from './cluster.ts';
 import { type FailingServer, findFailingServer, identifyServer } from './failing-server.ts';
 import { readFileEvidence } from './files.ts';
 import { readLocalDataEvidence } from './local-data.ts';
@@ -41,7 +41,7 @@ async function examineServer({ context: { lab, hosts } }: ClusterUnderTest, serv
   return evidence.flat();
 }
 
-async function readServerEvidence({ tested, history, sample, violations }: FailureScene) {
+async function readServerEvidence({ tested, history, sample, violations }: FailureContext) {
   const { endpoints } = tested.observer;
   const server = findFailingServer(history, sample, violations, { resources: tested.resources, endpoints });
   if (!server) return [];
@@ -58,7 +58,7 @@ async function readServerEvidence({ tested, history, sample, violations }: Failu
 }
 
 /** A replicated service is meant to write to local disks, so this applies only to one that moves with its data. */
-async function readDataEvidence({ tested, history, sample }: FailureScene): Promise<readonly FailureEvidence[]> {
+async function readDataEvidence({ tested, history, sample }: FailureContext): Promise<readonly FailureEvidence[]> {
   const resources = tested.resources.filter(({ id }) => history.rule?.hit.includes(id));
   const node = resources
     .flatMap(({ id, isSingle }) => (isSingle ? listFormerHolders(history, id) : []))

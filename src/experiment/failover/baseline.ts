@@ -45,7 +45,7 @@ export async function establishBaseline(
   // `lab up` does not wait for promotion scores.
   const { history } = await recordHealth(observer.expectations.some((item) => item.needsSuccessor) ? {} : limits);
   const unmet = checkHistory(history);
-  if (unmet.length === 0 || unmet.some(({ type }) => type !== 'no-successor')) return { history, violations };
+  if (unmet.length === 0 || unmet.some(({ type }) => type !== 'no-promotable-replica')) return { history, violations };
 
   // Some agents set promotion scores only once the primary has failed, so it takes a fault to tell.
   observer.expectations = observer.expectations.map((expectation) =>

@@ -1,5 +1,5 @@
 import type { PrimitiveResource, ResourceExpectation, TopLevelResource } from '../clusters/inspection.ts';
-import { isSupportingResource, listTiedResources } from '../clusters/services.ts';
+import { isSupportingResource, listLinkedResources } from '../clusters/services.ts';
 import type { Violation } from '../verdict/violation.ts';
 import { isLoopbackSocket, type ListeningSocket } from './sockets.ts';
 
@@ -158,7 +158,7 @@ function findServedResource(resource: TopLevelResource, topology: Topology): Top
   if (!resource.isSingle || isServer(resource) || !(address ?? isSupportingResource(resource))) return undefined;
 
   // An order constraint or resource set shows what belongs together even if the colocation was forgotten.
-  const colocated = listTiedResources(resource, resources, (a, b) => a.colocatedWith.includes(b.id)).slice(1);
+  const colocated = listLinkedResources(resource, resources, (a, b) => a.colocatedWith.includes(b.id)).slice(1);
   const ordered = resources.filter(({ id }) => isSupportingResource(resource) && resource.orderedWith.includes(id));
   const sharesGuest = (other: TopLevelResource) =>
     listGuests(other).some((name) => listGuests(resource).includes(name));

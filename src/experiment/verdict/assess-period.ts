@@ -50,7 +50,7 @@ export function assessPeriod(history: FaultHistory, period: ObservationPeriod): 
   if (last.at - period.at > limits.longestMs)
     return { state: 'stuck', violations: remaining.length > 0 ? remaining : [{ type: 'unstable' }] };
   const isStuck =
-    violations.length > 0 && getIdleMs(history, period, last) > getPatienceMs(history, period, last, violations);
+    violations.length > 0 && getIdleMs(history, period, last) > getIdleTimeoutMs(history, period, last, violations);
   return isStuck ? { state: 'stuck', violations: remaining } : { state: 'pending' };
 }
 
@@ -121,7 +121,7 @@ function getIdleMs(history: FaultHistory, { samples }: ObservationPeriod, last: 
 }
 
 /** Returns how long an idle cluster is given to resolve these violations. */
-function getPatienceMs(
+function getIdleTimeoutMs(
   history: FaultHistory,
   period: ObservationPeriod,
   last: ClusterSample,
@@ -133,7 +133,7 @@ function getPatienceMs(
   if (rule && !hasDetectedFault(history, rule, period, last)) reactionMs += rule.noticeMs;
   if (!rule && Object.keys(last.reported.out).length > 0) reactionMs = startMs;
   // An agent may need one monitor to notice a replica, and another to see that it has caught up.
-  if (violations.every(({ type }) => type === 'no-successor')) return Math.max(2 * patienceMs, silenceMs);
+  if (violations.every(({ type }) => type === 'no-promotable-replica')) return Math.max(2 * patienceMs, silenceMs);
   // Slow guests, servers and replicas make progress that the cluster does not show.
   const mayBeSlow =
     listGuestsByPowerState(last, 'unknown').length > 0 ||

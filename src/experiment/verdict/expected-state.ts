@@ -148,12 +148,12 @@ function findDisconnectedReplicas({ disconnectedReplicas = [] }: ClusterSample):
 }
 
 /** Checks that each primary has a replica that the cluster could promote. */
-function findMissingSuccessors({ expectations }: FaultHistory, sample: ClusterSample): readonly Violation[] {
+function findUnpromotableClones({ expectations }: FaultHistory, sample: ClusterSample): readonly Violation[] {
   const hasSuccessor = (id: string) =>
     sample.reported.promotionCandidates?.[id]?.some((guest) => sample.guests[guest]?.resources[id]?.isReplica);
   return expectations
     .filter(({ id, needsSuccessor }) => needsSuccessor && !hasSuccessor(id))
-    .map(({ id }) => ({ type: 'no-successor', resource: id }));
+    .map(({ id }) => ({ type: 'no-promotable-replica', resource: id }));
 }
 
 /** Returns the reasons why the cluster is not healthy and ready to fail over. */
@@ -164,6 +164,6 @@ export function findHealthViolations(history: FaultHistory, sample: ClusterSampl
     ...[...poweredOff, ...Object.values(out), ...troubles].map((detail) => toUnhealthyViolation(sample, detail)),
     ...findAvailabilityViolations(history, sample),
     ...history.expectations.flatMap((expectation) => findMissingInstances(history, sample, expectation)),
-    ...findMissingSuccessors(history, sample),
+    ...findUnpromotableClones(history, sample),
   ];
 }

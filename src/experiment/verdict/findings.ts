@@ -93,10 +93,10 @@ export function findScenarioFindings(record: ScenarioRecord, settings: PolicySet
   );
   const all = [...recorded, ...checked.flatMap(({ violations }) => violations), ...checkCompleteness(record)];
   const getExemption = (violation: Violation) => findExemption(settings.exemptions, scenario, violation)?.reason;
-  const unexcused = all.filter(
+  const nonExempt = all.filter(
     (violation) => !getExemption(violation) && !formerPrimaries.some(({ symptoms }) => symptoms.includes(violation)),
   );
-  const failures = groupIntoFailures(unexcused, histories).map((failure) => ({
+  const failures = groupIntoFailures(nonExempt, histories).map((failure) => ({
     ...failure,
     related:
       categoryOf(failure.violation) === 'data'

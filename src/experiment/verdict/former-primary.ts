@@ -32,7 +32,7 @@ export function findFailedFormerPrimaries(
     );
     const isDisconnected = ofInstance.some(({ type }) => type === 'replica-disconnected');
     const symptoms = ofInstance.filter((violation) => {
-      if (violation.type === 'replica-disconnected' || (violation.type === 'no-successor' && isDisconnected))
+      if (violation.type === 'replica-disconnected' || (violation.type === 'no-promotable-replica' && isDisconnected))
         return true;
       if (!failedAction) return false;
       // The probe of a failed instance may return an error.
@@ -44,7 +44,7 @@ export function findFailedFormerPrimaries(
           (periods.at(-1)?.error === violation.detail ||
             violation.detail.endsWith(`: ${String(failedAction.primitive)}`))
         );
-      return ['action-failed', 'unexpected-fencing', 'no-successor'].includes(violation.type);
+      return ['action-failed', 'unexpected-fencing', 'no-promotable-replica'].includes(violation.type);
     });
     return symptoms.length > 0 ? { violation: { type: 'former-primary', resource, node }, symptoms } : [];
   });

@@ -31,7 +31,7 @@ interface ViolationFields {
   unreachable: { resource: string; node: string; server: string; endpoint: string; reason: string; hasMoved: boolean };
   'replica-disconnected': { resource: string; node: string; primary: string };
   /** No replica has a promotion score. */
-  'no-successor': { resource: string };
+  'no-promotable-replica': { resource: string };
   'action-failed': Described & { resource: string; node: string; primitive: string; action: string };
   /** The cluster did not notice the fault. */
   undetected: { ms: number };
@@ -108,7 +108,7 @@ export const violationCategories: Readonly<Record<ViolationType, ViolationCatego
   undetected: 'availability',
   fencing: 'availability',
   unhealthy: 'availability',
-  'no-successor': 'availability',
+  'no-promotable-replica': 'availability',
   unstable: 'availability',
   'read-failed': 'availability',
   downtime: 'availability',

@@ -64,9 +64,9 @@ describe('before any fault', () => {
   });
 
   test.for<[string, string, number, object]>([
-    ['as long as a slow server', 'As', 10_000, isStuck(31, 'no-successor')],
-    ['two monitor intervals', 'As', 18_000, isStuck(37, 'no-successor')],
-    ['no extra time if there is no primary', 'ss', 10_000, isStuck(11, 'not-running', 'no-successor')],
+    ['as long as a slow server', 'As', 10_000, isStuck(31, 'no-promotable-replica')],
+    ['two monitor intervals', 'As', 18_000, isStuck(37, 'no-promotable-replica')],
+    ['no extra time if there is no primary', 'ss', 10_000, isStuck(11, 'not-running', 'no-promotable-replica')],
   ])('a promotion score may take %s', ([, state, patienceMs, expected]) => {
     const expectations = [{ ...promotableWeb, needsSuccessor: true }];
 

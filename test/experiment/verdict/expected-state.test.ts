@@ -72,28 +72,28 @@ describe('a healthy cluster', () => {
     [
       'needs more than the primary’s score',
       ['As', { promotionCandidates: { web: ['a'] } }],
-      [{ type: 'no-successor', resource: 'web' }],
+      [{ type: 'no-promotable-replica', resource: 'web' }],
       promotable,
     ],
     [
       'cannot promote a stopped instance or unknown node',
       ['A-', { promotionCandidates: { web: ['b', 'x'] } }],
-      ['no-successor'],
+      ['no-promotable-replica'],
       promotable,
     ],
     [
       'cannot promote on a powered-off guest',
       ['AO', { promotionCandidates: { web: ['b'] } }],
-      ['unhealthy', 'no-successor'],
+      ['unhealthy', 'no-promotable-replica'],
       promotable,
     ],
     [
       'cannot use another resource’s score',
       ['As', { promotionCandidates: { db: ['b'] } }],
-      ['no-successor'],
+      ['no-promotable-replica'],
       promotable,
     ],
-    ['cannot promote without scores', 'As', ['no-successor'], promotable],
+    ['cannot promote without scores', 'As', ['no-promotable-replica'], promotable],
   ])('%s', ([, state, violations, cluster]) => {
     const history = { fences: true, expectations: cluster?.expectations ?? [web], periods: [] };
 

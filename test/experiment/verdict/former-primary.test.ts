@@ -31,7 +31,7 @@ describe('a crashed primary that does not rejoin', () => {
     'unexpected-fencing',
     'action-failed',
     'unhealthy',
-    'no-successor',
+    'no-promotable-replica',
     'inconclusive',
   ];
 
@@ -45,7 +45,7 @@ describe('a crashed primary that does not rejoin', () => {
 
   test.for<[string, Violation, Partial<typeof defaults>]>([
     ['its fencing', buildViolation('unexpected-fencing'), {}],
-    ['the lack of a successor', buildViolation('no-successor'), {}],
+    ['the lack of a successor', buildViolation('no-promotable-replica'), {}],
     ['its lost connection, whatever the agent', buildViolation('replica-disconnected'), { packaged: [] }],
     [
       'a failed action after a process crash',

@@ -30,7 +30,7 @@ const exampleFields: { readonly [Type in ViolationType]: Omit<Violation<Type>, '
   undetected: { ms: 31_000 },
   fencing: { node: 'a', detail: 'no fence device' },
   unhealthy: { node: 'a', detail: 'a is offline' },
-  'no-successor': { resource: 'web' },
+  'no-promotable-replica': { resource: 'web' },
   unstable: {},
   'read-failed': {},
   downtime: { ms: 31_000, limitMs: 30_000 },

@@ -30,7 +30,7 @@ test.for<[string, Violation]>([
   ['nginx is unreachable at 10.0.0.9:80 after failover to b', buildViolation('unreachable')],
   ['nginx is unreachable at 10.0.0.9:80 on b', buildViolation('unreachable', { hasMoved: false })],
   ['the web replica on a is not connected to primary b', buildViolation('replica-disconnected')],
-  ['no web replica has a promotion score', buildViolation('no-successor')],
+  ['no web replica has a promotion score', buildViolation('no-promotable-replica')],
   ['the cluster did not detect the fault within 31.0 s', buildViolation('undetected')],
   ['a was fenced unnecessarily', buildViolation('unexpected-fencing')],
   ['a was fenced as well', buildViolation('unexpected-fencing', { expected: ['a', 'b'] })],

@@ -15,7 +15,7 @@ import { detectResourceFileFormat, assertHasCommands, assertNotStatusReport } fr
 import { type ReplacedDevicesSummary, summarizeReplacedDevices } from './replaced-devices.ts';
 import runOnCopy from './run-on-copy.sh';
 import { prepareScriptLaunch } from './resource-script.ts';
-import { judgeScriptRun } from './script-log.ts';
+import { validateScriptRun } from './script-log.ts';
 import scriptTraps from './script-traps.bash';
 import standIn from './stand-in.sh';
 import { parseScriptFenceDevices, describeExternalDeviceRisk } from './user-fence-devices.ts';
@@ -133,7 +133,7 @@ function createCommandSource(lab: Lab, agents: readonly FenceAgent[], text: stri
   const dependencies = [cibLine + script, files, fencing, lab.networks, lab.cluster.tieBreaker];
   const digest = hash('sha256', JSON.stringify(dependencies));
   const loadResult = (result: CommandResult): LoadedResourceFile => {
-    const { cib, skipped } = judgeScriptRun(file, script, result);
+    const { cib, skipped } = validateScriptRun(file, script, result);
     return { ...load(lab, agents, extractUserChanges(copy, cib, file), skipped), isVerified: true };
   };
   const act = async (host: Host) => {

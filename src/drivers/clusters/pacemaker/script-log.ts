@@ -97,7 +97,7 @@ function formatEvidence(output: string): string {
  * @returns the resulting CIB, and the first words of each skipped command
  * @throws RefusedError if the result may be incomplete. A `CommandFailedError` would make the engine retry.
  */
-export function judgeScriptRun(file: string, script: string, { code, stdout, stderr }: Omit<CommandResult, 'argv'>) {
+export function validateScriptRun(file: string, script: string, { code, stdout, stderr }: Omit<CommandResult, 'argv'>) {
   const [logText = '', cib = ''] = stdout.split(/(<[^]*)/);
   const log = parseLog(logText);
   const lines = listLogicalLines(script);

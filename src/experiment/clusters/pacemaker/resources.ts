@@ -151,8 +151,8 @@ function buildResource(cluster: CibWithStatus, top: Element): TopLevelResource {
       typeof agent === 'object' ? (agent.unit ?? agent.initScriptUnit ?? []) : [],
     ),
     partners: listColocatedIds(cluster, getElementId(top)),
-    colocatedWith: listTiedIds(cluster, top, 'rsc_colocation'),
-    orderedWith: listTiedIds(cluster, top, 'rsc_order'),
+    colocatedWith: listLinkedIds(cluster, top, 'rsc_colocation'),
+    orderedWith: listLinkedIds(cluster, top, 'rsc_order'),
     fencesOnFailure: [top, findElement(cib, 'configuration', 'op_defaults')].some(hasOnFailFence),
     banned: listBannedNodes(cluster, top),
     // An agent may not set a replica's promotion score until the next monitor.
@@ -204,7 +204,7 @@ const isSeparating = ({ score, kind, 'rsc-role': role = '', 'with-rsc-role': oth
   score?.startsWith('-') === true || kind === 'Serialize' || /Unpromoted|Slave/.test(role + otherRole);
 
 /** Returns the top-level resources that constraints of one kind tie directly to `top`. */
-function listTiedIds(cluster: CibWithStatus, top: Element, kind: string): readonly string[] {
+function listLinkedIds(cluster: CibWithStatus, top: Element, kind: string): readonly string[] {
   const ties = listConstraintsByKind(cluster, kind).flatMap(({ constraint }): readonly (string | undefined)[][] => {
     const [set, otherSet] = listResourceSets(cluster.cib, constraint);
     // A lone set shows that its members belong together, even if `sequential=false` makes it ineffective.

@@ -53,7 +53,7 @@ export function describeViolation(violation: Violation): string {
     }
     case 'replica-disconnected':
       return `the ${violation.resource} replica on ${violation.node} is not connected to primary ${violation.primary}`;
-    case 'no-successor':
+    case 'no-promotable-replica':
       return `no ${violation.resource} replica has a promotion score`;
     case 'undetected':
       return `the cluster did not detect the fault within ${formatElapsed(violation.ms)}`;

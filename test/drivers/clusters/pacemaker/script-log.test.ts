@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
 import { assertHasCommands } from '../../../../src/drivers/clusters/pacemaker/resource-file-format.ts';
 import { prepareScriptLaunch } from '../../../../src/drivers/clusters/pacemaker/resource-script.ts';
-import { judgeScriptRun } from '../../../../src/drivers/clusters/pacemaker/script-log.ts';
+import { validateScriptRun } from '../../../../src/drivers/clusters/pacemaker/script-log.ts';
 
 const entry = (kind: string, line: number, code: number, command: string, errors = '') =>
   `${kind}:${line}:${code}:${btoa(command)}:${btoa(errors)}\n`;
 
 /** Judges a script that logged these entries and exited with 0. */
 const judge = (script: string, ...log: readonly string[]) =>
-  judgeScriptRun('own', script, { code: 0, stdout: `${log.join('')}<cib/>`, stderr: '' });
+  validateScriptRun('own', script, { code: 0, stdout: `${log.join('')}<cib/>`, stderr: '' });
 
 const create = 'pcs resource create vip IPaddr2 password=hunter2';
 

@@ -44,7 +44,7 @@ async function waitForWrite(
 }
 
 /** Drives a cluster through one scenario and records what happens. It decides no verdict. */
-export class ScenarioDriver {
+export class ScenarioExecutor {
   /** One per injected fault. */
   readonly histories: FaultHistory[] = [];
   /** The problems that prevented a fault from being injected. */
