@@ -47,7 +47,7 @@ export function ensureImageInstalled(title: string, options: InstallOptions): Ta
       if (defect)
         throw new UnusableFileError(
           `${path} is incomplete: ${defect}`,
-          'replace it with a raw image of an installed OS, then repeat this command',
+          'replace it with a raw image of an installed OS, then rerun lab',
         );
       if (stat?.kind === 'file') return [];
       const hint = 'provide an image at that path, or set image.install to {debian: bookworm} in lab.yaml to build one';
@@ -68,7 +68,7 @@ export function ensureImageInstalled(title: string, options: InstallOptions): Ta
       const rebuild = formatRecreateHint(readers.host, [path]);
       throw new UnusableFileError(
         `guests cannot boot: ${defect}`,
-        `restore the file from a backup; or, to rebuild it with the base image, ${rebuild}`,
+        `restore the file from a backup; alternatively, to rebuild it with the base image, ${rebuild}`,
       );
     }
     await assertImageReplaceable(readers, owner.name, path);

@@ -14,7 +14,7 @@ import type { HostReader } from '../model/host.ts';
  */
 export function formatRecreateHint(host: HostReader, paths: readonly string[], needsRestart = false): string {
   const moves = paths.map((path) => `mv -i ${path} ${path}.old`).join(' && ');
-  const next = needsRestart ? 'then run: lab down && lab up' : 'then repeat this command';
+  const next = needsRestart ? 'then run: lab down && lab up' : 'then rerun lab';
   return `run this on ${host.name}: ${moves}\n${next}`;
 }
 
@@ -25,14 +25,14 @@ export function formatRecreateHint(host: HostReader, paths: readonly string[], n
 export function createIncompleteFileError(host: HostReader, path: string, defect: string, needsRestart = false) {
   return new UnusableFileError(
     `${path} is incomplete: ${defect}`,
-    `restore the file from a backup; or, to recreate it, ${formatRecreateHint(host, [path], needsRestart)}`,
+    `restore the file from a backup; alternatively, to recreate it, ${formatRecreateHint(host, [path], needsRestart)}`,
   );
 }
 
 /** Describes a file that is smaller than `minBytes`. Returns undefined if it is large enough. */
 export function findSizeDefect(size: number, minBytes = 1): string | undefined {
   if (size === 0) return 'it is empty';
-  return size < minBytes ? `it has only ${size} of at least ${minBytes} bytes` : undefined;
+  return size < minBytes ? `it is ${size} bytes; expected at least ${minBytes}` : undefined;
 }
 
 /** Describes an OS disk that is blank, or shorter than its own header says. Returns undefined for any other. */

@@ -65,8 +65,9 @@ export function findEditRule(key: string): EditRule | undefined {
 function describeEditRule(key: string): string {
   const { effect = '', isOptional, exceptions = [] } = findEditRule(key) ?? editRules[`${key}.NAME`] ?? {};
   const usual = effect.replace('-', ' ');
-  if (isOptional) return `${usual}; until then, existing guests keep the old value`;
-  return [usual, ...exceptions.map((other) => `${other.effect.replace('-', ' ')} ${other.condition}`)].join('; ');
+  if (isOptional) return `deferred until the next ${usual}`;
+  const cases = exceptions.map((other) => `${other.effect.replace('-', ' ')} ${other.condition}`);
+  return cases.length === 0 ? usual : [...cases, `otherwise ${usual}`].join('; ');
 }
 
 const listVisibleKeys = (key: Key): readonly Key[] =>

@@ -70,10 +70,10 @@ const damage = (path: string, size: number | 'missing') =>
 describe('a running lab', () => {
   test.each([
     [lab.fencing.key, 0, 'is incomplete: it is empty'],
-    [paths.authkey, 10, 'is incomplete: it has only 10 of'],
+    [paths.authkey, 10, 'is incomplete: it is 10 bytes;'],
     [paths.loginKey, 0, 'is unusable: it is empty'],
     [hostKey, 'missing', 'is unusable: it is missing'],
-    ['/guests/molly.img', mebibyte, 'is incomplete: it has only 1048576 of'],
+    ['/guests/molly.img', mebibyte, 'is incomplete: it is 1048576 bytes;'],
     ['/guests/default.img', mebibyte, 'is 1048576 bytes'],
     ['/guests/default.img.kernel', 0, 'is empty'],
     ['/guests/default.img.initrd', 'missing', 'is missing'],

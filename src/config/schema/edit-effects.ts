@@ -42,7 +42,7 @@ const imageInstall: EditRule = {
   exceptions: [
     {
       effect: 'in-place',
-      condition: 'when switching to `none`, to or from `oci`, or if no existing guest is affected',
+      condition: 'if the new value is `none`, either value is `oci`, or no existing guest is affected',
       applies: ({ applied, desired }) =>
         applied.guests.every((from) => desired.guests.every((to) => to.name !== from.name || canSwitchImage(from, to))),
     },
@@ -126,7 +126,7 @@ export const editRules: Readonly<Record<string, EditRule>> = {
     exceptions: [
       {
         effect: 'restart',
-        condition: 'unless it moves the GFS2 disk of a cman cluster',
+        condition: 'for any disk except the GFS2 disk of a cman cluster',
         applies: ({ applied, desired }) =>
           desired.cluster.stack !== 'cman' || applied.storage?.disk.device === desired.storage?.disk.device,
       },
@@ -167,7 +167,7 @@ export const editRules: Readonly<Record<string, EditRule>> = {
     exceptions: [
       {
         effect: 'in-place',
-        condition: 'unless it starts or stops using the quorum disk',
+        condition: 'if the use of the quorum disk is unchanged',
         applies: ({ applied, desired }) => !applied.cluster.tieBreaker === !desired.cluster.tieBreaker,
       },
     ],

@@ -102,7 +102,7 @@ export const buildLabSchema = ({ hypervisors, toolstacks, fenceDevices, stacks, 
       .optional()
       .describe(
         'The toolstack that manages the guests. Defaults to `libvirt`, except for Xen: `xl`, or `xm` if the dom0 ' +
-          'has only that. Use `xm` for Xen ' +
+          'does not have `xl`. Use `xm` for Xen ' +
           'on RHEL 5.',
       ),
     system: z

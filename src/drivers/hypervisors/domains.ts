@@ -229,7 +229,7 @@ export function assertNoDomainConflict(
       throw new UnmanagedObjectError(
         `${subject} the same name as a guest and cannot be adopted because ${blocker}`,
         domain.path !== undefined && domain.disks.includes(guest.disk)
-          ? `${domain.path} describes ${name}'s own disk; if it is a copy of ${guest.domainFile}, ` +
+          ? `${domain.path} refers to ${name}'s disk; if it is a copy of ${guest.domainFile}, ` +
               `run this on ${guest.host}: mv -i ${domain.path} /root/\notherwise, rename it to ${guest.domainFile}`
           : 'rename the guest in lab.yaml',
       );

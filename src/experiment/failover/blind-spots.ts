@@ -79,7 +79,7 @@ export function findBlindSpots(
           (item) => isBoundTo(item, address) && !infrastructurePattern.test(item.program),
         );
         const hint = socket && `${describeOwner(socket)}; group or colocate that server with ${resource.id}`;
-        return warn(`no server that is tied to ${resource.id} listens on ${address}`, hint);
+        return warn(`no server associated with ${resource.id} listens on ${address}`, hint);
       });
     const virtualIps = resource.primitives.filter(({ kind }) => kind === 'virtual-ip').map(({ id }) => id);
     const isOffLink = virtualIps.length > 0 && owned.length === 0;

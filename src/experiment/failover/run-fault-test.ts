@@ -37,7 +37,7 @@ export interface FaultTestOptions {
 }
 
 /**
- * Records one fault from start to finish, whatever goes wrong on the way: inject, heal, recover and a final client
+ * Records one fault from start to finish, whatever goes wrong on the way: inject, clear, recover and a final client
  * read. Saves the history with the report. No fault is injected unless the cluster is ready to fail over.
  * @throws IneffectiveFaultError, InterruptedError
  */

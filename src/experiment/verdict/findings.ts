@@ -53,7 +53,7 @@ export function groupIntoFailures(
   return failures.length > 0 ? failures : group('inconclusive', 'unknown');
 }
 
-/** An exemption covers a passing state only: the cluster must start out healthy, and must recover in the end. */
+/** An exemption covers only transient violations: the cluster must be healthy at the start and at the end. */
 function findExemption(exemptions: readonly Exemption[], scenario: string, violation: Violation) {
   if (violation.persists || violation.phase === 'setup') return undefined;
   return exemptions.find(

@@ -81,7 +81,7 @@ describe('the first half of a fence test', () => {
         { ...fenced, view: { online: ['molly'], unclean: ['frederick'] } },
         /^the cluster does not know that frederick/,
       ],
-      ['fails if both go down', { ...fenced, domains: { molly: '', frederick: '' } }, /was fenced as well|, but only/],
+      ['fails if both go down', { ...fenced, domains: { molly: '', frederick: '' } }, /, but only/],
       ['fails without quorum', { ...fenced, view: { online: ['molly'], quorate: false } }, /^molly lost quorum$/],
     ])('%s', async (_, reaction, result) => {
       expect(await runFirstHalf(options, reaction)).toMatch(result);

@@ -33,9 +33,12 @@ test.for<[string, Violation]>([
   ['no web replica has a promotion score', buildViolation('no-promotable-replica')],
   ['the cluster did not detect the fault within 31.0 s', buildViolation('undetected')],
   ['a was fenced unnecessarily', buildViolation('unexpected-fencing')],
-  ['a was fenced as well', buildViolation('unexpected-fencing', { expected: ['a', 'b'] })],
+  [
+    'a was also fenced, but only one node should have been',
+    buildViolation('unexpected-fencing', { expected: ['a', 'b'] }),
+  ],
   ['a was fenced, but only b or c should have been', buildViolation('unexpected-fencing', { expected: ['b', 'c'] })],
-  ['the cluster does not settle', buildViolation('unstable')],
+  ['the cluster did not reach a stable state', buildViolation('unstable')],
   ['3 acknowledged writes lost (10 acknowledged in total)', buildViolation('lost-writes')],
   [
     '1 acknowledged write temporarily missing from reads (10 acknowledged in total)',
@@ -46,10 +49,7 @@ test.for<[string, Violation]>([
   ['clients got no response for 31.0 s (limit: 30.0 s)', buildViolation('downtime')],
   ['a and b acknowledged writes at the same time', buildViolation('concurrent-writers')],
   ['the crashed web primary on a did not rejoin as a replica', buildViolation('former-primary')],
-  [
-    'after rebooting, a took the service back from b: a second outage',
-    buildViolation('failback', { phase: 'recovery' }),
-  ],
+  ['failback from b to the rebooted a caused a second outage', buildViolation('failback', { phase: 'recovery' })],
   ['before any fault, start failed', buildViolation('action-failed', { phase: 'setup' })],
   ['start failed', buildViolation('action-failed', { phase: 'fault' })],
   ['after the fault was cleared, start failed', buildViolation('action-failed', { phase: 'recovery' })],

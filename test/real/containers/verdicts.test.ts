@@ -156,7 +156,7 @@ test.for([
     const { exitCode, all, findings } = await lab.check('--yes', '--only', 'stop-cluster');
 
     expect(findings, all).toEqual([
-      expect.stringMatching(/^warning risks: no server that is tied to address listens on 192.168.77.100/),
+      expect.stringMatching(/^warning risks: no server associated with address listens on 192.168.77.100/),
       expect.stringMatching(/^failed stop-cluster: .*address is running on .* at the same time/),
     ]);
     expect(exitCode).toBe(1);

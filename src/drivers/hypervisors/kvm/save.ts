@@ -16,8 +16,7 @@ import saveScript from './save.sh';
  * the host (facts/unfinished-save.ts) lets a later run resume the guests.
  */
 
-const suspendedHint =
-  'the guests are still suspended; to resume them, or boot them from disk if that fails, run: lab up';
+const suspendedHint = 'the guests are still suspended; to resume them (falling back to a cold boot), run: lab up';
 
 const listGuestNames = (lab: Lab) => [...lab.guests, ...lab.leaving].map(({ name }) => name);
 

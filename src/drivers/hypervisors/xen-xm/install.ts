@@ -43,7 +43,7 @@ export function ensureInstallerStarted({ image }: Lab, install: CommandChange): 
           `a Xen domain named ${installerDomainName} already exists and is not part of this lab`,
         installer.disks.includes(image.path)
           ? `that domain is using ${image.path}; once its installation has finished, ` +
-              `run this on ${host.name}: xm shutdown ${installerDomainName}\nrepeat this command when it is off`
+              `run this on ${host.name}: xm shutdown ${installerDomainName}\nrerun lab once it is off`
           : `wait for that domain to shut down, or rename it: xm rename ${installerDomainName} OTHER`,
       );
     if (isWritten || installer) return [];

@@ -44,7 +44,7 @@ function getHint(record: ScenarioRecord, { violation, evidence, exemption }: Sce
   if (type === 'replica-disconnected' && phase === 'setup')
     return `if the instances share storage, set cluster.expectations.${resource}.replicas to "unconnected" in lab.yaml`;
   if (type === 'lost-writes' && evidence.length === 0)
-    return `a write must be durable, and shared or replicated, before it is acknowledged; ${describeAcceptance(type)}`;
+    return `acknowledge writes only once they are on shared or replicated storage; ${describeAcceptance(type)}`;
   if (type === 'split-brain' && phase === 'fault' && !persists && record.histories?.[0]?.fences === false)
     return describeAcceptance(type);
   const isFailedFailover = phase === 'fault' && violationCategories[type] === 'availability';

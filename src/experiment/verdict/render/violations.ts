@@ -21,7 +21,7 @@ function describeLostWrites({ count, staleCount, acknowledged }: Violation<'lost
 
 function describeUnexpectedFencing({ node, expected }: Violation<'unexpected-fencing'>): string {
   if (expected.length === 0) return `${node} was fenced unnecessarily`;
-  if (expected.includes(node)) return `${node} was fenced as well`;
+  if (expected.includes(node)) return `${node} was also fenced, but only one node should have been`;
   return `${node} was fenced, but only ${expected.join(' or ')} should have been`;
 }
 
@@ -60,7 +60,7 @@ export function describeViolation(violation: Violation): string {
     case 'unexpected-fencing':
       return describeUnexpectedFencing(violation);
     case 'unstable':
-      return 'the cluster does not settle';
+      return 'the cluster did not reach a stable state';
     case 'lost-writes':
       return describeLostWrites(violation);
     case 'duplicate-writes':
@@ -76,7 +76,7 @@ export function describeViolation(violation: Violation): string {
     case 'former-primary':
       return `the crashed ${violation.resource} primary on ${violation.node} did not rejoin as a replica`;
     case 'failback':
-      return `after rebooting, ${violation.node} took the service back from ${violation.successor}: a second outage`;
+      return `failback from ${violation.successor} to the rebooted ${violation.node} caused a second outage`;
     default:
       return violation.detail;
   }
