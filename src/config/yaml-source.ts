@@ -1,4 +1,16 @@
-import { type Document, isAlias, isMap, isScalar, isSeq, Lexer, type Node, Parser, parseDocument, visit } from 'yaml';
+import {
+  type Document,
+  isAlias,
+  isMap,
+  isScalar,
+  isSeq,
+  Lexer,
+  type Node,
+  Parser,
+  parseDocument,
+  visit,
+  type YAMLError,
+} from 'yaml';
 import { InvalidInputError, maxDiagnostics, type SourceLocation, getLocationAtOffset } from '../model/errors.ts';
 import { pluralize } from '../util/text.ts';
 import { toPrintableExcerpt, quoteForMessage } from './message-format.ts';
@@ -33,20 +45,10 @@ export function parseYamlSource(input: string, file: string) {
   const document = parseDocument(text, { schema: 'core', resolveKnownTags: false, prettyErrors: false });
   registerFencingSecrets(document);
   const errors = [...document.errors, ...document.warnings];
-  const diagnostics = errors.slice(0, maxDiagnostics).map(({ code, message, pos: [offset] }) => {
-    const [key = ''] = /^[^\s:,}]*/.exec(text.slice(offset, offset + 100)) ?? [];
-    const messages: Readonly<Record<string, string>> = {
-      MULTIPLE_DOCS: 'multiple YAML documents (separated by ---) are not supported',
-      DUPLICATE_KEY: `duplicate key ${quoteForMessage(key)}`,
-    };
-    return {
-      place: getLocationAtOffset(text, offset, file),
-      message:
-        messages[code] ??
-        describeSecretSyntaxError(text, offset) ??
-        `invalid YAML: ${toPrintableExcerpt(message, 300)}`,
-    };
-  });
+  const diagnostics = errors.slice(0, maxDiagnostics).map((error) => ({
+    place: getLocationAtOffset(text, error.pos[0], file),
+    message: describeYamlError(text, error),
+  }));
   if (diagnostics.length > 0) throw new InvalidInputError(diagnostics, errors.length);
   visit(document, {
     Pair(_, { key }) {
@@ -82,6 +84,13 @@ export function parseYamlSource(input: string, file: string) {
       return exists && value ? describeNode(value) : 'nothing';
     },
   };
+}
+
+function describeYamlError(text: string, { code, message, pos: [offset] }: YAMLError): string {
+  if (code === 'MULTIPLE_DOCS') return 'multiple YAML documents (separated by ---) are not supported';
+  const [key = ''] = /^[^\s:,}]*/.exec(text.slice(offset, offset + 100)) ?? [];
+  if (code === 'DUPLICATE_KEY') return `duplicate key ${quoteForMessage(key)}`;
+  return describeSecretSyntaxError(text, offset) ?? `invalid YAML: ${toPrintableExcerpt(message, 300)}`;
 }
 
 /** Registers the secrets in `fencing.options`. This precedes validation, whose errors quote values. */

@@ -68,7 +68,8 @@ export function ensureSshKeyPair(
     const createError = (defect: string) =>
       new UnusableFileError(
         `SSH private key ${path} is unusable: ${defect}`,
-        `restore the key from a backup; alternatively, to generate a new one, ${formatRecreateHint(host, existing, true)}`,
+        'restore the key from a backup; ' +
+          `alternatively, to generate a new one, ${formatRecreateHint(host, existing, true)}`,
       );
     if (key) {
       const defect = findSizeDefect(key.size, minPrivateKeyBytes);

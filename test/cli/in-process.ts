@@ -26,7 +26,7 @@ export function runLab(args: readonly string[], environment: RunEnvironment): Pr
 }
 
 async function callNow(args: readonly string[], { cwd, ...variables }: RunEnvironment): Promise<CliResult> {
-  if (variables.LAB_INTERRUPT?.startsWith('kill') && !('mock' in process.kill))
+  if (variables.LAB_INTERRUPT?.startsWith('kill') && !vi.isMockFunction(Reflect.get(process, 'kill')))
     throw new Error('this would kill the worker; use runLabProcess');
   const before = { cwd: process.cwd(), env: { ...process.env }, argv: process.argv, umask: process.umask(0o022) };
   const [stdout, stderr] = [createRecorder(), createRecorder()];

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Defines end_marked MARKER, which kills every process whose LAB_TEST_MARKER variable is MARKER or starts with "MARKER/".
+# Defines end_marked MARKER, which kills every process whose LAB_TEST_MARKER is MARKER or starts with "MARKER/".
 # All of a test's descendants inherit the variable, even those that leave its process group.
 end_marked() {
   while pids=$(grep -lszxE "LAB_TEST_MARKER=$1(/.*)?" /proc/[0-9]*/environ | cut -d / -f 3) && [ -n "$pids" ]; do
