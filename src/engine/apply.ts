@@ -10,8 +10,14 @@ const timeoutsMsByCommand = new Map([
   ['systemctl restart', 240_000],
 ]);
 
-const getCommandTimeoutMs = ({ argv, timeoutMs }: CommandChange) =>
-  timeoutMs ?? timeoutsMsByCommand.get(argv.slice(0, 2).join(' ')) ?? defaultTimeoutMs;
+/** systemd's own timeouts do not grow with the load, so scaling ours any further would only delay the error. */
+const maxSystemdTimeoutScale = 3;
+
+function getCommandTimeoutMs({ argv, timeoutMs }: CommandChange, scale: number): number {
+  if (timeoutMs !== undefined) return timeoutMs * scale;
+  const systemdMs = timeoutsMsByCommand.get(argv.slice(0, 2).join(' '));
+  return systemdMs === undefined ? defaultTimeoutMs * scale : systemdMs * Math.min(scale, maxSystemdTimeoutScale);
+}
 
 const interruptionModes = ['fail', 'kill-before', 'kill-after', 'kill-during'] as const;
 
@@ -91,7 +97,7 @@ async function writeStagedFile({ path, mode, after }: FileChange, host: Host, mi
 /** @throws CommandFailedError if the command fails or times out */
 async function runCommand(change: CommandChange, host: Host, timeoutScale: number, options: CommandOptions) {
   const { argv, input, stream, leavesNoProcess, retryAfterTimeout, explain } = change;
-  const timeoutMs = getCommandTimeoutMs(change) * timeoutScale;
+  const timeoutMs = getCommandTimeoutMs(change, timeoutScale);
   const runOnce = () => host.run(argv, { ...options, timeoutMs, input, stream, leavesNoProcess });
   let result = await runOnce();
   if (result.timedOut && retryAfterTimeout) result = await runOnce();

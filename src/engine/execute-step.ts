@@ -194,8 +194,7 @@ async function applyWithRetries(
       const assessment = await assessStep(step, run.readContext);
       if (assessment.is === 'failed') throw assessment.error instanceof UnreachableError ? assessment.error : error;
       // A hung command may already have used up the step's time, in which case neither a retry nor a wait follows.
-      const isOutOfTime =
-        error instanceof CommandTimeoutError && error.timeoutMs >= step.waitPolicy.timeoutMs * timeoutScale;
+      const isOutOfTime = error instanceof CommandTimeoutError && error.timeoutMs >= step.waitPolicy.timeoutMs;
       if (isOutOfTime && assessment.is !== 'met') throw error;
       const isStillNeeded =
         assessment.is === 'change' &&

@@ -38,13 +38,14 @@ describe('a command', () => {
   );
 
   test.each([
-    ['start', 120_000],
-    ['restart', 240_000],
-    ['stop', 600_000],
-  ])('such as systemctl %s is allowed %i ms by default', async (verb, timeoutMs) => {
+    ['start', 1, 120_000],
+    ['start', 8, 360_000],
+    ['restart', 1, 240_000],
+    ['stop', 8, 4_800_000],
+  ])('such as systemctl %s, at timeout scale %i, is allowed %i ms', async (verb, scale, timeoutMs) => {
     const { host, runs } = createFakeHost();
 
-    await applyChange(command(['systemctl', verb, 'corosync']), host, ignoreProgress);
+    await applyChange(command(['systemctl', verb, 'corosync']), host, ignoreProgress, scale);
 
     expect(runs).toEqual([{ timeoutMs }]);
   });
