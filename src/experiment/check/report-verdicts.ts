@@ -12,12 +12,22 @@ export function addOutcomeToReport(
   outcome: ScenarioOutcome,
   link?: string,
 ): readonly ScenarioResult[] {
-  const { from, to, resource } = outcome.record;
+  const { from, to, resource, histories = [] } = outcome.record;
+  // Evidence is collected at the end of each period that has a violation.
+  const failedPeriod = histories.flatMap(({ periods }) => periods).find(({ evidence }) => evidence);
+  const failedAt = failedPeriod?.samples.at(-1)?.at;
   const results = toScenarioResults(outcome);
   for (const result of results) {
     // The report has no heading per service.
     const prefix = result.violations || result.message.includes(resource) ? '' : `${resource}: `;
-    runner.recordVerdict({ from, to, link, verdict: result.verdict, message: prefix + formatScenarioResult(result) });
+    runner.recordVerdict({
+      from,
+      to,
+      failedAt,
+      link,
+      verdict: result.verdict,
+      message: prefix + formatScenarioResult(result),
+    });
   }
   return results;
 }

@@ -47,6 +47,8 @@ export interface TimedVerdict {
   readonly to: number;
   readonly verdict: 'passed' | 'failed' | 'unknown' | 'warning' | 'skipped';
   readonly message: string;
+  /** When the failure was established. The scenario then continues through recovery. */
+  readonly failedAt?: number;
   /** A link to the worker cluster's report, if the scenario ran on a worker. */
   readonly link?: string;
 }
@@ -156,6 +158,7 @@ export function buildReportData(
       ...scenario,
       from: toRelativeMs(scenario.from),
       to: toRelativeMs(scenario.to),
+      failedAt: scenario.failedAt && toRelativeMs(scenario.failedAt),
       message: sanitizeForDisplay(scenario.message),
     })),
     did: activity.map(toReportEntry),

@@ -43,7 +43,11 @@ export const getActionEndTime = ({ at, ms = 0 }: AgentAction) => at + ms;
  * Finds the likely cause within a time range. Prefers failures mentioned in the verdict, because a test may trigger
  * others on purpose, especially monitor failures.
  */
-function locateCause(data: ReportData, { from, to }: TimeRange, verdict: string): Omit<ReportFocus, 'range'> {
+function locateCause(
+  data: ReportData,
+  { from, to, failedAt }: TimeRange & Pick<TimedVerdict, 'failedAt'>,
+  verdict: string,
+): Omit<ReportFocus, 'range'> {
   const isWithin = (at: number) => at >= from && at <= to;
   const failed = data.actions.filter((action) => action.isFailure && isWithin(action.at));
   const named = failed.find((candidate) =>
@@ -60,11 +64,13 @@ function locateCause(data: ReportData, { from, to }: TimeRange, verdict: string)
   if (action && action.at <= (clientFailureAt ?? to)) return locateAction(data, action);
   if (clientFailureAt !== undefined) return { at: clientFailureAt, lines: [] };
   if (failed[0]) return locateAction(data, failed[0]);
+  if (failedAt !== undefined) return { at: failedAt, lines: [] };
 
-  // A test's verdict is its last line of output.
   const matchesVerdict = ({ text }: ReportLogEntry) =>
     text.trim() !== '' && (verdict.includes(text.trim()) || text.endsWith(verdict));
-  const last = data.log.findLast((line) => isWithin(line.at) && matchesVerdict(line));
+  const lines = data.log.filter(({ at }) => isWithin(at));
+  // A test's verdict is usually just its exit code, so fall back to its last command or line of output.
+  const last = lines.findLast(matchesVerdict) ?? lines.findLast((line) => line.from === 'test');
   return { at: last?.at ?? to, lines: last ? [last] : [] };
 }
 
