@@ -111,7 +111,7 @@ export function findLabFileForName(selection: LabSelector, entry: LabRegistryEnt
     throw invalidInput(
       getNameSource(selection),
       `"${entry.name}" is already used by the lab defined in ${entry.file}`,
-      'choose another name',
+      'choose another name, or run this command in the other project',
     );
   // Other commands use the registry entry, which still describes the lab if its checkout has been deleted.
   return mayBeNew ? file : selection.file;

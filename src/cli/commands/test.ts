@@ -1,6 +1,5 @@
 import { createInterface } from 'node:readline';
 import { Option } from 'commander';
-import { loadLabConfig } from '../../labs/lab-file.ts';
 import { emitNotice, appendLabSelectionFlags } from '../../context/session.ts';
 import { type ClientOptions, toClientCliArgs } from '../../experiment/clients/client-options.ts';
 import type { ExperimentRunner } from '../../experiment/experiment.ts';
@@ -17,7 +16,6 @@ import {
   type TestRunnerOptions,
 } from '../../experiment/test-runner/run-tests.ts';
 import { quoteArgv } from '../../util/quote.ts';
-import { getPrimaryGuest } from '../../config/lab.ts';
 import { formatTruncatedList } from '../../util/text.ts';
 import { localizeCommands } from '../localize-commands.ts';
 import {
@@ -102,7 +100,7 @@ Exit codes: 0 all tests passed; 1 a test failed; 2 invalid input; 3 the cluster 
     const { tests: paths, others } =
       tests.length > 0 ? { tests, others: [] } : discoverTests(findTestDirectory(session));
     if (others.length > 0) emitNotice(session, `skipping files that are not tests: ${formatTruncatedList(others)}`);
-    const view = createTestResultsView(paths, getPrimaryGuest(loadLabConfig(session)).name);
+    const view = createTestResultsView(paths);
     const getRerunCommand = ({ path, seed }: TestRun) =>
       localizeCommands(
         appendLabSelectionFlags(

@@ -4,11 +4,8 @@ import { formatElapsed } from '../../util/text.ts';
 import { localizeCommands } from '../localize-commands.ts';
 import { waitProgressLine } from '../progress-line.ts';
 
-/**
- * Creates a view that prints one line per test result. On a terminal, it also shows which tests are running.
- * @param guest - the guest to use in the login hint
- */
-export function createTestResultsView(paths: readonly string[], guest: string) {
+/** Creates a view that prints each test's result. On a terminal, it also shows which tests are running. */
+export function createTestResultsView(paths: readonly string[]) {
   const width = Math.max(...paths.map(({ length }) => length));
   const print = (word: string, text: string) => process.stdout.write(`${word.padEnd(8)}${text}\n`);
   const onRunning = (runs: readonly TestRun[]) =>
@@ -23,9 +20,7 @@ export function createTestResultsView(paths: readonly string[], guest: string) {
     }
     print('FAILED', `${line}: ${failure}`);
     for (const detail of failureDetails?.split('\n') ?? []) print('', detail);
-    const keptNote = isKept
-      ? `the cluster was kept for debugging (log in with ${localizeCommands(`lab ssh ${guest}`)}); `
-      : '';
+    const keptNote = isKept ? `the cluster was kept for debugging (${localizeCommands('lab status')}); ` : '';
     print('', `${keptNote}see ${report}`);
   };
   return { onRunning, onResult };

@@ -47,7 +47,7 @@ async function runScripts(
   };
   const workers = Array.from({ length: jobs - 1 }, (_, n) => cluster(n + 1));
   const getRerunCommand: TestRunnerOptions['getRerunCommand'] = ({ path, seed }) => `lab test ${path} --seed ${seed}`;
-  const runnerOptions = { ...defaults, ...createTestResultsView(paths, 'molly'), getRerunCommand, ...options };
+  const runnerOptions = { ...defaults, ...createTestResultsView(paths), getRerunCommand, ...options };
   const allPassed = await runTestsOnClusters(
     [cluster(0), ...workers],
     listTestRuns(paths, runnerOptions),
@@ -66,7 +66,7 @@ test('each test has a fresh cluster, and a failure reports its reason and log lo
 FAILED  no-loss.sh    0 s: exit code 3
         last output:
           too long
-        the cluster was kept for debugging (log in with lab ssh molly); see lab-report/no-loss/report.html
+        the cluster was kept for debugging (lab status); see lab-report/no-loss/report.html
 `);
   expect(calls).toEqual([
     'fresh',
@@ -123,7 +123,7 @@ test('two clusters run two tests in parallel without interleaving the results', 
   const results = printed.replaceAll(/\d s/g, '0 s').match(/FAILED.*\n( {8}.*\n)+/g);
   expect(results?.toSorted()).toEqual([
     'FAILED  a.sh    0 s: exit code 1\n        last output:\n          on 0\n' +
-      '        the cluster was kept for debugging (log in with lab ssh molly); see lab-report/a/report.html\n',
+      '        the cluster was kept for debugging (lab status); see lab-report/a/report.html\n',
     'FAILED  b.sh    0 s: exit code 1\n        last output:\n          on 1\n        see lab-report/b/report.html\n',
   ]);
   expect(code).toBe(1);
@@ -136,7 +136,7 @@ test('with a spare, one test runs at a time, and the last one runs on the cluste
   expect(printed.match(/ on \d/g)).toHaveLength(6);
   expect(printed).toContain(' on 1');
   expect(printed.match(/the cluster was kept.*/g)).toEqual([
-    'the cluster was kept for debugging (log in with lab ssh molly); see lab-report/a-6/report.html',
+    'the cluster was kept for debugging (lab status); see lab-report/a-6/report.html',
   ]);
 });
 

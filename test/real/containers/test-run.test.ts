@@ -43,7 +43,7 @@ describe('lab test', () => {
       new RegExp(
         /^(passed {2}test\/fresh\.sh {4}\d.* s\n){2}/.source +
           /FAILED {2}test\/loss\.sh {5}\d.* s: exit code 1\n {8}last output:\n {10}lost\n/.source +
-          / {8}the cluster was kept for debugging \(log in with lab ssh molly\); /.source +
+          / {8}the cluster was kept for debugging \(lab status\); /.source +
           /see lab-report\/loss\/report.html$/.source,
       ),
     );

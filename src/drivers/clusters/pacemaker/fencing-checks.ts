@@ -125,7 +125,7 @@ export const fencingResourcesCheck = (lab: LabOnHost, agents: readonly FenceAgen
       findExternalDeviceCause(lab, cib) ??
       (await detectGapCause(cluster)) ??
       (await detectUnconfiguredFencer(lab, readers));
-    return cause ? brokenResult(observed, cause) : okResult(observed, 'each guest can be fenced by another');
+    return cause ? brokenResult(observed, cause) : okResult(observed, 'a fence device is configured for each guest');
   });
 
 function findDisabledFencingCause(lab: Lab, { switchedOff }: PacemakerState): Cause | undefined {
