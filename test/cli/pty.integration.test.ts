@@ -37,8 +37,8 @@ test('a progress line appears while a slow host is being read, then disappears',
   writeFileSync(join(cwd, 'world/trouble.json'), '{ "answerMs": 1500 }');
   const screens = new Set<string>();
   const run = await runOnTerminal(['status', '--host', 'simulated:world'], cwd, (screen) => screens.add(screen.trim()));
-  expect([...screens]).toContainEqual(expect.stringMatching(/^waiting for dom0 \(\d s\)$/));
-  expect([...screens]).toContainEqual(expect.stringMatching(/^waiting for molly, frederick \(\d s\)$/));
+  expect([...screens]).toContainEqual(expect.stringMatching(/^waiting for dom0 \(\d+ s\)$/));
+  expect([...screens]).toContainEqual(expect.stringMatching(/^waiting for molly, frederick \(\d+ s\)$/));
   expect(run.screen).toMatch(/^lolcats on simulated/);
   expect(run.screen).not.toContain('waiting for');
 });
