@@ -1,4 +1,4 @@
-import type { Guest, LabOnHost } from '../../../config/lab.ts';
+import type { Guest, LabHost, LabOnHost } from '../../../config/lab.ts';
 import {
   brokenResult,
   type DoctorCheck,
@@ -29,6 +29,9 @@ import { convertDomainToEmulation, convertDomainToKvm, isFallbackDomainXml, isKv
  * KVM comes and goes: a user joins the kvm group, logind revokes an ACL, another hypervisor takes over the CPU. The
  * accelerator is therefore chosen each time a stopped guest is about to start.
  */
+
+/** The current run's probe for each host, which the doctor reuses when it diagnoses a slow boot during that run. */
+const probesByHost = new WeakMap<LabHost, KvmProbe>();
 
 type GuestDomain = Awaited<ReturnType<typeof readGuestDomains>>[number];
 
@@ -146,6 +149,7 @@ async function planRestartNotice(readers: HostReaders, lab: LabOnHost): Promise<
  */
 export function ensureAcceleratorChosen(lab: LabOnHost, starting: readonly Guest[]): Task {
   const probe = createKvmProbe(lab.machine);
+  probesByHost.set(lab.host, probe);
   return task({ title: 'Choose KVM or emulation', purpose: 'boot' }, async (readers) => {
     const guests = await readGuestDomains(readers.host, lab, starting);
     const { kvm, emulation, problem } = await chooseAccelerators(readers, lab, guests, probe);
@@ -184,7 +188,8 @@ export const kvmUsableCheck = (lab: LabOnHost): DoctorCheck =>
       const message = `${joinNames(guests)} cannot be restarted with KVM: ${noAccess.message}`;
       return brokenResult(message, { name: 'kvm-access-lost', message, fix: noAccess.fix });
     }
-    const { emulation, problem } = await chooseAccelerators(readers, lab, guests, createKvmProbe(lab.machine));
+    const probe = probesByHost.get(lab.host) ?? createKvmProbe(lab.machine);
+    const { emulation, problem } = await chooseAccelerators(readers, lab, guests, probe);
     if (!problem || emulation.length === 0) return okResult('no KVM problems detected');
     const message = `${joinNames(emulation)} cannot use KVM: ${problem.why}`;
     const fix = { message: 'use QEMU emulation until KVM works again', command: 'lab up', chapters: [chapterIds.boot] };
