@@ -31,7 +31,8 @@ sub controller_v1 {
 # Adds the hostname to /etc/hosts. libvirt resolves it whenever a domain starts, and would otherwise wait for DNS.
 # The hosts of a multi-host lab are already listed.
 sub add_own_name {
-  my $hosts = -e "/etc/hosts" ? text_of("/etc/hosts") : "";
+  return unless -e "/etc/hosts";
+  my $hosts = text_of("/etc/hosts");
   return if $hosts =~ /^[^#\n]*[ \t]\Q$name\E(\s|$)/m;
   my ($file, $line) = (undef, ($hosts =~ /[^\n]\z/ ? "\n" : "") . "127.0.1.1\t$name\n");
   # A sandbox on a full disk must still start, so errors are only logged.
