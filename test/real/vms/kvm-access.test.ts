@@ -47,7 +47,7 @@ test('a user outside the kvm group gets a sandbox without KVM, and the command t
   const probe = await runAs('ada', startProbe);
 
   expect(output).toContain(joinKvmGroup);
-  expect(output).toMatch(/to switch to KVM afterwards, run: \S*lab sandbox down && \S*lab up/);
+  expect(output).toMatch(/to switch to KVM afterwards, run: (.*lab\S*) sandbox down && \1 up$/m);
   expect(probe.exitCode).toBe(1);
   expect(probe.all).toMatch(/error: .*kvm/i);
 });
