@@ -103,7 +103,6 @@ async function sendRequest(agent: string, request: string): Promise<boolean> {
 test.for([
   ['fence_redfish', redfishRequest('GracefulShutdown'), redfishRequest('ForceRestart')],
   ['fence_ipmilan', ipmiRequest('soft'), ipmiRequest('reset')],
-  ['fence_apc_snmp', pduRequest(5), pduRequest(3)],
 ] as const)('the device for %s rejects an unsupported request and performs a reset', async ([agent, other, reset]) => {
   const before = await domainId();
 
@@ -112,6 +111,14 @@ test.for([
 
   expect(await sendRequest(agent, reset)).toBe(true);
   await expect.poll(domainId, { timeout: 120_000, interval: 1000 }).not.toBeOneOf([before, '-']);
+});
+
+test('the PDU rejects a reboot request, whose failure it could not report', async () => {
+  const before = await domainId();
+
+  expect(await sendRequest('fence_apc_snmp', pduRequest(3))).toBe(false);
+
+  expect(await domainId()).toBe(before);
 });
 
 test('a Redfish ForceOn request leaves a running guest running', async () => {
