@@ -51,12 +51,12 @@ export const collectDoctorFindings = (context: Pick<LabContext, 'lab' | 'hosts'>
   );
 
 /** Creates the options that let a run consult the doctor when a wait stalls. */
-export function createStallOptions(context: LabContext, mayRerunSteps: boolean): StallOptions {
+export function createStallOptions(context: Pick<LabContext, 'lab' | 'hosts'>, mayRerunSteps: boolean): StallOptions {
   const { lab } = context;
   const isGuest = (host: HostName) => lab.guests.some(({ name }) => name === host);
   async function search(): Promise<LabError | undefined> {
     const readers = createDoctorReaders(context);
-    const checks = await listDoctorChecks(scopeLabToHost(lab), readers);
+    const checks = (await listDoctorChecks(scopeLabToHost(lab), readers)).filter(({ isExpensive }) => !isExpensive);
     const cause = findPermanentCause(await Promise.all(checks.map((check) => check.run(readers))));
     return cause && new RefusedError(`${cause.message} (${cause.name})`, formatFixHint(cause.fix));
   }

@@ -36,10 +36,11 @@ function listChecksPerHost<L extends LabOnHost>(
   listChecks: (view: L) => readonly DoctorCheck[],
 ): readonly DoctorCheck[] {
   const otherHostChecks = lab.hosts.slice(1).flatMap((host) =>
-    listChecks({ ...lab, host }).map(({ layer, run }) => {
+    listChecks({ ...lab, host }).map(({ layer, isExpensive, run }) => {
       const layerOnHost = `${layer} on ${host.name}`;
       return {
         layer: layerOnHost,
+        isExpensive,
         run: async (readers: HostReaders) => ({ ...(await run(readers)), layer: layerOnHost }),
       };
     }),

@@ -3,6 +3,8 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { scopeLabToHost } from '../../src/config/lab.ts';
 import { buildRecipeChapters } from '../../recipes/index.ts';
 import { partialClusterChapter } from '../../recipes/runs/partial-cluster.ts';
+import { createStallOptions } from '../../src/context/diagnosis.ts';
+import type { Step } from '../../src/model/step.ts';
 import { listDoctorChecks, diagnoseFindings } from '../../src/doctor/run-checks.ts';
 import { parseLab } from '../../src/drivers/parse-lab.ts';
 import { runTestChapters } from './run-chapters.ts';
@@ -110,6 +112,17 @@ test.each([
     expect(await readDomainTypes(world)).toEqual(['qemu qemu', 'qemu qemu']);
   },
 );
+
+test('diagnosing a slow boot does not probe KVM again', async () => {
+  const world = await createKvmGuests();
+  await powerOff(world);
+  const read = vi.spyOn(world.hosts.host('host'), 'read');
+
+  await createStallOptions({ lab, hosts: world.hosts }, false).findPermanentCause({ on: 'molly' } as Step);
+
+  expect(read).toHaveBeenCalled();
+  expect(read.mock.calls.filter(isProbe)).toEqual([]);
+});
 
 test('a guest is emulated after a KVM internal error, but resumes with KVM after a manual pause', async () => {
   const world = await createKvmGuests();

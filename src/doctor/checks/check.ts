@@ -47,6 +47,8 @@ export type DoctorCheckResult = Omit<Finding, 'layer'>;
 /** A read-only check of one layer that fencing depends on. */
 export interface DoctorCheck {
   readonly layer: string;
+  /** Set if the check may start a VM. It is then skipped when a stalled wait is diagnosed. */
+  readonly isExpensive?: true;
   readonly run: (readers: HostReaders) => Promise<Finding>;
 }
 

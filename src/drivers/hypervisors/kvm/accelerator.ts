@@ -1,7 +1,8 @@
-import type { Guest, LabHost, LabOnHost } from '../../../config/lab.ts';
+import type { Guest, LabOnHost } from '../../../config/lab.ts';
 import {
   brokenResult,
   type DoctorCheck,
+  type DoctorCheckResult,
   createDoctorCheck,
   okResult,
   joinNames,
@@ -29,9 +30,6 @@ import { convertDomainToEmulation, convertDomainToKvm, isFallbackDomainXml, isKv
  * KVM comes and goes: a user joins the kvm group, logind revokes an ACL, another hypervisor takes over the CPU. The
  * accelerator is therefore chosen each time a stopped guest is about to start.
  */
-
-/** The current run's probe for each host, which the doctor reuses when it diagnoses a slow boot during that run. */
-const probesByHost = new WeakMap<LabHost, KvmProbe>();
 
 type GuestDomain = Awaited<ReturnType<typeof readGuestDomains>>[number];
 
@@ -149,7 +147,6 @@ async function planRestartNotice(readers: HostReaders, lab: LabOnHost): Promise<
  */
 export function ensureAcceleratorChosen(lab: LabOnHost, starting: readonly Guest[]): Task {
   const probe = createKvmProbe(lab.machine);
-  probesByHost.set(lab.host, probe);
   return task({ title: 'Choose KVM or emulation', purpose: 'boot' }, async (readers) => {
     const guests = await readGuestDomains(readers.host, lab, starting);
     const { kvm, emulation, problem } = await chooseAccelerators(readers, lab, guests, probe);
@@ -179,19 +176,22 @@ export async function readEmulationReason(readers: HostReaders, lab: LabOnHost):
   return problem?.why ?? 'KVM was unavailable when they last booted; to try KVM again, run: lab down && lab up';
 }
 
+async function checkKvmUsable(readers: HostReaders, lab: LabOnHost): Promise<DoctorCheckResult> {
+  const guests = (await readGuestDomains(readers.host, lab)).filter(isConfiguredForKvm);
+  const noAccess = guests.length > 0 ? await detectAccessProblem(readers, lab) : undefined;
+  if (noAccess?.fix) {
+    const message = `${joinNames(guests)} cannot be restarted with KVM: ${noAccess.message}`;
+    return brokenResult(message, { name: 'kvm-access-lost', message, fix: noAccess.fix });
+  }
+  const { emulation, problem } = await chooseAccelerators(readers, lab, guests, createKvmProbe(lab.machine));
+  if (!problem || emulation.length === 0) return okResult('no KVM problems detected');
+  const message = `${joinNames(emulation)} cannot use KVM: ${problem.why}`;
+  const fix = { message: 'use QEMU emulation until KVM works again', command: 'lab up', chapters: [chapterIds.boot] };
+  return brokenResult(message, { name: 'kvm-does-not-work', message, fix });
+}
+
 /** Checks that the guests that are configured for KVM can use it, including after they are fenced. */
-export const kvmUsableCheck = (lab: LabOnHost): DoctorCheck =>
-  createDoctorCheck('kvm', lab, async (readers) => {
-    const guests = (await readGuestDomains(readers.host, lab)).filter(isConfiguredForKvm);
-    const noAccess = guests.length > 0 ? await detectAccessProblem(readers, lab) : undefined;
-    if (noAccess?.fix) {
-      const message = `${joinNames(guests)} cannot be restarted with KVM: ${noAccess.message}`;
-      return brokenResult(message, { name: 'kvm-access-lost', message, fix: noAccess.fix });
-    }
-    const probe = probesByHost.get(lab.host) ?? createKvmProbe(lab.machine);
-    const { emulation, problem } = await chooseAccelerators(readers, lab, guests, probe);
-    if (!problem || emulation.length === 0) return okResult('no KVM problems detected');
-    const message = `${joinNames(emulation)} cannot use KVM: ${problem.why}`;
-    const fix = { message: 'use QEMU emulation until KVM works again', command: 'lab up', chapters: [chapterIds.boot] };
-    return brokenResult(message, { name: 'kvm-does-not-work', message, fix });
-  });
+export const kvmUsableCheck = (lab: LabOnHost): DoctorCheck => ({
+  ...createDoctorCheck('kvm', lab, (readers) => checkKvmUsable(readers, lab)),
+  isExpensive: true,
+});

@@ -133,11 +133,3 @@ test('a KVM guest restored from an emulated snapshot is reported as emulated', a
 
   expect(await kvmDriver.accelerator?.(host, lab)).toBe('emulation');
 });
-
-test('diagnosing a slow boot reuses the run’s probe', async () => {
-  await plan(stubSandbox({ state: 'shut off' }));
-
-  const { cause } = await kvmUsableCheck(lab).run(stubSandbox({ state: 'shut off', qemuError: 'probed again' }));
-
-  expect(cause).toBeUndefined();
-});
