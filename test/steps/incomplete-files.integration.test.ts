@@ -46,7 +46,7 @@ function createUser(world: TestWorld, source: string, flags = '') {
   }
   async function followHint(output: string) {
     runManualCommands(world, 'dom0', ...(/run this on dom0: (.*)/.exec(output)?.[1] ?? 'false').split(' && '));
-    if (output.includes('when it is off'))
+    if (output.includes('xm shutdown'))
       await expect.poll(async () => (await world.sh('dom0', 'xm list')).stdout).not.toContain('Default');
     if (output.includes('then run: lab down')) await run('down');
     await converge();
