@@ -155,13 +155,17 @@ export class CommandFailedError extends LabError {
   readonly host: string;
   readonly code: number;
   readonly stderr: string;
-  /** @param failure - `argv` is either the command or a single string describing it */
-  constructor(failure: { host: string; argv: readonly string[]; code: number; stderr: string; hint?: string }) {
+  /**
+   * @param failure - `argv` is either the command or a single string describing it
+   * @param summary - the start of the message
+   */
+  constructor(
+    failure: { host: string; argv: readonly string[]; code: number; stderr: string; hint?: string },
+    summary = `command failed on ${failure.host} with exit code ${failure.code}`,
+  ) {
     const lastLines = failure.stderr.trimEnd().split('\n').slice(-8).join('\n    ');
     super(
-      `command failed on ${failure.host} with exit code ${failure.code}: ` +
-        truncateCommand(describeCommand(failure.argv)) +
-        (lastLines ? `\n    ${lastLines}` : ''),
+      `${summary}: ` + truncateCommand(describeCommand(failure.argv)) + (lastLines ? `\n    ${lastLines}` : ''),
       failure.hint,
     );
     this.host = failure.host;
@@ -174,7 +178,7 @@ export class CommandFailedError extends LabError {
 export class CommandTimeoutError extends CommandFailedError {
   readonly timeoutMs: number;
   constructor(failure: ConstructorParameters<typeof CommandFailedError>[0], timeoutMs: number) {
-    super({ ...failure, hint: `the command timed out after ${Math.round(timeoutMs / 1000)} s` });
+    super(failure, `command timed out on ${failure.host} after ${Math.round(timeoutMs / 1000)} s`);
     this.timeoutMs = timeoutMs;
   }
 }

@@ -57,7 +57,8 @@ describe('a command', () => {
       ignoreProgress,
     );
 
-    await expect(applying).rejects.toMatchObject({ code: 124, hint: 'the command timed out after 5 s' });
+    await expect(applying).rejects.toMatchObject({ code: 124 });
+    await expect(applying).rejects.toThrow(/^command timed out on \w+ after 5 s: /);
   });
 
   test('can request an identical retry after a timeout', async () => {
