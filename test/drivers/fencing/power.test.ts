@@ -17,3 +17,17 @@ test.each([
     runFenceDeviceScript(`echo 'virsh destroy ${name}' | sh ${fencingScriptsPath}/virsh/shell.sh`, virsh).stderr,
   ).toBe(expected);
 });
+
+test.each([
+  ['reset', '--quiet destroy molly\n--quiet start molly\n'],
+  ['shutdown', 'error: unsupported command: shutdown\n'],
+])('the virsh device either performs or rejects a command: %s', (command, expected) => {
+  const virsh = `case $1 in
+    domstate) [ -e "$ROOT/off" ] && echo shut off || echo running ;;
+    *) touch "$ROOT/off"; echo "$*" >&2 ;;
+  esac`;
+
+  const result = runFenceDeviceScript(`echo virsh ${command} molly | sh ${fencingScriptsPath}/virsh/shell.sh`, virsh);
+
+  expect(result.stderr).toBe(expected);
+});
