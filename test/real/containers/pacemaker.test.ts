@@ -142,7 +142,7 @@ async function up(text = ''): Promise<number> {
     const check = async () => {
       const changes = await step.plan({ host: host(step.on), on: host });
       for (const change of changes) if ('notice' in change && change.notice) notices.add(change.notice);
-      return changes.filter((change) => !('notice' in change));
+      return changes.filter((change) => change.is !== 'wait' || change.notice === undefined);
     };
     // For a file of commands, the first round only evaluates them; the second applies the result.
     for (let round = step.id === 'resources.applied' ? 2 : 1; round > 0; round--)
