@@ -4,7 +4,7 @@ import { scopeLabToHost } from '../../src/config/lab.ts';
 import { buildRecipeChapters } from '../../recipes/index.ts';
 import { partialClusterChapter } from '../../recipes/runs/partial-cluster.ts';
 import { createStallOptions } from '../../src/context/diagnosis.ts';
-import type { Step } from '../../src/model/step.ts';
+import type { Step, Task } from '../../src/model/step.ts';
 import { listDoctorChecks, diagnoseFindings } from '../../src/doctor/run-checks.ts';
 import { parseLab } from '../../src/drivers/parse-lab.ts';
 import { runTestChapters } from './run-chapters.ts';
@@ -118,7 +118,7 @@ test('diagnosing a slow boot does not probe KVM again', async () => {
   await powerOff(world);
   const read = vi.spyOn(world.hosts.host('host'), 'read');
 
-  await createStallOptions({ lab, hosts: world.hosts }, false).findPermanentCause({ on: 'molly' } as Step);
+  await createStallOptions({ lab, hosts: world.hosts }, false).findPermanentCause({ on: 'molly' } as Step<Task>);
 
   expect(read).toHaveBeenCalled();
   expect(read.mock.calls.filter(isProbe)).toEqual([]);
