@@ -6,7 +6,7 @@ import { type Change, command, placeholderChange, file, noticeChange, decodeText
 import { RefusedError } from '../model/errors.ts';
 import type { HostReader } from '../model/host.ts';
 import type { Task } from '../model/step.ts';
-import { planPackageInstall } from './packages.ts';
+import { planDpkgRecovery, planPackageInstall } from './packages.ts';
 import { userScriptArgv } from './user-script.ts';
 import { type SetupFileCopy, createSetupFileCopy, renderSetupRecordLine, createUploadChange } from './setup-files.ts';
 import { task } from './task.ts';
@@ -63,7 +63,8 @@ export function ensureGuestSetup(title: string, setup: GuestSetup): Task {
     const isNew = ({ line }: { line: string }) => !recorded.includes(line);
     const uploads = packaged.filter(isNew).map(({ upload }) => upload);
     const paths = uploads.map(({ path }) => path);
-    const [installs, writes] = await Promise.all([
+    const [recovery, installs, writes] = await Promise.all([
+      planDpkgRecovery(host),
       planPackageInstall(host, packages, { files: paths }),
       Promise.all(copies.map(({ plan }) => plan(host, recorded))),
     ]);
@@ -82,6 +83,7 @@ export function ensureGuestSetup(title: string, setup: GuestSetup): Task {
     };
     const firstRecord = writeRecord(0, found);
     const changes = [
+      ...(installs.length + newCommands.length > 0 ? recovery : []),
       ...uploads,
       ...installs,
       ...planRestartNotices(written, commands, recorded),

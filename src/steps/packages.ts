@@ -3,6 +3,7 @@ import { basename } from 'node:path';
 import { type Change, command, decodeText } from '../model/change.ts';
 import { RefusedError } from '../model/errors.ts';
 import { type Argv, type HostName, type CommandResult, type HostReader, formatHostName } from '../model/host.ts';
+import { sh } from '../model/sh.ts';
 import type { Task } from '../model/step.ts';
 import { requireCondition, task } from './task.ts';
 import { getDebianPackageName, type PackageSpec, packageNameMappings } from './package-names.ts';
@@ -264,6 +265,19 @@ export async function planPackageInstall(
   // Retry even if the update fails, since the cause may be an unrelated repository.
   const script = `"$@" || { ${manager.update.join(' ')}; "$@"; }`;
   return [command(['sh', '-c', script, 'sh', ...install], { ...options, why: install.join(' ') })];
+}
+
+/**
+ * Plans the completion of a dpkg run that was interrupted, for example by Ctrl-C. Until then, apt-get refuses to work.
+ * Like apt, this detects the interruption from the numbered files in dpkg's journal.
+ */
+export async function planDpkgRecovery(guest: HostReader): Promise<readonly Change[]> {
+  const journal = (await guest.list('/var/lib/dpkg/updates')) ?? [];
+  if (!journal.some((name) => /^\d+$/.test(name))) return [];
+  const configure = ['DEBIAN_FRONTEND=noninteractive', 'dpkg', '--configure', '--pending'];
+  // Exit code 1 means that a package is only half installed, which the next installation repairs (dpkg(1)).
+  const argv = sh('env "$@" || [ $? = 1 ]', ...configure);
+  return [command(argv, { why: 'finish an interrupted package installation', timeoutMs: 1_800_000 })];
 }
 
 /**
