@@ -11,6 +11,7 @@ import { explainErrorIfLabAbsent, createLabNotFoundError } from '../context/lab-
 import { buildRelayArgv, resetConnection, relayConnection } from './relay.ts';
 import { emitNotice, type Session } from '../context/session.ts';
 import { assertNotSimulated } from '../context/simulation.ts';
+import { runToExit } from '../util/run-or-throw.ts';
 
 /** A local TCP port that is forwarded into a lab. */
 export interface Forward {
@@ -99,7 +100,7 @@ function parseTarget({ guests, networks }: Lab, target: string): readonly [strin
 async function assertCanRelay(context: LabContext): Promise<void> {
   assertNotSimulated(context, command, 'has no ports to forward');
   await onFirstReachableHost(context, async (name) => {
-    const { code, stderr } = await context.hosts.host(name).run(['perl', '-MIO::Socket::INET', '-e', '1']);
+    const { code, stderr } = await runToExit(context.hosts.host(name), ['perl', '-MIO::Socket::INET', '-e', '1']);
     if (code !== 0)
       throw new LabError(`${command} requires Perl on ${name}: ${toPlainText(stderr)}`, `install Perl on ${name}`);
   });

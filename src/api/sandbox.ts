@@ -1,3 +1,4 @@
+import { getWorkLockPath } from '../hosts/work-lock.ts';
 import { stopGuestsChapter, stopSandboxChapter } from '../../recipes/runs/down.ts';
 import { selectChaptersById } from '../../recipes/runs/up.ts';
 import { buildUpChapters, type LabContext, type OpenContextOptions, withLabContext } from '../context/context.ts';
@@ -96,6 +97,6 @@ export async function removeSandbox(
   // Remove all these files in one command, because every command recreates the work lock file (hosts/lock.ts).
   // The directory is kept if it still contains journals for this lab's other hosts.
   const cleanupScript = 'rm -f "$@" && { [ ! -d "${1%/*}" ] || rmdir --ignore-fail-on-non-empty "${1%/*}"; }';
-  await runOrThrow(hosts.host(sandbox.machine.name), sh(cleanupScript, creatorFile.path, lock, `${lock}.work`));
+  await runOrThrow(hosts.host(sandbox.machine.name), sh(cleanupScript, creatorFile.path, lock, getWorkLockPath(lock)));
   await removeLocalLabState({ name: lab.name, where: formatLabLocation(lab) }, session.env);
 }

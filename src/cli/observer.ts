@@ -21,11 +21,11 @@ export function createCommandObserver(debug: boolean): CommandObserver {
     const at = new Date().toISOString();
     const startedAt = performance.now();
     const endLine = readProgressLine.begin(host);
-    return ({ code, stderr }) => {
+    return ({ ending = 'failed', code, stderr }) => {
       endLine();
       if (!debug && file === undefined) return;
       const seconds = ((performance.now() - startedAt) / 1000).toFixed(3);
-      const result = code === undefined ? 'failed' : `exit code ${code}`;
+      const result = code === undefined ? ending : `exit code ${code}`;
       const command = elideMiddle(maskSecrets(toPlainText(operation)).replaceAll('\n', ' '));
       const lines = maskSecrets(toPlainText(stderr)).split('\n', 3).filter(Boolean);
       const text = [`${at} ${host} ${seconds} s, ${result}: ${command}`, ...lines.map((line) => indentLines(line, 4))];

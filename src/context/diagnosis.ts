@@ -7,7 +7,7 @@ import {
   runDoctorChecks,
   findPermanentCause,
 } from '../doctor/run-checks.ts';
-import { createStepReaders, withReadRetries } from '../engine/readers.ts';
+import { createStepReaders } from '../engine/readers.ts';
 import { type LabError, NotReadyError, RefusedError, UnreachableError } from '../model/errors.ts';
 import type { Evidence, Step, HostReaders } from '../model/step.ts';
 import { hasContainerGuests, type Lab, scopeLabToHost } from '../config/lab.ts';
@@ -46,9 +46,7 @@ export function createDoctorReaders({ lab, hosts }: Pick<LabContext, 'lab' | 'ho
 
 /** Runs all doctor checks and probes the path that a fence request takes. */
 export const collectDoctorFindings = (context: Pick<LabContext, 'lab' | 'hosts'>): Promise<readonly Finding[]> =>
-  runDoctorChecks(scopeLabToHost(context.lab), createDoctorReaders(context), (name) =>
-    withReadRetries(context.hosts.host(name)),
-  );
+  runDoctorChecks(scopeLabToHost(context.lab), createDoctorReaders(context), (name) => context.hosts.host(name));
 
 /** Creates the options that let a run consult the doctor when a wait stalls. */
 export function createStallOptions(context: Pick<LabContext, 'lab' | 'hosts'>, mayRerunSteps: boolean): StallOptions {

@@ -94,7 +94,7 @@ function collectDryRunFacts({ lab, sandbox, journal }: LabContext): DryRunFacts 
  * @throws RunFailedError, LockHeldError, DeclinedError, InterruptedError or InvalidInputError
  */
 export async function runChapters(context: LabContext, chapters: readonly Chapter[], run: ChapterRunOptions) {
-  const { session, hosts, journal, unreachableHosts } = context;
+  const { session, journal, unreachableHosts } = context;
   const { dryRun: isDryRun = false, brief: isBrief = false } = run;
   assertNotInterrupted(session);
   if (!run.mayBeAbsent) await assertLabExists(context);
@@ -111,8 +111,6 @@ export async function runChapters(context: LabContext, chapters: readonly Chapte
   const lock = isDryRun ? undefined : await context.takeLock();
   const resume = appendLabSelectionFlags(run.command, session);
   const selection = appendLabSelectionFlags('', session);
-  const kill = () => hosts.kill();
-  session.broken?.addEventListener('abort', kill);
   let isLabDeleted = false;
   try {
     await session.onEvent?.({
@@ -131,7 +129,6 @@ export async function runChapters(context: LabContext, chapters: readonly Chapte
     isLabDeleted = run.deletesLab === true;
     return events.ended as readonly StepEvent[];
   } finally {
-    session.broken?.removeEventListener('abort', kill);
     await session.onEvent?.({ event: 'run-ended' });
     await lock?.release(isLabDeleted);
   }
@@ -184,6 +181,7 @@ async function buildEngineOptions(
       recordEvent(events, event);
       emitSessionEvent(session, event);
     },
+    notify: (message) => emitNotice(session, message),
     // Lets a dry run plan the changes inside a sandbox that does not exist yet.
     simulateHost: isNewSandbox ? simulateFreshSandbox(lab, await canSandboxUseKvm(machine)) : undefined,
     timeoutScale: context.timeoutScale,

@@ -1,6 +1,7 @@
 import { type BasicChange, type CommandChange, type FileChange, describeChange } from '../model/change.ts';
-import { invalidInput, truncateCommand, CommandFailedError, CommandTimeoutError, LabError } from '../model/errors.ts';
+import { invalidInput, truncateCommand, LabError } from '../model/errors.ts';
 import type { CommandOptions, Host } from '../model/host.ts';
+import { assertExited, assertSucceeded } from '../util/run-or-throw.ts';
 
 const defaultTimeoutMs = 600_000;
 
@@ -49,7 +50,7 @@ const killSelf = () => void process.kill(process.pid, 'SIGKILL');
  * Applies a single change to a host.
  * @param timeoutScale - the multiplier for timeouts
  * @param interruption - the failure to inject into this change, if any
- * @throws CommandFailedError if the command fails
+ * @throws CommandFailedError or CommandLostError; the command is never repeated here
  */
 export async function applyChange(
   change: BasicChange,
@@ -90,20 +91,14 @@ export async function applyChange(
  */
 async function writeStagedFile({ path, mode, after }: FileChange, host: Host, midway?: () => void) {
   const argv = ['install', '-D', '-m', `0${mode.toString(8)}`, '/dev/stdin', path] as const;
-  const { code, stderr } = await host.run(argv, { input: after, midway });
-  if (code !== 0) throw new CommandFailedError({ host: host.name, argv: ['write', path], code, stderr });
+  const outcome = await host.run(argv, { input: after, midway });
+  assertSucceeded(host.name, assertExited(host.name, outcome, `write ${path}`), `write ${path}`);
 }
 
-/** @throws CommandFailedError if the command fails or times out */
 async function runCommand(change: CommandChange, host: Host, timeoutScale: number, options: CommandOptions) {
-  const { argv, input, stream, leavesNoProcess, retryAfterTimeout, explain } = change;
+  const { argv, input, stream, leavesNoProcess, gracePeriodMs, explain } = change;
   const timeoutMs = getCommandTimeoutMs(change, timeoutScale);
-  const runOnce = () => host.run(argv, { ...options, timeoutMs, input, stream, leavesNoProcess });
-  let result = await runOnce();
-  if (result.timedOut && retryAfterTimeout) result = await runOnce();
-  const { code, stderr, stdout, timedOut } = result;
-  if (code === 0) return;
-  const failure = { host: host.name, argv: [describeChange(change)], code, stderr: stderr || stdout };
-  if (timedOut) throw new CommandTimeoutError(failure, timeoutMs);
-  throw new CommandFailedError({ ...failure, hint: explain?.(result) });
+  const outcome = await host.run(argv, { ...options, timeoutMs, input, stream, leavesNoProcess, gracePeriodMs });
+  const description = describeChange(change);
+  assertSucceeded(host.name, assertExited(host.name, outcome, description), description, explain);
 }

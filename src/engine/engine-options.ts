@@ -21,6 +21,8 @@ export interface EngineOptions {
   /** Looks up earlier verification results. Verifications without a result are rerun. */
   readonly evidenceStore: EvidenceStore;
   readonly emit: EngineEventListener;
+  /** Shows a message that outlasts the progress display, such as the reason for repeating a command. */
+  readonly notify?: (message: string) => void;
   /** Returns the timeout multiplier: how many times slower this machine is than the reference machine. */
   readonly timeoutScale: () => Promise<number>;
   /** The minimum polling interval during a wait, in milliseconds. Default: 50. */

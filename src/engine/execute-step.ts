@@ -4,23 +4,26 @@ import {
   type ManuallyEditedFile,
   describeDestructiveChanges,
   describeChange,
+  getChangeFingerprint,
+  isUserCommand,
 } from '../model/change.ts';
 import {
   CommandFailedError,
-  CommandTimeoutError,
-  StepTimeoutError,
+  CommandLostError,
   InterruptedError,
   LabError,
   getErrorMessage,
   NotReadyError,
+  truncateCommand,
   UnreachableError,
 } from '../model/errors.ts';
 import type { StepEvent } from '../model/event.ts';
 import type { Evidence, Step, Task, Verification } from '../model/step.ts';
 import { applyChange } from './apply.ts';
 import { expandChanges } from './expand.ts';
-import { assessStep } from './plan.ts';
-import { withAbortableHosts, createStepReaders, withReadRetries } from './readers.ts';
+import { assessStep, type StepAssessment } from './plan.ts';
+import { withAbortableHosts, createStepReaders } from './readers.ts';
+import { decideRetry } from './retry-policy.ts';
 import type { EngineOptions } from './engine-options.ts';
 import {
   collectStepDiagnostics,
@@ -30,7 +33,8 @@ import {
   type WaitContext,
 } from './waits.ts';
 
-const maxAttempts = 3;
+/** How long to allow for logging in again and stopping a command whose connection was lost. */
+const stopTimeoutMs = 90_000;
 
 /** The outcome of executing a step. */
 export type StepResult = Pick<StepEvent, 'verdict'> & Partial<StepEvent>;
@@ -39,11 +43,26 @@ export type StepResult = Pick<StepEvent, 'verdict'> & Partial<StepEvent>;
 export interface RunState extends EngineOptions, WaitContext {
   /** The number of changes attempted so far, for LAB_INTERRUPT. */
   changeCount: number;
+  /** The keys of the commands and actions started so far (`getChangeKey`). */
+  readonly startedChanges: Set<string>;
+}
+
+/** A step that is being executed. */
+interface Execution {
+  readonly run: RunState;
+  readonly step: Step;
+  readonly reportProgress: ProgressCallback;
+  /** The changes that the user has seen. Any other destructive change or overwrite needs fresh approval. */
+  readonly approved: BasicChange[];
+  /** The changes to report as the step's result. */
+  readonly applied: BasicChange[];
+  /** The changes applied most recently. */
+  latest: readonly BasicChange[];
 }
 
 /**
- * Executes a step. If a guest becomes unreachable and then recovers, the step is retried once.
- * @param planned - the changes shown to the user. Any other destructive change or overwrite needs fresh approval.
+ * Executes a step, retrying as retry-policy.ts decides.
+ * @param planned - the changes shown to the user
  * @throws LabError if the step fails
  */
 export async function executeStep(
@@ -53,53 +72,136 @@ export async function executeStep(
   reportProgress: ProgressCallback = (message, timeoutMs) =>
     run.emit({ event: 'progress', id: step.id, message, timeoutMs }),
 ): Promise<StepResult> {
-  try {
-    return await attemptStep(run, step, planned, reportProgress);
-  } catch (error) {
-    if (
-      run.signal?.aborted ||
-      !isConnectionLost(error) ||
-      !(await awaitHostRecovery(run, error.host, step, reportProgress))
-    )
-      throw error;
-    return attemptStep(run, step, planned, reportProgress);
-  }
-}
-
-/** ssh exits with 255 if the connection drops during a command. */
-const isConnectionLost = (error: unknown): error is UnreachableError | CommandFailedError =>
-  error instanceof UnreachableError || (error instanceof CommandFailedError && error.code === 255);
-
-async function attemptStep(
-  run: RunState,
-  step: Step,
-  planned: readonly BasicChange[],
-  reportProgress: ProgressCallback,
-): Promise<StepResult> {
-  const assessment = await assessStep(step, run.readContext);
+  let assessment = await assessStep(step, run.readContext);
   if (assessment.is === 'met') return { verdict: 'met', changes: assessment.changes };
-  if (assessment.is === 'failed') throw assessment.error;
   if (assessment.is === 'later')
     throw new NotReadyError(assessment.waitsFor, `an earlier step has not run: ${assessment.message}`, assessment.hint);
-  let { changes } = assessment;
-  await run.journal.add({ is: 'started', id: step.id });
-  const evidence = 'run' in step ? await runVerification(run, step, reportProgress) : undefined;
-  if ('plan' in step) {
-    await assertApproved(run, step, changes, planned);
-    changes = await applyWithFallback(run, step, changes, reportProgress).catch(async (error: unknown) => {
-      await attachDiagnostics(run, step, error);
-      await cleanUp(run, step, error, reportProgress);
-      throw error;
-    });
+  const execution: Execution = { run, step, reportProgress, approved: [...planned], applied: [], latest: [] };
+  let reason: string | undefined;
+  for (let number = 1; ; number++) {
+    try {
+      return await attemptStep(execution, assessment, reason);
+    } catch (error) {
+      ({ assessment, reason } = await prepareRetry(execution, error, number));
+    }
   }
-  await run.journal.add({ is: 'done', id: step.id });
-  return { verdict: 'change', changes, evidence };
 }
 
-/** Attaches a step's diagnostics to its error, unless the error already has some or the host is unreachable. */
+async function attemptStep(execution: Execution, assessment: StepAssessment, reason?: string): Promise<StepResult> {
+  const { run, step, reportProgress, applied } = execution;
+  if (assessment.is === 'failed') throw assessment.error;
+  await run.journal.add({ is: 'started', id: step.id });
+  const changes = getPendingChanges(assessment);
+  if (applied.length === 0) applied.push(...changes);
+  let evidence: Evidence | undefined;
+  if ('run' in step) {
+    if (reason !== undefined) run.notify?.(`running step "${step.title}" again: ${reason}`);
+    evidence = await runVerification(run, step, reportProgress);
+  } else {
+    await applyChanges(execution, changes, reason);
+    // The step has started or stopped these hosts, so existing connections are stale.
+    for (const host of [step.provides ?? []].flat()) await run.hosts.forget(host);
+    if (!step.once) await pollUntilUpToDate(run, step, reportProgress, (pending) => applyChanges(execution, pending));
+  }
+  await run.journal.add({ is: 'done', id: step.id });
+  return { verdict: evidence || applied.length > 0 ? 'change' : 'met', changes: applied, evidence };
+}
+
+const getPendingChanges = ({ is, changes }: StepAssessment) => (is === 'change' ? changes : []);
+
+const getFirstLine = (error: unknown) => getErrorMessage(error).replace(/\n.*/s, '');
+
+const getChangeKey = ({ id }: Step, change: BasicChange) =>
+  JSON.stringify([id, 'on' in change && change.on, getChangeFingerprint(change)]);
+
+const findRepeats = ({ run, step }: Execution, changes: readonly BasicChange[]) =>
+  changes.filter((change) => change.is !== 'file' && run.startedChanges.has(getChangeKey(step, change)));
+
+/**
+ * Applies changes in order. Every change of a run passes through here, including those of later passes and reruns.
+ * @param reason - why the previous attempt failed, if it did
+ */
+async function applyChanges(execution: Execution, changes: readonly BasicChange[], reason?: string): Promise<void> {
+  const { run, step, reportProgress, applied } = execution;
+  await assertApproved(execution, changes);
+  for (const change of findRepeats(execution, changes)) {
+    const command = `\`${truncateCommand(describeChange(change))}\``;
+    if (isUserCommand(change))
+      throw new LabError(`${command} must run again, but lab runs your commands only once per run`, 'run: lab up');
+    if (reason !== undefined || change.is === 'command')
+      run.notify?.(`${step.title}: running ${command} again: ${reason ?? 'its effect is missing'}`);
+  }
+  execution.latest = changes;
+  const isNewNotice = (notice?: string) => notice && !applied.some((old) => 'notice' in old && old.notice === notice);
+  applied.push(...changes.filter((change) => change.is === 'command' && isNewNotice(change.notice)));
+  const timeoutScale = await run.timeoutScale();
+  for (const change of changes) {
+    run.signal?.throwIfAborted();
+    if (change.is !== 'wait') run.changeCount++;
+    if (change.is === 'command' || change.is === 'act') run.startedChanges.add(getChangeKey(step, change));
+    const host = run.hosts.host(('on' in change && change.on) || step.on);
+    const interruption = run.interruption?.at === run.changeCount ? run.interruption : undefined;
+    await applyChange(change, host, reportProgress, timeoutScale, interruption);
+  }
+}
+
+/**
+ * Finds out what a failed attempt has left behind, and consults the retry policy.
+ * @returns the changes for the next attempt, and the reason for it
+ * @throws the step's error if there is to be no further attempt
+ */
+async function prepareRetry(execution: Execution, thrown: unknown, number: number) {
+  const { run, step, reportProgress, applied, latest: changes } = execution;
+  const waitPolicy = 'plan' in step ? step.waitPolicy : undefined;
+  const lastResort = waitPolicy?.lastResort;
+  const { error, hasReconnected, assessment } = await investigateFailure(execution, thrown);
+  const pending = assessment && assessment.is !== 'failed' ? getPendingChanges(assessment) : undefined;
+  const repeats = findRepeats(execution, pending ?? []);
+  const hasFallenBack = lastResort && applied.includes(lastResort);
+  const attempt = { number, error, hasReconnected, changes, pending, repeats, waitPolicy, hasFallenBack };
+  const decision = run.signal?.aborted ? 'fail' : decideRetry(attempt);
+  const reason = getFirstLine(error);
+  if (decision === 'continue' && assessment) return { assessment, reason };
+  if (decision === 'fall-back' && lastResort) {
+    reportProgress(reason);
+    for (const list of [execution.approved, applied]) list.push(lastResort);
+    return { assessment: { is: 'change', changes: [lastResort] } as const, reason };
+  }
+  if ('plan' in step && changes.length > 0) {
+    await attachDiagnostics(run, step, error);
+    await cleanUp(run, step, error, reportProgress);
+  }
+  throw error;
+}
+
+/** Reassesses a step after a failed command. If a host was lost, waits for it and stops the step's command first. */
+async function investigateFailure(
+  execution: Execution,
+  error: unknown,
+): Promise<{ error: unknown; hasReconnected?: boolean; assessment?: StepAssessment }> {
+  const { run, step, reportProgress } = execution;
+  if (run.signal?.aborted) return { error };
+  if (error instanceof CommandFailedError && 'plan' in step && step.waitPolicy) {
+    reportProgress(`${getFirstLine(error)}; checking whether the command took effect anyway`);
+    const assessment = await assessStep(step, run.readContext);
+    const isHostLost = assessment.is === 'failed' && assessment.error instanceof UnreachableError;
+    return isHostLost ? investigateFailure(execution, assessment.error) : { error, assessment };
+  }
+  if (!(error instanceof UnreachableError)) return { error };
+  const recovery = awaitHostRecovery(run, error.host, step, reportProgress);
+  // If the guest does not come back, the command that may still be running matters more than the reason.
+  const isBack = error instanceof CommandLostError ? await recovery.catch(() => false) : await recovery;
+  const ended = error instanceof CommandLostError && !run.signal?.aborted ? await error.stop(stopTimeoutMs) : undefined;
+  if (error instanceof CommandLostError ? !ended : !isBack) return { error };
+  return { error: ended ?? error, hasReconnected: true, assessment: await assessStep(step, run.readContext) };
+}
+
+/** Attaches a step's hint and diagnostics to its error, unless the host is unreachable. */
 async function attachDiagnostics({ signal, readContext }: RunState, step: Step<Task>, error: unknown): Promise<void> {
-  if (signal?.aborted || !(error instanceof LabError) || 'detail' in error || isConnectionLost(error)) return;
-  Object.assign(error, { detail: await collectStepDiagnostics(step.waitPolicy, createStepReaders(step, readContext)) });
+  if (signal?.aborted || !(error instanceof LabError) || 'detail' in error || error instanceof UnreachableError) return;
+  const hints = [error.hint, error instanceof CommandFailedError && step.waitPolicy?.hint];
+  const detail = await collectStepDiagnostics(step.waitPolicy, createStepReaders(step, readContext));
+  Object.assign(error, { hint: hints.filter(Boolean).join('\n') || undefined, detail });
 }
 
 /** Removes a failed step's partial work. A cleanup failure is appended to the message of `error`. */
@@ -117,91 +219,6 @@ async function cleanUp(
       await applyChange(change, hosts.host(('on' in change && change.on) || step.on), reportProgress);
   } catch (cleanupError) {
     if (error instanceof Error) error.message += `\ncleanup also failed: ${getErrorMessage(cleanupError)}`;
-  }
-}
-
-/** Applies the changes, falling back to `lastResort` if they fail. Returns all the changes that were applied. */
-async function applyWithFallback(
-  run: RunState,
-  step: Step<Task>,
-  changes: readonly BasicChange[],
-  reportProgress: ProgressCallback,
-) {
-  try {
-    return await applyAndWait(run, step, changes, reportProgress);
-  } catch (error) {
-    const lastResort = step.waitPolicy?.lastResort;
-    const hadNoEffect = error instanceof StepTimeoutError || error instanceof CommandFailedError;
-    if (!lastResort || !hadNoEffect || run.signal?.aborted) throw error;
-    reportProgress(error.message);
-    await applyAndWait(run, step, [lastResort], reportProgress);
-    return [...changes, lastResort];
-  }
-}
-
-/** Returns `changes`, plus any command from a later pass that has a notice for the user. */
-async function applyAndWait(
-  run: RunState,
-  step: Step<Task>,
-  changes: readonly BasicChange[],
-  reportProgress: ProgressCallback,
-) {
-  const timeoutScale = await run.timeoutScale();
-  const applyAll = async (pending: readonly BasicChange[]) => {
-    for (const change of pending) {
-      run.signal?.throwIfAborted();
-      await applyWithRetries(run, step, change, { isOnlyChange: pending.length === 1, timeoutScale }, reportProgress);
-    }
-  };
-  await applyAll(changes);
-  // The step has started or stopped these hosts, so existing connections are stale.
-  for (const host of [step.provides ?? []].flat()) await run.hosts.forget(host);
-  if (step.once) return changes;
-  const reported = [...changes];
-  await pollUntilUpToDate(run, step, reportProgress, async (pending) => {
-    await assertApproved(run, step, pending, changes);
-    await applyAll(pending);
-    reported.push(...pending.filter((change) => change.is === 'command' && change.notice !== undefined));
-  });
-  return reported;
-}
-
-/**
- * Applies one of a step's changes. A failed command may still have taken effect, for example if its daemon crashed
- * afterwards, so the step is reassessed and the command is only retried if it is still needed.
- * Retries are limited to steps with a single change and a wait policy.
- */
-async function applyWithRetries(
-  run: RunState,
-  step: Step<Task>,
-  change: BasicChange,
-  { isOnlyChange, timeoutScale }: { readonly isOnlyChange: boolean; readonly timeoutScale: number },
-  reportProgress: ProgressCallback,
-): Promise<void> {
-  const { hosts, interruption, signal } = run;
-  const on = ('on' in change && change.on) || step.on;
-  for (let attempt = 1; ; attempt++) {
-    if (change.is !== 'wait') run.changeCount++;
-    const dueInterruption = interruption?.at === run.changeCount ? interruption : undefined;
-    try {
-      await applyChange(change, withReadRetries(hosts.host(on)), reportProgress, timeoutScale, dueInterruption);
-      return;
-    } catch (error) {
-      if (signal?.aborted || !(error instanceof CommandFailedError) || !step.waitPolicy) throw error;
-      Object.assign(error, { hint: [error.hint, step.waitPolicy.hint].filter(Boolean).join('\n') || undefined });
-      if (!isOnlyChange) throw error;
-      reportProgress(`${error.message.replace(/\n.*/s, '')}; checking whether the command took effect anyway`);
-      const assessment = await assessStep(step, run.readContext);
-      if (assessment.is === 'failed') throw assessment.error instanceof UnreachableError ? assessment.error : error;
-      // A hung command may already have used up the step's time, in which case neither a retry nor a wait follows.
-      const isOutOfTime = error instanceof CommandTimeoutError && error.timeoutMs >= step.waitPolicy.timeoutMs;
-      if (isOutOfTime && assessment.is !== 'met') throw error;
-      const isStillNeeded =
-        assessment.is === 'change' &&
-        assessment.changes.some((pending) => describeChange(pending) === describeChange(change));
-      if (!isStillNeeded) return;
-      if (attempt === maxAttempts) throw error;
-    }
   }
 }
 
@@ -227,20 +244,16 @@ async function runVerification(
 }
 
 /** @throws LabError if a destructive change or an overwrite of manual edits has not been approved */
-async function assertApproved(
-  run: RunState,
-  step: Step<Task>,
-  changes: readonly BasicChange[],
-  planned: readonly BasicChange[],
-) {
+async function assertApproved({ run, step, approved }: Execution, changes: readonly BasicChange[]) {
   // A backup's name includes the edited file's digest, so any edit made since planning needs fresh approval.
-  const approvedBackups = findManualEditOverwrites(planned).map((change) => change.manualEdit.backup);
+  const approvedBackups = findManualEditOverwrites(approved).map((change) => change.manualEdit.backup);
   for (const change of findManualEditOverwrites(changes))
     if (!approvedBackups.includes(change.manualEdit.backup) && !(await run.approveOverwrite?.([change])))
       throw createManualEditError(change.manualEdit);
   const unapproved = describeDestructiveChanges(changes).find(
-    (target) => !describeDestructiveChanges(planned).includes(target),
+    (target) => !describeDestructiveChanges(approved).includes(target),
   );
+  approved.push(...changes);
   if (unapproved === undefined || run.yes) return;
   throw new LabError(
     `step "${step.title}" would destroy ${unapproved}, but this change was not in the plan`,

@@ -1,6 +1,7 @@
 import { NotReadyError } from '../model/errors.ts';
 import type { HostPool } from '../model/host.ts';
 import { buildIsolatedArgv } from '../util/isolated.ts';
+import { runToExit } from '../util/run-or-throw.ts';
 import type { Step, IsolatedCommandRunner } from '../model/step.ts';
 import { expandChanges } from './expand.ts';
 import type { StepAssessment } from './plan.ts';
@@ -21,7 +22,7 @@ export async function addDryRunPreview(
   if (!('plan' in step)) return assessment;
   const readers = createStepReaders(step, { hosts, gate });
   const run: IsolatedCommandRunner = (argv, input) =>
-    hosts.host(step.on).run(buildIsolatedArgv(argv), { input, timeoutMs });
+    runToExit(hosts.host(step.on), buildIsolatedArgv(argv), { input, timeoutMs });
   try {
     if (assessment.is === 'later' && step.predictChanges)
       return { ...assessment, changes: expandChanges(await step.predictChanges(readers)) };

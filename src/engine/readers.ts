@@ -1,6 +1,6 @@
 import { getNewContentDigest, type FileChange } from '../model/change.ts';
-import { truncateCommand, LabError, NotReadyError } from '../model/errors.ts';
-import type { Argv, FileReader, Host, HostName, HostPool, CommandResult, HostReader, FileStat } from '../model/host.ts';
+import { NotReadyError } from '../model/errors.ts';
+import type { FileReader, Host, HostName, HostPool, HostReader, FileStat } from '../model/host.ts';
 import type { HostReaders, Step, Task } from '../model/step.ts';
 import type { Journal } from './journal.ts';
 
@@ -51,7 +51,7 @@ function createReader(
   const getPlannedFile = (path: string) => overlay?.get(`${name}:${path}`);
   return {
     name,
-    read: (argv, input) => readOnce(['read', ...argv, input ?? ''], (host) => readWithRetry(host, argv, input)),
+    read: (argv, input) => readOnce(['read', ...argv, input ?? ''], (host) => host.read(argv, input)),
     list: (path) => readOnce(['list', path], (host) => host.list(path)),
     readFile: async (path) => getPlannedFile(path)?.after ?? readOnce(['file', path], (host) => host.readFile(path)),
     stat: async (path) => getPlannedStat(getPlannedFile(path)) ?? readOnce(['stat', path], (host) => host.stat(path)),
@@ -67,24 +67,6 @@ function createReader(
 }
 
 /**
- * Wraps a host so that a read is retried if its command is killed by a signal.
- * @param beforeCall - called before every host method
- */
-export function withReadRetries(host: Host, beforeCall = () => {}): Host {
-  return new Proxy(host, {
-    get(target, key) {
-      const value: unknown =
-        key === 'read' ? (argv: Argv) => readWithRetry(host, argv) : Reflect.get(target, key, target);
-      if (typeof value !== 'function') return value;
-      return (...args: unknown[]): unknown => {
-        beforeCall();
-        return value.apply(target, args);
-      };
-    },
-  });
-}
-
-/**
  * Wraps a host lookup so that the first host call after Ctrl-C throws, which aborts the verification.
  * Later calls succeed so that the verification can clean up.
  */
@@ -93,28 +75,16 @@ export function withAbortableHosts(
   signal: AbortSignal | undefined,
 ): (name: HostName) => Host {
   let hasThrown = false;
-  const throwOnce = () => {
-    if (hasThrown || !signal?.aborted) return;
-    hasThrown = true;
-    throw signal.reason;
+  const get = (target: Host, key: string | symbol) => {
+    const value: unknown = Reflect.get(target, key, target);
+    if (typeof value !== 'function') return value;
+    return (...args: unknown[]): unknown => {
+      if (hasThrown || !signal?.aborted) return value.apply(target, args);
+      hasThrown = true;
+      throw signal.reason;
+    };
   };
-  return (name) => withReadRetries(host(name), throwOnce);
-}
-
-/**
- * Retries a read that was killed by a signal, since its output may be incomplete.
- * @throws LabError if the retry is killed too
- */
-async function readWithRetry(host: HostReader, argv: Argv, input?: string): Promise<CommandResult> {
-  // sh(1) exits with 128 plus the signal number for a killed command. Programs use lower codes, or 255.
-  const isKilled = ({ code }: CommandResult) => code > 128 && code <= 192;
-  const first = await host.read(argv, input);
-  const result = isKilled(first) ? await host.read(argv, input) : first;
-  if (!isKilled(result)) return result;
-  throw new LabError(
-    `on ${host.name}: \`${truncateCommand(argv.join(' '))}\` was killed by a signal twice (exit code ${result.code})`,
-    'the machine may be out of memory; check dmesg',
-  );
+  return (name) => new Proxy(host(name), { get });
 }
 
 function getPlannedStat(change: FileChange | undefined): FileStat | undefined {

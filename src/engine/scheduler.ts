@@ -1,5 +1,6 @@
 import { findManualEditOverwrites, describeDestructiveChanges } from '../model/change.ts';
 import {
+  CommandLostError,
   UnmanagedObjectError,
   InterruptedError,
   LabError,
@@ -115,7 +116,8 @@ function createStepRunner(planned: Plan, options: EngineOptions, report: ReturnT
   const finished = new Map<Step, StepResult['verdict']>();
   const providers = mapHostsToProviderSteps(listChapterSteps(options.chapters));
   const gate = createHostReadinessGate(providers, (step) => finished.has(step) || planned.get(step)?.is === 'met');
-  const baseRun: RunState = { ...options, readContext: { hosts, evidenceStore, gate }, providers, changeCount: 0 };
+  const readContext = { hosts, evidenceStore, gate };
+  const baseRun: RunState = { ...options, readContext, providers, changeCount: 0, startedChanges: new Set() };
   const run = {
     ...baseRun,
     rerunDependencies: options.stalls?.mayRerunSteps ? createDependencyRerunner(baseRun, planned) : undefined,
@@ -154,8 +156,9 @@ function createStepRunner(planned: Plan, options: EngineOptions, report: ReturnT
       if (result.verdict === 'change' && 'plan' in step && step.invalidatesPlan) isPlanStale = true;
       reportResult(result);
     } catch (error) {
-      // An error caused by Ctrl-C does not count as a step failure.
-      reportResult(signal?.aborted ? { verdict: 'later' } : { verdict: 'failed', failure: toFailure(error) });
+      // An error caused by Ctrl-C does not count as a step failure, unless its command may still be running.
+      const isInterrupted = signal?.aborted && !(error instanceof CommandLostError);
+      reportResult(isInterrupted ? { verdict: 'later' } : { verdict: 'failed', failure: toFailure(error) });
     }
   }
 

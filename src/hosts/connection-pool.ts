@@ -29,6 +29,7 @@ export class HostConnectionPool implements HostPool {
   readonly #locks: Promise<Lock>[] = [];
   #guests: ReadonlyMap<HostName, SshLogin> = new Map();
   #jumpHosts: readonly HostName[] = [];
+  readonly #jumpHostByGuest = new Map<HostName, HostName>();
   #closed = false;
   #hasLostLock = false;
 
@@ -46,17 +47,26 @@ export class HostConnectionPool implements HostPool {
   host(name: HostName): ShellHost {
     let host = this.#hosts.get(name);
     if (!host) {
-      const { hosts, machine } = this.#routes;
-      // A command in a sandbox can outlive a killed run. It holds a lock on the underlying machine so that the next
-      // run waits for it.
-      const getOuterLockFile = () =>
-        machine !== undefined && machine !== name && hosts.has(name) ? this.host(machine).lockFile : undefined;
       const HostClass = name === 'local' ? LocalHost : ShellHost;
-      host = new HostClass(name, () => this.#open(name), this.#observe, getOuterLockFile);
+      host = new HostClass(
+        name,
+        () => this.#open(name),
+        this.#observe,
+        () => this.#getOuterLockFile(name),
+      );
       if (this.#hasLostLock) host.disable(createLockLostError());
       this.#hosts.set(name, host);
     }
     return host;
+  }
+
+  /**
+   * Returns the lock file for a sandbox host or a guest, which have no lock of their own. Their commands can outlive
+   * a killed run too, so they hold the work lock on the machine through which they are reached.
+   */
+  #getOuterLockFile(name: HostName): string | undefined {
+    const outer = name === 'local' ? undefined : (this.#routes.machine ?? this.#jumpHostByGuest.get(name));
+    return outer === undefined ? undefined : this.host(outer).lockFile;
   }
 
   async #open(name: HostName): Promise<HostChannel> {
@@ -67,13 +77,18 @@ export class HostConnectionPool implements HostPool {
     if (open) return open(this);
     const guest = this.#guests.get(name);
     if (!guest) throw new NotReadyError(name);
-    return createGuestChannel(await this.#openFirstReachable(this.#jumpHosts), guest);
+    const jumpHost = await this.#openFirstReachable(this.#jumpHosts);
+    this.#jumpHostByGuest.set(name, jumpHost.name);
+    return createGuestChannel(jumpHost.channel, guest);
   }
 
-  /** Returns a channel to the first reachable host, or the local channel if the list is empty. */
-  async #openFirstReachable([name = 'local', ...others]: readonly HostName[]): Promise<HostChannel> {
+  /** Opens a channel to the first reachable host, or to the local machine if the list is empty. */
+  async #openFirstReachable([name = 'local', ...others]: readonly HostName[]): Promise<{
+    name: HostName;
+    channel: HostChannel;
+  }> {
     try {
-      return await this.host(name).channel();
+      return { name, channel: await this.host(name).channel() };
     } catch (error) {
       if (others.length === 0 || !(error instanceof NotReadyError || error instanceof UnreachableError)) throw error;
       return this.#openFirstReachable(others);

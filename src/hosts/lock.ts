@@ -1,7 +1,7 @@
 import { createInterface, type Interface } from 'node:readline';
 import type { Writable } from 'node:stream';
 import { LockHeldError, LabError, UnreachableError } from '../model/errors.ts';
-import type { Argv, Lock } from '../model/host.ts';
+import type { Lock } from '../model/host.ts';
 import { sh } from '../model/sh.ts';
 import type { HostChannel } from './channel.ts';
 import { unrefChildProcess, killProcessGroup, startProgram } from './programs.ts';
@@ -10,9 +10,7 @@ import type { Scriptlet } from './scriptlets.ts';
 import heartbeatScript from './signs-of-life.sh';
 import { createSshError } from './ssh-error.ts';
 import lockScript from './lock.sh';
-
-/** Appended to the lab's lock file path to form the work lock's path (lock.sh). */
-const workSuffix = '.work';
+import { getWorkLockPath } from './work-lock.ts';
 
 /** How long to wait for a command that a killed run left running. */
 const leftoverTimeoutSeconds = 900;
@@ -35,19 +33,6 @@ export interface LockRequest {
   readonly onWait: (message: string) => void;
 }
 
-/**
- * Runs the command $@ while holding a shared lock on the file $0.
- * The command does not inherit the lock's descriptor, or any daemon it started would keep the lock. The shell waits
- * for the command even after SIGTERM. The final `exit` stops the shell from exec'ing the command, which would
- * release the lock.
- */
-const workLockScript = 'exec 8>> "$0" && flock -s 8 || exit; trap : TERM; "$@" 8>&-; exit';
-
-/** Wraps `argv` so that it holds the work lock, which makes the next run wait for it even if this run is killed. */
-export function wrapArgvWithWorkLock(lockFile: string, argv: Argv): Argv {
-  return ['sh', '-c', workLockScript, `${lockFile}${workSuffix}`, ...argv];
-}
-
 /** Reads who holds a lock. The holder is the process that has the lock file open as descriptor 9 (lock.sh). */
 export const lockHolderScriptlet = (path: string): Scriptlet<string | undefined> => ({
   text:
@@ -68,7 +53,7 @@ export async function acquireHostLock(
   { path, owner, onWait }: LockRequest,
 ): Promise<Lock> {
   const seconds = [leftoverTimeoutSeconds, ...(channel.mayStall ? [heartbeatTimeoutSeconds] : [])].map(String);
-  const argv = channel.wrap(sh(lockScript, path, `${path}${workSuffix}`, owner, ...seconds));
+  const argv = channel.wrap(sh(lockScript, path, getWorkLockPath(path), owner, ...seconds));
   const holder = startProgram(argv, { buffer: true });
   const lines = createInterface({ input: holder.stdout });
   if (channel.mayStall) {
@@ -98,7 +83,7 @@ export async function acquireHostLock(
         'wait for that run to finish, or stop it',
       );
     if (exitCode === 45)
-      throw new LockHeldError(leftover, `to find the command, run: ps axfww | grep -A 1 ${path}${workSuffix}`);
+      throw new LockHeldError(leftover, `to find the command, run: ps axfww | grep -A 8 ${getWorkLockPath(path)}`);
     if (result.isTerminated) throw new UnreachableError(host, `no response for ${replyTimeoutSeconds} s`);
     // The script exits with 1 if it cannot open the lock file. All other codes come from ssh.
     if (exitCode !== 1) throw createSshError(host, stderr, exitCode);

@@ -1,8 +1,8 @@
 import type { ChildProcess } from 'node:child_process';
 import type { Socket } from 'node:net';
+import { setTimeout } from 'node:timers/promises';
 import { execa, type Options, type ResultPromise } from 'execa';
 import type { Argv } from '../model/host.ts';
-import { poll } from '../util/poll.ts';
 
 /**
  * Each program runs in its own process group with no controlling terminal. As a result, Ctrl-C does not reach it,
@@ -35,24 +35,19 @@ export function unrefChildProcess(child: Pick<ChildProcess, 'unref'> & { readonl
 
 /** Signals a process that lab started, along with its local children. */
 export function killProcessGroup(pid: number | undefined, signal: NodeJS.Signals = 'SIGTERM'): void {
-  signalProcessGroup(pid, signal);
-}
-
-/** Returns whether the group still has any processes. Signal 0 only checks this (kill(2)). */
-function signalProcessGroup(pid: number | undefined, signal: NodeJS.Signals | 0): boolean {
   try {
-    return pid !== undefined && process.kill(-pid, signal);
+    if (pid !== undefined) process.kill(-pid, signal);
   } catch {
-    return false; // All processes have already exited.
+    // All processes have already exited.
   }
 }
 
-/** How long a process has to clean up after SIGTERM. */
-const gracePeriodMs = 5000;
-
-/** Sends SIGTERM to a process group, followed by SIGKILL if the group outlives the grace period. */
-export async function terminateProcessGroup(pid: number | undefined): Promise<void> {
-  killProcessGroup(pid);
-  const hasExited = () => Promise.resolve(!signalProcessGroup(pid, 0));
-  if (!(await poll(hasExited, { timeoutMs: gracePeriodMs, intervalMs: 50 }))) killProcessGroup(pid, 'SIGKILL');
+/** Returns a program's exit code. Undefined if it was killed, or is left running because the time is up. */
+export async function waitForProgram(
+  program: Pick<ChildProcess, 'unref'> & Promise<{ readonly exitCode?: number }>,
+  timeoutMs: number,
+): Promise<number | undefined> {
+  const result = await Promise.race([program, setTimeout(timeoutMs, undefined, { ref: false })]);
+  program.unref();
+  return result?.exitCode;
 }

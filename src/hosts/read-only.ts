@@ -87,8 +87,8 @@ const readOnlyArgs: Readonly<Record<string, RegExp>> = {
 function isReadOnly([program = '', ...args]: readonly string[]): boolean {
   const inner = unwrapUserProgramArgv([program, ...args]);
   if (inner) return isReadOnly(inner);
-  // Skip timeout(1)'s option and duration to get the command.
-  if (program === 'timeout') return isReadOnly(args.slice(args[0]?.startsWith('--kill-after=') ? 2 : 1));
+  // Skip timeout(1)'s options and duration to get the command.
+  if (program === 'timeout') return isReadOnly(args.slice(args.findIndex((arg) => !arg.startsWith('--')) + 1));
   if (readOnlyPrograms.includes(program)) return true;
   // `ssh HOST true` only tests the login. Longer commands are passed as one argument, so they never equal `true`.
   if (program === 'ssh') return args.at(-1) === 'true';

@@ -1,22 +1,31 @@
-import { createInterface } from 'node:readline';
-import { Readable } from 'node:stream';
+import { setMaxListeners } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
-import { CommandFailedError, LabError, getErrorMessage, RefusedError } from '../model/errors.ts';
-import type { Argv, FileReader, Host, HostName, LargeContent, CommandResult, CommandOptions } from '../model/host.ts';
+import { LabError, getErrorMessage, RefusedError } from '../model/errors.ts';
+import type {
+  Argv,
+  FileReader,
+  Host,
+  HostName,
+  LargeContent,
+  CommandOutcome,
+  CommandResult,
+  CommandOptions,
+} from '../model/host.ts';
 import { sh } from '../model/sh.ts';
-import { awaitWithTimeout } from './await-with-timeout.ts';
+import { assertExited, assertSucceeded, runToExit } from '../util/run-or-throw.ts';
 import type { HostChannel } from './channel.ts';
-import { ShellPool, canUsePooledShell } from './shell-pool.ts';
-import { lockHolderScriptlet, wrapArgvWithWorkLock } from './lock.ts';
-import { killProcessGroup, startProgram } from './programs.ts';
+import { repeatReadIfKilled } from './killed-reads.ts';
+import { ShellPool } from './shell-pool.ts';
+import { lockHolderScriptlet } from './lock.ts';
 import { quoteArgv } from '../util/quote.ts';
 import { assertReadOnlyCommand } from './read-only.ts';
 import { PersistentShell } from './shell.ts';
 import writeScript from './write-file.sh';
 import * as scripts from './scriptlets.ts';
 
-/** The outcome of a read or command. `code` is the exit code, or undefined if the connection was lost. */
+/** The outcome of a read or command. `code` is the exit code, or undefined if there is none. */
 interface Outcome {
+  readonly ending?: CommandOutcome['ending'];
   readonly code?: number;
   readonly stderr: string;
 }
@@ -38,12 +47,6 @@ const batchTimeoutMs = 180_000;
 
 /** The exit code of write-file.sh if another user could redirect the path. */
 export const unsafePathExitCode = 46;
-
-/**
- * An argv prefix that gives a program a pipe as stdin. Node would give it a socket, which cannot be opened through
- * /dev/stdin.
- */
-const pipeStdinArgv = ['sh', '-c', 'cat | "$@"', 'sh'];
 
 /**
  * Yields a stream's chunks. Errors are recorded in `failures` because the consumer may not notice the truncation.
@@ -69,8 +72,8 @@ export class ShellHost implements Host {
   readonly name: string;
   /** The path of the lab's lock file. Undefined unless this run holds the lock. */
   lockFile: string | undefined;
-  /** The local PIDs of the running commands. */
-  readonly #running = new Set<number>();
+  /** Aborted to cancel the running commands, and then replaced. */
+  #cancellation = new AbortController();
   readonly #shellPool: ShellPool;
   readonly #open: () => Promise<HostChannel>;
   protected readonly observe: CommandObserver;
@@ -88,8 +91,8 @@ export class ShellHost implements Host {
   #batch: Promise<void> = Promise.resolve();
 
   /**
-   * @param getOuterLockFile - for sandbox hosts only: returns the lab's lock file on the underlying machine if this
-   *   run holds that lock
+   * @param getOuterLockFile - for sandbox hosts and guests: returns the lab's lock file on the machine through which
+   *   they are reached, if this run holds that lock
    */
   constructor(
     name: string,
@@ -123,9 +126,11 @@ export class ShellHost implements Host {
   async read(argv: Argv, input?: string): Promise<CommandResult> {
     assertReadOnlyCommand(argv);
     // Batched reads have no stdin.
-    if (input !== undefined) return this.run(argv, { input, timeoutMs: batchTimeoutMs });
-    const { code, stdout, stderr } = await this.#enqueueRead(quoteArgv(argv));
-    return { argv, code, stdout: stdout.toString(), stderr };
+    if (input !== undefined) return runToExit(this, argv, { input, timeoutMs: batchTimeoutMs });
+    return repeatReadIfKilled(this.name, async () => {
+      const { code, stdout, stderr } = await this.#enqueueRead(quoteArgv(argv));
+      return { argv, code, stdout: stdout.toString(), stderr };
+    });
   }
 
   readFile = async (path: string) => this.#read(scripts.fileContentScriptlet(path));
@@ -143,7 +148,7 @@ export class ShellHost implements Host {
     };
   }
 
-  run(argv: Argv, options: CommandOptions = {}): Promise<CommandResult> {
+  run(argv: Argv, options: CommandOptions = {}): Promise<CommandOutcome> {
     return this.#track(quoteArgv(argv), this.#run(argv, options));
   }
 
@@ -153,33 +158,21 @@ export class ShellHost implements Host {
     return work;
   }
 
-  async #run(argv: Argv, options: CommandOptions): Promise<CommandResult> {
-    const { timeoutMs, midway, stream, onLine } = options;
+  async #run(argv: Argv, options: CommandOptions): Promise<CommandOutcome> {
+    const { signal } = this.#cancellation;
+    setMaxListeners(0, signal);
     const channel = await this.channel();
     this.#assertUsable();
-    const locked = (inner: Argv) =>
-      channel.wrap(
-        this.lockFile === undefined ? inner : wrapArgvWithWorkLock(this.lockFile, inner),
-        false,
-        this.#getOuterLockFile(),
-      );
-    // LAB_INTERRUPT uses `midway` to kill lab during a command. A short command may finish within the 30 ms.
-    if (midway) setTimeout(midway, 30);
-    if (channel.sharesShells && canUsePooledShell(argv, options))
-      return this.#shellPool.run(locked(['sh']), argv, options).finally(() => this.#assertUsable());
     const failures: unknown[] = [];
-    const input = stream ? Readable.from(streamUntilError(stream, failures), { objectMode: false }) : options.input;
-    // Force the C locale because lab matches on program output.
-    const command = locked(['env', 'LC_ALL=C', ...(input === undefined ? [] : pipeStdinArgv), ...argv]);
-    const child = startProgram(command, { ...(input === undefined ? { stdin: 'ignore' } : { input }), buffer: true });
-    if (onLine) for (const input of [child.stdout, child.stderr]) createInterface({ input }).on('line', onLine);
-    const { pid } = child;
-    if (pid !== undefined) this.#running.add(pid);
-    const result = await awaitWithTimeout(child, timeoutMs);
-    if (pid !== undefined) this.#running.delete(pid);
+    const source = options.stream;
+    const stream = source && (() => streamUntilError(source, failures));
+    const lockFile = this.lockFile ?? this.#getOuterLockFile();
+    const outcome = await this.#shellPool.run(channel, lockFile, argv, { ...options, stream, signal });
+    // No other error may hide that a command could still be running.
+    if (outcome.ending === 'lost') return outcome;
     this.#assertUsable();
     for (const error of failures) throw error instanceof LabError ? error : new LabError(getErrorMessage(error));
-    return { argv, ...result };
+    return outcome;
   }
 
   /**
@@ -190,28 +183,30 @@ export class ShellHost implements Host {
   async writeFile(path: string, bytes: Uint8Array | LargeContent, mode: number, midway?: () => void): Promise<void> {
     const argv = sh(writeScript, path, mode.toString(8), String(bytes.length));
     const content = 'stream' in bytes ? { stream: bytes.stream } : { input: bytes };
-    const { code, stderr } = await this.run(argv, { ...content, midway, leavesNoProcess: true });
-    if (code === unsafePathExitCode)
+    const outcome = await this.run(argv, { ...content, midway, leavesNoProcess: true });
+    const result = assertExited(this.name, outcome, `write ${path}`);
+    if (result.code === unsafePathExitCode)
       throw new RefusedError(
-        `on ${this.name}: refusing to write ${path}: ${stderr.trim()}`,
+        `on ${this.name}: refusing to write ${path}: ${result.stderr.trim()}`,
         'another user could redirect the write with a symlink; ' +
           'make the parent directories writable only by root (chown, chmod go-w), or choose another path',
       );
-    if (code !== 0) throw new CommandFailedError({ host: this.name, argv: ['write', path], code, stderr });
+    assertSucceeded(this.name, result, `write ${path}`);
   }
 
-  /** Closes idle shells, which may hold the work lock (lock.ts) and would block the next run. */
+  /** Closes idle shells, which may hold the work lock (work-lock.ts) and would block the next run. */
   closeIdleShells(): void {
     this.#shellPool.close();
   }
 
+  /** Cancels the running commands and fails the reads in flight. */
   kill(): void {
     this.#shell?.close();
-    this.#shellPool.kill();
-    for (const pid of this.#running) killProcessGroup(pid);
+    this.#cancellation.abort();
+    this.#cancellation = new AbortController();
   }
 
-  /** Kills running reads and commands, and makes all later ones fail with `error`. */
+  /** Like `kill`, but also makes all later reads and commands fail with `error`. */
   disable(error: Error): void {
     this.#fatalError = error;
     this.kill();

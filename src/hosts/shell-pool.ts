@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Argv, CommandOptions, CommandResult } from '../model/host.ts';
-import { quoteArgv } from '../util/quote.ts';
-import { PersistentShell } from './shell.ts';
+import type { Argv, CommandOptions, CommandOutcome } from '../model/host.ts';
+import type { HostChannel } from './channel.ts';
+import { CommandShell, hasInlineInput } from './command-shell.ts';
 
-/** These programs leave no processes behind, so they can share a shell's process group. */
+/** These programs leave no processes behind that could write to the next command's output. */
 const poolablePrograms = new Set([
   'chmod',
   'cibadmin',
@@ -24,65 +24,60 @@ const poolablePrograms = new Set([
   'virsh',
 ]);
 
-/** Shells read input slowly, so a command with more input than this runs in its own process. */
-const maxInputBytes = 65_536;
-
 /** Idle shells are closed after this long because the guest may have lost power in the meantime. */
 const idleTimeoutMs = 5000;
 
-/** Whether a command may run in a pooled shell. */
-export const canUsePooledShell = (
-  argv: Argv,
-  { input = '', stream, onLine, leavesNoProcess = false }: CommandOptions,
-): boolean => !stream && !onLine && (leavesNoProcess || poolablePrograms.has(argv[0])) && input.length <= maxInputBytes;
+/** Whether a command's shell may run another command afterwards. */
+const canShareShell = ([program]: Argv, options: CommandOptions): boolean =>
+  hasInlineInput(options) && (options.leavesNoProcess === true || poolablePrograms.has(program));
 
 /**
- * A pool of open shells, each running one command at a time. Entering a sandbox host or its guests takes longer
- * than most of the commands that run there.
- * If lab is killed, a running command still completes, just as it would in its own process.
+ * Provides a shell for each of a host's commands, reusing idle ones where that is safe. Entering a sandbox host or
+ * its guests takes longer than most of the commands that run there.
  */
 export class ShellPool {
   readonly #host: string;
   /** The idle shells, each with the command that opened it and the timer that will close it. */
-  readonly #idle = new Map<PersistentShell, { readonly open: Argv; readonly timer: NodeJS.Timeout }>();
-  readonly #busy = new Set<PersistentShell>();
+  readonly #idle = new Map<CommandShell, { readonly open: Argv; readonly timer: NodeJS.Timeout }>();
 
   constructor(host: string) {
     this.#host = host;
   }
 
   /**
-   * Runs a command in an idle shell, or in a new one if none is suitable.
-   * @param open - the local command that starts a new shell on the host
-   * @throws UnreachableError if the shell exits
+   * Runs a command; see `CommandShell.run`.
+   * @param lockFile - the lab's lock file, if this run holds the lock
    */
-  async run(open: Argv, argv: Argv, { input = '', timeoutMs = 2 ** 31 - 1 }: CommandOptions): Promise<CommandResult> {
-    // A shell opened by a different command may not hold the work lock, or may predate a sandbox restart.
-    const [idle] = [...this.#idle].find(([{ ended }, entry]) => !ended && isDeepStrictEqual(entry.open, open)) ?? [];
-    const shell = idle ?? new PersistentShell(open, this.#host, 'wait');
-    clearTimeout(this.#idle.get(shell)?.timer);
-    this.#idle.delete(shell);
-    this.#busy.add(shell);
-    // printf is a builtin, so secrets in the input never appear in a process's arguments.
-    const octal = [...Buffer.from(input)].map((byte) => `\\${byte.toString(8)}`).join('');
-    const result = await shell
-      .run(`printf '${octal}' | ${quoteArgv(argv)}`, timeoutMs)
-      .finally(() => this.#busy.delete(shell));
+  async run(
+    channel: HostChannel,
+    lockFile: string | undefined,
+    argv: Argv,
+    options: CommandOptions & { readonly signal: AbortSignal },
+  ): Promise<CommandOutcome> {
+    if (!channel.sharesShells || !canShareShell(argv, options))
+      return new CommandShell(this.#host, channel, lockFile).run(argv, { ...options, keepsShell: false });
+    // If lab were killed, an idle connection to a paused guest would keep the work lock for minutes.
+    const lock = channel.isGuest ? undefined : lockFile;
+    const open = channel.wrap(['sh'], false, lock);
+    const shell = this.#takeIdleShell(open) ?? new CommandShell(this.#host, channel, lock);
+    const outcome = await shell.run(argv, { ...options, keepsShell: true });
     const timer = setTimeout(() => {
       this.#idle.delete(shell);
       shell.close();
     }, idleTimeoutMs);
     this.#idle.set(shell, { open, timer: timer.unref() });
-    return { argv, ...result };
+    return outcome;
   }
 
-  /** Kills the running commands. */
-  kill(): void {
-    for (const shell of this.#busy) {
-      shell.kill();
-      // A local shell survives the signal.
-      shell.close();
+  #takeIdleShell(open: Argv): CommandShell | undefined {
+    for (const [shell, entry] of this.#idle) {
+      // A shell opened by a different command may not hold the work lock, or may predate a sandbox restart.
+      if (shell.ended || !isDeepStrictEqual(entry.open, open)) continue;
+      clearTimeout(entry.timer);
+      this.#idle.delete(shell);
+      return shell;
     }
+    return undefined;
   }
 
   /** Closes the idle shells. */

@@ -2,22 +2,17 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { assertDefined } from '../util/assert-defined.ts';
 import { truncateCommand, CommandHungError, UnreachableError } from '../model/errors.ts';
-import type { Argv, CommandResult } from '../model/host.ts';
-import { unrefChildProcess, killProcessGroup, startProgram, terminateProcessGroup } from './programs.ts';
+import type { Argv } from '../model/host.ts';
+import { unrefChildProcess, killProcessGroup, startProgram } from './programs.ts';
 import type { ScriptletResult } from './scriptlets.ts';
 import { createSshError } from './ssh-error.ts';
 
 /**
- * The first line sent to the shell. It forces the C locale because lab matches on program output, and traps TERM
- * because lab and `kill 0` signal the shell's whole process group.
- */
-const prologue = 'export LC_ALL=C; trap : TERM HUP\n';
-
-/**
- * What the shell does with running programs when its stdin closes: kill them (`end`) or wait for them (`wait`).
+ * The first line sent to the shell. It forces the C locale because lab matches on program output, and kills any
+ * running reads when stdin closes. It traps TERM because lab and `kill 0` signal the shell's whole process group.
  * kill's errors are discarded because nothing is reading them by then.
  */
-const exitTraps = { end: `trap 'kill -TERM 0 2> /dev/null' EXIT`, wait: 'trap wait EXIT' };
+const prologue = `export LC_ALL=C; trap : TERM HUP; trap 'kill -TERM 0 2> /dev/null' EXIT\n`;
 
 /**
  * Builds a script that runs scriptlets and frames each result as: stdout, boundary, exit code, stderr, boundary.
@@ -33,15 +28,6 @@ function batchScript(scriptlets: readonly string[], token: string): string {
   return `wait\n${ended}{\n${each.join('')}} 4>&1 < /dev/null &\n`;
 }
 
-/**
- * Builds a script that runs one command. Unlike `batchScript`, it streams stderr, so that nothing is lost if the
- * command hangs. Both streams are enclosed in the lines TOKEN.begin and TOKEN.end; the exit code follows on stdout.
- */
-function commandScript(command: string, token: string): string {
-  const mark = (name: string) => `printf '\\n%s\\n' ${token}.${name}; printf '\\n%s\\n' ${token}.${name} >&2`;
-  return `wait; { ${mark('begin')}; ${command}; code=$?; ${mark('end')}; echo $code; } < /dev/null &\n`;
-}
-
 /** How long to wait for ssh's stderr to close after ssh exits. A daemon started by ssh may keep it open. */
 const closeTimeoutMs = 1000;
 
@@ -51,15 +37,12 @@ const closeTimeoutMs = 1000;
  */
 const maxResponseMB = 100;
 
-/** Only the tail of stderr is kept, since programs in a guest can write to it without limit. */
-const maxStderrLength = 1_000_000;
-/** How much of that tail is used to explain a lost connection. */
-const maxSshErrorLength = 10_000;
+/** How much of stderr is kept to explain a lost connection. Programs in a guest can write to it without limit. */
+const maxStderrLength = 10_000;
 
-/** A long-lived shell on a host. It runs a batch of scriptlets in a single round trip. */
+/** A long-lived shell on a host. It runs a batch of reads in a single round trip. */
 export class PersistentShell {
   readonly #host: string;
-  readonly #atClose: keyof typeof exitTraps;
   readonly #child;
   readonly #token = randomBytes(12).toString('hex');
   /** Output chunks that `#readUntil` has not consumed yet. */
@@ -77,9 +60,8 @@ export class PersistentShell {
   /** Whether a new shell is worth trying because the connection worked before it broke. */
   mayRetry = false;
 
-  constructor(argv: Argv, host: string, atClose: keyof typeof exitTraps = 'end') {
+  constructor(argv: Argv, host: string) {
     this.#host = host;
-    this.#atClose = atClose;
     const child = startProgram(argv);
     this.#child = child;
     // During a read, the timeout timer keeps Node alive.
@@ -107,7 +89,7 @@ export class PersistentShell {
         }
         this.ended = true;
         this.mayRetry = this.#hasResponded;
-        reject(createSshError(host, this.#getCommandStderr().slice(-maxSshErrorLength), child.exitCode ?? undefined));
+        reject(createSshError(host, this.#stderr, child.exitCode ?? undefined));
       };
       child.once('error', ({ message }) => {
         this.#stderr += message;
@@ -117,7 +99,7 @@ export class PersistentShell {
       child.once('close', end);
     });
     this.#end.catch(() => {}); // Avoid an unhandled rejection when no read is waiting.
-    child.stdin.write(`${prologue}${exitTraps[atClose]}\nprintf '\\n%s.start\\n' ${this.#token}\n`);
+    child.stdin.write(`${prologue}printf '\\n%s.start\\n' ${this.#token}\n`);
   }
 
   /**
@@ -141,41 +123,6 @@ export class PersistentShell {
       }
     };
     await this.#awaitResponse(readResults(), timeoutMs);
-  }
-
-  /**
-   * Runs a single command line, which may contain secrets. On timeout, terminates the shell and returns the output
-   * so far with exit code 124.
-   * @throws UnreachableError
-   */
-  async run(command: string, timeoutMs: number): Promise<Omit<CommandResult, 'argv'>> {
-    this.#child.stdin.write(commandScript(command, this.#token));
-    const end = `\n${this.#token}.end\n`;
-    const readResult = async () => {
-      await this.#readUntil(`\n${this.#token}.begin\n`);
-      const stdout = String(await this.#readUntil(end));
-      const code = Number(String(await this.#readUntil('\n')));
-      while (!this.#stderr.includes(end)) await once(this.#child.stderr, 'data');
-      const [stderr = ''] = this.#getCommandStderr().split(end);
-      this.#stderr = '';
-      return { code, stdout, stderr };
-    };
-    try {
-      return await this.#awaitResponse(readResult(), timeoutMs);
-    } catch (error) {
-      if (!(error instanceof CommandHungError)) {
-        this.kill();
-        throw error;
-      }
-      await terminateProcessGroup(this.#child.pid);
-      const stdout = String(Buffer.concat(this.#chunks));
-      return { code: 124, stdout, stderr: this.#getCommandStderr(), timedOut: true };
-    }
-  }
-
-  /** Returns the stderr output since `run` started a command, or all of it if no command has started. */
-  #getCommandStderr(): string {
-    return this.#stderr.split(`\n${this.#token}.begin\n`).at(-1) ?? '';
   }
 
   /** @throws UnreachableError or CommandHungError, after closing the shell */
@@ -219,16 +166,11 @@ export class PersistentShell {
     return Buffer.from(all.subarray(0, at));
   }
 
-  /** Signals the shell's local process group. */
-  kill(): void {
-    killProcessGroup(this.#child.pid);
-  }
-
   close(): void {
     this.ended = true;
     this.#child.stdin.end();
     // Over SSH, the child is after-login.sh, and ssh is a separate process in its group.
-    if (this.#child.kill('SIGTERM') && this.#atClose === 'end') this.kill();
+    if (this.#child.kill('SIGTERM')) killProcessGroup(this.#child.pid);
     for (const stream of [this.#child.stdout, this.#child.stderr]) stream.destroy();
   }
 }

@@ -12,6 +12,7 @@ import type { HostChannel } from './channel.ts';
 import { killProcessGroup, startProgram } from './programs.ts';
 import { quoteArgv, quoteShellWord } from '../util/quote.ts';
 import { createSshError } from './ssh-error.ts';
+import { wrapArgvWithWorkLock } from './work-lock.ts';
 
 /** An SSH destination. The user's SSH configuration also applies unless `options` overrides it. */
 export interface SshLogin {
@@ -97,10 +98,11 @@ const printMarkerScript = `echo ${outputMarker}; echo ${outputMarker} >&2; `;
 /** Returns a `wrap` function that runs programs through the given control socket. */
 const createSocketWrapper =
   (socket: string, login: SshLogin): HostChannel['wrap'] =>
-  (argv, tty) => {
+  (argv, tty, lock) => {
     const options = [tty ? '-tt' : '-T', ...buildHostArgs(withSettings(login, 'LogLevel=ERROR', 'ControlMaster=no'))];
     // A terminal merges stdout and stderr.
-    const command = encodeRemoteCommand(argv, tty ? `echo ${outputMarker}; ` : printMarkerScript);
+    const prelude = tty ? `echo ${outputMarker}; ` : printMarkerScript;
+    const command = encodeRemoteCommand(wrapArgvWithWorkLock(lock, argv), prelude);
     return sh(afterLogin, outputMarker, ...sshViaSocketArgv(socket), ...options, '--', command);
   };
 
@@ -315,8 +317,9 @@ export async function closeSshConnectionIfUnused(name: string): Promise<void> {
 /** Creates a channel to a guest by running ssh on the host, where the guest keys are stored. */
 export function createGuestChannel(host: HostChannel, login: SshLogin): HostChannel {
   return {
-    wrap: (argv, tty) =>
-      host.wrap(['ssh', tty ? '-tt' : '-T', ...buildGuestArgs(login), '--', encodeRemoteCommand(argv)], tty),
+    wrap: (argv, tty, lock) =>
+      host.wrap(['ssh', tty ? '-tt' : '-T', ...buildGuestArgs(login), '--', encodeRemoteCommand(argv)], tty, lock),
+    isGuest: true,
     isLost: () => host.isLost(),
     sharesShells: host.sharesShells,
     close: async () => {},

@@ -62,6 +62,11 @@ export interface NewFileChange extends ChangeTarget {
   readonly destroys?: string;
 }
 
+interface MayBeUserCommand {
+  /** Set if the change runs the user's own commands, which are never repeated within a run. */
+  readonly isUserCommand?: true;
+}
+
 interface WithNotice {
   /** A message to repeat at the end of the run, because the change may surprise the user. */
   readonly notice?: string;
@@ -95,7 +100,7 @@ export interface ManuallyEditedFile {
 }
 
 /** Runs a command. A non-zero exit code fails the step. */
-export interface CommandChange extends WithNotice, ChangeTarget, ChangeEffect {
+export interface CommandChange extends WithNotice, ChangeTarget, ChangeEffect, MayBeUserCommand {
   readonly is: 'command';
   readonly argv: Argv;
   /** Text for stdin. It appears in the plan, where only registered secrets are masked. */
@@ -119,14 +124,16 @@ export interface CommandChange extends WithNotice, ChangeTarget, ChangeEffect {
   readonly progress?: (reportProgress: (text: string) => void) => (line: string) => void;
   /** Default: 10 minutes, or less for starting a systemd unit (engine/apply.ts). */
   readonly timeoutMs?: number;
-  /** Retries the command once if it times out. */
+  /** Set if the command is known to hang at times, so that a timeout is worth a retry (engine/retry-policy.ts). */
   readonly retryAfterTimeout?: true;
+  /** See `CommandOptions`. */
+  readonly gracePeriodMs?: number;
   /** See `CommandOptions`. */
   readonly leavesNoProcess?: true;
 }
 
 /** Runs arbitrary code. Use this only if the change cannot be expressed as a file or a command. */
-interface ActionChange extends ChangeTarget, ChangeEffect {
+interface ActionChange extends ChangeTarget, ChangeEffect, MayBeUserCommand {
   readonly is: 'act';
   readonly message: string;
   readonly destroys?: string;
@@ -210,6 +217,9 @@ export function describeChange(change: Change): string {
   if (change.is === 'act' || change.is === 'wait') return change.message;
   return change.why ?? describeCommand(change.argv);
 }
+
+/** Whether a change runs the user's own commands. */
+export const isUserCommand = (change: Change): boolean => 'isUserCommand' in change && change.isUserCommand === true;
 
 /** Returns a description of each object that the changes would destroy. */
 export function describeDestructiveChanges(changes: readonly Change[]): readonly string[] {

@@ -1,3 +1,4 @@
+import type { CommandStopper } from './host.ts';
 import { describeCommand } from './sh.ts';
 import { maskSecrets, maskSecretsInData } from './secrets.ts';
 
@@ -150,36 +151,52 @@ export function truncateCommand(command: string): string {
   return more.length > 0 || line.length > maxCommandLength ? `${line.slice(0, maxCommandLength)} …` : line;
 }
 
-/** A command exited with a non-zero code. */
+/** A command that did not succeed. */
+interface CommandFailure {
+  readonly host: string;
+  /** Either the command or a single string describing it. */
+  readonly argv: readonly string[];
+  readonly stderr: string;
+  readonly hint?: string;
+}
+
+/** Formats a command followed by its last lines of output. */
+function formatCommandFailure({ argv, stderr }: CommandFailure): string {
+  const lastLines = stderr.trimEnd().split('\n').slice(-8).join('\n    ');
+  return truncateCommand(describeCommand(argv)) + (lastLines ? `\n    ${lastLines}` : '');
+}
+
+/** A command is known to have ended, and did not succeed. */
 export class CommandFailedError extends LabError {
   readonly host: string;
-  readonly code: number;
+  /** The exit code. Undefined if the command timed out or was killed, or if its report was lost. */
+  readonly code: number | undefined;
   readonly stderr: string;
-  /**
-   * @param failure - `argv` is either the command or a single string describing it
-   * @param summary - the start of the message
-   */
+  /** @param summary - the start of the message */
   constructor(
-    failure: { host: string; argv: readonly string[]; code: number; stderr: string; hint?: string },
+    failure: CommandFailure & { readonly code?: number },
     summary = `command failed on ${failure.host} with exit code ${failure.code}`,
   ) {
-    const lastLines = failure.stderr.trimEnd().split('\n').slice(-8).join('\n    ');
-    super(
-      `${summary}: ` + truncateCommand(describeCommand(failure.argv)) + (lastLines ? `\n    ${lastLines}` : ''),
-      failure.hint,
-    );
+    super(`${summary}: ${formatCommandFailure(failure)}`, failure.hint);
     this.host = failure.host;
     this.code = failure.code;
     this.stderr = maskSecrets(failure.stderr);
   }
 }
 
-/** A command was killed because it exceeded its timeout. */
+/** A command was stopped because it exceeded its timeout. */
 export class CommandTimeoutError extends CommandFailedError {
   readonly timeoutMs: number;
-  constructor(failure: ConstructorParameters<typeof CommandFailedError>[0], timeoutMs: number) {
+  constructor(failure: CommandFailure, timeoutMs: number) {
     super(failure, `command timed out on ${failure.host} after ${Math.round(timeoutMs / 1000)} s`);
     this.timeoutMs = timeoutMs;
+  }
+}
+
+/** A command was killed by a signal that lab did not send. */
+export class CommandKilledError extends CommandFailedError {
+  constructor(failure: CommandFailure, signal: string) {
+    super(failure, `command was killed on ${failure.host} by ${signal}`);
   }
 }
 
@@ -195,7 +212,23 @@ export class UnreachableError extends LabError {
   }
 }
 
-/** A host accepted the connection, but a command on it never finished. */
+/** A command started, but its host never reported that it ended. */
+export class CommandLostError extends UnreachableError {
+  /**
+   * Reconnects and stops the command if it is still running.
+   * @returns the error to report instead if the command is now known to have ended
+   */
+  readonly stop: (timeoutMs: number) => Promise<CommandFailedError | undefined>;
+  constructor(failure: CommandFailure, reason: string, stop: CommandStopper) {
+    const { host } = failure;
+    super(host, reason, `before you continue, check that the command has ended on ${host}`);
+    this.message = maskSecrets(`command may still be running on ${host} (${reason}): ${formatCommandFailure(failure)}`);
+    const ended = new CommandFailedError(failure, `command ended on ${host} with an unknown result (${reason})`);
+    this.stop = async (timeoutMs) => ((await stop(timeoutMs)) ? ended : undefined);
+  }
+}
+
+/** A host accepted the connection, but a read on it never finished. */
 export class CommandHungError extends UnreachableError {}
 
 /** Returns the result of `read`, or undefined if the host is unreachable or not running yet. */

@@ -10,15 +10,30 @@ export const formatHostName = (name: HostName): string => (name === 'local' ? 't
 /** A program and its arguments. Only the code in `hosts/` converts them to a shell command. */
 export type Argv = readonly [string, ...string[]];
 
-/** The result of a command, whether it succeeded or failed. */
+/** The result of a command that exited, whether it succeeded or failed. */
 export interface CommandResult {
   readonly argv: Argv;
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
-  /** Set if the command was killed on timeout. Exit code 124 alone is ambiguous, because xargs(1) also uses it. */
-  readonly timedOut?: boolean;
 }
+
+/** How a command ended, as reported by the machine that ran it. Only `lost` leaves it in doubt. */
+export type CommandEnding =
+  | { readonly ending: 'exited'; readonly code: number }
+  // A signal that lab did not send, such as `SIGKILL` from the OOM killer.
+  | { readonly ending: 'signalled'; readonly signal: string }
+  // In these two cases, lab has stopped the command and its children, but not the daemons that it started.
+  | { readonly ending: 'timed-out'; readonly timeoutMs: number }
+  | { readonly ending: 'cancelled' }
+  // The command started, but no report of its end arrived. It may still be running.
+  | { readonly ending: 'lost'; readonly reason: string; readonly stop: CommandStopper };
+
+/** Reconnects and stops a command if it is still running. Returns whether it is now known to have ended. */
+export type CommandStopper = (timeoutMs: number) => Promise<boolean>;
+
+/** A command's ending, with the output that arrived until then. See also src/util/run-or-throw.ts. */
+export type CommandOutcome = Omit<CommandResult, 'code'> & CommandEnding;
 
 /** The result of stat(2). Symlinks are followed. */
 export interface FileStat {
@@ -79,8 +94,10 @@ export interface CommandOptions {
   readonly input?: string | Uint8Array;
   /** An alternative to `input` for data that may not fit in memory. `run` rethrows stream errors. */
   readonly stream?: LargeContent['stream'];
-  /** The command is killed after this time and exits with 124, as with timeout(1). */
+  /** The host stops the command after this time, even if lab has lost the connection. Default: no limit. */
   readonly timeoutMs?: number;
+  /** How long a cancelled command has between SIGTERM and SIGKILL. Default: 5 s. */
+  readonly gracePeriodMs?: number;
   /** Called once while the command is running. LAB_INTERRUPT uses this to kill lab in the middle of a change. */
   readonly midway?: () => void;
   /** Called with each line of stdout and stderr while a long command is running. */
@@ -89,7 +106,11 @@ export interface CommandOptions {
 
 /** Read-write access to a host. Only changes and verifications receive one; planning uses a `HostReader`. */
 export interface Host extends HostReader {
-  run(argv: Argv, options?: CommandOptions): Promise<CommandResult>;
+  /**
+   * Runs a command once, and returns when its main process has ended.
+   * @throws UnreachableError or NotReadyError if the command could not be started
+   */
+  run(argv: Argv, options?: CommandOptions): Promise<CommandOutcome>;
   /** Writes a file atomically, creating parent directories as needed. */
   writeFile(path: string, bytes: Uint8Array | LargeContent, mode: number, midway?: () => void): Promise<void>;
 }
@@ -116,7 +137,7 @@ export interface HostPool {
   lock(name: HostName, path: string, owner: string, onWait: (message: string) => void): Promise<Lock>;
   /** Returns the `owner` text written by the lock's holder, or undefined if the lock is free. */
   lockHolder(name: HostName, path: string): Promise<string | undefined>;
-  /** Kills all running commands. Used after a second Ctrl-C. */
+  /** Cancels the running commands and fails the reads in flight. Later ones work as usual. */
   kill(): void;
   /** Returns the local command that runs a program on a host. Used by `lab ssh` and `lab console`. */
   argv(name: HostName, argv: Argv, tty: boolean): Promise<Argv>;

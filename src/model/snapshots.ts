@@ -30,3 +30,6 @@ export interface SnapshotDriver {
   /** Set if memory is not saved, so that a restore must boot the guests and restart the cluster. */
   readonly boots?: true;
 }
+
+/** The snapshot scripts ignore SIGTERM while the guests are suspended or half restored, and need time to finish. */
+export const snapshotGracePeriodMs = 600_000;

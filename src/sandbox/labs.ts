@@ -6,6 +6,7 @@ import type { Argv, Host, HostReader } from '../model/host.ts';
 import { type SandboxPaths, getSandboxPaths, readExistingSandboxHosts } from './host/paths.ts';
 import { readSandboxInitPid } from './host/start.ts';
 import { inUserNamespaceArgv } from './namespaces.ts';
+import { runToExit } from '../util/run-or-throw.ts';
 
 /**
  * Awaits a read and returns undefined if the file is unreadable. It may belong to another user, for example after
@@ -69,8 +70,8 @@ export async function readDiskUsage(
   const du: Argv = ['du', '-sx0B1', ...excludes.map((pattern) => `--exclude=${pattern}`), '--', ...paths];
   // Ignore the exit code, because a running guest's files come and go. A non-root user needs a user namespace to
   // enter other sandbox users' directories. If namespaces are disabled, count whatever is accessible.
-  const namespaceOutput = isRoot ? '' : (await host.run(inUserNamespaceArgv(du))).stdout;
-  const lines = (namespaceOutput || (await host.run(du)).stdout).split('\0').filter(Boolean);
+  const namespaceOutput = isRoot ? '' : (await runToExit(host, inUserNamespaceArgv(du))).stdout;
+  const lines = (namespaceOutput || (await runToExit(host, du)).stdout).split('\0').filter(Boolean);
   return new Map(lines.map((line) => [line.slice(line.indexOf('\t') + 1), Number.parseInt(line)]));
 }
 

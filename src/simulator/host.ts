@@ -1,6 +1,6 @@
 import { CommandFailedError, NotReadyError, UnreachableError } from '../model/errors.ts';
 import { CommandAbortedError } from './command-aborted-error.ts';
-import type { Argv, FileReader, Host, CommandResult, CommandOptions, FileStat } from '../model/host.ts';
+import type { Argv, FileReader, Host, CommandOutcome, CommandResult, CommandOptions, FileStat } from '../model/host.ts';
 import { assertReadOnlyCommand } from '../hosts/read-only.ts';
 import { sha256 } from './checksums.ts';
 import type { ProgramResult } from './call.ts';
@@ -82,7 +82,7 @@ export class SimulatedHost implements Host {
     };
   }
 
-  async run(argv: Argv, options: CommandOptions = {}): Promise<CommandResult> {
+  async run(argv: Argv, options: CommandOptions = {}): Promise<CommandOutcome> {
     await this.#startRoundTrip();
     const since = Date.now();
     const attempt = (attemptOptions: CommandOptions) =>
@@ -91,7 +91,7 @@ export class SimulatedHost implements Host {
     // Retry while the command is waiting for other machines. `midway` has already been called.
     const retryOptions = { ...options, midway: undefined };
     while (result === undefined) {
-      if (this.#killed) return { argv, code: 143, stdout: '', stderr: '' };
+      if (this.#killed) return { argv, ending: 'cancelled', stdout: '', stderr: '' };
       await new Promise((wake) => setTimeout(wake, (this.#options.bootTime ?? 400) / 20));
       result = attempt(retryOptions);
     }
@@ -112,8 +112,8 @@ export class SimulatedHost implements Host {
     argv: Argv,
     { input = '', timeoutMs, midway }: CommandOptions,
     since: number,
-  ): CommandResult | undefined {
-    const machine = this.#tryConnect(world);
+  ): CommandOutcome | undefined {
+    const machine = this.#connect(world);
     let midwayCalled = false;
     const midwayOnce = () => {
       const first = !midwayCalled;
@@ -122,10 +122,7 @@ export class SimulatedHost implements Host {
     };
     let result: ProgramResult;
     try {
-      result =
-        'refused' in machine
-          ? { code: 255, stderr: `${machine.refused}\n` }
-          : runProgram({ world, machine, input: Buffer.from(input), midway: midwayOnce, since }, argv);
+      result = runProgram({ world, machine, input: Buffer.from(input), midway: midwayOnce, since }, argv);
       midwayOnce();
     } catch (error) {
       // A test aborted the command midway. Its partial effects persist.
@@ -136,21 +133,20 @@ export class SimulatedHost implements Host {
       world.save();
       return undefined;
     }
-    const timedOut = timeoutMs !== undefined && (result.seconds ?? 0) * 1000 > timeoutMs;
-    const { code, stdout = '', stderr = '' } = timedOut ? { code: 124 } : result;
     const limit = timeoutMs === undefined ? Number.POSITIVE_INFINITY : Math.ceil(timeoutMs / 1000);
     world.state.clock += Math.max(1, Math.min(result.seconds ?? 0, limit));
     world.save();
-    return { argv, code, stdout, stderr, timedOut };
+    const { code, stdout = '', stderr = '', seconds = 0 } = result;
+    if (timeoutMs !== undefined && seconds * 1000 > timeoutMs)
+      return { argv, ending: 'timed-out', timeoutMs, stdout: '', stderr: '' };
+    return { argv, ending: 'exited', code, stdout, stderr };
   }
 
   async writeFile(path: string, content: Uint8Array | LargeContent, mode: number, midway?: () => void): Promise<void> {
     const bytes = 'stream' in content ? await buffer(content.stream()) : content;
     await this.#startRoundTrip();
     this.#store.change((world) => {
-      const machine = this.#tryConnect(world);
-      if ('refused' in machine)
-        throw new CommandFailedError({ host: this.name, argv: ['write', path], code: 255, stderr: machine.refused });
+      const machine = this.#connect(world);
       const readOnly = machine === world.dom0 && findReadOnlyError(world, ['write', path]);
       if (readOnly)
         throw new CommandFailedError({
@@ -201,20 +197,15 @@ export class SimulatedHost implements Host {
   }
 
   /**
-   * Returns the machine, or the reason why SSH cannot log in to it.
    * @throws NotReadyError if the lab has no host with this name
+   * @throws UnreachableError if SSH cannot log in to it
    */
-  #tryConnect(world: SimulatedWorld): SimulatedMachine | { readonly refused: string } {
+  #connect(world: SimulatedWorld): SimulatedMachine {
     if (hypervisorHostNames.includes(this.name)) return world.dom0;
     if (this.name === 'local') return world.local;
     const guest = this.#options.guests.find(({ name }) => name === this.name);
     if (!guest) throw new NotReadyError(this.name);
-    return connectToGuest(world, guest.address);
-  }
-
-  /** @throws UnreachableError */
-  #connect(world: SimulatedWorld): SimulatedMachine {
-    const machine = this.#tryConnect(world);
+    const machine = connectToGuest(world, guest.address);
     if ('refused' in machine) throw new UnreachableError(this.name, machine.refused);
     return machine;
   }

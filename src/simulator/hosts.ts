@@ -1,4 +1,4 @@
-import { LabError } from '../model/errors.ts';
+import { LabError, UnreachableError } from '../model/errors.ts';
 import type { Argv, HostName, HostPool, Lock } from '../model/host.ts';
 import { localChannel } from '../hosts/channel.ts';
 import { hypervisorHostNames, SimulatedHost } from './host.ts';
@@ -6,6 +6,7 @@ import { rebootDom0 } from './power.ts';
 import type { SimulatorOptions } from './options.ts';
 import { SimulatedWorld } from './world.ts';
 import { WorldStore } from './world-store.ts';
+import { runToExit } from '../util/run-or-throw.ts';
 
 /** Guests cannot have these names, because the state directory already uses them. */
 const reservedNames = [...hypervisorHostNames, 'images', 'local'];
@@ -16,6 +17,12 @@ function stripShell(argv: Argv): readonly string[] | undefined {
   if (program === 'bash') return argv.at(-1)?.split(' ');
   if (program !== 'sh') return argv;
   return words.length > 0 ? words : line.split(' ');
+}
+
+/** Like ssh, exits with 255 if a guest is unreachable. */
+function toSshFailure(error: unknown) {
+  if (!(error instanceof UnreachableError)) throw error;
+  return { code: 255, stdout: '', stderr: `${error.message}\n` };
 }
 
 /** A lab's machines on a simulated host, which `seedSimulatedHost` must have created. */
@@ -89,7 +96,7 @@ export class SimulatedHosts implements HostPool {
         'specify a command, and omit --tty',
       );
     const plain = stripShell(argv);
-    const { code, stdout, stderr } = await this.host(name).run(plain as unknown as Argv);
+    const { code, stdout, stderr } = await runToExit(this.host(name), plain as unknown as Argv).catch(toSshFailure);
     const note = code === 127 ? `lab: ${name} is simulated and supports only the commands that lab itself uses\n` : '';
     return ['sh', '-c', 'printf %s "$1"; printf %s "$2" >&2; exit "$3"', 'sh', stdout, stderr + note, String(code)];
   }

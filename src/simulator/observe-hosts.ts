@@ -1,6 +1,6 @@
 import { quoteArgv } from '../util/quote.ts';
 import type { CommandObserver } from '../hosts/shell-host.ts';
-import type { FileReader, Host, HostPool, CommandResult } from '../model/host.ts';
+import type { FileReader, Host, HostPool } from '../model/host.ts';
 import { wrapHosts } from './wrap-hosts.ts';
 
 /** Wraps simulated hosts so that they report every read and command, as `ShellHost` does for real ones. */
@@ -12,7 +12,7 @@ function observeHost(host: Host, observe: CommandObserver): Host {
   const watch = async <T>(
     description: string,
     work: () => Promise<T>,
-    outcome: (result: T) => Pick<CommandResult, 'code' | 'stderr'> = () => ({ code: 0, stderr: '' }),
+    outcome: (result: T) => Parameters<ReturnType<CommandObserver>>[0] = () => ({ code: 0, stderr: '' }),
   ): Promise<T> => {
     const end = observe(host.name, description);
     try {

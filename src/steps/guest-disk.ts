@@ -15,6 +15,7 @@ import {
 import { listPathPrefixes, getParentDirectory } from './ownership.ts';
 import copyIntoImage from './copy-into-image.sh';
 import { task } from './task.ts';
+import { runToExit } from '../util/run-or-throw.ts';
 
 /** Host-side access to a powered-off guest's files. Methods must never follow guest symlinks to host files. */
 export interface OfflineGuestDisk {
@@ -42,7 +43,7 @@ export function createImageGuestDisk(guest: string, image: string, original: str
   async function copyFiles(host: Host, staging: string, requests: readonly string[]) {
     const target = await resolveTarget(host);
     const input = requests.map((request) => `${request}\n`).join('');
-    const { code, stderr } = await host.run(sh(copyIntoImage, target, staging), { input, timeoutMs: 600_000 });
+    const { code, stderr } = await runToExit(host, sh(copyIntoImage, target, staging), { input, timeoutMs: 600_000 });
     const description = [`write ${guest}'s config files to ${image}`];
     const hint = code === 4 ? `to repair the filesystem, run on the host: e2fsck -f '${target}'` : undefined;
     if (code !== 0) throw new CommandFailedError({ host: host.name, argv: description, code, stderr, hint });

@@ -102,7 +102,7 @@ export function ensureGuestSetup(title: string, setup: GuestSetup): Task {
 }
 
 const toCommandChange = ({ text }: SetupCommand) =>
-  command(userScriptArgv(text), { why: text.trim(), timeoutMs: 1_800_000 });
+  command(userScriptArgv(text), { why: text.trim(), timeoutMs: 1_800_000, isUserCommand: true });
 
 /** Deduplicates commands that appear more than once in lab.yaml with the same files. */
 function uniqueCommands(run: GuestSetup['run']): GuestSetup['run'] {

@@ -1,12 +1,69 @@
-import { CommandFailedError } from '../model/errors.ts';
-import type { Argv, Host, CommandResult, HostReader, CommandOptions } from '../model/host.ts';
+import {
+  CommandFailedError,
+  CommandKilledError,
+  CommandLostError,
+  CommandTimeoutError,
+  InterruptedError,
+} from '../model/errors.ts';
+import type { Argv, Host, CommandOutcome, CommandResult, HostReader, CommandOptions } from '../model/host.ts';
 
 /**
- * Runs a command.
+ * Returns the result of a command that exited, whatever its exit code.
+ * @param description - replaces the command in error messages
+ * @throws CommandTimeoutError, CommandKilledError, CommandLostError or InterruptedError for any other ending
+ */
+export function assertExited(host: string, outcome: CommandOutcome, description?: string): CommandResult {
+  const failure = toFailure(host, outcome, description);
+  switch (outcome.ending) {
+    case 'exited':
+      return outcome;
+    case 'timed-out':
+      throw new CommandTimeoutError(failure, outcome.timeoutMs);
+    case 'signalled':
+      throw new CommandKilledError(failure, outcome.signal);
+    case 'lost':
+      throw new CommandLostError(failure, outcome.reason, outcome.stop);
+    case 'cancelled':
+      throw new InterruptedError('interrupted');
+  }
+}
+
+/**
+ * Checks a command's exit code.
+ * @param description - replaces the command in error messages
  * @throws CommandFailedError on a non-zero exit code
  */
+export function assertSucceeded(
+  host: string,
+  result: CommandResult,
+  description?: string,
+  explain?: (result: CommandResult) => string | undefined,
+): CommandResult {
+  if (result.code === 0) return result;
+  throw new CommandFailedError({ ...toFailure(host, result, description), code: result.code, hint: explain?.(result) });
+}
+
+/** Some programs write their errors to stdout. */
+const toFailure = (host: string, { argv, stderr, stdout }: Omit<CommandResult, 'code'>, description?: string) => ({
+  host,
+  argv: description === undefined ? argv : [description],
+  stderr: stderr || stdout,
+});
+
+/**
+ * Runs a command whose exit code the caller interprets.
+ * @throws see `assertExited`
+ */
+export async function runToExit(host: Host, argv: Argv, options?: CommandOptions): Promise<CommandResult> {
+  return assertExited(host.name, await host.run(argv, options));
+}
+
+/**
+ * Runs a command that must succeed.
+ * @throws CommandFailedError on a non-zero exit code; see also `assertExited`
+ */
 export async function runOrThrow(host: Host, argv: Argv, options?: CommandOptions): Promise<CommandResult> {
-  return assertSuccess(host, await host.run(argv, options));
+  return assertSucceeded(host.name, await runToExit(host, argv, options));
 }
 
 /**
@@ -14,12 +71,5 @@ export async function runOrThrow(host: Host, argv: Argv, options?: CommandOption
  * @throws CommandFailedError on a non-zero exit code
  */
 export async function readOrThrow(host: HostReader, argv: Argv): Promise<CommandResult> {
-  return assertSuccess(host, await host.read(argv));
-}
-
-function assertSuccess({ name }: HostReader, result: CommandResult): CommandResult {
-  const { argv, code, stderr, stdout } = result;
-  // Some programs write their errors to stdout.
-  if (code !== 0) throw new CommandFailedError({ host: name, argv, code, stderr: stderr || stdout });
-  return result;
+  return assertSucceeded(host.name, await host.read(argv));
 }

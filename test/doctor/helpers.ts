@@ -25,8 +25,8 @@ export function stubHostResponses(hosts: HostPool, stubs: Readonly<Record<string
         if (property === 'read' || property === 'run') {
           return async (argv: Parameters<Host['run']>[0], options = {}) => {
             const output = findStub(argv);
-            if (typeof output === 'string') return { argv, code: 0, stdout: output, stderr: '' };
-            if (output) return { argv, stdout: '', stderr: '', ...output };
+            if (typeof output === 'string') return { argv, ending: 'exited', code: 0, stdout: output, stderr: '' };
+            if (output) return { argv, ending: 'exited', stdout: '', stderr: '', ...output };
             return property === 'read' ? target.read(argv) : target.run(argv, options);
           };
         }

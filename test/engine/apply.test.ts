@@ -2,20 +2,19 @@ import { setImmediate } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type InjectedInterruption, applyChange, parseInterruption } from '../../src/engine/apply.ts';
 import { type BasicChange, command, file, wait } from '../../src/model/change.ts';
-import type { CommandOptions, Host, CommandResult } from '../../src/model/host.ts';
+import type { CommandOptions, Host, CommandOutcome } from '../../src/model/host.ts';
 
 /** Creates a host whose commands return `results` in order. Any later commands succeed. */
-function createFakeHost(...results: Partial<CommandResult>[]) {
+function createFakeHost(...results: Partial<CommandOutcome>[]) {
   const runs: (CommandOptions | undefined)[] = [];
   const run: Host['run'] = async (argv, options) => {
     runs.push(options);
-    return { argv, code: 0, stdout: '', stderr: '', ...results.shift() };
+    return { argv, ending: 'exited', code: 0, stdout: '', stderr: '', ...results.shift() } as CommandOutcome;
   };
   return { host: { name: 'dom0', run } as Host, runs };
 }
 
 const ignoreProgress = () => {};
-const timedOut = { code: 124, timedOut: true };
 
 describe('a command', () => {
   test.each([
@@ -50,33 +49,19 @@ describe('a command', () => {
     expect(runs).toEqual([{ timeoutMs }]);
   });
 
-  test('fails when it times out, and the hint reports the timeout', async () => {
-    const applying = applyChange(
-      command(['sleep'], { timeoutMs: 5000 }),
-      createFakeHost(timedOut).host,
-      ignoreProgress,
-    );
+  test.each([
+    [{ ending: 'exited', code: 255 }, 'CommandFailedError', 'command failed on dom0 with exit code 255: sleep'],
+    [{ ending: 'timed-out', timeoutMs: 5000 }, 'CommandTimeoutError', 'command timed out on dom0 after 5 s: sleep'],
+    [{ ending: 'signalled', signal: 'SIGKILL' }, 'CommandKilledError', 'command was killed on dom0 by SIGKILL: sleep'],
+    [{ ending: 'lost', reason: 'why' }, 'CommandLostError', 'command may still be running on dom0 (why): sleep'],
+    [{ ending: 'cancelled' }, 'InterruptedError', 'interrupted'],
+  ] as const)('that ends as %j is reported as such and not repeated', async (ending, name, message) => {
+    const { host, runs } = createFakeHost(ending);
 
-    await expect(applying).rejects.toMatchObject({ code: 124 });
-    await expect(applying).rejects.toThrow(/^command timed out on \w+ after 5 s: /);
-  });
+    const applying = applyChange(command(['sleep'], { retryAfterTimeout: true }), host, ignoreProgress);
 
-  test('can request an identical retry after a timeout', async () => {
-    const { host, runs } = createFakeHost(timedOut);
-
-    await applyChange(command(['apt-get'], { retryAfterTimeout: true, input: 'y' }), host, ignoreProgress);
-
-    expect(runs).toEqual([runs[0], runs[0]]);
-  });
-
-  test('is not retried after any other failure', async () => {
-    const applying = applyChange(
-      command(['apt-get'], { retryAfterTimeout: true }),
-      createFakeHost({ code: 100 }).host,
-      ignoreProgress,
-    );
-
-    await expect(applying).rejects.toMatchObject({ code: 100, hint: undefined });
+    await expect(applying).rejects.toMatchObject({ name, message });
+    expect(runs).toHaveLength(1);
   });
 
   test('that fails shows its stdout if it has no stderr, and can explain its failure', async () => {
@@ -119,7 +104,7 @@ describe('LAB_INTERRUPT', () => {
       await setImmediate();
       midway?.();
       trace.push('ended');
-      return { argv: ['true'], code: 0, stdout: '', stderr: '' } as const;
+      return { argv: ['true'], ending: 'exited', code: 0, stdout: '', stderr: '' } as const;
     };
     const host: Pick<Host, 'name' | 'run' | 'writeFile'> = {
       name: 'dom0',

@@ -23,7 +23,7 @@ test.each([
 ])('messages about a command show %s', async (_, change, expected) => {
   const messages: string[] = [];
   const { options } = createEngineHarness([]);
-  const run = async () => ({ argv: ['x'], code: 25, stdout: '', stderr: 'E: no such package\n' });
+  const run = async () => ({ argv: ['x'], ending: 'exited', code: 25, stdout: '', stderr: 'E: no such package\n' });
   const host = { ...options.hosts.host('dom0'), run } as unknown as Host;
   const failed = applyChange(change, host, (description) => messages.push(description));
   const message = await failed.then(String, getErrorMessage);

@@ -109,7 +109,7 @@ test('LAB_INTERRUPT counts changes across all steps, excluding waits', async () 
 
 describe('a command that fails', () => {
   const waitPolicy = { timeoutMs: 0, hint: 'look at the log', diagnose: async () => ['out of memory'] };
-  const failure = (code = 1) => new CommandFailedError({ host: 'molly', argv: ['start'], code, stderr: 'crashed' });
+  const failure = () => new CommandFailedError({ host: 'molly', argv: ['start'], code: 1, stderr: 'crashed' });
   const other: Change = { is: 'act', message: 'enable', act: async () => {} };
 
   /**
@@ -159,7 +159,7 @@ describe('a command that fails', () => {
 
   test('fails at once if it hung for as long as the step may take, unless it took effect', async () => {
     const step = { waitPolicy: { ...waitPolicy, timeoutMs: 120_000 } };
-    const hang = (ms: number) => new CommandTimeoutError({ host: 'molly', argv: ['start'], code: 124, stderr: '' }, ms);
+    const hang = (ms: number) => new CommandTimeoutError({ host: 'molly', argv: ['start'], stderr: '' }, ms);
     const followedBy = (changes: readonly Change[]) => (start: Change, attempts: number) =>
       attempts === 0 ? [start] : changes;
     const failed = { attempts: 1, failure: { name: 'CommandTimeoutError', detail: ['out of memory'] } };
@@ -187,7 +187,12 @@ describe('a command that fails', () => {
   });
 
   test('is not retried after Ctrl-C, even if its guest was lost', async () => {
-    const result = await runFailingStep((start) => [start], { waitPolicy }, failure(255), new AbortController());
+    const result = await runFailingStep(
+      (start) => [start],
+      { waitPolicy },
+      new UnreachableError('molly', 'broken pipe'),
+      new AbortController(),
+    );
 
     expect(result).toMatchObject({ attempts: 1, messages: ['start'] });
   });

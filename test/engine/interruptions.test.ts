@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
 import { Journal } from '../../src/engine/journal.ts';
-import { withAbortableHosts, createStepReaders, withReadRetries } from '../../src/engine/readers.ts';
+import { withAbortableHosts, createStepReaders } from '../../src/engine/readers.ts';
 import { pollUntilUpToDate } from '../../src/engine/waits.ts';
 import { $, wait } from '../../src/model/change.ts';
 import { FileReadError, InterruptedError, UnreachableError } from '../../src/model/errors.ts';
@@ -53,23 +53,6 @@ function runWait(
     async () => {},
   );
 }
-
-test.each([
-  ['a check', (host: Host) => createReaders(host).host],
-  ['a change or verification', withReadRetries],
-])('a killed read in %s is retried; a second kill is an error, not a partial result', async (_, wrapHost) => {
-  let attempts = 0;
-  const killedOnce = wrapHost(
-    createFakeHost({ 'virsh list': () => (++attempts === 1 ? { code: 139, stdout: 'mol' } : { stdout: 'molly' }) }),
-  );
-  expect((await killedOnce.read(['virsh', 'list'])).stdout).toBe('molly');
-  const alwaysKilled = wrapHost(createFakeHost({ 'virsh list': () => ({ code: 137, stdout: 'mol' }) }));
-  await expect(alwaysKilled.read(['virsh', 'list'])).rejects.toThrow(
-    'on dom0: `virsh list` was killed by a signal twice',
-  );
-  const refused = wrapHost(createFakeHost({ 'fence_xvm -o list': () => ({ code: 255 }) }));
-  expect((await refused.read(['fence_xvm', '-o', 'list'])).code).toBe(255);
-});
 
 test('a wait tolerates a lost connection until its timeout', async () => {
   const clock = useVirtualClock();

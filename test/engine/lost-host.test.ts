@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from 'vitest';
 import { executeRun } from '../../src/engine/scheduler.ts';
 import { command, file, wait } from '../../src/model/change.ts';
-import { CommandFailedError, NotReadyError, UnreachableError } from '../../src/model/errors.ts';
+import { NotReadyError, UnreachableError } from '../../src/model/errors.ts';
 import { createEngineHarness, createFakeStep } from './harness.ts';
 import { useVirtualClock } from './virtual-clock.ts';
 
@@ -128,28 +128,6 @@ test('a step whose guest is fenced waits for the guest and starts over', async (
     verdict: 'change',
   });
   expect(await simulateFencedGuest(['on'], 1)).toMatchObject({ id: 'inside', verdict: 'change' });
-});
-
-test('a command whose guest was fenced runs again', async () => {
-  let runs = 0;
-  const act = async () => {
-    if (++runs === 1) throw new CommandFailedError({ host: 'molly', argv: ['install'], code: 255, stderr: '' });
-  };
-  const boot = createFakeStep('boot', [], async () => [], {
-    provides: 'molly',
-    waitPolicy: { timeoutMs: 30_000, hint: '' },
-  });
-  const inside = createFakeStep(
-    'inside',
-    [boot],
-    async () => (runs < 2 ? [{ is: 'act', message: 'install', act }] : []),
-    {
-      on: 'molly',
-    },
-  );
-  const { options, steps } = createEngineHarness([boot, inside]);
-  await executeRun(options);
-  expect(steps.at(-1)).toMatchObject({ id: 'inside', verdict: 'change' });
 });
 
 test.each([

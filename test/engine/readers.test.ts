@@ -6,7 +6,6 @@ import {
   mapHostsToProviderSteps,
   createStepReaders,
   type ReadContext,
-  withReadRetries,
 } from '../../src/engine/readers.ts';
 import { file } from '../../src/model/change.ts';
 import type { FileReader, Host, HostReader } from '../../src/model/host.ts';
@@ -85,19 +84,6 @@ test('a file planned by an earlier step reads as its planned content, on that ho
 
 const createExitingHost = (code: number) =>
   ({ name: 'dom0', read: async (argv) => ({ argv, code, stdout: '', stderr: '' }) }) as Host;
-
-test.each([0, 128, 193, 255])('exit code %i from a read is a valid result', async (code) => {
-  expect(await withReadRetries(createExitingHost(code)).read(['git'])).toMatchObject({ code });
-});
-
-test.each([129, 192])(
-  'exit code %i from a read indicates a signal, and the hint suggests a likely cause',
-  async (code) => {
-    const reading = withReadRetries(createExitingHost(code)).read(['git']);
-
-    await expect(reading).rejects.toHaveProperty('hint', expect.stringContaining('out of memory'));
-  },
-);
 
 test('a verification that cannot be aborted uses its hosts unwrapped', async () => {
   const host = withAbortableHosts(() => createExitingHost(0), undefined)('dom0');

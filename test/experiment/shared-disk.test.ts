@@ -17,7 +17,7 @@ describe('the shared disk checker', () => {
       run(argv) {
         if (argv[0] === 'sync') cache.forEach((bytes, path) => disk.set(path, bytes));
         if (argv.slice(0, 2).join(' ') === 'rm -f') for (const path of argv) cache.delete(path);
-        return Promise.resolve({ argv, code: 0, stdout: '', stderr: '' });
+        return Promise.resolve({ argv, ending: 'exited', code: 0, stdout: '', stderr: '' });
       },
     });
     let hasFault = false;

@@ -30,17 +30,18 @@ test('a run holds the lock while it waits for a killed run’s commands', async 
   await acquiring;
 });
 
-test('the next run waits for an aborted command that has not exited yet', { timeout: 120_000 }, async () => {
-  const [first, messages] = [open(), [] as string[]];
+test('a cancelled command holds the work lock until it has ended, even if it ignores SIGTERM', async () => {
+  const first = open();
   const heldLock = await lock(first);
   const stopped = first.host('dom0').run(['sh', '-c', `trap '' TERM; tail -f "$0"; true`, at('endless')]);
   await expect.poll(tail, { timeout: 60_000 }).toBeDefined();
+
   first.kill();
   await heldLock.release();
-  const next = lock(open(), messages);
-  await expect.poll(() => messages, { timeout: 60_000 }).toHaveLength(1);
-  process.kill(Number(tail()), 'SIGKILL');
-  await Promise.all([stopped, next]);
+  await lock(open());
+
+  expect(tail()).toBeUndefined();
+  expect(await stopped).toMatchObject({ ending: 'cancelled' });
 });
 
 /** Starts a remote lock holder whose lock expires after the given number of seconds without a line on stdin. */

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { expect, onTestFinished, test } from 'vitest';
-import { wrapArgvWithWorkLock } from '../../src/hosts/lock.ts';
-import { PersistentShell } from '../../src/hosts/shell.ts';
+import { localChannel } from '../../src/hosts/channel.ts';
+import { CommandShell } from '../../src/hosts/command-shell.ts';
 import { ShellHost } from '../../src/hosts/shell-host.ts';
 import type { Argv } from '../../src/model/host.ts';
 import { isRunning } from '../processes.ts';
@@ -13,9 +13,9 @@ import { isRunning } from '../processes.ts';
 function createPooledHost() {
   const directory = mkdtempSync(join(tmpdir(), 'lab-shells-'));
   const [spawned, debugLog]: [string[], string[]] = [[], []];
-  const wrap = (argv: Argv): Argv => {
+  const wrap = (argv: Argv, tty?: boolean, lock?: string): Argv => {
     spawned.push(argv.join(' '));
-    return ['sh', '-c', 'echo >> "$0"; exec "$@"', join(directory, 'starts'), ...argv];
+    return ['sh', '-c', 'echo >> "$0"; exec "$@"', join(directory, 'starts'), ...localChannel.wrap(argv, tty, lock)];
   };
   const channel = { wrap, sharesShells: true, isLost: () => false, close: async () => {} };
   const host = new ShellHost(
@@ -63,8 +63,8 @@ test('a hung command times out without blocking other commands', async () => {
   const { host, tempPath } = createPooledHost();
   await execa('mkfifo', [tempPath('fifo')]);
   const hanging = host.run(['cp', tempPath('fifo'), tempPath('copy')], { timeoutMs: 500 });
-  expect((await host.run(['mkdir', tempPath('other')])).code).toBe(0);
-  expect(await hanging).toMatchObject({ code: 124, timedOut: true });
+  expect(await host.run(['mkdir', tempPath('other')])).toMatchObject({ code: 0 });
+  expect(await hanging).toMatchObject({ ending: 'timed-out' });
   await expect.poll(() => isRunning(tempPath('fifo')), { timeout: 30_000 }).toBe(false);
 });
 
@@ -76,7 +76,8 @@ test('a second Ctrl-C kills a command immediately', async () => {
 
   host.kill();
 
-  await expect(hanging).rejects.toThrow('lab closed the connection');
+  expect(await hanging).toMatchObject({ ending: 'cancelled' });
+  expect(isRunning(tempPath('fifo'))).toBe(false);
 });
 
 test('closing a run’s idle shells releases the work lock', async () => {
@@ -92,15 +93,14 @@ test('closing a run’s idle shells releases the work lock', async () => {
 test('if lab dies, a running command continues and holds the work lock until it exits', async () => {
   const { tempPath } = createPooledHost();
   await execa('mkfifo', [tempPath('fifo')]);
-  const shellArgv = wrapArgvWithWorkLock(tempPath('lock'), ['sh']);
-  const shell = new PersistentShell(shellArgv, 'box', 'wait');
+  const shell = new CommandShell('local', localChannel, tempPath('lock'));
   const copy = `touch ${tempPath('begun')}; cp ${tempPath('fifo')} ${tempPath('copy')}`;
-  const lost = shell.run(copy, 60_000).catch(() => {});
+  const lost = shell.run(['sh', '-c', copy], { signal: new AbortController().signal, keepsShell: true });
   await expect.poll(() => existsSync(tempPath('begun')), { timeout: 30_000 }).toBe(true);
   shell.close();
   expect((await execa('flock', ['-w', '0.5', tempPath('lock.work'), 'true'], { reject: false })).exitCode).toBe(1);
   await execa('sh', ['-c', 'echo whole > "$0"', tempPath('fifo')]);
   await execa('flock', ['-w', '30', tempPath('lock.work'), 'true']);
   expect(readFileSync(tempPath('copy'), 'utf8')).toBe('whole\n');
-  await lost;
+  expect(await lost).toMatchObject({ ending: 'lost' });
 });

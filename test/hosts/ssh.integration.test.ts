@@ -1,4 +1,3 @@
-import { spawn } from 'node:child_process';
 import * as fs from 'node:fs';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
@@ -16,49 +15,26 @@ import {
 } from '../../src/hosts/ssh.ts';
 import { HostKeyMismatchError, UnreachableError } from '../../src/model/errors.ts';
 import { isRunning } from '../processes.ts';
+import { sshdPath, startSshd } from './sshd.ts';
 
-/* Tests host key checks and connection sharing against a real sshd on loopback. LAB_SSHD overrides its path. */
+/* Tests host key checks and connection sharing against a real sshd on loopback. */
 
-const sshd = process.env.LAB_SSHD ?? '/usr/sbin/sshd';
-
-function findFreePort(): Promise<number> {
-  return new Promise((resolve) => {
-    const server = createServer().listen(0, '127.0.0.1', () => {
-      const { port } = server.address() as { port: number };
-      server.close(() => resolve(port));
-    });
-  });
-}
-
-describe(`a real sshd (${sshd})`, () => {
+describe(`a real sshd (${sshdPath})`, () => {
   const originalTmpdir = process.env.TMPDIR;
   let directory: string;
   let port: number;
-  let server: ReturnType<typeof spawn> | undefined;
+  let server: Awaited<ReturnType<typeof startSshd>>['server'] | undefined;
+  let knownHostsEntry: (key: string) => string;
   /** Logins so far. */
   let accepted = 0;
   const tempPath = (name: string) => join(directory, name);
-  const keygen = (name: string) => execa('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', tempPath(name)]);
 
   beforeAll(async () => {
     directory = fs.mkdtempSync(join(tmpdir(), 'lab-sshd-'));
     // This directory holds the sockets.
     process.env.TMPDIR = directory;
-    port = await findFreePort();
-    for (const name of ['host', 'other', 'login']) await keygen(name);
-    fs.copyFileSync(tempPath('login.pub'), tempPath('authorized_keys'));
-    const lines = [
-      'ListenAddress 127.0.0.1',
-      'AcceptEnv LC_*',
-      'StrictModes no',
-      'UsePAM no',
-      'PasswordAuthentication no',
-    ];
-    const files = [`HostKey ${tempPath('host')}`, `AuthorizedKeysFile ${tempPath('authorized_keys')}`, 'PidFile none'];
-    fs.writeFileSync(tempPath('sshd_config'), [...lines, ...files, `Port ${port}`].join('\n'));
-    server = spawn(sshd, ['-D', '-e', '-f', tempPath('sshd_config')], { stdio: ['ignore', 'ignore', 'pipe'] });
-    await new Promise((resolve) => server?.stderr?.once('data', resolve));
-    server.stderr?.on('data', (chunk: Buffer) => (accepted += chunk.toString().split('Accepted publickey').length - 1));
+    ({ port, server, formatKnownHostsEntry: knownHostsEntry } = await startSshd(directory));
+    server.stderr.on('data', (chunk: Buffer) => (accepted += chunk.toString().split('Accepted publickey').length - 1));
   }, 120_000);
   afterAll(() => {
     server?.kill();
@@ -82,12 +58,6 @@ describe(`a real sshd (${sshd})`, () => {
     ];
     return { destination: `${userInfo().username}@127.0.0.1`, port, options };
   };
-  const knownHostsEntry = (key: string) =>
-    `[127.0.0.1]:${port} ${fs
-      .readFileSync(tempPath(`${key}.pub`), 'utf8')
-      .split(' ')
-      .slice(0, 2)
-      .join(' ')}\n`;
 
   /** Drops empty lines: `kill` would treat one as PID 0, which means this entire process group. */
   const listChildPids = async (...pids: readonly (string | number | undefined)[]) =>

@@ -1,7 +1,17 @@
-import { CommandFailedError, UnreachableError } from '../../src/model/errors.ts';
-import type { Argv, FileReader, Host, HostPool, CommandResult, CommandOptions } from '../../src/model/host.ts';
+import { repeatReadIfKilled } from '../../src/hosts/killed-reads.ts';
+import { UnreachableError } from '../../src/model/errors.ts';
+import type {
+  Argv,
+  FileReader,
+  Host,
+  HostPool,
+  CommandOutcome,
+  CommandResult,
+  CommandOptions,
+} from '../../src/model/host.ts';
 import { CommandAbortedError } from '../../src/simulator/command-aborted-error.ts';
 import { wrapHosts } from '../../src/simulator/wrap-hosts.ts';
+import { assertExited, assertSucceeded } from '../../src/util/run-or-throw.ts';
 
 /** Failures that hit the Nth mutating command, including those of test steps. */
 const commandFailures = ['refuse', 'refuse-always', 'crash', 'full', 'drop', 'reboot'] as const;
@@ -11,7 +21,7 @@ const readFailures = ['look', 'look-always', 'look-drop'] as const;
 /**
  * The kind of failure, and the 1-based index of the operation that it hits.
  * - `refuse`: the command does nothing and exits with 1. `refuse-always`: so does every retry.
- * - `crash`: the command takes effect, then exits with 139.
+ * - `crash`: the command takes effect, then dies of SIGSEGV.
  * - `full`: the disk is full from the Nth writing command onwards.
  * - `drop`: the command takes effect, then the connection is lost. `reboot`: dom0 also loses power.
  * - `look`: a read returns half its output and exits with 139. `look-always`: so does every retry.
@@ -114,7 +124,8 @@ function createFailingHost(host: Host, trigger: Trigger): Host {
     ...wrapReader([], host),
     disk: (image) => wrapReader(['disk', image], host.disk(image)),
     // A killed command leaves partial output.
-    read: (argv) => readOrFail(['read', ...argv], () => host.read(argv), toKilledResult),
+    read: (argv) =>
+      repeatReadIfKilled(name, () => readOrFail(['read', ...argv], () => host.read(argv), toKilledResult)),
     async run(argv, options = {}) {
       const how = trigger.command(JSON.stringify([name, ...argv]), getProgramName(argv));
       if (how === undefined) return host.run(argv, options);
@@ -126,10 +137,10 @@ function createFailingHost(host: Host, trigger: Trigger): Host {
       const failed = await fail(host, trigger, how, ['write', path], {
         operation: async () => {
           await host.writeFile(path, bytes, mode, midway);
-          return { argv: ['write', path], code: 0, stdout: '', stderr: '' };
+          return { argv: ['write', path], ending: 'exited', code: 0, stdout: '', stderr: '' };
         },
       });
-      throw new CommandFailedError({ host: name, ...failed });
+      assertSucceeded(name, assertExited(name, failed));
     },
   };
 }
@@ -148,14 +159,9 @@ async function fail(
   trigger: Trigger,
   how: HostInterruption['how'],
   argv: Argv,
-  options: CommandOptions & { operation?: () => Promise<CommandResult> },
-): Promise<CommandResult> {
-  const createResult = (code: number, stderr: string): CommandResult => ({
-    argv,
-    code,
-    stdout: '',
-    stderr: `LAB_INTERRUPT: ${stderr}`,
-  });
+  options: CommandOptions & { operation?: () => Promise<CommandOutcome> },
+): Promise<CommandOutcome> {
+  const createOutput = (stderr: string) => ({ argv, stdout: '', stderr: `LAB_INTERRUPT: ${stderr}` });
   const execute = options.operation ?? (() => host.run(argv, options));
   if (how === 'full') {
     // A command leaves a partial write. `writeFile` is atomic, so it leaves nothing.
@@ -163,19 +169,20 @@ async function fail(
       throw new CommandAbortedError(noSpace);
     };
     if (!options.operation) await host.run(argv, { ...options, midway });
-    return createResult(1, noSpace);
+    return { ...createOutput(noSpace), ending: 'exited', code: 1 };
   }
   if (how === 'crash') {
     await execute();
-    return createResult(139, 'Segmentation fault, after the work was done');
+    return { ...createOutput('the work was done'), ending: 'signalled', signal: 'SIGSEGV' };
   }
   if (how === 'drop' || how === 'reboot') {
     await execute();
     trigger.disconnect();
     if (how === 'reboot') trigger.reboot();
-    return createResult(255, 'client_loop: send disconnect: Broken pipe');
+    const output = createOutput('client_loop: send disconnect: Broken pipe');
+    return { ...output, ending: 'lost', reason: 'the connection was lost', stop: async () => true };
   }
-  return createResult(1, 'refused');
+  return { ...createOutput('refused'), ending: 'exited', code: 1 };
 }
 
 /** Returns the program name, skipping any `env NAME=VALUE…` prefix. */

@@ -16,6 +16,7 @@ import { getHostPaths } from '../../src/config/paths.ts';
 import { createLabResolver, parseLab } from '../../src/drivers/parse-lab.ts';
 import { readExistingGuests } from '../../src/steps/domain-file.ts';
 import type { SimulatorState } from '../../src/simulator/state.ts';
+import { runToExit } from '../../src/util/run-or-throw.ts';
 
 /* An in-process lab on a simulated dom0 whose guest list can change between runs. */
 
@@ -114,9 +115,7 @@ export async function createResizableLab(
     },
     async sh(host, line) {
       if (!lastLab) throw new Error('call up() or down() before sh()');
-      return createHosts(lastLab)
-        .host(host)
-        .run(line.split(' ') as [string, ...string[]]);
+      return runToExit(createHosts(lastLab).host(host), line.split(' ') as [string, ...string[]]);
     },
     state: () => JSON.parse(readFileSync(join(directory, 'state.json'), 'utf8')) as SimulatorState,
   };

@@ -14,7 +14,13 @@ test('a storage test fails if its files cannot be removed, and the next one remo
   const verification = verifySharedStorage(lab, lab.storage as SharedStorage);
   const createReadOnlyHost = (name: string) => {
     const host = hosts.host(name);
-    const run: Host['run'] = async (argv) => ({ argv, code: 1, stdout: '', stderr: 'Read-only file system' });
+    const run: Host['run'] = async (argv) => ({
+      argv,
+      ending: 'exited',
+      code: 1,
+      stdout: '',
+      stderr: 'Read-only file system',
+    });
     return { name, run, readFile: host.readFile.bind(host), writeFile: host.writeFile.bind(host) } as Host;
   };
   const readers = getWorldReaders(hosts, 'molly');

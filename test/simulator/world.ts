@@ -16,6 +16,7 @@ import { getHostPaths } from '../../src/config/paths.ts';
 import { parseLab } from '../../src/drivers/parse-lab.ts';
 import { copyFixture, removeTree } from '../shared-fixtures.ts';
 import type { SimulatorState } from '../../src/simulator/state.ts';
+import { runToExit } from '../../src/util/run-or-throw.ts';
 
 export const lab: Lab = parseLab(
   'guests: {molly: {}, frederick: {}}\nimage: {size: 1G}\ndisks: {quorum: {size: 10M}, shared: {size: 40M}}',
@@ -60,9 +61,11 @@ export function openWorld(directory: string, bootTime = 40, desired = lab): Test
     hosts,
     at: (host, path) => join(directory, host, path),
     async sh(host, line, input) {
-      const { code, stdout, stderr } = await hosts
-        .host(host)
-        .run(line.split(' ') as [string] & Argv, input === undefined ? {} : { input });
+      const { code, stdout, stderr } = await runToExit(
+        hosts.host(host),
+        line.split(' ') as [string] & Argv,
+        input === undefined ? {} : { input },
+      );
       return { code, stdout, stderr };
     },
     async up(...only) {

@@ -9,7 +9,7 @@ import { parseLab } from '../../drivers/parse-lab.ts';
 import type { FutureHostSimulator } from '../../engine/plan.ts';
 import type { HostChannel } from '../../hosts/channel.ts';
 import { HostConnectionPool, type ChannelOpener } from '../../hosts/connection-pool.ts';
-import { wrapArgvWithWorkLock } from '../../hosts/lock.ts';
+import { wrapArgvWithWorkLock } from '../../hosts/work-lock.ts';
 import {
   buildExecProxyCommand,
   openSshChannel,
@@ -193,8 +193,7 @@ const createMachineOpeners = (login: SandboxMachine['login'], { terminal }: Sess
  */
 async function openDom0Channel(local: HostReader, sandboxHost: SandboxPaths, name: HostName): Promise<HostChannel> {
   const channel = await openSshChannel(await readDom0SshTarget(local, sandboxHost), name);
-  const wrap: HostChannel['wrap'] = (argv, tty, lock) =>
-    lock === undefined ? channel.wrap(argv, tty) : wrapArgvWithWorkLock(lock, channel.wrap(argv, tty));
+  const wrap: HostChannel['wrap'] = (argv, tty, lock) => wrapArgvWithWorkLock(lock, channel.wrap(argv, tty));
   return { ...channel, wrap };
 }
 

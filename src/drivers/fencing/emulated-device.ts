@@ -27,6 +27,7 @@ import { verifyFencePath, formatCommandTranscript } from './null-test.ts';
 import power from './power.sh';
 import start from './start-devices.sh';
 import type { RequiredProgram } from '../systems/system-driver.ts';
+import { runToExit } from '../../util/run-or-throw.ts';
 
 /** A type of hardware fence device, such as a BMC, that is emulated on the host to control the guests' power. */
 interface EmulatedDevice extends Pick<FencingDriver, 'message' | 'packages'> {
@@ -161,7 +162,7 @@ async function diagnosePowerStatus(
 ): Promise<Cause | undefined> {
   const variables = [`FAULTS=${faultsPath(device, lab)}`, `LIBVIRT_DEFAULT_URI=${libvirtUri}`];
   const argv = ['env', ...variables, 'sh', `${scriptDirectory(device, lab)}/power`, name, 'status'] as const;
-  const { stdout, stderr } = await host.run(argv, { timeoutMs: 120_000 });
+  const { stdout, stderr } = await runToExit(host, argv, { timeoutMs: 120_000 });
   if (stdout !== '') return undefined;
   const message = `the fence device cannot read ${name}'s power state: ${stderr.trim()}`;
   return {

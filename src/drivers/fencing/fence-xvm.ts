@@ -2,6 +2,7 @@ import type { Lab } from '../../config/lab.ts';
 import type { Argv, Host, CommandResult } from '../../model/host.ts';
 import { poll } from '../../util/poll.ts';
 import type { FenceAgent, FenceCommand, FencingDriver } from './fencing-driver.ts';
+import { runToExit } from '../../util/run-or-throw.ts';
 
 /** The default settings for fence_xvm(8) and its daemons. */
 export const fenceXvmDefaults = { key: '/etc/cluster/fence_xvm.key', address: '225.0.0.12', port: 1229 };
@@ -58,7 +59,7 @@ export const addressInUseMessage = 'Address already in use';
  * monitor holds the port for a few seconds every minute, or continuously if no daemon is responding.
  */
 export async function runFenceXvm(guest: Host, { argv }: FenceCommand): Promise<CommandResult> {
-  const run = () => guest.run(argv, { timeoutMs: 240_000 });
+  const run = () => runToExit(guest, argv, { timeoutMs: 240_000 });
   const runIfPortFree = async () => {
     const result = await run();
     const isPortBusy = `${result.stdout}${result.stderr}`.includes(addressInUseMessage);

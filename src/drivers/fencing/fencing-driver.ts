@@ -11,6 +11,7 @@ import type { PackageSpec } from '../../steps/package-names.ts';
 import type { RequiredProgram } from '../systems/system-driver.ts';
 import type { FencingService } from './fencing-service.ts';
 import { quoteArgv } from '../../util/quote.ts';
+import { runToExit } from '../../util/run-or-throw.ts';
 
 /** The program that the cluster runs on one guest to power off another. */
 export interface FenceAgent {
@@ -138,7 +139,7 @@ export const createAgentDriverBase = (
   agents: (lab) => [applyFenceAgentOverrides(lab, getDefaultAgent(lab))],
   request: (lab, guest, action) =>
     buildAgentCommand(applyFenceAgentOverrides(lab, getDefaultAgent(lab)), lab, guest, action),
-  run: (guest, { argv, input }) => guest.run(argv, { input, timeoutMs: 600_000 }),
+  run: (guest, { argv, input }) => runToExit(guest, argv, { input, timeoutMs: 600_000 }),
 });
 
 /**

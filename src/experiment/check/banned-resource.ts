@@ -4,7 +4,7 @@ import type { PrimitiveResource, TopLevelResource } from '../clusters/inspection
 import { quoteArgv } from '../../util/quote.ts';
 import { filterLabToNodes } from '../../config/nodes.ts';
 import { assertDefined } from '../../util/assert-defined.ts';
-import { runOrThrow } from '../../util/run-or-throw.ts';
+import { runOrThrow, runToExit } from '../../util/run-or-throw.ts';
 import { sh } from '../../model/sh.ts';
 import { describeClusterEvent } from '../report/events.ts';
 import type { ExperimentRunner } from '../experiment.ts';
@@ -153,7 +153,7 @@ export class BannedResource {
       const instance = { resource: id, outermost: this.#resource.id, guest: this.#guest, isPromoted: false };
       const [kill] = getClusterTestAdapter(lab).administration?.kill(instance) ?? [];
       // Ignore the exit code: the script fails if there is nothing to kill, which is the usual case.
-      if (kill !== undefined) await hosts.host(this.#guest).run(sh(kill));
+      if (kill !== undefined) await runToExit(hosts.host(this.#guest), sh(kill));
     }
   }
 }

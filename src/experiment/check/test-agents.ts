@@ -17,6 +17,7 @@ import { assertDefined } from '../../util/assert-defined.ts';
 import { filterAsync } from '../../util/async-arrays.ts';
 import { sh } from '../../model/sh.ts';
 import { joinWithAnd } from '../../util/text.ts';
+import { runToExit } from '../../util/run-or-throw.ts';
 
 /** A scenario applied to one primitive. */
 interface TestCase {
@@ -38,7 +39,7 @@ export async function readPackagedAgentIds({
   const hasPackagedAgent = async ({ agent }: PrimitiveResource) => {
     if (typeof agent !== 'object') return false;
     const args = agent.file === undefined ? ['--unit', agent.unit ?? ''] : [agent.file];
-    return (await node.run(sh(isPackaged, ...args))).code === 0;
+    return (await runToExit(node, sh(isPackaged, ...args))).code === 0;
   };
   const all = resources.flatMap(({ primitives }) => primitives);
   return (await filterAsync(all, hasPackagedAgent)).map(({ id }) => id);
@@ -110,7 +111,7 @@ export async function testAgents(run: CheckRun, selected: SelectedResource): Pro
 async function checkPythonInstalled(run: CheckRun, { primitive, name, scenario }: TestCase): Promise<boolean> {
   const { nodes, context } = run.tested;
   const isPythonMissing = async (node: string) =>
-    (await context.hosts.host(node).run(sh('command -v python3'))).code !== 0;
+    (await runToExit(context.hosts.host(node), sh('command -v python3'))).code !== 0;
   const missingOn = await filterAsync(nodes, isPythonMissing);
   if (missingOn.length === 0) return true;
   const detail = `cannot call the agent for ${primitive.id}: python3 is not installed on ${joinWithAnd(missingOn)}`;

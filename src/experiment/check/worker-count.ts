@@ -12,6 +12,7 @@ import { getParentDirectory } from '../../steps/ownership.ts';
 import { isInsideLabTest } from '../test-runner/test-lock.ts';
 import { canCloneRunningCluster, type WorkerCluster, allocateWorkerClusters } from '../worker-clusters.ts';
 import type { CheckRun } from './check-run.ts';
+import { runToExit } from '../../util/run-or-throw.ts';
 
 /* Decides how many clusters `lab check` spreads its scenarios across. */
 
@@ -63,7 +64,7 @@ async function measureIdleCpus(): Promise<number> {
 async function countCopiesThatFit({ lab, hosts, sandbox }: LabContext, snapshot: string): Promise<number> {
   const paths = [`${getHostPaths(lab).snapshots}/${snapshot}`, getParentDirectory(lab.image.path)];
   // Ignore the exit code: du(1) still prints a total if a file disappears while it is running.
-  const { stdout } = await hosts.host(lab.firstHost.name).run(['du', '-scx', '--block-size=1', ...paths]);
+  const { stdout } = await runToExit(hosts.host(lab.firstHost.name), ['du', '-scx', '--block-size=1', ...paths]);
   const { bavail, bsize } = statfsSync(assertDefined(sandbox, 'a sandbox').state);
   const bytes = Number.parseInt(stdout.trim().split('\n').at(-1) ?? '');
   return bytes > 0 ? Math.floor((bavail * bsize) / (2 * bytes)) : 0;

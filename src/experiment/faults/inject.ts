@@ -5,8 +5,8 @@ import { listActiveInstances } from '../clusters/instances.ts';
 import { getFaultByName } from './all.ts';
 import { buildTimedFaultCommands } from './commands.ts';
 import { type FaultRequest, type Fault, isResourceFault } from './fault.ts';
-import { invalidInput, CommandFailedError, LabError } from '../../model/errors.ts';
-import { runOrThrow } from '../../util/run-or-throw.ts';
+import { invalidInput, CommandFailedError, LabError, readIfReachable } from '../../model/errors.ts';
+import { runOrThrow, runToExit } from '../../util/run-or-throw.ts';
 import { createUnmanagedError } from '../../steps/ownership.ts';
 import type { LabContext } from '../../context/context.ts';
 import { assertLabOwnership } from '../../context/run.ts';
@@ -189,7 +189,7 @@ async function runInjectionCommands(
   try {
     for (const [host, argv] of commands.inject) await runOrThrow(hosts.host(host), argv);
     const { effectCheck } = faultCommands;
-    const checkResult = effectCheck && (await hosts.host(effectCheck.on).run(effectCheck.argv));
+    const checkResult = effectCheck && (await runToExit(hosts.host(effectCheck.on), effectCheck.argv));
     if (!checkResult || checkResult.code === 0) return { message };
     // An effect check writes to stderr only if it could not be carried out.
     if (checkResult.stderr.trim() === '') return { message, noEffect: effectCheck.otherwise };
@@ -200,11 +200,11 @@ async function runInjectionCommands(
     };
   } catch (error) {
     // The fault may already be active on some hosts. These commands fail on the others, so ignore their exit codes.
-    for (const [host, argv] of commands.clear) await hosts.host(host).run(argv);
+    for (const [host, argv] of commands.clear) await readIfReachable(() => hosts.host(host).run(argv));
     if (!(error instanceof CommandFailedError)) throw error;
     // 127: the simulator does not implement one of the fault's commands.
     if (error.code === 127) assertNotSimulated(context, 'lab fault', `cannot inject the "${name}" fault`);
-    const reason = error.stderr.trim() || `exit code ${error.code}`;
+    const reason = error.stderr.trim() || error.message;
     const ErrorClass = fault.breaksResource && error.code === noInputExitCode ? NoProcessError : LabError;
     throw new ErrorClass(
       `failed to inject the "${name}" fault on ${error.host}: ${reason}`,

@@ -7,6 +7,7 @@ import { truncateCommand, readIfReachable } from '../../model/errors.ts';
 import type { Host, HostName, CommandResult } from '../../model/host.ts';
 import type { FenceTestBootIds } from '../checkers/fenced-guests.ts';
 import { AnomalyError } from '../experiment.ts';
+import { runToExit } from '../../util/run-or-throw.ts';
 
 /** How long the cluster has to react. This is generous enough for slow machines. */
 export const clusterReactionTimeoutMs = 900_000;
@@ -78,7 +79,7 @@ export class FenceTestObserver implements FenceTestBootIds {
    */
   async run(commands: readonly HostCommand[]): Promise<void> {
     for (const [name, argv] of commands) {
-      const result = await this.host(name).run(argv, { timeoutMs: clusterReactionTimeoutMs });
+      const result = await runToExit(this.host(name), argv, { timeoutMs: clusterReactionTimeoutMs });
       if (result.code !== 0)
         throw new AnomalyError('beginning', `${truncateCommand(argv.join(' '))} ${describeCommandExit(result)}`);
     }
@@ -93,7 +94,7 @@ export class FenceTestObserver implements FenceTestBootIds {
       await this.run(fault.inject);
       await work();
     } finally {
-      for (const [name, argv] of fault.clear) await this.host(name).run(argv);
+      for (const [name, argv] of fault.clear) await readIfReachable(() => this.host(name).run(argv));
     }
   }
 

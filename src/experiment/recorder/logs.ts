@@ -14,6 +14,7 @@ import { LogFollower } from './log-follower.ts';
 import { HostJournal } from './host-journal.ts';
 import serverLogsScript from './server-logs.sh';
 import { registerCibSecrets } from '../../formats/xml.ts';
+import { assertExited } from '../../util/run-or-throw.ts';
 
 /* Collects guest and host logs for `lab logs` and for failure reports. */
 
@@ -37,9 +38,12 @@ async function readCommandOutput(context: LabContext, name: HostName, argv: Argv
   // Probe only this guest, since each unresponsive guest costs ten seconds.
   const guests = context.lab.guests.filter((guest) => guest.name === name);
   await assertGuestResponds({ ...context.lab, guests }, createDoctorReaders(context), name);
-  const { code, stdout, stderr } = await context.hosts.host(name).run(argv, { timeoutMs });
-  if (code !== 0 && stdout === '') throw new LabError(stderr.trim() || `${argv[0]} exited with ${code}`);
-  return stdout;
+  const outcome = await context.hosts.host(name).run(argv, { timeoutMs });
+  // Part of a log is better than none.
+  if (outcome.stdout !== '') return outcome.stdout;
+  const { code, stderr } = assertExited(name, outcome);
+  if (code !== 0) throw new LabError(stderr.trim() || `${argv[0]} exited with ${code}`);
+  return '';
 }
 
 /** Prints the journal followed by the current time. Arguments are passed to journalctl(1). */

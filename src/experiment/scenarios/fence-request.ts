@@ -1,7 +1,7 @@
 import { getDrivers } from '../../drivers/index.ts';
 import type { Guest, Lab } from '../../config/lab.ts';
 import { truncateCommand } from '../../model/errors.ts';
-import { runOrThrow } from '../../util/run-or-throw.ts';
+import { runOrThrow, runToExit } from '../../util/run-or-throw.ts';
 import { pollIgnoringFailures } from '../../util/poll.ts';
 import { getClusterTestAdapter } from '../clusters/index.ts';
 import { AnomalyError } from '../experiment.ts';
@@ -50,7 +50,7 @@ export function createFenceRequestScenario(
       const requester = observer.host(survivor.name);
       const result = await (direct
         ? fencing.run(requester, request)
-        : requester.run(argv, { input, timeoutMs: clusterReactionTimeoutMs }));
+        : runToExit(requester, argv, { input, timeoutMs: clusterReactionTimeoutMs }));
       observer.recordMilestone('answeredMs', `${argv[0]} ${describeCommandExit(result)}`);
       if (result.code !== 0)
         throw new AnomalyError('fencing', `${truncateCommand(argv.join(' '))} ${describeCommandExit(result)}`);

@@ -9,6 +9,7 @@ import type { DebianImageSpec } from '../debian-image.ts';
 import adaptImage from './adapt-image.pl';
 import fetchImage from './fetch-image.sh';
 import inspectImage from './inspect-image.sh';
+import { runToExit } from '../../util/run-or-throw.ts';
 
 /*
  * OCI images are untrusted. Their programs never run outside a guest, and they are unpacked in a user namespace,
@@ -47,7 +48,7 @@ export class ArchitectureMismatchError extends LabError {}
  * @throws LabError with the error message from skopeo(1)
  */
 export async function readOciImageDigest(local: Host, source: OciSource, processor: string): Promise<string> {
-  const { code, stdout, stderr } = await local.run(sh(inspectImage, ...getScriptArgs(source, processor)));
+  const { code, stdout, stderr } = await runToExit(local, sh(inspectImage, ...getScriptArgs(source, processor)));
   // skopeo writes: time="…" level=fatal msg="…"
   const message = /level=fatal msg="(.*)"/.exec(stderr)?.[1]?.replaceAll('\\"', '"') ?? stderr.trim();
   if (code !== 0) throw new LabError(message || `skopeo exited with code ${code}`);

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import type { HostChannel } from '../../hosts/channel.ts';
-import { wrapArgvWithWorkLock } from '../../hosts/lock.ts';
+import { wrapArgvWithWorkLock } from '../../hosts/work-lock.ts';
 import { quoteArgv, quoteShellWord } from '../../util/quote.ts';
 import type { ShellHost } from '../../hosts/shell-host.ts';
 import { NotReadyError } from '../../model/errors.ts';
@@ -55,7 +55,7 @@ export async function openSandboxChannel(host: ShellHost, paths: SandboxPaths): 
     wrap(argv, tty, lock) {
       const variables = tty ? [...environment, `TERM=${process.env.TERM ?? 'dumb'}`] : environment;
       const enter = sanitizedEnvArgv(variables, ['nsenter', ...targetArgs, ...sandboxNamespaceFlags, '--', ...argv]);
-      const locked = lock === undefined ? enter : wrapArgvWithWorkLock(lock, enter);
+      const locked = wrapArgvWithWorkLock(lock, enter);
       return machine.wrap(tty ? inNewTerminal(locked) : locked, tty);
     },
     sharesShells: paths.machine.login === undefined,

@@ -1,12 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import { dirname, join } from 'node:path/posix';
-import { createSshError } from '../../hosts/ssh-error.ts';
 import type { Argv, Host, HostReader } from '../../model/host.ts';
 import { sh } from '../../model/sh.ts';
 import { inUserNamespaceArgv } from '../namespaces.ts';
 import type { SandboxPaths } from './paths.ts';
 import { bootSandboxArgv, inNewCgroupArgv } from './start.ts';
 import preflightScript from './trial.sh';
+import { assertExited } from '../../util/run-or-throw.ts';
 
 const timeoutMs = 120_000;
 
@@ -46,11 +46,10 @@ export async function runSandboxPreflight(
           bootSandboxArgv(directory, 'trial', [], inUserNamespaceArgv, machine.isRoot),
         )
       : bootSandboxArgv(directory, 'trial', [], inSingleIdNamespace);
-  const { code, stdout, stderr, timedOut } = await host.run(sh(preflightScript, directory, ...start), { timeoutMs });
+  const outcome = await host.run(sh(preflightScript, directory, ...start), { timeoutMs });
   // An empty sandbox host prints `ready` before exiting (boot.pl).
-  if (/^ready$/m.test(stdout)) return undefined;
-  // ssh exits with 255 on a connection error, which says nothing about the machine's capabilities.
-  if (machine.login && code === 255) throw createSshError(host.name, stderr, code);
-  if (timedOut) return `the preflight check timed out after ${timeoutMs / 1000} s`;
+  if (/^ready$/m.test(outcome.stdout)) return undefined;
+  if (outcome.ending === 'timed-out') return `the preflight check timed out after ${timeoutMs / 1000} s`;
+  const { code, stdout, stderr } = assertExited(host.name, outcome);
   return `${stdout}${stderr}`.trim().split('\n')[0] || `the preflight check exited with code ${code} and no output`;
 }

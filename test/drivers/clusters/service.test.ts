@@ -38,7 +38,12 @@ describe('the service view', () => {
 
   test.each<[string, HealthResponse, string]>([
     ['fails', { code: 1, stdout: 'e1', stderr: 'no quorum\nmore' }, 'e1 is unhealthy: no quorum'],
-    ['hangs', { code: 124, stdout: 'e1' }, 'the health check on e1 timed out after 10 s'],
+    ['exits with 124', { code: 124, stderr: 'no reply from peer' }, 'e1 is unhealthy: no reply from peer'],
+    [
+      'hangs',
+      { code: 124, stdout: 'e1', stderr: "timeout: sending signal TERM to command '/usr/local/sbin/lab-health'\n" },
+      'the health check on e1 timed out after 10 s',
+    ],
     ['is missing', { code: 127, stderr: 'not found' }, 'the health check on e1 could not be run: not found'],
     [
       'prints invalid output',

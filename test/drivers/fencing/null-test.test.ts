@@ -21,7 +21,12 @@ async function diagnoseBusyPort(program: string, busyRuns: number): Promise<stri
     'iptables-save -c': '[5:500] -A INPUT -p udp -j DROP\n',
   };
   const host: Partial<Host> = {
-    run: async (argv: Argv) => ({ argv, stderr: '', ...(runs++ < busyRuns ? portBusyResult : successResult) }),
+    run: async (argv: Argv) => ({
+      argv,
+      ending: 'exited',
+      stderr: '',
+      ...(runs++ < busyRuns ? portBusyResult : successResult),
+    }),
     read: async (argv: Argv) => ({ argv, code: 0, stdout: outputs[argv.join(' ')] ?? '', stderr: '' }),
   };
   const readLog = async () => (runs > busyRuns ? ['Request 0 seqno 1 domain frederick'] : []);

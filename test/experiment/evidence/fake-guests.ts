@@ -18,6 +18,7 @@ export function fakeGuests(respond: (call: { node: string; line: string; input: 
     run: (argv, options) =>
       Promise.resolve({
         argv,
+        ending: 'exited',
         code: 0,
         stderr: '',
         stdout: respond({ node, line: describeCommand(argv), input: options?.input }),

@@ -39,7 +39,7 @@ async function runFirstHalf(
   const host: Partial<Host> = {
     run(argv) {
       isInjected = true;
-      return Promise.resolve({ argv, code, stdout: '', stderr: '' });
+      return Promise.resolve({ argv, ending: 'exited', code, stdout: '', stderr: '' });
     },
     // corosync-cfgtool(8) shows a lost link.
     read: (argv) => Promise.resolve({ argv, code: 0, stdout: 'nodeid: 2: disconnected', stderr: '' }),

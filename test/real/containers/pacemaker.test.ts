@@ -20,6 +20,7 @@ import { diffRunningGuestFiles } from '../../../src/steps/guest-files.ts';
 import { getLocalMachine } from '../../../src/sandbox/machines.ts';
 import { ensureImages } from '../images.ts';
 import { expandChanges } from '../../../src/engine/expand.ts';
+import { runToExit } from '../../../src/util/run-or-throw.ts';
 
 /*
  * Tests lab's cluster commands against real corosync and Pacemaker. The two nodes are local namespaces rather than
@@ -35,7 +36,7 @@ const host = (name: string) => hosts.get(name) as ShellHost;
 
 /** Runs a shell script on the first node. */
 async function sh(script: string, name = 'a'): Promise<string> {
-  const { code, stdout, stderr } = await host(name).run(['sh', '-c', script]);
+  const { code, stdout, stderr } = await runToExit(host(name), ['sh', '-c', script]);
   if (code !== 0) throw new Error(`${name}: ${script}: ${stderr || stdout}`);
   return stdout;
 }

@@ -42,7 +42,7 @@ function createFakeMachine(output: string, overrides: StringMap = {}, extraFiles
     readFile: async (path: string) => Buffer.from(files[path] ?? ''),
     list: async () => [],
     read,
-    run: async () => ({ code: 0, stdout: output, stderr: '' }),
+    run: async () => ({ ending: 'exited', code: 0, stdout: output, stderr: '' }),
   } as unknown as Host;
 }
 
@@ -135,7 +135,10 @@ test('lab destroy suggests the same fixes as lab up, except running as root, who
 
 test('concurrent runs use different directories for their preflight sandboxes', async () => {
   const directories: string[] = [];
-  const run = async (argv: Argv) => (directories.push(...argv.slice(4, 5)), { code: 0, stdout: 'ready', stderr: '' });
+  const run = async (argv: Argv) => (
+    directories.push(...argv.slice(4, 5)),
+    { ending: 'exited', code: 0, stdout: 'ready', stderr: '' }
+  );
   const host = { ...createFakeMachine(''), run } as Host;
 
   await Promise.all([check(host), check(host)]);

@@ -16,6 +16,7 @@ import type { Lab } from '../../../src/config/lab.ts';
 import { getHostPaths } from '../../../src/config/paths.ts';
 import { parseLab } from '../../../src/drivers/parse-lab.ts';
 import { copyFixture, removeTree } from '../../shared-fixtures.ts';
+import { runToExit } from '../../../src/util/run-or-throw.ts';
 
 const parseLabCached = memoize((text) => parseLab(text, 'the lab of the tests'));
 
@@ -64,7 +65,7 @@ export function openWorld(directory: string, bootTime = 40, lab = getCookbookLab
     at: (host, path) => join(directory, host, path),
     async sh(host, line, input) {
       const options = input === undefined ? {} : { input };
-      const { code, stdout, stderr } = await hosts.host(host).run(splitWords(line) as [string] & Argv, options);
+      const { code, stdout, stderr } = await runToExit(hosts.host(host), splitWords(line) as [string] & Argv, options);
       return { code, stdout, stderr };
     },
     async up() {

@@ -27,6 +27,7 @@ import {
 } from './user-configuration.ts';
 import { renderManagedCibConfig } from './desired-resources.ts';
 import { getResourceFileText } from './resource-file-scan.ts';
+import { runToExit } from '../../../util/run-or-throw.ts';
 
 /*
  * Every resource file format is first converted to a CIB. Commands run against a scratch CIB that contains only
@@ -137,7 +138,7 @@ function createCommandSource(lab: Lab, agents: readonly FenceAgent[], text: stri
     return { ...load(lab, agents, extractUserChanges(copy, cib, file), skipped), isVerified: true };
   };
   const act = async (host: Host) => {
-    const loaded = loadResult(await host.run(buildIsolatedArgv(argv), { input, timeoutMs }));
+    const loaded = loadResult(await runToExit(host, buildIsolatedArgv(argv), { input, timeoutMs }));
     await host.writeFile(resultPath, Buffer.from(`${digest}\n${JSON.stringify(loaded)}`), 0o600);
   };
   return {
@@ -146,7 +147,7 @@ function createCommandSource(lab: Lab, agents: readonly FenceAgent[], text: stri
       return found === digest ? (JSON.parse(json) as LoadedResourceFile) : undefined;
     },
     commands: {
-      run: { is: 'act', message: `run the commands in ${file} against a copy of the CIB`, act },
+      run: { is: 'act', message: `run the commands in ${file} against a copy of the CIB`, act, isUserCommand: true },
       dryRun: async (run) => loadResult(await run(argv, input)),
     },
   };

@@ -14,6 +14,7 @@ const healthTimeoutSeconds = 10;
 
 export const healthCheckArgv = wrapUserProgramArgv(
   'timeout',
+  '--verbose',
   '--kill-after=1',
   String(healthTimeoutSeconds),
   HEALTH_CHECK_PATH,
@@ -82,8 +83,8 @@ export function parseHealthResult(
     message: `the health check on ${guest} ${what}`,
   });
   const reason = firstLine(stderr) || `exit code ${code}`;
-  // These exit codes come from timeout(1).
-  if (code === 124 || code === 137) return unclear(`timed out after ${healthTimeoutSeconds} s`);
+  // The program itself may use the exit codes of timeout(1), so go by its message.
+  if (stderr.includes('timeout: sending signal TERM')) return unclear(`timed out after ${healthTimeoutSeconds} s`);
   if (stderr.includes(outputLimitMessage)) return unclear('produced too much output');
   if (code === 126 || code === 127) return unclear(`could not be run: ${reason}`);
   if (code !== 0) return { guest, is: 'unhealthy', message: `${guest} is unhealthy: ${reason}` };

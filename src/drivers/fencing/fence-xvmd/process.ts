@@ -3,7 +3,7 @@ import { getHostPaths } from '../../../config/paths.ts';
 import { type Change, command, type CommandChange, placeholderChange, decodeText } from '../../../model/change.ts';
 import { CommandFailedError, NotReadyError } from '../../../model/errors.ts';
 import type { Argv, Host, HostReader } from '../../../model/host.ts';
-import { runOrThrow } from '../../../util/run-or-throw.ts';
+import { runOrThrow, runToExit } from '../../../util/run-or-throw.ts';
 import { pollIgnoringFailures } from '../../../util/poll.ts';
 import { getFenceXvmFlags } from '../fence-xvm.ts';
 import { stepIds } from '../../../model/ids.ts';
@@ -170,7 +170,7 @@ async function isUdpPortBound(dom0: Host, port: number): Promise<boolean> {
 async function stopDaemon(dom0: Host, stop: CommandChange): Promise<void> {
   const before = await readXvmdProcess(dom0);
   if (!before) return;
-  const { argv, code, stderr } = await dom0.run(stop.argv);
+  const { argv, code, stderr } = await runToExit(dom0, stop.argv);
   const isGone = async () => (await readXvmdProcess(dom0))?.pid !== before.pid;
   const hasExited = code === 0 ? await pollIgnoringFailures(isGone, timeoutMs) : await isGone();
   if (hasExited) return;

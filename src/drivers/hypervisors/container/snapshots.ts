@@ -14,6 +14,7 @@ import { isContainerFrozen } from './boot-report.ts';
 import { getContainerUnitName, sharedDirectoryName } from './programs.ts';
 import restoreScript from './restore.sh';
 import saveScript from './save.sh';
+import { snapshotGracePeriodMs } from '../../../model/snapshots.ts';
 
 /*
  * A snapshot is a host directory with one archive per guest and one for the shared directory. Memory is not saved,
@@ -54,7 +55,9 @@ export function createContainerSnapshotter(lab: Lab): SnapshotDriver {
         if (await host.stat(`${snapshots}/${name}`)) return [];
         await Promise.all([assertNoUnfinishedRestore(host, lab), assertNoUnfinishedSave(host, lab)]);
         const argv = sh(saveScript, snapshots, name, files, ...names);
-        return [command(argv, { why: `copy files from ${names.join(', ')}`, explain })];
+        return [
+          command(argv, { why: `copy files from ${names.join(', ')}`, gracePeriodMs: snapshotGracePeriodMs, explain }),
+        ];
       }),
     resume: () => task({ title: 'Resume the guests', provides }, ({ host }) => planSaveCleanup(host, lab)),
     restore: (name) =>
@@ -66,6 +69,7 @@ export function createContainerSnapshotter(lab: Lab): SnapshotDriver {
           command(argv, {
             why: `power off the guests, restore them from snapshot ${name} and restart them`,
             destroys,
+            gracePeriodMs: snapshotGracePeriodMs,
             explain,
           }),
         ];

@@ -7,6 +7,7 @@ import { getParentDirectory } from '../../../steps/ownership.ts';
 import checkSpace from './check-space.pl';
 import overwrite from './overwrite.pl';
 import restoreScript from './restore.sh';
+import { snapshotGracePeriodMs } from '../../../model/snapshots.ts';
 
 /*
  * A restore copies the saved disks over the current ones. The snapshot stays intact, so an interrupted restore can
@@ -39,6 +40,7 @@ export function restoreSnapshotCommand(
   const args = [...programs, getRestoreMarkerPath(lab), from, to, now.join(' '), then.join(' '), ...disks];
   return command(sh(restoreScript, ...args), {
     timeoutMs: diskCopyTimeoutMs,
+    gracePeriodMs: snapshotGracePeriodMs,
     why: `copy ${disks.join(', ')} from ${from}, then run virsh restore for ${then.join(', ')}`,
     destroys: `all changes to the guests since snapshot ${name}`,
     explain: ({ code }) => hintsByExitCode[code],

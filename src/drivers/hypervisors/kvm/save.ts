@@ -10,6 +10,7 @@ import abandonScript from './abandon-save.sh';
 import { diskCopyTimeoutMs } from './restore.ts';
 import resumeScript from './resume-guests.sh';
 import saveScript from './save.sh';
+import { snapshotGracePeriodMs } from '../../../model/snapshots.ts';
 
 /*
  * `virsh save` ends a guest's QEMU process, and `virsh restore` starts a new one, which can fail. A marker file on
@@ -37,6 +38,7 @@ export function saveSnapshotCommand(
   };
   return command(sh(saveScript, getHostPaths(lab).snapshots, name, guests.join(' '), ...disks), {
     timeoutMs: diskCopyTimeoutMs,
+    gracePeriodMs: snapshotGracePeriodMs,
     why: `virsh save ${guests.join(', ')}; copy ${disks.join(', ')}`,
     explain: ({ code }) => hintsByExitCode[code],
   });
@@ -65,6 +67,13 @@ export function ensureSavedGuestsResumed(
     if ((await readUnfinishedSave(host, lab)) !== name) return [];
     const argv = sh(resumeScript, getHostPaths(lab).snapshots, name, guests.join(' '), ...disks);
     const why = `run virsh restore and virsh resume for the guests suspended for snapshot ${name}`;
-    return [command(argv, { timeoutMs: diskCopyTimeoutMs, why, explain: () => suspendedHint })];
+    return [
+      command(argv, {
+        timeoutMs: diskCopyTimeoutMs,
+        gracePeriodMs: snapshotGracePeriodMs,
+        why,
+        explain: () => suspendedHint,
+      }),
+    ];
   });
 }
