@@ -17,6 +17,18 @@ export interface TerminalSession extends Session {
   readonly runInterruptibly: <T>(work: () => Promise<T>) => Promise<T>;
 }
 
+interface DisplayedRun {
+  readonly reporter: ReturnType<typeof createRunReporter>;
+  readonly resume: string;
+  readonly stopListening: () => void;
+}
+
+/** Reports an exit that leaves no time for the usual summary. */
+function reportEarlyExit(resume: string | undefined): void {
+  const hint = resume === undefined ? '' : `; to resume, run: ${localizeCommands(resume)}`;
+  process.stderr.write(`lab: exiting before all work has stopped, so commands may still be running${hint}\n`);
+}
+
 interface DisplayOptions {
   /** Where to print a run's steps. Default: stdout. */
   readonly steps?: NodeJS.WriteStream;
@@ -51,15 +63,19 @@ export function createTerminalSession(
   const { file, name, isNameFromEnv, mayBeNew, host, hypervisor, hosts, adopt, cookbook } = flags;
   const { json = false, debug = false } = flags;
   /** The run currently being displayed. */
-  let run: { readonly reporter: ReturnType<typeof createRunReporter>; readonly stopListening: () => void } | undefined;
+  let run: DisplayedRun | undefined;
   const note = (message: string) => (run ? run.reporter.note(message) : void process.stderr.write(`lab: ${message}\n`));
-  const interruptions = new InterruptHandler(note, () => run !== undefined);
+  const interruptions = new InterruptHandler({
+    notify: note,
+    isInRun: () => run !== undefined,
+    onEarlyExit: () => reportEarlyExit(run?.resume),
+  });
 
   async function begin(event: RunStartedEvent) {
     // Imported lazily: the reporters are slow to load, and commands such as `lab ssh` never start a run.
     const reporters = await import('./reporters/index.ts');
     const reporter = reporters.createRunReporter(buildReporterOptions(event, flags, steps));
-    run = { reporter, stopListening: interruptions.listen() };
+    run = { reporter, resume: event.resume, stopListening: interruptions.listen() };
   }
 
   async function end(): Promise<void> {

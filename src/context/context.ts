@@ -127,6 +127,7 @@ export async function openLabContext(baseSession: Session, options: OpenContextO
   const locatedLab = resolveLab(discovery);
   assertHostsSupportLab(locatedLab, discovery, session, options.destroys === true);
   const { hosts, setGuests } = await provider.open(locatedLab, session);
+  cancelOnForcedStop(session, new WeakRef(hosts));
   try {
     const probe = await probeHosts(session, locatedLab, hosts, discovery.unreachableHosts, options);
 
@@ -151,6 +152,11 @@ export async function openLabContext(baseSession: Session, options: OpenContextO
     await hosts.close();
     throw error;
   }
+}
+
+/** Cancels the hosts' commands on a forced stop. The reference is weak because a session may open many contexts. */
+function cancelOnForcedStop({ broken }: Session, hosts: WeakRef<HostPool>): void {
+  broken?.addEventListener('abort', () => hosts.deref()?.kill());
 }
 
 /**

@@ -75,7 +75,7 @@ export interface Session extends LabSelector, HostAccessOptions {
   readonly ask?: (question: Question) => boolean | Promise<boolean>;
   /** Requests a graceful stop: running steps finish, but nothing new starts. */
   readonly signal?: AbortSignal;
-  /** Forces a stop by killing the running steps' commands. Verification steps still undo their changes. */
+  /** Forces a stop by cancelling the running commands. Verification steps still undo their changes. */
   readonly broken?: AbortSignal;
   /** The argv that starts `lab`. It is made available on the PATH of the user's tests and clients. */
   readonly program?: readonly string[];

@@ -1,4 +1,4 @@
-import { emitNotice, toQuietSession } from '../../context/session.ts';
+import { appendLabSelectionFlags, emitNotice, toQuietSession } from '../../context/session.ts';
 import { canSnapshot, deleteSnapshot, restoreWithoutPrompt, saveSnapshot, listSnapshots } from '../../api/snapshot.ts';
 import { startClusterNodes, HistoryRecorder } from './history-recorder.ts';
 import { assertDefined } from '../../util/assert-defined.ts';
@@ -59,7 +59,21 @@ export async function createCheckpoint(
   await saveSnapshot(toQuietContext(context), name);
   // The guests were paused for the snapshot, so their connections may have dropped.
   await tested.observer.disconnect();
-  return openCheckpoint(tested, name, isHealthy);
+  return withHintOnForcedStop(context, openCheckpoint(tested, name, isHealthy));
+}
+
+/** Prints the command that restores a checkpoint if a forced stop, which also ends any restore, leaves it behind. */
+function withHintOnForcedStop({ session }: LabContext, checkpoint: LabCheckpoint): LabCheckpoint {
+  const command = appendLabSelectionFlags(`lab snapshot restore ${checkpoint.name} --yes`, session);
+  const printHint = () => emitNotice(session, `the lab has not been restored; to restore it, run: ${command}`);
+  session.broken?.addEventListener('abort', printHint);
+  return {
+    ...checkpoint,
+    remove() {
+      session.broken?.removeEventListener('abort', printHint);
+      return checkpoint.remove();
+    },
+  };
 }
 
 /**
