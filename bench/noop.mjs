@@ -1,4 +1,5 @@
 // Compares a no-op `lab up` over real SSH with plain ssh commands that perform the same reads.
+// With --commit, it also compares with that commit.
 // The lab is provisioned on a simulated host. record.ts records what lab reads there, and ssh-world.mjs replays
 // the responses through one sshd per host.
 import { execFileSync } from 'node:child_process';
@@ -6,17 +7,18 @@ import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from
 import { join } from 'node:path';
 import { fileURLToPath, URL } from 'node:url';
 import process from 'node:process';
-import { runInterleaved, lab, row, run, sh } from './measure.mjs';
+import { buildCommit, runInterleaved, lab, row, run, sh } from './measure.mjs';
 import { serve } from './ssh-world.mjs';
 
 const self = fileURLToPath(import.meta.url);
 const project = fileURLToPath(new URL('..', import.meta.url));
 
-export function noop({ directory, runs, guests }) {
+export async function noop({ directory, runs, guests, commit }) {
   if (process.getuid() !== 0 || !existsSync('/usr/sbin/sshd')) {
     console.error('noop: skipped because it needs root and openssh-server');
     return [];
   }
+  const earlier = commit === undefined ? [] : [await buildCommit(commit, directory)];
   const tsdown = join(project, 'node_modules/.bin/tsdown');
   const built = join(directory, 'record');
   const config = join(project, 'bench/tsdown.config.ts');
@@ -30,7 +32,7 @@ export function noop({ directory, runs, guests }) {
     sh('node', lab, 'up', '--yes', '--file', file, '--host', `simulated:${world}`);
     writeFileSync(join(scratch, 'recorded.json'), sh('node', join(built, 'record.mjs'), file, world));
     const spaces = ['--mount', '--net', '--pid', '--fork', '--kill-child', '--mount-proc'];
-    const rows = execFileSync('unshare', [...spaces, process.execPath, self, scratch, String(runs)], {
+    const rows = execFileSync('unshare', [...spaces, process.execPath, self, scratch, String(runs), ...earlier], {
       encoding: 'utf8',
       stdio: ['ignore', 'pipe', 'inherit'],
     });
@@ -38,8 +40,11 @@ export function noop({ directory, runs, guests }) {
   });
 }
 
-/** Runs inside the namespaces. */
-async function measure(scratch, runs) {
+/**
+ * Runs inside the namespaces.
+ * @param earlier - the lab.js of an earlier commit to compare with, if any
+ */
+async function measure(scratch, runs, earlier) {
   const recorded = JSON.parse(readFileSync(join(scratch, 'recorded.json'), 'utf8'));
   const mounted = join(scratch, 'hosts');
   mkdirSync(mounted);
@@ -61,26 +66,27 @@ async function measure(scratch, runs) {
     writeFileSync(script, `${recorded.hosts[name].reads.map((read) => `( ${read} )`).join('\n')}\ntrue\n`);
     return `ssh -o BatchMode=yes root@${address} sh -s < ${script} > /dev/null 2>&1 &`;
   });
-  const results = await runInterleaved(
-    {
-      'lab up': () => {
-        sh('node', lab, 'disconnect', ...labFlags);
-        return run(['node', lab, 'up', ...labFlags]);
-      },
-      'lab up again': () => run(['node', lab, 'up', ...labFlags]),
-      ssh: () => run(['sh', '-c', `${scripts.join(' ')} wait`]),
+  const upTasks = (name, program) => ({
+    [name]: () => {
+      sh('node', program, 'disconnect', ...labFlags);
+      return run(['node', program, 'up', ...labFlags]);
     },
-    runs,
-  );
+    [`${name} again`]: () => run(['node', program, 'up', ...labFlags]),
+  });
+  const ssh = () => run(['sh', '-c', `${scripts.join(' ')} wait`]);
+  const tasks = { ...upTasks('lab up', lab), ...(earlier && upTasks('before', earlier)), ssh };
+  const results = await runInterleaved(tasks, runs);
   const bench = `noop, ${Object.keys(recorded.addresses).length} guests`;
   return [
     row(bench, 'ssh', results),
-    row(bench, 'lab up', results, { against: 'ssh' }),
-    row(bench, 'lab up again', results, { against: 'ssh' }),
+    ...['', ' again'].flatMap((suffix) => [
+      row(bench, `lab up${suffix}`, results, { against: 'ssh' }),
+      ...(earlier ? [row(bench, `lab up${suffix}`, results, { against: `before${suffix}`, atMost: 1.1 })] : []),
+    ]),
   ];
 }
 
 if (process.argv[1] === self) {
-  const [scratch, runs] = process.argv.slice(2);
-  process.stdout.write(JSON.stringify(await measure(scratch, Number(runs))));
+  const [scratch, runs, earlier] = process.argv.slice(2);
+  process.stdout.write(JSON.stringify(await measure(scratch, Number(runs), earlier)));
 }

@@ -11,6 +11,7 @@ import { list } from './list.mjs';
 import { withTempDirectory } from './measure.mjs';
 import { noop } from './noop.mjs';
 import { noopBefore } from './noop-before.mjs';
+import { upBefore } from './up-before.mjs';
 import { ownImage } from './own-image.mjs';
 import { startUp } from './start-up.mjs';
 import { waits } from './waits.mjs';
@@ -31,6 +32,7 @@ const help = `npm run build && npm run bench [NAME…] [-- OPTIONS]
 
 These compare the current build with an earlier commit:
   first-images  building the default lab's images from scratch
+  up-before     lab up with two containers, from cached images (1 min per run)
   noop-before   a no-op lab up with two containers (2 min)
   check-before  lab check --jobs 1 on a broken DNS lab, a TFTP lab and the tutorial (20 min per run)
   waits         lab up with 2 and 16 containers, and fencing a node (3 min per run)
@@ -64,6 +66,7 @@ const benches = {
   'check-pgsql': checkPgsql,
   'check-before': checkBefore,
   'noop-before': noopBefore,
+  'up-before': upBefore,
   waits,
   cost,
   before,
