@@ -7,7 +7,10 @@ import { stepIds } from '../model/ids.ts';
 import { sh } from '../model/sh.ts';
 import probeScript from './probe-kvm.sh';
 
-const probeTimeoutSeconds = 10;
+/** How long QEMU may run or idle before the boot counts as hung. Waiting for a busy host does not count. */
+const hangSeconds = 10;
+/** When the probe gives up on a busy host. */
+const maxProbeSeconds = 60;
 /** RHEL installs QEMU only at this path. */
 const redHatQemuPath = '/usr/libexec/qemu-kvm';
 
@@ -86,11 +89,11 @@ export function createKvmProbe(machine?: SandboxMachine): KvmProbe {
     const qemu = redHatQemu ? redHatQemuPath : 'qemu-system-x86_64';
     // An earlier step of the same run may install QEMU or replace the kernel.
     const key = [kernel, kernelFile?.modified, (redHatQemu ?? otherQemu)?.modified].join();
-    const result =
-      results.get(key) ?? (await host.read(sh(probeScript, qemu, String(probeTimeoutSeconds), kernel ?? '')));
+    const argv = sh(probeScript, qemu, String(hangSeconds), kernel ?? '', String(maxProbeSeconds));
+    const result = results.get(key) ?? (await host.read(argv));
     results.set(key, result);
     if (result.code === 0) return undefined;
-    // Cache only hangs. Other failures, such as low memory, are quick and may be transient.
+    // Cache only hangs. Other failures, such as low memory or a busy host, may be transient.
     const hasHung = result.code === 124 && result.stdout.includes('SeaBIOS');
     const cache = hasHung && machine ? await readCachedKvmFailure(on(machine.name), machine) : undefined;
     const target = kernel ? 'the guest kernel' : 'a VM';
@@ -105,5 +108,6 @@ function describeProbeFailure({ code, stderr }: CommandResult): string {
     .split('\n')
     .filter((line) => line.trim() !== '' && !/warning:|terminating on signal/.test(line));
   if (errors.length > 0) return errors.slice(0, 2).join('; ');
-  return code === 124 ? `timed out after ${probeTimeoutSeconds} s` : 'QEMU exited without an error message';
+  if (code === 75) return `the host was too busy to finish within ${maxProbeSeconds} s`;
+  return code === 124 ? `timed out after ${hangSeconds} s` : 'QEMU exited without an error message';
 }

@@ -31,7 +31,7 @@ import { unwrapUserProgramArgv } from '../util/user-program.ts';
 const env: ProgramHandler = (call) =>
   runProgram(call, call.args.slice(call.args.findIndex((arg) => !arg.includes('='))));
 
-/** `probe-kvm.sh QEMU SECONDS KERNEL` prints the BIOS and kernel banners, or times out if no kernel boots. */
+/** `probe-kvm.sh QEMU SECONDS KERNEL …` prints the BIOS and kernel banners, or times out if no kernel boots. */
 const probeKvm: ProgramHandler = ({ world, machine, args: [qemu = '', seconds, kernel] }) => {
   if (!findHandler(machine.tree, qemu)) return fail(1, `sh: 1: exec: ${qemu}: not found`);
   const bios = 'SeaBIOS (version 1.16.2-debian-1.16.2-1)\n';

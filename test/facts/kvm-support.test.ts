@@ -38,6 +38,7 @@ test.each([
   ['boots the kernel on Debian', 'qemu-system-x86_64', 0, '', '/k', undefined],
   ['boots the kernel on Enterprise Linux', '/usr/libexec/qemu-kvm', 0, '', '/k', undefined],
   ['hangs', 'qemu-system-x86_64', 124, 'qemu: terminating on signal 15\n', '/k', `${noKernel}: timed out after 10 s`],
+  ['is starved', 'qemu-system-x86_64', 75, '', '/k', `${noKernel}: the host was too busy to finish within 60 s`],
   ['is in use', 'qemu-system-x86_64', 1, `qemu: warning: no x2apic\n${busy}\n`, '/k', `${noKernel}: ${busy}`],
   ['aborts', 'qemu-system-x86_64', 1, 'Aborted\n', undefined, 'KVM on host failed to boot a VM: Aborted'],
 ])('KVM that %s', async (_, program, code, stderr, kernel, reason) => {
@@ -51,15 +52,46 @@ test.each([
   ['stops QEMU at the kernel’s first line', `echo '..[ 0.0] Linux version 6.1'; ${runForever}`, '600', '/k', 0],
   ['stops QEMU at the BIOS if the kernel is inside the image', `echo SeaBIOS; ${runForever}`, '600', '', 0],
   ['times out if only the BIOS runs', `printf '${bios}'; ${runForever}`, '0.2', '/k', 124],
+  ['times out if the kernel spins', 'echo SeaBIOS; while :; do :; done', '0.2', '/k', 124],
   ['fails if QEMU exits before the kernel starts', 'echo SeaBIOS', '600', '/k', 1],
   ['fails if QEMU is killed', 'kill -KILL $$', '600', '/k', 1],
 ])('probe-kvm.sh %s', async (_, behaviour, seconds, kernel, exitCode) => {
   const qemu = join(createTempDirectory(), 'qemu');
   writeFileSync(qemu, `#!/bin/sh\n${behaviour}\n`, { mode: 0o755 });
 
-  const result = await execa('sh', ['-c', probeScript, 'sh', qemu, seconds, kernel], { reject: false });
+  const result = await execa('sh', ['-c', probeScript, 'sh', qemu, seconds, kernel, '600'], { reject: false });
 
   expect(result.exitCode).toBe(exitCode);
+});
+
+/**
+ * Probes a QEMU that is denied the CPU after its BIOS has started. A stub for sleep(1) is the clock: it lets QEMU
+ * continue after `ticks` calls, each of which stands for 0.1 s. The probe's limit for a hang is 0.5 s.
+ */
+async function probeStarvedQemu(ticks: number) {
+  const cwd = createTempDirectory();
+  const programs = {
+    qemu: `echo SeaBIOS; echo $$ > pid; kill -STOP $$; echo 'Linux version 6.1'; ${runForever}`,
+    sleep: `grep -qs stopped "/proc/$(cat pid)/status" || exit 0
+      echo >> ticks; [ "$(wc -l < ticks)" -lt ${ticks} ] || kill -CONT "$(cat pid)"`,
+  };
+  for (const [name, script] of Object.entries(programs))
+    writeFileSync(join(cwd, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+  const options = { cwd, env: { PATH: `${cwd}:${process.env.PATH ?? ''}` }, reject: false };
+  return execa('sh', ['-c', probeScript, 'sh', 'qemu', '0.5', '/k', '600'], options);
+}
+
+test('probe-kvm.sh does not count the time for which a busy host keeps QEMU from running', async () => {
+  expect(await probeStarvedQemu(20)).toMatchObject({ exitCode: 0 });
+});
+
+test('probe-kvm.sh gives up without reporting a hang if QEMU never gets to run', async () => {
+  const qemu = join(createTempDirectory(), 'qemu');
+  writeFileSync(qemu, `#!/bin/sh\necho SeaBIOS; kill -STOP $$; ${runForever}\n`, { mode: 0o755 });
+
+  const result = await execa('sh', ['-c', probeScript, 'sh', qemu, '0.2', '/k', '0.6'], { reject: false });
+
+  expect(result.exitCode).toBe(75);
 });
 
 /** Creates a machine with its boot ID in `files`. `newLab` probes KVM in a new sandbox and applies the changes. */
@@ -99,6 +131,13 @@ test('if KVM cannot boot a kernel, later labs skip it until the machine reboots'
 
 test('an immediate QEMU failure is not cached, because it may be transient', async () => {
   const { newLab, probes } = createMachine(createKvmHost('qemu-system-x86_64', '', 1));
+  await newLab();
+  await newLab();
+  expect(probes).toHaveBeenCalledTimes(2);
+});
+
+test('a probe that a busy host kept from finishing is not cached', async () => {
+  const { newLab, probes } = createMachine(createKvmHost('qemu-system-x86_64', bios, 75));
   await newLab();
   await newLab();
   expect(probes).toHaveBeenCalledTimes(2);
