@@ -26,6 +26,8 @@ export interface KvmProblem {
   readonly why: string;
   /** Set if QEMU was started and failed. */
   readonly isProbeFailure?: true;
+  /** Set if QEMU ran the BIOS and then hung. Unlike other problems, this also affects guests that are running. */
+  readonly hasHung?: boolean;
   /** The changes that cache this failure, so that later labs can skip the boot test. */
   readonly cacheChanges?: readonly Change[];
 }
@@ -63,9 +65,14 @@ export async function detectKnownKvmProblem(
 /**
  * Finds out why guests cannot use KVM on a host. Returns undefined if KVM works.
  * @param kernel - the guest kernel's path on the host; if omitted, only the BIOS is tested
+ * @param options - `force` starts QEMU even if a problem is already known (`detectKnownKvmProblem`)
  * @throws NotReadyError if the kernel does not exist
  */
-export type KvmProbe = (readers: HostReaders, kernel?: string) => Promise<KvmProblem | undefined>;
+export type KvmProbe = (
+  readers: HostReaders,
+  kernel?: string,
+  options?: { readonly force: boolean },
+) => Promise<KvmProblem | undefined>;
 
 /**
  * Creates the probe for one host and one run. It starts QEMU once, however often its step is reassessed.
@@ -76,9 +83,9 @@ export type KvmProbe = (readers: HostReaders, kernel?: string) => Promise<KvmPro
  */
 export function createKvmProbe(machine?: SandboxMachine): KvmProbe {
   const results = new Map<string, CommandResult>();
-  return async (readers, kernel) => {
+  return async (readers, kernel, options) => {
     const { host, on } = readers;
-    const knownProblem = await detectKnownKvmProblem(readers, machine);
+    const knownProblem = options?.force ? undefined : await detectKnownKvmProblem(readers, machine);
     if (knownProblem) return knownProblem;
     const [redHatQemu, otherQemu, kernelFile] = await Promise.all([
       host.stat(redHatQemuPath),
@@ -98,7 +105,7 @@ export function createKvmProbe(machine?: SandboxMachine): KvmProbe {
     const cache = hasHung && machine ? await readCachedKvmFailure(on(machine.name), machine) : undefined;
     const target = kernel ? 'the guest kernel' : 'a VM';
     const why = `KVM on ${host.name} failed to boot ${target}: ${describeProbeFailure(result)}`;
-    return { why, isProbeFailure: true, cacheChanges: cache?.write };
+    return { why, isProbeFailure: true, hasHung, cacheChanges: cache?.write };
   };
 }
 

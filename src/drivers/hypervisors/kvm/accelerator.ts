@@ -79,12 +79,34 @@ async function hasLoggedKvmError(host: HostReader, lab: LabOnHost, { name, state
   return /KVM internal error|KVM: entry failed/.test(stdout.split('starting up libvirt').at(-1) ?? '');
 }
 
+const getKernelPath = ({ text = '' }: GuestDomain) => /<kernel>(.+?)<\/kernel>/.exec(text)?.[1];
+
+/**
+ * Finds the running guests that KVM has hung, the only ones that may be powered off. That takes positive evidence:
+ * QEMU logged a KVM error for the guest, or its kernel hangs in a probe now and it answers no ping before or after.
+ * Silence alone could be a network fault, and `LAB_ACCEL=tcg`, a cached failure or a probe that fails in another way
+ * says nothing about a guest that is already running.
+ */
+async function findHungGuests(readers: HostReaders, lab: LabOnHost, guests: readonly GuestDomain[], probe: KvmProbe) {
+  const { host } = readers;
+  // ping(8) exits with 1 if there is no reply, and with 2 on other errors.
+  const isSilent = async ({ address }: GuestDomain) =>
+    (await host.read(['ping', '-c', '1', '-W', '1', address])).code === 1;
+  const running = guests.filter((guest) => guest.isOn && isConfiguredForKvm(guest));
+  const failed = await filterAsync(running, (guest) => hasLoggedKvmError(host, lab, guest));
+  const suspects: GuestDomain[] = [];
+  // Probe serially, so that guests with the same kernel share one result.
+  for (const guest of await filterAsync(running, async (guest) => !failed.includes(guest) && isSilent(guest)))
+    if ((await probe(readers, getKernelPath(guest), { force: true }))?.hasHung) suspects.push(guest);
+  return [...failed, ...(await filterAsync(suspects, isSilent))];
+}
+
 /** The guests that can use KVM, those that cannot, and why. Any other guest must be left as it is. */
 interface AcceleratorChoice extends Readonly<Record<Accelerator, readonly GuestDomain[]>> {
   readonly problem?: KvmProblem;
 }
 
-/** Chooses the accelerator for each stopped guest, and for each running guest that KVM may have hung. */
+/** Chooses the accelerator for each stopped guest, and for each running guest that KVM has hung. */
 async function chooseAccelerators(
   readers: HostReaders,
   lab: LabOnHost,
@@ -92,18 +114,18 @@ async function chooseAccelerators(
   probe: KvmProbe,
 ): Promise<AcceleratorChoice> {
   const { host } = readers;
-  const candidates = await filterAsync(guests, async (guest) => {
-    // libvirt can only restore saved memory with the same CPU model.
-    if (guest.state === 'saved') return false;
-    if (!guest.isOn) return isConfiguredForKvm(guest) || isEmulatedByLab(guest);
-    return isConfiguredForKvm(guest) && (await host.read(['ping', '-c', '1', '-W', '1', guest.address])).code !== 0;
-  });
-  if (candidates.length === 0) return { kvm: [], emulation: [] };
-  const stopped = candidates.filter(({ isOn }) => !isOn);
+  const hung = await findHungGuests(readers, lab, guests, probe);
+  // libvirt can only restore saved memory with the same CPU model.
+  const stopped = guests.filter(
+    (guest) => !guest.isOn && guest.state !== 'saved' && (isConfiguredForKvm(guest) || isEmulatedByLab(guest)),
+  );
+  const candidates = guests.filter((guest) => hung.includes(guest) || stopped.includes(guest));
+  const [first] = candidates;
+  if (!first) return { kvm: [], emulation: [] };
   const noAccess = await detectAccessProblem(readers, lab);
-  // A running guest already has the device open.
-  if (noAccess) return { kvm: [], emulation: stopped, problem: { why: `${noAccess.message}; ${noAccess.hint}` } };
-  const problem = await probe(readers, /<kernel>(.+?)<\/kernel>/.exec(candidates[0]?.text ?? '')?.[1]);
+  const problem = noAccess
+    ? { why: `${noAccess.message}; ${noAccess.hint}` }
+    : await probe(readers, getKernelPath(first));
   if (problem) return { kvm: [], emulation: candidates, problem };
   const failed = await filterAsync(candidates, (guest) => hasLoggedKvmError(host, lab, guest));
   return {
@@ -141,8 +163,8 @@ async function planRestartNotice(readers: HostReaders, lab: LabOnHost): Promise<
 }
 
 /**
- * Configures a host's stopped guests for KVM if it works now, and for QEMU emulation otherwise. Responsive guests are
- * left running, and a domain that the user configured for emulation stays emulated.
+ * Configures a host's stopped guests for KVM if it works now, and for QEMU emulation otherwise. A running guest is
+ * restarted only if KVM has hung it, and a domain that the user configured for emulation stays emulated.
  * @param starting - the guests that this run boots
  */
 export function ensureAcceleratorChosen(lab: LabOnHost, starting: readonly Guest[]): Task {

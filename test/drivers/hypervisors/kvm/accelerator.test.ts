@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { type SandboxMachine, scopeLabToHost } from '../../../../src/config/lab.ts';
 import {
   ensureAcceleratorChosen,
@@ -11,6 +11,7 @@ import { libvirtClient } from '../../../../src/drivers/hypervisors/libvirt/conne
 import { parseLab } from '../../../../src/drivers/parse-lab.ts';
 import { parseDomainXml } from '../../../../src/formats/domain-facts.ts';
 import { assertReadOnlyCommand } from '../../../../src/hosts/read-only.ts';
+import { describeChange } from '../../../../src/model/change.ts';
 import type { Argv, HostReader } from '../../../../src/model/host.ts';
 import type { HostReaders } from '../../../../src/model/step.ts';
 
@@ -27,7 +28,10 @@ const emulatedXml = convertDomainToEmulation(kvmXml);
 const restart = 'lab sandbox down && lab up';
 const libvirtError = "error: invalid argument: the accel 'kvm' is not supported by '/usr/bin/qemu-system-x86_64'";
 
-/** Stubs a sandbox with one guest. By default, KVM works and the guest is running. */
+/**
+ * Stubs a sandbox with one guest. By default, KVM works and the guest is running. `pingCodes` lists the exit codes of
+ * a running guest's successive pings; the last one repeats.
+ */
 function stubSandbox({
   xml = kvmXml,
   state = 'running',
@@ -36,7 +40,12 @@ function stubSandbox({
   libvirtHasAccess = true,
   qemuError = '',
   log = '',
+  probe = {},
+  pingCodes = [0],
+  isFailureCached = false,
 }): HostReaders {
+  const codes = state === 'running' ? pingCodes : [1];
+  let pings = 0;
   vi.spyOn(libvirtClient, 'readDefinitions').mockResolvedValue(new Map());
   vi.spyOn(libvirtClient, 'readStates').mockResolvedValue(new Map([['molly', state]]));
   const results: Readonly<Record<string, object>> = {
@@ -44,8 +53,7 @@ function stubSandbox({
     stat: { stdout: 'kvm\n' },
     tail: { stdout: log },
     test: { code: userHasAccess ? 0 : 1 },
-    ping: { code: state === 'running' ? 0 : 1 },
-    sh: { code: qemuError ? 1 : 0, stderr: qemuError },
+    sh: { code: qemuError ? 1 : 0, stderr: qemuError, ...probe },
     virsh: libvirtHasAccess ? {} : { code: 1, stderr: libvirtError },
   };
   const on = (name: string) =>
@@ -54,11 +62,13 @@ function stubSandbox({
       stat: async () => (name === 'local' || hasDevice ? {} : undefined),
       async readFile(path: string) {
         if (path === '/proc/cpuinfo') return Buffer.from('flags : svm\n');
+        if (path.endsWith('/boot_id') || (isFailureCached && path.startsWith('/cache/'))) return Buffer.from('boot');
         return path.endsWith('/molly') ? Buffer.from(xml) : undefined;
       },
       async read(argv: Argv) {
         assertReadOnlyCommand(argv);
-        return { code: 0, stdout: '', stderr: '', ...results[argv[0]] };
+        const code = argv[0] === 'ping' ? (codes[pings++] ?? codes.at(-1)) : 0;
+        return { code, stdout: '', stderr: '', ...results[argv[0]] };
       },
     }) as unknown as HostReader;
   return { host: on('host'), on };
@@ -132,4 +142,53 @@ test('a KVM guest restored from an emulated snapshot is reported as emulated', a
   });
 
   expect(await kvmDriver.accelerator?.(host, lab)).toBe('emulation');
+});
+
+describe('a running guest is powered off only on evidence that KVM has hung it', () => {
+  const hang = { code: 124, stdout: 'SeaBIOS' };
+  const powerOff = 'virsh -k 0 -c qemu:///system destroy molly';
+  /** Reasons to start a guest with emulation. None says anything about a guest that is already running. */
+  const reasons = [
+    ['the probe runs out of memory', { qemuError: 'Cannot allocate memory' }, undefined],
+    ['the probe times out before the BIOS starts', { probe: { code: 124 } }, undefined],
+    ['the host is too busy for the probe', { probe: { code: 75, stdout: 'SeaBIOS' } }, undefined],
+    ['an earlier probe failure is cached', { isFailureCached: true }, undefined],
+    ['LAB_ACCEL=tcg is set', {}, 'tcg'],
+    ['/dev/kvm is gone', { hasDevice: false }, undefined],
+    ['libvirt has lost access to /dev/kvm', { libvirtHasAccess: false }, undefined],
+  ] as const;
+
+  describe.each(reasons)('if %s', (_, options, accelerator) => {
+    beforeEach(() => void vi.stubEnv('LAB_ACCEL', accelerator));
+
+    test.each(['running', 'paused'])('a %s guest that ignores ping is left alone', async (state) => {
+      const readers = stubSandbox({ ...options, state, pingCodes: [1] });
+
+      expect(await plan(readers)).toEqual([]);
+      expect((await kvmUsableCheck(lab).run(readers)).cause?.name).not.toBe('kvm-does-not-work');
+    });
+
+    test('a stopped guest is emulated', async () => {
+      const changes = await plan(stubSandbox({ ...options, state: 'shut off' }));
+
+      expect(changes).toMatchObject([{ is: 'file', notice: expect.stringContaining('using QEMU emulation') }]);
+    });
+
+    test.each([
+      ['the probe hangs now', { probe: hang, pingCodes: [1] }],
+      ['QEMU logged a KVM error', { state: 'paused', log: 'KVM internal error. Suberror: 1' }],
+    ])('an unresponsive guest is still replaced if %s', async (_, evidence) => {
+      const changes = await plan(stubSandbox({ ...options, ...evidence }));
+
+      expect(changes.map(describeChange)).toContain(powerOff);
+    });
+  });
+
+  test.each([
+    ['responds', [0]],
+    ['loses one ping', [1, 0]],
+    ['cannot be pinged because ping itself fails', [2]],
+  ])('a guest that %s is left alone even if the probe hangs', async (_, pingCodes) => {
+    expect(await plan(stubSandbox({ probe: hang, pingCodes }))).toEqual([]);
+  });
 });
