@@ -37,11 +37,16 @@ export const parseQdiskLabel = (device: string, output: string): string | undefi
 /**
  * Whether mkqdisk ran to completion. It writes node 16's block last, and that block starts with SHARED_HEADER_MAGIC
  * (cman/qdisk/disk.h; little-endian on x86).
+ * @throws RefusedError if the disk cannot be read, because running mkqdisk again would erase the nodes' blocks
  */
 async function isFullyInitialised(host: HostReader, device: string): Promise<boolean> {
   // 65536 is 16 × 4096: there is one 4096-byte block for the header and one per node.
-  const { stdout } = await host.read(['od', '-A', 'n', '-t', 'x1', '-j', '65536', '-N', '4', device]);
-  return stdout.trim() === '1e bb de 00';
+  const { code, stdout, stderr } = await host.read(['od', '-A', 'n', '-t', 'x1', '-j', '65536', '-N', '4', device]);
+  if (code === 0) return stdout.trim() === '1e bb de 00';
+  throw new RefusedError(
+    `cannot determine the contents of ${device}: ${stderr.trim() || `od exited with code ${code}`}`,
+    `to inspect the disk, run: lab ssh ${host.name} -- mkqdisk -L`,
+  );
 }
 
 /**

@@ -82,7 +82,10 @@ export function ensureUnusedRootfsRemoved(lab: Lab): Task {
         ((await host.list(`${snapshots}/${snapshot}`)) ?? []).map((file) => `${snapshots}/${snapshot}/${file}`),
       ),
     );
-    const inSnapshots = await readLinkTargets(host, ...files.flat());
+    const links = files.flat().filter((path) => path.endsWith('.host'));
+    const inSnapshots = await readLinkTargets(host, ...links);
+    // A link that could not be read may point to any of the images.
+    if (inSnapshots.length < links.length) return [];
     return unused
       .filter((path) => !inSnapshots.includes(path))
       .map((path) => command(sh(removeRootfsScript, path), { why: `rm -rf ${path}` }));
