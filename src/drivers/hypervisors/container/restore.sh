@@ -3,6 +3,7 @@
 # Restores all guests from the SNAPSHOT directory. The marker file NOTE holds the snapshot's name until the restore
 # completes. Each NAME is a subdirectory of FILES: either a guest's or the shared one.
 . ../../../steps/trees/archive.sh
+. ../../../steps/trees/sync-tree.sh
 trap '' HUP INT TERM
 from=$1 note=$2 files=$3
 shift 3
@@ -14,7 +15,9 @@ restore() {
   # Unpack all archives before stopping any guest, so that a corrupt archive does no harm.
   rm -rf "$files/.new" && mkdir "$files/.new" || exit
   for name; do unpack -C "$files/.new" -f "$from/$name.tar" || exit; done
-  printf %s "${from##*/}" > "$note.new" && mv "$note.new" "$note" || exit
+  # The new files and the marker must be on disk before any old file is removed.
+  sync_tree "$files/.new" || exit
+  printf %s "${from##*/}" > "$note.new" && sync "$note.new" && mv "$note.new" "$note" && sync "${note%/*}" || exit
 
   # virsh also fails if a guest is already off, so its errors only matter if one is still running.
   errors=$(guests "$@" | xargs -P 0 -I {} virsh -k 0 -c qemu:///system -q destroy {} 2>&1) || {
@@ -26,7 +29,7 @@ restore() {
     mv -T "$files/.new/$name/changes" "$files/$name/changes" || return
     [ ! -L "$from/$name.host" ] || cp -PT --remove-destination "$from/$name.host" "$files/$name/host" || return
   done
-  rm -rf "$files/.new" "$note"
+  (cd "$files" && sync -- "$@" .) && rm -rf "$files/.new" "$note" && sync "${note%/*}" || return
   guests "$@" | xargs -P 0 -I {} virsh -k 0 -c qemu:///system start {}
 }
 

@@ -1,13 +1,14 @@
 #!/bin/sh
 # Usage: save.sh SNAPSHOTS SNAPSHOT FILES NAME…
 # Saves SNAPSHOT in the SNAPSHOTS directory. Each NAME is a subdirectory of FILES: either a guest's or the shared
-# one. The guests are frozen throughout, so that all archives capture the same point in time.
+# one. The guests are frozen while they are archived, so that all archives capture the same point in time.
 . ../../../steps/trees/archive.sh
+. ../../../steps/trees/sync-tree.sh
 . ../begin-save.sh
 
 # Ignore signals, which would leave the guests frozen.
 trap '' HUP INT TERM
-new=$1/.new to=$1/$2 marker=$1/.saving files=$3
+snapshots=$1 new=$1/.new to=$1/$2 marker=$1/.saving files=$3
 begin_save "$1" "$2" || exit
 shift 3
 code=0
@@ -17,8 +18,10 @@ for name; do
   # A guest's files are only valid on top of its current root filesystem.
   [ ! -L "$files/$name/host" ] || cp -P "$files/$name/host" "$new/$name.host" || { code=1; break; }
 done
-[ $code = 0 ] && mv "$new" "$to" || code=1
 # After a failure, free the disk space before the guests resume.
-rm -rf "$new"
-systemctl thaw 'container@*.service' && rm "$marker" && exit $code
+[ $code = 0 ] || rm -rf "$new"
+systemctl thaw 'container@*.service' || exit 1
+# Flush after thawing, so that a slow disk does not keep the guests frozen.
+[ $code = 0 ] && sync_tree "$new" && mv "$new" "$to" || code=1
+rm -rf "$new" "$marker" && sync "$snapshots" && exit $code
 exit 1

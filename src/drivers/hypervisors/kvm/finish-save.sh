@@ -2,7 +2,7 @@
 # The functions that end a save. They act on the guests' current state, so they can be rerun after any interruption.
 # The calling script's first arguments must be SNAPSHOTS NAME GUESTS, as for save.sh.
 . ./all-guests.sh
-new=$1/.new to=$1/$2 marker=$1/.saving guests=$3
+snapshots=$1 new=$1/.new to=$1/$2 marker=$1/.saving guests=$3
 
 # Usage: list_guests [OPTION]
 # Like virsh list, but omits other labs' domains.
@@ -30,5 +30,6 @@ restore_memory() {
 
 # Resumes the paused guests together, then removes any incomplete snapshot and the marker.
 finish_save() {
-  paused=$(list_guests --state-paused) && printf '%s\n' "$paused" | each resume {} && rm -rf "$new" "$marker"
+  paused=$(list_guests --state-paused) && printf '%s\n' "$paused" | each resume {} &&
+    rm -rf "$new" "$marker" && sync "$snapshots"
 }

@@ -25,9 +25,9 @@ mv "$note.new" "$note" && sync "${note%/*}" || exit 1
 # cp creates any missing disks.
 (cd "$from" && cp -a --attributes-only -- "$@" "$disks") &&
   printf '%s\n' "$@" | xargs -d '\n' -P 0 -I {} perl -e "$overwrite" "$from/{}" "$disks/{}" &&
-  (cd "$disks" && sync -- "$@") || exit 2
+  (cd "$disks" && sync -- "$@" .) || exit 2
 code=0
 # shellcheck disable=SC2086 # The guest list is space-separated.
 memory_files | each restore "$from/{}" && printf '%s\n' $saved | each resume {} || code=3
-rm "$note"
+rm "$note" && sync "${note%/*}"
 exit $code

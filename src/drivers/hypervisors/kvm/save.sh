@@ -3,6 +3,7 @@
 # Saves snapshot NAME in the SNAPSHOTS directory. GUESTS lists the running guests, and each DISK is a path.
 # Ctrl-C only takes effect while the disks are being copied. The guests are then resumed.
 # If they cannot be resumed, exits with 3 if the snapshot is complete, or 2 if it is not.
+. ../../../steps/trees/sync-tree.sh
 . ../begin-save.sh
 . ./finish-save.sh
 begin_save "$1" "$2" || exit 1
@@ -12,9 +13,10 @@ printf '%s\n' $guests | each suspend {} &&
   printf '%s\n' $guests | each save {} "$new/{}.save" &&
   (
     trap - HUP INT TERM
-    printf '%s\n' "$@" | xargs -d '\n' -P 0 -I {} cp -a --reflink=auto --sparse=always -- {} "$new"
+    printf '%s\n' "$@" | xargs -d '\n' -P 0 -I {} cp -a --reflink=auto --sparse=always -- {} "$new" &&
+      sync_tree "$new"
   ) &&
-  mv "$new" "$to"
+  mv "$new" "$to" && sync "$snapshots"
 if restore_memory && finish_save; then
   [ -d "$to" ]
 elif [ -d "$to" ]; then
