@@ -1,15 +1,16 @@
-import { existsSync, realpathSync } from 'node:fs';
-import { appendFile, readFile } from 'node:fs/promises';
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
+import { appendFile } from 'node:fs/promises';
 import { dirname, relative, sep } from 'node:path';
 import { listLabImages, isDevicePath, type Lab } from '../config/lab.ts';
 import { listOciSources } from '../config/oci.ts';
+import type { Journal } from '../engine/journal.ts';
 import { type SelectedLab, getLabFilePath } from '../labs/find-lab.ts';
 import { approvalsFilePath } from '../labs/registry.ts';
 import { getSshLogin, parseHostLocation, formatLabLocation } from '../labs/host-location.ts';
 import { createDirectory } from '../util/create-directory.ts';
-import type { LabContext } from './context.ts';
+import { quoteShellWord } from '../util/quote.ts';
 import { confirmOrThrow } from './confirm.ts';
-import { emitSessionEvent, type Question, appendLabSelectionFlags } from './session.ts';
+import { emitSessionEvent, type Question, type ResolvedSession, appendLabSelectionFlags } from './session.ts';
 
 /*
  * lab.yaml may be untrusted, and a command in a guest can exfiltrate anything the guest can read. Files outside the
@@ -64,6 +65,67 @@ export function listFilesOutsideProject(lab: Lab, chosen: Pick<SelectedLab, 'fil
   return [...new Set([...outside, ...(isRemote ? onHost.map((path) => `${path} on ${formatLabLocation(lab)}`) : [])])];
 }
 
+/** How to handle a request for approval. */
+export interface ApprovalOptions {
+  /** Approves without prompting. */
+  readonly yes?: boolean;
+  /** Reports the request without prompting or recording anything. */
+  readonly dryRun?: boolean;
+}
+
+const formatApproval = ({ chosen }: ResolvedSession, subject: string) =>
+  JSON.stringify([getProjectDirectory(chosen), subject]);
+
+/**
+ * Returns the subjects that the user has not yet approved for this project.
+ * @param journal - the path of the lab's journal
+ */
+export function filterUnapproved(
+  journal: string,
+  session: ResolvedSession,
+  subjects: readonly string[],
+): readonly string[] {
+  const path = approvalsFilePath(journal);
+  const approvals = existsSync(path) ? readFileSync(path, 'utf8').split('\n') : [];
+  return subjects.filter((subject) => !approvals.includes(formatApproval(session, subject)));
+}
+
+/**
+ * Remembers approvals until `lab destroy`.
+ * @param journal - the path of the lab's journal
+ */
+export async function recordApprovals(
+  journal: string,
+  session: ResolvedSession,
+  subjects: readonly string[],
+): Promise<void> {
+  const path = approvalsFilePath(journal);
+  createDirectory(dirname(path), 0o700);
+  await appendFile(path, subjects.map((subject) => `${formatApproval(session, subject)}\n`).join(''), { mode: 0o600 });
+}
+
+/**
+ * Asks for approval to use paths that lab.yaml names.
+ * @throws DeclinedError if the user declines
+ * @throws InvalidInputError if the session cannot prompt
+ */
+export async function requestApproval(
+  session: ResolvedSession,
+  prompt: Pick<Question, 'details' | 'text'>,
+  { yes = false, dryRun = false }: ApprovalOptions,
+): Promise<void> {
+  const adoptFlags = (session.adopt ?? []).flatMap((name) => ['--adopt', quoteShellWord(name)]);
+  const question: Question = {
+    about: 'outside-files',
+    ...prompt,
+    cause: getLabFilePath(session.chosen),
+    // Not every command accepts --yes, so suggest one that does.
+    approveWith: appendLabSelectionFlags(['lab up', ...adoptFlags, '--yes'].join(' '), session),
+  };
+  if (yes || dryRun) emitSessionEvent(session, { event: 'unasked', question });
+  else await confirmOrThrow(session, question);
+}
+
 /**
  * Asks for approval to expose files outside the project to the guests, and remembers it. `yes` approves without
  * prompting. A dry run only lists the files.
@@ -71,29 +133,15 @@ export function listFilesOutsideProject(lab: Lab, chosen: Pick<SelectedLab, 'fil
  * @throws InvalidInputError if the session cannot prompt
  */
 export async function confirmFilesOutsideProject(
-  context: Pick<LabContext, 'session' | 'lab' | 'journal'>,
-  { yes = false, dryRun = false }: { readonly yes?: boolean; readonly dryRun?: boolean },
+  { session, lab, journal }: { readonly session: ResolvedSession; readonly lab: Lab; readonly journal: Journal },
+  options: ApprovalOptions,
 ): Promise<void> {
-  const { session, lab } = context;
-  const path = approvalsFilePath(context.journal.path);
-  const formatApproval = (file: string) => JSON.stringify([getProjectDirectory(session.chosen), file]);
-  const approvals = existsSync(path) ? (await readFile(path, 'utf8')).split('\n') : [];
-  const files = listFilesOutsideProject(lab, session.chosen).filter(
-    (file) => !approvals.includes(formatApproval(file)),
-  );
+  const files = filterUnapproved(journal.path, session, listFilesOutsideProject(lab, session.chosen));
   if (files.length === 0) return;
-  const cause = getLabFilePath(session.chosen);
-  const question: Question = {
-    about: 'outside-files',
-    details: [`${cause} references files outside the project directory:`, ...files.map((file) => `  ${file}`)],
-    text: 'Allow the guests to access these files?',
-    cause,
-    // Not every command accepts --yes, so suggest one that does.
-    approveWith: appendLabSelectionFlags('lab up --yes', session),
-  };
-  if (yes || dryRun) emitSessionEvent(session, { event: 'unasked', question });
-  else await confirmOrThrow(session, question);
-  if (dryRun) return;
-  createDirectory(dirname(path), 0o700);
-  await appendFile(path, files.map((file) => `${formatApproval(file)}\n`).join(''), { mode: 0o600 });
+  const details = [
+    `${getLabFilePath(session.chosen)} references files outside the project directory:`,
+    ...files.map((file) => `  ${file}`),
+  ];
+  await requestApproval(session, { details, text: 'Allow the guests to access these files?' }, options);
+  if (!options.dryRun) await recordApprovals(journal.path, session, files);
 }
