@@ -4,6 +4,7 @@ import { selectChaptersById } from '../../recipes/runs/up.ts';
 import { buildUpChapters, type LabContext, type OpenContextOptions, withLabContext } from '../context/context.ts';
 import { notifyIfLabAbsent, notifyIfOwnedByOtherUser } from '../context/lab-not-found.ts';
 import { runChapters, type CommonRunOptions } from '../context/run.ts';
+import { isDirectoryInUse } from '../context/sandbox-directory.ts';
 import type { Session } from '../context/session.ts';
 import { removeLocalLabState, readLabRegistry, findLabRegistryEntry } from '../labs/registry.ts';
 import { formatLabLocation } from '../labs/host-location.ts';
@@ -46,7 +47,7 @@ export function startSandbox(session: Session, options: CommonRunOptions): Promi
     });
     await (options.dryRun ? checkMachineAfterPlan(context, running) : running);
   };
-  return withSandboxContext(session, work, { builds: !options.dryRun });
+  return withSandboxContext(session, work, { builds: !options.dryRun, yes: options.yes });
 }
 
 /** Stops the guests, then the sandbox hosts. */
@@ -88,9 +89,9 @@ export async function removeSandbox(
   runOptions: Parameters<typeof runChapters>[2],
 ) {
   const { session, lock, lab, creatorFile, hosts } = context;
-  // A `lab up` that was interrupted early leaves only a registry entry and a lock file.
+  // A `lab up` that was interrupted early leaves only local records and a lock file.
   const isRegistered = findLabRegistryEntry(lab, readLabRegistry(session.env)) !== undefined;
-  if (!isRegistered && (await notifyIfLabAbsent(context))) return;
+  if (!isRegistered && !isDirectoryInUse(context) && (await notifyIfLabAbsent(context))) return;
   await notifyIfOwnedByOtherUser(context, sandbox);
   await runChapters(context, [destroySandboxChapter(lab)], { ...runOptions, mayBeAbsent: true });
   if (runOptions.dryRun) return;

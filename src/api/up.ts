@@ -14,6 +14,7 @@ import { pullAndPinOciImages } from '../context/oci-images.ts';
 import { confirmFilesOutsideProject } from '../context/outside-files.ts';
 import { assertEditsApplicable } from '../context/preflight.ts';
 import { assertLabOwnership, runChapters, type CommonRunOptions } from '../context/run.ts';
+import { confirmDirectory } from '../context/sandbox-directory.ts';
 import { emitNotice, appendLabSelectionFlags, type Session } from '../context/session.ts';
 import { computePlan } from '../engine/plan.ts';
 import { parseSelectedLabFile } from '../labs/lab-file.ts';
@@ -124,7 +125,7 @@ export function withStartedHosts<T>(
   options: CommonRunOptions,
   work: (context: LabContext, options: CommonRunOptions, edits: readonly Chapter[]) => Promise<T>,
 ): Promise<T> {
-  const openOptions = { builds: !options.dryRun, locked: !options.dryRun };
+  const openOptions = { builds: !options.dryRun, locked: !options.dryRun, yes: options.yes };
   const restoreAndWork = async (context: LabContext, workOptions: CommonRunOptions) => {
     const edits = await assertEditsApplicable(context, workOptions);
     if (!options.dryRun) await registerLab(context);
@@ -152,6 +153,8 @@ export function withStartedHosts<T>(
 export async function prepareProvisioning(opened: LabContext, options: CommonRunOptions): Promise<LabContext> {
   await assertInstallMethodKnown(opened);
   await warnAboutLogout(opened);
+  // A real run has already confirmed the directory, when it opened the lab.
+  if (options.dryRun) await confirmDirectory(opened, options);
   await confirmFilesOutsideProject(opened, options);
   assertGuestProgramsRunnable(opened.lab);
   assertPersistentMountPoints(opened.lab);

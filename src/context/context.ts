@@ -25,6 +25,7 @@ import { assertHostsSupportLab, selectHostProvider } from './places/select-provi
 import type { HostProvider, UnreachableHosts } from './places/host-provider.ts';
 import { buildSandboxedLabChapters } from './places/sandbox.ts';
 import { readGuestsAndHostAddresses } from './read-hosts.ts';
+import { confirmDirectory } from './sandbox-directory.ts';
 import {
   assertNotInterrupted,
   emitNotice,
@@ -80,6 +81,8 @@ export interface OpenContextOptions {
   readonly changes?: boolean;
   /** Whether the command builds the sandbox if there is none. */
   readonly builds?: boolean;
+  /** Approves the `directory` setting without prompting. */
+  readonly yes?: boolean;
   /** Whether the command destroys the lab. Only then may the requested hypervisor differ from the existing one. */
   readonly destroys?: boolean;
   /** Whether the command ignores edits to lab.yaml that still await a restart or a rebuild. */
@@ -183,7 +186,7 @@ type HostProbeResult = Pick<LabContext, 'sandbox' | 'unreachableHosts' | 'isOff'
  * @throws LabError if the machine cannot run a sandbox
  */
 async function probeHosts(
-  session: Session,
+  session: ResolvedSession,
   lab: Lab,
   hosts: HostPool,
   unreachable: UnreachableHosts,
@@ -191,7 +194,12 @@ async function probeHosts(
 ) {
   const sandbox = lab.machine && listSandboxHosts(lab)[0];
   const machine = hosts.host(sandbox?.machine.name ?? 'local');
-  if (options.builds) await assertSandboxCanStart({ session, lab, hosts, sandbox });
+  // The preflight check and the lock are the first writes to the sandbox's directory.
+  const confirmWrites = () => confirmDirectory({ session, lab, hosts }, { yes: options.yes });
+  if (options.builds) {
+    await confirmWrites();
+    await assertSandboxCanStart({ session, lab, hosts, sandbox });
+  }
   // The `changes` directory exists once the sandbox has been built.
   const mayBeOff =
     sandbox && (options.builds === true || lab.hosts.length > 1) && (await machine.stat(sandbox.changes));
@@ -203,7 +211,8 @@ async function probeHosts(
     ? [machine.name]
     : lab.hosts.map(({ name }) => name).filter((name) => !unreachableHosts.has(name));
   let heldLock: Promise<Lock> | undefined;
-  const takeLock = () => (heldLock ??= lockHosts(session, hosts, locked, lock, () => (heldLock = undefined)));
+  const acquireLock = () => lockHosts(session, hosts, locked, lock, () => (heldLock = undefined));
+  const takeLock = () => (heldLock ??= confirmWrites().then(acquireLock));
   if (options.locked) await takeLock();
   return {
     sandbox,

@@ -11,7 +11,8 @@ export interface Question {
    * What needs approval:
    * - `destructive-changes`: deleting disks or guests.
    * - `edits`: overwriting manually edited files. Declining fails the run.
-   * - `outside-files`: giving the guests files from outside the directory containing lab.yaml.
+   * - `outside-files`: giving the guests files from outside the directory containing lab.yaml, or storing the
+   *   sandbox in its `directory` setting.
    * - `call`: an inherently dangerous call, such as restoring a snapshot.
    */
   readonly about: 'destructive-changes' | 'edits' | 'outside-files' | 'call';

@@ -10,7 +10,8 @@ import { formatLabLocation } from './host-location.ts';
 
 /*
  * The lab registry: local records of where to look for labs and images. It is never authoritative about whether a
- * lab exists or is running.
+ * lab exists or is running, but it is the proof that lab created the files in a custom `directory`
+ * (context/sandbox-directory.ts).
  */
 
 const labEntrySchema = z.object({
@@ -67,8 +68,8 @@ export const journalPath = (state: string, where: string): string =>
   join(state, `${encodeURIComponent(getFirstHostLocation(where))}.jsonl`);
 
 /**
- * Returns the path of the local file that lists approved outside files, as one JSON `[project, file]` per line.
- * `lab destroy` removes it.
+ * Returns the path of the local file that lists approved outside files and the `directory` setting, as one JSON
+ * `[project, subject]` per line. `lab destroy` removes it.
  * @param journal - the journal's path
  */
 export const approvalsFilePath = (journal: string): string => `${journal}.agreed`;

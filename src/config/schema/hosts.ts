@@ -43,6 +43,6 @@ export const hostFieldSchemas = {
     .optional()
     .describe(
       'The directory for the sandbox’s state and images, on the machine that runs the sandbox. By default, ' +
-        'these files are stored under your home directory.',
+        'these files are stored under your home directory. The first use of a directory requires approval.',
     ),
 };

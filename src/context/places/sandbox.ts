@@ -40,6 +40,7 @@ import { readRemoteMachine, getLocalMachine, applyDirectoryOverride } from '../.
 import { findOtherUserSandboxHint } from '../../sandbox/running-sandboxes.ts';
 import { imageMarkerPath } from '../../images/install-image.ts';
 import { getDebianPackageName } from '../../steps/package-names.ts';
+import { assertDirectoryTrusted } from '../sandbox-directory.ts';
 import { type ResolvedSession, appendLabSelectionFlags, type Session } from '../session.ts';
 import { createLabConnections, type HostProvider } from './host-provider.ts';
 import { typicalRootfsBytes } from '../../images/debian-image.ts';
@@ -60,12 +61,15 @@ export const sandboxHostProvider: HostProvider = {
         : getLocalMachine(session.env);
       const machine = applyDirectoryOverride(defaultMachine, lab.directory);
       const sandboxHost = getSandboxPaths(lab.name, machine);
-      const reads = [
-        readSandboxHypervisor(host, sandboxHost),
-        readSandboxHostCount(host, sandboxHost),
-        isSandboxPartlyDeleted(host, sandboxHost),
-      ] as const;
-      const [existingHypervisor, count, isRemnant] = await Promise.all(reads).catch(async (error: unknown) => {
+      const readState = async () => {
+        await assertDirectoryTrusted({ session, lab, hosts }, machine);
+        return Promise.all([
+          readSandboxHypervisor(host, sandboxHost),
+          readSandboxHostCount(host, sandboxHost),
+          isSandboxPartlyDeleted(host, sandboxHost),
+        ]);
+      };
+      const [existingHypervisor, count, isRemnant] = await readState().catch(async (error: unknown) => {
         // After `sudo` with the same XDG_STATE_HOME, the files belong to root.
         const otherOwnerHint =
           error instanceof FileReadError ? await findOtherUserSandboxHint(host, sandboxHost) : undefined;

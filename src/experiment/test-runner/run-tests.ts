@@ -3,6 +3,7 @@ import { canSnapshot, restoreWithoutPrompt } from '../../api/snapshot.ts';
 import { largeClusterThreshold } from '../../config/nodes.ts';
 import { type LabContext, withLabContext } from '../../context/context.ts';
 import { confirmFilesOutsideProject } from '../../context/outside-files.ts';
+import { confirmDirectory } from '../../context/sandbox-directory.ts';
 import { confirmDangerousCommand } from '../../context/confirm.ts';
 import { emitNotice, type Session, awaitWithProgress } from '../../context/session.ts';
 import { loadLabConfig } from '../../labs/lab-file.ts';
@@ -84,6 +85,7 @@ export async function confirmTestsAndPickWorkers(
     'Any changes made since then will be lost. Continue?';
   const found = await tryWithContext(session, async (context) => {
     // Prompt now because worker clusters are non-interactive.
+    await confirmDirectory(context, { yes });
     await confirmFilesOutsideProject(context, { yes });
     // Before the first test, there is no snapshot to go back to.
     const isFirst =

@@ -229,7 +229,8 @@ describe('a small home directory', () => {
 
     appendFileSync(file, `directory: ${path.replace('/scratch/NAME', scratch)}\n`);
 
-    expect((await mustRun('up')).stdout).toMatch(copiesImages);
+    expect((await lab('up')).stderr).toContain('to approve non-interactively, use: lab up --yes');
+    expect((await mustRun('up', '--yes')).stdout).toMatch(copiesImages);
     expect((await server.machine.ada('find . -path "*/lab/*"')).all).toBe('');
   });
 
