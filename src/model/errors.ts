@@ -175,7 +175,7 @@ export class CommandFailedError extends LabError {
   /** @param summary - the start of the message */
   constructor(
     failure: CommandFailure & { readonly code?: number },
-    summary = `command failed on ${failure.host} with exit code ${failure.code}`,
+    summary = `command failed on ${failure.host} with exit code ${failure.code ?? 'unknown'}`,
   ) {
     super(`${summary}: ${formatCommandFailure(failure)}`, failure.hint);
     this.host = failure.host;

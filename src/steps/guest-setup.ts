@@ -40,10 +40,7 @@ function predictSetupChanges(
  */
 export function ensureGuestSetup(title: string, setup: GuestSetup): Task {
   const { packages, packageFiles, files, run } = setup;
-  const debs = packageFiles.map((local) => ({
-    local,
-    upload: createUploadChange(local, { to: `/var/cache/apt/archives/${local.name}` }),
-  }));
+  const debs = packageFiles.map(createPackageUpload);
   const copies = files.map(createSetupFileCopy);
   const expectedChanges = predictSetupChanges(setup, debs, copies);
   return task({ title, expectedChanges }, async ({ host }) => {
@@ -100,6 +97,11 @@ export function ensureGuestSetup(title: string, setup: GuestSetup): Task {
     return changes;
   });
 }
+
+const createPackageUpload = (local: GuestSetup['packageFiles'][number]) => ({
+  local,
+  upload: createUploadChange(local, { to: `/var/cache/apt/archives/${local.name}` }),
+});
 
 const toCommandChange = ({ text }: SetupCommand) =>
   command(userScriptArgv(text), { why: text.trim(), timeoutMs: 1_800_000, isUserCommand: true });

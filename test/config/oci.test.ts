@@ -58,7 +58,7 @@ test.each(['kvm', 'xen'])('%s rejects an OCI image and suggests containers', (hy
   );
 });
 
-const basePrograms = ['systemd(1)', 'systemctl', 'sshd', 'ip', 'sh', 'stat', 'sha256sum'];
+const basePrograms = ['systemd(1)', 'systemctl', 'sshd', 'ip', 'sh', 'stat', 'sha256sum', 'setsid'];
 
 function checkImage(extraYaml: string, ids: string, programs: readonly string[], packages: readonly string[] = []) {
   const lab = parseContainerLab(extraYaml);

@@ -10,6 +10,7 @@ import { FileReadError, InterruptedError, UnreachableError } from '../../src/mod
 import type { Host, CommandResult } from '../../src/model/host.ts';
 import type { Step, Task } from '../../src/model/step.ts';
 import { pollIgnoringFailures } from '../../src/util/poll.ts';
+import { runToExit } from '../../src/util/run-or-throw.ts';
 import { ensureServiceState } from '../../src/steps/service.ts';
 import { useVirtualClock } from './virtual-clock.ts';
 
@@ -103,6 +104,25 @@ test('an aborted verification stops at its next request and still cleans up', as
   };
   await expect(verification()).rejects.toThrow('broken off');
   expect(commands).toEqual(['isolate on', 'isolate off']);
+});
+
+test.each(['run', 'read'] as const)('a verification that is aborted during a %s can still clean up', async (method) => {
+  const controller = new AbortController();
+  const host = {
+    async [method]([program]: readonly string[]) {
+      if (program === 'clean-up') return 'cleaned up';
+      controller.abort(new InterruptedError('interrupted'));
+      // This is what the real host does when it is cancelled.
+      if (method === 'read') throw new UnreachableError('dom0', 'lab closed the connection');
+      return { ending: 'cancelled' };
+    },
+  } as unknown as Host;
+  const on = withAbortableHosts(() => host, controller.signal);
+
+  const aborted = method === 'run' ? runToExit(on('dom0'), ['wait']) : on('dom0').read(['wait']);
+
+  await expect(aborted).rejects.toThrow(InterruptedError);
+  expect(await on('dom0')[method](['clean-up'])).toBe('cleaned up');
 });
 
 test('an aborted run abandons its waits', async () => {

@@ -113,8 +113,7 @@ export function describeChannelConformance(name: string, open: () => Promise<Hos
       const codes = [0, 1, 124, 126, 127, 130, 137, 143, 255];
 
       for (const code of codes)
-        expect(await target.run(`echo ${code} >> runs; printf out; printf err >&2; exit ${code}`)).toEqual({
-          argv: expect.anything(),
+        expect(await target.run(`echo ${code} >> runs; printf out; printf err >&2; exit ${code}`)).toMatchObject({
           ending: 'exited',
           code,
           stdout: 'out',
@@ -125,11 +124,10 @@ export function describeChannelConformance(name: string, open: () => Promise<Hos
     });
 
     test('exits with 127 if its program is missing', async ({ target }) => {
-      expect(await target.host.run(['no-such-program'], defaults)).toMatchObject({
-        ending: 'exited',
-        code: 127,
-        stderr: expect.stringMatching(/no-such-program: not found/),
-      });
+      const outcome = await target.host.run(['no-such-program'], defaults);
+
+      expect(outcome).toMatchObject({ ending: 'exited', code: 127 });
+      expect(outcome.stderr).toContain('no-such-program: not found');
     });
 
     test('reports the signal that killed it, even one sent to its whole process group', async ({ target }) => {
@@ -144,7 +142,7 @@ export function describeChannelConformance(name: string, open: () => Promise<Hos
 
     test('inherits no ignored signals and none of the supervisor’s descriptors', async ({ target }) => {
       const { stdout } = await target.run(
-        'grep SigIgn /proc/$$/status; for fd in $(seq 0 9); do [ ! -e /proc/$$/fd/$fd ] || echo $fd; done',
+        'grep SigIgn /proc/self/status; for fd in $(seq 0 9); do [ ! -e /proc/$$/fd/$fd ] || echo $fd; done',
       );
 
       // Signals 1 to 16 include HUP, INT, QUIT, PIPE and TERM.

@@ -7,6 +7,7 @@ const basePrograms: readonly RequiredProgram[] = [
   { name: 'ip', packages: ['iproute2', 'iproute', 'iproute2'] },
   { name: 'sh', packages: ['dash', 'bash', 'bash'] },
   { name: 'coreutils', files: ['stat', 'sha256sum'], packages: ['coreutils', 'coreutils', 'coreutils'] },
+  { name: 'setsid', packages: ['util-linux', 'util-linux', 'util-linux'] },
 ];
 
 /** In the order of `RequiredProgram.packages`. `ids` matches ID or ID_LIKE in os-release(5). */

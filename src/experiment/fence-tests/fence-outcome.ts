@@ -1,6 +1,6 @@
 import type { Guest } from '../../config/lab.ts';
 import type { ClusterView } from '../../drivers/clusters/view.ts';
-import { LabError } from '../../model/errors.ts';
+import { InterruptedError, LabError } from '../../model/errors.ts';
 import { pollIgnoringFailures } from '../../util/poll.ts';
 import { AnomalyError } from '../experiment.ts';
 import type { FaultHistory, PeriodTimeouts, ClusterSample } from '../failover/history.ts';
@@ -37,10 +37,13 @@ export async function assertFenceOutcome(
     return judgement.verdict !== 'unknown' && judgement;
   };
   const watching = new AbortController();
-  if (losers.length > 0) recordDetectionTime(observer, losers, watching.signal);
-  const judgement = await pollIgnoringFailures(pollJudgement, clusterReactionTimeoutMs + 60_000).finally(() =>
-    watching.abort(),
-  );
+  if (losers.length > 0) recordDetectionTime(observer, losers, watching);
+  const judgement = await pollIgnoringFailures(
+    pollJudgement,
+    clusterReactionTimeoutMs + 60_000,
+    watching.signal,
+  ).finally(() => watching.abort());
+  if (watching.signal.reason instanceof InterruptedError) throw watching.signal.reason;
   if (judgement?.verdict !== 'passed')
     throw new AnomalyError('fencing', judgement?.message ?? `cannot determine the result: ${readError}`);
   if (losers.length === 0) observer.recordMilestone('quietMs', 'all nodes are still online and no guest was restarted');
@@ -131,9 +134,13 @@ function buildSample(
   };
 }
 
-/** Records when a potential survivor first detects the loss of a peer. This does not affect the verdict. */
-function recordDetectionTime(observer: FenceTestObserver, losers: readonly Guest[], signal: AbortSignal): void {
+/**
+ * Records when a potential survivor first detects the loss of a peer. This does not affect the verdict.
+ * @param watching - ends the recording. It is aborted from here if one of the reads receives the user's interruption
+ */
+function recordDetectionTime(observer: FenceTestObserver, losers: readonly Guest[], watching: AbortController): void {
   const { guests } = observer.lab;
+  const { signal } = watching;
   const watch = async (guest: Guest) => {
     const findLostGuest = async () => {
       const view = await observer.readClusterView(guest);
@@ -143,6 +150,7 @@ function recordDetectionTime(observer: FenceTestObserver, losers: readonly Guest
     if (lost && !signal.aborted)
       observer.recordMilestone('detectedMs', `${guest.name} detected the loss of ${lost.name}`);
   };
-  // These reads may hang, so they are not awaited. An error only means that the report omits the detection time.
-  for (const guest of guests) if (losers.some((loser) => loser !== guest)) watch(guest).catch(() => {});
+  // These reads may hang, so they are not awaited. Any other error only means that the report omits the detection time.
+  const passOnInterruption = (error: unknown) => error instanceof InterruptedError && watching.abort(error);
+  for (const guest of guests) if (losers.some((loser) => loser !== guest)) watch(guest).catch(passOnInterruption);
 }

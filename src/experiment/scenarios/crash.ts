@@ -1,7 +1,7 @@
 import { faultsByName } from '../faults/all.ts';
 import type { HostCommand } from '../faults/commands.ts';
-import type { Lab } from '../../config/lab.ts';
-import { type FenceScenario, pickVictimAndSurvivor } from '../fence-tests/fence-scenario.ts';
+import { hasContainerGuests, type Lab } from '../../config/lab.ts';
+import { createFenceTestInputError, type FenceScenario, pickVictimAndSurvivor } from '../fence-tests/fence-scenario.ts';
 import { assertFenceOutcome } from '../fence-tests/fence-outcome.ts';
 
 /** Maps each `--by` value to the fault that it injects. */
@@ -18,6 +18,11 @@ export function createCrashScenario(
 ): FenceScenario {
   const { victim, survivor } = pickVictimAndSurvivor(lab, guest);
   const fault = faultsByName[faultNameByCrashMethod[method]];
+  if (fault.requiresVm && hasContainerGuests(lab))
+    throw createFenceTestInputError(
+      'cannot trigger a kernel panic in a container, which has no kernel of its own',
+      `to power off the guest instead, run: lab fence-test --crash ${guest} --by destroy`,
+    );
   // These faults do not use the ID, and fencing the guest clears them.
   const commands = fault.buildCommands({ lab, id: '', args: [guest], options: {} });
   const injectCommands = commands.on.map((host): HostCommand => [host, commands.inject]);

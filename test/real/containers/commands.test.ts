@@ -1,18 +1,15 @@
 import { execa } from 'execa';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, assert, beforeAll, describe, expect, test } from 'vitest';
 import { type LabContext, openLabContext } from '../../../src/context/context.ts';
-import type { ShellHost } from '../../../src/hosts/shell-host.ts';
+import { ShellHost } from '../../../src/hosts/shell-host.ts';
 import { describeChannelConformance } from '../../hosts/conformance.ts';
 import { createProject } from '../project.ts';
 
 /* How commands end in a sandbox and in its guest, first through `Host.run` and then through `lab up`. */
 
 const project = createProject();
-const writeLab = (setup: object) =>
-  project.write(
-    'lab.yaml',
-    `name: commands\nhypervisor: container\nguests: [molly]\ncluster: { stack: none }\nsetup: ${JSON.stringify(setup)}\n`,
-  );
+const labYaml = 'name: commands\nhypervisor: container\nguests: [molly]\ncluster: { stack: none }\n';
+const writeLab = (setup: object) => project.write('lab.yaml', `${labYaml}setup: ${JSON.stringify(setup)}\n`);
 let context: LabContext;
 
 beforeAll(async () => {
@@ -30,7 +27,11 @@ for (const [name, description] of [
   ['host', 'a sandbox host'],
   ['molly', 'a container guest'],
 ] as const) {
-  const open = () => (context.hosts.host(name) as ShellHost).channel();
+  const open = () => {
+    const host = context.hosts.host(name);
+    assert(host instanceof ShellHost);
+    return host.channel();
+  };
   describeChannelConformance(description, open);
   describeChannelConformance(`${description}, in a pooled shell`, open, { leavesNoProcess: true });
 }
