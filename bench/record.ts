@@ -17,6 +17,8 @@ interface HostRecording {
   readonly files: { path: string; bytes: string }[];
   /** The disk images that were inspected. */
   readonly images: string[];
+  /** The block devices that were found. The simulator's directory does not contain them. */
+  readonly devices: string[];
   /** The same reads as shell commands, without duplicates. */
   reads: readonly string[];
 }
@@ -24,7 +26,7 @@ interface HostRecording {
 const recorded = new Map<HostName, HostRecording & { readonly asked: scripts.Scriptlet<unknown>[] }>();
 
 function createRecordingReader(host: HostReader): HostReader {
-  const record = recorded.get(host.name) ?? { commands: [], files: [], images: [], asked: [], reads: [] };
+  const record = recorded.get(host.name) ?? { commands: [], files: [], images: [], devices: [], asked: [], reads: [] };
   recorded.set(host.name, record);
   const asked = <T>(scriptlet: scripts.Scriptlet<unknown>, answer: Promise<T>) => {
     record.asked.push(scriptlet);
@@ -53,7 +55,11 @@ function createRecordingReader(host: HostReader): HostReader {
       if (bytes) record.files.push({ path, bytes: Buffer.from(bytes).toString('base64') });
       return bytes;
     },
-    stat: (path) => asked(scripts.statScriptlet(path), host.stat(path)),
+    async stat(path) {
+      const stat = await asked(scripts.statScriptlet(path), host.stat(path));
+      if (stat?.kind === 'block') record.devices.push(path);
+      return stat;
+    },
     digest: (path) => asked(scripts.fileDigestScriptlet(path), host.digest(path)),
     list: (path) => asked(scripts.directoryListingScriptlet(path), host.list(path)),
     disk: createImageReader,

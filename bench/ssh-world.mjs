@@ -26,13 +26,16 @@ function renderReplayScript(program, commands) {
   return `#!/bin/sh\ncase "$*" in\n${cases.join('\n')}\n*) echo "not recorded: ${program} $*" >&2; exit 97;;\nesac\n`;
 }
 
-function createRootfs(scratch, world, name, { commands, files, images }) {
+function createRootfs(scratch, world, name, { commands, files, images, devices }) {
   const [upper, work, root] = ['upper', 'work', 'root'].map((part) => join(scratch, name, part));
   for (const path of [upper, work, root]) mkdirSync(path, { recursive: true });
   sh('mount', '-t', 'overlay', 'overlay', '-o', `lowerdir=/,upperdir=${upper},workdir=${work}`, root);
   // A simulated directory, such as /lib, may be a symlink on this machine.
   sh('sh', '-c', 'tar -C "$1" -cS . | tar -C "$2" -x --keep-directory-symlink', 'sh', join(world, name), root);
-  sh('mount', '--bind', '/dev', join(root, 'dev'));
+  sh('mount', '-t', 'tmpfs', 'tmpfs', join(root, 'dev'));
+  sh('cp', '-a', '/dev/null', '/dev/zero', '/dev/random', '/dev/urandom', '/dev/tty', join(root, 'dev'));
+  // Major number 240 is reserved for local use, so these nodes lead to no real disk.
+  for (const path of new Set(devices)) sh('mknod', join(root, path), 'b', '240', '0');
   mkdirSync(join(root, 'run/sshd'), { recursive: true });
   for (const { path, bytes } of files) {
     if (!path.startsWith('/proc/')) continue; // the others are in the tree
