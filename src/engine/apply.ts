@@ -1,4 +1,4 @@
-import { type BasicChange, type CommandChange, type FileChange, describeChange } from '../model/change.ts';
+import { $, type BasicChange, type CommandChange, describeChange } from '../model/change.ts';
 import { invalidInput, truncateCommand, LabError } from '../model/errors.ts';
 import type { CommandOptions, Host } from '../model/host.ts';
 import { assertExited, assertSucceeded } from '../util/run-or-throw.ts';
@@ -72,7 +72,9 @@ export async function applyChange(
   // Kills lab in the middle of the change.
   const midway = interruption?.how === 'kill-during' ? killSelf : undefined;
   if (change.is === 'file' && change.isStaged) {
-    await writeStagedFile(change, host, midway);
+    // This takes one process instead of the six that an atomic write needs.
+    const install = $`install -D -m 0${change.mode.toString(8)} /dev/stdin ${change.path}`;
+    await runCommand({ ...install, why: describeChange(change) }, host, timeoutScale, { midway, input: change.after });
   } else if (change.is === 'file') {
     await host.writeFile(change.path, change.large ?? change.after, change.mode, midway);
   } else if (change.is === 'command') {
@@ -85,20 +87,10 @@ export async function applyChange(
   if (interruption) killSelf();
 }
 
-/**
- * Writes a staged file with one process instead of the six that an atomic write needs.
- * @throws CommandFailedError
- */
-async function writeStagedFile({ path, mode, after }: FileChange, host: Host, midway?: () => void) {
-  const argv = ['install', '-D', '-m', `0${mode.toString(8)}`, '/dev/stdin', path] as const;
-  const outcome = await host.run(argv, { input: after, midway });
-  assertSucceeded(host.name, assertExited(host.name, outcome, `write ${path}`), `write ${path}`);
-}
-
 async function runCommand(change: CommandChange, host: Host, timeoutScale: number, options: CommandOptions) {
   const { argv, input, stream, leavesNoProcess, gracePeriodMs, explain } = change;
   const timeoutMs = getCommandTimeoutMs(change, timeoutScale);
-  const outcome = await host.run(argv, { ...options, timeoutMs, input, stream, leavesNoProcess, gracePeriodMs });
+  const outcome = await host.run(argv, { timeoutMs, input, stream, leavesNoProcess, gracePeriodMs, ...options });
   const description = describeChange(change);
   assertSucceeded(host.name, assertExited(host.name, outcome, description), description, explain);
 }

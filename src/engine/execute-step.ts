@@ -19,10 +19,11 @@ import {
 } from '../model/errors.ts';
 import type { StepEvent } from '../model/event.ts';
 import type { Evidence, Step, Task, Verification } from '../model/step.ts';
+import { withAbortableHosts } from '../util/abortable-hosts.ts';
 import { applyChange } from './apply.ts';
 import { expandChanges } from './expand.ts';
 import { assessStep, type StepAssessment } from './plan.ts';
-import { withAbortableHosts, createStepReaders } from './readers.ts';
+import { createStepReaders } from './readers.ts';
 import { decideRetry } from './retry-policy.ts';
 import type { EngineOptions } from './engine-options.ts';
 import {
@@ -58,6 +59,8 @@ interface Execution {
   readonly applied: BasicChange[];
   /** The changes applied most recently. */
   latest: readonly BasicChange[];
+  /** The last error from one of the step's own changes, as opposed to its reads or a rerun of an earlier step. */
+  changeError?: unknown;
 }
 
 /**
@@ -141,7 +144,10 @@ async function applyChanges(execution: Execution, changes: readonly BasicChange[
     if (change.is === 'command' || change.is === 'act') run.startedChanges.add(getChangeKey(step, change));
     const host = run.hosts.host(('on' in change && change.on) || step.on);
     const interruption = run.interruption?.at === run.changeCount ? run.interruption : undefined;
-    await applyChange(change, host, reportProgress, timeoutScale, interruption);
+    await applyChange(change, host, reportProgress, timeoutScale, interruption).catch((error: unknown) => {
+      execution.changeError = error;
+      throw error;
+    });
   }
 }
 
@@ -181,18 +187,19 @@ async function investigateFailure(
 ): Promise<{ error: unknown; hasReconnected?: boolean; assessment?: StepAssessment }> {
   const { run, step, reportProgress } = execution;
   if (run.signal?.aborted) return { error };
-  if (error instanceof CommandFailedError && 'plan' in step && step.waitPolicy) {
+  if (error === execution.changeError && error instanceof CommandFailedError && 'plan' in step && step.waitPolicy) {
     reportProgress(`${getFirstLine(error)}; checking whether the command took effect anyway`);
     const assessment = await assessStep(step, run.readContext);
     const isHostLost = assessment.is === 'failed' && assessment.error instanceof UnreachableError;
     return isHostLost ? investigateFailure(execution, assessment.error) : { error, assessment };
   }
   if (!(error instanceof UnreachableError)) return { error };
+  const isLost = error instanceof CommandLostError;
   const recovery = awaitHostRecovery(run, error.host, step, reportProgress);
   // If the guest does not come back, the command that may still be running matters more than the reason.
-  const isBack = error instanceof CommandLostError ? await recovery.catch(() => false) : await recovery;
-  const ended = error instanceof CommandLostError && !run.signal?.aborted ? await error.stop(stopTimeoutMs) : undefined;
-  if (error instanceof CommandLostError ? !ended : !isBack) return { error };
+  const isBack = await (isLost ? recovery.catch(() => false) : recovery);
+  const ended = isLost && !run.signal?.aborted ? await error.stop(stopTimeoutMs) : undefined;
+  if (!isBack || (isLost && !ended)) return { error: ended ?? error };
   return { error: ended ?? error, hasReconnected: true, assessment: await assessStep(step, run.readContext) };
 }
 

@@ -14,7 +14,7 @@ export interface FailedAttempt {
   readonly hasReconnected?: boolean;
   /** The changes that the attempt set out to apply. */
   readonly changes: readonly BasicChange[];
-  /** The changes that the step needs now. Undefined if it has not been reassessed, or could not be. */
+  /** The changes that the step needs now. Undefined unless one of its changes failed or its host came back. */
   readonly pending?: readonly BasicChange[];
   /** The pending changes that have already been started in this run. */
   readonly repeats: readonly BasicChange[];
@@ -33,9 +33,11 @@ export function decideRetry(attempt: FailedAttempt): 'continue' | 'fall-back' | 
   if (repeats.some(isUserCommand)) return 'fail';
   if (attempt.hasReconnected) return pending && mayRepeat ? 'continue' : 'fail';
   if (!waitPolicy || !(error instanceof CommandFailedError || error instanceof StepTimeoutError)) return 'fail';
-  const giveUp = waitPolicy.lastResort && !hasFallenBack ? 'fall-back' : 'fail';
+  // A last resort may be destructive, so a failed read is no reason to skip the regular changes.
+  const giveUp = waitPolicy.lastResort && !hasFallenBack && changes.length > 0 ? 'fall-back' : 'fail';
+  if (!pending || number > maxAttempts + 1) return giveUp;
   // Transient failures are typical of single commands, such as starting a service, rather than of long builds.
-  if (!pending || (number === 1 && changes.length > 1) || number > maxAttempts + 1) return giveUp;
+  if (number === 1 && changes.length > 1) return giveUp;
   // A failed command may have taken effect anyway.
   if (pending.length === 0) return 'continue';
   const isKnownToHang = changes.some((change) => change.is === 'command' && change.retryAfterTimeout);

@@ -1,13 +1,13 @@
 import { hash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import {
-  withAbortableHosts,
   createHostReadinessGate,
   mapHostsToProviderSteps,
   createStepReaders,
   type ReadContext,
 } from '../../src/engine/readers.ts';
 import { file } from '../../src/model/change.ts';
+import { withAbortableHosts } from '../../src/util/abortable-hosts.ts';
 import type { FileReader, Host, HostReader } from '../../src/model/host.ts';
 import { createFakeStep, createFakeVerification } from './harness.ts';
 

@@ -6,7 +6,7 @@ import { executeRun } from '../../src/engine/scheduler.ts';
 import { localChannel } from '../../src/hosts/channel.ts';
 import { ShellHost } from '../../src/hosts/shell-host.ts';
 import { type CommandChange, command, file } from '../../src/model/change.ts';
-import { UnreachableError } from '../../src/model/errors.ts';
+import { CommandFailedError, UnreachableError } from '../../src/model/errors.ts';
 import type { CommandEnding, Host } from '../../src/model/host.ts';
 import type { Step, Task } from '../../src/model/step.ts';
 import { userScriptArgv } from '../../src/steps/user-script.ts';
@@ -85,6 +85,21 @@ test('a command that succeeded without effect is repeated with a reason, unless 
   });
 });
 
+test('a failure that is not from the step’s own command, such as a failed rerun, causes no retry', async () => {
+  const run = vi.fn<Host['run']>(async (argv) => ({ argv, stdout: '', stderr: '', ...succeeded }));
+  let checks = 0;
+  const plan = async () => {
+    // The plan and the step's first check precede the wait.
+    if (++checks === 3) throw new CommandFailedError({ host: 'molly', argv: ['other'], code: 1, stderr: '' });
+    return [migrate];
+  };
+
+  const { failure } = await runInGuest(plan, { run }, { waitPolicy: { timeoutMs: 60_000 } });
+
+  expect(failure?.message).toBe('command failed on molly with exit code 1: other');
+  expect(run).toHaveBeenCalledOnce();
+});
+
 test('a user’s command that fails is not repeated, even in a step that retries', async () => {
   expect(
     await runWithEndings(userMigrate, [{ ending: 'exited', code: 1 }], { waitPolicy: { timeoutMs: 60_000 } }),
@@ -117,6 +132,15 @@ describe('a command whose connection is lost', () => {
       failure: { message: 'command ended on molly with an unknown result (the cable was cut): migrate' },
     });
     expect(stop).toHaveBeenCalledOnce();
+  });
+
+  test('is stopped but not repeated if no step of the run starts its host, as in a live fence test', async () => {
+    const run = vi.fn<Host['run']>(async (argv) => ({ argv, stdout: '', stderr: '', ...lost(async () => true) }));
+
+    const { failure } = await runInGuest(async () => [migrate], { name: 'dom0', run }, { on: 'dom0' });
+
+    expect(failure?.message).toMatch(/^command ended on dom0 with an unknown result/);
+    expect(run).toHaveBeenCalledOnce();
   });
 
   test('is reported even after Ctrl-C', async () => {

@@ -77,6 +77,7 @@ test.each<Case>([
   ['the user’s command would run again', { repeats: [start, userCommand] }],
   ['the user’s command would run again after a reconnect', { repeats: [userCommand], hasReconnected: true }],
   ['the error does not come from a command', { error: new LabError('cannot parse') }],
+  ['a read failed before any change was tried', { changes: [], pending: undefined }],
   ['it has no wait policy', { waitPolicy: undefined }],
   ['its last resort failed', { hasFallenBack: true }],
 ])('a step fails without a last resort if %s', (_, difference) => {
