@@ -66,6 +66,9 @@ test('a check whose restore cannot finish in time prints the command that finish
   const running = project.start('check', '--only', 'power', '--jobs', '1');
   await expect.poll(() => project.lab('snapshot', 'list'), { timeout: 300_000, interval: 500 }).toContain('check-');
   project.write('control/hold', '');
+  // The containers' processes are visible on their host. The service is held once the failover has begun.
+  const findHeldService = () => project.inGuest('host', `pgrep -f '[/]control/hold' || true`);
+  await expect.poll(findHeldService, { timeout: 300_000, interval: 500 }).not.toBe('');
 
   running.kill('SIGTERM');
 
