@@ -133,6 +133,9 @@ export async function confirmDirectory(context: DirectoryContext, options: Appro
       `${getLabFilePath(session.chosen)} stores the sandbox and its images in a custom directory:`,
       `  ${directory}${target} on ${formatHostName(machine.name)}`,
       'Anyone who can write there, even through a version control update, can expose your files to the guests.',
+      ...(session.adopt?.includes(lab.name)
+        ? ['Because of --adopt, lab will also trust the files that are already there.']
+        : []),
     ];
     await requestApproval(session, { details, text: 'Use this directory?' }, options);
   }

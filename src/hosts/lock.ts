@@ -1,7 +1,7 @@
 import { createInterface, type Interface } from 'node:readline';
 import type { Writable } from 'node:stream';
 import { LockHeldError, LabError, UnreachableError } from '../model/errors.ts';
-import type { Lock } from '../model/host.ts';
+import { formatHostName, type Lock } from '../model/host.ts';
 import { sh } from '../model/sh.ts';
 import type { HostChannel } from './channel.ts';
 import { unrefChildProcess, killProcessGroup, startProgram } from './programs.ts';
@@ -60,7 +60,7 @@ export async function acquireHostLock(
     const stopHeartbeat = startHeartbeat(holder.stdin, lines, () => killProcessGroup(holder.pid));
     void holder.then(stopHeartbeat);
   }
-  const leftover = `a command from an interrupted run is still running on ${host}`;
+  const leftover = `a command from an interrupted run is still running on ${formatHostName(host)} or in a guest`;
   const waitMessages = new Map([
     ['waiting', `${leftover}; waiting up to ${leftoverTimeoutSeconds / 60} min for it to finish`],
     ['silent', `the run holding the lock is not responding; the lock will expire within ${heartbeatTimeoutSeconds} s`],

@@ -6,6 +6,7 @@ import { type Change, command, placeholderChange, file, noticeChange, decodeText
 import { RefusedError } from '../model/errors.ts';
 import type { HostReader } from '../model/host.ts';
 import type { Task } from '../model/step.ts';
+import { assertNoLeftoverSetupCommand } from './leftover-setup-command.ts';
 import { planDpkgRecovery, planPackageInstall } from './packages.ts';
 import { userScriptArgv } from './user-script.ts';
 import { type SetupFileCopy, createSetupFileCopy, renderSetupRecordLine, createUploadChange } from './setup-files.ts';
@@ -68,15 +69,12 @@ export function ensureGuestSetup(title: string, setup: GuestSetup): Task {
     const written = copies.filter((_, n) => writes[n]?.length);
     // Also rerun a command if one of its files is being restored after it was edited or removed on the guest.
     const newCommands = commands.filter((entry) => isNew(entry) || written.some(({ to }) => entry.paths.includes(to)));
+    if (newCommands.length > 0) await assertNoLeftoverSetupCommand(host);
     /** Returns the change that updates the record once the first `done` new commands have run. */
     const writeRecord = (done: number, before: Uint8Array | undefined) => {
       const pending = newCommands.slice(done).map(({ line }) => line);
-      return file(
-        recordPath,
-        0o600,
-        desired.flatMap(({ line }) => (pending.includes(line) ? [] : line)).join(''),
-        before,
-      );
+      const lines = desired.flatMap(({ line }) => (pending.includes(line) ? [] : line));
+      return file(recordPath, 0o600, lines.join(''), before);
     };
     const firstRecord = writeRecord(0, found);
     const changes = [

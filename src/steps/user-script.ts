@@ -1,10 +1,12 @@
 import { wrapUserProgramArgv, parseShebangInterpreter } from '../util/user-program.ts';
 import type { Argv } from '../model/host.ts';
 import { sh } from '../model/sh.ts';
+import { setupCommandMarker } from './leftover-setup-command.ts';
 import runAsProgram from './run-as-program.sh';
 
 /** Returns the command that runs a user's script with the interpreter from its shebang line, or with sh. */
 export function userScriptArgv(text: string): Argv {
   const interpreter = parseShebangInterpreter(text);
-  return wrapUserProgramArgv(...(interpreter ? sh(runAsProgram, text, interpreter) : (['sh', '-c', text] as const)));
+  const argv = interpreter ? sh(runAsProgram, text, interpreter) : ['sh', '-c', text];
+  return wrapUserProgramArgv('env', setupCommandMarker, ...argv);
 }

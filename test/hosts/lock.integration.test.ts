@@ -22,7 +22,7 @@ test('a run holds the lock while it waits for a killed run’s commands', async 
   const acquiring = lock(open(), messages).then(() => (isAcquired = true));
 
   await expect.poll(() => messages, { timeout: 60_000 }).toHaveLength(1);
-  expect(messages[0]).toContain('a command from an interrupted run is still running on dom0');
+  expect(messages[0]).toContain('a command from an interrupted run is still running on dom0 or in a guest');
   expect(await open().lockHolder('dom0', at('run/lab.lock'))).toBe('me, since noon');
   expect(isAcquired).toBe(false);
   process.kill(Number(tail()), 'SIGTERM');

@@ -68,7 +68,7 @@ export function createSnapshotHost(lab: Lab) {
     async run(argv: Argv) {
       // Use a separate process group, so that an interruption can kill all of it.
       const { status, stderr } = run(['setsid', ...argv]);
-      return { argv, code: status ?? 137, stdout: '', stderr };
+      return { argv, ending: 'exited', code: status ?? 137, stdout: '', stderr };
     },
   };
   const hosts = { host: () => host, forget: async () => {} } as unknown as HostPool;

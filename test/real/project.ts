@@ -11,8 +11,16 @@ export function createProject() {
   const directory = mkdtempSync(join(tmpdir(), 'labtest-'));
   // Node would load these certificates at every start, and lab does not need them.
   const env = { CI: 'true', NODE_EXTRA_CA_CERTS: '', XDG_STATE_HOME: join(directory, 'state') };
-  const start = (...args: readonly string[]) =>
-    execa(resolve('lab'), args, { cwd: directory, env, reject: false, stdin: 'ignore', all: true });
+  // By default, execa follows SIGTERM with SIGKILL after five seconds.
+  const options = {
+    cwd: directory,
+    env,
+    reject: false,
+    stdin: 'ignore',
+    all: true,
+    forceKillAfterDelay: false,
+  } as const;
+  const start = (...args: readonly string[]) => execa(resolve('lab'), args, options);
 
   /** Runs a command that must succeed, and returns its stdout. */
   async function lab(...args: readonly string[]): Promise<string> {

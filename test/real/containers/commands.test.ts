@@ -94,6 +94,23 @@ describe('a command in setup.run', () => {
     expect([exitCode, await countRuns('cut'), await findHungProcess()]).toEqual([1, 1, '']);
   });
 
+  test('gets no second copy beside it after lab and its connection are gone, until the hint is followed', async () => {
+    const { running } = await startHangingRun({ run: [hangOnce('orphan')] });
+    running.kill('SIGKILL');
+    await running;
+    await project.inGuest('host', `pkill -KILL -x ssh`);
+
+    const { exitCode, all } = await project.start('up');
+
+    expect(all).toContain('a setup.run command from an earlier run is still running on molly');
+    expect([exitCode, await countRuns('orphan')]).toEqual([1, 1]);
+    const [, hint = ''] = /to stop it, run: \S*lab (.*)/.exec(all) ?? [];
+    await project.lab(...hint.split(' '));
+    await expect.poll(findHungProcess, { timeout: 60_000 }).toBe('');
+    await project.lab('up');
+    expect(await countRuns('orphan')).toBe(2);
+  });
+
   test('gets no second copy beside it after lab is killed', async () => {
     const { running } = await startHangingRun({ run: [hangOnce('killed')] });
     running.kill('SIGKILL');
