@@ -1,4 +1,3 @@
-import { getWorkLockPath } from '../hosts/work-lock.ts';
 import { stopGuestsChapter, stopSandboxChapter } from '../../recipes/runs/down.ts';
 import { selectChaptersById } from '../../recipes/runs/up.ts';
 import { buildUpChapters, type LabContext, type OpenContextOptions, withLabContext } from '../context/context.ts';
@@ -6,6 +5,7 @@ import { notifyIfLabAbsent, notifyIfOwnedByOtherUser } from '../context/lab-not-
 import { runChapters, type CommonRunOptions } from '../context/run.ts';
 import { isDirectoryInUse } from '../context/sandbox-directory.ts';
 import type { Session } from '../context/session.ts';
+import { getWorkLockPath } from '../hosts/work-lock.ts';
 import { removeLocalLabState, readLabRegistry, findLabRegistryEntry } from '../labs/registry.ts';
 import { formatLabLocation } from '../labs/host-location.ts';
 import { invalidInput, readIfReachable } from '../model/errors.ts';
@@ -95,7 +95,7 @@ export async function removeSandbox(
   await notifyIfOwnedByOtherUser(context, sandbox);
   await runChapters(context, [destroySandboxChapter(lab)], { ...runOptions, mayBeAbsent: true });
   if (runOptions.dryRun) return;
-  // Remove all these files in one command, because every command recreates the work lock file (hosts/lock.ts).
+  // Remove all these files in one command, because every command recreates the work lock file (work-lock.ts).
   // The directory is kept if it still contains journals for this lab's other hosts.
   const cleanupScript = 'rm -f "$@" && { [ ! -d "${1%/*}" ] || rmdir --ignore-fail-on-non-empty "${1%/*}"; }';
   await runOrThrow(hosts.host(sandbox.machine.name), sh(cleanupScript, creatorFile.path, lock, getWorkLockPath(lock)));
