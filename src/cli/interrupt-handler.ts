@@ -51,7 +51,10 @@ export class InterruptHandler {
     const { notify, isInRun } = this.#callbacks;
     if (name === 'SIGHUP') closeStdioOnExit();
     const lastStage = isInRun() ? this.forceSignal : this.signal;
-    if (lastStage.aborted) this.#exit();
+    if (lastStage.aborted) {
+      this.#exit();
+      return;
+    }
     if (!isInRun()) notify('stopping; press Ctrl-C again to exit immediately');
     else if (this.signal.aborted) notify('interrupting the running steps; press Ctrl-C again to exit immediately');
     else notify('waiting for running steps to finish; press Ctrl-C again to interrupt them');
@@ -69,11 +72,11 @@ export class InterruptHandler {
     setTimeout(() => this.#exit(), exitMs).unref();
   }
 
-  #exit(): never {
-    // The cancellation of running commands continues after lab has exited.
+  #exit(): void {
     abort(this.#forcedStop);
     this.#callbacks.onEarlyExit();
-    process.exit(130);
+    // Let the cancellation start the processes that stop the running commands. They outlive lab.
+    setImmediate(() => process.exit(130));
   }
 }
 

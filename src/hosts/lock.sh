@@ -67,8 +67,8 @@ exec 8>> "$work_lock" || exit 1
 is_held='' signs=0
 printf '%s' "${silence:+0}" > "$work_lock"
 
-# Every running command holds a shared work lock (see work-lock.ts). A command can outlive a killed run, so the next run
-# waits for it here. If lab exits during the wait, the broken pipe terminates this script.
+# Every running command holds a shared work lock (see work-lock.ts). A command can outlive a killed run, so the next
+# run waits for it here. If lab exits during the wait, the broken pipe terminates this script.
 until flock -w 5 8; do
   echo waiting
   [ -z "$silence" ] || receive || exit 1

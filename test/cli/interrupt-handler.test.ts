@@ -15,7 +15,11 @@ function listenForSignals(isInRun: boolean) {
   handler.signal.addEventListener('abort', () => stages.push('stop'));
   handler.forceSignal.addEventListener('abort', () => stages.push('cancel'));
   onTestFinished(handler.listen());
-  return { stages, send: (signal: NodeJS.Signals) => process.listeners(signal).at(-1)?.(signal) };
+  function send(signal: NodeJS.Signals): void {
+    process.listeners(signal).at(-1)?.(signal);
+    vi.advanceTimersByTime(0);
+  }
+  return { stages, send };
 }
 
 test('during a run, one SIGTERM cancels the commands at once and exits within 30 s', () => {
@@ -23,7 +27,6 @@ test('during a run, one SIGTERM cancels the commands at once and exits within 30
 
   send('SIGTERM');
 
-  vi.advanceTimersByTime(0);
   expect(stages).toEqual(['stop', 'cancel']);
   vi.advanceTimersByTime(29_000);
   expect(stages).toEqual(['stop', 'cancel', 'hint', 'exit 130']);

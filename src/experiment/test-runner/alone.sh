@@ -19,7 +19,7 @@ shift 3
 for box in "$@"; do
   end_box "$box/"
   # If lab was killed, one of its commands may be about to start the sandbox. That command holds the work lock until
-  # it exits (hosts/lock.ts).
+  # it exits (hosts/work-lock.ts).
   [ ! -e "$box.lock.work" ] || flock -w 60 "$box.lock.work" true
   end_box "$box/"
 done
