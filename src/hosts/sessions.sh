@@ -4,6 +4,7 @@
 
 # Usage: identify_session SESSION
 # Sets `boot` to the boot ID, and `started` to the session leader's start time, or to nothing if the leader has exited.
+# shellcheck disable=SC2034 # The caller reads them.
 identify_session() {
   read -r boot < /proc/sys/kernel/random/boot_id
   line=

@@ -1,6 +1,7 @@
 #!/bin/sh
 # Usage: stop-command.sh SESSION BOOT_ID START_TIME GRACE_SECONDS
-# Stops the command that supervisor.sh reported with the first three arguments. Exits with 0 only if it is no longer running.
+# Stops the command that supervisor.sh reported with the first three arguments.
+# Exits with 0 only if it is no longer running.
 . ./sessions.sh
 identify_session "$1"
 # After a reboot, or once the session has ended, its ID may belong to someone else.
