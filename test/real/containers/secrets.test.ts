@@ -189,7 +189,8 @@ test('no secret appears in any output, report, journal, library event or argv', 
   expect([...searched]).toEqual(expect.arrayContaining(expected));
   const read = (name: string) => readFileSync(project.path(`out/${name}`), 'utf8');
   expect(read('test-plain.xml')).toContain('test got (secret) (secret) (secret)');
-  expect(read('argv.log')).toContain('fence_canary');
-  // Some commands reach their host through a shell's stdin. None of them had an argument that needed masking.
+  expect(read('argv.log')).toContain('nsenter');
+  // Commands reach their host through a shell's stdin. None of them had an argument that needed masking.
+  expect(read('debug.log')).toContain('fence_canary');
   expect(read('debug.log').match(/^\S.*\(secret\).*/gm)).toBeNull();
 });
