@@ -55,9 +55,9 @@ describe('an unusable image', () => {
 
     for (const output of [first, fromCache]) {
       expect(output).toContain(
-        'lab.yaml:3:15: image.oci: the image is missing required software: sshd, ip and fence_xvm',
+        'lab.yaml:3:15: image.oci: the image is missing required software: sshd, ip, setsid and fence_xvm',
       );
-      expect(output).toMatch(/RUN dnf install .* openssh-server iproute fence-virt$/m);
+      expect(output).toMatch(/RUN dnf install .* openssh-server iproute util-linux fence-virt$/m);
     }
     expect(listStateFiles()).toEqual([]);
   });
