@@ -2,6 +2,7 @@ import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { assertNotInterrupted } from '../context/session.ts';
+import { onOutputEnd } from '../hosts/output-timeout.ts';
 import { killProcessGroup, startProgram } from '../hosts/programs.ts';
 import { quoteShellWord } from '../util/quote.ts';
 import {
@@ -23,9 +24,6 @@ interface ProgramResult {
   /** Excludes stderr because warnings are not part of a client's response. */
   readonly stdout: string;
 }
-
-/** How long to wait for remaining output after a program exits. */
-const drainTimeoutMs = 1000;
 
 /** How many leading and trailing lines of output a report shows, and how many characters per line. */
 const outputLimits = { first: 10_000, last: 200, characters: 10_000 };
@@ -58,15 +56,11 @@ export async function runUserProgram(
   const timeout = AbortSignal.timeout(Math.min(timeoutMs, 2 ** 31 - 1));
   const abortSignals = signal ? [timeout, signal] : [timeout];
   for (const abortSignal of abortSignals) abortSignal.addEventListener('abort', kill);
-  let drainTimer: NodeJS.Timeout | undefined;
-  child.once('exit', () => {
-    kill();
-    // A process outside the group may hold the pipes open. An SSH control master does so until its remote command
-    // exits.
-    drainTimer = setTimeout(() => streams.forEach((stream) => stream.destroy()), drainTimeoutMs);
-  });
+  child.once('exit', kill);
+  // A process outside the group may hold the pipes open. An SSH control master does so until its remote command
+  // exits.
+  onOutputEnd(child, () => streams.forEach((stream) => stream.destroy()));
   const { exitCode: code, signal: fatalSignal, originalMessage = '' } = await child;
-  clearTimeout(drainTimer);
   for (const abortSignal of abortSignals) abortSignal.removeEventListener('abort', kill);
   assertNotInterrupted({ signal });
   const lastLine = flushLines();

@@ -7,6 +7,7 @@ import { describeCommand, sh, toInlineScript } from '../model/sh.ts';
 import { quoteArgv } from '../util/quote.ts';
 import type { HostChannel } from './channel.ts';
 import { CommandOutput, maxOutputMB } from './command-output.ts';
+import { closeTimeoutMs, onOutputEnd, setOutputTimeout } from './output-timeout.ts';
 import { killProcessGroup, startProgram, unrefChildProcess, waitForProgram } from './programs.ts';
 import { createSshError } from './ssh-error.ts';
 import stopScript from './stop-command.sh';
@@ -20,9 +21,6 @@ const defaultGracePeriodMs = 5000;
 
 /** How long the target may take to respond, on top of any time that it has been told to wait. */
 const responseTimeoutMs = 15_000;
-
-/** How long to wait for a shell's pipes to close. A background process may keep them open. */
-const closeTimeoutMs = 1000;
 
 /** Shells parse slowly, so longer input is sent after the request rather than inside it. */
 const maxInlineInputBytes = 65_536;
@@ -90,8 +88,7 @@ export class CommandShell {
       this.#stderr.preamble += message;
       end();
     });
-    child.once('exit', () => setTimeout(end, closeTimeoutMs).unref());
-    child.once('close', end);
+    onOutputEnd(child, end);
     child.stdin.write(`lab_token=${this.#token}\n${toInlineScript(supervisorScript)}\n`);
   }
 
@@ -173,17 +170,16 @@ export class CommandShell {
 
   /** Waits until `isMet` returns true, the shell ends, the time is up or `signal` is aborted. */
   async #waitUntil(isMet: () => boolean, timeoutMs: number, signal?: AbortSignal): Promise<void> {
-    let timer: NodeJS.Timeout | undefined;
+    let cancelTimeout = () => {};
     await new Promise<void>((resolve) => {
-      // After a suspend (Ctrl-Z), the timer fires before the queued reports are read.
-      timer = setTimeout(() => (timer = setTimeout(resolve, 100)), timeoutMs);
+      cancelTimeout = setOutputTimeout(resolve, timeoutMs);
       this.#wake = () => {
         if (isMet() || this.ended || signal?.aborted) resolve();
       };
       signal?.addEventListener('abort', this.#wake);
       this.#wake();
     });
-    clearTimeout(timer);
+    cancelTimeout();
     signal?.removeEventListener('abort', this.#wake);
   }
 

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { assertDefined } from '../util/assert-defined.ts';
 import { truncateCommand, CommandHungError, UnreachableError } from '../model/errors.ts';
 import type { Argv } from '../model/host.ts';
+import { onOutputEnd, setOutputTimeout } from './output-timeout.ts';
 import { unrefChildProcess, killProcessGroup, startProgram } from './programs.ts';
 import type { ScriptletResult } from './scriptlets.ts';
 import { createSshError } from './ssh-error.ts';
@@ -27,9 +28,6 @@ function batchScript(scriptlets: readonly string[], token: string): string {
   const each = scriptlets.map((text, n) => `e=$( exec 2>&1 >&4 4>&-\n${text}\n); ended ${n} $? "$e"\n`);
   return `wait\n${ended}{\n${each.join('')}} 4>&1 < /dev/null &\n`;
 }
-
-/** How long to wait for ssh's stderr to close after ssh exits. A daemon started by ssh may keep it open. */
-const closeTimeoutMs = 1000;
 
 /**
  * The shell is closed if a response exceeds this size, since a guest could send unlimited output. The largest
@@ -95,8 +93,7 @@ export class PersistentShell {
         this.#stderr += message;
         end();
       });
-      child.once('exit', () => setTimeout(end, closeTimeoutMs).unref());
-      child.once('close', end);
+      onOutputEnd(child, end);
     });
     this.#end.catch(() => {}); // Avoid an unhandled rejection when no read is waiting.
     child.stdin.write(`${prologue}printf '\\n%s.start\\n' ${this.#token}\n`);
@@ -127,10 +124,10 @@ export class PersistentShell {
 
   /** @throws UnreachableError or CommandHungError, after closing the shell */
   async #awaitResponse<T>(response: Promise<T>, timeoutMs: number): Promise<T> {
-    let timer: NodeJS.Timeout | undefined;
+    let cancelTimeout = () => {};
     const timeout = new Promise<never>((_, reject) => {
       const timeoutMessage = `timed out after ${Math.round(timeoutMs / 1000)} s`;
-      timer = setTimeout(
+      cancelTimeout = setOutputTimeout(
         () =>
           reject(new CommandHungError(this.#host, `\`${truncateCommand(this.#currentScriptlet)}\` ${timeoutMessage}`)),
         timeoutMs,
@@ -142,7 +139,7 @@ export class PersistentShell {
       this.close();
       throw error;
     } finally {
-      clearTimeout(timer);
+      cancelTimeout();
     }
   }
 

@@ -228,9 +228,10 @@ export function describeChannelConformance(name: string, open: () => Promise<Hos
       for (const size of [0, 1, 65_536, 65_537, 20e6]) {
         const input = randomBytes(size);
 
-        const { stdout } = await target.run('sha256sum /dev/stdin', { input });
+        const outcome = await target.run('sha256sum /dev/stdin', { input });
 
-        expect(stdout, `${size} bytes`).toBe(`${hash('sha256', input)}  /dev/stdin\n`);
+        const stdout = `${hash('sha256', input)}  /dev/stdin\n`;
+        expect(outcome, `${size} bytes`).toMatchObject({ ending: 'exited', code: 0, stdout, stderr: '' });
       }
     });
 

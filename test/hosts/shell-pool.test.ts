@@ -7,7 +7,7 @@ import { localChannel } from '../../src/hosts/channel.ts';
 import { CommandShell } from '../../src/hosts/command-shell.ts';
 import { ShellHost } from '../../src/hosts/shell-host.ts';
 import type { Argv } from '../../src/model/host.ts';
-import { isRunning } from '../processes.ts';
+import { isRunning, listProcesses } from '../processes.ts';
 
 /** Creates a host with pooled shells. `spawned` lists the spawned processes, `debugLog` what --debug would print. */
 function createPooledHost() {
@@ -72,7 +72,9 @@ test('a second Ctrl-C kills a command immediately', async () => {
   const { host, tempPath } = createPooledHost();
   await execa('mkfifo', [tempPath('fifo')]);
   const hanging = host.run(['cp', tempPath('fifo'), tempPath('copy')]);
-  await expect.poll(() => isRunning(tempPath('fifo')), { timeout: 30_000 }).toBe(true);
+  // The shell that is about to run cp has the same arguments, so look at the program too.
+  const hasStarted = () => listProcesses().some(({ command }) => command.startsWith(`cp ${tempPath('fifo')}`));
+  await expect.poll(hasStarted, { timeout: 30_000 }).toBe(true);
 
   host.kill();
 
