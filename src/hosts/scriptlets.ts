@@ -104,12 +104,12 @@ const killedMarker = 'debugfs was killed';
 
 /**
  * Creates a scriptlet that reads a file in an unmounted ext image with debugfs(8), which exits with 0 even if it
- * cannot open the image. `then` is appended to the output pipeline.
+ * rejects the request or cannot open the image. `then` is appended to the output pipeline.
  */
 function debugfsScriptlet<T>(
   image: string,
   path: string,
-  { request, then = '', parse }: { request: 'cat' | 'stat' | 'ls -p'; then?: string; parse: Parser<T> },
+  { request, then = '', parse }: { request: 'cat' | 'stat' | 'ls -l'; then?: string; parse: Parser<T> },
 ): Scriptlet<T | undefined> {
   // Only debugfs understands the `?offset=BYTES` suffix on some image paths (`HostReader.disk`).
   const file = quoteShellWord(image.replace(/\?offset=\d+$/, ''));
@@ -130,6 +130,8 @@ function debugfsScriptlet<T>(
         return undefined;
       const [, why] = /(?:^|: )([^:\n]+) while (?:trying to open|opening filesystem)/m.exec(stderr) ?? [];
       if (why !== undefined) throw new FileReadError(host, image, why);
+      const [rejection] = /Usage: .*|.*Command not found.*/.exec(stderr) ?? [];
+      if (rejection !== undefined) throw new FileReadError(host, image, `debugfs rejected the request: ${rejection}`);
       const isComplete = !stderr.includes(killedMarker) && !/ while (opening|reading|writing) /.test(stderr);
       // Run e2fsck first: after a power loss, the next mount replays the journal, which could restore the deleted
       // file.
@@ -156,14 +158,15 @@ export const imageFileStatScriptlet = (image: string, path: string) =>
   debugfsScriptlet(image, path, { request: 'stat', parse: parseDebugfsStat });
 
 /**
- * Parses debugfs `ls -p` output, including `.` and `..`.
- * Each line is /INODE/MODE/USER/GROUP/NAME/SIZE/, for example `/171/100644/0/0/hosts/220/`.
+ * Parses debugfs `ls -l` output, including `.` and `..`. e2fsprogs 1.39 has no `ls -p`. Each line has the inode, which
+ * is 0 for an unused entry, the mode, the type, the owner, the group, the size, the time and the name:
+ * `    171  100644 (1)      0      0     220  2-Jan-2027 05:36 hosts`
  */
 const parseDebugfsListing: Parser<readonly string[]> = (stdout) =>
-  [...stdout.toString().matchAll(/^\/\d+\/\d+\/\d+\/\d+\/([^/]+)\//gm)].map(([, name = '']) => name).sort();
+  [...stdout.toString().matchAll(/^ *[1-9][^:\n]*:\d\d (.+)$/gm)].map(([, name = '']) => name).sort();
 
 export const imageListingScriptlet = (image: string, path: string) =>
-  debugfsScriptlet(image, path, { request: 'ls -p', parse: parseDebugfsListing });
+  debugfsScriptlet(image, path, { request: 'ls -l', parse: parseDebugfsListing });
 
 function parseInodeType(type: string): FileStat['kind'] {
   if (type === 'regular') return 'file';

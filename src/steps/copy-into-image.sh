@@ -16,8 +16,8 @@ cd "$directory" || exit
 ask() { debugfs "$@" -f - "$image" 2>&1 > /dev/null | grep -v '^debugfs '; }
 
 # Write requests must never fail: in e2fsprogs 1.47.0, `mkdir` on an existing directory corrupts the filesystem.
-# Check which paths are missing first.
-missing=$(find . -mindepth 1 -printf 'stat "/%P"\n' | ask | sed -n 's/: File not found by ext2_lookup *$//p')
+# Check which paths are missing first. Before e2fsprogs 1.41.12, error lines end with CR LF.
+missing=$(find . -mindepth 1 -printf 'stat "/%P"\n' | ask | sed -n 's/: File not found by ext2_lookup[[:space:]]*$//p')
 errors=$({
   cat
   find . -mindepth 1 -type d -printf '/%P\n' | grep -xF -e "$missing" | sed 's/.*/mkdir "&"/'
