@@ -26,13 +26,24 @@ end_silent_run() {
   done
 }
 
+# Copies the available input, waiting up to SILENCE seconds for some. Fails if none arrives. RHEL 5 has no timeout(1).
+# The reader has its own process group so that it can be killed. dd(1) prints only statistics to stderr.
+read_available() {
+  exec 5<&0 8>&- 9>&- 2> /dev/null
+  sleep "$silence" > /dev/null &
+  timer=$!
+  # shellcheck disable=SC2016 # The inner shell expands this.
+  setsid sh -c 'dd bs=65536 count=1; kill -s KILL "$0"' "$timer" <&5 &
+  wait "$timer" || return 0
+  kill -s KILL -- "-$!"
+  return 1
+}
+
 # Reads lab's next lines into `lines`. Fails on EOF or a heartbeat timeout.
 # The heartbeat count is written to the work lock file, where other runs can see it.
 receive() {
   [ -n "$silence" ] || { read -r lines; return; }
-  # RHEL 5 has no timeout(1). dd(1) reads all available lines and prints only statistics to stderr.
-  if command -v timeout > /dev/null; then set -- timeout "$silence"; fi
-  lines=$(exec "$@" dd bs=65536 count=1 2> /dev/null 8>&- 9>&-) || end_silent_run
+  lines=$(read_available) || end_silent_run
   [ -n "$lines" ] || return
   signs=$((signs + 1))
   echo $signs > "$work_lock"
