@@ -3,7 +3,7 @@ import { getHostPaths, HOST_LABS_DIRECTORY } from '../../src/config/paths.ts';
 import { getDrivers } from '../../src/drivers/index.ts';
 import { filterAsync, flatMapAsync } from '../../src/util/async-arrays.ts';
 import { type Change, command, decodeText } from '../../src/model/change.ts';
-import type { HostName, HostReader } from '../../src/model/host.ts';
+import type { Argv, HostName, HostReader } from '../../src/model/host.ts';
 import { getTemporaryPath } from '../../src/model/marker.ts';
 import type { Chapter, HostReaders, Task } from '../../src/model/step.ts';
 import { chapter, type RecipeBuilder } from '../../src/steps/chapter.ts';
@@ -113,7 +113,7 @@ async function planLabFilesRemoval(
   const isOurs = imageOwner === lab.name && isWrittenByOurInstaller(decodeText(defaultFileBytes) ?? '', lab.image);
   return [
     ...(isOurs ? [command(['rm', '-f', defaultFile], { destroys: defaultFile })] : []),
-    ...leftovers.map((path) => command(['rm', '-rf', '--one-file-system', path])),
+    ...leftovers.map((path) => command(removeTreeArgv(path))),
     ...files.map((change) => withOtherUsersWarning(change, users)),
     ...devices,
     ...domainFiles,
@@ -130,6 +130,9 @@ function withOtherUsersWarning(change: Change, users?: ReadonlyMap<string, reado
   if (names.length === 0) return change;
   return { ...change, destroys: `${change.destroys}, also used by ${names.join(' and ')} (not part of this lab)` };
 }
+
+/** Removes a tree but nothing that is mounted inside it, like `rm -r --one-file-system`, which RHEL 5 lacks. */
+const removeTreeArgv = (path: string): Argv => ['find', path, '-xdev', '-delete'];
 
 /** Whether this is a temporary file left behind by a killed run of this lab. */
 const isLeftoverTempFile = (path: string, { name }: Lab): boolean =>
@@ -196,9 +199,11 @@ async function planEmptyDirectoryRemoval(
   return [...leftovers, ...removable].map((path) => command(['rmdir', path]));
 }
 
-/** Returns the paths that a change removes with rm(1). */
+/** Returns the paths that a change removes with rm(1) or `removeTreeArgv`. */
 const listRemovedPaths = (change: Change): readonly string[] =>
-  change.is === 'command' && change.argv[0] === 'rm' ? change.argv.filter((word) => word.startsWith('/')) : [];
+  change.is === 'command' && ['rm', 'find'].includes(change.argv[0])
+    ? change.argv.filter((word) => word.startsWith('/'))
+    : [];
 
 /** Plans the removal of the lab's state directory, or of its parent if this is the last lab. */
 async function planStateDirectoryRemoval({ host }: HostReaders, lab: Lab): Promise<readonly Change[]> {
@@ -210,5 +215,5 @@ async function planStateDirectoryRemoval({ host }: HostReaders, lab: Lab): Promi
   if (labs === undefined || (labs.length > 0 && labs.length === others.length)) return [];
   const path = others.length === 0 ? HOST_LABS_DIRECTORY : state;
   const why = others.length === 0 ? `remove ${path}, which no other lab uses` : undefined;
-  return [command(['rm', '-rf', '--one-file-system', path], { destroys: state, why })];
+  return [command(removeTreeArgv(path), { destroys: state, why })];
 }

@@ -50,7 +50,7 @@ function listHostEffects(change: DisplayedChange): readonly Effect[] {
   // These only refresh systemd's in-memory state.
   if (program === 'systemctl' && ['daemon-reload', 'reset-failed'].includes(verb)) return [];
   const paths = listChangedPaths(change);
-  if (paths.length > 0) return toEffects(program.startsWith('rm') ? 'removed' : 'changed', paths);
+  if (paths.length > 0) return toEffects(['find', 'rm', 'rmdir'].includes(program) ? 'removed' : 'changed', paths);
   return [['unknown', describeChange(change)]];
 }
 

@@ -31,7 +31,7 @@ function listCommandTargets([program, ...args]: readonly string[]): readonly str
   const paths = args.filter((word) => word.startsWith('/'));
   if (program === 'dd') return args.flatMap((word) => /^of=(.+)/.exec(word)?.[1] ?? []);
   if (program === 'cp' || program === 'ln' || (program === 'install' && !args.includes('-d'))) return paths.slice(-1);
-  return ['install', 'mkdir', 'chmod', 'mv', 'rm', 'rmdir', 'ssh-keygen'].includes(program ?? '') ? paths : [];
+  return ['find', 'install', 'mkdir', 'chmod', 'mv', 'rm', 'rmdir', 'ssh-keygen'].includes(program ?? '') ? paths : [];
 }
 
 /** Returns the paths that a change modifies. Empty if they are unknown. */
