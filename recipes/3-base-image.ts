@@ -7,7 +7,7 @@ import { hasContainerGuests, listLabImages, type LabOnHost } from '../src/config
 import { $ } from '../src/model/change.ts';
 import { chapter } from '../src/steps/chapter.ts';
 import { ensureImageInstalled } from '../src/images/install-image.ts';
-import { getGuestImageSpec } from '../src/drivers/index.ts';
+import { getDrivers, getGuestImageSpec } from '../src/drivers/index.ts';
 import { ensureBaseDomainFile, getBaseDomainFilePath } from './hosts/base-domain-file.ts';
 
 /** Installs the OS images that guests are cloned from: the base image and any per-guest images. */
@@ -32,7 +32,8 @@ export const baseImageChapter = chapter('3', 'Base image', ({ on, inParallel }, 
       // Otherwise, build the OS with mmdebstrap(1) or copy a prebuilt image, including the cluster packages.
       // Containers skip this step because the sandbox provides their root filesystems.
       const domainFile = getBaseDomainFilePath(lab.firstHost, image);
-      const options = { owner: lab, image, domainFile, ...getGuestImageSpec(lab, image) };
+      const { sparseOptions } = getDrivers(lab).hypervisor;
+      const options = { owner: lab, image, domainFile, sparseOptions, ...getGuestImageSpec(lab, image) };
       host.step(`install${suffix}`, ensureImageInstalled(`Install the OS in ${path}`, options));
     }
 

@@ -115,6 +115,8 @@ export interface LabHost {
   readonly at?: string;
   /** The directory for files that must not survive a reboot: /run, or /var/run on old systems. */
   readonly runDirectory: string;
+  /** Set if the host has init scripts and syslog instead of systemd and its journal. */
+  readonly lacksSystemd?: true;
   /** The type of SSH key to generate on this host (ssh-keygen(1) -t). */
   readonly sshKeyType: 'ed25519' | 'rsa';
   /** Whether the host's address is assigned to the bridge itself rather than to a NIC attached to the bridge. */

@@ -1,15 +1,23 @@
 import { type Change, command, file } from '../model/change.ts';
 
-/** Returns the changes that copy a file from a path or URL and verify its checksum. */
-export function planFileFetch({ from, sha256 }: { from: string; sha256: string }, to: string): readonly Change[] {
+/**
+ * Returns the changes that copy a file from a path or URL and verify its checksum.
+ * @param sparseOptions - the cp(1) options that keep a file sparse on this host
+ */
+export function planFileFetch(
+  { from, sha256 }: { from: string; sha256: string },
+  to: string,
+  sparseOptions: readonly string[],
+): readonly Change[] {
   const checksumPath = `${to}.sha256`;
   const timeoutMs = 3_600_000;
   return [
     /^[a-z]+:\/\//.test(from)
       ? command(['curl', '--fail', '--location', '--silent', '--show-error', '--output', to, from], { timeoutMs })
-      : command(['cp', '--reflink=auto', '--sparse=always', '--remove-destination', from, to], { timeoutMs }),
+      : command(['cp', ...sparseOptions, '--remove-destination', from, to], { timeoutMs }),
     file(checksumPath, 0o644, `${sha256}  ${to}\n`),
-    command(['sha256sum', '--check', '--strict', checksumPath], {
+    // sha256sum(1) also fails if the file's only line is malformed.
+    command(['sha256sum', '--check', checksumPath], {
       why: `verify that ${to} has SHA-256 checksum ${sha256}`,
     }),
     command(['rm', '-f', checksumPath]),

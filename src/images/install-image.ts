@@ -25,6 +25,8 @@ interface InstallOptions {
   readonly bootFiles: readonly (readonly [string, string])[];
   /** The image's domain config file, which shows whether guests boot from those copies. */
   readonly domainFile: string;
+  /** The cp(1) options that keep a file sparse on this host. */
+  readonly sparseOptions: readonly string[];
 }
 
 /**
@@ -57,7 +59,15 @@ export function ensureImageInstalled(title: string, options: InstallOptions): Ta
       );
     }
     if (install.by === 'copy') {
-      if (!stat) return [{ is: 'new', path, lab: owner.name, write: (tempPath) => planFileFetch(install, tempPath) }];
+      if (!stat)
+        return [
+          {
+            is: 'new',
+            path,
+            lab: owner.name,
+            write: (tempPath) => planFileFetch(install, tempPath, options.sparseOptions),
+          },
+        ];
       const adopted = await planFileAdoption(readers.host, path, owner);
       if (defect) throw createIncompleteFileError(readers.host, path, defect);
       return adopted;

@@ -12,6 +12,7 @@ export const getFaultUnitName = ({ name }: Lab, id: string) => `lab-fault-${name
 
 /** Reads the systemd unit and description of each active fault on a host. */
 async function readHostFaults(host: HostReader, lab: Lab): Promise<readonly { unit: string; message: string }[]> {
+  if (lab.firstHost.lacksSystemd) return [];
   const { stdout } = await host.read(['systemctl', 'show', '-p', 'Id,Description', getFaultUnitName(lab, '*')]);
   const units = stdout.matchAll(/^Id=(.+)\nDescription=(.+)$/gm);
   return [...units].map(([, unit = '', message = '']) => ({ unit, message }));

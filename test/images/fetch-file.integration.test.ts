@@ -10,7 +10,7 @@ test('a missing image URL fails with the server’s response, not with a later s
   onTestFinished(() => void server.close());
   await once(server, 'listening');
   const from = `http://127.0.0.1:${(server.address() as AddressInfo).port}/default.img`;
-  const [download] = planFileFetch({ from, sha256: 'a'.repeat(64) }, '/dev/null');
+  const [download] = planFileFetch({ from, sha256: 'a'.repeat(64) }, '/dev/null', []);
   if (download?.is !== 'command') throw new Error('the first change is not a command');
   const [program, ...args] = download.argv;
 

@@ -1,3 +1,4 @@
+import { listLabImages } from '../../../config/lab.ts';
 import type { LabConfig } from '../../../config/schema/index.ts';
 import { bridgeCheck } from '../../../doctor/checks/bridge.ts';
 import type { DiskSpec } from '../../../formats/disk-spec.ts';
@@ -9,7 +10,8 @@ import type { HypervisorDriver } from '../hypervisor-driver.ts';
 import { dom0ReachableCheck, ensureDom0Ready, xenHostDefaults } from '../xen/dom0.ts';
 import { createXenBaseDriver } from '../xen/toolstack.ts';
 import { readInstallerDomain } from './install.ts';
-import { readXmDomains, readXmDomainStates } from './xm-list.ts';
+import { readXendSpareMemoryMiB } from './xend-config.ts';
+import { readXmDomains, readXmDomainSize, readXmDomainStates } from './xm-list.ts';
 import { diagnoseWith } from '../../../steps/diagnostics.ts';
 
 /** Renders an xm disk specification. `w!` allows multiple writers (the cookbook, Creating virtual machines 5). */
@@ -18,6 +20,7 @@ const renderXmDisk = ({ path, device, shared }: DiskSpec) => `tap:aio:${path},${
 const baseDriver = createXenBaseDriver({
   program: 'xm',
   start: ({ domainFile }) => ['xm', 'create', domainFile],
+  spareMemory: readXendSpareMemoryMiB,
   states: readXmDomainStates,
   domains: readXmDomains,
   bootLines: async () => 'bootloader = "/usr/bin/pygrub"',
@@ -52,6 +55,7 @@ export const xenXmDriver: HypervisorDriver = {
     runDirectory: '/var/run',
     sshKeyType: 'rsa',
     addressOnBridge: false,
+    lacksSystemd: true,
   }),
   findUnsupported(config) {
     const path = findUnsupportedDiskKey(config);
@@ -61,7 +65,7 @@ export const xenXmDriver: HypervisorDriver = {
     );
   },
   ensureHostReady: () => ensureDom0Ready(),
-  packages: ({ image: { install } }) => [
+  packages: (lab) => [
     'xen',
     'attr',
     'e2fsprogs',
@@ -69,16 +73,15 @@ export const xenXmDriver: HypervisorDriver = {
     'iputils',
     'openssh-clients',
     'util-linux',
-    ...(install.by === 'virtInstall' ? ['python-virtinst'] : []),
+    ...(lab.image.install.by === 'virtInstall' ? ['python-virtinst'] : []),
+    ...(listLabImages(lab).some(({ install }) => install.by === 'copy') ? ['curl'] : []),
   ],
   ensurePackages: requireRpmPackages,
   checks: (lab) => [dom0ReachableCheck(lab), bridgeCheck(lab), guestsRunningCheck(lab, baseDriver)],
   async readRunningHardware(host, { name }) {
-    const { stdout } = await host.read(['xm', 'list']);
-    // The columns of `xm list` are name, ID, memory in MiB, and VCPUs.
-    const [, memory, vcpus = ''] = new RegExp(`^${name} +\\d+ +(\\d+) +(\\d+) `, 'm').exec(stdout) ?? [];
+    const size = await readXmDomainSize(host, name);
     // Same format as `serializeGuestHardware` (hardware.ts). `xm list` does not report NICs or disks.
-    return memory && `memory=${memory}M vcpus=${vcpus}`;
+    return size && `memory=${size.memoryMiB}M vcpus=${size.vcpus}`;
   },
   // cp(1) on RHEL 5 has no --reflink.
   sparseOptions: ['--sparse=always'],

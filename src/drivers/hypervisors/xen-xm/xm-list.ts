@@ -46,6 +46,13 @@ export function parseXmLongList(stdout: string): readonly DomainIdentity[] {
 export const readXmDomains = async (dom0: HostReader) => parseXmLongList(await runXmList(dom0, '--long'));
 export const readXmDomainStates = async (dom0: HostReader) => parseXmList(await runXmList(dom0));
 
+/** Reads a running domain's current size. Returns undefined if it is not running. */
+export async function readXmDomainSize(dom0: HostReader, name: string) {
+  // The columns of `xm list` are name, ID, memory in MiB, and VCPUs.
+  const [, memory, vcpus] = new RegExp(`^${name} +\\d+ +(\\d+) +(\\d+) `, 'm').exec(await runXmList(dom0)) ?? [];
+  return memory === undefined ? undefined : { memoryMiB: Number(memory), vcpus: Number(vcpus) };
+}
+
 /** @throws LabError if xm fails, because an empty list would imply that no domains are running */
 async function runXmList(dom0: HostReader, ...options: readonly string[]): Promise<string> {
   const { code, stdout, stderr } = await dom0.read(['xm', 'list', ...options]);
