@@ -3,6 +3,7 @@ import type { Lab } from '../config/lab.ts';
 import { getHostPaths } from '../config/paths.ts';
 import type { LabContext } from '../context/context.ts';
 import { getGuestSshSettings, type SshLoginPaths } from '../drivers/guest-login.ts';
+import { getDrivers } from '../drivers/index.ts';
 import afterLogin from '../hosts/after-login.sh';
 import { linkSshDirectory, sshDirectoryPath } from '../labs/registry.ts';
 import { decodeText } from '../model/change.ts';
@@ -64,7 +65,8 @@ export function renderSshConfig(lab: Lab, { key, knownHosts }: SshLoginPaths, pr
   // This file may be included from a ~/.ssh/config that enables agent and X11 forwarding for all hosts, which would
   // expose both to software on the guests.
   const noForwarding = { ForwardAgent: 'no', ForwardX11: 'no' };
-  const settings = { User: 'root', ...keepalive, ...noForwarding, ...getGuestSshSettings(lab, files), ...proxied };
+  const login = { ...getGuestSshSettings(lab, files), ...getDrivers(lab).system.localSshSettings };
+  const settings = { User: 'root', ...keepalive, ...noForwarding, ...login, ...proxied };
   return [
     `# The guests of ${lab.name}, written by \`lab ssh-config\``,
     ...lab.guests.flatMap(({ name, address }) => [`Host ${name}`, `  HostName ${address}`]),

@@ -1,16 +1,12 @@
-import { type LabError, HostKeyMismatchError, UnreachableError } from '../model/errors.ts';
+import { type LabError, HostKeyMismatchError, SessionLimitError, UnreachableError } from '../model/errors.ts';
 import { quoteShellWord } from '../util/quote.ts';
+import { legacyServerSettings } from './legacy-ssh.ts';
 
-/**
- * ssh's error messages for legacy servers, each with the ~/.ssh/config lines that fix it. The first entry covers
- * RHEL 5 and 6. PubkeyAcceptedKeyTypes is the old name for PubkeyAcceptedAlgorithms, and works in all ssh versions.
- */
+/** ssh's error messages for legacy servers, each with the ~/.ssh/config lines that fix it. */
 const legacyServerFixes: readonly (readonly [RegExp, ...string[]])[] = [
   [
     /no matching (key exchange method|host key type) found.*/,
-    'KexAlgorithms +diffie-hellman-group14-sha1',
-    'HostKeyAlgorithms +ssh-rsa',
-    'PubkeyAcceptedKeyTypes +ssh-rsa',
+    ...Object.entries(legacyServerSettings).map((setting) => setting.join(' ')),
   ],
   [/no matching cipher found.*/, 'Ciphers +aes128-cbc,aes256-cbc'],
   [/no matching MAC found.*/, 'MACs +hmac-sha1,hmac-sha1-96,hmac-md5'],
@@ -51,10 +47,7 @@ export function createSshError(host: string, stderr: string, exitCode: number | 
       `to connect to a legacy SSH server, add this at the top of ~/.ssh/config:\n${lines.join('\n')}`,
     );
   }
-  if (stderr.includes('Session open refused by peer')) {
-    const hint = 'set MaxSessions to 100 in /etc/ssh/sshd_config on the host, then restart sshd';
-    return new UnreachableError(host, 'the SSH server allows too few sessions per connection', hint);
-  }
+  if (stderr.includes('Session open refused by peer')) return new SessionLimitError(host);
   const lines = stderr.split(/[\r\n]+/).filter(Boolean);
   const message = [...new Set(lines)].slice(-3).join('; ') || `ssh failed with exit code ${exitCode ?? 'unknown'}`;
   // ssh itself exits with 255. Any other code means that the host closed the session, as cloud images do for root.

@@ -212,6 +212,21 @@ export class UnreachableError extends LabError {
   }
 }
 
+/**
+ * The SSH server allows no more sessions on the shared connection, and ssh cannot open another without prompting.
+ * The hint does not mention MaxSessions, because sshd before OpenSSH 5.1 refuses to start with that setting.
+ */
+export class SessionLimitError extends UnreachableError {
+  constructor(host: string) {
+    super(
+      host,
+      'the SSH server allows too few sessions per connection',
+      'run one lab command at a time, or log in to the host with an SSH key (see ssh-copy-id), ' +
+        'so that lab can open more connections',
+    );
+  }
+}
+
 /** A command started, but its host never reported that it ended. */
 export class CommandLostError extends UnreachableError {
   /**

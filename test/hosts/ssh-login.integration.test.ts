@@ -195,7 +195,7 @@ describe('a real sshd', () => {
         // The only session that this host allows is busy.
         await expect(hosts.lock('dom0', tempPath('lock'), 'me', () => {})).rejects.toMatchObject({
           message: expect.stringContaining('too few sessions'),
-          hint: expect.stringContaining('set MaxSessions to 100'),
+          hint: expect.stringContaining('log in to the host with an SSH key'),
         });
       });
     } finally {

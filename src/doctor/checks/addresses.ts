@@ -1,4 +1,4 @@
-import { CommandHungError, LabError } from '../../model/errors.ts';
+import { CommandHungError, LabError, SessionLimitError } from '../../model/errors.ts';
 import type { HostReader } from '../../model/host.ts';
 import type { HostReaders } from '../../model/step.ts';
 import type { Guest, Lab, LabOnHost } from '../../config/lab.ts';
@@ -149,6 +149,8 @@ async function checkAddress(
   const isSshUp = (await scanGuestSshAddresses(host, lab)).has(address);
   // Log in only if sshd is responding. Otherwise each attempt would take a minute to time out.
   const answer = isSshUp ? await catchLabError(() => hasIpAddress(readers.on(name), address)) : undefined;
+  // The limit is the host's, and says nothing about the guest.
+  if (answer instanceof SessionLimitError) throw answer;
   if (answer === true) return { observed: `${name} has ${address}` };
   if (answer === false)
     return {

@@ -43,6 +43,10 @@ export interface SystemDriver {
   rules?(spec: LabSpec): readonly ConfigError[];
   /** The ssh_config(5) settings needed to connect to these guests. */
   readonly sshSettings?: Readonly<Record<string, string>>;
+  /** The settings that this machine's ssh needs in addition. The host's ssh may be too old to accept them. */
+  readonly localSshSettings?: Readonly<Record<string, string>>;
+  /** Set if the guests have init scripts and syslog instead of systemd and its journal. */
+  readonly lacksSystemd?: true;
   /** Describes the image to build. Returns undefined if lab.yaml specifies a prebuilt image or an installer. */
   image(lab: Lab, image: Image, requirements: ImageRequirements): DebianImageSpec | OciImageSpec | undefined;
   /**

@@ -2,6 +2,7 @@ import ipaddr from 'ipaddr.js';
 import { renderMarkerLine } from '../../../formats/ownership-marker.ts';
 import { getEgressSettings } from '../../../config/networks.ts';
 import type { LabSpec } from '../../../config/schema/index.ts';
+import { legacyServerSettings } from '../../../hosts/legacy-ssh.ts';
 import { buildGuestLoginFiles, buildResolvConfFiles, type SystemDriver } from '../system-driver.ts';
 
 /**
@@ -45,6 +46,8 @@ const isEth0ReservedForOtherNic = (rules: string, mac: string) =>
 /** A stock installation of RHEL 5 or 6: partitions, optionally LVM, init scripts and ifcfg files. */
 export const redHat5Driver: SystemDriver = {
   stacks: ['cman'],
+  lacksSystemd: true,
+  localSshSettings: legacyServerSettings,
   rules: (spec) => [
     ...validateInstallMethod(spec.image.install.by, [], '"virtInstall", "copy", "none"'),
     ...Object.entries(spec.guests).flatMap(([name, { image }]) =>
