@@ -25,7 +25,8 @@ interface Options extends CommonCliOptions {
 }
 
 export const command = createLabCliCommand(`
-Prints the last ${maxJournalLines} lines of each systemd journal. Times are in UTC.
+Prints the last ${maxJournalLines} lines of each systemd journal, or of /var/log/messages on RHEL 5.
+Times are in UTC.
 Passwords from lab.yaml and the CIB are masked; others are redacted on a best-effort basis.
 
 Examples:

@@ -68,6 +68,8 @@ export interface ClusterTestAdapter {
   readonly parseEvent?: (line: string, guest: string) => ClusterEvent | undefined;
   /** Parses a line of a guest's journal as part of an agent call. Returns undefined for unrelated lines. */
   readonly parseAction?: (line: string) => AgentActionLogEntry | undefined;
+  /** How to save a node's cluster configuration with the logs. Default: the CIB. */
+  readonly configuration?: { readonly fileName: string; readonly argv: Argv };
   /** For faults such as `lab fault move`. */
   readonly administration?: ClusterAdminScripts;
   /** For `lab check` and `lab fault random`. */

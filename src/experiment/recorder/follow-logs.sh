@@ -1,7 +1,7 @@
 #!/bin/sh
 # Streams the journal to stdout and the cluster stack's log files to stderr.
 #   $1: how many seconds of past journal entries to include
-#   remaining arguments: journalctl(1) options. If any are given, the log files are skipped.
+#   remaining arguments: the journal command (journal-command.ts). If it selects units, the log files are skipped.
 #
 # Prints the host's time for each line on stdin. At EOF, prints the recent entries again because --follow may lag.
 # stdin also closes if lab is killed, so no process is left behind in the guest.
@@ -9,16 +9,19 @@
 # Errors from journalctl and tail are discarded because stderr carries the log files, and no guest has all of them.
 since="-$(($1 + 10))s"
 shift
-journal() { exec journalctl --all --quiet --output=short-unix --since="$since" "$@" 2>/dev/null; }
+journal() { exec "$@" --since="$since" 2>/dev/null; }
 read -r _
 date +%s.%N
-journal --follow --no-tail "$@" &
+journal "$@" --follow --no-tail &
 of_journal=$!
 of_files=
-if [ $# -eq 0 ]; then
-  tail -q -n +1 -F /var/log/corosync/*.log /var/log/cluster/*.log /var/log/pacemaker/*.log >&2 2>/dev/null &
-  of_files=$!
-fi
+case " $*" in
+  *' --unit='*) ;;
+  *)
+    tail -q -n +1 -F /var/log/corosync/*.log /var/log/cluster/*.log /var/log/pacemaker/*.log >&2 2>/dev/null &
+    of_files=$!
+    ;;
+esac
 while read -r _; do date +%s.%N; done
 kill "$of_journal" ${of_files:+"$of_files"}
 (journal "$@")

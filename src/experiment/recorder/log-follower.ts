@@ -30,12 +30,12 @@ export class LogFollower {
 
   /**
    * @param since - where to start in the journal, in epoch milliseconds
-   * @param options - journalctl(1) options that filter the journal
+   * @param journal - the result of `buildJournalArgv`
    */
-  constructor(hosts: Pick<HostPool, 'argv'>, host: HostName, since: number, options: readonly string[] = []) {
+  constructor(hosts: Pick<HostPool, 'argv'>, host: HostName, since: number, journal: Argv) {
     this.host = host;
     this.#journal = new HostJournal(host, since);
-    this.#argv = (secondsAgo) => hosts.argv(host, sh(followLogsScript, String(secondsAgo), ...options), false);
+    this.#argv = (secondsAgo) => hosts.argv(host, sh(followLogsScript, String(secondsAgo), ...journal), false);
     this.#ended = this.#follow();
   }
 

@@ -10,8 +10,10 @@ import type { Argv, HostName } from '../../model/host.ts';
 import { sh } from '../../model/sh.ts';
 import { sanitizeForDisplay } from '../../util/redact-secrets.ts';
 import type { ReportLogEntry } from '../report/log-entry.ts';
+import { getClusterTestAdapter } from '../clusters/index.ts';
 import { LogFollower } from './log-follower.ts';
 import { HostJournal } from './host-journal.ts';
+import { buildJournalArgv } from './journal-command.ts';
 import serverLogsScript from './server-logs.sh';
 import { registerCibSecrets } from '../../formats/xml.ts';
 import { assertExited } from '../../util/run-or-throw.ts';
@@ -25,7 +27,10 @@ export const maxJournalLines = 5000;
 const timeoutMs = 30_000;
 
 /** A host's journal may contain other users' secrets, so only these units are read. */
-const hostUnitFilters = ['fence_*', 'lab-*', 'container@*', 'libvirtd'].map((unit) => `--unit=${unit}`);
+const hostUnits = ['fence_*', 'lab-*', 'container@*', 'libvirtd'];
+
+const buildLogsArgv = ({ lab }: LabContext, name: HostName) =>
+  buildJournalArgv(lab, name, lab.hosts.some((host) => host.name === name) ? hostUnits : []);
 
 export const listHostAndGuestNames = ({ lab }: LabContext): readonly HostName[] =>
   [...lab.hosts, ...lab.guests].map(({ name }) => name);
@@ -46,9 +51,8 @@ async function readCommandOutput(context: LabContext, name: HostName, argv: Argv
   return '';
 }
 
-/** Prints the journal followed by the current time. Arguments are passed to journalctl(1). */
-const printJournalScript =
-  'journalctl --all --quiet --output=short-unix ' + `--lines=${maxJournalLines} "$@" && date +%s.%N`;
+/** Runs the journal command in its arguments, then prints the current time. */
+const printJournalScript = `"$@" --lines=${maxJournalLines} && date +%s.%N`;
 
 /**
  * Reads the journal of a guest or host. For an unresponsive container, falls back to the journal files on its host.
@@ -57,11 +61,12 @@ const printJournalScript =
 async function readJournalText(context: LabContext, name: HostName): Promise<string> {
   const { lab } = context;
   const guest = lab.guests.find((candidate) => candidate.name === name);
-  if (!guest) return readCommandOutput(context, name, sh(printJournalScript, ...hostUnitFilters));
-  return readCommandOutput(context, name, sh(printJournalScript)).catch((error: unknown) => {
+  const argv = sh(printJournalScript, ...buildLogsArgv(context, name));
+  if (!guest) return readCommandOutput(context, name, argv);
+  return readCommandOutput(context, name, argv).catch((error: unknown) => {
     const files = hasContainerGuests(lab) && getDrivers(lab).hypervisor.getGuestDisk?.(guest).path;
     if (!files) throw error;
-    return readCommandOutput(context, guest.host, sh(printJournalScript, `--directory=${files}/var/log/journal`));
+    return readCommandOutput(context, guest.host, [...argv, `--directory=${files}/var/log/journal`]);
   });
 }
 
@@ -104,9 +109,8 @@ export async function* followJournals(
   since: number,
   signal: AbortSignal,
 ) {
-  const isHost = (name: HostName) => context.lab.hosts.some((host) => host.name === name);
   const followers = names.map((name) => {
-    return { logs: new LogFollower(context.hosts, name, since, isHost(name) ? hostUnitFilters : []), shown: 0 };
+    return { logs: new LogFollower(context.hosts, name, since, buildLogsArgv(context, name)), shown: 0 };
   });
   while (!signal.aborted) {
     // Batch the entries so that near-simultaneous lines from different guests can be sorted.
@@ -123,8 +127,8 @@ export const formatLogEntry = ({ at, from, text }: ReportLogEntry): string =>
   `${new Date(at).toISOString()} ${from} ${sanitizeForDisplay(text).replaceAll('\n', '\n    ')}\n`;
 
 /**
- * Collects the merged journals and each guest's CIB, console output and log files, keyed by file name. If a source
- * is unreadable, its file contains the error. Secrets are not necessarily redacted.
+ * Collects the merged journals and each guest's cluster configuration, console output and log files, keyed by file
+ * name. If a source is unreadable, its file contains the error. Secrets are not necessarily redacted.
  */
 export async function collectDiagnosticFiles(
   context: LabContext,
@@ -135,8 +139,9 @@ export async function collectDiagnosticFiles(
     const text = await catchLabError(() => readCommandOutput(context, on, argv));
     return [name, text instanceof LabError ? `${text.message}\n` : text] as const;
   };
+  const { configuration = { fileName: 'cib.xml', argv: ['cibadmin', '--query'] } } = getClusterTestAdapter(lab);
   const collectGuestFiles = ({ name, host }: Guest) => [
-    collect(`${name}-cib.xml`, name, ['cibadmin', '--query']),
+    collect(`${name}-${configuration.fileName}`, name, configuration.argv),
     collect(`${name}-console.log`, host, ['cat', `${scopeLabToHost(lab, host).host.consoles}/guest-${name}.log`]),
     collect(`${name}-var-log.log`, name, sh(serverLogsScript)),
   ];

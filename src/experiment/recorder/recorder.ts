@@ -23,6 +23,8 @@ import { version } from '../../util/version.ts';
 import { redactSecrets } from '../../util/redact-secrets.ts';
 import { HealthFollower } from './health-follower.ts';
 import { LogFollower } from './log-follower.ts';
+import { buildJournalArgv } from './journal-command.ts';
+import versionsScript from './versions.sh';
 import { savedCibArgv, collectDiagnosticFiles } from './logs.ts';
 import { registerCibSecrets } from '../../formats/xml.ts';
 
@@ -42,10 +44,6 @@ export interface Recording {
    */
   readonly end: (outcome: ExperimentReportInput) => Promise<void>;
 }
-
-/** Prints a guest's distribution, kernel and cluster stack versions. */
-const versionsScript =
-  '. /etc/os-release; echo "$PRETTY_NAME"; uname -sr; corosync -v | head -1; pacemakerd --version | head -1';
 
 /**
  * The output of `versionsScript` for each cluster. Every test on a cluster starts with the same software, so one
@@ -120,9 +118,11 @@ export async function startRecording(context: LabContext, name: string, callLogP
 function followLogs({ lab, hosts, isSimulated }: LabContext): readonly LogFollower[] {
   if (isSimulated) return [];
   const now = Date.now();
+  const follow = (name: HostName, units?: readonly string[]) =>
+    new LogFollower(hosts, name, now, buildJournalArgv(lab, name, units));
   return [
-    ...lab.hosts.map(({ name }) => new LogFollower(hosts, name, now, ['--unit=fence_*', '--unit=lab-fault-*'])),
-    ...lab.guests.map(({ name }) => new LogFollower(hosts, name, now)),
+    ...lab.hosts.map(({ name }) => follow(name, ['fence_*', 'lab-fault-*'])),
+    ...lab.guests.map(({ name }) => follow(name)),
   ];
 }
 

@@ -62,7 +62,7 @@ function createFakeGuest() {
 
 test('the report includes a guest’s log from before a power loss and after the next boot', async () => {
   const molly = createFakeGuest();
-  const logs = new LogFollower(molly, 'molly', Date.now() - 1000);
+  const logs = new LogFollower(molly, 'molly', Date.now() - 1000, ['journalctl']);
   molly.log('before');
   await expect.poll(() => logs.journal.length).toBe(1);
   molly.clusterLog('one\n\0\0\0two\n');
