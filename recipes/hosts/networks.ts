@@ -2,11 +2,12 @@ import { type LabOnHost, isBridgeManaged, type Network } from '../../src/config/
 import { filterLabToNodes } from '../../src/config/nodes.ts';
 import { getHostPaths } from '../../src/config/paths.ts';
 import { diagnoseBridge } from '../../src/doctor/checks/bridge.ts';
-import { causeToUnmetRequirement } from '../../src/doctor/checks/check.ts';
-import { probeHostFirewall } from '../../src/doctor/checks/firewall-checks.ts';
+import { causeToUnmetRequirement, formatFixHint } from '../../src/doctor/checks/check.ts';
+import { hostFirewallCause, probeHostFirewall } from '../../src/doctor/checks/firewall-checks.ts';
 import { getDrivers } from '../../src/drivers/index.ts';
 import { renderMarkerLine } from '../../src/formats/ownership-marker.ts';
-import { $, file, decodeText } from '../../src/model/change.ts';
+import { $, file, decodeText, skipNotice } from '../../src/model/change.ts';
+import { RefusedError } from '../../src/model/errors.ts';
 import type { HostReaders, Step, Task } from '../../src/model/step.ts';
 import type { RecipeBuilder } from '../../src/steps/chapter.ts';
 import { ensureHostLinksBridged, requireSshToOtherHosts } from '../../src/steps/multi-host.ts';
@@ -31,16 +32,26 @@ export function addHostNetworkSteps(
   host.step('multicast', ensureMulticastForwarded(lab), { after: [bridge, claims] });
 
   // The fence test would also detect a firewall, but only after the whole lab has been built.
-  if (lab.usersHosts && lab.existing.length === 0 && getDrivers(lab).fencing.daemonPid) {
-    const checkFirewall = async (readers: HostReaders) =>
-      causeToUnmetRequirement(await probeHostFirewall(readers.host, lab));
-    host.step('firewall', requireCondition(`Check the firewall on ${name}`, checkFirewall), { after: [ready] });
-  }
+  if (lab.usersHosts && lab.existing.length === 0 && getDrivers(lab).fencing.daemonPid)
+    host.step('firewall', requireOpenFirewall(lab), { after: [ready] });
 
   // Sandbox hosts are linked here. User-provided hosts must already be connected.
   if (lab.hosts.length === 1) return;
   if (lab.usersHosts) host.step('ssh', requireSshToOtherHosts(lab), { after: [tools, bridge] });
   else host.step('links', ensureHostLinksBridged(lab));
+}
+
+/** Checks that the host's firewall lets fence requests through. */
+function requireOpenFirewall(lab: LabOnHost): Task {
+  const { name } = lab.host;
+  return task({ title: `Check the firewall on ${name}` }, async ({ host }) => {
+    const result = await probeHostFirewall(host, lab);
+    if (result === 'open') return [];
+    if (result === 'untested')
+      return [skipNotice(`the firewall on ${name} was not checked: the probe cannot run on this host`)];
+    const { message, fix } = hostFirewallCause(lab);
+    throw new RefusedError(message, formatFixHint(fix));
+  });
 }
 
 /** Creates a network's bridge or, if lab does not manage it, checks that it exists. */

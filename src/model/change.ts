@@ -146,6 +146,8 @@ export interface WaitChange extends WithNotice {
   readonly message: string;
   /** The unmet condition, such as "molly has not booted". Included in the timeout error. */
   readonly problem: string;
+  /** Set if the step is a check that could not run (see `skipNotice`). */
+  readonly isSkipped?: true;
 }
 
 /** Returns a change that keeps a step waiting for as long as it reports `problem`. */
@@ -158,6 +160,9 @@ const decoder = new TextDecoder();
 
 /** Returns a change that only informs the user. A step that returns nothing but notices is up to date. */
 export const noticeChange = (notice: string): WaitChange => ({ ...wait('', notice), notice });
+
+/** Returns the notice for a check that cannot run. Its step is shown as skipped instead of up to date. */
+export const skipNotice = (reason: string): WaitChange => ({ ...noticeChange(reason), isSkipped: true });
 
 /**
  * Returns a no-op that describes a change in a dry run, when the exact file or command depends on something that

@@ -52,7 +52,7 @@ const stubbedCases: readonly (readonly [string, string, string | undefined, Read
     {
       molly: {
         message: {
-          'ss -ltnp': `State  Recv-Q Send-Q Local Address:Port  Peer Address:PortProcess
+          'ss -atnp': `State  Recv-Q Send-Q Local Address:Port  Peer Address:PortProcess
 LISTEN 0      5            0.0.0.0:1229       0.0.0.0:*    users:(("nc",pid=4711,fd=3))
 `,
         },
@@ -210,7 +210,7 @@ LISTEN 0      5            0.0.0.0:1229       0.0.0.0:*    users:(("nc",pid=4711
     'requests queue up in a hung daemon’s socket',
     'fence_virtd-unresponsive',
     'systemctl restart fence_virtd',
-    stubUnansweredRequest('', { 'ss -lun': 'UNCONN 5376   0            0.0.0.0:1229       0.0.0.0:*\n' }),
+    stubUnansweredRequest('', { 'ss -aun': 'UNCONN 5376   0            0.0.0.0:1229       0.0.0.0:*\n' }),
   ],
   [
     'there is no return route',

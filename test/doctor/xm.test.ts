@@ -1,7 +1,8 @@
 import { writeFileSync } from 'node:fs';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { addRootCauseToEvidence } from '../../src/context/diagnosis.ts';
 import { filterLabToNodes } from '../../src/config/nodes.ts';
+import { createSshError } from '../../src/hosts/ssh-error.ts';
 import { getCookbookLab, createRedHatWorld, createRunningRedHatLab } from '../simulator/red-hat/world.ts';
 import { getWorldReaders } from '../simulator/world.ts';
 import { fenceTestChapter } from '../../recipes/cman/8-fence-test.ts';
@@ -45,6 +46,31 @@ test('diagnoses each layer of the cookbook lab', async () => {
   expect(await causeAfter('xm destroy molly')).toBe('guest-off');
 });
 
+test('finds a program on the fencing port in the output of RHEL 5’s ss', async () => {
+  const world = await createRunningRedHatLab();
+  const sockets =
+    'State      Recv-Q Send-Q Local Address:Port Peer Address:Port \nLISTEN     0      128    *:1229    *:*      users:(("nc",1627,3))\n';
+
+  const { diagnosis } = await diagnoseWorld(world, { molly: { message: { 'ss -atnp': sockets } } }, lab);
+
+  expect(diagnosis.cause).toMatchObject({ name: 'guest-port-taken', fix: { command: 'kill 1627' } });
+});
+
+test('does not blame the guests if dom0’s sshd allows no more sessions', async () => {
+  const world = await createRunningRedHatLab();
+  const refusal = createSshError('molly', 'mux_client_request_session: Session open refused by peer', 255);
+  vi.spyOn(world.hosts.host('molly'), 'read').mockRejectedValue(refusal);
+
+  const { cause, findings } = await diagnoseWorld(world, {}, lab);
+
+  expect(findings.find(({ layer }) => layer === 'addresses')).toMatchObject({
+    state: 'unknown',
+    observed: expect.stringContaining('too few sessions'),
+  });
+  expect(cause, formatTestFindings(findings)).toBeUndefined();
+  expect(refusal.hint).not.toContain('MaxSessions');
+});
+
 test('diagnoses an unprovisioned cookbook-era dom0', async () => {
   const { cause, findings } = await diagnoseWorld(await createRedHatWorld(), {}, lab);
   expect(cause, formatTestFindings(findings)).toBe('guest-not-defined');
@@ -65,6 +91,7 @@ test('lab fence-test detects dom0’s firewall, which lab doctor cannot without 
   expect(evidence && (await addRootCauseToEvidence({ lab, hosts }, evidence))).toMatchObject({
     passed: false,
     layer: 'host-firewall',
-    hint: expect.stringContaining('iptables -I INPUT'),
+    // xend leaves dom0's address on eth0, so a rule for the bridge would not match.
+    hint: expect.stringContaining('iptables -I INPUT -s 192.168.77.0/24 -p udp'),
   });
 });

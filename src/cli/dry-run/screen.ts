@@ -2,6 +2,7 @@ import { chapterIds, preflightChapterId } from '../../model/ids.ts';
 import { pluralize, toPlainText } from '../../util/text.ts';
 import { localizeCommands } from '../localize-commands.ts';
 import { formatChapterHeading, type OutlinedChapter, type TextStyler, formatStepTitle } from '../reporters/format.ts';
+import { getStepOutcome } from '../reporters/summary.ts';
 import { formatFullPlanHint, formatPlanFooter } from './footer.ts';
 import { type DryRunPlan, isGuestInPlan, listChangedPaths, type DisplayedStep, toDisplayedStep } from './plan.ts';
 import { mergeRepeatedRows } from './merge-rows.ts';
@@ -88,7 +89,7 @@ function formatProgress({ outline: { chapters }, steps, stoppedAt, directory }: 
 
 /** Builds a row that lists the host checks that passed, taken from their step titles. */
 function buildChecksRow(plan: DryRunPlan): readonly PlanRow[] {
-  const met = plan.steps.filter(({ verdict, host }) => verdict === 'met' && !isGuestInPlan(host, plan));
+  const met = plan.steps.filter((step) => getStepOutcome(step) === 'met' && !isGuestInPlan(step.host, plan));
   const checks = new Set(
     met.flatMap(({ title }) => /^Check (?:that )?(.*)/.exec(title)?.[1]?.replace(/^for /, 'no ') ?? []),
   );

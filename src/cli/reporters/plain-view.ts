@@ -50,7 +50,8 @@ export class PlainRunView {
   }
 
   #isUpToDate({ id }: StepInfo): boolean {
-    return this.#ended.get(id)?.verdict === 'met';
+    const step = this.#ended.get(id);
+    return step !== undefined && getStepOutcome(step) === 'met';
   }
 
   #begin(outline: RunOutlineEvent): void {
@@ -124,6 +125,7 @@ export class PlainRunView {
       met: ['ok', 'dim'] as const,
       change: [dryRun ? 'change' : 'changed', 'green'] as const,
       passed: ['passed', 'green'] as const,
+      skipped: ['skipped', 'yellow'] as const,
       later: ['pending', 'yellow'] as const,
       failed: ['FAILED', 'red'] as const,
     }[getStepOutcome(step)];

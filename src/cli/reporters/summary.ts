@@ -8,10 +8,13 @@ import { formatChapterHeading, type RunOutlineEvent, type TextStyler, formatStep
 /** If more steps than this remain, only a count per chapter is printed. */
 const MAX_LISTED_STEPS = 5;
 
-type Outcome = StepEvent['verdict'] | 'passed';
+type Outcome = StepEvent['verdict'] | 'passed' | 'skipped';
 
 /** The result to display for a finished step. A test that ran successfully counts as passed, not as a change. */
-export const getStepOutcome = ({ verdict, evidence }: StepEvent): Outcome => (evidence?.passed ? 'passed' : verdict);
+export function getStepOutcome({ verdict, evidence, changes }: StepEvent): Outcome {
+  if (evidence?.passed) return 'passed';
+  return changes.some((change) => change.is === 'wait' && change.isSkipped) ? 'skipped' : verdict;
+}
 
 /** Tracks a run's outline and its running and finished steps. */
 export class RunTracker {
@@ -55,11 +58,12 @@ export class RunTracker {
     if (upToDate === this.outline?.chapters.flatMap(({ steps }) => steps).length)
       return `nothing to do: ${pluralize(upToDate, 'step')} up to date, ${time}`;
     const passed = this.listByOutcome('passed').length;
-    const tests = passed > 0 ? `${passed} passed, ` : '';
-    if (!this.outline?.dryRun) return `${changed} changed, ${tests}${upToDate} up to date, ${time}`;
+    const skipped = this.listByOutcome('skipped').length;
+    const unchanged = [`${upToDate} up to date`, skipped && `${skipped} skipped`];
+    const join = (...parts: readonly (string | number)[]) => parts.filter(Boolean).join(', ');
+    if (!this.outline?.dryRun) return join(`${changed} changed`, passed && `${passed} passed`, ...unchanged, time);
     const more = [pending && `${pending} pending`, failed && `${failed} failed`];
-    const parts = [`${changed} to change`, `${upToDate} up to date`, ...more, time].filter(Boolean);
-    return `${parts.join(', ')}; no changes were made`;
+    return `${join(`${changed} to change`, ...unchanged, ...more, time)}; no changes were made`;
   }
 }
 
@@ -77,7 +81,9 @@ export function buildRunSummary(
   const failures = formatRunFailures(history, options, paint);
   const remaining = history.outline.dryRun ? [] : history.remaining();
   const succeeded = failures.length === 0 && remaining.length === 0;
-  const changes = [...history.listByOutcome('met'), ...history.listByOutcome('change')].flatMap((step) => step.changes);
+  const changes = (['skipped', 'met', 'change'] as const)
+    .flatMap((outcome) => history.listByOutcome(outcome))
+    .flatMap((step) => step.changes);
   // Several guests may produce the same message.
   const messages = new Set(
     changes.flatMap((change) =>

@@ -20,7 +20,13 @@ class Renderer extends DefaultRenderer {
 // eslint-disable-next-line @typescript-eslint/no-explicit-any -- listr2 gives its renderers' types no other name here
 type Task = ListrTaskWrapper<unknown, any, any>;
 
-const verdicts = { change: 'changed', passed: 'passed', met: 'up to date', failed: 'failed' } as const;
+const verdicts = {
+  change: 'changed',
+  passed: 'passed',
+  met: 'up to date',
+  skipped: 'skipped',
+  failed: 'failed',
+} as const;
 
 /** The interactive view. Each chapter is a listr2 task that does no work itself and only reflects events. */
 export class TerminalRunView {

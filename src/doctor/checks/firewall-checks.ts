@@ -2,6 +2,7 @@ import type { HostName, HostReader } from '../../model/host.ts';
 import { getHostAddressOrDefault, getPrimaryGuest, type Lab, type LabOnHost } from '../../config/lab.ts';
 import { decodeText } from '../../model/change.ts';
 import { toInlineScript } from '../../model/sh.ts';
+import { readOrThrow } from '../../util/run-or-throw.ts';
 import firewallProbeScript from './try-firewall.pl';
 import {
   readFromAllGuests,
@@ -51,7 +52,8 @@ const irrelevantRulePattern = /^\[0:0\]|packets 0 |hook forward|^:FORWARD/;
 /** Inspects the host's sockets and firewall counters to find out what happened to a fence request. */
 export async function traceFenceRequestOnHost(host: HostReader, { fencing: { port } }: Lab): Promise<FenceRequestFate> {
   const [sockets, ...rules] = await Promise.all([
-    host.read(['ss', '-lun']),
+    // On RHEL 5, -l would omit UDP sockets.
+    host.read(['ss', '-aun']),
     host.read(['nft', 'list', 'ruleset']),
     host.read(['iptables-save', '-c']),
   ]);
@@ -73,17 +75,21 @@ const allowTrafficFix = (where: HostName, packet: string): Fix => ({
   where,
 });
 
-export const hostFirewallCause = ({ host, fencing: { port }, network: { bridge } }: LabOnHost): Cause => ({
-  name: 'host-firewall',
-  message: `the firewall on ${host.name} is blocking fence requests from the guests (UDP port ${port} on ${bridge})`,
-  fix: allowTrafficFix(host.name, `INPUT -i ${bridge} -p udp --dport ${port}`),
-});
+export function hostFirewallCause({ host, fencing: { port }, network: { bridge, subnet } }: LabOnHost): Cause {
+  // If the host's address is on a NIC attached to the bridge, packets arrive through that NIC.
+  const source = host.addressOnBridge ? `-i ${bridge}` : `-s ${subnet}`;
+  return {
+    name: 'host-firewall',
+    message: `the firewall on ${host.name} is blocking fence requests from the guests (UDP port ${port} on ${bridge})`,
+    fix: allowTrafficFix(host.name, `INPUT ${source} -p udp --dport ${port}`),
+  };
+}
 
 /**
  * Tests whether the host's firewall will drop fence requests, before any guest exists.
- * @returns undefined if it will not, or if the probe is inconclusive; the fence test catches the latter case
+ * @returns `untested` if the probe cannot run, for example because the kernel has no network namespaces
  */
-export async function probeHostFirewall(host: HostReader, lab: LabOnHost): Promise<Cause | undefined> {
+export async function probeHostFirewall(host: HostReader, lab: LabOnHost): Promise<'open' | 'blocked' | 'untested'> {
   const { network, fencing } = lab;
   const addresses = [
     `${getHostAddressOrDefault(lab)}/${network.prefix}`,
@@ -98,7 +104,9 @@ export async function probeHostFirewall(host: HostReader, lab: LabOnHost): Promi
     ...addresses,
     String(fencing.port),
   ];
-  return (await host.read(['unshare', '--net', ...probeArgv])).code === 3 ? hostFirewallCause(lab) : undefined;
+  const { code } = await host.read(['unshare', '--net', ...probeArgv]);
+  if (code === 0) return 'open';
+  return code === 3 ? 'blocked' : 'untested';
 }
 
 export const guestInboundFirewallCause = ({ host, fencing: { port } }: LabOnHost, name: string): Cause => ({
@@ -115,9 +123,10 @@ export const guestOutboundFirewallCause = ({ fencing: { port } }: Lab, name: str
 
 /** Reads the name and PID of the process listening on a guest's TCP port, if any. */
 export async function readTcpListener(guest: HostReader, port: number) {
-  const { stdout } = await guest.read(['ss', '-ltnp']);
+  // On RHEL 5, -l would omit the State column, and the PID has no `pid=`.
+  const { stdout } = await readOrThrow(guest, ['ss', '-atnp']);
   const line = stdout.split('\n').find((text) => new RegExp(`^LISTEN\\s.*?[:\\]]${port}\\s`).test(text));
-  const [, program, pid] = /users:\(\("([^"]+)",pid=(\d+)/.exec(line ?? '') ?? [];
+  const [, program, pid] = /users:\(\("([^"]+)",(?:pid=)?(\d+)/.exec(line ?? '') ?? [];
   return program === undefined ? undefined : { program, pid };
 }
 

@@ -17,7 +17,7 @@ const successResult = { code: 1, stdout: 'Waiting for return value from XVM host
 async function diagnoseBusyPort(program: string, busyRuns: number): Promise<string | undefined> {
   let runs = 0;
   const outputs: Readonly<Record<string, string>> = {
-    'ss -ltnp': `LISTEN 0 1 0.0.0.0:1229 0.0.0.0:* users:(("${program}",pid=7,fd=3))\n`,
+    'ss -atnp': `LISTEN 0 1 0.0.0.0:1229 0.0.0.0:* users:(("${program}",pid=7,fd=3))\n`,
     'iptables-save -c': '[5:500] -A INPUT -p udp -j DROP\n',
   };
   const host: Partial<Host> = {
