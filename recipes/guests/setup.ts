@@ -1,4 +1,5 @@
 import type { Lab } from '../../src/config/lab.ts';
+import { getDrivers } from '../../src/drivers/index.ts';
 import type { Step } from '../../src/model/step.ts';
 import type { RecipeBuilder } from '../../src/steps/chapter.ts';
 import { ensureGuestSetup } from '../../src/steps/guest-setup.ts';
@@ -15,10 +16,11 @@ export function addGuestSetupSteps({ on, onEach }: RecipeBuilder, lab: Lab, boot
   const copies = onEach(recipients).step('mounts', ({ name }) => ensureMountsCopied(name, lab.mounts));
 
   // Set up one guest at a time, because upgrading the cluster software stops the cluster on that guest.
+  const { system } = getDrivers(lab);
   let after = [...bootSteps, ...copies];
   for (const { name, setup } of lab.guests) {
     if (!setup) continue;
-    const step = on(name).step(`setup-${name}`, ensureGuestSetup(`Set up ${name}`, setup), { after });
+    const step = on(name).step(`setup-${name}`, ensureGuestSetup(`Set up ${name}`, setup, system), { after });
     after = [...after, step];
   }
 }

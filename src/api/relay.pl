@@ -4,7 +4,7 @@
 # `+` on success. If it cannot connect, it prints the reason to stderr and fails.
 # Data is framed as a 32-bit length followed by that many bytes. An empty frame closes its direction cleanly; any
 # other EOF is a reset. socat(1) and `ssh -W` would turn a reset into a clean close, since pipes have only one kind
-# of EOF.
+# of EOF. Must run on Perl 5.8.
 use IO::Socket::INET;
 my ($address, $port) = @ARGV;
 $| = 1;
@@ -56,12 +56,14 @@ until ($clientEnded && $serverEnded && $toLab eq "" && !$wasReset) {
   sysread STDIN, $frames, 65536, length $frames or exit 1 if vec $readable, fileno STDIN, 1;
   read_server() if vec $readable, fileno $socket, 1;
   if (vec $writable, fileno STDOUT, 1) {
-    substr $toLab, 0, syswrite(STDOUT, $toLab) // ($!{EAGAIN} ? 0 : exit 1), "";
+    my $count = syswrite STDOUT, $toLab;
+    exit 1 if !defined $count && !$!{EAGAIN};
+    substr $toLab, 0, $count || 0, "";
   }
   if (vec $writable, fileno $socket, 1) {
     my $count = syswrite $socket, $toServer;
     $wasReset = 1 if !defined $count && !$!{EAGAIN};
-    substr $toServer, 0, $count // 0, "";
+    substr $toServer, 0, $count || 0, "";
   }
   next_frame() if $toServer eq "" && !$clientEnded;
 }

@@ -46,10 +46,11 @@ export function getSnapshotDriver(context: LabContext): SnapshotDriver {
   const lab = getSnapshotTarget(context);
   const snapshots = getDrivers(lab).hypervisor.snapshots?.(lab);
   if (snapshots) return snapshots;
+  const backUp = 'to back up the lab, run lab down and copy all guest disks and shared disks';
   throw createSnapshotError(
-    'snapshots are not supported on a dedicated Xen host, which cannot save guest memory and disks atomically',
-    'to back up the lab, run lab down and copy all guest disks and shared disks; ' +
-      'to use snapshots, create the lab with --host sandbox',
+    'snapshots are not supported on a dedicated Xen host, which cannot save guest memory and disks atomically; ' +
+      'lab test depends on them too',
+    getDrivers(lab).hypervisor.sandbox ? `${backUp}; to use snapshots, create the lab with --host sandbox` : backUp,
   );
 }
 

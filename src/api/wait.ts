@@ -60,7 +60,14 @@ export async function awaitClusterCondition(session: Session, condition: WaitCon
     );
   return withLabContext(session, async (context) => {
     for (const name of [notOn, fenced]) if (name !== undefined) getGuestByName(context.lab, name);
-    const { service } = getDrivers(context.lab).cluster;
+    const { service, isMembershipOnly } = getDrivers(context.lab).cluster;
+    if (isMembershipOnly && (resource ?? fenced) !== undefined)
+      throw invalidInput(
+        'lab wait',
+        'waiting for a resource or for fencing requires Pacemaker, ' +
+          `but the lab's cluster stack is "${context.lab.cluster.stack}"`,
+        'to wait until all nodes are online, run: lab wait',
+      );
     if (service && fenced !== undefined) {
       const hint = `to wait for a new leader, run: lab wait ${service.name} --promoted --not-on ${fenced}`;
       throw invalidInput('--fenced', `this option requires Pacemaker; ${service.name} does not use fencing`, hint);

@@ -2,6 +2,7 @@ import { type ConfigPatch, formatPatchedYamlLines } from '../config/config-patch
 import { parseYamlSource } from '../config/yaml-source.ts';
 import { readXenToolstack } from '../facts/dom0.ts';
 import { hasImageData } from '../facts/image-data.ts';
+import { formatCookbookCopyCommand } from '../labs/cookbook.ts';
 import { getLabFilePath } from '../labs/find-lab.ts';
 import { InvalidInputError } from '../model/errors.ts';
 import { quoteShellWord } from '../util/quote.ts';
@@ -26,16 +27,25 @@ export class InstallMethodMissingError extends InvalidInputError {
   }
 }
 
-function formatHint({ lab, session }: SelectedContext): string {
-  const { cookbook, host, adopt = [] } = session;
-  const { file } = session.chosen;
+const formatCookbookSteps = (): readonly string[] => [
+  `to copy the cookbook's settings, run: ${formatCookbookCopyCommand()}`,
+  'in lab.yaml, replace the two URLs under image.install with those of your installation tree and kickstart file',
+];
+
+function formatLinesToAdd({ lab, session }: SelectedContext): readonly string[] {
   const install = buildKickstartInstall('http://SERVER/rhel5/os', 'http://SERVER/guest.ks');
   const lines = formatPatchedYamlLines(lab, { toolstack: lab.toolstack, image: { install } });
+  return [
+    'put these lines in lab.yaml, with the URLs of your installation tree and kickstart file:',
+    ...[...(session.chosen.file === undefined ? [lab.source] : []), ...lines].map((line) => `  ${line}`),
+  ];
+}
+
+function formatHint({ lab, session }: SelectedContext): string {
+  const { cookbook, host, adopt = [] } = session;
   const command = ['lab up', ...adopt.map((name) => `--adopt ${quoteShellWord(name)}`)].join(' ');
   return [
-    ...(cookbook && file ? [`to copy the cookbook's settings, run: cp -i ${quoteShellWord(file)} lab.yaml`] : []),
-    'put these lines in lab.yaml, with the URLs of your installation tree and kickstart file:',
-    ...[...(file === undefined ? [lab.source] : []), ...lines].map((line) => `  ${line}`),
+    ...(cookbook ? formatCookbookSteps() : formatLinesToAdd({ lab, session })),
     `if RHEL 5 is already installed in ${lab.image.path}, set image.install to "none" instead`,
     `then run: ${appendLabSelectionFlags(command, cookbook ? { host } : session)}`,
   ].join('\n  ');

@@ -39,7 +39,8 @@ function predictSetupChanges(
  * Installs packages, copies files and runs commands on a running guest, skipping anything that is unchanged.
  * @throws InvalidInputError if a local file cannot be read
  */
-export function ensureGuestSetup(title: string, setup: GuestSetup): Task {
+export function ensureGuestSetup(title: string, setup: GuestSetup, { lacksSystemd = false } = {}): Task {
+  const hints = lacksSystemd ? initScriptHints : systemdHints;
   const { packages, packageFiles, files, run } = setup;
   const debs = packageFiles.map(createPackageUpload);
   const copies = files.map(createSetupFileCopy);
@@ -81,8 +82,10 @@ export function ensureGuestSetup(title: string, setup: GuestSetup): Task {
       ...(installs.length + newCommands.length > 0 ? recovery : []),
       ...uploads,
       ...installs,
-      ...planRestartNotices(written, commands, recorded),
-      ...(newCommands.some(({ text }) => backgroundPattern.test(text)) ? [noticeChange(backgroundWarning)] : []),
+      ...planRestartNotices(written, commands, recorded, hints.restart),
+      ...(newCommands.some(({ text }) => backgroundPattern.test(text))
+        ? [noticeChange(backgroundWarning + hints.background)]
+        : []),
       ...writes.flat(),
       ...(decodeText(firstRecord.after) === recorded ? [] : [firstRecord]),
       // Record each command immediately, so that it is not rerun if lab is killed during the next one.
@@ -128,22 +131,32 @@ function planRestartNotices(
   written: readonly SetupFileCopy[],
   commands: ReturnType<typeof prepareCommands>,
   recorded: string,
+  restart: string,
 ) {
   return written
     .filter(({ to, isProgram }) => !isProgram && recorded.includes(renderSetupRecordLine('', to)))
     .filter(({ to }) => !commands.some(({ paths }) => paths.includes(to)))
-    .map(({ to }) => noticeChange(formatRestartNote(to)));
+    .map(({ to }) => noticeChange(formatRestartNote(to, restart)));
 }
 
-const formatRestartNote = (path: string) =>
+const systemdHints = {
+  restart: 'systemctl try-restart SERVICE',
+  background:
+    ', and container guests are rebooted for each test. ' +
+    'Run the process as a systemd service instead: systemctl enable --now UNIT',
+};
+const initScriptHints = {
+  restart: 'service SERVICE condrestart',
+  background: '. Give the process an init script instead: chkconfig SERVICE on && service SERVICE start',
+};
+
+const formatRestartNote = (path: string, restart: string) =>
   `${path} has changed, but a running service may still be using the old version. ` +
   'To restart the service whenever the file changes, ' +
-  `add {command: systemctl try-restart SERVICE, files: [${path}]} to setup.run in lab.yaml`;
+  `add {command: ${restart}, files: [${path}]} to setup.run in lab.yaml`;
 
 const backgroundPattern = /(?<![&>|])&[ \t]*$/m;
-const backgroundWarning =
-  'background processes (&) started by setup.run do not survive a reboot, and container guests are rebooted ' +
-  'for each test. Run the process as a systemd service instead: systemctl enable --now UNIT';
+const backgroundWarning = 'background processes (&) started by setup.run do not survive a reboot';
 
 /**
  * Checks that a guest can run the user's health program or fence agent.

@@ -53,6 +53,8 @@ export interface ClusterReader {
   readonly view: (guest: HostReader) => Promise<ClusterView | undefined>;
   /** Set if lab.yaml defines a service that does not use Pacemaker. In that case `view` finds no cluster. */
   readonly service?: SelfManagedService;
+  /** Set if `view` reports only membership and quorum, and neither resources nor fenced nodes. */
+  readonly isMembershipOnly?: true;
   /** The IDs of the resources that lab creates for the shared disk. */
   readonly storageIds?: readonly string[];
   /** Whether the cluster has nothing left to start, stop or fence. Omitted if the stack does not report this. */

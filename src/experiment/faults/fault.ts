@@ -30,6 +30,8 @@ export interface Fault {
   readonly requires?: string;
   /** Whether the fault acts on the guest's kernel, disk or virtual CPUs and therefore needs a VM. */
   readonly requiresVm?: true;
+  /** Whether the fault lasts until `lab up` repairs the damage. Only such a fault has no `clear` command. */
+  readonly isPermanent?: true;
   /** Whether `buildCommands` uses `FaultRequest.ports`. */
   readonly needsPorts?: true;
   /** Whether the cluster must recover by stopping and starting resources, without fencing. */
@@ -122,7 +124,7 @@ export interface FaultCommands {
   /**
    * Clears the fault. Runs exactly once, even if the guest has rebooted since the injection. If the guest is off,
    * the command fails and is not retried, so a reboot must also clear any fault inside the guest.
-   * Omitted if only `lab up` can repair the damage.
+   * Omitted for a permanent fault.
    */
   readonly clear?: Argv;
   /**

@@ -87,6 +87,12 @@ export async function injectFault(
   const { lab } = context;
   const { forMs, ...others } = faultOptions;
   const fault = resolveFault(name, args, faultOptions);
+  if (lab.firstHost.lacksSystemd && !fault.isPermanent)
+    throw invalidInput(
+      `lab fault ${name}`,
+      `this fault requires systemd on ${lab.firstHost.name}, which clears it even if lab has exited`,
+      'only the "panic" and "kill-process" faults work on this host',
+    );
   await assertLabOwnership(context);
   await assertDomainsManaged(context, args);
   const options = Object.fromEntries(Object.entries(others).map(([key, value]) => [key, toCliValue(value)]));
@@ -180,7 +186,7 @@ async function runInjectionCommands(
   const { hosts } = context;
   const { args, instance } = request;
   const faultCommands = fault.buildCommands(request);
-  if (forMs !== undefined && !faultCommands.clear)
+  if (forMs !== undefined && fault.isPermanent)
     throw invalidInput('--for', `cannot be used with the "${name}" fault, which lasts until you run lab up`);
   const durationMs = forMs ?? defaultDurationMs;
   const until = faultCommands.clear ? `, until ${new Date(Date.now() + durationMs).toLocaleTimeString('en-GB')}` : '';

@@ -5,6 +5,7 @@ import signalScript from './signal.sh';
 
 export const killProcessFault: Fault = {
   usage: '<guest> <process>',
+  isPermanent: true,
   description: 'kill processes by name, e.g. `kill-process molly pacemakerd`',
   expectedEffect: 'systemd or the cluster restarts the processes; if corosync is killed, the cluster fences the guest',
   reaction: 'moves',

@@ -5,6 +5,7 @@ import waitForPingLossScript from './goes-silent.sh';
 export const kernelPanicFault: Fault = {
   usage: '<guest>',
   requiresVm: true,
+  isPermanent: true,
   description: 'trigger a kernel panic in a guest',
   expectedEffect:
     'the guest stops responding and the cluster fences it; on Xen, the host restarts the guest before it is fenced',

@@ -21,6 +21,7 @@ export const cmanDriver: ClusterDriver = {
   },
 
   view: readCmanView,
+  isMembershipOnly: true,
   checkReconfigurable: checkCmanReconfigurable,
   checks: (lab) => [
     configInSyncCheck(lab, [cmanClusterConfPath], startClusterFix),

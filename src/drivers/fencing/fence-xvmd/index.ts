@@ -33,7 +33,8 @@ import {
 
 const daemon: FenceDaemonInfo = {
   name: 'fence_xvmd',
-  reinstallCommand: 'yum reinstall cman',
+  // yum has no `reinstall` before RHEL 5.3. The package is in the installation tree's Cluster directory.
+  reinstallCommand: 'rpm -U --replacepkgs cman-2*.rpm',
   restartFix: () => restartXvmdFix,
 };
 
