@@ -2,33 +2,26 @@ import { randomUUID } from 'node:crypto';
 import { parseDomainXml } from './domain-xml.ts';
 import { openGuest } from './guests.ts';
 import { appendJournalEntry } from './journal.ts';
+import { getFreeMemoryMiB } from './memory.ts';
+import { getDom0MemoryMiB } from './red-hat/ballooning.ts';
 import { bootRedHat } from './red-hat/boot.ts';
 import { isRedHat } from './red-hat/release.ts';
 import type { RunningDomain } from './state.ts';
 import { startEnabledUnits } from './units.ts';
 import type { SimulatedWorld } from './world.ts';
 
-/** The simulated host's total memory, and the share that the host itself uses. */
-const totalMemoryMiB = 8192;
-const hostMemoryMiB = 3072 + 230;
-
 /** dom0's available memory before ballooning, and the minimum that it needs. */
 const dom0AvailableMiB = 2600;
 const dom0MinimumMiB = 128;
 
-/** Returns the memory left for guests. The result is negative if dom0 has ballooned down. */
-export function getFreeMemoryMiB({ state, faults }: SimulatedWorld): number {
-  const guests = Object.values(state.running).map(({ domain }) => domain.maxMemoryKiB / 1024 + 2);
-  return Math.floor(guests.reduce((free, memory) => free - memory, faults.memory ?? totalMemoryMiB - hostMemoryMiB));
-}
-
-/** Renders the one line of /proc/meminfo that lab reads. */
+/** Renders the one line of /proc/meminfo that lab reads. Linux 2.6.18 does not have it. */
 export function renderProcMeminfo(world: SimulatedWorld): string {
+  if (isRedHat(world.dom0.tree)) return `MemTotal:       ${getDom0MemoryMiB(world) * 1024} kB\n`;
   const available = world.isXen ? dom0AvailableMiB + Math.min(0, getFreeMemoryMiB(world)) : getFreeMemoryMiB(world);
   return `MemAvailable:   ${available * 1024} kB\n`;
 }
 
-const canBalloonDom0 = ({ isXen, faults, dom0 }: SimulatedWorld) => isXen && !faults.fixedDom0 && !isRedHat(dom0.tree);
+const canBalloonDom0 = ({ isXen, faults }: SimulatedWorld) => isXen && !faults.fixedDom0;
 
 /** Returns the error that libxl or QEMU would report when creating the domain, if any. */
 export function findDomainStartError(world: SimulatedWorld, xml: string): string | undefined {

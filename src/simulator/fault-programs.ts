@@ -11,7 +11,7 @@ export const kernelPanicScript = '(sleep 3; echo c > /proc/sysrq-trigger) > /dev
 
 /** `sh -c` for the kernel panic command only. libvirt then restarts the domain (on_crash). */
 export const runKernelPanicScript: ProgramHandler = ({ world, machine, args: [flag, line = '', ...extra] }) => {
-  if (flag !== '-c' || line !== kernelPanicScript || extra.length > 0) return fail(2, `sh: not simulated: ${line}`);
+  if (flag !== '-c' || line !== kernelPanicScript || extra.length > 0) return fail(127, `sh: not simulated: ${line}`);
   if (!machine.running) return fail(2, 'sh: a kernel panic on dom0 is not simulated');
   fenceLostNode(world, machine.running);
   fenceGuest(world, machine.name, 'reboot');

@@ -39,6 +39,14 @@ const rm: ProgramHandler = ({ world, machine, args, midway }) => {
   return succeed();
 };
 
+/** find(1) with `PATH -xdev -delete`. Nothing is ever mounted below PATH. */
+const find: ProgramHandler = (call) => {
+  const [path = '', ...expression] = call.args;
+  if (expression.join(' ') !== '-xdev -delete') throw new UsageError('only PATH -xdev -delete is simulated');
+  if (!call.machine.tree.has(path)) return fail(1, `find: '${path}': ${enoentMessage}`);
+  return rm({ ...call, args: ['-r', path] });
+};
+
 function takeFirstHalf<T>(items: readonly T[]): readonly T[] {
   return items.slice(0, Math.ceil(items.length / 2));
 }
@@ -158,6 +166,7 @@ const sed: ProgramHandler = ({ machine: { tree }, args: [flag, script = '', path
 export const filePrograms: Readonly<Record<string, ProgramHandler>> = {
   sed,
   chmod,
+  find,
   install,
   ln,
   mkdir,

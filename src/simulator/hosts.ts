@@ -4,6 +4,7 @@ import { localChannel } from '../hosts/channel.ts';
 import { hypervisorHostNames, SimulatedHost } from './host.ts';
 import { rebootDom0 } from './power.ts';
 import type { SimulatorOptions } from './options.ts';
+import { NotAllowedError } from './red-hat/assert-allowed.ts';
 import { SimulatedWorld } from './world.ts';
 import { WorldStore } from './world-store.ts';
 import { runToExit } from '../util/run-or-throw.ts';
@@ -19,8 +20,9 @@ function stripShell(argv: Argv): readonly string[] | undefined {
   return words.length > 0 ? words : line.split(' ');
 }
 
-/** Like ssh, exits with 255 if a guest is unreachable. */
-function toSshFailure(error: unknown) {
+/** Converts an error to the result of the user's command. Like ssh, exits with 255 if a guest is unreachable. */
+function toUserResult(error: unknown) {
+  if (error instanceof NotAllowedError) return { stdout: '', stderr: '', ...error.result };
   if (!(error instanceof UnreachableError)) throw error;
   return { code: 255, stdout: '', stderr: `${error.message}\n` };
 }
@@ -96,7 +98,7 @@ export class SimulatedHosts implements HostPool {
         'specify a command, and omit --tty',
       );
     const plain = stripShell(argv);
-    const { code, stdout, stderr } = await runToExit(this.host(name), plain as unknown as Argv).catch(toSshFailure);
+    const { code, stdout, stderr } = await runToExit(this.host(name), plain as unknown as Argv).catch(toUserResult);
     const note = code === 127 ? `lab: ${name} is simulated and supports only the commands that lab itself uses\n` : '';
     return ['sh', '-c', 'printf %s "$1"; printf %s "$2" >&2; exit "$3"', 'sh', stdout, stderr + note, String(code)];
   }

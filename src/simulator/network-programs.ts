@@ -50,7 +50,7 @@ export function findGuestByAddress(world: SimulatedWorld, address: string): Simu
  * ip(8). Supports the commands handled by `changeBridge`, plus `link set dev X up`,
  * `[-o] [-4] address show [dev X]`, `-4 route show table all` and `link set dev X type bridge mcast_querier 1`.
  */
-const ip: ProgramHandler = (call) => {
+export const ip: ProgramHandler = (call) => {
   const { machine, args } = call;
   const [object, verb, ...rest] = args.filter((arg) => !arg.startsWith('-'));
   if (object === 'link' && verb === 'set') return setLink(call, rest);
@@ -172,7 +172,7 @@ export function isSshdListening(world: SimulatedWorld, guest: SimulatedMachine):
 }
 
 const ss: ProgramHandler = ({ machine, args }) => {
-  const options = getopt(args, ['-l', '-n', '-u', '-t', '-p', '-H']);
+  const options = getopt(args, ['-a', '-l', '-n', '-u', '-t', '-p', '-H']);
   const listening = Object.values(machine.state.services).filter(
     ({ active, listener, xvmd }) => active === 'active' && listener && !xvmd,
   );
@@ -199,7 +199,12 @@ const sysctl: ProgramHandler = ({ machine: { tree }, args }) => {
   return succeed(`${key} = ${value}\n`);
 };
 
+/** curl(1) on a machine that cannot reach any server. */
+const curl: ProgramHandler = ({ args }) =>
+  fail(6, `curl: (6) Could not resolve host: ${URL.parse(args.at(-1) ?? '')?.host}`);
+
 export const networkPrograms: Readonly<Record<string, ProgramHandler>> = {
+  curl,
   ip,
   ping,
   ss,

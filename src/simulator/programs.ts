@@ -14,9 +14,11 @@ import { networkPrograms } from './network-programs.ts';
 import { pacemakerPrograms } from './pacemaker-programs.ts';
 import { isPackageInstalled, debianPackageByProgram, packagePrograms } from './packages.ts';
 import { cmp } from './raw-disk.ts';
+import { assertAllowedOnRhel5, NotAllowedError, runAsUserCommand } from './red-hat/assert-allowed.ts';
 import { od } from './red-hat/image-programs.ts';
 import { findRedHatHandler } from './red-hat/programs.ts';
 import { isRedHat } from './red-hat/release.ts';
+import { runRedHatShellLine } from './red-hat/sh.ts';
 import { sbd } from './sbd.ts';
 import { sshKeygen } from './ssh-keys.ts';
 import { systemctl } from './systemctl.ts';
@@ -46,7 +48,9 @@ const probeKvm: ProgramHandler = ({ world, machine, args: [qemu = '', seconds, k
  */
 const shell: ProgramHandler = (call) => {
   const userArgv = unwrapUserProgramArgv(['sh', ...call.args]);
-  if (userArgv) return runProgram(call, userArgv);
+  if (userArgv) return runAsUserCommand(() => runProgram(call, userArgv));
+  const redHatResult = isRedHat(call.machine.tree) && runRedHatShellLine(call);
+  if (redHatResult) return redHatResult;
   const [flag = '', line = '', ...extra] = call.args.filter((arg) => arg !== '-e');
   const script = flag.startsWith('/') ? call.machine.tree.readText(flag) : undefined;
   if (script !== undefined) return runProgram(call, ['sh', '-c', script]);
@@ -123,16 +127,21 @@ const programs: Readonly<Record<string, ProgramHandler>> = {
   xl,
 };
 
+const stripDirectory = (program: string) => program.replace(/^\/(usr\/)?s?bin\//, '');
+
 /** Returns a program's handler, or undefined if the program is not installed. */
 function findHandler(tree: ProgramCall['machine']['tree'], program: string): ProgramHandler | undefined {
-  const name = program.replace(/^\/(usr\/)?s?bin\//, '');
+  const name = stripDirectory(program);
   if (isRedHat(tree)) return findRedHatHandler(tree, name, programs);
   const owner = Object.hasOwn(debianPackageByProgram, name) ? debianPackageByProgram[name] : undefined;
   if (owner !== undefined && !isPackageInstalled(tree, owner)) return undefined;
   return Object.hasOwn(programs, name) ? programs[name] : undefined;
 }
 
-/** Runs a command line on a machine. Like sh, it returns 127 if the program is missing. */
+/**
+ * Runs a command line on a machine. Like sh, it returns 127 if the program is missing.
+ * @throws NotAllowedError if the machine runs RHEL and the command is not known to work there
+ */
 export function runProgram(
   call: Omit<ProgramCall, 'program' | 'args'>,
   [program = '', ...args]: readonly string[],
@@ -140,6 +149,7 @@ export function runProgram(
   const handler = findHandler(call.machine.tree, program);
   if (program === '') return succeed();
   const isRhel = isRedHat(call.machine.tree);
+  if (isRhel) assertAllowedOnRhel5(stripDirectory(program), args);
   if (!handler)
     return { code: 127, stderr: isRhel ? `sh: ${program}: command not found\n` : `sh: 1: ${program}: not found\n` };
   if (program === 'sh' && args[1]?.startsWith('# copy-into-image.sh\n'))
@@ -150,7 +160,7 @@ export function runProgram(
     return handler({ ...call, program, args });
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
-    const quote = isRhel ? '`' : "'";
-    return fail(1, `${program}: ${error.message}\nTry ${quote}${program} --help' for more information.`);
+    if (isRhel) throw new NotAllowedError(1, `${program}: ${error.message}`);
+    return fail(1, `${program}: ${error.message}\nTry '${program} --help' for more information.`);
   }
 }

@@ -80,7 +80,7 @@ export async function seedSimulatedHost(directory: string, options: SeedOptions 
     const { hostname = 'dom0', fenceXvmd = 'new' } = options;
     seedRedHatHost(dom0, { bridge, address, packages, without, hostname, fenceXvmd });
     seedRunningServices(dom0, state.machines.dom0, clock);
-    saveState(directory, state);
+    saveState(directory, { ...state, dom0ShrunkMiB: 0 });
     return;
   }
   const all = new Set([...hostPackages, ...(kvm ? kvmPackages : xenPackages), ...packages]);

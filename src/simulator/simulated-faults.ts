@@ -9,9 +9,9 @@ export interface SimulatedFaults {
    * The host's KVM can run a guest's BIOS but not its kernel (kvm_pvm). The host has KVM only if /dev/kvm exists.
    */
   readonly kvm?: 'bios-only';
-  /** Free memory for guests, in MiB. xl can free more by ballooning dom0. */
+  /** Free memory for guests, in MiB. xl and xend can free more by ballooning dom0. */
   readonly memory?: number;
-  /** Xen was booted with dom0_mem, so xl does not balloon dom0. */
+  /** Xen was booted with dom0_mem, so dom0 has no memory to give up. */
   readonly fixedDom0?: true;
   /** Directories on dom0 that are mounted read-only, e.g. `/etc`. */
   readonly readOnly?: readonly string[];

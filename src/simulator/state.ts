@@ -23,6 +23,8 @@ export interface SimulatorState {
   /** The most recent journal entries from all machines. */
   journal: JournalEntry[];
   lastEntry: number;
+  /** How much memory xend has taken from a RHEL 5 dom0. Undefined on hosts that boot with memory to spare. */
+  dom0ShrunkMiB?: number;
   /** The machine on which the next `service cman start` hangs. */
   hangingStart?: string;
 }

@@ -1,4 +1,4 @@
-import { getFreeMemoryMiB } from './boot.ts';
+import { getFreeMemoryMiB } from './memory.ts';
 import { type ProgramCall, fail, type ProgramHandler, succeed, type ProgramResult } from './call.ts';
 import { fenceLostNode } from './pacemaker-cluster.ts';
 import { fenceGuest } from './fence.ts';

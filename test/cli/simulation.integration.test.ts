@@ -25,7 +25,13 @@ test('the cookbook lab is labelled as simulated, and is listed for as long as it
 test('commands that the simulator cannot serve say so', async () => {
   const run = createRunner();
   await run('up --cookbook');
-  const commands = ['ssh molly', 'ssh molly top', 'console molly', 'copy molly:/etc/hosts .', 'fault power molly'];
+  const commands = [
+    'ssh molly',
+    'ssh molly top',
+    'console molly',
+    'copy molly:/etc/hosts .',
+    'fault kill-process molly fenced',
+  ];
 
   for (const command of [...commands, 'logs', 'forward 0 molly:80', 'ssh-config', 'inventory']) {
     const { code, stderr } = await run(`${command} --cookbook`);

@@ -14,17 +14,23 @@ function getSimulatorDirectory({ firstHost: host }: Lab): string {
   return where.is === 'simulated' ? where.directory : '';
 }
 
+/** No sandbox has xm, so a simulated xm dom0 gets the same checks as the user's own. */
+// eslint-disable-next-line no-restricted-syntax -- see above
+const getOwnership = (toolstack: string | undefined) => (toolstack === 'xm' ? { usersHosts: true as const } : {});
+
 /** Provides a simulated host whose state is stored in a directory: `--host simulated:DIR`. */
 export const simulatedHostProvider: HostProvider = {
   async find(lab) {
     const { openSimulatedHosts, readXenCapabilities } = await loadSimulator();
     const capabilities = readXenCapabilities(getSimulatorDirectory(lab));
     // A new simulated host is created with whichever hypervisor lab.yaml requires.
-    if (capabilities === undefined) return { unreachableHosts: new Map() };
+    if (capabilities === undefined) return { ...getOwnership(lab.toolstack), unreachableHosts: new Map() };
     const { hosts } = await openSimulatedHosts(getSimulatorDirectory(lab), lab);
+    // eslint-disable-next-line no-restricted-syntax -- the simulator always knows its host by this name
+    const toolstack = await readXenToolstack(hosts.host('dom0'));
     return {
-      // eslint-disable-next-line no-restricted-syntax -- the simulator always knows its host by this name
-      toolstack: await readXenToolstack(hosts.host('dom0')),
+      ...getOwnership(toolstack),
+      toolstack,
       hypervisor: getDefaultHypervisorName(parseDom0State(capabilities) !== 'no dom0'),
       unreachableHosts: new Map(),
     };

@@ -1,16 +1,18 @@
-import { UsageError, type ProgramHandler } from '../call.ts';
+import { type ProgramHandler, succeed } from '../call.ts';
 import { fenceXvm } from '../fence-xvm.ts';
 import type { FileTree } from '../file-tree.ts';
+import { allowedPrograms } from './allow-list.ts';
 import { chkconfig } from './chkconfig.ts';
 import { ccsConfigValidate, ccsTool, cmanTool, fenceNodeProgram } from './cman-tools.ts';
 import { redHatMkfsGfs2 } from './gfs2-mkfs.ts';
 import { sfdisk } from './image-programs.ts';
+import { redHatIp } from './ip.ts';
 import { mkqdisk, redHatBlkid } from './quorum-disk.ts';
 import { processPrograms } from './processes.ts';
 import { readRhelMajorVersion } from './release.ts';
 import { hasRpm, rpm, rhel5RpmByProgram, rhel6RpmByProgram } from './rpms.ts';
 import { serviceProgram } from './service.ts';
-import { redHatSh } from './sh.ts';
+import { ss } from './ss.ts';
 import { virtInstall } from './virt-install.ts';
 import { fenceXvmd } from './xvmd.ts';
 import { cman2FenceXvm } from './xvm.ts';
@@ -26,12 +28,15 @@ const rhel5Programs: Readonly<Record<string, ProgramHandler>> = {
   fence_node: fenceNodeProgram,
   fence_xvm: cman2FenceXvm,
   fence_xvmd: fenceXvmd,
+  ip: redHatIp,
+  // No rules are loaded.
+  'iptables-save': () => succeed(),
   'mkfs.gfs2': redHatMkfsGfs2,
   mkqdisk,
   rpm,
   service: serviceProgram,
   sfdisk,
-  sh: redHatSh,
+  ss,
   'virt-install': virtInstall,
   xm,
 };
@@ -43,38 +48,6 @@ const rhel6Programs: Readonly<Record<string, ProgramHandler>> = {
   fence_xvm: fenceXvm,
 };
 
-/** Programs that Red Hat machines do not have. */
-const unavailablePrograms = new Set([
-  'apt-get',
-  'dpkg-query',
-  'systemctl',
-  'journalctl',
-  'virsh',
-  'xl',
-  'mmdebstrap',
-  'fence_virtd',
-  'timeout',
-  'stdbuf',
-  'cibadmin',
-  'crm_mon',
-  'corosync-quorumtool',
-  'stonith_admin',
-  'sbd',
-  'corosync-cfgtool',
-  'corosync-cmapctl',
-  'crm_node',
-  'crm_resource',
-  'gfs2_edit',
-]);
-
-/** Options missing from RHEL 5 (coreutils 5.97, util-linux 2.13, e2fsprogs 1.39). lab needs none on RHEL 6. */
-const unavailableOptions: Readonly<Record<string, RegExp>> = {
-  blkid: /^-p$/,
-  cp: /^--reflink(=|$)/,
-  mke2fs: /^-d$/,
-  mv: /^-n$/,
-};
-
 /** Returns a program's handler on a Red Hat machine, falling back to the `common` programs. */
 export function findRedHatHandler(
   tree: FileTree,
@@ -83,19 +56,8 @@ export function findRedHatHandler(
 ): ProgramHandler | undefined {
   const isRhel6 = readRhelMajorVersion(tree) === 6;
   const owner = (isRhel6 ? rhel6RpmByProgram : rhel5RpmByProgram)[name];
-  if (unavailablePrograms.has(name) || (owner !== undefined && !hasRpm(tree, owner))) return undefined;
+  if (!allowedPrograms.has(name) || (owner !== undefined && !hasRpm(tree, owner))) return undefined;
   const table = isRhel6 ? rhel6Programs : rhel5Programs;
   const source = Object.hasOwn(table, name) ? table : common;
-  const handler = Object.hasOwn(source, name) ? source[name] : undefined;
-  const unsupportedPattern = unavailableOptions[name];
-  if (!handler || !unsupportedPattern) return handler;
-  return (call) => {
-    const unsupportedArg = call.args.find((arg) => unsupportedPattern.test(arg));
-    if (unsupportedArg === undefined) return handler(call);
-    throw new UsageError(
-      unsupportedArg.startsWith('--')
-        ? `unrecognized option \`${unsupportedArg}'`
-        : `invalid option -- ${unsupportedArg.slice(1)}`,
-    );
-  };
+  return Object.hasOwn(source, name) ? source[name] : undefined;
 }

@@ -18,7 +18,7 @@ export const rhel5RpmByProgram: Readonly<Record<string, string>> = {
   killall: 'psmisc',
   blkid: 'e2fsprogs',
   cmp: 'diffutils',
-  mke2fs: 'e2fsprogs',
+  curl: 'curl',
   'mkfs.gfs2': 'gfs2-utils',
   mkqdisk: 'cman',
   ping: 'iputils',

@@ -1,5 +1,6 @@
 import type { MachineState } from '../state.ts';
 import type { FileTree } from '../file-tree.ts';
+import { xendConfigPath } from './ballooning.ts';
 import { installInitScripts, listBootServices } from './chkconfig.ts';
 import { writeReleaseFile } from './release.ts';
 import { hasRpm, rhel5RpmByProgram, installRpms } from './rpms.ts';
@@ -48,7 +49,7 @@ export function seedRedHatHost(tree: FileTree, seed: RedHatSeedOptions): void {
       'ONBOOT=yes\n',
     '/etc/hosts': `127.0.0.1\t\tlocalhost.localdomain localhost\n${ip}\t\t${hostname}\n`,
     '/proc/xen/capabilities': 'control_d\n',
-    '/etc/xen/xend-config.sxp': '(network-script network-bridge)\n(vif-script vif-bridge)\n',
+    [xendConfigPath]: '(network-script network-bridge)\n(vif-script vif-bridge)\n(dom0-min-mem 256)\n',
   };
   for (const [path, text] of Object.entries(files)) tree.write(path, text);
   for (const [device, mac] of [

@@ -1,4 +1,4 @@
-import { fail, type ProgramHandler, succeed } from '../call.ts';
+import { fail, type ProgramCall, type ProgramResult, succeed } from '../call.ts';
 import { kernelPanicScript } from '../fault-programs.ts';
 import { logLostNode } from './fence-domain.ts';
 import { fenceXendDomain } from './xm-start.ts';
@@ -8,11 +8,12 @@ const backgroundXvmdPattern =
   /^nohup script -qfc 'fence_xvmd( [^<>|&;$"'`]*)?' (\S+) > \/dev\/null 2>&1 < \/dev\/null &$/;
 
 /**
- * `sh -c`. Only two command lines are simulated:
+ * Handles the two `sh -c` command lines that are specific to Red Hat. Returns undefined for any other.
  * - fence_xvmd under script(1), which provides a terminal and logs the output to a file
  * - a kernel panic, after which xend restarts the domain (on_crash)
  */
-export const redHatSh: ProgramHandler = ({ world, machine, args: [flag, line = '', ...extra], midway }) => {
+export function runRedHatShellLine({ world, machine, args, midway }: ProgramCall): ProgramResult | undefined {
+  const [flag, line = '', ...extra] = args;
   if (flag === '-c' && line === kernelPanicScript && machine.running && extra.length === 0) {
     const lost = machine.running;
     fenceXendDomain(world, machine.name, 'reboot');
@@ -20,10 +21,10 @@ export const redHatSh: ProgramHandler = ({ world, machine, args: [flag, line = '
     return succeed();
   }
   const [, words = '', log] = backgroundXvmdPattern.exec(line) ?? [];
-  if (flag !== '-c' || log === undefined || extra.length > 0) return fail(2, `sh: not simulated: ${line}`);
-  const args = words.split(' ').filter(Boolean);
-  if (!args.some((word) => /^-[a-zA-Z]*f/.test(word))) return fail(2, 'sh: not simulated: fence_xvmd without -f');
-  startXvmd(world, machine, args, log);
+  if (flag !== '-c' || log === undefined || extra.length > 0) return undefined;
+  const xvmdArgs = words.split(' ').filter(Boolean);
+  if (!xvmdArgs.some((word) => /^-[a-zA-Z]*f/.test(word))) return fail(2, 'sh: not simulated: fence_xvmd without -f');
+  startXvmd(world, machine, xvmdArgs, log);
   midway();
   return succeed();
-};
+}

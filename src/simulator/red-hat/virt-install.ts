@@ -1,9 +1,10 @@
 import { sha256 } from '../checksums.ts';
-import { getFreeMemoryMiB, powerOnDomain } from '../boot.ts';
+import { powerOnDomain } from '../boot.ts';
 import { fail, getopt, type ProgramHandler, succeed } from '../call.ts';
 import { findDomainUsingImage } from '../disks.ts';
 import type { FileTree } from '../file-tree.ts';
 import type { SimulatedWorld } from '../world.ts';
+import { freeMemoryForDomain } from './ballooning.ts';
 import { readRpmVersion } from './rpms.ts';
 import { writeRedHatRootFilesystem } from './anaconda.ts';
 import { renderXenDomainXml } from './xm-config.ts';
@@ -36,7 +37,7 @@ export const virtInstall: ProgramHandler = ({ world, machine: { tree, state }, a
     fail(1, `libvir: Xen Daemon error : POST operation failed: (xend.err '${reason}')`, '\n\nStarting install...\n');
   if (world.state.running[name]) return refused(`Domain \\'${name}\\' already exists`);
   if (findDomainUsingImage(world, file)) return refused(`Device 51712 (tap) could not be connected. ${file} is in use`);
-  if (Number(ram) > getFreeMemoryMiB(world)) return refused("(12, \\'Cannot allocate memory\\')");
+  if (!freeMemoryForDomain(world, Number(ram))) return refused("(12, \\'Cannot allocate memory\\')");
   if (!tree.has(`/sys/class/net/${bridge}/bridge`))
     return refused(`Device 0 (vif) could not be connected. Could not find bridge device ${bridge}`);
   const uuid = options.value('--uuid') ?? deriveUuid(`${name} ${mac}`);

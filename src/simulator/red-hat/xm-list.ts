@@ -1,5 +1,6 @@
 import type { RunningDomain } from '../state.ts';
 import type { SimulatedWorld } from '../world.ts';
+import { getDom0MemoryMiB } from './ballooning.ts';
 import { listXendDomains } from './domains.ts';
 
 function formatStateFlags({ state, stopping }: RunningDomain): string {
@@ -16,7 +17,7 @@ interface Row {
   readonly time: number;
 }
 
-const dom0Row: Row = { name: 'Domain-0', id: 0, memory: 3072, vcpus: 2, stateFlags: 'r-----', time: 536.9 };
+const dom0Row = { name: 'Domain-0', id: 0, vcpus: 2, stateFlags: 'r-----', time: 536.9 };
 
 function toRow(name: string, running: RunningDomain): Row {
   const { maxMemoryKiB, vcpus } = running.domain;
@@ -25,7 +26,10 @@ function toRow(name: string, running: RunningDomain): Row {
 
 /** Renders `xm list` as in Xen 3.0.3 (RHEL 5.1). Returns undefined if a requested domain does not exist. */
 export function renderXmList(world: SimulatedWorld, filters: readonly string[]): string | undefined {
-  const rows = [dom0Row, ...listXendDomains(world).map(({ name, running }) => toRow(name, running))];
+  const rows = [
+    { ...dom0Row, memory: getDom0MemoryMiB(world) },
+    ...listXendDomains(world).map(({ name, running }) => toRow(name, running)),
+  ];
   const found =
     filters.length === 0 ? rows : rows.filter(({ name, id }) => filters.includes(name) || filters.includes(String(id)));
   if (found.length < filters.length) return undefined;

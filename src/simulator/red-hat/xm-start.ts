@@ -1,13 +1,15 @@
-import { bootGuest, getFreeMemoryMiB, powerOnDomain, findPygrubError } from '../boot.ts';
+import { bootGuest, powerOnDomain, findPygrubError } from '../boot.ts';
 import { parseDomainXml } from '../domain-xml.ts';
 import type { RunningDomain } from '../state.ts';
 import type { SimulatedWorld } from '../world.ts';
+import { freeMemoryForDomain } from './ballooning.ts';
 import type { XmConfig } from './xm-config.ts';
 
 type DomainRequest = Pick<XmConfig, 'disks' | 'cards' | 'memory' | 'bootloader' | 'name' | 'xml'>;
 
 /**
- * Returns the error that xend would report when creating the domain, if any. The simulator also rejects a
+ * Returns the error that xend would report when creating the domain, if any. As in xend, dom0 shrinks even if a device
+ * then fails. The simulator also rejects a
  * `tap:aio:` file that is mounted on dom0 or in use by another domain, whereas the real xend would allow it to be
  * corrupted.
  */
@@ -24,7 +26,7 @@ export function findXendCreateError(
   if (!root || !tree.has(root.path)) return "Disk isn't accessible";
   if (!/^(\/.*\/)?pygrub$/.test(bootloader) || findPygrubError(world, root.path) !== undefined)
     return "Boot loader didn't return any data!";
-  if (memory > getFreeMemoryMiB(world)) return "(12, 'Cannot allocate memory')";
+  if (!freeMemoryForDomain(world, memory)) return "(12, 'Cannot allocate memory')";
   for (const { path, dev, mode } of disks) {
     const errorPrefix = `Device ${dev} could not be connected.`;
     if (!tree.has(path)) return `${errorPrefix} ${path} does not exist.`;

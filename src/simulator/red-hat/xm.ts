@@ -1,5 +1,6 @@
-import { bootGuest, getFreeMemoryMiB } from '../boot.ts';
+import { bootGuest } from '../boot.ts';
 import { type ProgramCall, fail, getopt, type ProgramHandler, succeed, type ProgramResult } from '../call.ts';
+import { getFreeMemoryMiB } from '../memory.ts';
 import type { RunningDomain } from '../state.ts';
 import type { SimulatedWorld } from '../world.ts';
 import { logLostNode, fenceUnresponsiveNode } from './fence-domain.ts';

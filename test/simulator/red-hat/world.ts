@@ -54,7 +54,8 @@ export interface TestWorld {
   up(): Promise<{ summary: SummaryEvent; failed: readonly StepEvent[] }>;
 }
 
-const splitWords = (line: string) => (line.match(/'[^']*'|\S+/g) ?? []).map((word) => word.replaceAll("'", ''));
+/** Splits a command line at spaces, except inside single quotes. */
+export const splitWords = (line: string) => (line.match(/'[^']*'|\S+/g) ?? []).map((word) => word.replaceAll("'", ''));
 
 export function openWorld(directory: string, bootTime = 40, lab = getCookbookLab()): TestWorld {
   const { loginKey: key, knownHosts } = getHostPaths(lab);
@@ -144,9 +145,9 @@ const virtInstallCommand = (location: string) =>
   `--bridge xenbr0 --mac 00:16:3e:00:cf:fd --nographics --noautoconsole --location ${location}`;
 
 /** Follows the chapter "Creating virtual machines" until the base image is installed. */
-export async function installBaseImage({ sh }: TestWorld, location: string) {
+export async function installBaseImage({ sh }: TestWorld, location: string, bytes = 2 * 1024 ** 3) {
   await sh('dom0', 'mkdir -p /guests');
-  await sh('dom0', 'dd if=/dev/null of=/guests/default.img bs=1 count=0 seek=2147483648');
+  await sh('dom0', `dd if=/dev/null of=/guests/default.img bs=1 count=0 seek=${bytes}`);
   return sh('dom0', virtInstallCommand(location));
 }
 

@@ -1,0 +1,136 @@
+import { once } from 'node:events';
+import { linkSync, mkdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, connect, createServer } from 'node:net';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { execa } from 'execa';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { copyFiles } from '../../src/api/copy.ts';
+import { buildRelayArgv, relayConnection } from '../../src/api/relay.ts';
+import { getPrimaryGuest } from '../../src/config/lab.ts';
+import { parseLab } from '../../src/drivers/parse-lab.ts';
+import { applyChange } from '../../src/engine/apply.ts';
+import { expandChanges } from '../../src/engine/expand.ts';
+import goesSilentScript from '../../src/experiment/faults/goes-silent.sh';
+import signalScript from '../../src/experiment/faults/signal.sh';
+import type { Argv } from '../../src/model/host.ts';
+import { sh } from '../../src/model/sh.ts';
+import { createSetupFileCopy } from '../../src/steps/setup-files.ts';
+import { userScriptArgv } from '../../src/steps/user-script.ts';
+import { assertDefined } from '../../src/util/assert-defined.ts';
+import { createTempDirectory } from '../cli/process.ts';
+import { getCookbookLab } from '../simulator/red-hat/world.ts';
+import { useRhel5Userland } from './userland.ts';
+
+const { channel, host } = useRhel5Userland();
+
+/** Creates a directory that holds `tree`, with a file, a hard link, a symlink and a subdirectory. */
+function createTree(): string {
+  const directory = createTempDirectory();
+  mkdirSync(join(directory, 'tree/sub'), { recursive: true });
+  writeFileSync(join(directory, 'tree/sub/a file'), 'content', { mode: 0o750 });
+  linkSync(join(directory, 'tree/sub/a file'), join(directory, 'tree/hard'));
+  symlinkSync('hard', join(directory, 'tree/soft'));
+  return directory;
+}
+
+function expectTreeAt(path: string): void {
+  expect(['sub/a file', 'soft'].map((name) => readFileSync(join(path, name), 'utf8'))).toEqual(['content', 'content']);
+  expect(statSync(join(path, 'hard')).mode & 0o777).toBe(0o750);
+}
+
+describe('api/copy-send.sh and api/copy-receive.sh', () => {
+  const guest = getPrimaryGuest(getCookbookLab());
+  const copy = (from: string, to: string) =>
+    copyFiles({ guest, path: from }, { guest, path: to }, async (_, argv) => channel.wrap(argv));
+
+  test('a directory is copied, and merged when it is copied again', async () => {
+    const directory = createTree();
+    mkdirSync(join(directory, 'target'));
+
+    await copy(join(directory, 'tree'), join(directory, 'target'));
+    await copy(join(directory, 'tree'), join(directory, 'target'));
+
+    expectTreeAt(join(directory, 'target/tree'));
+  });
+
+  test('a file replaces another', async () => {
+    const directory = createTree();
+    writeFileSync(join(directory, 'old'), 'old');
+
+    await copy(join(directory, 'tree/hard'), join(directory, 'old'));
+
+    expect(readFileSync(join(directory, 'old'), 'utf8')).toBe('content');
+  });
+});
+
+describe('steps/trees/unpack.sh', () => {
+  test('a directory in setup.files is copied once', async () => {
+    const directory = createTree();
+    const source = `setup: {files: [{from: tree, to: /target}]}`;
+    const [file] = getPrimaryGuest(parseLab(source, join(directory, 'lab.yaml'))).setup?.files ?? [];
+    const { plan } = createSetupFileCopy({ ...assertDefined(file, 'the file'), to: join(directory, 'target') });
+    // The other change would write lab's record to this machine's /var/lib.
+    const planUploads = async () => expandChanges(await plan(host, '')).filter(({ is }) => is === 'command');
+
+    for (const change of await planUploads()) await applyChange(change, host, () => {});
+
+    expectTreeAt(join(directory, 'target'));
+    expect(await planUploads()).toEqual([]);
+  });
+});
+
+describe('util/users-program.sh and steps/run-as-program.sh', () => {
+  test.each(['echo out; echo error >&2; exit 3', '#!/bin/bash\necho out; echo error >&2; exit 3'])(
+    'setup.run reports the output and exit code of %j',
+    async (script) => {
+      expect(await host.run(userScriptArgv(script))).toMatchObject({ code: 3, stdout: 'out\n', stderr: 'error\n' });
+    },
+  );
+});
+
+describe('api/relay.pl', () => {
+  async function listen(server: ReturnType<typeof createServer>): Promise<number> {
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void server.close());
+    return (server.address() as AddressInfo).port;
+  }
+
+  test('lab forward carries a request and its response', async () => {
+    const echoPort = await listen(createServer({ allowHalfOpen: true }, (socket) => socket.pipe(socket)));
+    const argv = channel.wrap(buildRelayArgv('127.0.0.1', echoPort));
+    const port = await listen(createServer({ allowHalfOpen: true }, (client) => void relayConnection(client, argv)));
+
+    expect(await text(connect(port, '127.0.0.1').end('hello'))).toBe('hello');
+  });
+});
+
+describe('experiment/faults/signal.sh', () => {
+  test('lab fault kill-process kills a process by name, and fails if there is none', async () => {
+    const name = `victim${process.pid}`;
+    const path = join(createTempDirectory(), name);
+    symlinkSync('/bin/sleep', path);
+    const victim = execa(path, ['600'], { reject: false });
+    await once(victim, 'spawn');
+    const kill = () => host.run(sh(signalScript, 'KILL', 'Z', name));
+
+    expect(await kill()).toMatchObject({ code: 0 });
+
+    expect(await victim).toMatchObject({ signal: 'SIGKILL' });
+    expect(await kill()).toMatchObject({ code: 1, stderr: `no process named ${name}\n` });
+  });
+});
+
+describe('experiment/faults/goes-silent.sh', () => {
+  test.each([
+    ['succeeds once the guest ignores pings', 1, 0],
+    ['fails if the guest keeps responding', 0, 1],
+  ])('%s', async (_, ignoresPings, code) => {
+    const setUp = `ip link set lo up; echo ${ignoresPings} > /proc/sys/net/ipv4/icmp_echo_ignore_all; exec "$@"`;
+    const argv: Argv = sh(setUp, ...channel.wrap(sh(goesSilentScript, '127.0.0.1')));
+
+    const { exitCode, stderr } = await execa('unshare', ['--net', ...argv], { reject: false });
+
+    expect({ exitCode, stderr }).toEqual({ exitCode: code, stderr: '' });
+  });
+});
