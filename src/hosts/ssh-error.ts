@@ -1,6 +1,6 @@
 import { type LabError, HostKeyMismatchError, SessionLimitError, UnreachableError } from '../model/errors.ts';
 import { quoteShellWord } from '../util/quote.ts';
-import { legacyServerSettings } from './legacy-ssh.ts';
+import { legacyServerSettings } from '../util/legacy-ssh.ts';
 
 /** ssh's error messages for legacy servers, each with the ~/.ssh/config lines that fix it. */
 const legacyServerFixes: readonly (readonly [RegExp, ...string[]])[] = [

@@ -49,7 +49,8 @@ test('diagnoses each layer of the cookbook lab', async () => {
 test('finds a program on the fencing port in the output of RHEL 5’s ss', async () => {
   const world = await createRunningRedHatLab();
   const sockets =
-    'State      Recv-Q Send-Q Local Address:Port Peer Address:Port \nLISTEN     0      128    *:1229    *:*      users:(("nc",1627,3))\n';
+    'State      Recv-Q Send-Q Local Address:Port Peer Address:Port \n' +
+    'LISTEN     0      128    *:1229    *:*      users:(("nc",1627,3))\n';
 
   const { diagnosis } = await diagnoseWorld(world, { molly: { message: { 'ss -atnp': sockets } } }, lab);
 

@@ -20,12 +20,12 @@ function openProject(cwd: string) {
     /** Returns the local path of a file on dom0 or on a guest. */
     at: (machine: string, path: string) => join(world, machine, path),
     /** Runs a lab command line and returns its exit code with all its output. */
-    async lab(line: string) {
+    lab: async (line: string) => {
       const { code, stdout, stderr } = await runLab(splitWords(line), { cwd, LAB_HOST: `simulated:${world}` });
       return { code, output: stdout + stderr };
     },
     /** Describes the machines' files and what is running, so that a test can show that nothing has changed. */
-    describeMachines() {
+    describeMachines: () => {
       const { running, machines } = JSON.parse(readFileSync(join(world, 'state.json'), 'utf8')) as Record<
         string,
         unknown

@@ -142,7 +142,7 @@ export function defineGuestDiskTests(host: Host): void {
     const image = createImage((root) => fs.mkdirSync(join(root, 'srv')));
     execFileSync('debugfs', ['-w', '-R', 'sif /srv mode 0100644', image], { stdio: 'pipe' });
     await expect(write(image)).rejects.toMatchObject({
-      message: expect.stringContaining('RUN fsck MANUALLY'),
+      message: expect.stringContaining('RUN fsck MANUALLY') as string,
       hint: `to repair the filesystem, run on the host: e2fsck -f '${image}?offset=0'`,
     });
   });
@@ -175,7 +175,7 @@ export function defineGuestDiskTests(host: Host): void {
     // The quotes make this two arguments.
     const path = '/etc" "/root';
 
-    for (const read of [disk.list, disk.readFile, disk.stat, disk.digest])
-      await expect(read(path)).rejects.toThrow('Usage');
+    for (const read of ['list', 'readFile', 'stat', 'digest'] as const)
+      await expect(disk[read](path)).rejects.toThrow('Usage');
   });
 }

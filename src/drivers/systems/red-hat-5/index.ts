@@ -2,7 +2,7 @@ import ipaddr from 'ipaddr.js';
 import { renderMarkerLine } from '../../../formats/ownership-marker.ts';
 import { getEgressSettings } from '../../../config/networks.ts';
 import type { LabSpec } from '../../../config/schema/index.ts';
-import { legacyServerSettings } from '../../../hosts/legacy-ssh.ts';
+import { legacyServerSettings } from '../../../util/legacy-ssh.ts';
 import { buildGuestLoginFiles, buildResolvConfFiles, type SystemDriver } from '../system-driver.ts';
 
 /**
