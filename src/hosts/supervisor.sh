@@ -26,8 +26,12 @@ report() {
 # Runs a command in a new session. Prints the session ID and, later, the exit status.
 launch() {
   trap : TERM HUP
-  # shellcheck disable=SC2016 # The inner shell expands this.
-  (exec setsid sh -c 'echo $$ >&5; read -r _ && exec "$@" 5>&-' sh "$@" 5>&1 >&3 2>&4 3>&- 4>&-)
+  # The redirections need their own `exec`. With `exec COMMAND 3>&-`, bash 3.2 leaves COMMAND a copy of the descriptor.
+  (
+    exec 5>&1 >&3 2>&4 3>&- 4>&-
+    # shellcheck disable=SC2016 # The inner shell expands this.
+    exec setsid sh -c 'echo $$ >&5; exec 5>&-; read -r _ && exec "$@"' sh "$@"
+  )
   echo "status $?"
 }
 

@@ -142,7 +142,7 @@ export function describeChannelConformance(name: string, open: () => Promise<Hos
 
     test('inherits no ignored signals and none of the supervisor’s descriptors', async ({ target }) => {
       const { stdout } = await target.run(
-        'grep SigIgn /proc/self/status; for fd in $(seq 0 9); do [ ! -e /proc/$$/fd/$fd ] || echo $fd; done',
+        'grep SigIgn /proc/self/status; for fd in $(seq 0 30); do [ ! -e /proc/$$/fd/$fd ] || echo $fd; done',
       );
 
       // Signals 1 to 16 include HUP, INT, QUIT, PIPE and TERM.

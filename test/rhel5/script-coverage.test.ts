@@ -73,3 +73,10 @@ test('every script on the allow list has a suite in test/rhel5/ that is named af
 
   expect(allowedScripts.filter((path) => !titles.some((title) => title.includes(path)))).toEqual([]);
 });
+
+// Debian's bash does not have this bug, so the wrappers cannot reproduce it. A daemon would keep the connection open.
+test.each(allowedScripts)('%s avoids `exec COMMAND 3>&-`, with which bash 3.2 leaks the old descriptor', (path) => {
+  const code = readFileSync(join('src', path), 'utf8').replaceAll(/^\s*#.*/gm, '');
+
+  expect(code).not.toMatch(/\bexec [a-z"$]([^;|&'\n]|'[^']*')*[<>]/);
+});

@@ -31,8 +31,7 @@ export interface InjectedFault {
   /** A description, such as `pause frederick, until 14:03:10`. */
   readonly message: string;
   /**
-   * How the cluster should react. Undefined if the fault targets a guest outside the cluster or a non-Pacemaker
-   * service.
+   * How the cluster should react. Undefined if the fault targets a guest outside the cluster, or without Pacemaker.
    */
   readonly expectedEffect?: string;
   /** What was observed instead, if the fault's effect could not be confirmed. */
@@ -114,10 +113,8 @@ export async function injectFault(
   const injected = await runInjectionCommands(context, name, fault, { lab, id, args, options, instance, ports }, forMs);
   const isOutside = lab.guests.some((guest) => !guest.cluster && args.includes(guest.name));
   // A fault's `expectedEffect` describes how Pacemaker reacts.
-  return {
-    ...injected,
-    expectedEffect: isOutside || getDrivers(lab).cluster.service ? undefined : fault.expectedEffect,
-  };
+  const { service, isMembershipOnly } = getDrivers(lab).cluster;
+  return { ...injected, expectedEffect: isOutside || service || isMembershipOnly ? undefined : fault.expectedEffect };
 }
 
 /**

@@ -9,7 +9,7 @@
 # Errors from journalctl and tail are discarded because stderr carries the log files, and no guest has all of them.
 since="-$(($1 + 10))s"
 shift
-journal() { exec "$@" --since="$since" 2>/dev/null; }
+journal() { exec 2>/dev/null; exec "$@" --since="$since"; }
 read -r _
 date +%s.%N
 journal "$@" --follow --no-tail &
