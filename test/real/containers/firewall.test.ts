@@ -40,7 +40,7 @@ test.each([
   'iptables -N mine; iptables -A mine -p udp -j REJECT; iptables -A INPUT -j mine',
   `${nft(baseRules)}; iptables -A FORWARD -m conntrack --ctstate ESTABLISHED -j ACCEPT`,
 ])('detects a firewall that drops fence requests: %s', async (firewall) => {
-  expect(await probeHostFirewall(createFirewalledHost(firewall), lab)).toMatchObject({ name: 'host-firewall' });
+  expect(await probeHostFirewall(createFirewalledHost(firewall), lab)).toBe('blocked');
 });
 
 test.each([
@@ -51,5 +51,5 @@ test.each([
   // The fix that lab suggests.
   'iptables -P INPUT DROP; iptables -I INPUT -i lab-c0a84d00 -p udp --dport 1229 -j ACCEPT',
 ])('accepts a firewall that allows fence requests: %s', async (firewall) => {
-  expect(await probeHostFirewall(createFirewalledHost(firewall), lab)).toBeUndefined();
+  expect(await probeHostFirewall(createFirewalledHost(firewall), lab)).toBe('open');
 });
