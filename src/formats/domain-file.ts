@@ -31,8 +31,10 @@ const ASSIGNMENT = [
 const LONG_STRING = String.raw`"""[^]*?"""|'''[^]*?'''`;
 /** An identifier anywhere else in the file, where Python code may modify the key of that name. */
 const NAME = String.raw`(?<![\w.])(?<name>[A-Za-z_]\w*)`;
+/** The start of an unterminated string. What follows it on the line is not known to be a statement. */
+const STRAY_QUOTE = `["']`;
 /** Comments and strings are matched before NAME, so identifiers inside them are ignored. */
-const TOKENS = new RegExp([ASSIGNMENT, COMMENT, LONG_STRING, STRING, NAME].join('|'), 'g');
+const TOKENS = new RegExp([ASSIGNMENT, COMMENT, LONG_STRING, STRING, STRAY_QUOTE, NAME].join('|'), 'g');
 /** Python code that can set any key, even one that the file never mentions. */
 const DYNAMIC_CODE = /^(?:execfile|exec|globals|locals|vars)\b|^import\s*\*/;
 const STRINGS_AND_COMMENTS = new RegExp(`${STRING}|${COMMENT}`, 'g');

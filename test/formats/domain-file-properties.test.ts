@@ -231,6 +231,8 @@ test('arbitrary text is either edited idempotently or rejected with InvalidInput
         // A lone carriage return does not end a comment.
         ['name = [\n#\r[ own line\n\n  ]\n', { name: '' }, false],
         ['vif = [\n"a" #\r note\n]\n', { vif: ['a', 'b'] }, false],
+        // The new value would end the unterminated string.
+        ["vfb = 1\n';name = 0\n", { name: "'" }, false],
         ['name = 1\\\n', { name: 'molly', disk: [] }, false],
       ],
     },
