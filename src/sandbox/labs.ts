@@ -69,8 +69,9 @@ export async function readDiskUsage(
   if (paths.length === 0) return new Map();
   const du: Argv = ['du', '-sx0B1', ...excludes.map((pattern) => `--exclude=${pattern}`), '--', ...paths];
   // Ignore the exit code, because a running guest's files come and go. A non-root user needs a user namespace to
-  // enter other sandbox users' directories. If namespaces are disabled, count whatever is accessible.
-  const namespaceOutput = isRoot ? '' : (await runToExit(host, inUserNamespaceArgv(du))).stdout;
+  // enter other sandbox users' directories. If it cannot be set up, the script fails or kills itself, and the
+  // second du counts whatever is accessible.
+  const namespaceOutput = isRoot ? '' : (await host.run(inUserNamespaceArgv(du))).stdout;
   const lines = (namespaceOutput || (await runToExit(host, du)).stdout).split('\0').filter(Boolean);
   return new Map(lines.map((line) => [line.slice(line.indexOf('\t') + 1), Number.parseInt(line)]));
 }
