@@ -122,7 +122,8 @@ export function validateDriverSupport(spec: LabSpec, network: LabConfig['network
     const others = driverNames.hypervisors.filter((name) => hypervisorDrivers[name]?.[toolstack]);
     const hint =
       `set toolstack to "${Object.keys(toolstacks).join('" or "')}", ` +
-      `or set hypervisor to "${others.join('" or "')}"`;
+      `or set hypervisor to "${others.join('" or "')}"` +
+      (toolstack === 'xm' ? '; to use a RHEL 5 dom0, add --host ssh://root@DOM0' : '');
     const message = `"${toolstack}" is not supported with hypervisor "${hypervisor}"`;
     return [{ path: ['toolstack'], message, hint }];
   }

@@ -7,6 +7,7 @@ import { getCookbookLab, createRedHatWorld, createRunningRedHatLab } from '../si
 import { getWorldReaders } from '../simulator/world.ts';
 import { fenceTestChapter } from '../../recipes/cman/8-fence-test.ts';
 import type { Step, Verification } from '../../src/model/step.ts';
+import { waitForCmanMembers } from '../../src/drivers/clusters/cman/cman-tool.ts';
 import { diagnoseWorld, stubHostResponses, formatTestFindings } from './helpers.ts';
 
 const lab = getCookbookLab();
@@ -27,6 +28,7 @@ test('diagnoses each layer of the cookbook lab', async () => {
     'guest ports',
     'path',
     'cluster configuration',
+    'cluster daemons',
     'cluster',
     'clocks',
   ]);
@@ -95,4 +97,17 @@ test('lab fence-test detects dom0’s firewall, which lab doctor cannot without 
     // xend leaves dom0's address on eth0, so a rule for the bridge would not match.
     hint: expect.stringContaining('iptables -I INPUT -s 192.168.77.0/24 -p udp'),
   });
+});
+
+test('a dead fenced on a node that is still a member fails both lab doctor and lab up', async () => {
+  const world = await createRunningRedHatLab();
+  const stubs = {
+    frederick: { message: { 'service cman status': { code: 1, stdout: 'fenced dead but pid file exists\n' } } },
+  };
+
+  const { cause } = await diagnoseWorld(world, stubs, lab);
+  const plan = waitForCmanMembers('molly', lab).plan(getWorldReaders(stubHostResponses(world.hosts, stubs), 'molly'));
+
+  await expect(plan).rejects.toThrow('on frederick: fenced dead but pid file exists');
+  expect(cause).toBe('cluster-daemon-dead');
 });

@@ -1,8 +1,10 @@
 import type { Lab } from '../../../config/lab.ts';
+import { RefusedError } from '../../../model/errors.ts';
 import type { HostName, HostReader } from '../../../model/host.ts';
 import type { Task } from '../../../model/step.ts';
 import { waitForCondition } from '../../../steps/task.ts';
 import type { ClusterView } from '../view.ts';
+import { readDeadCmanDaemon, restartLabCommand } from './daemons.ts';
 import { diagnoseWith } from '../../../steps/diagnostics.ts';
 
 /** Reads `cman_tool status` as key-value pairs. Returns undefined if cman is not running. */
@@ -25,14 +27,19 @@ export async function readCmanView(guest: HostReader): Promise<ClusterView | und
   return { quorate, online, fencing: { xvm: online.join(' and ') } };
 }
 
-/** Waits until all nodes have joined and the cluster is quorate. */
+/** Waits until all nodes have joined and the cluster is quorate. Fails if a daemon has died on one of them. */
 export function waitForCmanMembers(on: HostName, lab: Lab): Task {
   const settle = { timeoutMs: 120_000, diagnose: diagnoseWith(['cman_tool', 'nodes']) };
-  return waitForCondition('Wait for all nodes to join the cluster', settle, async ({ host }) => {
+  return waitForCondition('Wait for all nodes to join the cluster', settle, async ({ host, on: reader }) => {
     const view = await readCmanView(host);
     if (!view) return 'cman is not running';
     const absent = lab.guests.filter(({ name }) => !view.online.includes(name)).map(({ name }) => name);
     if (absent.length > 0) return `not yet joined: ${absent.join(', ')}`;
+    for (const guest of lab.guests) {
+      const dead = await readDeadCmanDaemon(reader(guest.name));
+      if (dead !== undefined)
+        throw new RefusedError(`on ${guest.name}: ${dead}`, `to restart the guests, run: ${restartLabCommand}`);
+    }
     return view.quorate ? undefined : 'cluster activity is blocked until quorum is reached';
   });
 }

@@ -4,6 +4,7 @@ import { clusterRunningCheck, configInSyncCheck, startClusterFix } from '../chec
 import type { ClusterDriver } from '../cluster-driver.ts';
 import { readCmanView } from './cman-tool.ts';
 import { checkCmanReconfigurable, buildClusterConfEdit, cmanClusterConfPath } from './configuration.ts';
+import { cmanDaemonsCheck } from './daemons.ts';
 import { validateCmanConfig } from './validate.ts';
 import { buildFstabEdit } from './storage.ts';
 
@@ -25,6 +26,7 @@ export const cmanDriver: ClusterDriver = {
   checkReconfigurable: checkCmanReconfigurable,
   checks: (lab) => [
     configInSyncCheck(lab, [cmanClusterConfPath], startClusterFix),
+    cmanDaemonsCheck(lab),
     clusterRunningCheck(lab, readCmanView),
   ],
 };
