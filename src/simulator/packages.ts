@@ -15,6 +15,7 @@ export const debianPackageByProgram: Readonly<Record<string, string>> = {
   crm_node: 'pacemaker-cli-utils',
   crm_resource: 'pacemaker-cli-utils',
   crmadmin: 'pacemaker-cli-utils',
+  curl: 'curl',
   fence_xvm: 'fence-virt',
   getfattr: 'attr',
   gfs2_edit: 'gfs2-utils',
