@@ -1,4 +1,4 @@
-import type { BasicChange } from '../model/change.ts';
+import { type BasicChange, isNotice } from '../model/change.ts';
 import { NotReadyError } from '../model/errors.ts';
 import type { HostName, HostPool } from '../model/host.ts';
 import type { Step } from '../model/step.ts';
@@ -105,9 +105,7 @@ export async function assessStep(step: Step, readContext: ReadContext): Promise<
       return evidence?.passed ? { is: 'met', changes: [] } : { is: 'change', changes: expandChanges(step.changes) };
     }
     const changes = expandChanges(await step.plan(readers));
-    // A `wait` with a `notice` is purely informational (see `noticeChange` in model/change.ts).
-    const isMet = changes.every((change) => change.is === 'wait' && change.notice !== undefined);
-    return { is: isMet ? 'met' : 'change', changes };
+    return { is: changes.every(isNotice) ? 'met' : 'change', changes };
   } catch (error) {
     if (!(error instanceof NotReadyError)) return { is: 'failed', error, changes: [] };
     const expectedChanges = expandChanges('run' in step ? step.changes : (step.expectedChanges ?? []));

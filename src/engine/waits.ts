@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import { type BasicChange, describeChange } from '../model/change.ts';
+import { type BasicChange, describeChange, isNotice } from '../model/change.ts';
 import { truncateCommand, StepTimeoutError, LabError, getErrorMessage, UnreachableError } from '../model/errors.ts';
 import type { HostName } from '../model/host.ts';
 import type { HostReaders, WaitPolicy, Step, Task } from '../model/step.ts';
@@ -156,14 +156,17 @@ function findUnreachableHost(assessment: StepAssessment): string | undefined {
   return assessment.is === 'failed' && assessment.error instanceof UnreachableError ? assessment.error.host : undefined;
 }
 
+const listPendingChanges = (assessment: StepAssessment) =>
+  assessment.is === 'change' ? assessment.changes.filter((change) => !isNotice(change)) : [];
+
 /** Describes what a step is waiting for. Empty if the assessment does not say. */
 const describeWaitProblems = (assessment: StepAssessment): string =>
-  assessment.is === 'change'
-    ? assessment.changes.flatMap((change) => (change.is === 'wait' ? change.problem : [])).join('; ')
-    : '';
+  listPendingChanges(assessment)
+    .flatMap((change) => (change.is === 'wait' ? change.problem : []))
+    .join('; ');
 
 function formatTimeoutMessage(assessment: StepAssessment, seconds: number, hasExited = false): string {
-  const changes = assessment.is === 'change' ? assessment.changes : [];
+  const changes = listPendingChanges(assessment);
   const problems = describeWaitProblems(assessment);
   if (problems && !hasExited) return `timed out after ${seconds} s: ${problems}`;
   if (hasExited)

@@ -161,6 +161,9 @@ const decoder = new TextDecoder();
 /** Returns a change that only informs the user. A step that returns nothing but notices is up to date. */
 export const noticeChange = (notice: string): WaitChange => ({ ...wait('', notice), notice });
 
+/** Whether a change only informs the user. It is never pending. */
+export const isNotice = (change: Change): boolean => change.is === 'wait' && change.notice !== undefined;
+
 /** Returns the notice for a check that cannot run. Its step is shown as skipped instead of up to date. */
 export const skipNotice = (reason: string): WaitChange => ({ ...noticeChange(reason), isSkipped: true });
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { awaitHostRecovery, pollUntilUpToDate, type WaitContext } from '../../src/engine/waits.ts';
-import { type Change, command, wait } from '../../src/model/change.ts';
+import { type Change, command, noticeChange, wait } from '../../src/model/change.ts';
 import { LabError, NotReadyError, UnreachableError } from '../../src/model/errors.ts';
 import type { WaitPolicy, Step, Task } from '../../src/model/step.ts';
 import { createEngineHarness, createFakeStep, createThrowingStep } from './harness.ts';
@@ -65,6 +65,8 @@ describe('a wait', () => {
   test.each([
     [[booting, wait('rei is off'), start], 'timed out after 2 s: molly has not booted; rei is off'],
     [[start, command(['mount'])], 'the changes did not take effect within 2 s; still pending: start molly; mount'],
+    [[noticeChange('a note'), start], 'the changes did not take effect within 2 s; still pending: start molly'],
+    [[noticeChange('a note'), wait('not booted')], 'timed out after 2 s: not booted'],
   ])('that times out reports what is missing', async (changes, message) => {
     expect((await runWait(() => changes, { timeoutMs: 2000 })).error).toMatchObject({
       name: 'StepTimeoutError',
