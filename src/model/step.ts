@@ -80,7 +80,7 @@ export interface Task extends StepMetadata {
    * by running a user-supplied program. Never called in a real run.
    */
   readonly preview?: (readers: HostReaders, run: IsolatedCommandRunner) => Promise<readonly Change[]>;
-  /** Changes that free the space used by partial work if the step fails or is interrupted. */
+  /** Changes that remove or record partial work if the step fails or is interrupted. */
   readonly cleanUp?: readonly Change[];
   /** Steps with the same value run concurrently, because none can finish until the others have started. */
   readonly together?: string;

@@ -12,9 +12,23 @@ const enoentMessage = 'No such file or directory';
 /** dom0 has a single 40 GiB ext4 filesystem. */
 const diskBytes = 40 * 1024 ** 3;
 
+const treeFormat = String.raw`%f %i:%u:%g:%.9Z %n\0`;
+
+/** stat(1) with `treeFormat`. All files belong to root. */
+function printTreeEntries(tree: FileTree, paths: readonly string[]) {
+  let [stdout, stderr] = ['', ''];
+  for (const path of paths) {
+    const found = tree.has(path) && lstatSync(tree.realPath(path, true));
+    if (found) stdout += `${found.mode.toString(16)} ${found.ino}:0:0:${found.ctimeMs / 1000} ${path}\0`;
+    else stderr += `stat: cannot statx '${path}': ${enoentMessage}\n`;
+  }
+  return { code: stderr ? 1 : 0, stdout, stderr };
+}
+
 const stat: ProgramHandler = ({ machine: { tree }, args }) => {
-  const options = getopt(args, [], ['-c']);
-  if (options.value('-c') !== '%Y') throw new UsageError('only -c %Y is simulated');
+  const options = getopt(args, [], ['-c', '--printf']);
+  if (options.value('--printf') === treeFormat) return printTreeEntries(tree, options.operands);
+  if (options.value('-c') !== '%Y') throw new UsageError(`only -c %Y and --printf '${treeFormat}' are simulated`);
   let stdout = '';
   for (const path of options.operands) {
     const found = tree.stat(path);

@@ -3,12 +3,13 @@ import type { GuestSetup, SetupCommand, SetupFile } from '../config/lab.ts';
 import { GUEST_STATE_DIRECTORY } from '../config/mounts.ts';
 import { readFirstLine, parseShebangInterpreter } from '../util/user-program.ts';
 import { type Change, command, placeholderChange, file, noticeChange, decodeText } from '../model/change.ts';
-import { RefusedError } from '../model/errors.ts';
+import { RefusedError, truncateCommand } from '../model/errors.ts';
 import type { HostReader } from '../model/host.ts';
 import type { Task } from '../model/step.ts';
 import { assertNoLeftoverSetupCommand } from './leftover-setup-command.ts';
 import { planDpkgRecovery, planPackageInstall } from './packages.ts';
 import { userScriptArgv } from './user-script.ts';
+import { type CopyPlan, createEditCheckpoint, planSetupCopies } from './setup-edits.ts';
 import { type SetupFileCopy, createSetupFileCopy, renderSetupRecordLine, createUploadChange } from './setup-files.ts';
 import { task } from './task.ts';
 
@@ -45,51 +46,46 @@ export function ensureGuestSetup(title: string, setup: GuestSetup, { lacksSystem
   const debs = packageFiles.map(createPackageUpload);
   const copies = files.map(createSetupFileCopy);
   const expectedChanges = predictSetupChanges(setup, debs, copies);
-  return task({ title, expectedChanges }, async ({ host }) => {
+  // A command that fails may already have modified a file.
+  const cleanUp = run.length > 0 ? planEditCheckpoint(copies) : [];
+  return task({ title, expectedChanges, cleanUp }, async ({ host }) => {
+    const found = await host.readFile(recordPath);
+    const recorded = decodeText(found) ?? '';
     // Hashing large files is slow, so defer it until the step is planned.
     const packaged = debs.map(({ local, upload }) => ({
       line: renderSetupRecordLine(local.digest(), local.name),
       upload,
     }));
-    const commands = prepareCommands(run, files);
+    const commands = prepareCommands(run, files, recorded);
     const desired = [
-      ...packaged,
-      ...copies.map(({ digest, to }) => ({ line: renderSetupRecordLine(digest(), to) })),
-      ...commands,
+      ...packaged.map(({ line }) => line),
+      ...copies.map(({ digest, to }) => renderSetupRecordLine(digest(), to)),
+      ...commands.map(({ line }) => line),
     ];
-    const found = await host.readFile(recordPath);
-    const recorded = decodeText(found) ?? '';
-    const isNew = ({ line }: { line: string }) => !recorded.includes(line);
-    const uploads = packaged.filter(isNew).map(({ upload }) => upload);
-    const paths = uploads.map(({ path }) => path);
-    const [recovery, installs, writes] = await Promise.all([
+    const uploads = packaged.filter(({ line }) => !recorded.includes(line)).map(({ upload }) => upload);
+    const [recovery, installs, copying] = await Promise.all([
       planDpkgRecovery(host),
-      planPackageInstall(host, packages, { files: paths }),
-      Promise.all(copies.map(({ plan }) => plan(host, recorded))),
+      planPackageInstall(host, packages, { files: uploads.map(({ path }) => path) }),
+      planSetupCopies(host, copies, commands, recorded),
     ]);
-    const written = copies.filter((_, n) => writes[n]?.length);
-    // Also rerun a command if one of its files is being restored after it was edited or removed on the guest.
-    const newCommands = commands.filter((entry) => isNew(entry) || written.some(({ to }) => entry.paths.includes(to)));
+    const newCommands = commands.filter(({ id }) => copying.pending.has(id));
     if (newCommands.length > 0) await assertNoLeftoverSetupCommand(host);
-    /** Returns the change that updates the record once the first `done` new commands have run. */
-    const writeRecord = (done: number, before: Uint8Array | undefined) => {
-      const pending = newCommands.slice(done).map(({ line }) => line);
-      const lines = desired.flatMap(({ line }) => (pending.includes(line) ? [] : line));
-      return file(recordPath, 0o600, lines.join(''), before);
-    };
-    const firstRecord = writeRecord(0, found);
+    const record = createRecordWriter(found);
+    const without = (lines: readonly string[], done: number) =>
+      lines.filter((line) => !newCommands.slice(done).some((entry) => entry.line === line));
     const changes = [
       ...(installs.length + newCommands.length > 0 ? recovery : []),
       ...uploads,
       ...installs,
-      ...planRestartNotices(written, commands, recorded, hints.restart),
+      ...planCopyNotices(copying, commands, recorded, hints.restart),
       ...(newCommands.some(({ text }) => backgroundPattern.test(text))
         ? [noticeChange(backgroundWarning + hints.background)]
         : []),
-      ...writes.flat(),
-      ...(decodeText(firstRecord.after) === recorded ? [] : [firstRecord]),
-      // Record each command immediately, so that it is not rerun if lab is killed during the next one.
-      ...newCommands.flatMap(({ change }, n) => [change, writeRecord(n + 1, writeRecord(n, found).after)]),
+      // Once the files have been copied, nothing else would tell a resumed run which commands must run again.
+      ...record(without(recorded.split(/(?<=\n)/), 0)),
+      ...copying.changes,
+      ...record(without(desired, 0)),
+      ...planCommands(newCommands, copies, (done) => record(without(desired, done))),
     ];
     // A pending package, command or file may still provide the interpreter.
     const copiesOnlyPrograms = installs.length + newCommands.length === 0 && files.every(({ isProgram }) => isProgram);
@@ -98,6 +94,36 @@ export function ensureGuestSetup(title: string, setup: GuestSetup, { lacksSystem
     return changes;
   });
 }
+
+/** Returns a function that plans successive versions of the setup record, skipping those that change nothing. */
+function createRecordWriter(found: Uint8Array | undefined) {
+  let current = found;
+  return (lines: readonly string[]): readonly Change[] => {
+    if (lines.join('') === (decodeText(current) ?? '')) return [];
+    const write = file(recordPath, 0o600, lines.join(''), current);
+    current = write.after;
+    return [write];
+  };
+}
+
+const planEditCheckpoint = (copies: readonly SetupFileCopy[], next?: string) =>
+  copies.length > 0 ? [createEditCheckpoint(copies, next)] : [];
+
+/**
+ * Runs the commands. Each is recorded immediately, so that it is not rerun if lab is killed during the next one.
+ * @param planRecord - updates the record once the first `done` commands have run
+ */
+const planCommands = (
+  commands: readonly PreparedCommand[],
+  copies: readonly SetupFileCopy[],
+  planRecord: (done: number) => readonly Change[],
+): readonly Change[] =>
+  commands.flatMap(({ id, change }, n) => [
+    ...(n === 0 ? planEditCheckpoint(copies, id) : []),
+    change,
+    ...planEditCheckpoint(copies, commands[n + 1]?.id),
+    ...planRecord(n + 1),
+  ]);
 
 const createPackageUpload = (local: GuestSetup['packageFiles'][number]) => ({
   local,
@@ -114,30 +140,47 @@ function uniqueCommands(run: GuestSetup['run']): GuestSetup['run'] {
 }
 
 /** Returns each command's record line, its change, and the guest paths of the files that it depends on. */
-function prepareCommands(run: GuestSetup['run'], copied: GuestSetup['files']) {
+function prepareCommands(run: GuestSetup['run'], copied: GuestSetup['files'], recorded: string) {
   return uniqueCommands(run).map(({ text, files }) => {
     const withFiles = [text, ...files.map((local) => renderSetupRecordLine(local.digest(), local.name))].join('\0');
+    const id = hash('sha256', withFiles);
+    const line = renderSetupRecordLine(id, text.trim().replaceAll(/\s+/g, ' '));
     return {
-      line: renderSetupRecordLine(hash('sha256', withFiles), text.trim().replaceAll(/\s+/g, ' ')),
+      id,
+      line,
       text,
+      isDone: recorded.includes(line),
       change: toCommandChange({ text, files }),
       paths: copied.filter(({ from }) => files.includes(from)).map(({ to }) => to),
     };
   });
 }
 
-/** Warns about updated files that a service may be using and that no setup command depends on. */
-function planRestartNotices(
-  written: readonly SetupFileCopy[],
-  commands: ReturnType<typeof prepareCommands>,
+type PreparedCommand = ReturnType<typeof prepareCommands>[number];
+
+/** Explains what does and does not follow from copying a file again. */
+function planCopyNotices(
+  { written, reverted, pending }: CopyPlan,
+  commands: readonly PreparedCommand[],
   recorded: string,
   restart: string,
-) {
-  return written
-    .filter(({ to, isProgram }) => !isProgram && recorded.includes(renderSetupRecordLine('', to)))
-    .filter(({ to }) => !commands.some(({ paths }) => paths.includes(to)))
-    .map(({ to }) => noticeChange(formatRestartNote(to, restart)));
+): readonly Change[] {
+  const listNotes = ({ to, isProgram }: SetupFileCopy) => {
+    if (commands.some(({ paths }) => paths.includes(to))) return [];
+    // The command may derive something from the file, or have modified it before lab began to record that.
+    const user = commands.find(({ id, text }) => !pending.has(id) && text.includes(to));
+    const mayBeInUse = !isProgram && recorded.includes(renderSetupRecordLine('', to));
+    return [...(user ? [formatRerunNote(to, user.text)] : []), ...(mayBeInUse ? [formatRestartNote(to, restart)] : [])];
+  };
+  return [...reverted.map(({ to }) => formatRevertNote(to)), ...written.flatMap(listNotes)].map(noticeChange);
 }
+
+const formatRevertNote = (path: string) =>
+  `${path} is copied afresh, so the commands in setup.run that modified it run again, unless you have removed them`;
+
+const formatRerunNote = (path: string, text: string) =>
+  `${path} has changed, but \`${truncateCommand(text.trim())}\` does not run again. ` +
+  `To rerun the command whenever the file changes, write it as {command: COMMAND, files: [${path}]} in setup.run`;
 
 const systemdHints = {
   restart: 'systemctl try-restart SERVICE',

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { join } from 'node:path/posix';
+import { basename, dirname, join } from 'node:path/posix';
 import {
   hasExecutableBit,
   isSecretFile,
@@ -24,6 +24,10 @@ export interface SetupFileCopy {
   readonly to: string;
   /** Returns a digest of everything to be copied. */
   readonly digest: () => string;
+  /** Like `digest`, but also covers the mode of the copy. */
+  readonly sourceDigest: () => string;
+  /** Reads what the guest has at the paths that the copy writes. Missing ones are omitted. */
+  readonly readEntries: (guest: HostReader) => Promise<readonly CopiedEntry[]>;
   /** Programs are reloaded on every run, whereas other files may be in use by a running service. */
   readonly isProgram: boolean;
   /** The changes for a new guest. */
@@ -31,8 +35,30 @@ export interface SetupFileCopy {
   /**
    * Returns the changes that are still needed.
    * @param recorded - the contents of the guest's setup record
+   * @param edited - further record lines, for contents that `setup.run` has produced
    */
-  readonly plan: (guest: HostReader, recorded: string) => Promise<readonly Change[]>;
+  readonly plan: (guest: HostReader, recorded: string, edited?: string) => Promise<readonly Change[]>;
+}
+
+interface CopiedEntry extends GuestTreeEntry {
+  readonly path: string;
+  readonly sourceContent: string;
+}
+
+async function readCopiedEntries(
+  guest: HostReader,
+  root: string,
+  sources: readonly Pick<LocalDirectoryEntry, 'name' | 'content'>[],
+): Promise<readonly CopiedEntry[]> {
+  const found = await readGuestTree(
+    guest,
+    root,
+    sources.map(({ name }) => name),
+  );
+  return sources.flatMap(({ name, content }) => {
+    const entry = found.get(name);
+    return entry ? { ...entry, path: join(root, name), sourceContent: content() } : [];
+  });
 }
 
 /** Renders a line of a guest's setup record, which tracks what lab has written. */
@@ -49,9 +75,12 @@ export function createSetupFileCopy({ from, ...desired }: SetupFile): SetupFileC
   return {
     to: write.path,
     digest: () => from.digest(),
+    sourceDigest: () => `${from.digest()} ${write.mode}`,
+    readEntries: (guest) =>
+      readCopiedEntries(guest, dirname(write.path), [{ name: basename(write.path), content: () => from.digest() }]),
     isProgram: (write.mode & 0o111) !== 0,
     expectedChanges: [write],
-    plan: (guest, recorded) => planWrite(guest, write, recorded),
+    plan: (guest, recorded, edited = '') => planWrite(guest, write, recorded + edited),
   };
 }
 
@@ -117,12 +146,12 @@ function createDirectoryCopy(from: LocalDirectory, { to, mode }: Omit<SetupFile,
   const recordPath = `${GUEST_STATE_DIRECTORY}/setup-${hash('sha256', to).slice(0, 12)}`;
   const description = `from ${from.path} to ${to}`;
   const renderLine = (content: string, { name }: LocalDirectoryEntry) => renderSetupRecordLine(content, join(to, name));
-  async function plan(guest: HostReader): Promise<readonly Change[]> {
+  async function plan(guest: HostReader, _: string, edited = ''): Promise<readonly Change[]> {
     const names = entries.map(({ name }) => name);
     const [found, hasRecord] = await Promise.all([readGuestTree(guest, to, names), guest.stat(recordPath)]);
     // `readFile` rejects large files.
     const recorded = hasRecord ? (await readOrThrow(guest, ['tail', '-n', '+1', recordPath])).stdout : '';
-    const lines = new Set(recorded.split(/(?<=\n)/));
+    const lines = new Set((recorded + edited).split(/(?<=\n)/));
     const differing = entries.filter((entry) => needsCopy(guest, join(to, entry.name), entry, found.get(entry.name)));
     const isUnmanaged = (entry: LocalDirectoryEntry) => {
       const { kind, content = '' } = found.get(entry.name) ?? {};
@@ -144,6 +173,8 @@ function createDirectoryCopy(from: LocalDirectory, { to, mode }: Omit<SetupFile,
   return {
     to,
     digest: () => from.digest(),
+    sourceDigest: () => `${from.digest()} ${mode ?? ''}`,
+    readEntries: (guest) => readCopiedEntries(guest, to, entries),
     isProgram: false,
     expectedChanges: planTreeUpload(from, entries, to, description),
     plan,

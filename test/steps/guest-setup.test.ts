@@ -41,13 +41,14 @@ function getSetupStep(yaml: string) {
 async function up(yaml: string): Promise<readonly string[]> {
   const changes = await getSetupStep(yaml).plan(getWorldReaders(world.hosts, 'molly'));
   for (const change of changes) await applyToMolly(change);
-  return changes.map(describeChange).filter((description) => description !== 'write /var/lib/cluster-lab/setup');
+  return changes.map(describeChange).filter((description) => !description.includes('/cluster-lab/setup'));
 }
 
 async function applyToMolly(change: Change): Promise<void> {
   const molly = world.hosts.host('molly');
   if (change.is === 'file') await molly.writeFile(change.path, change.after, change.mode);
   else if (change.is === 'command') expect(await molly.run(change.argv)).toMatchObject({ code: 0 });
+  else if (change.is === 'act') await change.act(molly, () => {});
 }
 
 const fullSetupYaml = `setup:

@@ -53,18 +53,26 @@ export function createLocalGuestFixture(yaml: string) {
       : ensureGuestSetup('', assertDefined(guests[0]?.setup, 'the setup'));
   }
   const plan = () => createStep().plan({ host, on: () => host });
+  async function apply(changes: readonly Change[]): Promise<void> {
+    for (const change of expandChanges(changes)) await applyChange(change, host, () => {});
+  }
   return {
     path,
     plan,
+    setYaml: (text: string) => void (yaml = text),
     read: (name: string) => fs.readFileSync(path(name), 'utf8'),
     write: (name: string, content: string | Uint8Array, mode = 0o644) => {
       fs.mkdirSync(dirname(path(name)), { recursive: true });
       fs.writeFileSync(path(name), content);
       fs.chmodSync(path(name), mode);
     },
-    up: async (): Promise<readonly Change[]> => {
+    /** Applies the pending changes as the engine does, or only the first `count`, as if lab had been killed. */
+    up: async (count = Infinity): Promise<readonly Change[]> => {
       const changes = await plan();
-      for (const change of expandChanges(changes)) await applyChange(change, host, () => {});
+      await apply(changes.slice(0, count)).catch(async (error: unknown) => {
+        await apply(createStep().cleanUp ?? []);
+        throw error;
+      });
       return changes;
     },
   };

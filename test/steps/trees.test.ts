@@ -73,7 +73,7 @@ describe('setup.files', () => {
     expect(await up()).toEqual([]);
 
     write('here/app/run', 'two', 0o775);
-    const changes = (await up()).map(describeChange).filter((description) => !description.startsWith('write /var/lib'));
+    const changes = (await up()).map(describeChange).filter((description) => !description.includes('/cluster-lab/'));
     expect(changes).toEqual([expect.stringMatching(/^copy run \(.* to \/opt\/app$/), 'true']);
   });
 

@@ -10,6 +10,8 @@ export interface GuestTreeEntry {
   readonly mode: number;
   /** See `LocalDirectoryEntry.content`. */
   readonly content: string;
+  /** Changes with every write, chmod and chown. Unlike the other fields, it does not survive a snapshot restore. */
+  readonly revision: string;
 }
 
 /** File types, keyed by the S_IFMT mode bits (inode(7)). */
@@ -54,12 +56,15 @@ export async function readGuestTree(
 }
 
 async function readBatch(guest: HostReader, paths: readonly string[]) {
-  const { code, stdout, stderr } = await guest.read(['stat', '--printf', String.raw`%f %n\0`, '--', ...paths]);
+  // On RHEL 5, the change time is in whole seconds, so the revision also includes the inode and the owner.
+  const format = String.raw`%f %i:%u:%g:%.9Z %n\0`;
+  const { code, stdout, stderr } = await guest.read(['stat', '--printf', format, '--', ...paths]);
   const problem = stderr.split('\n').find((line) => !/^$|No such file or directory$|Not a directory$/.test(line));
   if (code !== 0 && problem !== undefined) throw new FileReadError(guest.name, String(paths[0]), problem);
-  const entries = [...stdout.matchAll(/([0-9a-f]+) ([^\0]+)\0/g)].map(([, hex = '', path = '']) => {
+  const entries = [...stdout.matchAll(/([0-9a-f]+) (\S+) ([^\0]+)\0/g)].map((fields) => {
+    const [, hex = '', revision = '', path = ''] = fields;
     const bits = Number.parseInt(hex, 16);
-    return { path, kind: kinds[bits & 0o170000] ?? 'other', mode: bits & 0o7777 };
+    return { path, kind: kinds[bits & 0o170000] ?? 'other', mode: bits & 0o7777, revision };
   });
   const listPaths = (desired: GuestTreeEntry['kind']) =>
     entries.filter(({ kind }) => kind === desired).map(({ path }) => path);
@@ -70,7 +75,7 @@ async function readBatch(guest: HostReader, paths: readonly string[]) {
     Promise.all(listPaths('link').map(readTarget)),
   ]);
   const contents = new Map([...digests, ...targets]);
-  return entries.map(({ path, kind, mode }) => [path, { kind, mode, content: contents.get(path) ?? '' }] as const);
+  return entries.map(({ path, ...entry }) => [path, { ...entry, content: contents.get(path) ?? '' }] as const);
 }
 
 async function readDigests(guest: HostReader, paths: readonly string[]) {
