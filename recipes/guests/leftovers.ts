@@ -1,5 +1,6 @@
 import type { Lab } from '../../src/config/lab.ts';
 import { getHostPaths } from '../../src/config/paths.ts';
+import { getFileDestination } from '../../src/config/setup.ts';
 import { tryParseLabConfig } from '../../src/drivers/parse-lab.ts';
 import { decodeText, file, noticeChange } from '../../src/model/change.ts';
 import type { Task } from '../../src/model/step.ts';
@@ -12,7 +13,7 @@ function listInstalledItems(source: string | undefined, guests: readonly string[
   if (!config) return [];
   return guests.flatMap((guest) => {
     const setups = [config.setup, config.guests[guest]?.setup ?? config.setup];
-    const items = setups.flatMap(({ packages, files }) => [...packages, ...files.map(({ to }) => to)]);
+    const items = setups.flatMap(({ packages, files }) => [...packages, ...files.map(getFileDestination)]);
     items.push(
       `the mirror ${config.mirror ?? 'deb.debian.org'}`,
       config.proxy ? `the proxy ${config.proxy}` : 'the default proxy setting',
@@ -39,7 +40,8 @@ export const withLeftoversReported = (lab: Lab, copyTask: Task): Task =>
     const recorded = decodeText(record) ?? '';
     if (changes.length === 0 && recorded === '') return [];
 
-    const desired = listInstalledItems(lab.source, lab.existing);
+    const copied = lab.guests.flatMap(({ name, setup }) => setup?.files.map(({ to }) => `${name} ${to}`) ?? []);
+    const desired = [...listInstalledItems(lab.source, lab.existing), ...copied];
     const installed = new Set([...recorded.split('\n'), ...listInstalledItems(decodeText(copy), lab.existing)]);
     const isInExistingGuest = (line: string) => lab.existing.some((guest) => line.startsWith(`${guest} `));
     const leftovers = [...installed].filter((line) => isInExistingGuest(line) && !desired.includes(line));

@@ -12,6 +12,12 @@ type SetupInputs = Omit<GuestSetup, 'run'>;
 
 export const isPackageFile = (entry: string) => entry.endsWith('.deb');
 
+const withoutTrailingSlash = (path: string) => path.replace(/\/$/, '');
+
+/** Returns the guest path of a file in `setup.files`, whose `to` may name the directory to copy it into. */
+export const getFileDestination = ({ from, to }: { readonly from: string; readonly to: string }): string =>
+  to.endsWith('/') ? to + basename(from) : to;
+
 /** Resolves the packages and files of one `setup` section. */
 function resolveSetupInputs(
   { packages, files }: LabSpec['setup'],
@@ -26,9 +32,10 @@ function resolveSetupInputs(
     ),
     files: files.map(({ from, to, mode }, n) => {
       const path = [...basePath, 'files', n];
+      const content = local.fileOrDirectory([...path, 'from'], from);
       return {
-        from: local.fileOrDirectory([...path, 'from'], from),
-        to,
+        from: content,
+        to: 'entries' in content ? withoutTrailingSlash(to) : getFileDestination({ from, to }),
         mode,
         place: source.place([...path, 'to'], 'value'),
       };
@@ -51,7 +58,11 @@ export function createGuestSetupResolver(
   /** Finds the file that a command refers to. A per-guest file with the same destination takes precedence. */
   const findFile = ({ files, packageFiles }: SetupInputs, name: string, path: ConfigKeyPath): SetupFile['from'] => {
     const local = resolve(dirname(labFile), name);
-    const target = [...files, ...shared.files].find(({ from, to }) => to === name || from.path === local)?.to;
+    const isNamed = ({ from, to }: SetupFile) =>
+      from.path === local ||
+      to === withoutTrailingSlash(name) ||
+      to === getFileDestination({ from: from.name, to: name });
+    const target = [...files, ...shared.files].find(isNamed)?.to;
     const found = files.find(({ to }) => to === target)?.from ?? packageFiles.find((file) => file.path === local);
     if (found) return found;
     const available = [...files.map(({ to }) => to), ...packageFiles.map((file) => file.name)];

@@ -10,7 +10,13 @@ import { assertNoLeftoverSetupCommand } from './leftover-setup-command.ts';
 import { planDpkgRecovery, planPackageInstall } from './packages.ts';
 import { userScriptArgv } from './user-script.ts';
 import { type CopyPlan, createEditCheckpoint, planSetupCopies } from './setup-edits.ts';
-import { type SetupFileCopy, createSetupFileCopy, renderSetupRecordLine, createUploadChange } from './setup-files.ts';
+import {
+  type SetupFileCopy,
+  createSetupFileCopy,
+  describeWindowsScript,
+  renderSetupRecordLine,
+  createUploadChange,
+} from './setup-files.ts';
 import { task } from './task.ts';
 
 /** The guest's setup record, with one digest line for each package file, file and command currently in `setup`. */
@@ -78,6 +84,7 @@ export function ensureGuestSetup(title: string, setup: GuestSetup, { lacksSystem
       ...uploads,
       ...installs,
       ...planCopyNotices(copying, commands, recorded, hints.restart),
+      ...planWindowsScriptNotice(files, copying),
       ...(newCommands.some(({ text }) => backgroundPattern.test(text))
         ? [noticeChange(backgroundWarning + hints.background)]
         : []),
@@ -150,7 +157,7 @@ function prepareCommands(run: GuestSetup['run'], copied: GuestSetup['files'], re
       line,
       text,
       isDone: recorded.includes(line),
-      change: toCommandChange({ text, files }),
+      change: { ...toCommandChange({ text, files }), explain: () => describeWindowsScript(copied) },
       paths: copied.filter(({ from }) => files.includes(from)).map(({ to }) => to),
     };
   });
@@ -173,6 +180,12 @@ function planCopyNotices(
     return [...(user ? [formatRerunNote(to, user.text)] : []), ...(mayBeInUse ? [formatRestartNote(to, restart)] : [])];
   };
   return [...reverted.map(({ to }) => formatRevertNote(to)), ...written.flatMap(listNotes)].map(noticeChange);
+}
+
+/** Warns when a script is copied, since it may be run by a service rather than by a command that would fail. */
+function planWindowsScriptNotice(files: GuestSetup['files'], { written }: CopyPlan): readonly Change[] {
+  const problem = describeWindowsScript(files.filter(({ to }) => written.some((copy) => copy.to === to)));
+  return problem === undefined ? [] : [noticeChange(problem)];
 }
 
 const formatRevertNote = (path: string) =>

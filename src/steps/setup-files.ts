@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { basename, dirname, join } from 'node:path/posix';
+import { basename, dirname, join, relative } from 'node:path/posix';
 import {
   hasExecutableBit,
   isSecretFile,
@@ -15,6 +15,7 @@ import { type Change, getNewContentDigest, file, type FileChange } from '../mode
 import { RefusedError } from '../model/errors.ts';
 import type { HostReader } from '../model/host.ts';
 import { readOrThrow } from '../util/run-or-throw.ts';
+import { findWindowsFormat, readFirstLine } from '../util/user-program.ts';
 import { planFileBackup } from './managed-file.ts';
 import { type GuestTreeEntry, isSameEntry, readGuestTree } from './trees/read-tree.ts';
 import { planTreeUpload } from './trees/send-tree.ts';
@@ -82,6 +83,22 @@ export function createSetupFileCopy({ from, ...desired }: SetupFile): SetupFileC
     expectedChanges: [write],
     plan: (guest, recorded, edited = '') => planWrite(guest, write, recorded + edited),
   };
+}
+
+/**
+ * Describes the first script in `setup.files` that is in Windows format. Such a script is not rejected, because a
+ * command may convert it, or pass it to an interpreter that accepts the format.
+ */
+export function describeWindowsScript(files: readonly Pick<SetupFile, 'from'>[]): string | undefined {
+  const paths = files.flatMap(({ from }) =>
+    'entries' in from ? from.entries().flatMap(({ kind, path }) => (kind === 'file' ? path : [])) : from.path,
+  );
+  for (const path of paths) {
+    const [line, name] = [readFirstLine(path), relative('', path)];
+    const problem = (/^\uFEFF?#!/.test(line) || path.endsWith('.sh')) && findWindowsFormat(line, name);
+    if (problem) return `the script ${name} ${problem.message}; ${problem.hint}`;
+  }
+  return undefined;
 }
 
 /**

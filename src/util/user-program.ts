@@ -44,24 +44,30 @@ export function parseShebangInterpreter(firstLine: string): string | undefined {
 }
 
 /**
- * Rejects a script saved in Windows format, for which Linux would only report "file not found".
+ * Detects a script saved in Windows format, for which Linux would only report "file not found".
+ * @param displayPath - the path to show in the hint
+ */
+export function findWindowsFormat(firstLine: string, displayPath: string) {
+  if (firstLine.includes('\0')) return undefined;
+  const file = quoteShellWord(displayPath);
+  if (firstLine.startsWith('\uFEFF'))
+    return {
+      message: 'starts with a byte order mark',
+      hint: String.raw`to remove it, run: sed -i '1s/^\xEF\xBB\xBF//; s/\r$//' ${file}`,
+    };
+  if (!firstLine.endsWith('\r\n')) return undefined;
+  return {
+    message: 'has Windows line endings (CRLF)',
+    hint: String.raw`to convert them, run: sed -i 's/\r$//' ${file}`,
+  };
+}
+
+/**
+ * Rejects a script saved in Windows format.
  * @param displayPath - the path to show in the error message
  * @throws InvalidInputError if the script has a byte order mark or CRLF line endings
  */
 export function assertUnixText(path: string, displayPath = path): void {
-  const line = readFirstLine(path);
-  if (line.includes('\0')) return;
-  const file = quoteShellWord(displayPath);
-  if (line.startsWith('\uFEFF'))
-    throw invalidInput(
-      displayPath,
-      'starts with a byte order mark',
-      String.raw`to remove it, run: sed -i '1s/^\xEF\xBB\xBF//; s/\r$//' ${file}`,
-    );
-  if (line.endsWith('\r\n'))
-    throw invalidInput(
-      displayPath,
-      'has Windows line endings (CRLF)',
-      String.raw`to convert them, run: sed -i 's/\r$//' ${file}`,
-    );
+  const problem = findWindowsFormat(readFirstLine(path), displayPath);
+  if (problem) throw invalidInput(displayPath, problem.message, problem.hint);
 }

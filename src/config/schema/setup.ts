@@ -27,7 +27,10 @@ export const setupSchema = sectionSchema({
   files: listSchema(
     strictMappingSchema({
       from: values.localFileSchema.describe('A local file or directory, relative to lab.yaml.'),
-      to: values.persistentPathSchema.describe('The destination path in the guests.'),
+      to: values.copyDestinationSchema.describe(
+        'The destination path in the guests. If it ends with a slash, a file is copied into that directory. ' +
+          "A directory's contents are merged into the destination, with or without the slash.",
+      ),
       mode: values.fileModeSchema
         .optional()
         .describe(

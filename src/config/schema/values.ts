@@ -95,10 +95,19 @@ export const diskTargetSchema = patternSchema(
 const PATH = String.raw`(?:/(?!\.{1,2}(?:/|$))[A-Za-z0-9._-]{1,255}){1,16}`;
 const PATH_EXPECTED =
   'an absolute path (using only letters, digits, dots, underscores and hyphens, with no "." or ".." components)';
-/** The path of a file that must survive a reboot, which rules out the in-memory /dev, /proc, /run and /sys. */
+/** Rules out the in-memory filesystems, whose files do not survive a reboot. */
+const PERSISTENT = '(?!/(?:dev|proc|run|sys)(?:/|$))';
+const PERSISTENT_EXPECTED = 'outside /dev, /proc, /run and /sys';
 export const persistentPathSchema = patternSchema(
-  new RegExp(`^(?!/(?:dev|proc|run|sys)(?:/|$))${PATH}$`),
-  `${PATH_EXPECTED} outside /dev, /proc, /run and /sys`,
+  new RegExp(`^${PERSISTENT}${PATH}$`),
+  `${PATH_EXPECTED} ${PERSISTENT_EXPECTED}`,
+);
+
+/** The destination of a copy, such as `app@.service`, `ifcfg-eth0:1` or `conf.d/`. It never goes into a disk spec. */
+export const copyDestinationSchema = patternSchema(
+  new RegExp(String.raw`^${PERSISTENT}(?:/(?!\.{1,2}(?:/|$))[A-Za-z0-9._@:+-]{1,255}){1,16}/?$`),
+  'an absolute path (using only letters, digits and the characters ._-@:+, with no empty, "." or ".." components) ' +
+    PERSISTENT_EXPECTED,
 );
 
 export const blockDeviceSchema = patternSchema(
