@@ -11,6 +11,9 @@ export HOME=/root DEBIAN_FRONTEND=noninteractive
 mount --rbind /dev "$root/dev"
 mount -t proc proc "$root/proc"
 for directory in run var/lib/apt/lists var/cache/apt; do mount -t tmpfs -o mode=755 tmpfs "$root/$directory"; done
+# Packages expect the directories that systemd creates at boot. Without /run/lock, the symlink /var/lock would dangle.
+mkdir -m 1777 "$root/run/lock"
+chroot "$root" systemd-tmpfiles --create --prefix=/run
 # apt must resolve the mirror the same way as this machine. These files are replaced later on each guest.
 for file in /etc/hosts /etc/resolv.conf; do [ ! -e $file ] || cp --remove-destination $file "$root$file"; done
 

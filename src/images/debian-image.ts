@@ -138,6 +138,10 @@ function explainInstallFailure(output: string, suite: string): string | undefine
   );
 }
 
+const bootedGuestHint =
+  'this image is built without booting it; to install a package in the running guests instead, ' +
+  'move it from setup.packages to guests.NAME.setup.packages in lab.yaml';
+
 /** The estimated size of a root filesystem, used until it has been built. */
 export const typicalRootfsBytes = 900 * 1024 ** 2;
 
@@ -179,11 +183,9 @@ export function addImagePackagesCommand(
 ): CommandChange {
   const names = packages.join(' ');
   const script = sh(addPackagesScript, root, names, ...listPostInstallHooks(image));
-  return packageInstallCommand(
-    image,
-    ['unshare', '--mount', '--pid', '--kill-child', ...script],
-    `apt-get install ${names}`,
-  );
+  const argv: Argv = ['unshare', '--mount', '--pid', '--kill-child', ...script];
+  const install = packageInstallCommand(image, argv, `apt-get install ${names}`);
+  return { ...install, explain: (result) => install.explain?.(result) ?? bootedGuestHint };
 }
 
 /** Returns the changes that create a Debian root filesystem with mmdebstrap(1). */
