@@ -174,7 +174,12 @@ export interface GuestSetup {
   readonly packageFiles: readonly LocalFile[];
   readonly files: readonly SetupFile[];
   readonly run: readonly SetupCommand[];
+  /** The services that must not start, because only lab needs their packages. */
+  readonly disabledServices?: ServicesByPackage;
 }
+
+/** Maps package names to systemd units. */
+export type ServicesByPackage = Readonly<Record<string, readonly string[]>>;
 
 /** A command to run in a guest. */
 export interface SetupCommand {
@@ -284,6 +289,8 @@ export type Image = Omit<LabSpec['image'], 'size' | 'uuid'> & {
   readonly bytes: number;
   /** Extra packages to include: `setup.packages` from lab.yaml, excluding local files. */
   readonly packages: readonly string[];
+  /** See `GuestSetup`. */
+  readonly disabledServices?: ServicesByPackage;
   /** Appended to names derived from this image, such as `_trixie`. Empty for the base image. */
   readonly suffix: string;
   /** The UUID of the `Default` domain, which is never started. */

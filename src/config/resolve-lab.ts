@@ -111,6 +111,7 @@ export function resolveLabFromSpec(
     ...imageValues,
     bytes,
     packages: spec.setup.packages.filter((entry) => !isPackageFile(entry)),
+    disabledServices: spec.disabledServices,
     suffix: '',
     uuid: image.uuid ?? v5(`${name}/Default`, UUID_NAMESPACE),
   };

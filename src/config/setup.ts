@@ -8,7 +8,7 @@ import type { ConfigKeyPath, YamlSource } from './yaml-source.ts';
 import { HEALTH_CHECK_PATH } from './paths.ts';
 
 /** A setup's packages and files, which its commands may refer to. */
-type SetupInputs = Omit<GuestSetup, 'run'>;
+type SetupInputs = Pick<GuestSetup, 'packages' | 'packageFiles' | 'files'>;
 
 export const isPackageFile = (entry: string) => entry.endsWith('.deb');
 
@@ -49,7 +49,7 @@ function resolveSetupInputs(
  * to every guest's files, and the `cluster.health` program to every node's.
  */
 export function createGuestSetupResolver(
-  { setup, guests, fencing: { agent }, cluster: { health } }: LabSpec,
+  { setup, guests, fencing: { agent }, cluster: { health }, disabledServices = {} }: LabSpec,
   labFile: string,
   source: YamlSource,
   resolver: LocalFileResolver,
@@ -92,10 +92,13 @@ export function createGuestSetupResolver(
         const resolveFile = (name: string, m: number) => findFile(all, name, [...basePath, 'run', n, 'files', m]);
         return { text: entry.command, files: entry.files.map(resolveFile) };
       });
-    const combined: GuestSetup = {
+    const combined = {
       ...all,
       run: [...resolveCommands(setup, ['setup']), ...resolveCommands(guestSpec, guestPath)],
     };
-    return Object.values(combined).some(({ length }) => length > 0) ? { ...guest, setup: combined } : guest;
+    if (Object.values(combined).every(({ length }) => length === 0)) return guest;
+    const unwanted = Object.entries(disabledServices).filter(([name]) => !guestInputs.packages.includes(name));
+    const services = unwanted.length > 0 ? Object.fromEntries(unwanted) : undefined;
+    return { ...guest, setup: { ...combined, disabledServices: services } };
   };
 }

@@ -11,7 +11,7 @@ import { validateFenceOptionAddresses } from '../config/fence-options.ts';
 import { validateNoRemovedSettings, dropLegacyHostClusterKey } from '../config/removed-settings.ts';
 import { findRenamedKeys, migrateStoredLabFile } from '../config/renamed-settings.ts';
 import { validateLabSpec } from '../config/validate-spec.ts';
-import { buildLabJsonSchema, buildLabSchema, type LabConfig } from '../config/schema/index.ts';
+import { buildLabJsonSchema, buildLabSchema, type LabConfig, type LabSpec } from '../config/schema/index.ts';
 import { createGuestSetupResolver } from '../config/setup.ts';
 import { parseYamlSource, type YamlSource } from '../config/yaml-source.ts';
 import { validateDriverSupport, driverNames, applyDriverDefaults } from './driver-selection.ts';
@@ -23,8 +23,10 @@ import { registerCibSecrets } from '../formats/xml.ts';
 /** Cached, because building the schema takes longer than parsing a file with it. */
 let schema: ReturnType<typeof buildLabSchema> | undefined;
 
+type ScannedConfig = LabConfig & Pick<LabSpec, 'disabledServices'>;
+
 /** Validates lab.yaml against the schema. This phase needs no information about the hosts. */
-function parseConfig(source: YamlSource, file: string): LabConfig {
+function parseConfig(source: YamlSource, file: string): ScannedConfig {
   const data = dropLegacyHostClusterKey(source.data);
   const obsoleteKeyErrors = [...validateNoRemovedSettings(data), ...findRenamedKeys(source)];
   if (obsoleteKeyErrors.length > 0) throw toInvalidInputError(source, obsoleteKeyErrors);
@@ -63,7 +65,7 @@ export function createLabResolver(
   excludedDirectories: readonly string[] = [],
 ): (discovered?: DiscoveredLabState) => Lab {
   const source = parseYamlSource(text, file);
-  const config = parseConfig(source, file);
+  const { disabledServices, ...config } = parseConfig(source, file);
   const [network, ...otherNetworks] = resolveNetworkSpecs(config);
   const stateDirectories = config.directory
     ? ['state/lab', 'cache/lab'].map((name) => resolve(config.directory ?? '', name))
@@ -81,7 +83,7 @@ export function createLabResolver(
     if (drivers.cluster.stack === 'cman' && !hasImageSource)
       drivers.image = { ...config.image, install: { by: 'none' } };
     // `hostAddresses` is filled in below, once the hosts are resolved.
-    const partialSpec = { ...drivers, network, otherNetworks, hostAddresses: [] };
+    const partialSpec = { ...drivers, network, otherNetworks, hostAddresses: [], disabledServices };
     const driverErrors = validateDriverSupport(partialSpec, config.network);
     // Stop here, or the remaining rules could suggest settings that the drivers reject.
     if (driverErrors.length > 0) throw toInvalidInputError(source, driverErrors);
@@ -120,7 +122,7 @@ export function createLabResolver(
  * Registers the secrets in the `cluster.resources` file, and adds the packages that it needs to `setup.packages`.
  * An unreadable file is ignored, because some commands have only a copy of lab.yaml; `lab up` reports it later.
  */
-function scanResourceFile(config: LabConfig, file: string): LabConfig {
+function scanResourceFile(config: LabConfig, file: string): ScannedConfig {
   const { setup, cluster } = config;
   const path = resolve(dirname(file), cluster.resources ?? '');
   let text: string;
@@ -135,7 +137,14 @@ function scanResourceFile(config: LabConfig, file: string): LabConfig {
     ({ packagesForResources }) => packagesForResources?.(text) ?? [],
   );
   const added = needed.filter((name) => !setup.packages.includes(name));
-  return { ...config, setup: { ...setup, packages: [...setup.packages, ...added] } };
+  const services = Object.values(clusterDrivers)
+    .flatMap(({ unneededServices = {} }) => Object.entries(unneededServices))
+    .filter(([name]) => added.includes(name));
+  return {
+    ...config,
+    setup: { ...setup, packages: [...setup.packages, ...added] },
+    disabledServices: services.length > 0 ? Object.fromEntries(services) : undefined,
+  };
 }
 
 /**

@@ -1,12 +1,20 @@
 #!/bin/sh
-# Usage: add-packages.sh ROOT PACKAGES HOOK…
-# Installs the space-separated PACKAGES into the Debian root filesystem ROOT, then runs each HOOK script with ROOT
-# as its argument. Run this in new mount and PID namespaces, so that no mounts or processes outlive it.
+# Usage: add-packages.sh ROOT PACKAGES [PATH TEXT]… -- HOOK…
+# Writes each TEXT to its PATH in the Debian root filesystem ROOT, installs the space-separated PACKAGES there, then
+# runs each HOOK script with ROOT as its argument. Run this in new mount and PID namespaces, so that no mounts or
+# processes outlive it.
 set -e
 root=$1 packages=$2
 shift 2
 unset TMPDIR
 export HOME=/root DEBIAN_FRONTEND=noninteractive
+
+while [ "$1" != -- ]; do
+  mkdir -p "$root${1%/*}"
+  printf %s "$2" > "$root$1"
+  shift 2
+done
+shift
 
 mount --rbind /dev "$root/dev"
 mount -t proc proc "$root/proc"

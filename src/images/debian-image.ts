@@ -1,9 +1,10 @@
-import type { PackageArchive } from '../config/lab.ts';
+import type { PackageArchive, ServicesByPackage } from '../config/lab.ts';
 import { type Change, command, type CommandChange, file } from '../model/change.ts';
 import type { Argv, CommandResult } from '../model/host.ts';
 import { sh } from '../model/sh.ts';
 import addPackagesScript from './add-packages.sh';
 import { createAptProgressParser } from '../steps/apt-progress.ts';
+import { listServicePresets } from '../steps/disabled-services.ts';
 import { simulationHint } from '../model/errors.ts';
 
 /** A file that lab writes into an image. */
@@ -180,9 +181,11 @@ export function addImagePackagesCommand(
   image: DebianImageSpec,
   root: string,
   packages: readonly string[],
+  disabledServices?: ServicesByPackage,
 ): CommandChange {
+  const presets = listServicePresets(packages, disabledServices).flatMap(({ path, text }) => [path, text]);
   const names = packages.join(' ');
-  const script = sh(addPackagesScript, root, names, ...listPostInstallHooks(image));
+  const script = sh(addPackagesScript, root, names, ...presets, '--', ...listPostInstallHooks(image));
   const argv: Argv = ['unshare', '--mount', '--pid', '--kill-child', ...script];
   const install = packageInstallCommand(image, argv, `apt-get install ${names}`);
   return { ...install, explain: (result) => install.explain?.(result) ?? bootedGuestHint };

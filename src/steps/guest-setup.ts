@@ -6,6 +6,7 @@ import { type Change, command, placeholderChange, file, noticeChange, decodeText
 import { RefusedError, truncateCommand } from '../model/errors.ts';
 import type { HostReader } from '../model/host.ts';
 import type { Task } from '../model/step.ts';
+import { withServicePresets } from './disabled-services.ts';
 import { assertNoLeftoverSetupCommand } from './leftover-setup-command.ts';
 import { planDpkgRecovery, planPackageInstall } from './packages.ts';
 import { userScriptArgv } from './user-script.ts';
@@ -71,7 +72,9 @@ export function ensureGuestSetup(title: string, setup: GuestSetup, { lacksSystem
     const uploads = packaged.filter(({ line }) => !recorded.includes(line)).map(({ upload }) => upload);
     const [recovery, installs, copying] = await Promise.all([
       planDpkgRecovery(host),
-      planPackageInstall(host, packages, { files: uploads.map(({ path }) => path) }),
+      planPackageInstall(host, packages, { files: uploads.map(({ path }) => path) }).then((changes) =>
+        withServicePresets(host, setup, changes),
+      ),
       planSetupCopies(host, copies, commands, recorded),
     ]);
     const newCommands = commands.filter(({ id }) => copying.pending.has(id));

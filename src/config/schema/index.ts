@@ -156,6 +156,8 @@ export type LabSpec = LabConfig & {
   /** The first network. */
   readonly network: NetworkSpec;
   readonly otherNetworks: readonly NetworkSpec[];
+  /** The services of the packages that lab has added to `setup.packages`, by package. */
+  readonly disabledServices?: Readonly<Record<string, readonly string[]>>;
 };
 
 /** A network from lab.yaml, including the defaults that depend on other networks. */

@@ -4,7 +4,7 @@ import type { HostReader } from '../../model/host.ts';
 import type { HostReaders } from '../../model/step.ts';
 import type { ConfigError } from '../../config/config-errors.ts';
 import type { LabSpec } from '../../config/schema/index.ts';
-import type { Guest, Lab, LabOnHost } from '../../config/lab.ts';
+import type { Guest, Lab, LabOnHost, ServicesByPackage } from '../../config/lab.ts';
 import type { NodesOnlyLab } from '../../config/nodes.ts';
 import type { DeferredFileEdit } from '../../steps/adopted-files.ts';
 import type { GuestFileSpec } from '../../steps/guest-files.ts';
@@ -123,4 +123,6 @@ export interface ClusterDriver extends ClusterReader {
   readonly fenceDelay?: (lab: NodesOnlyLab, agent: FenceAgent, node: Guest) => number;
   /** Lists the packages that guests need in order to load a `cluster.resources` file with this content. */
   readonly packagesForResources?: (text: string) => readonly string[];
+  /** The services in those packages that lab does not use. They stay disabled unless the user lists the package. */
+  readonly unneededServices?: ServicesByPackage;
 }

@@ -127,23 +127,21 @@ function planGuestDisk({ image: { path, bytes }, bootFiles }: GuestImageSpec, ro
 export function createPackageLayerSpec(guestImage: GuestImageSpec, base: string): ImageBuildSpec | undefined {
   const { image, system, shared, layer } = guestImage;
   if (layer.length === 0 || !system || 'source' in system) return undefined;
-  const name = getCachedImageName(
-    'packages',
-    basename(base) + getChangeFingerprint(addImagePackagesCommand(system, '/', layer)),
-  );
+  const addPackages = (root: string) => addImagePackagesCommand(system, root, layer, image.disabledServices);
+  const name = getCachedImageName('packages', basename(base) + getChangeFingerprint(addPackages('/')));
   const from = `${base}/root`;
 
   const forVms: ImageBuildSpec['build'] = (root, work) => [
     imageDirectoryCommand(image, root),
     command(sh(unpackImage, from + image.path, from + specialFilesArchive, `${work}/root`), { why: `unpack ${base}` }),
-    addImagePackagesCommand(system, `${work}/root`, layer),
+    addPackages(`${work}/root`),
     ...planGuestDisk(guestImage, root, work),
   ];
   if (!shared) return { name, build: forVms };
 
   const forContainers: ImageBuildSpec['build'] = (root, work, machine) => {
     const path = `${shared.directory}/root`;
-    const install = addImagePackagesCommand(system, '/tmp', layer);
+    const install = addPackages('/tmp');
     // A non-root user's commands already run in a user namespace.
     const sandboxArgv = machine.isRoot ? inUserNamespaceArgv(install.argv) : install.argv;
     return [

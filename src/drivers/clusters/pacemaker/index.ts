@@ -109,4 +109,6 @@ export const pacemakerDriver: ClusterDriver = {
 
   fenceDelay: (lab, agent, node) => (usesManagedFencing(lab) ? getFenceDelaySeconds(lab, agent, node) : 0),
   packagesForResources: listResourceFilePackages,
+  // On Debian 13, pcsd alone exhausts a guest's default memory.
+  unneededServices: { pcs: ['pcsd.service', 'pcsd-ruby.service'] },
 };

@@ -1,3 +1,4 @@
+import { listServicePresets } from '../../../steps/disabled-services.ts';
 import type { Image, Lab } from '../../../config/lab.ts';
 import { toInlineScript } from '../../../model/sh.ts';
 import { type DebianImageSpec, skipSshdConfigTestDropIn } from '../../../images/debian-image.ts';
@@ -106,7 +107,7 @@ const listBaseFiles = (isContainer: boolean): DebianImageSpec['files'] => [
  */
 export function buildDebianGuestImageSpec(
   { archive }: Lab,
-  { install, packages }: Image,
+  { install, packages, disabledServices }: Image,
   requirements: ImageRequirements,
 ): DebianImageSpec | undefined {
   if (install.by !== 'debian') return undefined;
@@ -125,7 +126,7 @@ export function buildDebianGuestImageSpec(
       ...packages,
     ],
     initrdModules: isContainer ? undefined : [...requirements.modules, 'ext4'],
-    files: [...listBaseFiles(isContainer), ...requirements.files],
+    files: [...listBaseFiles(isContainer), ...requirements.files, ...listServicePresets(packages, disabledServices)],
     // The cluster-glue and rsync packages ship these daemons, but no guest needs them.
     disable: [...requirements.offAtBoot, 'logd.service', 'rsync.service'],
     // console-getty provides the console login. Unlike serial-getty, it does not wait for udev to find the
