@@ -1,6 +1,8 @@
-import { type Guest, type Lab, scopeLabToHost } from '../config/lab.ts';
+import { type Guest, hasContainerGuests, type Lab, scopeLabToHost } from '../config/lab.ts';
 import { filterLabToNodes } from '../config/nodes.ts';
 import { type LabContext, withLabContext } from '../context/context.ts';
+import { listOutOfMemoryGuests } from '../context/diagnosis.ts';
+import { describeOomKills } from '../doctor/checks/memory.ts';
 import { isLabAbsent, createLabNotFoundError, notifyIfNeverProvisioned } from '../context/lab-not-found.ts';
 import { type ActiveRun, readActiveRun } from '../context/run.ts';
 import { emitNotice, type Session } from '../context/session.ts';
@@ -115,9 +117,6 @@ async function collectStatus(context: LabContext): Promise<Status> {
   const cluster = serviceView ?? findPrimaryView(views)?.view;
   const membership = getMembership(lab, readings, cluster);
   const hostWithGuest = readings && lab.guests.find(({ host }) => !unreachableHosts.has(host))?.host;
-  const withoutView = lab.guests.filter(
-    (_, n) => guests[n]?.isStateKnown && guests[n].guest.system !== 'off' && !guests[n].cluster,
-  );
   // Read the lock before the journal, or a run that finishes in between would appear interrupted.
   const activeRun = await readActiveRun(context);
   const reachable = guests
@@ -127,7 +126,7 @@ async function collectStatus(context: LabContext): Promise<Status> {
     await Promise.all([
       readSharedFilesystem(context, reachable),
       readClusterWarnings(context, views),
-      readStoppedNodeWarnings(context, withoutView),
+      readGuestWarnings(context, guests),
       journal.findUnfinishedRun(),
       readInterruptedRestore(context),
       readInterruptedSave(context),
@@ -279,6 +278,21 @@ function findPrimaryView(views: readonly NodeView[]): NodeView | undefined {
   const members = views.filter(({ guest, view }) => view.nodes?.includes(guest) ?? true);
   const byQuorum = (a: NodeView, b: NodeView) => Number(b.view.quorate) - Number(a.view.quorate);
   return members.toSorted((a, b) => byQuorum(a, b) || b.view.online.length - a.view.online.length)[0];
+}
+
+/** Describes the problems of individual guests. */
+async function readGuestWarnings(context: LabContext, readings: readonly GuestReading[]): Promise<readonly string[]> {
+  const { lab, hosts } = context;
+  const reachable = lab.guests.filter((_, n) => readings[n]?.isStateKnown && readings[n].guest.system !== 'off');
+  const withoutView = reachable.filter((guest) => !readings[lab.guests.indexOf(guest)]?.cluster);
+  // A container's host knows of its OOM kills even if the container is unreachable.
+  const readable = hasContainerGuests(lab) && readings.length > 0 ? lab.guests : reachable;
+  const on = (name: string) => hosts.host(name);
+  const [outOfMemory, stopped] = await Promise.all([
+    listOutOfMemoryGuests(context, readable, { on }),
+    readStoppedNodeWarnings(context, withoutView),
+  ]);
+  return [describeOomKills(outOfMemory) ?? [], stopped].flat();
 }
 
 /**

@@ -1,5 +1,6 @@
 import { scanGuestSshAddresses } from '../doctor/checks/addresses.ts';
 import { type Finding, formatFixHint } from '../doctor/checks/check.ts';
+import { describeOomKills, readOomKills } from '../doctor/checks/memory.ts';
 import {
   listDoctorChecks,
   listFencingPathChecks,
@@ -9,7 +10,7 @@ import {
 } from '../doctor/run-checks.ts';
 import { createStepReaders } from '../engine/readers.ts';
 import { type LabError, NotReadyError, RefusedError, UnreachableError } from '../model/errors.ts';
-import type { Evidence, Step, HostReaders } from '../model/step.ts';
+import type { Evidence, Step, HostReaders, Task } from '../model/step.ts';
 import { hasContainerGuests, type Lab, scopeLabToHost } from '../config/lab.ts';
 import { getDrivers } from '../drivers/index.ts';
 import type { LabContext } from './context.ts';
@@ -48,10 +49,32 @@ export function createDoctorReaders({ lab, hosts }: Pick<LabContext, 'lab' | 'ho
 export const collectDoctorFindings = (context: Pick<LabContext, 'lab' | 'hosts'>): Promise<readonly Finding[]> =>
   runDoctorChecks(scopeLabToHost(context.lab), createDoctorReaders(context), (name) => context.hosts.host(name));
 
+/** Lists the guests in which the kernel is known to have killed a process for lack of memory. */
+export async function listOutOfMemoryGuests(
+  context: Pick<LabContext, 'lab' | 'hosts'>,
+  guests = context.lab.guests,
+  readers: Pick<HostReaders, 'on'> = createDoctorReaders(context),
+): Promise<readonly string[]> {
+  const { affected } = await readOomKills(readers, guests, getDrivers(context.lab).hypervisor.hasOomKill);
+  return affected.map(({ name }) => name);
+}
+
+/** Whether a step runs on a guest or starts one. */
+const involvesGuest = ({ guests }: Lab, { on, provides = [] }: Step<Task>) =>
+  guests.some(({ name }) => [on, provides].flat().includes(name));
+
+/** Returns a hint if a step may have failed because a guest ran out of memory. */
+export async function explainStepFailure(
+  context: Pick<LabContext, 'lab' | 'hosts'>,
+  step: Step,
+): Promise<string | undefined> {
+  if ('plan' in step && !involvesGuest(context.lab, step)) return undefined;
+  return describeOomKills(await listOutOfMemoryGuests(context));
+}
+
 /** Creates the options that let a run consult the doctor when a wait stalls. */
 export function createStallOptions(context: Pick<LabContext, 'lab' | 'hosts'>, mayRerunSteps: boolean): StallOptions {
   const { lab } = context;
-  const isGuest = (host: HostName) => lab.guests.some(({ name }) => name === host);
   async function search(): Promise<LabError | undefined> {
     const readers = createDoctorReaders(context);
     const checks = (await listDoctorChecks(scopeLabToHost(lab), readers)).filter(({ isExpensive }) => !isExpensive);
@@ -65,9 +88,9 @@ export function createStallOptions(context: Pick<LabContext, 'lab' | 'hosts'>, m
     // Containers boot within seconds and can be queried for their boot state. Diagnosis takes longer with more
     // guests.
     thresholdMs: hasContainerGuests(lab) ? Math.min(60_000, Math.max(10_000, 2000 * lab.guests.length)) : 60_000,
-    async findPermanentCause({ on, provides = [] }) {
+    async findPermanentCause(step) {
       // The doctor cannot diagnose waits that involve no guest, such as waiting for an installer.
-      if (![on, provides].flat().some(isGuest)) return undefined;
+      if (!involvesGuest(lab, step)) return undefined;
       return (current ??= search().finally(() => (current = undefined)));
     },
   };

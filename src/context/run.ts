@@ -15,7 +15,7 @@ import { type Chapter, type Step, listChapterSteps } from '../model/step.ts';
 import { groupStepFailures } from '../model/failures.ts';
 import { canSandboxUseKvm } from '../steps/kvm-access.ts';
 import type { LabContext } from './context.ts';
-import { createStallOptions, addRootCauseToEvidence } from './diagnosis.ts';
+import { createStallOptions, addRootCauseToEvidence, explainStepFailure } from './diagnosis.ts';
 import { assertLabExists } from './lab-not-found.ts';
 import { simulateFreshSandbox } from './places/sandbox.ts';
 import { confirmDestructiveChanges, confirmOverwriteEdits } from './confirm.ts';
@@ -197,6 +197,7 @@ async function buildEngineOptions(
         : (destructiveChanges) => confirmDestructiveChanges(session, run.command, heading, destructiveChanges),
     explain: async (verification, evidence) =>
       verification.purpose === 'fencing-test' ? addRootCauseToEvidence(context, evidence) : evidence,
+    explainFailure: (step) => explainStepFailure(context, step),
     approveOverwrite: (edited) => confirmOverwriteEdits(session, edited, yes),
   } satisfies EngineOptions;
 }

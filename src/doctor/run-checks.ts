@@ -17,6 +17,7 @@ import {
   unknownResult,
 } from './checks/check.ts';
 import { clockSkewCheck } from './checks/clocks.ts';
+import { guestMemoryCheck } from './checks/memory.ts';
 
 /** Lists the checks for every layer that a fence request passes through, in causal order. */
 export function listFencingPathChecks(lab: LabOnHost): readonly DoctorCheck[] {
@@ -48,11 +49,15 @@ function listChecksPerHost<L extends LabOnHost>(
   return [...listChecks(lab), ...otherHostChecks];
 }
 
-/** Lists the cluster stack and clock checks. For a manually built cluster, its membership determines the nodes. */
+/** Lists the memory, cluster stack and clock checks. A manually built cluster's membership determines the nodes. */
 async function listClusterChecks(lab: LabOnHost, readers: HostReaders): Promise<readonly DoctorCheck[]> {
-  const { cluster, fencing } = getDrivers(lab);
+  const { cluster, fencing, hypervisor } = getDrivers(lab);
   const actualLab = isClusterManaged(lab) ? lab : await readLabWithActualNodes(lab, readers);
-  return [...cluster.checks(filterLabToNodes(actualLab), fencing.agents(lab)), clockSkewCheck(lab)];
+  return [
+    guestMemoryCheck(lab, hypervisor.hasOomKill),
+    ...cluster.checks(filterLabToNodes(actualLab), fencing.agents(lab)),
+    clockSkewCheck(lab),
+  ];
 }
 
 /** Lists all read-only checks in causal order. */

@@ -2,6 +2,7 @@ import { findManualEditOverwrites, describeDestructiveChanges } from '../model/c
 import {
   CommandLostError,
   UnmanagedObjectError,
+  getErrorMessage,
   InterruptedError,
   LabError,
   RestartRequiredError,
@@ -158,7 +159,11 @@ function createStepRunner(planned: Plan, options: EngineOptions, report: ReturnT
     } catch (error) {
       // An error caused by Ctrl-C does not count as a step failure, unless its command may still be running.
       const isInterrupted = signal?.aborted && !(error instanceof CommandLostError);
-      reportResult(isInterrupted ? { verdict: 'later' } : { verdict: 'failed', failure: toFailure(error) });
+      reportResult(
+        isInterrupted
+          ? { verdict: 'later' }
+          : { verdict: 'failed', failure: await toStepFailure(options, step, error) },
+      );
     }
   }
 
@@ -196,6 +201,16 @@ function startReport({ lab, where, chapters, emit }: EngineOptions, dryRun: bool
 /** Whether two steps wait for each other and must therefore run concurrently. */
 const mustRunTogether = (a: Step, b: Step) =>
   'plan' in a && 'plan' in b && a.together !== undefined && a.together === b.together;
+
+async function toStepFailure({ explainFailure, signal }: EngineOptions, step: Step, error: unknown): Promise<Failure> {
+  const failure = toFailure(error);
+  const hint = signal?.aborted
+    ? undefined
+    : await explainFailure?.(step).catch(
+        (reason: unknown) => `could not diagnose the failure: ${getErrorMessage(reason)}`,
+      );
+  return hint === undefined ? failure : { ...failure, hint: [failure.hint, hint].filter(Boolean).join('\n') };
+}
 
 function toFailure(error: unknown): Failure {
   if (!(error instanceof Error)) return { name: 'Error', message: String(error) };

@@ -108,6 +108,8 @@ export function bootGuest(world: SimulatedWorld, name: string, startedAt = Date.
   const guest = openGuest(world, name, running, running.domain.hardware.disks[0]);
   if (!guest) return;
   if (world.isWritable) guest.tree.write('/proc/sys/kernel/random/boot_id', `${randomUUID()}\n`, 0o444);
+  // Linux 2.6.18 does not count OOM kills.
+  if (world.isWritable && !isRedHat(guest.tree)) guest.tree.write('/proc/vmstat', 'oom_kill 0\n', 0o444);
   if (isRedHat(guest.tree)) {
     const consoleOutput = bootRedHat(world, guest);
     if (world.isWritable) world.dom0.tree.write(`/var/log/xen/console/guest-${name}.log`, consoleOutput, 0o640);

@@ -1,4 +1,5 @@
 import type { DoctorCheck } from '../../doctor/checks/check.ts';
+import type { OomKillReader } from '../../doctor/checks/memory.ts';
 import type { Change, CommandChange } from '../../model/change.ts';
 import type { Argv, HostName, HostReader } from '../../model/host.ts';
 import type { SnapshotDriver } from '../../model/snapshots.ts';
@@ -67,6 +68,8 @@ export interface HypervisorDriver {
   readonly spareMemory?: (host: HostReader) => Promise<number>;
   /** Reads a running guest's boot progress without logging in. Omitted if only the console shows it. */
   readonly bootReport?: (host: HostReader, guest: Guest) => Promise<BootReport>;
+  /** Omitted if each guest has its own kernel, which counts its OOM kills. */
+  readonly hasOomKill?: OomKillReader;
   /** Returns the host and guest checks for `lab doctor`, in causal order. */
   checks(lab: LabOnHost): readonly DoctorCheck[];
   /** Creates a network's bridge (see `isBridgeManaged`). Omitted if the host must provide one. */

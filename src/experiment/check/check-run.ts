@@ -47,6 +47,8 @@ export class SharedCheckState {
   fixTestLab: WorkerCluster | undefined;
   /** Maps each attempted fix to the scenario that passed with it, or to undefined if it did not help. */
   readonly fixAttempts = new Map<CandidateFix, Promise<string | undefined>>();
+  /** The guests that have run out of memory on any cluster. May contain duplicates. */
+  readonly outOfMemory: string[] = [];
 }
 
 /** Something that could go wrong in production but was not tested, and the reason. */

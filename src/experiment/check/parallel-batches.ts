@@ -1,3 +1,4 @@
+import { listOutOfMemoryGuests } from '../../context/diagnosis.ts';
 import { emitNotice } from '../../context/session.ts';
 import { isExpectedFailure, LabError } from '../../model/errors.ts';
 import type { ScenarioResult } from '../verdict/render/results.ts';
@@ -89,6 +90,7 @@ async function runWithOwnReport(
   const failures = () => listFailureMessages(results);
   const experiment = { name: `check/${directory}`, scenario, checkers: [failures] };
   const { violations } = await runExperiment(createTestbed(tested.context), experiment);
+  mainRun.shared.outOfMemory.push(...(await listOutOfMemoryGuests(tested.context)));
   const error = violations.find((text) => !failures().includes(text));
   if (error !== undefined) throw new LabError(`on worker cluster ${number}: ${error}`);
 }

@@ -3,6 +3,8 @@ import { dirname, join } from 'node:path';
 import { type LabContext, withLabContext } from '../../context/context.ts';
 import { loadLabConfig } from '../../labs/lab-file.ts';
 import { confirmDangerousCommand } from '../../context/confirm.ts';
+import { listOutOfMemoryGuests } from '../../context/diagnosis.ts';
+import { describeOomKills } from '../../doctor/checks/memory.ts';
 import { emitNotice, type Session } from '../../context/session.ts';
 import { provisionLab } from '../../api/up.ts';
 import type { TopLevelResource } from '../clusters/inspection.ts';
@@ -249,7 +251,9 @@ async function runCheckExperiment(
     ? undefined
     : 'the last fault may still be active; to clear it, run: lab up';
   const experiment = { name: 'check', command: options.command, interruptHint, scenario, checkers: [failures] };
-  const restore = () => {
+  const restore = async () => {
+    // Restoring a VM also restores its count of OOM kills.
+    if (!context.session.signal?.aborted) shared.outOfMemory.push(...(await listOutOfMemoryGuests(context)));
     if (run?.checkpoint) options.onProgress('restoring the cluster');
     return run?.checkpoint && restoreAndDeleteCheckpoint(run.checkpoint, upError === undefined);
   };
@@ -257,6 +261,7 @@ async function runCheckExperiment(
     async (error: unknown) => {
       const restoreError = await restore();
       if (restoreError !== undefined) emitNotice(context.session, restoreError);
+      await reportOomKills(context, shared, options);
       throw error;
     },
   );
@@ -266,7 +271,16 @@ async function runCheckExperiment(
   const { records, results, gaps } = collector;
   const recording: CheckRecording = { ...shared.policy, records, hasPredicted: run?.hasPredicted, error };
   writeTrackedFile(join(dirname(report), 'recording.json'), JSON.stringify(recording));
-  return { results, gaps, exitCode: applyPolicy(recording).exitCode, error, report };
+  const { exitCode } = applyPolicy(recording);
+  if (exitCode !== 0) await reportOomKills(context, shared, options);
+  return { results, gaps, exitCode, error, report };
+}
+
+/** Reports the guests that ran out of memory, so that the failure is not blamed on the user's cluster. */
+async function reportOomKills(context: LabContext, shared: SharedCheckState, { onInfo }: CheckListener): Promise<void> {
+  if (context.session.signal?.aborted) return;
+  const message = describeOomKills([...shared.outOfMemory, ...(await listOutOfMemoryGuests(context))]);
+  if (message !== undefined) onInfo({ event: 'note', message });
 }
 
 /** Combines the risks that lab.yaml accepts with those that no configuration of the software can avoid. */

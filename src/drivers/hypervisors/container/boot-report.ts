@@ -1,9 +1,11 @@
 import type { BootReport } from '../../../doctor/checks/addresses.ts';
 import { readLoadFactor, readEpochSeconds } from '../../../facts/machine.ts';
+import { hasCountedOomKill } from '../../../facts/oom-kills.ts';
 import type { Guest } from '../../../config/lab.ts';
 import { decodeText } from '../../../model/change.ts';
 import type { HostReader } from '../../../model/host.ts';
-import { getContainerUnitName } from './programs.ts';
+import { getContainerCgroupPath, getContainerUnitName } from './programs.ts';
+import { cgroupsV1Path } from './limits.ts';
 import { redactSecrets } from '../../../util/redact-secrets.ts';
 
 /** Reads a property of the unit that runs a container. */
@@ -15,8 +17,26 @@ const readUnitProperty = async (host: HostReader, { name }: Guest, property: str
  * directly, because systemd 252 reports about 1 in 30 frozen units as `running`.
  */
 export async function isContainerFrozen(host: HostReader, name: string): Promise<boolean> {
-  const path = `/sys/fs/cgroup/system.slice/system-container.slice/${getContainerUnitName(name)}/cgroup.freeze`;
+  const path = `${getContainerCgroupPath(name)}/cgroup.freeze`;
   return decodeText(await host.readFile(path)) === '1\n';
+}
+
+/**
+ * Reads whether the kernel has killed a container's process for lack of memory since its last clean shutdown. The
+ * container's own /proc/vmstat would count the kills on the whole machine.
+ * @returns undefined if the container has no memory cgroup
+ */
+export async function hasContainerOomKill(
+  host: HostReader,
+  { name }: Pick<Guest, 'name'>,
+): Promise<boolean | undefined> {
+  const [v2, v1, earlierBoot] = await Promise.all([
+    hasCountedOomKill(host, `${getContainerCgroupPath(name)}/memory.events`),
+    hasCountedOomKill(host, `${cgroupsV1Path}/memory/${name}/memory.oom_control`),
+    // Written by note-oom-kill.sh.
+    host.stat(`/run/cluster-lab/${name}.oom`),
+  ]);
+  return earlierBoot ? true : (v2 ?? v1);
 }
 
 /**

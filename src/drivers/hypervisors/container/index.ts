@@ -21,7 +21,7 @@ import {
   listContainerRuntimeFiles,
   getContainerUnitName,
 } from './programs.ts';
-import { readContainerBootReport, isContainerFrozen } from './boot-report.ts';
+import { hasContainerOomKill, readContainerBootReport, isContainerFrozen } from './boot-report.ts';
 import { getContainerDirectory, getSharedRootfs } from './rootfs.ts';
 
 const chainCommands = (...commands: readonly Argv[]): Argv => ['sh', '-c', commands.map(quoteArgv).join(' && ')];
@@ -125,6 +125,7 @@ export const containerDriver: HypervisorDriver = {
   modules: [],
   bootFiles: undefined,
   hasContainers: true,
+  hasOomKill: hasContainerOomKill,
   getGuestDisk: (guest) => createContainerDisk(getContainerDirectory(guest), getSharedRootfs(guest.image).directory),
   planMounts: planContainerMounts,
   defaultDomainFile: async (_, { image }) => renderPlaceholderDomain(image.uuid),

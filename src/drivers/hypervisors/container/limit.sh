@@ -10,6 +10,10 @@ vcpus=$(sed -n 's/.*<vcpu[^>]*>\([0-9]*\)<.*/\1/p' "$domain")
 # Linux allows one thread per 128 KiB of memory (threads-max in proc(5)).
 processes=$((MEMORY_KIB / 128))
 
+# Forget that the guest ran out of memory if it now has a different amount (note-oom-kill.sh).
+note=/run/cluster-lab/$name.oom
+[ ! -e "$note" ] || grep -qFf "$note" "$domain" || rm "$note"
+
 # With cgroups v2, systemd sets the limits. It ignores a limit whose controller the host does not have.
 systemctl set-property --runtime "container@$name" "MemoryMax=${MEMORY_KIB}K" MemorySwapMax=0 "TasksMax=$processes"
 

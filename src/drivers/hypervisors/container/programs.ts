@@ -7,6 +7,7 @@ import connect from './connect.sh';
 import hook from './hook.sh';
 import limit from './limit.sh';
 import { cgroupsV1Path } from './limits.ts';
+import noteOomKill from './note-oom-kill.sh';
 import mountSharesProgram from './mount-shares.pl';
 
 /*
@@ -17,6 +18,10 @@ import mountSharesProgram from './mount-shares.pl';
 
 /** Returns the name of the systemd unit that runs a container. */
 export const getContainerUnitName = (name: string) => `container@${name}.service`;
+
+/** Returns the host's cgroup v2 directory for a container. */
+export const getContainerCgroupPath = (name: string) =>
+  `/sys/fs/cgroup/system.slice/system-container.slice/${getContainerUnitName(name)}`;
 
 /** A container's private namespaces, as unshare(1) and nsenter(1) options. */
 export const containerNamespaceFlags = ['--mount', '--uts', '--ipc', '--net', '--pid', '--cgroup'];
@@ -48,6 +53,7 @@ Type=exec
 Delegate=yes
 ExecStart=sh ${directory}/limit %i ${unshareCommand} sh ${directory}/boot-container %i
 ExecStartPost=sh ${directory}/connect %i
+ExecStopPost=-sh ${directory}/note-oom-kill %i
 ExecStopPost=sh -c '[ "$EXIT_STATUS" != INT ] || systemd-run --quiet --collect virsh -c qemu:///system destroy %i'
 StandardOutput=append:/var/log/libvirt/qemu/guest-%i.log
 StandardError=inherit
@@ -56,8 +62,8 @@ RestartForceExitStatus=SIGHUP
 `;
 
 /**
- * Renders the variables for boot-container.sh and limit.sh. SHARED_IN_GUEST is empty if there is no shared
- * directory. GUESTS lists each guest's CPU count: `molly=1 frederick=2`.
+ * Renders the variables for the scripts. SHARED_IN_GUEST is empty if there is no shared directory.
+ * GUESTS lists each guest's CPU count: `molly=1 frederick=2`.
  */
 const renderScriptVariables = ({ guests, sharedDirectory = '' }: Lab) =>
   renderShellVariables({
@@ -75,6 +81,7 @@ export const listContainerRuntimeFiles = (lab: Lab) =>
     { path: '/etc/systemd/system/container@.service', mode: 0o644, text: unitTemplate },
     { path: `${directory}/values`, mode: 0o644, text: renderScriptVariables(lab) },
     { path: `${directory}/limit`, mode: 0o644, text: limit },
+    { path: `${directory}/note-oom-kill`, mode: 0o644, text: noteOomKill },
     { path: `${directory}/gather.pl`, mode: 0o644, text: gatherMountsScript },
     { path: `${directory}/boot.pl`, mode: 0o644, text: namespaceBootScript },
     { path: `${directory}/boot-container`, mode: 0o644, text: bootContainer },
