@@ -1,4 +1,5 @@
 import { getDrivers } from '../src/drivers/index.ts';
+import { canRunInContainers } from '../src/drivers/parse-lab.ts';
 import type { Task } from '../src/model/step.ts';
 import { hasNewGuests, isBridgeManaged, type Lab, type LabOnHost } from '../src/config/lab.ts';
 import { filterLabToNodes } from '../src/config/nodes.ts';
@@ -31,7 +32,7 @@ export const prerequisitesChapter = chapter('0', 'Prerequisites', (lines, lab: L
 
   // Check that the host can run guests with this hypervisor.
   // The remaining checks depend only on this one, so an unsuitable host is rejected before anything changes.
-  const ready = host.step('host', hypervisor.ensureHostReady(name));
+  const ready = host.step('host', hypervisor.ensureHostReady(name, canRunInContainers(lab)));
   if (listHostBlockDevices(lab).length > 0) host.step('devices', requireBlockDevices(lab));
   if (lab.host === lab.firstHost && listImageCopies(lab).length > 0) host.step('images', requireImageSources(lab));
 
@@ -84,7 +85,7 @@ function ensureHostPackages(lab: LabOnHost): Task {
 export function listHostRequirements(lab: LabOnHost, { isRebuild }: { readonly isRebuild: boolean }): readonly Task[] {
   const unmanagedNetworks = lab.networks.filter((network) => !isBridgeManaged(lab, network));
   return [
-    getDrivers(lab).hypervisor.ensureHostReady(lab.host.name),
+    getDrivers(lab).hypervisor.ensureHostReady(lab.host.name, canRunInContainers(lab)),
     ensureHostPackages(lab),
     requireBlockDevices(lab),
     requireImageSources(lab, { isRebuild }),

@@ -1,4 +1,5 @@
 import { hasContainerGuests, listLabImages } from '../config/lab.ts';
+import { canRunInContainers } from '../drivers/parse-lab.ts';
 import { LabError, RunFailedError } from '../model/errors.ts';
 import { diagnoseKvmAccess } from '../steps/kvm-access.ts';
 import { isSandboxPartlyDeleted } from '../sandbox/host/paths.ts';
@@ -27,7 +28,8 @@ export async function assertSandboxCanStart({ session, lab, hosts, sandbox }: Lo
       `to remove what is left, run: ${appendLabSelectionFlags('lab destroy', { file, name, host })}`,
     );
   const containerCommand = appendLabSelectionFlags('lab up', { ...session, hypervisor: 'container' });
-  await assertSupportedCpu(machine, hasContainerGuests(lab) ? undefined : containerCommand);
+  const vms = { containerCommand: canRunInContainers(lab) ? containerCommand : undefined };
+  await assertSupportedCpu(machine, hasContainerGuests(lab) ? undefined : vms);
   const noKvm = hasContainerGuests(lab) ? undefined : await diagnoseKvmAccess(machine);
   if (noKvm) {
     const restart = ['lab sandbox down', 'lab up'].map((call) => appendLabSelectionFlags(call, { file, name, host }));
@@ -35,7 +37,7 @@ export async function assertSandboxCanStart({ session, lab, hosts, sandbox }: Lo
       `${noKvm.message}, so the guests will be slow`,
       noKvm.hint,
       `to switch to KVM afterwards, run: ${restart.join(' && ')}`,
-      'to use containers instead, run: lab up --hypervisor container',
+      ...(canRunInContainers(lab) ? ['to use containers instead, run: lab up --hypervisor container'] : []),
     ];
     emitNotice(session, lines.join('\n  '));
   }

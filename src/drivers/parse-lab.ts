@@ -165,5 +165,14 @@ export function tryParseLabConfig(text: string): LabConfig | undefined {
   }
 }
 
+/** Whether containers could run a lab's lab.yaml. Check this before advising them. */
+export function canRunInContainers({ source }: Pick<Lab, 'source'>): boolean {
+  const config = tryParseLabConfig(source);
+  if (!config) return false;
+  const [network, ...otherNetworks] = resolveNetworkSpecs(config);
+  const spec = { ...applyDriverDefaults(config, 'container'), network, otherNetworks, hostAddresses: [] };
+  return validateDriverSupport(spec, config.network).length === 0;
+}
+
 /** Returns the JSON Schema for lab.yaml, which is used by `lab schema` and editors. */
 export const getLabJsonSchema = () => buildLabJsonSchema(driverNames);

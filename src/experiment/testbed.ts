@@ -2,6 +2,7 @@ import { getPrimaryGuest } from '../config/lab.ts';
 import type { LabContext } from '../context/context.ts';
 import { emitNotice } from '../context/session.ts';
 import { getDrivers } from '../drivers/index.ts';
+import { canRunInContainers } from '../drivers/parse-lab.ts';
 import { startRecording } from './recorder/recorder.ts';
 import type { Testbed } from './run.ts';
 import { prepareTestEnvironment } from './test-environment.ts';
@@ -18,8 +19,6 @@ export async function warnIfEmulated({ session, lab, hosts }: LabContext): Promi
   const accelerator = await getDrivers(lab).hypervisor.accelerator?.(hosts.host(getPrimaryGuest(lab).host), lab);
   if (accelerator !== 'emulation') return;
   const hint = 'to create a new lab with containers, which run at native speed, run: lab up --hypervisor container';
-  emitNotice(
-    session,
-    `the guests are running under slow software emulation, so tests may miss race conditions\n  ${hint}`,
-  );
+  const warning = 'the guests are running under slow software emulation, so tests may miss race conditions';
+  emitNotice(session, canRunInContainers(lab) ? `${warning}\n  ${hint}` : warning);
 }

@@ -8,20 +8,26 @@ const containerArchitectures = [x86Architecture, 'aarch64'];
 export const readCpuArchitecture = async (host: HostReader): Promise<string> =>
   (await host.read(['uname', '-m'])).stdout.trim();
 
+/** Describes a lab whose guests are VMs. */
+export interface VmLab {
+  /** The command that creates the lab with containers instead. Undefined if they cannot run it. */
+  readonly containerCommand: string | undefined;
+}
+
 /**
  * Returns a message and hint if guests cannot run on an architecture.
- * @param containerCommand - the command that creates the lab with containers; undefined if it already uses them
+ * @param vms - undefined if the guests are containers
  */
-export function findArchitectureProblem(architecture: string, containerCommand: string | undefined) {
+export function findArchitectureProblem(architecture: string, vms: VmLab | undefined) {
   const remoteHint = 'to use another machine, run: lab up --host ssh://HOST';
   if (!containerArchitectures.includes(architecture))
     return {
       message: `the CPU architecture is ${architecture}, but guests require ${containerArchitectures.join(' or ')}`,
       hint: remoteHint,
     };
-  if (architecture === x86Architecture || containerCommand === undefined) return undefined;
+  if (architecture === x86Architecture || vms === undefined) return undefined;
   return {
     message: `the CPU architecture is ${architecture}, but VMs require ${x86Architecture}`,
-    hint: `to use containers instead, run: ${containerCommand}\n${remoteHint}`,
+    hint: vms.containerCommand ? `to use containers instead, run: ${vms.containerCommand}\n${remoteHint}` : remoteHint,
   };
 }

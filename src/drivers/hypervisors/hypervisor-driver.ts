@@ -56,8 +56,11 @@ export interface HypervisorDriver {
    * @throws LabError if reading would start a daemon
    */
   readonly assertReadable?: (host: HostReader) => Promise<void>;
-  /** Checks that the host can run guests with this hypervisor. */
-  ensureHostReady(on: HostName): Task;
+  /**
+   * Checks that the host can run guests with this hypervisor.
+   * @param canUseContainers - whether to suggest containers if it cannot
+   */
+  ensureHostReady(on: HostName, canUseContainers: boolean): Task;
   /** Lists the required host packages by their Debian names (steps/package-names.ts). */
   packages(lab: Lab): readonly string[];
   /** Installs packages on the host, or reports which are missing. */

@@ -1,5 +1,5 @@
 import { readDom0State } from '../../facts/dom0.ts';
-import { readCpuArchitecture, findArchitectureProblem } from '../../facts/cpu-architecture.ts';
+import { readCpuArchitecture, findArchitectureProblem, type VmLab } from '../../facts/cpu-architecture.ts';
 import { getTotalGuestMemoryMiB, type Lab, type SandboxMachine } from '../../config/lab.ts';
 import { UnsuitableMachineError, RefusedError } from '../../model/errors.ts';
 import { type Argv, type Host, type HostReader, formatHostName } from '../../model/host.ts';
@@ -40,11 +40,11 @@ const nestingHint =
 
 /**
  * Checks that the machine's CPU can run the guests. If it cannot, there is no point in reporting other problems.
- * @param asContainers - see `findArchitectureProblem`
+ * @param vms - see `findArchitectureProblem`
  * @throws UnsuitableMachineError if the CPU is not supported
  */
-export async function assertSupportedCpu(host: HostReader, asContainers: string | undefined): Promise<void> {
-  const problem = findArchitectureProblem(await readCpuArchitecture(host), asContainers);
+export async function assertSupportedCpu(host: HostReader, vms: VmLab | undefined): Promise<void> {
+  const problem = findArchitectureProblem(await readCpuArchitecture(host), vms);
   if (problem)
     throw new UnsuitableMachineError(
       `${formatHostName(host.name)} cannot run this lab: ${problem.message}`,

@@ -19,13 +19,14 @@ import { kvmUsableCheck, readEmulationReason } from './accelerator.ts';
 
 /**
  * Returns the factory for the step that checks the host's CPU.
- * @param containerCommand - see `findArchitectureProblem`
+ * @param containerCommand - creates the lab with containers; undefined if the guests already are containers
  */
 export const requireSupportedHostCpu =
   (containerCommand: string | undefined): HypervisorDriver['ensureHostReady'] =>
-  (on) =>
+  (on, canUseContainers) =>
     requireCondition('Check that the host can run guests', async ({ host }) => {
-      const problem = findArchitectureProblem(await readCpuArchitecture(host), containerCommand);
+      const vms = { containerCommand: canUseContainers ? containerCommand : undefined };
+      const problem = findArchitectureProblem(await readCpuArchitecture(host), containerCommand ? vms : undefined);
       return problem && { ...problem, message: `${on} cannot run this lab: ${problem.message}` };
     });
 
