@@ -51,13 +51,11 @@ function listChecksPerHost<L extends LabOnHost>(
 
 /** Lists the memory, cluster stack and clock checks. A manually built cluster's membership determines the nodes. */
 async function listClusterChecks(lab: LabOnHost, readers: HostReaders): Promise<readonly DoctorCheck[]> {
-  const { cluster, fencing, hypervisor } = getDrivers(lab);
+  const { cluster, fencing, hypervisor, system } = getDrivers(lab);
+  // Kernels from before systemd do not count OOM kills.
+  const memory = system.lacksSystemd ? [] : [guestMemoryCheck(lab, hypervisor.hasOomKill)];
   const actualLab = isClusterManaged(lab) ? lab : await readLabWithActualNodes(lab, readers);
-  return [
-    guestMemoryCheck(lab, hypervisor.hasOomKill),
-    ...cluster.checks(filterLabToNodes(actualLab), fencing.agents(lab)),
-    clockSkewCheck(lab),
-  ];
+  return [...memory, ...cluster.checks(filterLabToNodes(actualLab), fencing.agents(lab)), clockSkewCheck(lab)];
 }
 
 /** Lists all read-only checks in causal order. */

@@ -37,6 +37,14 @@ test.each(['up --host sandbox', 'up --host sandbox --only sandbox', 'sandbox up'
   },
 );
 
+test('on aarch64, lab does not advise containers for a lab with disks', async () => {
+  const files = { uname: '#!/bin/sh\necho aarch64\n', 'lab.yaml': 'guests: {molly: {disks: {data: {size: 1G}}}}\n' };
+
+  const { stderr } = await runLabWithPrograms(files, ['up', '--host', 'sandbox']);
+
+  expect(stderr).toContain('but VMs require x86_64\n  to use another machine');
+});
+
 test.each([
   ['aarch64', 'kvm', 'to use containers instead, run: lab up --host sandbox --hypervisor container\n'],
   ['aarch64', 'xen', 'to use containers instead, run: lab up --host sandbox --hypervisor container\n'],

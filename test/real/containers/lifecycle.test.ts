@@ -1,8 +1,9 @@
-import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { directory as parent, environment } from '../lab.ts';
+import { createProject } from '../project.ts';
 import { runScriptTrimmed } from '../shell.ts';
 
 /*
@@ -161,5 +162,85 @@ describe('the lifecycle of a lab', () => {
 
     expect(readdirSync(state)).not.toContain('qdevice');
     expect((await execa('find', ['/sys/fs/cgroup', '-name', `lab-${pid}`], { reject: false })).stdout).toBe('');
+  });
+});
+
+describe('a lab with real software and a pcs script', () => {
+  const { directory, start, lab, inGuest, write, changedByUp } = createProject();
+  const writeLab = (packages: string) =>
+    write(
+      'lab.yaml',
+      `name: software
+hypervisor: container
+guests: 2
+cluster: { resources: resources.sh }
+setup:
+  packages: [${packages}]
+  files: [{ from: app.conf, to: /etc/app.d/ }]
+  run: ['sed -i s/@NAME@/$(uname -n)/ /etc/app.d/app.conf']
+`,
+    );
+  const readPcsdState = () => inGuest('node1', 'systemctl is-enabled pcsd; systemctl is-active pcsd; true');
+  const oomMessage = 'the kernel killed a process on node2 for lack of memory; raise guests.node2.memory';
+
+  let firstUp = '';
+  beforeAll(async () => {
+    writeLab('drbd-utils');
+    write('app.conf', 'name=@NAME@\n');
+    write('resources.sh', 'pcs resource create app ocf:pacemaker:Dummy\n');
+    firstUp = await lab('up');
+  });
+  afterAll(async () => {
+    await lab('sandbox', 'destroy', '--yes');
+    rmSync(directory, { recursive: true });
+  });
+
+  it('the package layer contains drbd-utils, which ships /var/lock', async () => {
+    expect(firstUp).toContain('package layer (drbd-utils');
+    expect(await inGuest('node1', 'command -v drbdadm; dpkg --audit')).toBe('/usr/sbin/drbdadm');
+  });
+
+  it('a template is filled in once, and again when it changes', async () => {
+    expect(await changedByUp()).toEqual([]);
+    write('app.conf', 'host=@NAME@\n');
+
+    await lab('up');
+
+    expect(await inGuest('node2', 'cat /etc/app.d/*')).toBe('host=node2');
+  });
+
+  it('an OOM kill is reported until a clean shutdown, even after a power cut', async ({ skip }) => {
+    skip(firstUp.includes('cannot limit container memory'));
+    expect(await lab('status')).not.toContain('memory');
+
+    await inGuest('node2', '! tail /dev/zero');
+    await lab('sandbox', 'ssh', '--', 'virsh destroy node2');
+    await lab('up');
+
+    expect(await lab('status')).toContain(oomMessage);
+    expect((await start('doctor')).all).toContain('out-of-memory');
+    await lab('down');
+    await lab('up');
+    expect(await lab('status')).not.toContain('memory');
+  });
+
+  it('a failed lab check reports an OOM kill', async ({ skip }) => {
+    skip(firstUp.includes('cannot limit container memory'));
+    write('read', '#!/bin/sh\nexit 1\n', 0o755);
+    await inGuest('node2', '! tail /dev/zero');
+
+    const { exitCode, all } = await start('check', '--only', 'standby', '--jobs', '1', '--read', './read');
+
+    expect(exitCode, all).toBe(1);
+    expect(all.replaceAll(/\s+/g, ' ')).toContain(oomMessage);
+  });
+
+  it('pcsd runs only once the user lists pcs', async () => {
+    expect(await readPcsdState()).toBe('disabled\ninactive');
+    writeLab('drbd-utils, pcs');
+
+    await lab('up');
+
+    expect(await readPcsdState()).toBe('enabled\nactive');
   });
 });
