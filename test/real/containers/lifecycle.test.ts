@@ -167,12 +167,12 @@ describe('the lifecycle of a lab', () => {
 
 describe('a lab with real software and a pcs script', () => {
   const { directory, start, lab, inGuest, write, changedByUp } = createProject();
-  const writeLab = (packages: string) =>
+  const writeLab = (packages: string, memory = '512M') =>
     write(
       'lab.yaml',
       `name: software
 hypervisor: container
-guests: 2
+guests: { node1: {}, node2: { memory: ${memory} } }
 cluster: { resources: resources.sh }
 setup:
   packages: [${packages}]
@@ -224,20 +224,32 @@ setup:
     expect(await lab('status')).not.toContain('memory');
   });
 
-  it('a failed lab check reports an OOM kill', async ({ skip }) => {
+  it('an aborted lab check reports an OOM kill', async ({ skip }) => {
     skip(firstUp.includes('cannot limit container memory'));
     write('read', '#!/bin/sh\nexit 1\n', 0o755);
     await inGuest('node2', '! tail /dev/zero');
 
     const { exitCode, all } = await start('check', '--only', 'standby', '--jobs', '1', '--read', './read');
 
-    expect(exitCode, all).toBe(1);
+    expect(exitCode, all).toBe(2);
     expect(all.replaceAll(/\s+/g, ' ')).toContain(oomMessage);
+  });
+
+  it('raising the memory of a guest that has lost power clears the report', async ({ skip }) => {
+    skip(firstUp.includes('cannot limit container memory'));
+    await inGuest('node2', '! tail /dev/zero');
+    await lab('sandbox', 'ssh', '--', 'virsh destroy node2');
+    writeLab('drbd-utils', '1G');
+
+    await lab('down');
+    await lab('up');
+
+    expect(await lab('status')).not.toContain('memory');
   });
 
   it('pcsd runs only once the user lists pcs', async () => {
     expect(await readPcsdState()).toBe('disabled\ninactive');
-    writeLab('drbd-utils, pcs');
+    writeLab('drbd-utils, pcs', '1G');
 
     await lab('up');
 

@@ -15,4 +15,10 @@ v2=/sys/fs/cgroup/system.slice/system-container.slice/container@$name.service
 grep -qs '^oom_kill [1-9]' "$v2/memory.events" "$v1/memory.oom_control" || exit 0
 [ "$EXIT_STATUS" = INT ] || grep '<currentMemory' "/run/cluster-lab/$name.xml" > "$note"
 # Reset the counter. With cgroups v2, systemd removes the cgroup itself.
-[ ! -d "$v1" ] || rmdir "$v1"
+[ -d "$v1" ] || exit 0
+# After a power cut, some processes are still exiting. Only the last attempt's error matters.
+for _ in $(seq 100); do
+  ! rmdir "$v1" 2> /dev/null || exit 0
+  sleep 0.05
+done
+rmdir "$v1"
