@@ -1,11 +1,13 @@
 import { getChildElements, findElement, type Element, parseXml, XmlElement } from '../../../formats/xml.ts';
 import { LabError } from '../../../model/errors.ts';
 import type { Host } from '../../../model/host.ts';
+import { sh } from '../../../model/sh.ts';
 import { runOrThrow } from '../../../util/run-or-throw.ts';
 import type { TopLevelResource } from '../inspection.ts';
 import { readCib, listSelfAndDescendants } from '../../../drivers/clusters/pacemaker/cib.ts';
 import { type PacemakerState, parseCrmMon } from '../../../drivers/clusters/pacemaker/crm-mon.ts';
 import { listGuestsWhereActive } from '../instances.ts';
+import simulateScript from './simulate.sh';
 
 /*
  * Pacemaker's scheduler reports what the cluster would do (crm_simulate(8)), but not why. To find the cause, rerun
@@ -145,8 +147,11 @@ export async function findMinimalCauses<T>(all: readonly T[], works: (without: r
  * @throws LabError
  */
 export async function runCrmSimulate(node: Host, cib: string, failure: readonly string[]): Promise<PacemakerState> {
-  const argv = ['crm_simulate', '--xml-pipe', '--simulate', '--output-as=xml', ...failure] as const;
-  const { stdout } = await runOrThrow(node, argv, { input: cib, timeoutMs: 120_000 });
+  const { stdout } = await runOrThrow(node, sh(simulateScript, ...failure), {
+    input: cib,
+    timeoutMs: 120_000,
+    leavesNoProcess: true,
+  });
   const [, revised] = /<revised_cluster_status>([^]*)<\/revised_cluster_status>/.exec(stdout) ?? [];
   if (revised === undefined) throw new LabError(`crm_simulate on ${node.name} printed no result`);
   return parseCrmMon(`<pacemaker-result>${revised}</pacemaker-result>`);
