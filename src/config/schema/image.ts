@@ -3,6 +3,8 @@ import { booleanSchema, listSchema, strictMappingSchema, sectionSchema } from '.
 import * as values from './values.ts';
 
 const debian = z.enum(['bookworm', 'trixie']).describe('The Debian release to install.');
+/** LAB_TEST_RELEASE lets lab's own tests run on the other release. See CONTRIBUTING.md. */
+const defaultRelease = debian.catch('bookworm').parse(process.env.LAB_TEST_RELEASE);
 const copy = values.pathOrUrlSchema.describe('The path or URL of a prebuilt image to copy.');
 const sha256 = values.sha256Schema.describe('The SHA-256 checksum of the prebuilt image. Required with `copy`.');
 const virtInstall = strictMappingSchema({
@@ -101,7 +103,7 @@ export const imageSchema = sectionSchema({
         '`{debian: bookworm}`. A cman cluster has no default.',
     ),
   oci,
-}).transform(mergeImageSource({ by: 'debian', suite: 'bookworm' }));
+}).transform(mergeImageSource({ by: 'debian', suite: defaultRelease }));
 
 /** The image of a single guest. */
 export const guestImageSchema = strictMappingSchema({
