@@ -15,6 +15,7 @@ import { task } from '../../../steps/task.ts';
 import type { BarredPlacement, ClusterView } from '../view.ts';
 import { parseCibScore } from './cib-attributes.ts';
 import { listSelfAndDescendants } from './cib.ts';
+import { listAwaitingPromotion } from './promotion.ts';
 import { listUniqueResourceIds, type PacemakerSettings, parsePacemakerSettings, stripCloneSuffix } from './settings.ts';
 import { diagnoseWith } from '../../../steps/diagnostics.ts';
 import { formatElapsed } from '../../../util/text.ts';
@@ -31,6 +32,8 @@ export interface PacemakerState extends Required<Omit<ClusterView, 'troubles'>>,
   readonly ignored: readonly string[];
   /** Resources that are stopped everywhere but have no failed operations. */
   readonly resting: readonly string[];
+  /** See `listAwaitingPromotion`. */
+  readonly awaitingPromotion: readonly string[];
   /** Fail counts since the last cleanup, with keys such as `web on molly`. */
   readonly failCounts: ReadonlyMap<string, number>;
   /** The scores that agents have set. Pacemaker does not promote an instance whose score is negative or missing. */
@@ -129,9 +132,14 @@ function parseGroups(elements: readonly Element[]): ReadonlyMap<string, readonly
   return new Map(groups);
 }
 
+/** If a monitor fails on its first run, Pacemaker 2.1.5 still shows it as pending after the resource has stopped. */
+function isChanging({ attributes: { pending, role = '' } }: Element): boolean {
+  if (role === 'Stopped' && pending === 'Monitoring') return false;
+  return pending !== undefined || role.endsWith('ing');
+}
+
 function parseResourceFlags(elements: readonly Element[]) {
   const resources = filterResources(elements);
-  const isChanging = ({ attributes: { pending, role = '' } }: Element) => pending !== undefined || role.endsWith('ing');
   const promotable = elements.filter(({ name, attributes }) => name === 'clone' && attributes.multi_state === 'true');
   return {
     changing: listUniqueResourceIds(resources.filter(isChanging)),
@@ -206,6 +214,7 @@ export function parseCrmMon(xml: string): PacemakerState {
     groups,
     failCounts,
     promotionScores: parsePromotionScores(root),
+    awaitingPromotion: listAwaitingPromotion(root),
     fencing: Object.fromEntries(
       [...runs].flatMap(([id, [node]]) => (settings.fenceDevices.includes(id) && node ? [[id, node]] : [])),
     ),

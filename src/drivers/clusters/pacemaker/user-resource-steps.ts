@@ -397,8 +397,8 @@ export function ensureUserResourcesApplied(file: ResourceFileContext): Task {
 }
 
 /**
- * Waits until every resource in the user's file has started or failed. A resource that is stopped by its
- * configuration has not failed. A running resource counts as failed if it can never run on another guest.
+ * Waits until every resource in the user's file has started or failed, and promotable ones have had time to be
+ * promoted. A resource that is stopped by its configuration has not failed. A running resource counts as failed if it can never run on another guest.
  */
 export function waitForUserResources(file: ResourceFileContext): Task {
   // A resource may use its full timeout. If it fails again, the failure is treated as permanent.
@@ -431,12 +431,19 @@ export function waitForUserResources(file: ResourceFileContext): Task {
     const barred = state.barred.filter(({ resource }) => mayBeInFile(resource));
     const ids = barred.map(({ resource }) => resource);
     if (barred.length > 0) return planResourceRetry(state, ids, barred.map(describeBarredPlacement).join('; '));
+    // The earlier state counts too, because a promotion may have begun after the cluster was found idle.
+    const awaited = [...live.state.awaitingPromotion, ...state.awaitingPromotion].find(mayBeInFile);
+    if (awaited !== undefined) return [wait(`${awaited} has not been promoted yet`)];
+    const unpromoted = state.promotable.filter((id) => state.runs.get(id)?.length && !state.promoted.get(id)?.length);
     const resting = state.resting.filter(mayBeInFile);
     const notes = [
       ...describeSkippedCommands(file, loaded),
       ...describeUnverifiedResult(file.lab, loaded),
       ...file.restarts.values(),
       ...state.barred.map(describeBarredPlacement),
+      ...unpromoted
+        .filter(mayBeInFile)
+        .map((id) => `${id} is not promoted on any guest. ${describeRelatedConfig(id, cib)}`),
       ...resting.map((id) => `${id} is stopped but has not failed. ${describeRelatedConfig(id, cib)}`),
     ];
     return [...notes.map(noticeChange), ...(await planFencingNotes(file, { ...readers, host: guest }, state))];

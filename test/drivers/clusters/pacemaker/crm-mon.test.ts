@@ -179,3 +179,9 @@ test.each([
   const { failed } = parseStatus('', failure('db_stop_0').replace('no podman', escaped));
   expect(failed).toEqual([`db_stop_0 on a: ${reason}`]);
 });
+
+test('a stopped resource is not changing merely because its failed monitor is still shown as pending', () => {
+  const resources = stopped('db', 'pending="Monitoring"') + stopped('web', 'pending="Notifying"');
+
+  expect(parseStatus(resources).changing).toEqual(['web']);
+});
