@@ -1,7 +1,12 @@
 import { ensureClusterUnitStopped } from '../../src/drivers/clusters/pacemaker/services.ts';
-import { ensurePacemakerStopped } from '../../src/drivers/clusters/pacemaker/stop.ts';
+import { ensurePacemakerStopped, ensureReplicaStopped } from '../../src/drivers/clusters/pacemaker/stop.ts';
 import { $ } from '../../src/model/change.ts';
 import type { NodeStepAdder } from '../guests/node-steps.ts';
+
+/** Stops the replicas, so that `addResourceStopSteps` stops their primary last. */
+export function addReplicaStopSteps(addNodeStep: NodeStepAdder): void {
+  addNodeStep('replica', (name) => ensureReplicaStopped(name, $`systemctl stop pacemaker`));
+}
 
 /** Stops the services that depend on the cluster. Pacemaker also unmounts the shared disk. */
 export function addResourceStopSteps(addNodeStep: NodeStepAdder): void {

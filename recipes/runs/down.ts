@@ -9,6 +9,7 @@ import { ensureSandboxStopped } from '../../src/sandbox/host/stop.ts';
 import { chapter, singleStepChapter } from '../../src/steps/chapter.ts';
 import { task } from '../../src/steps/task.ts';
 import { createNodeStepAdder } from '../guests/node-steps.ts';
+import { addReplicaStopSteps } from '../pacemaker/stop-cluster.ts';
 import { getStackRecipes } from '../stack.ts';
 
 /**
@@ -41,9 +42,14 @@ export const stopGuestsChapter = (lab: Lab, unreachableNames: readonly string[] 
         addNodeStep('off-confirmed', (name) => ensureOffNodesConfirmed(name, readStoppedGuests));
     }
 
+    function stopResources() {
+      if (lab.resources) addReplicaStopSteps(addNodeStep);
+      getStackRecipes(lab).addResourceStopSteps(addNodeStep);
+    }
+
     // Shut down unreachable guests, which takes them out of the cluster, while the others stop their resources.
     // Any earlier or later, and the remaining nodes might not have the quorum needed to unmount the shared disk.
-    inParallel([stopUnreachableGuests, getStackRecipes(lab).addResourceStopSteps], (addSteps) => addSteps(addNodeStep));
+    inParallel([stopUnreachableGuests, stopResources], (addSteps) => addSteps());
     getStackRecipes(lab).addMembershipStopSteps(addNodeStep);
 
     // Include the unreachable guests again, because fencing may have restarted them.

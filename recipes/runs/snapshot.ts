@@ -8,6 +8,8 @@ import type { Chapter, HostReaders, Task } from '../../src/model/step.ts';
 import { chapter, type RecipeBuilder, singleStepChapter } from '../../src/steps/chapter.ts';
 import { ensureFaultsCleared } from '../../src/steps/active-faults.ts';
 import { task } from '../../src/steps/task.ts';
+import { createNodeStepAdder } from '../guests/node-steps.ts';
+import { addReplicaStopSteps, addResourceStopSteps } from '../pacemaker/stop-cluster.ts';
 
 /**
  * Implements `lab snapshot save`.
@@ -18,6 +20,14 @@ export const saveSnapshotChapter = (lab: Lab, snapshots: SnapshotDriver, name: s
     if (unfinished !== undefined) lines.on(snapshots.on).step('resume', snapshots.resume(unfinished));
     lines.on(snapshots.on).step('save', snapshots.save(name));
     addClockSyncSteps(lines, lab, snapshots);
+  })([]);
+
+/** Stops the cluster's resources for a disk-only snapshot. Follow the save with `selectRestartChapters`. */
+export const cleanShutdownChapter = (lab: Lab): Chapter =>
+  chapter('shutdown', 'Stop the resources for the snapshot', (lines) => {
+    const addNodeStep = createNodeStepAdder(lines, lab, lab.guests);
+    addReplicaStopSteps(addNodeStep);
+    addResourceStopSteps(addNodeStep);
   })([]);
 
 /** Ends an unfinished save before `lab up`, which then boots any guest that could not be resumed. */

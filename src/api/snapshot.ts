@@ -1,10 +1,16 @@
 import { selectRestartChapters } from '../../recipes/runs/parts.ts';
 import {
+  cleanShutdownChapter,
   deleteSnapshotChapter,
   finishSaveChapter,
   restoreSnapshotChapter,
   saveSnapshotChapter,
 } from '../../recipes/runs/snapshot.ts';
+import { filterLabToNodes } from '../config/nodes.ts';
+import { listReplicaNodes } from '../drivers/clusters/pacemaker/stop.ts';
+import { describeClusterProblems } from '../drivers/clusters/view.ts';
+import { isClusterManaged } from '../drivers/manual-cluster.ts';
+import { assertDefined } from '../util/assert-defined.ts';
 import { getDrivers } from '../drivers/index.ts';
 import { readUnfinishedRestore } from '../facts/unfinished-restore.ts';
 import { readUnfinishedSave } from '../facts/unfinished-save.ts';
@@ -98,7 +104,45 @@ export async function saveSnapshot(context: LabContext, name: string): Promise<v
   if (exists && unfinished !== name && !context.journal.isResuming(command))
     throw createSnapshotError(`snapshot "${name}" already exists`, `to delete it, run: lab snapshot delete ${name}`);
   const chapters = [saveSnapshotChapter(context.lab, getSnapshotDriver(context), name, unfinished)];
-  await runChapters(context, chapters, { command });
+  if (unfinished !== undefined || !(await needsCleanShutdown(context))) {
+    await runChapters(context, chapters, { command });
+    return;
+  }
+  try {
+    await runChapters(context, [cleanShutdownChapter(context.lab)], { command });
+    await runChapters(context, chapters, { command });
+  } finally {
+    // Restart even after Ctrl-C.
+    const session = { ...context.session, signal: context.session.broken };
+    await restartCluster({ ...context, session }, { command: 'lab up', yes: true });
+  }
+}
+
+/**
+ * Checks whether to stop the resources for a snapshot. Restoring one without memory is like a power cut of all
+ * nodes, after which a primary with replicas may need an operator. A cluster with any problem is saved as it is,
+ * because restarting it would erase the problem.
+ */
+async function needsCleanShutdown(context: LabContext): Promise<boolean> {
+  const { lab, hosts } = context;
+  if (!getSnapshotDriver(context).boots || !isClusterManaged(lab)) return false;
+  // A paused guest would not respond.
+  const { hypervisor, cluster } = getDrivers(lab);
+  const states = await Promise.all(lab.guests.map((guest) => hypervisor.readState(hosts.host(guest.host), guest)));
+  if (states.some((state) => state !== 'running')) return false;
+  const nodes = filterLabToNodes(lab).guests.map(({ name }) => name);
+  const view = await readIfReachable(() => cluster.view(hosts.host(assertDefined(nodes[0], 'a node'))));
+  if (!view) return false;
+  const { failed = [], standby = [], unmanaged = [] } = view;
+  const problems = [...describeClusterProblems(view, nodes), ...failed, ...standby, ...unmanaged];
+  return problems.length === 0 && listReplicaNodes(view).length > 0;
+}
+
+/** Boots the guests, starts the cluster and waits for its resources, without applying lab.yaml. */
+async function restartCluster(context: LabContext, options: RestoreOptions & { readonly command: string }) {
+  // Allow steps to be rerun: on a busy machine, Pacemaker's controller can exit at startup and get its node fenced.
+  const runOptions = { ...options, brief: true, mayRerunSteps: true };
+  await runChapters(context, selectRestartChapters(buildUpChapters(context)), runOptions);
 }
 
 /**
@@ -147,16 +191,7 @@ export async function restoreWithoutPrompt(
   const runOptions = { command: `lab snapshot restore ${name}`, ...options, yes: true };
   await runChapters(context, [restoreSnapshotChapter(context.lab, snapshots, name)], runOptions);
   if (!snapshots.boots || runOptions.dryRun) return;
-  if (start) {
-    await start();
-    return;
-  }
-  // Allow steps to be rerun: on a busy machine, Pacemaker's controller can exit at startup and get its node fenced.
-  await runChapters(context, selectRestartChapters(buildUpChapters(context)), {
-    ...runOptions,
-    brief: true,
-    mayRerunSteps: true,
-  });
+  await (start ? start() : restartCluster(context, runOptions));
 }
 
 /**

@@ -3,6 +3,7 @@ import type { HostName } from '../../../model/host.ts';
 import { sh } from '../../../model/sh.ts';
 import type { HostReaders, Task } from '../../../model/step.ts';
 import { task } from '../../../steps/task.ts';
+import type { ClusterView } from '../view.ts';
 import confirmOff from './confirm-off.sh';
 import { readPacemakerState } from './crm-mon.ts';
 import { ensureClusterUnitStopped } from './services.ts';
@@ -19,6 +20,25 @@ export function ensurePacemakerStopped(on: HostName, stop: CommandChange): Task 
     const state = changes.length > 0 ? await readPacemakerState(readers.host) : undefined;
     const isStuck = state?.failed.some((text) => text.includes(`_stop_0 on ${on}:`));
     return isStuck ? [kill, ...changes] : changes;
+  });
+}
+
+/** Lists the nodes that run a replica of another node's primary, and no primary of their own. */
+export function listReplicaNodes({ runs, promoted = new Map() }: ClusterView): readonly string[] {
+  const primaries = [...promoted.values()].flat();
+  const instances = [...promoted].flatMap(([id, nodes]) => (nodes.length > 0 ? (runs?.get(id) ?? []) : []));
+  return [...new Set(instances)].filter((node) => !primaries.includes(node));
+}
+
+/**
+ * Stops Pacemaker on a node that runs only replicas. The primary must stop last: otherwise a replica may be
+ * promoted in the meantime, and the pgsql agent refuses to restart a primary that stopped before its replicas.
+ */
+export function ensureReplicaStopped(on: HostName, stop: CommandChange): Task {
+  const stopTask = ensurePacemakerStopped(on, stop);
+  return task({ title: `Stop ${on} first if it is a replica`, once: true }, async (readers) => {
+    const state = await readPacemakerState(readers.host);
+    return state && listReplicaNodes(state).includes(on) ? stopTask.plan(readers) : [];
   });
 }
 
