@@ -1,6 +1,8 @@
 import type { Lab } from '../../src/config/lab.ts';
+import type { NodesOnlyLab } from '../../src/config/nodes.ts';
 import { getDrivers } from '../../src/drivers/index.ts';
 import type { Step } from '../../src/model/step.ts';
+import { ensureBootstrapped } from '../../src/steps/bootstrap.ts';
 import type { RecipeBuilder } from '../../src/steps/chapter.ts';
 import { ensureGuestSetup } from '../../src/steps/guest-setup.ts';
 import { ensureMountsCopied } from '../../src/steps/mounts/copied-mounts.ts';
@@ -23,4 +25,11 @@ export function addGuestSetupSteps({ on, onEach }: RecipeBuilder, lab: Lab, boot
     const step = on(name).step(`setup-${name}`, ensureGuestSetup(`Set up ${name}`, setup, system), { after });
     after = [...after, step];
   }
+}
+
+/** Adds the step that runs `cluster.bootstrap` on the first node. Every guest must have been set up by then. */
+export function addBootstrapStep({ on }: RecipeBuilder, lab: NodesOnlyLab): void {
+  const [first] = lab.guests;
+  const { bootstrap } = lab.cluster;
+  if (first && bootstrap?.length) on(first.name).step('bootstrap', ensureBootstrapped(lab, bootstrap));
 }

@@ -24,6 +24,5 @@ export function buildClusterChapters(after: readonly Step[], lab: NodesOnlyLab):
   const file = createResourceFileContext(lab, getDrivers(lab).fencing.agents(lab));
   const chapters = [clusterChapter(after, lab, file)];
   if (lab.storage) chapters.push(sharedStorageChapter(listChapterSteps(chapters), lab, lab.storage));
-  if (file) chapters.push(userResourcesChapter(listChapterSteps(chapters), lab, file));
-  return chapters;
+  return [...chapters, userResourcesChapter(listChapterSteps(chapters), lab, file)];
 }

@@ -1,21 +1,27 @@
 import { getPrimaryGuest } from '../../src/config/lab.ts';
 import type { NodesOnlyLab } from '../../src/config/nodes.ts';
+import { waitForNodesHealthy } from '../../src/drivers/clusters/pacemaker/health.ts';
 import {
   ensureUserResourcesApplied,
   waitForUserResources,
   type ResourceFileContext,
 } from '../../src/drivers/clusters/pacemaker/user-resource-steps.ts';
 import { chapter } from '../../src/steps/chapter.ts';
+import { addBootstrapStep } from '../guests/setup.ts';
 
-/** Not in the cookbook: applies `cluster.resources` from lab.yaml to the running cluster. */
+/** Not in the cookbook: starts the user's service on the running cluster, once the shared storage is mounted. */
 export const userResourcesChapter = chapter(
   'resources',
   'Cluster resources',
-  ({ on }, lab: NodesOnlyLab, file: ResourceFileContext) => {
-    const first = getPrimaryGuest(lab).name;
+  (lines, lab: NodesOnlyLab, file: ResourceFileContext | undefined) => {
+    const first = lines.on(getPrimaryGuest(lab).name);
 
-    // Apply the file's XML, or the configuration produced by its commands.
-    on(first).step('applied', ensureUserResourcesApplied(file));
-    on(first).step('started', waitForUserResources(file));
+    addBootstrapStep(lines, lab);
+    if (file) {
+      // Apply the file's XML, or the configuration produced by its commands.
+      first.step('applied', ensureUserResourcesApplied(file));
+      first.step('started', waitForUserResources(file));
+    }
+    if (lab.cluster.health !== undefined) first.step('healthy', waitForNodesHealthy(lab));
   },
 );

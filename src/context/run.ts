@@ -64,6 +64,7 @@ function createRunFailedError(
     isConflictList ? [failure.message] : steps.map(({ title, id }) => `${title} (${id}): ${failure.message}`),
   );
   const error = new RunFailedError(lines.join('\n'), failures[0]?.failure.hint);
+  error.failedStepIds = failed.map(({ id }) => id);
   error.reason = failures.map(({ failure }) => maskSecrets(failure.message)).join('; ');
   error.detail = failures.flatMap(({ failure }) => failure.detail ?? []).map(maskSecrets);
   const hasChanged = ended.some(({ verdict }) => verdict === 'change');

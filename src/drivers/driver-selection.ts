@@ -97,15 +97,16 @@ function toConfigError({ path, reason }: UnsupportedSetting, hypervisor: string)
   return { path, at: 'key', message: reason, hint };
 }
 
-/** Rejects keys that belong to a cluster stack other than the selected one. */
+/** Rejects keys that only other cluster stacks support. */
 function validateStackSpecificKeys(spec: LabSpec): readonly ConfigError[] {
-  return Object.entries(clusterDrivers).flatMap(([name, { configKeys = [] }]) =>
-    configKeys.flatMap((key): readonly ConfigError[] => {
-      const path = key.split('.');
-      if (name === spec.cluster.stack || getValueAtPath(spec, path) === undefined) return [];
-      return [{ path, at: 'key', message: `can be set only if cluster.stack is "${name}"` }];
-    }),
-  );
+  const drivers = Object.entries(clusterDrivers);
+  const keys = new Set(drivers.flatMap(([, { configKeys = [] }]) => configKeys));
+  return [...keys].flatMap((key): readonly ConfigError[] => {
+    const path = key.split('.');
+    const stacks = drivers.flatMap(([name, { configKeys }]) => (configKeys?.includes(key) ? name : []));
+    if (stacks.includes(spec.cluster.stack) || getValueAtPath(spec, path) === undefined) return [];
+    return [{ path, at: 'key', message: `can be set only if cluster.stack is "${stacks.join('" or "')}"` }];
+  });
 }
 
 /**

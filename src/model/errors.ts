@@ -273,6 +273,7 @@ export class HostKeyMismatchError extends LabError {}
 
 /** One or more steps failed. The message lists them, repeating what the run's events have already reported. */
 export class RunFailedError extends LabError {
+  failedStepIds: readonly string[] = [];
   /** Whether a guest must be restarted before a change can be applied. */
   needsRestart = false;
   /** Whether a step for the user's resources or service has failed. */

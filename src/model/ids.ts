@@ -18,7 +18,7 @@ export const chapterIds = {
   sharedStorage: '10',
 } as const;
 
-/** The IDs of steps that other steps may report as pending dependencies in a `NotReadyError`. */
+/** The IDs of steps that other code refers to, mostly as pending dependencies in a `NotReadyError`. */
 export const stepIds = {
   fencingKey: '1.key',
   install: '3.install',
@@ -26,6 +26,7 @@ export const stepIds = {
   domainFile: (guest: string) => `4.domain-file-${guest}`,
   nodesOnline: '9.online',
   resourcesApplied: 'resources.applied',
+  resourcesHealthy: 'resources.healthy',
 } as const;
 
 /** The ID of the chapter that lists the edits to lab.yaml at the start of a plan. */

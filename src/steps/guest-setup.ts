@@ -2,14 +2,14 @@ import { hash } from 'node:crypto';
 import type { GuestSetup, SetupCommand, SetupFile } from '../config/lab.ts';
 import { GUEST_STATE_DIRECTORY } from '../config/mounts.ts';
 import { readFirstLine, parseShebangInterpreter } from '../util/user-program.ts';
-import { type Change, command, placeholderChange, file, noticeChange, decodeText } from '../model/change.ts';
+import { type Change, placeholderChange, file, noticeChange, decodeText } from '../model/change.ts';
 import { RefusedError, truncateCommand } from '../model/errors.ts';
 import type { HostReader } from '../model/host.ts';
 import type { Task } from '../model/step.ts';
 import { withServicePresets } from './disabled-services.ts';
 import { assertNoLeftoverSetupCommand } from './leftover-setup-command.ts';
 import { planDpkgRecovery, planPackageInstall } from './packages.ts';
-import { userScriptArgv } from './user-script.ts';
+import { userCommandChange } from './user-script.ts';
 import { type CopyPlan, createEditCheckpoint, planSetupCopies } from './setup-edits.ts';
 import {
   type SetupFileCopy,
@@ -36,7 +36,7 @@ function predictSetupChanges(
       ? [placeholderChange(`install packages if missing: ${names.join(' ')}`, { installs: names })]
       : []),
     ...copies.flatMap((copy) => copy.expectedChanges),
-    ...uniqueCommands(run).map(toCommandChange),
+    ...uniqueCommands(run).map(({ text }) => userCommandChange(text)),
     ...(debs.length + copies.length + run.length > 0
       ? [placeholderChange(`record the completed setup in ${recordPath}`)]
       : []),
@@ -140,9 +140,6 @@ const createPackageUpload = (local: GuestSetup['packageFiles'][number]) => ({
   upload: createUploadChange(local, { to: `/var/cache/apt/archives/${local.name}` }),
 });
 
-const toCommandChange = ({ text }: SetupCommand) =>
-  command(userScriptArgv(text), { why: text.trim(), timeoutMs: 1_800_000, isUserCommand: true });
-
 /** Deduplicates commands that appear more than once in lab.yaml with the same files. */
 function uniqueCommands(run: GuestSetup['run']): GuestSetup['run'] {
   const getKey = ({ text, files }: SetupCommand) => JSON.stringify([text, ...files.map(({ path }) => path)]);
@@ -160,7 +157,7 @@ function prepareCommands(run: GuestSetup['run'], copied: GuestSetup['files'], re
       line,
       text,
       isDone: recorded.includes(line),
-      change: { ...toCommandChange({ text, files }), explain: () => describeWindowsScript(copied) },
+      change: { ...userCommandChange(text), explain: () => describeWindowsScript(copied) },
       paths: copied.filter(({ from }) => files.includes(from)).map(({ to }) => to),
     };
   });

@@ -1,4 +1,5 @@
 import { wrapUserProgramArgv, parseShebangInterpreter } from '../util/user-program.ts';
+import { type CommandChange, command } from '../model/change.ts';
 import type { Argv } from '../model/host.ts';
 import { sh } from '../model/sh.ts';
 import { setupCommandMarker } from './leftover-setup-command.ts';
@@ -10,3 +11,10 @@ export function userScriptArgv(text: string): Argv {
   const argv = interpreter ? sh(runAsProgram, text, interpreter) : ['sh', '-c', text];
   return wrapUserProgramArgv('env', setupCommandMarker, ...argv);
 }
+
+/** How long a command from lab.yaml may run. */
+export const userCommandTimeoutMs = 1_800_000;
+
+/** Returns the change that runs a command from lab.yaml. */
+export const userCommandChange = (text: string): CommandChange =>
+  command(userScriptArgv(text), { why: text.trim(), timeoutMs: userCommandTimeoutMs, isUserCommand: true });

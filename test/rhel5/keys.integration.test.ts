@@ -140,6 +140,8 @@ const refused: readonly (readonly [config: object, reason: string | RegExp])[] =
     { last_man_standing: true },
     { auto_tie_breaker: true },
     { resources: 'resources.xml' },
+    { bootstrap: ['true'] },
+    { rejoin: ['true'] },
     { health: 'program', units: ['httpd'] },
   ].map((cluster) => [{ cluster }, /can be set only if cluster.stack is|requires/] as const),
 ];

@@ -6,6 +6,41 @@ import * as values from './values.ts';
 const UNITS_EXPECTED = 'a list of systemd units, such as [etcd]';
 const REASON_EXPECTED = 'a reason for accepting this risk';
 
+/** A single command is short for a list of one. */
+const commandsSchema = z
+  .union([values.shellCommandSchema, z.array(values.shellCommandSchema)], {
+    error: 'a shell command or a list of them',
+  })
+  .transform((commands) => [commands].flat())
+  .optional();
+
+const serviceFieldSchemas = {
+  bootstrap: commandsSchema.describe(
+    'The shell commands that prepare your service’s data, such as `mkfs` or a base backup. They run once for the ' +
+      'whole lab, on the first node, after every guest is set up and before the resources start. After a failure, ' +
+      '`lab up` resumes with the command that failed. Editing a command never makes it run again.',
+  ),
+  rejoin: commandsSchema.describe(
+    'The shell commands that turn a former primary into a replica (Pacemaker only). After a failover, `lab check` ' +
+      'runs them on that node if its instance is not running, and then clears the instance’s failures.',
+  ),
+  health: values.localFileSchema
+    .optional()
+    .describe(
+      'The path to a health check, which runs on each node and must exit with 0 if the node is healthy. With ' +
+        'Pacemaker, use it to make `lab up` and `lab check` wait for replication. With `stack: none`, it requires ' +
+        '`units`, and must also print the name of the current leader.',
+    ),
+  units: z
+    .array(values.unitNameSchema, { error: UNITS_EXPECTED })
+    .min(1, { error: UNITS_EXPECTED })
+    .optional()
+    .describe(
+      'The systemd units that run your service. The name of the first unit is used as the service name. ' +
+        'Requires `stack: none` and `health`.',
+    ),
+};
+
 const membershipFieldSchemas = {
   token: values.tokenTimeoutSchema
     .optional()
@@ -99,21 +134,7 @@ export const buildClusterSchema = (stacks: readonly string[]) =>
         'The path to a file that defines Pacemaker resources. It can contain CIB XML, the output of `crm ' +
           'configure show`, or shell commands such as `pcs resource create`.',
       ),
-    health: values.localFileSchema
-      .optional()
-      .describe(
-        'The path to a health check for a service that does its own clustering, such as etcd. The check runs on ' +
-          'each node. It must exit with 0 if the node is healthy, and print the name of the current leader. ' +
-          'Requires `stack: none` and `units`.',
-      ),
-    units: z
-      .array(values.unitNameSchema, { error: UNITS_EXPECTED })
-      .min(1, { error: UNITS_EXPECTED })
-      .optional()
-      .describe(
-        'The systemd units that run your service. The name of the first unit is used as the service name. ' +
-          'Requires `stack: none` and `health`.',
-      ),
+    ...serviceFieldSchemas,
     accept: acceptedRisksSchema,
     expectations: expectationsSchema,
     configVersion: values.configVersionSchema

@@ -205,6 +205,8 @@ export const editRules: Readonly<Record<string, EditRule>> = {
   'cluster.last_man_standing': clusterOption,
   'cluster.auto_tie_breaker': clusterOption,
   'cluster.resources': inPlace,
+  'cluster.bootstrap': inPlace,
+  'cluster.rejoin': inPlace,
   'cluster.health': inPlace,
   'cluster.units': inPlace,
   'cluster.accept': inPlace,

@@ -29,7 +29,7 @@ function validateServiceKeys({ health, units }: LabSpec['cluster']): readonly Co
  */
 export const noClusterDriver: ClusterDriver = {
   ...pacemakerReader,
-  configKeys: ['cluster.health', 'cluster.units'],
+  configKeys: ['cluster.bootstrap', 'cluster.health', 'cluster.units'],
   rules: ({ cluster, storage = 'none' }) => [
     ...(storage === 'none'
       ? []

@@ -45,13 +45,13 @@ export function groupIntoBatches(scenarios: readonly NamedScenario[]): readonly 
   return batches;
 }
 
-function hasWork(run: CheckRun, { service, selected, scenarios }: ScenarioBatch): boolean {
-  const isPossible = ([, scenario]: NamedScenario) => {
-    const parts = listScenarioTargets(run, scenario, service);
-    return typeof parts !== 'string' && parts.length > 0;
-  };
-  return scenarios ? scenarios.some(isPossible) : hasAgentsToTest(run, selected);
+function isPossible(run: CheckRun, [, scenario]: NamedScenario, service: ClusterService): boolean {
+  const targets = listScenarioTargets(run, scenario, service);
+  return typeof targets !== 'string' && targets.length > 0;
 }
+
+const hasWork = (run: CheckRun, { service, selected, scenarios }: ScenarioBatch): boolean =>
+  scenarios ? scenarios.some((named) => isPossible(run, named, service)) : hasAgentsToTest(run, selected);
 
 function takesGuestDown({ service, scenarios = [] }: ScenarioBatch): boolean {
   const faults = scenarios.map(([, scenario]) => getFaultByName(scenario.fault('', service, '')[0]));
@@ -102,12 +102,15 @@ export class BatchQueue {
   isHealthy = true;
   #hasFailed = false;
   readonly #pending: ScenarioBatch[];
+  /** The fault scenarios that have not finished, for each service. */
+  readonly #unfinished = new Map<ClusterService, Set<NamedScenario>>();
 
   /** @param faults - empty if only agents are being tested */
   constructor(first: CheckRun, selection: readonly SelectedResource[], faults: readonly NamedScenario[]) {
     const nextListener = createOrderedListenerFactory(first.listener);
     this.#pending = listSelectedServices(first, selection).flatMap((service) => {
       const selected = selection.filter(({ resource }) => service.resources.includes(resource));
+      this.#unfinished.set(service, new Set(faults));
       return [undefined, ...groupIntoBatches(faults)].map((scenarios) => ({
         service,
         selected,
@@ -133,9 +136,15 @@ export class BatchQueue {
     this.#pending.unshift(batch);
   }
 
-  /** Discards the batches that never ran, which would otherwise block the output of later ones. */
-  end(): void {
+  /**
+   * Discards the batches that never ran, which would otherwise block the output of later ones, and reports their
+   * scenarios as not tested.
+   */
+  end(run: CheckRun): void {
     for (const { listener } of this.#pending.splice(0)) listener.end();
+    for (const [service, scenarios] of this.#unfinished)
+      for (const [name] of [...scenarios].filter((named) => isPossible(run, named, service)))
+        run.addGap(`scenario ${name} for ${service.id}`, 'the run was aborted');
   }
 
   /**
@@ -169,7 +178,14 @@ export class BatchQueue {
 
   async #runBatch(run: CheckRun, { service, selected, scenarios }: ScenarioBatch): Promise<void> {
     if (scenarios) {
-      if (!(await new ClusterScenarioRunner(run).test(service, scenarios))) this.isHealthy = false;
+      const runner = new ClusterScenarioRunner(run);
+      for (const named of scenarios) {
+        const wasHealthy = await runner.test(service, named);
+        this.#unfinished.get(service)?.delete(named);
+        if (wasHealthy) continue;
+        this.isHealthy = false;
+        break;
+      }
       return;
     }
     announceService(run, service);

@@ -11,7 +11,7 @@ import { describeScenarioCase, type ScenarioCase, ScenarioExecutor } from './sce
 import type { ClusterScenario } from './scenario.ts';
 import { findSlowActions } from './slow-actions.ts';
 
-const manualRecoveryReason = 'the former primary needs manual recovery';
+const manualRecoveryReason = 'the former primary needs manual recovery, and lab.yaml defines no cluster.rejoin';
 
 /** Returns the targets to run a scenario against, or the reason why it cannot run. */
 export function listScenarioTargets(
@@ -67,15 +67,15 @@ export class ClusterScenarioRunner {
   }
 
   /** @returns false if the cluster was unhealthy before a fault, which makes later results meaningless */
-  async test(service: ClusterService, scenarios: readonly (readonly [string, ClusterScenario])[]): Promise<boolean> {
-    for (const [name, scenario] of scenarios) {
-      const targets = listScenarioTargets(this.#run, scenario, service);
-      if (typeof targets === 'string') this.#run.addGap(scenario.title, targets);
-      else
-        for (const target of targets) {
-          const scenarioCase = { name, scenario, service, target };
-          if (!this.#skipIfPointless(scenarioCase) && !(await this.#testCase(scenarioCase))) return false;
-        }
+  async test(service: ClusterService, [name, scenario]: readonly [string, ClusterScenario]): Promise<boolean> {
+    const targets = listScenarioTargets(this.#run, scenario, service);
+    if (typeof targets === 'string') {
+      this.#run.addGap(scenario.title, targets);
+      return true;
+    }
+    for (const target of targets) {
+      const scenarioCase = { name, scenario, service, target };
+      if (!this.#skipIfPointless(scenarioCase) && !(await this.#testCase(scenarioCase))) return false;
     }
     return true;
   }

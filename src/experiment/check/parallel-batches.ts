@@ -30,14 +30,10 @@ export async function runBatchesInParallel(
   const workersDone = checkpoint
     ? workers.map((lab, n) => runOnWorker(mainRun, batches, lab, checkpoint.name, n + 2))
     : [];
-  try {
-    for (const outcome of await Promise.allSettled([mainDone, ...workersDone]))
-      if (outcome.status === 'rejected') throw outcome.reason;
-    // Pick up any batch released by a worker that failed to start.
-    await batches.runOn(mainRun);
-  } finally {
-    batches.end();
-  }
+  for (const outcome of await Promise.allSettled([mainDone, ...workersDone]))
+    if (outcome.status === 'rejected') throw outcome.reason;
+  // Pick up any batch released by a worker that failed to start.
+  await batches.runOn(mainRun);
 }
 
 /** @param snapshot - the name of the main cluster's snapshot */

@@ -18,6 +18,7 @@ import {
   RunFailedError,
   formatErrorWithCauses,
 } from '../../model/errors.ts';
+import { stepIds } from '../../model/ids.ts';
 import { writeTrackedFile } from '../report/manifest.ts';
 import { applyPolicy, judgeScenario } from '../verdict/policy.ts';
 import type { CheckRecording, Exemption, PolicySettings } from '../verdict/record.ts';
@@ -180,7 +181,9 @@ async function startLab(session: Session, { yes }: LabCheckOptions): Promise<Run
     await provisionLab(session, { brief: true, yes });
     return undefined;
   } catch (error) {
-    if (error instanceof RunFailedError) return error;
+    // lab check runs the health check itself, and collects evidence if it still fails.
+    if (error instanceof RunFailedError)
+      return String(error.failedStepIds) === stepIds.resourcesHealthy ? undefined : error;
     if (!isExpectedFailure(error) || error.exitCode !== 1) throw error;
     throw new ClusterStartError(error.message, error.hint);
   }
@@ -324,18 +327,34 @@ async function testAll(
     const managed = selection.filter(({ resource }) => resource.skipReason === undefined);
     const toTest = run.options.only === undefined && !upError ? skipPackagedAgents(run, managed) : managed;
     const batches = new BatchQueue(run, toTest, isHealthy ? faults : []);
-    run.listener.onProgress('taking a snapshot of the cluster');
-    run.checkpoint ??= await createCheckpoint(run.tested, 'check', isHealthy);
-    await runBatchesInParallel(
-      run,
-      batches,
-      isHealthy ? await selectWorkerClusters(run, batches.countPending(run), jobs) : [],
-    );
+    try {
+      run.listener.onProgress('taking a snapshot of the cluster');
+      run.checkpoint ??= await createCheckpoint(run.tested, 'check', isHealthy);
+      const workers = isHealthy ? await selectWorkerClusters(run, batches.countPending(run), jobs) : [];
+      await runBatchesInParallel(run, batches, workers);
+    } finally {
+      batches.end(run);
+    }
     isHealthy &&= batches.isHealthy;
   }
   if (faults.length === 0) return;
   if (!isHealthy) run.addGap('failover scenarios', 'the cluster is unhealthy');
-  else reportClientGaps(run, selection);
+  else {
+    reportReplicationGaps(run, selection);
+    reportClientGaps(run, selection);
+  }
+}
+
+/** Reports the replicated resources whose replication neither lab nor a health check can observe. */
+function reportReplicationGaps(run: CheckRun, selection: readonly SelectedResource[]): void {
+  const { health, expectations } = run.tested.context.lab.cluster;
+  if (health !== undefined) return;
+  for (const { resource } of selection) {
+    const { id, isPromotable } = resource;
+    const isObserved = run.tested.getExpectation(resource).replicaPorts !== undefined;
+    if (isPromotable && !isObserved && expectations?.[id]?.replicas !== 'unconnected')
+      run.addGap(`replication of ${id}`, 'lab cannot observe it, and lab.yaml defines no cluster.health');
+  }
 }
 
 /** Reports what cannot be tested without clients. A server accepts connections even if its data is missing. */

@@ -49,6 +49,8 @@ export interface ClusterAdminScripts {
    * resource instead of demoting it.
    */
   readonly fail?: (instance: ResourceInstance) => UndoableScript;
+  /** Clears a resource's failures on a guest, so that the cluster tries to start it there again. */
+  readonly cleanUp?: (instance: Pick<ResourceInstance, 'resource' | 'guest'>) => string;
   /** Kills the resource's local processes, failing if there are none. The undo script clears the failure. */
   readonly kill: (instance: ResourceInstance) => UndoableScript;
   /** Fails if the agent reports a killed resource as running. */

@@ -16,7 +16,7 @@ import type { GuestChangeKind } from './guest-changes.ts';
 import { findVirtualIpOverlaps } from './overlaps.ts';
 import { DedicatedShell } from './dedicated-shell.ts';
 import { applyExpectationOverrides } from './expectations.ts';
-import { readDisconnectedReplicas } from './replicas.ts';
+import { readDisconnectedReplicas, readNodeHealth } from './replicas.ts';
 import type { Violation } from '../verdict/violation.ts';
 import { findBlindSpots, findUnprobedServers, parseWrapperUnit, showWrapperArgv } from './blind-spots.ts';
 import { probeEndpoint } from './probe-endpoint.ts';
@@ -155,9 +155,22 @@ export class ClusterObserver {
     return [...apart, ...findBlindSpots(others, facts, addresses, endpoints), ...unprobed];
   }
 
-  /** Returns a sample's disconnected replicas. They need not be connected while the cluster is still busy. */
-  findDisconnectedReplicas(sample: ClusterSample): Promise<readonly DisconnectedReplica[]> {
-    return flatMapAsync(sample.reported.isBusy ? [] : this.expectations, async (expectation) => {
+  /** Adds the state of replication to a sample, unless the cluster is still busy. */
+  async addReplicationState(sample: ClusterSample): Promise<ClusterSample> {
+    if (sample.reported.isBusy) return sample;
+    const disconnectedReplicas = await this.#findDisconnectedReplicas(sample);
+    // Without Pacemaker, every sample already includes the health check.
+    if (this.#context.lab.cluster.health === undefined || !this.#inspection.fences)
+      return { ...sample, disconnectedReplicas };
+    const shells = [...this.#guests]
+      .filter(([name]) => this.#nodes.includes(name) && sample.guests[name]?.power === 'on')
+      .map(([, { shell }]) => shell);
+    const results = await Promise.all(shells.map(readNodeHealth));
+    return { ...sample, disconnectedReplicas, failedHealthChecks: results.filter(({ is }) => is !== 'healthy') };
+  }
+
+  #findDisconnectedReplicas(sample: ClusterSample): Promise<readonly DisconnectedReplica[]> {
+    return flatMapAsync(this.expectations, async (expectation) => {
       const primary = this.#guests.get(listGuestsHoldingResource(sample, expectation.id)[0] ?? '')?.shell;
       return primary && expectation.replicaPorts
         ? readDisconnectedReplicas(this.#context.lab, expectation, sample, primary)

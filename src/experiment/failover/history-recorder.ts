@@ -20,6 +20,8 @@ import { assessPeriod, hasConverged, type PeriodProgress } from '../verdict/asse
 import { checkPeriod } from '../verdict/checkers/all.ts';
 import { checkClientHistory } from '../verdict/checkers/clients.ts';
 import { checkSplitBrain, findSplitBrains } from '../verdict/checkers/split-brain.ts';
+import { listPrimariesToRejoin } from '../verdict/rejoin.ts';
+import { rejoinFormerPrimaries } from './rejoin.ts';
 import { listGuestsByPowerState } from './samples.ts';
 import type {
   ClientHistory,
@@ -63,7 +65,8 @@ export class HistoryRecorder {
    */
   constructor(tested: ClusterUnderTest, runner?: Logs, resources = tested.running) {
     const expectations = resources.map((resource) => tested.getExpectation(resource));
-    this.history = { fences: tested.inspection.fences, expectations, periods: [] };
+    const canRejoin = tested.context.lab.cluster.rejoin?.length ? true : undefined;
+    this.history = { fences: tested.inspection.fences, canRejoin, expectations, periods: [] };
     this.#tested = tested;
     this.#resources = resources;
     this.#runner = runner;
@@ -165,6 +168,16 @@ export class HistoryRecorder {
       const message = `lab started the cluster on ${joinWithAnd(Object.keys(this.lastSample.reported.out))}`;
       return this.#repair(action, message, () => startClusterNodes(this.#tested), limits);
     }
+    if (action === 'rejoin') {
+      const primaries = listPrimariesToRejoin(this.history, this.lastSample);
+      const message = `lab ran cluster.rejoin on ${joinWithAnd([...new Set(primaries.map(({ guest }) => guest))])}`;
+      return this.#repair(
+        action,
+        message,
+        () => rejoinFormerPrimaries(this.#tested, primaries, this.lastSample),
+        limits,
+      );
+    }
     const off = listGuestsByPowerState(this.lastSample, 'off');
     const powerOn = async () => {
       for (const guest of off.map((name) => getGuestByName(lab, name)))
@@ -240,9 +253,7 @@ export class HistoryRecorder {
     for (;;) {
       const rawSample = await observer.sample(this.#resources, probedSince);
       const isInFault = this.history.periods.at(-1)?.after === 'fault';
-      const sample = isInFault
-        ? rawSample
-        : { ...rawSample, disconnectedReplicas: await observer.findDisconnectedReplicas(rawSample) };
+      const sample = isInFault ? rawSample : await observer.addReplicationState(rawSample);
       const failures = this.#listFailedActions();
       this.#updateLastPeriod((period) => ({ ...period, samples: [...period.samples, sample], failures }));
       const progress = assessPeriod(this.history, this.#lastPeriod);
@@ -297,7 +308,7 @@ export class HistoryRecorder {
       const resource = this.#resources.find(({ primitives }) => primitives.some(({ id }) => id === event.resource))?.id;
       if (at < since || !failure || resource === undefined) return [];
       const what = `${failure.operation} ${failure.result}`;
-      return { guest, resource, primitive: event.resource, what, message: describeClusterEvent(event) };
+      return { guest, resource, primitive: event.resource, what, message: describeClusterEvent(event), at };
     });
   }
 }

@@ -1,3 +1,4 @@
+import type { ServiceNodeHealth } from '../../drivers/clusters/view.ts';
 import type { ResourceActivity, ReportedClusterState, ResourceExpectation } from '../clusters/inspection.ts';
 import type { ClientOperation } from '../clients/start-clients.ts';
 import type { ExpectedReaction } from '../faults/fault.ts';
@@ -60,6 +61,8 @@ export interface ClusterSample {
   readonly overlaps?: readonly VirtualIpOverlap[];
   /** Not checked while a fault is active. */
   readonly disconnectedReplicas?: readonly DisconnectedReplica[];
+  /** The nodes on which a Pacemaker lab's `cluster.health` did not pass. Not checked while a fault is active. */
+  readonly failedHealthChecks?: readonly ServiceNodeHealth[];
 }
 
 /** An agent action that failed when run by the cluster. */
@@ -71,6 +74,8 @@ export interface FailedAction {
   /** The operation and its result: `monitor not running`. */
   readonly what: string;
   readonly message: string;
+  /** Missing from the recordings of version 2.0. */
+  readonly at?: number;
 }
 
 /** How long a period may last. */
@@ -89,8 +94,11 @@ export interface PeriodTimeouts {
   readonly longestMs: number;
 }
 
-/** What an administrator does after fencing: power the guest on (`boot`) and start its cluster stack (`start`). */
-export type RecoveryAction = 'boot' | 'start';
+/**
+ * What an administrator does after a failover: power the guest on (`boot`), turn a former primary into a replica
+ * (`rejoin`) and start the cluster stack (`start`).
+ */
+export type RecoveryAction = 'boot' | 'rejoin' | 'start';
 
 /** The observations that follow one action by `lab`. */
 export interface ObservationPeriod {
@@ -144,6 +152,8 @@ export interface FaultHistory {
    * Whether the cluster uses fencing. If so, a paused guest still holds its resources, and `lab` starts the stack.
    */
   readonly fences: boolean;
+  /** Set if lab.yaml defines `cluster.rejoin`. */
+  readonly canRejoin?: boolean;
   /** The expectation for each resource that must be active in a healthy cluster. */
   readonly expectations: readonly ResourceExpectation[];
   /** Undefined before the fault. */

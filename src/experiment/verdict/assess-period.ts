@@ -8,6 +8,7 @@ import {
 import { checkSplitBrain, findSplitBrains } from './checkers/split-brain.ts';
 import { findAvailabilityViolations, findHealthViolations, findRecoveryBlockers } from './expected-state.ts';
 import { findReactionViolations, hasDetectedFault } from './fault-reaction.ts';
+import { listPrimariesToRejoin } from './rejoin.ts';
 import type { Violation } from './violation.ts';
 
 /**
@@ -20,7 +21,7 @@ export type PeriodProgress =
   | { readonly state: 'settled'; readonly recoveryAction?: RecoveryAction }
   | { readonly state: 'stuck'; readonly violations: readonly Violation[] };
 
-/** Allows for before, during and after the fault, plus three boots and starts. Late fencing may undo a recovery. */
+/** Allows for before, during and after the fault, plus six recovery actions. Late fencing may undo a recovery. */
 const maxPeriods = 9;
 
 const getActiveRule = ({ rule }: FaultHistory, { after }: ObservationPeriod) => (after === 'fault' ? rule : undefined);
@@ -94,13 +95,16 @@ function getFingerprint(history: FaultHistory, period: ObservationPeriod, sample
 
 /** The stack is started only for clusters that use fencing. Any other service must start by itself. */
 function getRecoveryAction(
-  { fences, periods }: FaultHistory,
+  history: FaultHistory,
   period: ObservationPeriod,
   sample: ClusterSample,
 ): RecoveryAction | undefined {
+  const { fences, canRejoin, periods } = history;
   if (period.after === 'nothing' || period.after === 'fault') return undefined;
   if (period.error !== undefined || periods.indexOf(period) + 1 >= maxPeriods) return undefined;
   if (listGuestsByPowerState(sample, 'off').length > 0) return 'boot';
+  const hasRejoined = periods.slice(0, periods.indexOf(period) + 1).some(({ after }) => after === 'rejoin');
+  if (canRejoin && !hasRejoined && listPrimariesToRejoin(history, sample).length > 0) return 'rejoin';
   return fences && Object.keys(sample.reported.out).length > 0 ? 'start' : undefined;
 }
 
@@ -132,6 +136,9 @@ function getIdleTimeoutMs(
   let reactionMs = patienceMs;
   if (rule && !hasDetectedFault(history, rule, period, last)) reactionMs += rule.noticeMs;
   if (!rule && Object.keys(last.reported.out).length > 0) reactionMs = startMs;
+  // The health check may be waiting for a resync.
+  if (last.failedHealthChecks?.length && last.reported.troubles.length === 0)
+    return Math.max(reactionMs, 3 * silenceMs);
   // An agent may need one monitor to notice a replica, and another to see that it has caught up.
   if (violations.every(({ type }) => type === 'no-promotable-replica')) return Math.max(2 * patienceMs, silenceMs);
   // Slow guests, servers and replicas make progress that the cluster does not show.

@@ -156,6 +156,14 @@ function findUnpromotableClones({ expectations }: FaultHistory, sample: ClusterS
     .map(({ id }) => ({ type: 'no-promotable-replica', resource: id }));
 }
 
+function findFailedHealthChecks({ failedHealthChecks = [] }: ClusterSample): readonly Violation[] {
+  return failedHealthChecks.map(({ guest, is, message }) => ({
+    type: is === 'unhealthy' ? 'unhealthy' : 'inconclusive',
+    node: guest,
+    detail: message,
+  }));
+}
+
 /** Returns the reasons why the cluster is not healthy and ready to fail over. */
 export function findHealthViolations(history: FaultHistory, sample: ClusterSample): readonly Violation[] {
   const { out, troubles } = sample.reported;
@@ -165,5 +173,6 @@ export function findHealthViolations(history: FaultHistory, sample: ClusterSampl
     ...findAvailabilityViolations(history, sample),
     ...history.expectations.flatMap((expectation) => findMissingInstances(history, sample, expectation)),
     ...findUnpromotableClones(history, sample),
+    ...findFailedHealthChecks(sample),
   ];
 }

@@ -1,5 +1,6 @@
 import type { FaultHistory } from '../failover/history.ts';
 import { listFormerHolders } from '../failover/samples.ts';
+import { findRejoinPeriod } from './rejoin.ts';
 import type { Violation } from './violation.ts';
 
 /**
@@ -16,6 +17,8 @@ export function findFailedFormerPrimaries(
 ): readonly { readonly violation: Violation; readonly symptoms: readonly Violation[] }[] {
   const { rule, expectations, periods } = history;
   if (!rule || (rule.isGentle && !rule.breaksResource)) return [];
+  // The user's own recovery procedure must work.
+  if (findRejoinPeriod(history)) return [];
   const primaries = expectations
     .filter(({ id, state }) => state === 'is promoted' && rule.hit.includes(id))
     .flatMap(({ id }) => listFormerHolders(history, id).map((node) => ({ resource: id, node })));

@@ -68,14 +68,15 @@ export type ScriptedState =
   | string
   | readonly [
       string,
-      Partial<ReportedClusterState> & Partial<Pick<ClusterSample, 'refusals' | 'overlaps' | 'disconnectedReplicas'>>,
+      Partial<ReportedClusterState> &
+        Partial<Pick<ClusterSample, 'refusals' | 'overlaps' | 'disconnectedReplicas' | 'failedHealthChecks'>>,
     ];
 
 /** Cluster states by the second at which they begin. */
 export type StateTimeline = Readonly<Record<number, ScriptedState>>;
 
 export function buildClusterSample(state: ScriptedState, at = 0): ClusterSample {
-  const [letters, { refusals = [], overlaps, disconnectedReplicas, ...reported }] =
+  const [letters, { refusals = [], overlaps, disconnectedReplicas, failedHealthChecks, ...reported }] =
     typeof state === 'string' ? [state, {}] : state;
   const [webStates = '', ipStates = ''] = letters.split('/');
   const names = ['a', 'b', 'c'].slice(0, webStates.length);
@@ -93,6 +94,7 @@ export function buildClusterSample(state: ScriptedState, at = 0): ClusterSample 
     refusals,
     overlaps,
     disconnectedReplicas,
+    failedHealthChecks,
   };
 }
 

@@ -30,9 +30,8 @@ const { conf: confPath, key: keyPath } = corosyncPaths;
 /** The modern stack: corosync 3 with Pacemaker 2.1 or 3. */
 export const pacemakerDriver: ClusterDriver = {
   configKeys: [
-    ...['consensus', 'wait_for_all', 'last_man_standing', 'auto_tie_breaker', 'resources'].map(
-      (key) => `cluster.${key}`,
-    ),
+    ...['consensus', 'wait_for_all', 'last_man_standing', 'auto_tie_breaker'].map((key) => `cluster.${key}`),
+    ...['resources', 'bootstrap', 'rejoin', 'health'].map((key) => `cluster.${key}`),
     'fencing.replace',
   ],
   // mkfs.gfs2 3.5 fits 2 journals in 40 MiB and 16 in 320 MiB (measured). It limits names to 30 characters

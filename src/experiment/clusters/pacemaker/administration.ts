@@ -6,7 +6,7 @@ import type { UndoableScript } from '../inspection.ts';
 import killResource from './kill-resource.py';
 import isDead from './is-dead.sh';
 
-const crmResourceScript = (action: string, { resource, guest }: ResourceInstance) =>
+const crmResourceScript = (action: string, { resource, guest }: Pick<ResourceInstance, 'resource' | 'guest'>) =>
   quoteArgv(['crm_resource', action, '--resource', resource, '--node', guest]);
 
 /** Returns scripts that add and remove a constraint banning a resource from every node with the given attribute. */
@@ -35,6 +35,7 @@ export const pacemakerAdminScripts: ClusterAdminScripts = {
   standby: ['crm_standby --lifetime reboot --update on', 'crm_standby --lifetime reboot --delete'],
   leave: ['systemctl stop pacemaker corosync', 'systemctl start pacemaker'],
   fail: (instance) => [crmResourceScript('--fail', instance), crmResourceScript('--cleanup', instance)],
+  cleanUp: (instance) => crmResourceScript('--cleanup', instance),
   kill: (instance) => [
     quoteArgv(['python3', '-c', toInlineScript(killResource), instance.resource]),
     crmResourceScript('--cleanup', instance),

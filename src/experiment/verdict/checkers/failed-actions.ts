@@ -1,4 +1,5 @@
 import type { FailedAction, FailoverRule, FaultHistory, ObservationPeriod } from '../../failover/history.ts';
+import { isResolvedByRejoin } from '../rejoin.ts';
 import type { Violation } from '../violation.ts';
 
 /** @param rule - undefined before the fault */
@@ -17,8 +18,9 @@ function isUnexpectedFailure({ what, guest }: FailedAction, rule: FailoverRule |
 export function checkFailedActions(history: FaultHistory, period: ObservationPeriod): readonly Violation[] {
   const rule = period.after === 'nothing' ? undefined : history.rule;
   // Once a node has rejoined, even the fault's victim must be able to start its resources.
-  const isFailedRejoin = ({ what }: FailedAction) => period.after === 'start' && what.startsWith('start ');
+  const isFailedRejoin = ({ what }: FailedAction) => /^(start|rejoin)$/.test(period.after) && what.startsWith('start ');
   return period.failures
+    .filter((failure) => !isResolvedByRejoin(history, failure))
     .filter((failure) => isFailedRejoin(failure) || isUnexpectedFailure(failure, rule))
     .map(({ guest, resource, primitive = resource, what, message }) => ({
       type: 'action-failed',

@@ -39,7 +39,7 @@ function getHint(record: ScenarioRecord, { violation, evidence, exemption }: Sce
   const { type, phase, resource = '', persists } = violation;
   const describeAcceptance = (key: string) => `to accept this risk, set cluster.accept.${key} to a reason in lab.yaml`;
   if (exemption !== undefined) return undefined;
-  if (type === 'former-primary') return "copy the new primary's data to the former primary before it rejoins";
+  if (type === 'former-primary') return "set cluster.rejoin in lab.yaml to commands that copy the new primary's data";
   if (type === 'unexpected-fencing') return 'Pacemaker fences a node if a resource fails to stop on it';
   if (type === 'replica-disconnected' && phase === 'setup')
     return `if the instances share storage, set cluster.expectations.${resource}.replicas to "unconnected" in lab.yaml`;

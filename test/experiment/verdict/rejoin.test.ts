@@ -1,0 +1,103 @@
+import { describe, expect, test } from 'vitest';
+import type { FailedAction } from '../../../src/experiment/failover/history.ts';
+import {
+  buildFailedAction,
+  type HistoryOverrides,
+  promotableWeb,
+  type ScriptedPeriod,
+  type ScriptedState,
+  simulateFault,
+  simulatePeriods,
+  web,
+} from '../failover/scripted-history.ts';
+import { judgeHistory } from './records.ts';
+
+const cluster: HistoryOverrides = { canRejoin: true, expectations: [promotableWeb], rule: { isGentle: true } };
+const failover = { story: { 0: '-A' } };
+const isOut = { out: { a: 'Pacemaker is not running on a' } };
+
+describe('after a failover from a to b, the next recovery action', () => {
+  test.for<[string, string | undefined, ScriptedState, HistoryOverrides]>([
+    ['the instance on a is stopped', 'rejoin', '-A', {}],
+    ['a has rebooted and is not in the cluster yet', 'rejoin', ['rA', isOut], {}],
+    ['a is still off', 'boot', 'OA', {}],
+    ['there is no new primary to copy from', 'start', ['r-', isOut], {}],
+    ['a is running as a replica', undefined, 'sA', {}],
+    ['a is the primary again', undefined, 'As', {}],
+    ['the resource is not promotable', undefined, '-A', { expectations: [web] }],
+    ['lab.yaml has no cluster.rejoin', undefined, '-A', { canRejoin: undefined }],
+  ])('if %s is %s', ([, recoveryAction, state, overrides]) => {
+    const { progress } = simulateFault(failover, { ...cluster, ...overrides }, { after: 'end', story: { 0: state } });
+
+    expect(progress).toEqual({ state: 'settled', recoveryAction });
+  });
+});
+
+describe('with cluster.rejoin', () => {
+  const [beforeRejoin, afterRejoin] = [3_000_000, 4_000_001];
+  const failure = (guest: string, what: string, at: number): FailedAction => ({
+    ...buildFailedAction(guest, what),
+    at,
+  });
+  function judge(failures: readonly FailedAction[], rejoin: Partial<ScriptedPeriod> = {}) {
+    const { history } = simulateFault(
+      failover,
+      cluster,
+      { after: 'end', story: { 0: '-A' }, failures: failures.filter(({ at }) => at === beforeRejoin) },
+      { after: 'rejoin', story: { 0: 'sA' }, failures, ...rejoin },
+    );
+    return judgeHistory(history, { exemptions: [], packagedAgentIds: ['server'] }).findings;
+  }
+
+  test.for(['start error', 'monitor not running'])(
+    '"%s" on the former primary is expected before the procedure',
+    (what) => {
+      expect(judge([failure('a', what, beforeRejoin)])).toEqual([]);
+    },
+  );
+
+  test.for<[string, FailedAction]>([
+    ['a start after the procedure', failure('a', 'start error', afterRejoin)],
+    ['a stop', failure('a', 'stop error', beforeRejoin)],
+    ['a start on another node', failure('b', 'start error', beforeRejoin)],
+  ])('%s must still succeed', ([, failed]) => {
+    expect(judge([failed])).toEqual(['failed action-failed']);
+  });
+
+  test('a procedure that fails is a failure', () => {
+    expect(judge([], { story: { 0: '-A' }, error: 'exit code 1' })).toEqual(['failed unhealthy']);
+  });
+
+  test('a crashed primary that is still disconnected afterwards is a failure, not a warning', () => {
+    const disconnectedReplicas = [{ resource: 'web', guest: 'a', primary: 'b' }];
+    const { history } = simulateFault(
+      { story: { 0: 'OA' } },
+      { ...cluster, rule: {} },
+      { after: 'end', story: { 0: 'rA' } },
+      { after: 'rejoin', story: { 0: ['rA', { disconnectedReplicas }] } },
+    );
+
+    expect(judgeHistory(history).findings).toEqual(['failed replica-disconnected']);
+  });
+});
+
+describe('with cluster.health and Pacemaker', () => {
+  const failing = (is: 'unhealthy' | 'unclear'): ScriptedState => [
+    'As',
+    { failedHealthChecks: [{ guest: 'b', is, message: 'b is catching up' }] },
+  ];
+  const limits = { longestMs: 95_000 };
+
+  test('a replica may take longer to catch up than an idle cluster is given', () => {
+    const { violations, second } = simulatePeriods([{ story: { 0: failing('unhealthy'), 60: 'As' }, limits }]);
+
+    expect({ violations, second }).toEqual({ violations: [], second: 61 });
+  });
+
+  test.for([
+    ['unhealthy', 'unhealthy'],
+    ['unclear', 'inconclusive'],
+  ] as const)('a result that stays %s is reported as %s', ([is, type]) => {
+    expect(simulatePeriods([{ story: { 0: failing(is) }, limits }]).violations).toMatchObject([{ type, node: 'b' }]);
+  });
+});
