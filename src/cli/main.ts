@@ -18,7 +18,7 @@ const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> = {
     down: ['stop the cluster, then the guests', () => import('./commands/down.ts')],
     destroy: ['delete the lab, including its guests and disks', () => import('./commands/destroy.ts')],
     list: ['list your labs with their state, host and disk usage', () => import('./commands/list.ts')],
-    init: ['create a lab.yaml interactively', () => import('./commands/init.ts')],
+    init: ['create a lab from a template, or interactively', () => import('./commands/init.ts')],
   },
   'Fault injection and monitoring': {
     fault: ['inject, list or clear faults', () => import('./commands/fault.ts')],

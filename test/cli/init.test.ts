@@ -1,4 +1,4 @@
-import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough, type Stream } from 'node:stream';
@@ -6,7 +6,8 @@ import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { initLabFile, validateInitAnswers } from '../../src/cli/commands/init.ts';
 import { InvalidInputError, InterruptedError } from '../../src/model/errors.ts';
 import { getLabJsonSchema, parseLab } from '../../src/drivers/parse-lab.ts';
-import { DEFAULT_INIT_ANSWERS, renderInitialLabYaml } from '../../src/config/template.ts';
+import { templates } from '../../src/config/templates.ts';
+import { DEFAULT_INIT_ANSWERS, renderInitialLabYaml } from '../../src/config/initial-lab-yaml.ts';
 
 let file: string;
 
@@ -122,4 +123,54 @@ it('validates the answers together against the lab.yaml rules', () => {
 
 it('prints the JSON Schema', () => {
   expect(JSON.parse(JSON.stringify(getLabJsonSchema()))).toMatchObject({ title: 'lab.yaml', type: 'object' });
+});
+
+/** Makes an empty directory the current one. */
+function enterEmptyDirectory(): void {
+  const previous = process.cwd();
+  process.chdir(join(file, '..'));
+  onTestFinished(() => process.chdir(previous));
+}
+
+it.for([...templates.keys()])('copies the %s template as a valid lab with a README and a client', async (template) => {
+  enterEmptyDirectory();
+  createScriptedTerminal([], false);
+
+  await initLabFile({ template, file: 'lab.yaml' });
+
+  const { clients } = parseLab(readFileSync(file, 'utf8'), file);
+  expect(statSync(clients?.read ?? '').mode & 0o100).toBe(0o100);
+  expect(readFileSync('README.md', 'utf8')).toMatch(/^## Connect$[^]*^## Try a mistake$/m);
+});
+
+it.for([
+  ['a file', () => writeFileSync('read.sh', 'mine')],
+  ['a dangling link', () => symlinkSync('elsewhere', 'read.sh')],
+] as const)('writes no part of a template if %s is in the way', async ([, create]) => {
+  enterEmptyDirectory();
+  create();
+
+  const result = initLabFile({ template: 'web', file: 'lab.yaml' });
+
+  await expect(result).rejects.toMatchObject({ exitCode: 2, message: expect.stringContaining('overwrite read.sh') });
+  expect(readdirSync('.')).toEqual(['read.sh']);
+});
+
+it.for(['nginx', '../examples/etcd', 'constructor', ''])(
+  'rejects the template %j and lists the valid ones',
+  async (template) => {
+    await expect(initLabFile({ template, file: 'lab.yaml' })).rejects.toMatchObject({
+      exitCode: 2,
+      message: expect.stringContaining('available templates: web, haproxy, postgresql'),
+    });
+  },
+);
+
+it('offers the templates before any other question', async () => {
+  enterEmptyDirectory();
+  createScriptedTerminal([['Start from:', '\r']]);
+
+  await initLabFile({ file: 'lab.yaml' });
+
+  expect(readdirSync('.')).toContain('web.xml');
 });

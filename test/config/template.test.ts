@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { parseLab } from '../../src/drivers/parse-lab.ts';
 import { DEFAULT_LAB_SOURCE } from '../../src/config/lab.ts';
-import { DEFAULT_INIT_ANSWERS, renderInitialLabYaml } from '../../src/config/template.ts';
+import { DEFAULT_INIT_ANSWERS, renderInitialLabYaml } from '../../src/config/initial-lab-yaml.ts';
 import { anyCharacter } from '../fuzz/any-character.ts';
 
 it('the default answers produce examples/lab.yaml and the default lab', () => {

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import type { Lab } from '../../src/config/lab.ts';
-import { DEFAULT_INIT_ANSWERS, renderInitialLabYaml } from '../../src/config/template.ts';
+import { DEFAULT_INIT_ANSWERS, renderInitialLabYaml } from '../../src/config/initial-lab-yaml.ts';
 import { InvalidInputError } from '../../src/model/errors.ts';
 import { allKeys } from '../reference/keys.ts';
 import { allHypervisors, tryResolveLab, buildLabConfig } from './lab-files.ts';

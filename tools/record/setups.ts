@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { applyPatch, parsePatch } from 'diff';
 import type { LabFiles } from '../../test/real/containers/configurations.ts';
 import type { Misconfiguration } from './misconfigurations.ts';
@@ -14,10 +14,13 @@ const setupsDirectory = 'tools/record/setups';
 
 export const setups = readdirSync(setupsDirectory);
 
-/** Reads the files of an unpatched setup. */
+/** Reads the files of an unpatched setup. If it consists only of patches, they apply to the example of that name. */
 export function readSetupFiles(setup: string, directory = setupsDirectory): LabFiles {
-  const names = readdirSync(`${directory}/${setup}`).filter((name) => !name.endsWith('.patch'));
-  return Object.fromEntries(names.map((name) => [name, readFileSync(`${directory}/${setup}/${name}`, 'utf8')]));
+  const path = existsSync(`${directory}/${setup}/lab.yaml`) ? `${directory}/${setup}` : `examples/${setup}`;
+  const names = readdirSync(path).filter((name) => !name.endsWith('.patch') && name !== 'lab-report');
+  // The recorder names each lab itself.
+  const read = (name: string) => readFileSync(`${path}/${name}`, 'utf8').replace(/^name: .*\n/, '');
+  return Object.fromEntries(names.map((name) => [name, read(name)]));
 }
 
 export function readPatchedSetup(setup: string, patchName: string, directory = setupsDirectory): LabFiles {

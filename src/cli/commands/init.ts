@@ -1,45 +1,102 @@
-import { existsSync } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
-import { Command } from 'commander';
+import { existsSync, lstatSync } from 'node:fs';
+import { readFile, writeFile } from 'node:fs/promises';
+import { basename } from 'node:path';
+import { Command, Option } from 'commander';
 import { InvalidInputError, invalidInput } from '../../model/errors.ts';
 import { parseLab } from '../../drivers/parse-lab.ts';
 import { quoteShellWord } from '../../util/quote.ts';
 import { MAX_GUESTS, generateGuestNames } from '../../config/schema/guests.ts';
-import { DEFAULT_INIT_ANSWERS, type InitAnswers, renderInitialLabYaml } from '../../config/template.ts';
+import { DEFAULT_INIT_ANSWERS, type InitAnswers, renderInitialLabYaml } from '../../config/initial-lab-yaml.ts';
+import { listTemplateFiles, templates } from '../../config/templates.ts';
+import { joinWithAnd } from '../../util/text.ts';
 import { localizeCommands } from '../localize-commands.ts';
 import { createPromptErrorHandler } from '../prompts.ts';
 import { createRawStream } from '../terminal.ts';
 import { parseHostLocation, formatHostLocation } from '../../labs/host-location.ts';
 
+const templateList = [...templates].map(([name, { description }]) => `  ${name.padEnd(12)}${description}`).join('\n');
+
 export const command = new Command()
+  .addOption(new Option('-t, --template <name>', 'copy a complete lab into the current directory').conflicts('file'))
   .option('-y, --yes', 'accept the defaults without prompting')
   .option('-f, --file <lab.yaml>', 'output file', 'lab.yaml')
+  .addHelpText('after', `\nTemplates:\n${templateList}\n\nExample:\n  lab init --template postgresql && lab check`)
   .action((options: InitOptions) => initLabFile(options));
 
 interface InitOptions {
+  readonly template?: string;
   readonly yes?: boolean;
   readonly file: string;
 }
 
 /**
- * Prompts for the lab's settings and writes a commented lab.yaml.
- * @throws InvalidInputError if the file exists or there is no terminal to prompt on
+ * Copies a template, or prompts for the lab's settings and writes a commented lab.yaml.
+ * @throws InvalidInputError if a file exists or there is no terminal to prompt on
  */
-export async function initLabFile({ yes = false, file }: InitOptions): Promise<void> {
+export async function initLabFile({ template, yes = false, file }: InitOptions): Promise<void> {
+  if (template !== undefined) return copyTemplate(template);
   if (!yes && !(process.stdin.isTTY && process.stdout.isTTY))
-    throw invalidInput('lab init', 'cannot prompt without a terminal', 'to accept the defaults, run: lab init --yes');
+    throw invalidInput(
+      'lab init',
+      'cannot prompt without a terminal',
+      'to accept the defaults, run: lab init --yes\nto list the templates, run: lab init --help',
+    );
   // Fail early, before the user has answered any prompts. The `wx` flag below is the authoritative check.
   if (existsSync(file))
     throw invalidInput(file, 'file already exists', 'rename it, or choose another path with --file');
-  const text = renderInitialLabYaml(yes ? DEFAULT_INIT_ANSWERS : await promptForAnswers());
-  await writeFile(file, text, { flag: 'wx' }).catch((error: unknown) => {
-    throw invalidInput(file, `cannot write the file: ${(error as Error).message}`);
-  });
+  // A template's files refer to each other, so they cannot be written elsewhere.
+  const chosen = yes || file !== 'lab.yaml' ? undefined : await promptForTemplate();
+  if (chosen !== undefined) return copyTemplate(chosen);
+  await createFile(file, renderInitialLabYaml(yes ? DEFAULT_INIT_ANSWERS : await promptForAnswers()));
   const option = file === 'lab.yaml' ? '' : ` --file ${quoteShellWord(file)}`;
   process.stdout.write(
     `Wrote ${file}. To preview the changes, run: ${localizeCommands(`lab up${option}`)} --dry-run\n`,
   );
 }
+
+/** Never replaces a file. A script is made executable, because some package managers drop that permission. */
+async function createFile(path: string, text: string): Promise<void> {
+  await writeFile(path, text, { flag: 'wx', mode: text.startsWith('#!') ? 0o777 : 0o666 }).catch((error: unknown) => {
+    throw invalidInput(path, `cannot write the file: ${(error as Error).message}`);
+  });
+}
+
+/** Copies a template's files into the current directory, unless any of them exists there. */
+async function copyTemplate(name: string): Promise<void> {
+  const sources = listTemplateFiles(name);
+  const names = sources.map((source) => basename(source));
+  const existing = names.filter((path) => lstatSync(path, { throwIfNoEntry: false }));
+  if (existing.length > 0)
+    throw invalidInput(
+      'lab init',
+      `template "${name}" would overwrite ${joinWithAnd(existing)}; nothing was written`,
+      'run the command in an empty directory',
+    );
+  for (const source of sources) await createFile(basename(source), await readFile(source, 'utf8'));
+  process.stdout.write(
+    `Wrote ${joinWithAnd(names)}.\nTo build the lab and test its failover, run: ${localizeCommands('lab check')}\n`,
+  );
+}
+
+/** Returns the template's name, or undefined if the user would rather answer questions. */
+async function promptForTemplate(): Promise<string | undefined> {
+  const choices = [
+    ...[...templates].map(([value, { description }]) => ({ name: `${value}: ${description}`, value })),
+    { name: 'an empty cluster with your own settings', value: '' },
+  ];
+  const prompt = await createPrompt();
+  const { template } = await prompt<{ template: string }>([
+    { type: 'select', name: 'template', message: 'Start from:', choices },
+  ]).catch(handlePromptError);
+  return template || undefined;
+}
+
+async function createPrompt() {
+  const { default: inquirer } = await import('inquirer');
+  return inquirer.createPromptModule({ output: createRawStream(process.stdout) });
+}
+
+const handlePromptError = createPromptErrorHandler('interrupted; nothing was written');
 
 /**
  * Validates the lab.yaml that the answers would produce.
@@ -87,7 +144,7 @@ const guestKindChoices = [
  * Prompts for each setting. Answers are validated together because, for example, the guests must fit the subnet.
  */
 async function promptForAnswers(): Promise<InitAnswers> {
-  const { default: inquirer } = await import('inquirer');
+  const prompt = await createPrompt();
   const question = (
     name: keyof InitAnswers,
     message: string,
@@ -104,9 +161,7 @@ async function promptForAnswers(): Promise<InitAnswers> {
   const defaultHost = ({ hypervisor }: RawAnswers) =>
     hypervisor ? 'sandbox' : formatHostLocation(parseHostLocation(undefined, 'here'));
   try {
-    const answers = await inquirer.createPromptModule({ output: createRawStream(process.stdout) })<
-      Required<RawAnswers>
-    >([
+    const answers = await prompt<Required<RawAnswers>>([
       { type: 'select', name: 'hypervisor', message: 'Containers or VMs?', choices: guestKindChoices },
       question('name', 'Cluster name:', name),
       question('guests', 'Number of guests, or a list of guest names:', guests.join(', ')),
@@ -120,6 +175,6 @@ async function promptForAnswers(): Promise<InitAnswers> {
     ]);
     return parseAnswers(answers);
   } catch (error) {
-    return createPromptErrorHandler('interrupted; nothing was written')(error);
+    return handlePromptError(error);
   }
 }

@@ -1,0 +1,30 @@
+name: postgresql
+hypervisor: container
+guests: { db1: {}, db2: {}, client: { cluster: false } }
+setup:
+  packages: [postgresql]
+  files:
+    - { from: ha.conf, to: /etc/postgresql-common/ha.conf }
+    - { from: pg_hba.conf, to: /etc/postgresql-common/pg_hba.conf }
+  run:
+    # Pacemaker runs the server, so remove Debian's. The link keeps the version number out of the other files.
+    - pg_dropcluster --stop "$(ls /etc/postgresql)" main
+    - ln -s /usr/lib/postgresql/*/bin/pg_ctl /usr/local/bin/
+    # Debian 12's "crm_attribute -p" rejects the score -INFINITY, which the agent needs. crm_master does the same job.
+    - sed -i 's/crm_attribute -p /crm_master -l reboot /' /usr/lib/ocf/lib/heartbeat/ocf-shellfuncs
+cluster:
+  resources: resources.crm
+  # Runs once, on db1.
+  bootstrap:
+    - su - postgres -c 'pg_ctl initdb -D data'
+    - echo "include '/etc/postgresql-common/ha.conf'" >> ~postgres/data/postgresql.conf
+    - su - postgres -c 'pg_ctl start -D data -l bootstrap.log'
+    - su - postgres -c 'createuser app && createdb -O app shop'
+    - psql -h db1 -U app shop -c 'create table orders (n bigint primary key)'
+    - ssh db2 "su - postgres -c 'pg_basebackup -h db1 -c fast -D data'"
+    - su - postgres -c 'pg_ctl stop -D data'
+  # A former primary may have writes that its successor lacks, so the agent will not start it until it has a new copy.
+  rejoin:
+    - rm -rf ~postgres/data ~postgres/tmp/PGSQL.lock
+    - su - postgres -c 'pg_basebackup -h 192.168.77.100 -c fast -D data'
+clients: { write: write.sh, read: read.sh }

@@ -1,0 +1,37 @@
+import { readdirSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { dirname, join } from 'node:path';
+import { invalidInput } from '../model/errors.ts';
+
+/** A complete lab that `lab init --template` copies. */
+interface Template {
+  /** The directory under examples/. */
+  readonly directory: string;
+  readonly description: string;
+}
+
+/** The templates, by name. test/real/containers/templates.test.ts checks each of them. */
+export const templates: ReadonlyMap<string, Template> = new Map([
+  ['web', { directory: 'tutorial', description: 'a web server and a virtual IP (the tutorial)' }],
+  ['haproxy', { directory: 'haproxy', description: 'a virtual IP and HAProxy in front of two web servers' }],
+  ['postgresql', { directory: 'postgresql', description: 'a PostgreSQL primary with synchronous replication' }],
+  ['galera', { directory: 'galera', description: 'three MariaDB nodes with Galera replication' }],
+  ['etcd', { directory: 'etcd', description: 'three etcd members, without Pacemaker' }],
+]);
+
+/**
+ * Returns the paths of a template's files. Subdirectories, such as the reports of a run, are not part of it.
+ * @throws InvalidInputError if there is no such template
+ */
+export function listTemplateFiles(name: string): readonly string[] {
+  const template = templates.get(name);
+  if (!template)
+    throw invalidInput(
+      '--template',
+      `unknown template "${name}"; available templates: ${[...templates.keys()].join(', ')}`,
+    );
+  const directory = join(dirname(createRequire(import.meta.url).resolve('#example')), template.directory);
+  return readdirSync(directory, { withFileTypes: true }).flatMap((entry) =>
+    entry.isFile() ? join(directory, entry.name) : [],
+  );
+}
