@@ -44,8 +44,11 @@ export interface FaultTestOptions {
 export async function runFaultTest(
   tested: ClusterUnderTest,
   runner: ExperimentRunner,
-  options: FaultTestOptions,
+  requested: FaultTestOptions,
 ): Promise<FaultHistory> {
+  const guests = tested.context.lab.guests.map(({ name }) => name);
+  const members = guests.filter((name) => tested.initialView.online.includes(name));
+  const options = { ...requested, faults: requested.faults.map((fault) => limitToMembers(fault, members, guests)) };
   const recorder = new HistoryRecorder(tested, runner);
   try {
     if (await recorder.waitUntilHealthy()) await injectAndObserve(tested, runner, recorder, options);
@@ -54,6 +57,21 @@ export async function runFaultTest(
   } finally {
     saveHistory(runner, recorder.history, assertDefined(options.faults[0], 'a fault'));
   }
+}
+
+/**
+ * Makes a partition divide only the cluster. Guests outside it, such as clients and backends, can still reach both
+ * sides, as the host can. Otherwise no configuration could serve them whenever the isolated node wins.
+ */
+export function limitToMembers(
+  fault: FaultCommandArgs,
+  members: readonly string[],
+  guests: readonly string[],
+): FaultCommandArgs {
+  const [name, target, ...others] = fault;
+  const peers = members.filter((member) => !target.split(',').includes(member));
+  const isLimited = getFaultByName(name).takesPeers && others.length === 0 && members.length < guests.length;
+  return isLimited && peers.length > 0 ? [name, target, peers.join(',')] : fault;
 }
 
 async function injectAndObserve(

@@ -38,6 +38,7 @@ export const networkCutFault: Fault = {
   requires: 'nftables on the host',
   reaction: 'one-side-wins',
   needsPorts: true,
+  takesPeers: true,
   randomArgs: [],
   buildCommands(request) {
     const { lab, args, options } = request;

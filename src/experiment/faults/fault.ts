@@ -34,6 +34,8 @@ export interface Fault {
   readonly isPermanent?: true;
   /** Whether `buildCommands` uses `FaultRequest.ports`. */
   readonly needsPorts?: true;
+  /** Set if the second argument lists the guests to separate the target from, and defaults to all others. */
+  readonly takesPeers?: true;
   /** Whether the cluster must recover by stopping and starting resources, without fencing. */
   readonly isGentle?: true;
   /** Whether a gentle fault makes a resource fail. */
