@@ -294,7 +294,7 @@ describe('an invalid value', () => {
       `${guests}cluster: {waitForAll: true}`,
       [
         'lab.yaml:2:11: cluster.waitForAll: unknown key; valid keys: stack, token, tieBreaker, consensus, ' +
-          'wait_for_all, last_man_standing, auto_tie_breaker, resources, health, units, accept, ' +
+          'wait_for_all, last_man_standing, auto_tie_breaker, resources, bootstrap, rejoin, health, units, accept, ' +
           'expectations, configVersion, services',
         '  did you mean "wait_for_all"?',
       ],

@@ -32,7 +32,8 @@ test('no file outside recipes/ refers to a chapter by number', () => {
 test('every name in src/model/ids.ts refers to an existing chapter or step', () => {
   const text = 'hypervisor: kvm\nguests: {molly: {}, frederick: {}}';
   const resources = { path: '/own', name: 'own', read: () => Buffer.from(''), mode: () => 0o644 };
-  const chapters = buildRecipeChapters({ ...parseLab(text, 'lab.yaml'), resources });
+  const lab = parseLab(text, 'lab.yaml');
+  const chapters = buildRecipeChapters({ ...lab, resources, cluster: { ...lab.cluster, health: 'health.sh' } });
 
   const declaredIds = Object.values(stepIds).map((id) => (typeof id === 'string' ? id : id('molly')));
 

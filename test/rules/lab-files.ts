@@ -140,6 +140,7 @@ export const samples: readonly LabConfig[] = [
   { 'mounts[].from': '.', 'mounts[].to': '/src', 'mounts[].writable': true },
   { 'clients.write': 'greeter', 'clients.read': 'greeter' },
   { 'cluster.health': 'greeter', 'cluster.units': ['etcd'], ...service },
+  { 'cluster.bootstrap': ['true'], 'cluster.rejoin': ['true'], 'cluster.health': 'greeter' },
   { 'hosts.NAME.at': 'ssh://root@other', 'guests.NAME.host': 'other' },
   { ...cman, 'cluster.configVersion': 5, 'cluster.services.NAME.autostart': true },
   { ...cman, 'dom0Cluster.name': 'hosts', 'dom0Cluster.node': 'ayanami' },

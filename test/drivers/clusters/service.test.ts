@@ -14,7 +14,7 @@ describe('lab.yaml', () => {
   test.each([
     ['stack: none, health: health.sh', 'cluster.health: requires cluster.units to be set as well'],
     ['stack: none, units: [etcd]', 'cluster.units: requires cluster.health to be set as well'],
-    ['health: health.sh, units: [etcd]', 'cluster.health: can be set only if cluster.stack is "none"'],
+    ['health: health.sh, units: [etcd]', 'cluster.units: can be set only if cluster.stack is "none"'],
     ['stack: none, health: health.sh, units: []', 'expected a list of systemd units'],
     ['stack: none, health: health.sh, units: etcd', 'expected a list of systemd units'],
     ['stack: none, health: health.sh, units: [--all]', 'expected a systemd unit name'],

@@ -201,7 +201,7 @@ describe('a scenario’s results', () => {
     ['a failed failover with a fix', failedFailover, { fix }, /^$/],
     ['a failed recovery', { ...failedFailover, phase: 'recovery' }, {}, /^$/],
     ['a violation with its own hint', { ...failedFailover, hint: 'own' }, {}, /^own$/],
-    ['a former primary', buildViolation('former-primary'), {}, /^copy the new primary's data/],
+    ['a former primary', buildViolation('former-primary'), {}, /^set cluster.rejoin in lab.yaml/],
     ['unexpected fencing', buildViolation('unexpected-fencing'), {}, /fails to stop/],
     [
       'a replica that never connected',
