@@ -12,7 +12,7 @@ test.each(files)('%s is valid and all files that it refers to exist', (file) => 
   const lab = loadLabConfig({ file });
 
   expect(() => [buildRecipeChapters(lab), lab.resources?.read()]).not.toThrow();
-  expect(Object.values(lab.clients ?? {}).filter((path) => path !== undefined && !existsSync(path))).toEqual([]);
+  expect([lab.clients?.write, lab.clients?.read].filter((path) => path !== undefined && !existsSync(path))).toEqual([]);
 });
 
 test.each(files)('%s names no server, or tells the reader to replace its name', (file) => {

@@ -14,13 +14,21 @@ import { createPromptErrorHandler } from '../prompts.ts';
 import { createRawStream } from '../terminal.ts';
 import { parseHostLocation, formatHostLocation } from '../../labs/host-location.ts';
 
-const templateList = [...templates].map(([name, { description }]) => `  ${name.padEnd(12)}${description}`).join('\n');
+const helpLines = [
+  '',
+  'Templates:',
+  ...[...templates].map(([name, { description }]) => `  ${name.padEnd(12)}${description}`),
+  '',
+  'Example:',
+  '  lab init --template postgresql',
+  '  lab check',
+];
 
 export const command = new Command()
   .addOption(new Option('-t, --template <name>', 'copy a complete lab into the current directory').conflicts('file'))
   .option('-y, --yes', 'accept the defaults without prompting')
   .option('-f, --file <lab.yaml>', 'output file', 'lab.yaml')
-  .addHelpText('after', `\nTemplates:\n${templateList}\n\nExample:\n  lab init --template postgresql && lab check`)
+  .addHelpText('after', helpLines.join('\n'))
   .action((options: InitOptions) => initLabFile(options));
 
 interface InitOptions {

@@ -21,7 +21,7 @@ export function listAwaitingPromotion(root: Element): readonly string[] {
     .filter(({ name, attributes }) => name === 'clone' && attributes.multi_state === 'true')
     .flatMap(listSelfAndDescendants)
     .filter(({ name }) => name === 'resource')
-    .map(({ attributes }) => ({ ...attributes, id: stripCloneSuffix(attributes.id) }) as Record<string, string>);
+    .map(({ attributes }): Element['attributes'] => ({ ...attributes, id: stripCloneSuffix(attributes.id) }));
   const isPromoted = (id: string) => instances.some((other) => other.id === id && other.role === 'Promoted');
   const candidates = instances.flatMap(({ id = '', role, managed, target_role: targetRole = '' }) =>
     role === 'Unpromoted' && managed === 'true' && !/^(Unpromoted|Slave)$/i.test(targetRole) ? id : [],

@@ -398,7 +398,8 @@ export function ensureUserResourcesApplied(file: ResourceFileContext): Task {
 
 /**
  * Waits until every resource in the user's file has started or failed, and promotable ones have had time to be
- * promoted. A resource that is stopped by its configuration has not failed. A running resource counts as failed if it can never run on another guest.
+ * promoted. A resource that is stopped by its configuration has not failed. A running resource counts as failed
+ * if it can never run on another guest.
  */
 export function waitForUserResources(file: ResourceFileContext): Task {
   // A resource may use its full timeout. If it fails again, the failure is treated as permanent.
