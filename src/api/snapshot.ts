@@ -7,8 +7,7 @@ import {
   saveSnapshotChapter,
 } from '../../recipes/runs/snapshot.ts';
 import { filterLabToNodes } from '../config/nodes.ts';
-import { listReplicaNodes } from '../drivers/clusters/pacemaker/stop.ts';
-import { describeClusterProblems } from '../drivers/clusters/view.ts';
+import { describeClusterProblems, listReplicaNodes } from '../drivers/clusters/view.ts';
 import { isClusterManaged } from '../drivers/manual-cluster.ts';
 import { assertDefined } from '../util/assert-defined.ts';
 import { getDrivers } from '../drivers/index.ts';

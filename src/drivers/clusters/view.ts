@@ -88,3 +88,10 @@ export function describeClusterProblems(view: ClusterView, nodes: readonly strin
   if (!quorate) return ['the cluster does not have quorum'];
   return broken.length > 0 ? [`failed resources: ${broken.join(', ')}`] : barred.map(describeBarredPlacement);
 }
+
+/** Lists the nodes that run a replica of another node's primary, and no primary of their own. */
+export function listReplicaNodes({ runs, promoted = new Map() }: ClusterView): readonly string[] {
+  const primaries = [...promoted.values()].flat();
+  const instances = [...promoted].flatMap(([id, nodes]) => (nodes.length > 0 ? (runs?.get(id) ?? []) : []));
+  return [...new Set(instances)].filter((node) => !primaries.includes(node));
+}

@@ -266,6 +266,8 @@ export interface ClusterInspector {
    * @throws CommandFailedError
    */
   readonly readFencingFailure?: (node: Host, targets: readonly string[]) => Promise<string | undefined>;
+  /** Runs `cluster.health` on a node. Omitted if every sample already includes the result. */
+  readonly readNodeHealth?: (node: GuestScriptRunner) => Promise<ServiceNodeHealth>;
   /** Clears all resource failures and waits until the cluster is idle. */
   readonly cleanUp?: Argv;
   /** Stops a resource on all guests so that its agents can be called directly. */

@@ -16,7 +16,7 @@ import type { GuestChangeKind } from './guest-changes.ts';
 import { findVirtualIpOverlaps } from './overlaps.ts';
 import { DedicatedShell } from './dedicated-shell.ts';
 import { applyExpectationOverrides } from './expectations.ts';
-import { readDisconnectedReplicas, readNodeHealth } from './replicas.ts';
+import { readDisconnectedReplicas } from './replicas.ts';
 import type { Violation } from '../verdict/violation.ts';
 import { findBlindSpots, findUnprobedServers, parseWrapperUnit, showWrapperArgv } from './blind-spots.ts';
 import { probeEndpoint } from './probe-endpoint.ts';
@@ -159,9 +159,8 @@ export class ClusterObserver {
   async addReplicationState(sample: ClusterSample): Promise<ClusterSample> {
     if (sample.reported.isBusy) return sample;
     const disconnectedReplicas = await this.#findDisconnectedReplicas(sample);
-    // Without Pacemaker, every sample already includes the health check.
-    if (this.#context.lab.cluster.health === undefined || !this.#inspection.fences)
-      return { ...sample, disconnectedReplicas };
+    const { readNodeHealth } = this.#inspection;
+    if (this.#context.lab.cluster.health === undefined || !readNodeHealth) return { ...sample, disconnectedReplicas };
     const shells = [...this.#guests]
       .filter(([name]) => this.#nodes.includes(name) && sample.guests[name]?.power === 'on')
       .map(([, { shell }]) => shell);

@@ -1,12 +1,6 @@
 import { getGuestByName, type Lab } from '../../config/lab.ts';
 import { listGuestNics } from '../../config/networks.ts';
-import { parseNodeHealth } from '../../drivers/clusters/pacemaker/health.ts';
-import { healthCheckArgv } from '../../drivers/clusters/service/health.ts';
-import type { ServiceNodeHealth } from '../../drivers/clusters/view.ts';
 import { isExpectedFailure } from '../../model/errors.ts';
-import { assertDefined } from '../../util/assert-defined.ts';
-import { quoteArgv } from '../../util/quote.ts';
-import { redactSecrets } from '../../util/redact-secrets.ts';
 import type { ResourceExpectation, GuestScriptRunner } from '../clusters/inspection.ts';
 import type { ClusterSample, DisconnectedReplica } from './history.ts';
 
@@ -52,17 +46,5 @@ export async function readDisconnectedReplicas(
   } catch (error) {
     if (!isExpectedFailure(error)) throw error;
     return unknown(error.message);
-  }
-}
-
-/** Runs `cluster.health` on a Pacemaker node, for replication that its connections do not reveal. */
-export async function readNodeHealth(node: GuestScriptRunner): Promise<ServiceNodeHealth> {
-  try {
-    const [result] = await node.run([quoteArgv(healthCheckArgv)]);
-    const { code, stderr } = assertDefined(result, 'the result of the health check');
-    return parseNodeHealth({ code, stderr: redactSecrets(stderr) }, node.name);
-  } catch (error) {
-    if (!isExpectedFailure(error)) throw error;
-    return { guest: node.name, is: 'silent', message: `cannot run the health check on ${node.name}: ${error.message}` };
   }
 }

@@ -3,7 +3,7 @@ import type { HostName } from '../../../model/host.ts';
 import { sh } from '../../../model/sh.ts';
 import type { HostReaders, Task } from '../../../model/step.ts';
 import { task } from '../../../steps/task.ts';
-import type { ClusterView } from '../view.ts';
+import { listReplicaNodes } from '../view.ts';
 import confirmOff from './confirm-off.sh';
 import { readPacemakerState } from './crm-mon.ts';
 import { ensureClusterUnitStopped } from './services.ts';
@@ -21,13 +21,6 @@ export function ensurePacemakerStopped(on: HostName, stop: CommandChange): Task 
     const isStuck = state?.failed.some((text) => text.includes(`_stop_0 on ${on}:`));
     return isStuck ? [kill, ...changes] : changes;
   });
-}
-
-/** Lists the nodes that run a replica of another node's primary, and no primary of their own. */
-export function listReplicaNodes({ runs, promoted = new Map() }: ClusterView): readonly string[] {
-  const primaries = [...promoted.values()].flat();
-  const instances = [...promoted].flatMap(([id, nodes]) => (nodes.length > 0 ? (runs?.get(id) ?? []) : []));
-  return [...new Set(instances)].filter((node) => !primaries.includes(node));
 }
 
 /**

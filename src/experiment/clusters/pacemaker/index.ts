@@ -4,6 +4,7 @@ import type { ClusterInspector } from '../inspection.ts';
 import { parsePacemakerActionLine } from './actions.ts';
 import { pacemakerAdminScripts, banByAttributeScripts } from './administration.ts';
 import { parsePacemakerEvent } from './events.ts';
+import { readNodeHealth } from './health.ts';
 import { readFencingFailure } from './failed-fencing.ts';
 import { forecastFailovers } from './forecast.ts';
 import { mergePacemakerReadings, readPacemakerGuestState } from './probes.ts';
@@ -23,6 +24,7 @@ const inspection: ClusterInspector = {
   forecast: forecastFailovers,
   explain: explainInactiveResource,
   readFencingFailure,
+  readNodeHealth,
   cleanUp: sh('crm_resource --cleanup && crm_resource --wait'),
   // Every node has the #uname attribute.
   banEverywhere: ({ id }) => banByAttributeScripts('#uname', { id: `lab-check-${id}`, rsc: id }),

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { parseCrmMon } from '../../../../src/drivers/clusters/pacemaker/crm-mon.ts';
-import { listReplicaNodes } from '../../../../src/drivers/clusters/pacemaker/stop.ts';
+import { listReplicaNodes } from '../../../../src/drivers/clusters/view.ts';
 
 const defaults = {
   roles: ['Unpromoted', 'Unpromoted'],
