@@ -11,6 +11,7 @@ setup:
     - systemctl start mariadb && mariadb < /root/shop.sql
     # From here on, Pacemaker runs the server.
     - systemctl disable --now mariadb
+    - install -d -o mysql /var/log/mysql
 cluster:
   resources: resources.crm
   health: health.sh
