@@ -15,7 +15,6 @@ export const templates: ReadonlyMap<string, Template> = new Map([
   ['web', { directory: 'tutorial', description: 'a web server and a virtual IP (the tutorial)' }],
   ['haproxy', { directory: 'haproxy', description: 'a virtual IP and HAProxy in front of two web servers' }],
   ['postgresql', { directory: 'postgresql', description: 'a PostgreSQL primary with synchronous replication' }],
-  ['galera', { directory: 'galera', description: 'three MariaDB nodes with Galera replication' }],
   ['etcd', { directory: 'etcd', description: 'three etcd members, without Pacemaker' }],
 ]);
 
