@@ -106,7 +106,8 @@ test('a dead fenced on a node that is still a member fails both lab doctor and l
   };
 
   const { cause } = await diagnoseWorld(world, stubs, lab);
-  const plan = waitForCmanMembers('molly', lab).plan(getWorldReaders(stubHostResponses(world.hosts, stubs), 'molly'));
+  const hosts = stubHostResponses(world.hosts, stubs);
+  const plan = waitForCmanMembers('molly', lab).plan({ host: hosts.host('molly'), on: (name) => hosts.host(name) });
 
   await expect(plan).rejects.toThrow('on frederick: fenced dead but pid file exists');
   expect(cause).toBe('cluster-daemon-dead');
