@@ -52,7 +52,7 @@ function listChecksPerHost<L extends LabOnHost>(
 /** Lists the memory, cluster stack and clock checks. A manually built cluster's membership determines the nodes. */
 async function listClusterChecks(lab: LabOnHost, readers: HostReaders): Promise<readonly DoctorCheck[]> {
   const { cluster, fencing, hypervisor, system } = getDrivers(lab);
-  // Kernels from before systemd do not count OOM kills.
+  // RHEL 5, the only system without systemd, has no OOM kill counter (added in Linux 4.13).
   const memory = system.lacksSystemd ? [] : [guestMemoryCheck(lab, hypervisor.hasOomKill)];
   const actualLab = isClusterManaged(lab) ? lab : await readLabWithActualNodes(lab, readers);
   return [...memory, ...cluster.checks(filterLabToNodes(actualLab), fencing.agents(lab)), clockSkewCheck(lab)];

@@ -37,7 +37,7 @@ export interface EngineOptions {
   readonly stalls?: StallOptions;
   /** Adds the root cause to a failed verification's evidence, if it can be determined. */
   readonly explain?: (verification: Step<Verification>, evidence: Evidence) => Promise<Evidence>;
-  /** Returns a further hint for a failed step, if the cause may lie outside it. */
+  /** Returns an additional hint for a failed step, if the cause may lie outside it. */
   readonly explainFailure?: (step: Step) => Promise<string | undefined>;
   /** Asks whether to overwrite manually edited files, before the first event is emitted. Default: no. */
   readonly approveOverwrite?: (edited: readonly FileChange[]) => Promise<boolean>;
