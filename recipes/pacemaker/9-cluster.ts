@@ -17,8 +17,8 @@ import { ensureClusterUnitStarted } from '../../src/drivers/clusters/pacemaker/s
 import {
   waitForNodesToJoinSafely,
   ensureResourcesUpdatedEarly,
-  type ResourceFileContext,
 } from '../../src/drivers/clusters/pacemaker/user-resource-steps.ts';
+import type { ResourceFileContext } from '../../src/drivers/clusters/pacemaker/resource-file-context.ts';
 import { getDrivers } from '../../src/drivers/index.ts';
 import { $ } from '../../src/model/change.ts';
 import { chapter } from '../../src/steps/chapter.ts';

@@ -4,8 +4,8 @@ import { waitForNodesHealthy } from '../../src/drivers/clusters/pacemaker/health
 import {
   ensureUserResourcesApplied,
   waitForUserResources,
-  type ResourceFileContext,
 } from '../../src/drivers/clusters/pacemaker/user-resource-steps.ts';
+import type { ResourceFileContext } from '../../src/drivers/clusters/pacemaker/resource-file-context.ts';
 import { chapter } from '../../src/steps/chapter.ts';
 import { addBootstrapStep } from '../guests/setup.ts';
 

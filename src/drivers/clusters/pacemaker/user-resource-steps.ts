@@ -1,36 +1,19 @@
 import { getChildElements, renderXmlElement, parseXml } from '../../../formats/xml.ts';
-import { getPrimaryGuest, isSecretFile, type Lab } from '../../../config/lab.ts';
-import { assertDefined } from '../../../util/assert-defined.ts';
-import {
-  type Change,
-  command,
-  placeholderChange,
-  assignChangesToHost,
-  noticeChange,
-  decodeText,
-  wait,
-} from '../../../model/change.ts';
-import { NotReadyError, RefusedError } from '../../../model/errors.ts';
-import type { HostReaders, IsolatedCommandRunner, Task } from '../../../model/step.ts';
-import { ensureGuestSetup } from '../../../steps/guest-setup.ts';
+import type { Lab } from '../../../config/lab.ts';
+import { placeholderChange, noticeChange, decodeText, wait } from '../../../model/change.ts';
+import { NotReadyError } from '../../../model/errors.ts';
+import type { HostReaders, Task } from '../../../model/step.ts';
 import { stepIds } from '../../../model/ids.ts';
 import { task } from '../../../steps/task.ts';
-import type { FenceAgent } from '../../fencing/fencing-driver.ts';
 import { describeBarredPlacement } from '../view.ts';
 import {
-  planCibUpdate,
   initialCibFile,
-  renderCibConfiguration,
   parseCibConfiguration,
   listManagedElementKeys,
-  mergeCibConfigurations,
-  getClusterProperty,
   readCib,
-  parseCibValues,
   listSelfAndDescendants,
 } from './cib.ts';
 import {
-  resourceCleanupCommand,
   type PacemakerState,
   readPacemakerState,
   isPacemakerIdle,
@@ -38,175 +21,32 @@ import {
   waitForIdleChange,
   planResourceRetry,
 } from './crm-mon.ts';
-import {
-  type RespondingNode,
-  type FencedGuest,
-  readFencedGuests,
-  findRespondingNode,
-  hasResourceCausedFencing,
-  describeFencedGuest,
-} from './fenced-guests.ts';
-import { getExtendedDcDeadtime } from './large-cluster.ts';
+import { type RespondingNode, findRespondingNode, hasResourceCausedFencing } from './fenced-guests.ts';
 import { createResourceDiagnoser } from './failed-starts.ts';
-import {
-  type LoadedResourceFile,
-  type ResourceFileSource,
-  createResourceFileSource,
-  describeUnverifiedResult,
-} from './resource-file-source.ts';
-import { addResourceEffects } from './resource-effects.ts';
+import { describeUnverifiedResult } from './resource-file-source.ts';
 import { getResourceFileName } from './user-configuration.ts';
-import { renderManagedCibConfig } from './desired-resources.ts';
 import { usesManagedFencing, getResourceFileText } from './resource-file-scan.ts';
 import { readConfigDifferences } from './differences.ts';
 import { planDisabledSettingNotes } from './fencing-steps.ts';
-
-/** State shared by the steps that apply the user's resource file. */
-export interface ResourceFileContext {
-  readonly lab: Lab;
-  readonly agents: readonly FenceAgent[];
-  readonly source: ResourceFileSource;
-  /** A `<configuration>` with everything that lab itself sets in the cluster. */
-  readonly defaults: string;
-  /**
-   * The IDs from a previous file that this run replaced, and of resources whose failed stop it cleared. They may
-   * still cause a guest to be fenced, in which case lab restarts the cluster stack on that guest once.
-   */
-  readonly corrected: Set<string>;
-  /** The reason for each such restart, by guest name. */
-  readonly restarts: Map<string, string>;
-}
-
-/**
- * Loads the `cluster.resources` file. Returns undefined if lab.yaml does not specify one.
- * @throws InvalidInputError
- */
-export function createResourceFileContext(lab: Lab, agents: readonly FenceAgent[]): ResourceFileContext | undefined {
-  if (!lab.resources) return undefined;
-  const initialConfig = initialCibFile.text.replace(/^[^]*(?=<configuration>)|<status\/>[^]*/g, '');
-  const deadtimeConfig = renderCibConfiguration({ 'dc-deadtime': getExtendedDcDeadtime(lab) });
-  const defaults = mergeCibConfigurations(initialConfig, deadtimeConfig, renderManagedCibConfig(lab, agents));
-  return {
-    lab,
-    agents,
-    source: createResourceFileSource(lab, agents),
-    defaults,
-    corrected: new Set(),
-    restarts: new Map(),
-  };
-}
-
-/** One guest's copy of the CIB. */
-interface CibCopy {
-  readonly on?: string;
-  readonly cib?: string;
-  /** Set if the guest is not running Pacemaker. */
-  readonly onDisk?: boolean;
-}
-
-/** Returns the changes that apply the desired `<configuration>` to one copy. */
-function planCopyUpdate({ lab, defaults }: ResourceFileContext, desired: string, { on, cib, onDisk }: CibCopy) {
-  const secret = isSecretFile(assertDefined(lab.resources, 'cluster.resources')) || undefined;
-  const changes = planCibUpdate('resources', desired, cib, { defaults, secret, onDisk });
-  return on === undefined || on === lab.guests[0]?.name ? changes : assignChangesToHost(on, changes);
-}
-
-/** Returns the changes for all copies, annotated with the resources that they remove, stop or restart. */
-async function planCopyUpdates(
-  file: ResourceFileContext,
-  readers: HostReaders,
-  desired: string,
-  copies: readonly CibCopy[],
-): Promise<readonly Change[]> {
-  const updates = copies.map((copy) => {
-    const { on, cib, onDisk } = copy;
-    const live = on && cib && !onDisk ? { node: readers.on(on), cib } : undefined;
-    return addResourceEffects(planCopyUpdate(file, desired, copy), getResourceFileName(file.lab), live);
-  });
-  return (await Promise.all(updates)).flat();
-}
-
-/** Marks changes that are planned without comparing the file with the cluster, so that no guarantee is given. */
-function markEffectsUnknown({ lab }: ResourceFileContext, changes: readonly Change[]): readonly Change[] {
-  const unknown = `any edits to ${getResourceFileName(lab)} may stop or remove resources`;
-  return changes.map((change) =>
-    change.is === 'act' || change.is === 'command' ? { ...change, resources: { unknown } } : change,
-  );
-}
-
-/** Lists the IDs in the most recently applied file. Returns undefined if there was none or it was empty. */
-const listPreviousIds = ({ cib = '<cib/>' }: CibCopy) =>
-  getClusterProperty(parseCibValues(cib), 'lab-resources')?.match(/\S+/g) ?? undefined;
-
-/** Returns the changes that apply the file. Commands take two passes: one to run them, one to apply the result. */
-async function planFileChanges(
-  file: ResourceFileContext,
-  readers: HostReaders,
-  copies: readonly CibCopy[],
-): Promise<readonly Change[]> {
-  const loaded = await file.source.read(readers.host);
-  return loaded ? planCopyUpdates(file, readers, loaded.configuration, copies) : planCommandRun(file);
-}
-
-const planCommandRun = ({ source: { commands } }: ResourceFileContext): readonly Change[] =>
-  commands ? [commands.run] : [];
-
-const includesCommandRun = (file: ResourceFileContext, changes: readonly Change[]) =>
-  planCommandRun(file).some((run) => changes.includes(run));
-
-function describeSkippedCommands({ lab }: ResourceFileContext, { skipped }: LoadedResourceFile): readonly string[] {
-  if (skipped.length === 0) return [];
-  const commands = skipped.join(', ');
-  return [
-    `skipping these commands in ${getResourceFileName(lab)} ` +
-      `because lab sets up and starts the cluster itself: ${commands}`,
-  ];
-}
-
-/**
- * The dry-run equivalent of `planFileChanges`, for commands that have not run yet.
- * @throws RefusedError if they fail
- */
-async function previewFileChanges(
-  file: ResourceFileContext,
-  readers: HostReaders,
-  run: IsolatedCommandRunner,
-  copies: readonly CibCopy[],
-) {
-  const { source, lab } = file;
-  if (!source.commands || copies.length === 0 || (await source.read(readers.host))) return [];
-  const { name, setup } = getPrimaryGuest(lab);
-  const setupChanges = setup && (await ensureGuestSetup('', setup).plan(readers));
-  // The commands may need a program or an agent that the guest does not have yet.
-  if (setupChanges?.length)
-    return markEffectsUnknown(file, [
-      placeholderChange(`apply the resulting CIB changes (known after ${name} is set up)`),
-    ]);
-  const loaded = await source.commands.dryRun(run);
-  return [
-    ...describeSkippedCommands(file, loaded).map(noticeChange),
-    ...(await planCopyUpdates(file, readers, loaded.configuration, copies)),
-  ];
-}
-
-/** Creates a change that only updates the `ResourceFileContext`. */
-const createBookkeepingChange = (message: string, update: () => void): Change => ({
-  is: 'act',
-  message,
-  act: () => Promise.resolve().then(update),
-});
-
-/** Returns a change that adds the IDs, if there are any, to `ResourceFileContext.corrected`. */
-function planCorrectionRecord(file: ResourceFileContext, ids: readonly string[] = []): readonly Change[] {
-  const message = 'if the old resource configuration causes a guest to be fenced, restart its cluster stack';
-  return ids.length === 0 ? [] : [createBookkeepingChange(message, () => ids.forEach((id) => file.corrected.add(id)))];
-}
-
-/** Clears any failed stops that are still recorded, or the cluster would fence their guests as soon as it could. */
-function planCleanups(fenced: readonly FencedGuest[], { guest: on, state }: RespondingNode): readonly Change[] {
-  const known = fenced.filter(({ resource, guest }) => state.failCounts.has(`${resource} on ${guest}`));
-  return assignChangesToHost(on.name, [...new Set(known.map(({ resource }) => resource))].map(resourceCleanupCommand));
-}
+import type { ResourceFileContext } from './resource-file-context.ts';
+import {
+  type CibCopy,
+  planCopyUpdate,
+  markEffectsUnknown,
+  listPreviousIds,
+  planFileChanges,
+  planCommandRun,
+  includesCommandRun,
+  describeSkippedCommands,
+  previewFileChanges,
+} from './resource-file-changes.ts';
+import {
+  planCorrectionRecord,
+  planCleanups,
+  planAbort,
+  planFencingRecovery,
+  readNodeProblems,
+} from './fencing-recovery.ts';
 
 /**
  * Reads the CIB copies that need a changed file applied before the nodes start. There are none if the cluster is
@@ -262,52 +102,6 @@ export function ensureResourcesUpdatedEarly(file: ResourceFileContext): Task {
     const ids = cleared.length > 0 ? uncorrected.map(({ resource }) => resource) : [];
     return [...changes, ...cleared, ...planCorrectionRecord(file, [...replaced, ...ids])];
   });
-}
-
-/** Returns changes that abort the run and report which resources caused fencing. */
-function planAbort(
-  { lab }: ResourceFileContext,
-  fenced: readonly FencedGuest[],
-  { state }: RespondingNode,
-): readonly Change[] {
-  const reason = fenced.map(describeFencedGuest).join('; ');
-  const hint = `fix ${getResourceFileName(lab)} or the resource agent, then run: lab up`;
-  // Fail when applied rather than during planning, because earlier steps in the plan may still fix the resource.
-  const act = () => Promise.reject(new RefusedError([reason, ...state.failed].join('; '), hint));
-  return [{ is: 'act', message: `abort unless an earlier step has fixed this problem: ${reason}`, act }, wait(reason)];
-}
-
-/** Returns changes that either rejoin the guests fenced because of a resource or abort the run. */
-function planFencingRecovery(
-  file: ResourceFileContext,
-  fenced: readonly FencedGuest[],
-  live: RespondingNode,
-): readonly Change[] {
-  const unrecoverable = fenced.filter(
-    ({ guest, resource }) => !file.corrected.has(resource) || file.restarts.has(guest),
-  );
-  if (unrecoverable.length > 0) return planAbort(file, unrecoverable, live);
-  const rebooted = fenced.filter(({ is }) => is === 'back');
-  if (rebooted.length === 0) return [wait(fenced.map(describeFencedGuest).join('; '))];
-  const starts = rebooted.flatMap((node) => {
-    const message = `${describeFencedGuest(node)}; lab updated the resources and restarted Pacemaker on ${node.guest}`;
-    return [
-      command(['systemctl', 'start', 'pacemaker'], { on: node.guest }),
-      createBookkeepingChange(`record that Pacemaker was restarted on ${node.guest}`, () =>
-        file.restarts.set(node.guest, message),
-      ),
-    ];
-  });
-  return [...planCleanups(fenced, live), ...starts];
-}
-
-/** Reads which guests were fenced because of a resource (`fenced`) and describes any offline nodes (`problem`). */
-async function readNodeProblems(file: ResourceFileContext, readers: HostReaders, live: RespondingNode) {
-  const { state } = live;
-  const absent = file.lab.guests.map(({ name }) => name).filter((name) => !state.online.includes(name));
-  if (absent.length === 0 && state.unclean.length === 0) return { fenced: [] };
-  const offline = [...new Set([...absent, ...state.unclean])];
-  return { fenced: await readFencedGuests(readers, file.lab, state), problem: `not online: ${offline.join(', ')}` };
 }
 
 const busyMessage = 'the cluster is still starting or stopping resources';
