@@ -1,5 +1,6 @@
+import { setTimeout } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { type JepsenHistoryLine, startClients } from '../../src/experiment/clients/start-clients.ts';
+import { getRequestIntervalMs, type JepsenHistoryLine, startClients } from '../../src/experiment/clients/start-clients.ts';
 import { buildClientActivity } from '../../src/experiment/clients/client-activity.ts';
 import { readOperation, runClientCheckers, writeOperation } from './client-operations.ts';
 
@@ -41,6 +42,32 @@ test('clients write and read, producing a Jepsen-compatible history', async () =
     { type: 'ok', f: 'add', value: [0, 1_000_000], process: 0, index: 3 },
   ]);
   expect(lines.find(({ type }) => type === 'info')).toMatchObject({ f: 'add', value: [0, 1_000_002] });
+});
+
+test.for([
+  { fastestMs: 1, intervalMs: 30 },
+  { fastestMs: 50, intervalMs: 150 },
+  { fastestMs: 2000, intervalMs: 500 },
+])('requests that take $fastestMs ms start every $intervalMs ms', ({ fastestMs, intervalMs }) => {
+  expect(getRequestIntervalMs(fastestMs)).toBe(intervalMs);
+});
+
+test('the clients take turns, also while their requests fail at once', async () => {
+  let isUp = true;
+  const sendRequest = async () => {
+    if (isUp) await setTimeout(40);
+    return { answered: isUp, message: '' };
+  };
+  const clients = await startClients(sendRequest, () => {}, false);
+
+  isUp = false;
+  await expect.poll(() => clients.operations.length, { timeout: 30_000 }).toBeGreaterThan(5);
+  await clients.halt();
+
+  const [first, ...others] = clients.operations;
+  const starts = others.map(({ from }) => from).toSorted((a, b) => a - b);
+  const intervals = starts.slice(1).map((start, n) => start - (starts[n] ?? 0));
+  expect(Math.min(...intervals)).toBeGreaterThan(getRequestIntervalMs((first?.to ?? 0) - (first?.from ?? 0)) / 2);
 });
 
 test('clients do not start if the service is failing before any fault', async () => {

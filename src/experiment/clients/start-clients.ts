@@ -39,6 +39,14 @@ export type ClientRequestSender = (
 const clientCount = 3;
 
 /**
+ * Returns the time from the start of one request to the start of the next, across all clients. The clients share the
+ * machine with the guests, and expensive ones that ran flat out would slow down the failover that they measure. The
+ * fastest request is an upper bound on the CPU time of each, so this limits them to about a third of a CPU.
+ */
+export const getRequestIntervalMs = (fastestRequestMs: number): number =>
+  Math.min(500, Math.max(30, 3 * fastestRequestMs));
+
+/**
  * Each client run writes numbers from a previously unused range of this size, so that a test can start its own
  * clients.
  */
@@ -68,13 +76,18 @@ export async function startClients(
   const { operations } = requests;
   await requests.initialize(hasWriter);
   let isHalted = false;
+  let nextRequestAt = 0;
 
   async function runClient(process: number): Promise<void> {
     while (!isHalted) {
+      if (requests.now() < nextRequestAt) {
+        await setTimeout(nextRequestAt - requests.now());
+        continue;
+      }
+      nextRequestAt = requests.now() + getRequestIntervalMs(requests.fastestMs);
       const failure = await requests.send(process, hasWriter ? requests.nextKind() : 'read');
       // Jepsen expects a process to stop after an indeterminate request, so continue under a new process ID.
       if (failure !== undefined) process += clientCount + 1;
-      await setTimeout(100);
     }
   }
   const ended = Promise.allSettled(Array.from({ length: clientCount }, (_, n) => runClient(n)));
@@ -113,6 +126,8 @@ export async function startClients(
 class RequestRecorder {
   /** Sorted by end time. */
   readonly operations: ClientOperation[] = [];
+  /** The duration of the fastest request that was answered. */
+  fastestMs = Infinity;
   readonly #sendRequest: ClientRequestSender;
   readonly #log: (line: JepsenHistoryLine) => void;
   readonly #startedAt = performance.now();
@@ -176,6 +191,7 @@ class RequestRecorder {
     const { answered, message } = await this.#sendRequest(number ?? undefined);
     const { first, end } = this.#range;
     const read = (message.match(/\d+/g) ?? []).map(Number).filter((value) => value >= first && value < end);
+    if (answered) this.fastestMs = Math.min(this.fastestMs, this.now() - from);
     if (answered) logEvent('ok', number ?? read);
     else logEvent('info', number);
     const numbers = number === null ? read : [number];
