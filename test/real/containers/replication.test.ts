@@ -73,6 +73,15 @@ describe('a promotable resource whose replication lab cannot observe', () => {
     expect(all).toMatch(/FAILED .*frederick is unhealthy: still syncing/);
     expect(exitCode).toBe(1);
   });
+
+  test('with a health check that never passes, gets a verdict instead of a start-up error', async () => {
+    await inGuest('frederick', 'touch /root/behind');
+
+    const { exitCode, all } = await start('check', '--only', 'standby');
+
+    expect(all).toMatch(/FAILED .*frederick is unhealthy: still syncing/);
+    expect(exitCode).toBe(1);
+  });
 });
 
 describe('the stock pgsql agent without cluster.rejoin', () => {

@@ -1,0 +1,73 @@
+import { afterEach, expect, test, vi } from 'vitest';
+import { parseLab } from '../../../src/drivers/parse-lab.ts';
+import { BatchQueue } from '../../../src/experiment/check/batch-queue.ts';
+import type { CheckRun } from '../../../src/experiment/check/check-run.ts';
+import { ClusterScenarioRunner } from '../../../src/experiment/check/cluster-scenario-runner.ts';
+import { clusterScenarios } from '../../../src/experiment/check/scenarios/all.ts';
+import { listUserResources, parseCibWithStatus } from '../../../src/experiment/clusters/pacemaker/resources.ts';
+
+/** Creates a queue with three scenarios for a service in containers, and one scenario that needs VMs. */
+function createQueue() {
+  const web = '<primitive id="web" class="systemd" type="nginx"/>';
+  const resources = listUserResources(
+    parseCibWithStatus(
+      `<cib crm_feature_set="3.16.1"><configuration><resources>${web}</resources></configuration></cib>`,
+      '<pacemaker-result><nodes><node name="a"/><node name="b"/></nodes></pacemaker-result>',
+    ),
+  );
+  const notTested: string[] = [];
+  const run = {
+    tested: {
+      context: { lab: parseLab('guests: [a, b]\nhypervisor: container', 'lab.yaml') },
+      nodes: ['a', 'b'],
+      resources,
+      running: resources,
+      observer: { expectations: [], endpoints: [] },
+      initialView: { online: [] },
+    },
+    canRestore: true,
+    isSelected: () => false,
+    listener: { onResource: () => {} },
+    addGap: (what: string, why: string) => void notTested.push(`${what}: ${why}`),
+  } as unknown as CheckRun;
+  const selected = ['standby', 'power', 'pause', 'disk-errors'];
+  const scenarios = Object.entries(clusterScenarios).filter(([name]) => selected.includes(name));
+  const selection = resources.map((resource) => ({ resource, primitives: [] }));
+  return { queue: new BatchQueue(run, selection, scenarios), run, notTested };
+}
+
+const stubScenarios = () => vi.spyOn(ClusterScenarioRunner.prototype, 'test').mockResolvedValue(true);
+afterEach(() => vi.restoreAllMocks());
+
+test('after an error, lists the interrupted scenario and the remaining ones as not tested', async () => {
+  const { queue, run, notTested } = createQueue();
+  stubScenarios().mockResolvedValueOnce(true).mockRejectedValueOnce(new Error('the restore failed'));
+
+  await expect(queue.runOn(run)).rejects.toThrow('the restore failed');
+  queue.end(run);
+
+  expect(notTested).toEqual([
+    'scenario power for web: the run was aborted',
+    'scenario pause for web: the run was aborted',
+  ]);
+});
+
+test('lists the remaining scenarios if the cluster was unhealthy before a fault', async () => {
+  const { queue, run, notTested } = createQueue();
+  stubScenarios().mockResolvedValueOnce(true).mockResolvedValueOnce(false);
+
+  await queue.runOn(run);
+  queue.end(run);
+
+  expect(notTested).toEqual(['scenario pause for web: the run was aborted']);
+});
+
+test('lists nothing after a complete run', async () => {
+  const { queue, run, notTested } = createQueue();
+  stubScenarios();
+
+  await queue.runOn(run);
+  queue.end(run);
+
+  expect(notTested).toEqual([]);
+});
