@@ -158,5 +158,8 @@ export const addClientOptions = (command: Command): Command =>
         'to exit with 0 if the service responds (default: from lab.yaml)',
     )
     .addOption(
-      createDurationOption('--max-downtime <time>', 'longest acceptable outage, as seen by the clients', '60s'),
+      createDurationOption(
+        '--max-downtime <time>',
+        'longest acceptable outage, as seen by the clients (default: 60s, or 5m for emulated VMs)',
+      ),
     );

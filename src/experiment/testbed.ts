@@ -14,11 +14,15 @@ export const createTestbed = (context: LabContext): Testbed => ({
   signal: context.session.signal,
 });
 
-/** Warns that tests on emulated guests may miss race conditions. */
-export async function warnIfEmulated({ session, lab, hosts }: LabContext): Promise<void> {
+/**
+ * Warns that tests on emulated guests may miss race conditions.
+ * @returns whether the guests are emulated
+ */
+export async function warnIfEmulated({ session, lab, hosts }: LabContext): Promise<boolean> {
   const accelerator = await getDrivers(lab).hypervisor.accelerator?.(hosts.host(getPrimaryGuest(lab).host), lab);
-  if (accelerator !== 'emulation') return;
+  if (accelerator !== 'emulation') return false;
   const hint = 'to create a new lab with containers, which run at native speed, run: lab up --hypervisor container';
   const warning = 'the guests are running under slow software emulation, so tests may miss race conditions';
   emitNotice(session, canRunInContainers(lab) ? `${warning}\n  ${hint}` : warning);
+  return true;
 }

@@ -2,6 +2,8 @@ import { setTimeout } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { getRequestIntervalMs, type JepsenHistoryLine, startClients } from '../../src/experiment/clients/start-clients.ts';
 import { buildClientActivity } from '../../src/experiment/clients/client-activity.ts';
+import { resolveClientConfig, toClientCliArgs } from '../../src/experiment/clients/client-options.ts';
+import { parseLab } from '../../src/drivers/parse-lab.ts';
 import { readOperation, runClientCheckers, writeOperation } from './client-operations.ts';
 
 test('the report marks lost and duplicate writes, long downtime and split-brain', () => {
@@ -68,6 +70,19 @@ test('the clients take turns, also while their requests fail at once', async () 
   const starts = others.map(({ from }) => from).toSorted((a, b) => a - b);
   const intervals = starts.slice(1).map((start, n) => start - (starts[n] ?? 0));
   expect(Math.min(...intervals)).toBeGreaterThan(getRequestIntervalMs((first?.to ?? 0) - (first?.from ?? 0)) / 2);
+});
+
+test.for([
+  { given: undefined, isEmulated: false, limit: 60_000 },
+  { given: undefined, isEmulated: true, limit: 300_000 },
+  { given: 60_000, isEmulated: true, limit: 60_000 },
+])('the downtime limit is $limit ms with --max-downtime $given, emulated: $isEmulated', (row) => {
+  const options = { read: '/bin/true', maxDowntime: row.given };
+
+  const config = resolveClientConfig(parseLab('guests: 2', 'lab.yaml'), options, row.isEmulated);
+
+  expect(config?.maxDowntime).toBe(row.limit);
+  expect(toClientCliArgs(options).join(' ').includes('--max-downtime')).toBe(row.given !== undefined);
 });
 
 test('clients do not start if the service is failing before any fault', async () => {

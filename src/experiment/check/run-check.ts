@@ -240,12 +240,12 @@ async function runCheckExperiment(
   const tested = await openTestedCluster(context, upError);
   const selection = selectResources(tested.resources, options.resources);
   await assertFailoverEnabled(tested);
-  await warnIfEmulated(context);
+  const isEmulated = await warnIfEmulated(context);
   shared.policy = await readPolicySettings(tested);
   let run: CheckRun | undefined;
   const collector = new ResultCollector(options, shared.policy);
   const scenario = async (runner: ExperimentRunner) => {
-    const runOptions = { ...options, clients: resolveClientConfig(context.lab, options) };
+    const runOptions = { ...options, clients: resolveClientConfig(context.lab, options, isEmulated) };
     run = new CheckRun(tested, runner, runOptions, collector.createListener(runner), shared);
     await testAll(run, selection, upError, options.jobs);
   };

@@ -7,22 +7,32 @@ import { assertRunnableProgram } from '../run-program.ts';
 export interface ClientOptions {
   readonly write?: string;
   readonly read?: string;
-  /** How long the service under test may be unresponsive, in milliseconds. */
-  readonly maxDowntime: number;
+  /** How long the service under test may be unresponsive, in milliseconds. Undefined for the default. */
+  readonly maxDowntime?: number;
 }
 
 /** The resolved client programs and downtime limit. */
 export interface ClientConfig extends ClientOptions {
   readonly read: string;
+  readonly maxDowntime: number;
 }
+
+/** Under emulation, each call to a resource agent takes seconds. DRBD fails over in 40 s on an idle machine. */
+const defaultMaxDowntimeMs = { native: 60_000, emulated: 300_000 };
 
 /**
  * Resolves the client programs from the options, falling back to lab.yaml.
+ * @param isEmulated - whether the guests are known to run under software emulation
  * @returns undefined if no clients are configured
  * @throws InvalidInputError
  */
-export function resolveClientConfig({ clients }: Lab, options: ClientOptions): ClientConfig | undefined {
-  const { write = clients?.write, read = clients?.read, maxDowntime } = options;
+export function resolveClientConfig(
+  { clients }: Lab,
+  options: ClientOptions,
+  isEmulated = false,
+): ClientConfig | undefined {
+  const { write = clients?.write, read = clients?.read } = options;
+  const maxDowntime = options.maxDowntime ?? defaultMaxDowntimeMs[isEmulated ? 'emulated' : 'native'];
   if (write === undefined && read === undefined) return undefined;
   if (read === undefined)
     throw invalidInput('--write', 'a write client requires a read client; specify --read as well');
@@ -32,4 +42,4 @@ export function resolveClientConfig({ clients }: Lab, options: ClientOptions): C
 
 /** Converts client options back to command-line arguments. */
 export const toClientCliArgs = ({ write, read, maxDowntime }: ClientOptions): readonly string[] =>
-  toCliArgs({ write, read, 'max-downtime': maxDowntime === 60_000 ? undefined : `${maxDowntime / 1000}s` });
+  toCliArgs({ write, read, 'max-downtime': maxDowntime === undefined ? undefined : `${maxDowntime / 1000}s` });

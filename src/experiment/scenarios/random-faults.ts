@@ -165,11 +165,12 @@ function withTestedCluster<T>(
   work: (tested: ClusterUnderTest, clients: ClientConfig | undefined) => Promise<T>,
 ): Promise<T> {
   return withLabContext(session, async (context: LabContext) => {
-    const clients = resolveClientConfig(context.lab, options);
+    // Report invalid clients before anything else.
+    resolveClientConfig(context.lab, options);
     await assertLabExists(context);
     const tested = await ClusterUnderTest.open(context, command);
-    await warnIfEmulated(context);
-    return work(tested, clients);
+    const isEmulated = await warnIfEmulated(context);
+    return work(tested, resolveClientConfig(context.lab, options, isEmulated));
   });
 }
 

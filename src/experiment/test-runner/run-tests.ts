@@ -110,7 +110,7 @@ export async function runTests(
 ): Promise<boolean> {
   const { jobs, keep } = options;
   paths.forEach(assertRunnableProgram);
-  const clients = resolveClientConfig(loadLabConfig(session), options);
+  let clients = resolveClientConfig(loadLabConfig(session), options);
   const runs = listTestRuns(paths, options);
   prepareReportsDirectory(runs.map(({ logs }) => logs));
   const workers = await confirmTestsAndPickWorkers(session, options, (context) => {
@@ -119,7 +119,10 @@ export async function runTests(
   });
   const sandboxes = workers.map(({ sandbox }) => sandbox);
   const release = await acquireTestLock(session, sandboxes);
-  const clusters = createClusters(session, workers, options.yes);
+  const clusters = createClusters(session, workers, options.yes, async (context) => {
+    // The default downtime limit depends on how the guests run, which is not known until they have started.
+    clients = resolveClientConfig(context.lab, options, await warnIfEmulated(context));
+  });
   const onLostSpare = (error: unknown) => {
     if (!isExpectedFailure(error)) throw error;
     emitNotice(
@@ -133,7 +136,7 @@ export async function runTests(
     return await runTestsOnClusters(
       clusters.map(({ reset }) => reset),
       runs,
-      { ...options, clients, onWait: session.onWait },
+      { ...options, getClients: () => clients, onWait: session.onWait },
       jobs === undefined ? onLostSpare : undefined,
     );
   } finally {
@@ -160,11 +163,15 @@ function getDefaultClusterCount(context: LabContext, runs: number): number {
   return runs < 20 ? 2 : 3;
 }
 
-/** Creates the primary cluster and its workers. Running VMs cannot be cloned, so VM workers use `lab up`. */
+/**
+ * Creates the primary cluster and its workers. Running VMs cannot be cloned, so VM workers use `lab up`.
+ * @param onStarted - called once the primary cluster is running, before any test
+ */
 function createClusters(
   session: Session,
   workers: readonly WorkerCluster[],
-  yes?: boolean,
+  yes: boolean | undefined,
+  onStarted: (context: LabContext) => Promise<void>,
 ): readonly ResettableCluster[] {
   // With three or more clusters, poll a starting cluster less often to leave CPU time for the others.
   const pause = workers.length > 1 ? 500 : undefined;
@@ -172,7 +179,7 @@ function createClusters(
   const copies = new Map<WorkerCluster, Promise<void>>();
   // Clone before the first test, since a restore modifies the primary cluster's files.
   async function onOpen(context: LabContext, snapshot: string): Promise<void> {
-    await warnIfEmulated(context);
+    await onStarted(context);
     snapshotName = snapshot;
     if (canCloneRunningCluster(context))
       for (const lab of workers) copies.set(lab, cloneClusterToWorker(context, lab, snapshot));
@@ -213,7 +220,7 @@ function createClusters(
 export async function runTestsOnClusters(
   clusters: readonly ClusterResetFunction[],
   runs: readonly TestRun[],
-  options: TestRunnerOptions & { readonly clients?: ClientConfig },
+  options: TestRunnerOptions & { readonly getClients?: () => ClientConfig | undefined },
   onLostSpare?: (error: unknown) => void,
 ): Promise<boolean> {
   const { keep, junit: file, onRunning, onResult } = options;
@@ -236,6 +243,7 @@ export async function runTestsOnClusters(
     showRunning();
     const experiment = createUserTestExperiment(run, await cluster.environment(), {
       ...options,
+      clients: options.getClients?.(),
       command: options.getRerunCommand(run),
     });
     const describeWait = () => `running ${run.path}`;

@@ -146,7 +146,8 @@ test('an otherwise passing test fails if the clients lose a write', async () => 
   writeFileSync(write, `#!/bin/sh\necho $1 >> ${directory}/stored\n`, { mode: 0o755 });
   writeFileSync(read, `#!/bin/sh\ntouch ${directory}/stored; cat ${directory}/stored\n`, { mode: 0o755 });
   const clients = { write, read, maxDowntime: 60_000 };
-  const { printed } = await runScripts({ 'keeps.sh': 'true', 'loses.sh': `: > ${directory}/stored` }, { clients });
+  const scripts = { 'keeps.sh': 'true', 'loses.sh': `: > ${directory}/stored` };
+  const { printed } = await runScripts(scripts, { getClients: () => clients });
   expect(printed).toMatch(/^passed +keeps.sh.*\nFAILED +loses.sh.*: \d+ acknowledged writes? lost/);
 });
 
@@ -155,7 +156,7 @@ test('client warnings do not mask a lost write', async () => {
   writeFileSync(read, '#!/bin/sh\n[ ! -e "$0.ran" ] || seq 0 9999 >&2\ntouch "$0.ran"\n', { mode: 0o755 });
   const { printed } = await runScripts(
     { 'a.sh': 'true' },
-    { clients: { write: '/bin/true', read, maxDowntime: 60_000 } },
+    { getClients: () => ({ write: '/bin/true', read, maxDowntime: 60_000 }) },
   );
   expect(printed).toMatch(/^FAILED.*acknowledged writes? lost/);
 });
@@ -186,7 +187,7 @@ test('an exported LAB_SEED does not disable the test lock', async () => {
 
 test('if the clients never receive a response, the test fails and the next one runs', async () => {
   const clients = { write: '/bin/false', read: '/bin/false', maxDowntime: 60_000 };
-  const { printed } = await runScripts({ 'a.sh': 'true', 'b.sh': 'true' }, { clients });
+  const { printed } = await runScripts({ 'a.sh': 'true', 'b.sh': 'true' }, { getClients: () => clients });
   expect(printed.match(/^FAILED.*the first read failed/gm)).toHaveLength(2);
 });
 
