@@ -10,11 +10,13 @@ interface Template {
   readonly description: string;
 }
 
-/** The templates, by name. test/real/containers/templates.test.ts checks each of them. */
+/** The templates, by name. The `templates` and `drbd` test suites follow their READMEs. */
 export const templates: ReadonlyMap<string, Template> = new Map([
   ['web', { directory: 'tutorial', description: 'a web server and a virtual IP (the tutorial)' }],
   ['haproxy', { directory: 'haproxy', description: 'a virtual IP and HAProxy in front of two web servers' }],
   ['postgresql', { directory: 'postgresql', description: 'a PostgreSQL primary with synchronous replication' }],
+  ['galera', { directory: 'galera', description: 'three MariaDB nodes with Galera replication' }],
+  ['drbd', { directory: 'drbd', description: 'DRBD, a filesystem, Apache and a virtual IP, on VMs' }],
   ['etcd', { directory: 'etcd', description: 'three etcd members, without Pacemaker' }],
 ]);
 

@@ -1,8 +1,9 @@
-import { mkdirSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdirSync, rmSync, statSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { execa } from 'execa';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { devDependencies } from '../../../package.json';
+import { listTemplateFiles, templates } from '../../../src/config/templates.ts';
 import { installNode } from '../node-versions.ts';
 import { createProject } from '../project.ts';
 
@@ -86,6 +87,24 @@ describe.for(setups)('installed by $manager, on Node $version', ({ manager, vers
     write('types.mts', types);
 
     await runShell('node_modules/.bin/tsc --noEmit --strict --module nodenext --target es2022 --types node types.mts');
+  });
+
+  test.for([...templates.keys()])('ships the %s template, whose programs are executable', async (name) => {
+    await runShell(`mkdir -p templates/${name} && cd templates/${name} && ../../node_modules/.bin/lab init -t ${name}`);
+
+    const isExecutable = (path: string) => (statSync(path).mode & 0o100) !== 0;
+    const originals = listTemplateFiles(name);
+    const copies = originals.map((path) => join(directory, 'templates', name, basename(path)));
+    expect(copies.map(isExecutable)).toEqual(originals.map(isExecutable));
+  });
+
+  test('checks a template', async () => {
+    const lab = '../node_modules/.bin/lab';
+    onTestFinished(async () => void (await runShell(`cd web && ${lab} destroy --yes`)));
+
+    const output = await runShell(`mkdir web && cd web && ${lab} init -t web && ${lab} check --only standby`);
+
+    expect(output).toMatch(/^1 passed/m);
   });
 
   test.for([...runners])('gives each of two %s test files a fresh guest', async (name) => {

@@ -1,0 +1,39 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { createTemplateProject } from '../template-project.ts';
+
+/* Follows the README of the drbd template. Under emulation, the whole default check would take too long. */
+
+const { lab, inGuest, connect, tryMistake } = createTemplateProject();
+const orders = 'http://192.168.77.100/cgi-bin/orders';
+
+beforeAll(() => lab('init', '--template', 'drbd'));
+afterAll(() => lab('sandbox', 'destroy', '--yes'));
+
+test('is in sync as soon as lab up ends', async () => {
+  await lab('up');
+
+  expect(await inGuest('web1', 'drbdadm cstate web && drbdadm dstate web')).toBe('Connected\nUpToDate/UpToDate');
+});
+
+test('fails over after a standby and a power loss', async () => {
+  const output = await lab('check', '--only', 'standby,power');
+
+  expect(output).toMatch(/^2 passed/m);
+  expect(output).not.toContain('replication of');
+});
+
+test('keeps its data through a shutdown, and can be reached as its README says', async () => {
+  await inGuest('web1', `curl -fsS '${orders}?4711'`);
+
+  await lab('down');
+  await lab('up');
+
+  expect(await connect()).toMatchObject({ exitCode: 0, all: expect.stringMatching(/^4711$/m) as string });
+});
+
+test('fails with the documented cause after the mistake in its README', async () => {
+  const { exitCode, all, cause } = await tryMistake();
+
+  expect(all).toContain(cause);
+  expect(exitCode, all).toBe(1);
+});
