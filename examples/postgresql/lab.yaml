@@ -7,9 +7,9 @@ setup:
     - { from: ha.conf, to: /etc/postgresql-common/ha.conf }
     - { from: pg_hba.conf, to: /etc/postgresql-common/pg_hba.conf }
   run:
-    # Pacemaker runs the server, so remove Debian's. The link keeps the version number out of the other files.
+    # Pacemaker runs the server, so remove Debian's. The links keep the version number out of the other files.
     - pg_dropcluster --stop "$(ls /etc/postgresql)" main
-    - ln -s /usr/lib/postgresql/*/bin/pg_ctl /usr/local/bin/
+    - ln -s /usr/lib/postgresql/*/bin/pg_ctl /usr/lib/postgresql/*/bin/psql /usr/local/bin/
     # Debian 12's "crm_attribute -p" rejects the score -INFINITY, which the agent needs. crm_master does the same job.
     - sed -i 's/crm_attribute -p /crm_master -l reboot /' /usr/lib/ocf/lib/heartbeat/ocf-shellfuncs
 cluster:
