@@ -6,6 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
 import { getLocalMachine } from '../../src/sandbox/machines.ts';
 import { ensureMinimalDebian } from '../real/machine.ts';
+import { defaultRelease } from '../real/release.ts';
 import { startLocalRegistry } from '../npm-registry.ts';
 import { findNpmDirectory } from './replay-journey.ts';
 
@@ -32,7 +33,8 @@ test('examples/github-actions.yml runs its tests in a container that has only De
   const commands = job.steps.flatMap(({ run }) => run ?? []).join('\n');
   // The container shares this machine's network but has its own cache.
   const { npm_config_cache: _, ...registry } = await startLocalRegistry();
-  const variables = Object.entries({ ...job.env, ...registry }).map(([name, value]) => `${name}=${value}`);
+  const env = { ...job.env, ...registry, LAB_TEST_RELEASE: defaultRelease };
+  const variables = Object.entries(env).map(([name, value]) => `${name}=${value}`);
   const hostPaths = [
     join(await ensureMinimalDebian('bookworm'), 'root'),
     process.execPath,

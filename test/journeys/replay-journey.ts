@@ -5,7 +5,7 @@ import { execa } from 'execa';
 import type { ExpectStatic } from 'vitest';
 import { quoteArgv } from '../../src/util/quote.ts';
 import { hasHardwareKvm } from '../real/hardware-kvm.ts';
-import { bootMachine } from '../real/machine.ts';
+import { bootMachine, loginArgs } from '../real/machine.ts';
 import { type Journey, renderTurn } from './journey.ts';
 import { adaptToKvm, maskScreen } from './masks.ts';
 import { readCodeBlocks, docPages } from './doc-blocks.ts';
@@ -80,7 +80,7 @@ export async function installLab(machine: JourneyMachine): Promise<void> {
 export function logIn({ systemd }: JourneyMachine, name: string) {
   const enterDirectory = `mkdir ${name} && cd ${name} && export XDG_STATE_HOME="$PWD/.state" &&`;
   const script = `${['first-hour', 'machines'].includes(name) ? '' : enterDirectory} exec bash --rcfile /home/prompts`;
-  const login = ['--uid=ada', '--property=PAMName=login', `--working-directory=${home}`, '--setenv=LANG=C.UTF-8'];
+  const login = [...loginArgs, '--setenv=LANG=C.UTF-8'];
   const shell = quoteArgv(['systemd-run', '--quiet', '--pty', '--collect', ...login, 'sh', '-lc', script]);
   const environment = ['PATH=/usr/sbin:/usr/bin:/sbin:/bin', 'TERM=xterm-256color'];
   return openTerminal(['nsenter', '--target', systemd, '--all', 'env', '-i', ...environment, 'sh', '-c', shell]);

@@ -10,6 +10,7 @@ import { inUserNamespaceArgv } from '../../src/sandbox/namespaces.ts';
 import { getLocalMachine } from '../../src/sandbox/machines.ts';
 import { sh } from '../../src/model/sh.ts';
 import wholeImage from '../../src/sandbox/whole-image.sh';
+import { defaultRelease } from './release.ts';
 
 /** These units would change settings and devices of the machine that runs the test. */
 const maskedUnits = ['systemd-sysctl', 'systemd-modules-load', 'systemd-udevd', 'systemd-udev-trigger'];
@@ -50,6 +51,16 @@ export async function ensureMinimalDebian(release: string): Promise<string> {
   renameSync(stagingDirectory, directory);
   return directory;
 }
+
+const home = '/home/Ada Lovelace';
+
+/** The systemd-run(1) options that start a login session for ada. */
+export const loginArgs = [
+  '--uid=ada',
+  '--property=PAMName=login',
+  `--working-directory=${home}`,
+  `--setenv=LAB_TEST_RELEASE=${defaultRelease}`,
+];
 
 /**
  * Boots a fresh Debian server, with its own systemd, in namespaces on this machine.
@@ -98,8 +109,6 @@ export async function bootMachine(release: string) {
       reject: false,
       input,
     });
-  const home = '/home/Ada Lovelace';
-  const login = ['--uid=ada', '--property=PAMName=login', `--working-directory=${home}`];
   const machine = {
     /** The PID of the server's systemd, as seen from this machine. */
     get systemd() {
@@ -113,7 +122,7 @@ export async function bootMachine(release: string) {
     ada(script: string) {
       // systemd replaces $$ with $.
       const escaped = script.replaceAll('$', () => '$$');
-      return run(['systemd-run', '--quiet', '--pipe', '--wait', '--collect', ...login, 'sh', '-lc', escaped]);
+      return run(['systemd-run', '--quiet', '--pipe', '--wait', '--collect', ...loginArgs, 'sh', '-lc', escaped]);
     },
     /** Copies images from this machine's cache (see `ensureImages`) into ada's. */
     async giveImages(names: readonly string[]) {

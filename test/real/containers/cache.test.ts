@@ -7,6 +7,7 @@ import { getLocalMachine } from '../../../src/sandbox/machines.ts';
 import wholeImage from '../../../src/sandbox/whole-image.sh';
 import { directory, environment } from '../lab.ts';
 import { seed, showSeedOnFailure } from '../../seed.ts';
+import { defaultRelease } from '../release.ts';
 
 /*
  * `lab up` must succeed when a random part of the cache is deleted.
@@ -121,7 +122,9 @@ test('a layer with an outdated base is rebuilt, and lab prune keeps it while in 
   await lab('first', 'sandbox', 'up');
   await lab('first', 'prune', '--yes');
 
-  expect(readdirSync(join(cache, layer, 'root/var/lib/cluster-lab-systems/bookworm/root/usr/bin'))).toEqual(['hello']);
+  expect(readdirSync(join(cache, layer, `root/var/lib/cluster-lab-systems/${defaultRelease}/root/usr/bin`))).toEqual([
+    'hello',
+  ]);
 });
 
 test('lab prune empties the cache when no lab is left', async () => {

@@ -100,11 +100,12 @@ ln -s ${outside}/secret etc/os-release; mkfifo etc/passwd; mknod -m 666 dev/disk
 describe('a rolling upgrade from Debian 12 to an image of Debian 14', () => {
   const versions = async () =>
     (await expectExit(0, 'ssh', '--all', '--', 'pacemakerd --version')).match(/\w+: Pacemaker \d/g)?.sort();
-  const upgraded = 'guests: { molly: {}, frederick: { image: { oci: docker-archive:node.tar } } }';
+  const image = 'image: { install: { debian: bookworm } }';
+  const upgraded = `${image}\nguests: { molly: {}, frederick: { image: { oci: docker-archive:node.tar } } }`;
 
   it('asks before recreating a guest', async () => {
     await createOciImage(`docker-archive:${inProject('node.tar')}`, [await ensureNodeLayer('forky')]);
-    writeLab('guests: [molly, frederick]');
+    writeLab(`${image}\nguests: [molly, frederick]`);
     await expectExit(0, 'up');
     await expectExit(0, 'snapshot', 'save', 'before');
     writeLab(upgraded);

@@ -21,6 +21,7 @@ import { getLocalMachine } from '../../../src/sandbox/machines.ts';
 import { ensureImages } from '../images.ts';
 import { expandChanges } from '../../../src/engine/expand.ts';
 import { runToExit } from '../../../src/util/run-or-throw.ts';
+import { defaultRelease } from '../release.ts';
 
 /*
  * Tests lab's cluster commands against real corosync and Pacemaker. The two nodes are local namespaces rather than
@@ -62,7 +63,7 @@ beforeAll(async () => {
         'the image',
       ),
     )
-    .map((name) => join(getLocalMachine().cache, name, 'root/var/lib/cluster-lab-systems/bookworm/root'))
+    .map((name) => join(getLocalMachine().cache, name, `root/var/lib/cluster-lab-systems/${defaultRelease}/root`))
     .join(':');
   const pids: string[] = [];
   for (const { name } of lab.guests) {

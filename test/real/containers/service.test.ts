@@ -2,6 +2,7 @@ import { cpSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { execa } from 'execa';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { createProject } from '../project.ts';
+import { defaultRelease } from '../release.ts';
 
 /* Runs examples/service as a CI job would. The tests build on each other. */
 
@@ -31,7 +32,7 @@ test('the cause of a failed service start appears in the output, the JUnit file 
 
 test('packages go into a layer that contains only their files', async () => {
   const [base, layer] = [0, 1].map((n) =>
-    project.path(`state/lab/job-7/box/layers/${n}/var/lib/cluster-lab-systems/bookworm/root/usr/bin`),
+    project.path(`state/lab/job-7/box/layers/${n}/var/lib/cluster-lab-systems/${defaultRelease}/root/usr/bin`),
   ) as [string, string];
 
   expect(readdirSync(base)).not.toContain('node');
