@@ -1,6 +1,7 @@
 import { rmSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { createProject } from '../project.ts';
+import { otherRelease } from '../release.ts';
 
 /* One lab goes through an edit of each class (src/config/schema/edit-effects.ts). The tests run in order. */
 
@@ -73,7 +74,7 @@ test('a new image path applies after a rebuild', async () => {
 
 test('a rebuild is refused without starting a stopped sandbox', async () => {
   await lab('sandbox', 'down');
-  writeLab('guests: { molly: { image: { install: { debian: trixie } } }, frederick: {} }');
+  writeLab(`guests: { molly: { image: { install: { debian: ${otherRelease} } } }, frederick: {} }`);
 
   for (const flags of [['--dry-run'], []])
     expect(await start('up', ...flags)).toMatchObject({
