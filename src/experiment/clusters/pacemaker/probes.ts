@@ -133,17 +133,36 @@ function copyCibScript(resources: readonly TopLevelResource[], runsPacemaker: bo
   return resources.some(needsAttributes) ? copy : `${isCurrent} || ${copy}`;
 }
 
+/**
+ * Lists the primitives whose agents may still be choosing a primary. A node that has lost contact with the others
+ * cannot tell whether there already is one.
+ */
+const listChoosingPrimary = ({ quorate, unclean, awaitingPromotion }: PacemakerState): readonly string[] =>
+  quorate && unclean.length === 0 ? awaitingPromotion : [];
+
+/** Returns why a probe could interfere with the cluster's work on this guest, or undefined if it is safe. */
+function findReasonNotToProbe({ primitives }: TopLevelResource, guest: string, state: PacemakerState) {
+  if (state.changing.length > 0) return 'a resource operation is still in progress';
+  // pgsql counts its monitor calls in a file. If a probe is the deciding call, the score goes to the CIB copy, and
+  // the count starts again.
+  const choosing = listChoosingPrimary(state);
+  const isCandidate = primitives.some(({ id }) => choosing.includes(id) && state.runs.get(id)?.includes(guest));
+  return isCandidate ? 'its agent has not chosen a primary yet' : undefined;
+}
+
 async function probeResources(
   guest: GuestScriptRunner,
   resources: readonly TopLevelResource[],
   state: PacemakerState | undefined,
 ) {
-  const probed = resources.filter(needsProbe);
-  // A probe could interfere with a start or stop in progress.
-  if (state?.changing.length || probed.length === 0) {
-    const changing: ResourceActivity = { is: 'unknown', why: 'a resource operation is still in progress' };
-    return probed.map(({ id }) => [id, changing] as const);
+  const probed: TopLevelResource[] = [];
+  const postponed: (readonly [string, ResourceActivity])[] = [];
+  for (const resource of resources.filter(needsProbe)) {
+    const why = state && findReasonNotToProbe(resource, guest.name, state);
+    if (why === undefined) probed.push(resource);
+    else postponed.push([resource.id, { is: 'unknown', why }]);
   }
+  if (probed.length === 0) return postponed;
   const timeoutScale = await guest.timeoutScale();
   const primitives = probed.flatMap((resource) => resource.primitives);
   const [, ...results] = await guest.run([
@@ -154,7 +173,7 @@ async function probeResources(
   ]);
   // After a power loss, a database agent reports a crash. Pacemaker recovers the instance when the node rejoins.
   const crashCodes = state ? [ocfExitCodes.failedPromoted] : [ocfExitCodes.failedPromoted, ocfExitCodes.error];
-  return probed.map((resource) => {
+  const activities = probed.map((resource) => {
     const getOutput = (primitive: PrimitiveResource) =>
       assertDefined(results[primitives.indexOf(primitive)], 'the result of a probe');
     const all = resource.primitives.map((primitive) =>
@@ -162,6 +181,7 @@ async function probeResources(
     );
     return [resource.id, combineProbeResults(resource, all)] as const;
   });
+  return [...postponed, ...activities];
 }
 
 /**
@@ -219,7 +239,9 @@ export async function readPacemakerGuestState(
   // Debian's package starts a cluster whose only node is `node1`.
   const view = state && [...state.nodes, ...state.online].includes(name) ? state : undefined;
   const isIdleController =
-    view?.controller === name && view.changing.length === 0 && (await isPacemakerIdle(node, name));
+    view?.controller === name &&
+    view.changing.length + listChoosingPrimary(view).length === 0 &&
+    (await isPacemakerIdle(node, name));
   const getReportedActivity = (resource: TopLevelResource): ResourceActivity => ({
     is: view && listGuestsWhereActive(view, resource).includes(name) ? 'active' : 'inactive',
   });

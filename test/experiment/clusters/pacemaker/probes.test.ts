@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { ScriptResult } from '../../../../src/experiment/clusters/inspection.ts';
 import {
   mergePacemakerReadings,
@@ -129,5 +129,55 @@ test.each([
     isBusy,
     lost: ['b'],
     unclean: ['b'],
+  });
+});
+
+describe('a promotable resource that started at 06:00:00', () => {
+  const promotable = '<meta_attributes><nvpair name="promotable" value="true"/></meta_attributes>';
+  const resources = parseResources(`<clone id="db-clone">${promotable}${primitive('db')}</clone>`);
+  const defaults = { now: '06:00:20', runsOn: 'a', peerRole: 'Unpromoted', quorum: true, isPeerUnclean: false };
+
+  /** Reads guest a, whose agent would say that it is the primary. */
+  function readGuest(overrides: Partial<typeof defaults>) {
+    const { now, runsOn, peerRole, quorum, isPeerUnclean } = { ...defaults, ...overrides };
+    const stdout = `<pacemaker-result>
+      <summary><current_dc name="a" with_quorum="${quorum}"/><last_update time="Sat Jan  2 ${now} 2027"/></summary>
+      <nodes><node name="a" online="true"/><node name="b" online="true" unclean="${isPeerUnclean}"/></nodes>
+      <resources><clone id="db-clone" multi_state="true">
+        <resource id="db" role="Unpromoted" managed="true"><node name="${runsOn}"/></resource>
+        <resource id="db" role="${peerRole}" managed="true"><node name="b"/></resource>
+      </clone></resources>
+      <node_history><resource_history id="db">
+        <operation_history task="start" rc="0" last-rc-change="Sat Jan  2 06:00:00 2027"/>
+      </resource_history></node_history></pacemaker-result>`;
+    const guest = fakeGuest([
+      [/crm_mon/, { stdout }],
+      [/crmadmin/, { stdout: 'S_IDLE' }],
+      [/p\/db monitor/, { code: 8 }],
+    ]);
+    return readPacemakerGuestState(guest, resources);
+  }
+
+  test('is not probed while its agent is choosing a primary, and keeps the cluster busy', async () => {
+    expect(await readGuest({})).toMatchObject({
+      activity: { 'db-clone': { is: 'unknown' } },
+      cluster: { isIdle: false },
+    });
+  });
+
+  test('is probed on a guest where the cluster does not run it', async () => {
+    expect(await readGuest({ runsOn: 'c' })).toMatchObject({ activity: { 'db-clone': { is: 'active' } } });
+  });
+
+  test.for<[string, Partial<typeof defaults>]>([
+    ['another node is the primary', { peerRole: 'Promoted' }],
+    ['it has had a minute to choose', { now: '06:01:00' }],
+    ['the node has no quorum', { quorum: false }],
+    ['another node has yet to be fenced', { isPeerUnclean: true }],
+  ])('is probed if %s, so that a second primary is found', async ([, overrides]) => {
+    expect(await readGuest(overrides)).toMatchObject({
+      activity: { 'db-clone': { is: 'active' } },
+      cluster: { isIdle: true },
+    });
   });
 });
