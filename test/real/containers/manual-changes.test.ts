@@ -7,7 +7,11 @@ import { RealLab } from '../real-lab.ts';
 
 /* The tests build on each other. */
 
-const lab = new RealLab('by-hand', breakableLab + 'setup: { packages: [pcs, crmsh, iptables, libxml2-utils] }\n');
+// On Debian 13, pcsd needs more than the default memory.
+const lab = new RealLab(
+  'by-hand',
+  `${breakableLab.replaceAll('{}', '{ memory: 1G }')}setup: { packages: [pcs, crmsh, iptables, libxml2-utils] }\n`,
+);
 beforeAll(() => lab.mustRun('up'));
 afterAll(() => lab.mustRun('destroy', '--yes'));
 

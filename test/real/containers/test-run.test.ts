@@ -1,4 +1,4 @@
-import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { execa } from 'execa';
@@ -152,10 +152,7 @@ describe('lab test', () => {
 it('examples/resource-agent passes a shard of its tests, and writes JUnit', async () => {
   const example = new RealLab('agent', '');
   cpSync('examples/resource-agent', example.directory, { recursive: true });
-  const file = join(example.directory, 'lab.yaml');
-  // Use the same packages as images.ts to avoid building another image.
-  const yaml = readFileSync(file, 'utf8').replace('[libxml2-utils]', '[pcs, crmsh, iptables, libxml2-utils]');
-  writeFileSync(file, `${yaml}hypervisor: container\n`);
+  appendFileSync(join(example.directory, 'lab.yaml'), 'hypervisor: container\n');
   onTestFinished(async () => {
     await example.mustRun('destroy', '--yes');
   });
