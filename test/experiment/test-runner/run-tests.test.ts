@@ -20,7 +20,7 @@ const defaults = { repeat: 1, seed: 1, within: 60_000, getRerunCommand: () => ''
 interface ScriptRunOptions extends TestRunnerOptions, TestRunSelection {
   readonly jobs: number;
   readonly hasSpare: boolean;
-  readonly clients: ClientConfig;
+  readonly getClients: () => ClientConfig;
 }
 
 /** Runs scripts as tests on `jobs` fake clusters. $CLUSTER holds the cluster's index. */
