@@ -1,5 +1,6 @@
 import type { ClusterSample, FailedAction, FaultHistory } from '../failover/history.ts';
 import { listFormerHolders, listGuestsHoldingResource } from '../failover/samples.ts';
+import type { Violation } from './violation.ts';
 
 /* Decides when `cluster.rejoin` runs, and which failures it accounts for. */
 
@@ -32,4 +33,12 @@ export function isResolvedByRejoin(history: FaultHistory, { resource, guest, wha
   const rejoin = findRejoinPeriod(history);
   if (!rejoin || at === undefined || at >= rejoin.at || !/^(start |monitor not running)/i.test(what)) return false;
   return listFormerPrimaries(history).some((primary) => primary.resource === resource && primary.guest === guest);
+}
+
+/** Whether a violation is a former primary's failure to start, in a lab without `cluster.rejoin`. */
+export function mayNeedRejoin(history: FaultHistory, violation: Violation): boolean {
+  if (history.canRejoin || violation.type !== 'action-failed' || violation.action !== 'start') return false;
+  return listFormerPrimaries(history).some(
+    ({ resource, guest }) => resource === violation.resource && guest === violation.node,
+  );
 }

@@ -1,5 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { FailedAction } from '../../../src/experiment/failover/history.ts';
+import { judgeScenario } from '../../../src/experiment/verdict/policy.ts';
+import { toScenarioResults } from '../../../src/experiment/verdict/render/results.ts';
 import {
   buildFailedAction,
   type HistoryOverrides,
@@ -10,7 +12,7 @@ import {
   simulatePeriods,
   web,
 } from '../failover/scripted-history.ts';
-import { judgeHistory } from './records.ts';
+import { buildRecord, judgeHistory } from './records.ts';
 
 const cluster: HistoryOverrides = { canRejoin: true, expectations: [promotableWeb], rule: { isGentle: true } };
 const failover = { story: { 0: '-A' } };
@@ -79,6 +81,23 @@ describe('with cluster.rejoin', () => {
 
     expect(judgeHistory(history).findings).toEqual(['failed replica-disconnected']);
   });
+});
+
+test.for<[string, boolean, FailedAction, HistoryOverrides]>([
+  ['the former primary fails to start', true, buildFailedAction('a', 'start error'), {}],
+  ['the former primary fails to stop', false, buildFailedAction('a', 'stop error'), {}],
+  ['another node fails to start', false, buildFailedAction('b', 'start error'), {}],
+  ['the resource is not promotable', false, buildFailedAction('a', 'start error'), { expectations: [web] }],
+  ['lab.yaml already has it', false, buildFailedAction('a', 'start error'), { canRejoin: true }],
+])('if %s, cluster.rejoin is suggested: %s', ([, isSuggested, failure, overrides]) => {
+  const ending: ScriptedPeriod = { after: 'end', story: { 0: 'sA' }, failures: [failure] };
+  const { history } = simulateFault(failover, { ...cluster, canRejoin: undefined, ...overrides }, ending);
+  const record = buildRecord('standby', [], { histories: [history] });
+
+  const [result] = toScenarioResults(judgeScenario(record, { exemptions: [], packagedAgentIds: [] }));
+
+  expect(result?.verdict).toBe('failed');
+  expect(result?.hint?.includes('cluster.rejoin') ?? false).toBe(isSuggested);
 });
 
 describe('with cluster.health and Pacemaker', () => {

@@ -3,6 +3,7 @@ import { computeFailoverMs } from '../fault-reaction.ts';
 import type { ScenarioFinding } from '../findings.ts';
 import type { ScenarioOutcome } from '../policy.ts';
 import type { ScenarioRecord, SuggestedFix } from '../record.ts';
+import { mayNeedRejoin } from '../rejoin.ts';
 import { type Violation, violationCategories } from '../violation.ts';
 import { describeCauses, describeFinding } from './findings.ts';
 
@@ -40,6 +41,8 @@ function getHint(record: ScenarioRecord, { violation, evidence, exemption }: Sce
   const describeAcceptance = (key: string) => `to accept this risk, set cluster.accept.${key} to a reason in lab.yaml`;
   if (exemption !== undefined) return undefined;
   if (type === 'former-primary') return "set cluster.rejoin in lab.yaml to commands that copy the new primary's data";
+  if (record.histories?.some((history) => mayNeedRejoin(history, violation)))
+    return 'if a former primary needs manual recovery, set cluster.rejoin in lab.yaml to the commands for it';
   if (type === 'unexpected-fencing') return 'Pacemaker fences a node if a resource fails to stop on it';
   if (type === 'replica-disconnected' && phase === 'setup')
     return `if the instances share storage, set cluster.expectations.${resource}.replicas to "unconnected" in lab.yaml`;
