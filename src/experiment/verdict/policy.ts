@@ -1,5 +1,6 @@
 import { findScenarioFindings, type ScenarioFinding } from './findings.ts';
 import type { CheckRecording, PolicySettings, ScenarioRecord } from './record.ts';
+import { mayNeedRejoin } from './rejoin.ts';
 import { violationCategories } from './violation.ts';
 
 /* Turns what `lab check` recorded into findings and an exit code. Nothing in this folder does I/O or reads a clock. */
@@ -77,6 +78,10 @@ export function judgeScenario(
   return { record, verdict: decisive.severity === 'warning' ? 'warning' : 'skipped', findings, repeats };
 }
 
+/** Whether the failover itself worked, and only the former primary did not come back. Other faults may show more. */
+const hasOnlyFailedToRejoin = ({ record, findings }: ScenarioOutcome): boolean =>
+  findings.every(({ severity, violation }) => severity === 'warning' || mayNeedRejoin(record, violation));
+
 /**
  * Checks whether running a scenario would only repeat a known failure, because a scenario that it builds on failed.
  * @returns the name of that scenario
@@ -85,7 +90,8 @@ export function findKnownFailure(
   earlier: readonly ScenarioOutcome[],
   planned: Pick<ScenarioRecord, 'resource' | 'buildsOn'>,
 ): string | undefined {
-  return listPrerequisites(earlier, planned).find(({ verdict }) => verdict === 'failed')?.record.scenario;
+  const isBlocking = (outcome: ScenarioOutcome) => outcome.verdict === 'failed' && !hasOnlyFailedToRejoin(outcome);
+  return listPrerequisites(earlier, planned).find(isBlocking)?.record.scenario;
 }
 
 /** Turns a recording into one outcome per scenario, each cause reported once, and the exit code of `lab check`. */

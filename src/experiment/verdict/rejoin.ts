@@ -1,5 +1,6 @@
 import type { ClusterSample, FailedAction, FaultHistory } from '../failover/history.ts';
 import { listFormerHolders, listGuestsHoldingResource } from '../failover/samples.ts';
+import type { ScenarioRecord } from './record.ts';
 import type { Violation } from './violation.ts';
 
 /* Decides when `cluster.rejoin` runs, and which failures it accounts for. */
@@ -36,9 +37,8 @@ export function isResolvedByRejoin(history: FaultHistory, { resource, guest, wha
 }
 
 /** Whether a violation is a former primary's failure to start, in a lab without `cluster.rejoin`. */
-export function mayNeedRejoin(history: FaultHistory, violation: Violation): boolean {
-  if (history.canRejoin || violation.type !== 'action-failed' || violation.action !== 'start') return false;
-  return listFormerPrimaries(history).some(
-    ({ resource, guest }) => resource === violation.resource && guest === violation.node,
-  );
+export function mayNeedRejoin({ histories = [] }: ScenarioRecord, violation: Violation): boolean {
+  if (violation.type !== 'action-failed' || violation.action !== 'start') return false;
+  const primaries = histories.filter(({ canRejoin }) => !canRejoin).flatMap(listFormerPrimaries);
+  return primaries.some(({ resource, guest }) => resource === violation.resource && guest === violation.node);
 }

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { FailedAction } from '../../../src/experiment/failover/history.ts';
-import { judgeScenario } from '../../../src/experiment/verdict/policy.ts';
+import { findKnownFailure, judgeScenario } from '../../../src/experiment/verdict/policy.ts';
 import { toScenarioResults } from '../../../src/experiment/verdict/render/results.ts';
 import {
   buildFailedAction,
@@ -89,15 +89,17 @@ test.for<[string, boolean, FailedAction, HistoryOverrides]>([
   ['another node fails to start', false, buildFailedAction('b', 'start error'), {}],
   ['the resource is not promotable', false, buildFailedAction('a', 'start error'), { expectations: [web] }],
   ['lab.yaml already has it', false, buildFailedAction('a', 'start error'), { canRejoin: true }],
-])('if %s, cluster.rejoin is suggested: %s', ([, isSuggested, failure, overrides]) => {
+])('if %s, cluster.rejoin is suggested and the other scenarios run: %s', ([, isSuggested, failure, overrides]) => {
   const ending: ScriptedPeriod = { after: 'end', story: { 0: 'sA' }, failures: [failure] };
   const { history } = simulateFault(failover, { ...cluster, canRejoin: undefined, ...overrides }, ending);
   const record = buildRecord('standby', [], { histories: [history] });
 
-  const [result] = toScenarioResults(judgeScenario(record, { exemptions: [], packagedAgentIds: [] }));
+  const outcome = judgeScenario(record, { exemptions: [], packagedAgentIds: [] });
 
+  const [result] = toScenarioResults(outcome);
   expect(result?.verdict).toBe('failed');
   expect(result?.hint?.includes('cluster.rejoin') ?? false).toBe(isSuggested);
+  expect(findKnownFailure([outcome], { resource: 'web', buildsOn: ['standby'] }) === undefined).toBe(isSuggested);
 });
 
 describe('with cluster.health and Pacemaker', () => {

@@ -1,5 +1,6 @@
 import { cpSync, readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { CheckRecording } from '../../../src/experiment/verdict/record.ts';
 import { createProject } from '../project.ts';
 
 /* Bootstrap, health checks and snapshots of replicated services. templates.test.ts covers `cluster.rejoin`. */
@@ -109,9 +110,10 @@ describe('the stock pgsql agent without cluster.rejoin', () => {
     const { all } = await start('check', '--jobs', '1');
 
     const recording = readFileSync(path('lab-report/check/recording.json'), 'utf8');
-    const { records } = JSON.parse(recording) as { records: { scenario: string }[] };
+    const { records } = JSON.parse(recording) as CheckRecording;
     expect(all).not.toContain('aborted');
-    expect(records.map(({ scenario }) => scenario)).toEqual(
+    expect(all).toContain('set cluster.rejoin in lab.yaml');
+    expect(records.flatMap(({ scenario, histories }) => (histories?.length ? scenario : []))).toEqual(
       expect.arrayContaining(['standby', 'move', 'crash', 'power', 'pause', 'stop-cluster', 'partition']),
     );
     expect(await lab('status')).toMatch(healthy);

@@ -41,7 +41,7 @@ function getHint(record: ScenarioRecord, { violation, evidence, exemption }: Sce
   const describeAcceptance = (key: string) => `to accept this risk, set cluster.accept.${key} to a reason in lab.yaml`;
   if (exemption !== undefined) return undefined;
   if (type === 'former-primary') return "set cluster.rejoin in lab.yaml to commands that copy the new primary's data";
-  if (record.histories?.some((history) => mayNeedRejoin(history, violation)))
+  if (mayNeedRejoin(record, violation))
     return 'if a former primary needs manual recovery, set cluster.rejoin in lab.yaml to the commands for it';
   if (type === 'unexpected-fencing') return 'Pacemaker fences a node if a resource fails to stop on it';
   if (type === 'replica-disconnected' && phase === 'setup')
