@@ -1,6 +1,10 @@
 import { setTimeout } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { getRequestIntervalMs, type JepsenHistoryLine, startClients } from '../../src/experiment/clients/start-clients.ts';
+import {
+  getRequestIntervalMs,
+  type JepsenHistoryLine,
+  startClients,
+} from '../../src/experiment/clients/start-clients.ts';
 import { buildClientActivity } from '../../src/experiment/clients/client-activity.ts';
 import { resolveClientConfig, toClientCliArgs } from '../../src/experiment/clients/client-options.ts';
 import { parseLab } from '../../src/drivers/parse-lab.ts';

@@ -24,7 +24,7 @@ export function createTemplateProject() {
     ...project,
     connect: () => followSection('Connect'),
     /** @returns how the commands ended, and the cause that the README promises */
-    async tryMistake() {
+    tryMistake: async () => {
       const { section, exitCode, all } = await followSection('Try a mistake');
       const [, cause = 'a cause in the README'] = /fails with `(.*?)`/.exec(section) ?? [];
       return { exitCode, all, cause };

@@ -241,11 +241,8 @@ export async function runTestsOnClusters(
   async function runOne(run: TestRun, cluster: Testbed, isFirst: boolean): Promise<void> {
     running.add(run);
     showRunning();
-    const experiment = createUserTestExperiment(run, await cluster.environment(), {
-      ...options,
-      clients: options.getClients?.(),
-      command: options.getRerunCommand(run),
-    });
+    const testOptions = { ...options, clients: options.getClients?.(), command: options.getRerunCommand(run) };
+    const experiment = createUserTestExperiment(run, await cluster.environment(), testOptions);
     const describeWait = () => `running ${run.path}`;
     const outcome = await awaitWithProgress(options, describeWait, runExperiment(cluster, experiment));
     running.delete(run);

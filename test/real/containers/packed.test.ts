@@ -100,7 +100,9 @@ describe.for(setups)('installed by $manager, on Node $version', ({ manager, vers
 
   test('checks a template', async () => {
     const lab = '../node_modules/.bin/lab';
-    onTestFinished(async () => void (await runShell(`cd web && ${lab} destroy --yes`)));
+    onTestFinished(async () => {
+      await runShell(`cd web && ${lab} destroy --yes`);
+    });
 
     const output = await runShell(`mkdir web && cd web && ${lab} init -t web && ${lab} check --only standby`);
 
