@@ -172,7 +172,7 @@ describe('a lab with real software and a pcs script', () => {
       'lab.yaml',
       `name: software
 hypervisor: container
-guests: { node1: {}, node2: { memory: ${memory} } }
+guests: { node1: { memory: 1G }, node2: { memory: ${memory} } }
 cluster: { resources: resources.sh }
 setup:
   packages: [${packages}]
