@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import {
   getRequestIntervalMs,
   type JepsenHistoryLine,
@@ -87,6 +87,23 @@ test.for([
 
   expect(config?.maxDowntime).toBe(row.limit);
   expect(toClientCliArgs(options).join(' ').includes('--max-downtime')).toBe(row.given !== undefined);
+});
+
+test('a service that answers at once is sent requests at the highest rate', async () => {
+  vi.useFakeTimers({ toFake: ['performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const clients = await startClients(
+    async () => ({ answered: true, message: '' }),
+    () => {},
+    false,
+  );
+  onTestFinished(clients.halt);
+  const sent = clients.operations.length;
+
+  // Instant answers yield the shortest interval, which has passed by now.
+  vi.advanceTimersByTime(getRequestIntervalMs(0));
+
+  await expect.poll(() => clients.operations.length, { timeout: 5000 }).toBeGreaterThanOrEqual(Math.max(sent, 2) + 1);
 });
 
 test('clients do not start if the service is failing before any fault', async () => {

@@ -40,8 +40,8 @@ const clientCount = 3;
 
 /**
  * Returns the time from the start of one request to the start of the next, across all clients. The clients share the
- * machine with the guests, and expensive ones that ran flat out would slow down the failover that they measure. The
- * fastest request is an upper bound on the CPU time of each, so this limits them to about a third of a CPU.
+ * CPUs with the guests, so without a rate limit they would slow down the failover that they measure. The fastest
+ * request approximates the CPU time of one, so the clients use about a third of a CPU, or more at the minimum rate.
  */
 export const getRequestIntervalMs = (fastestRequestMs: number): number =>
   Math.min(500, Math.max(30, 3 * fastestRequestMs));
