@@ -79,7 +79,7 @@ test('skipped scenarios share one line at the end of their service', () => {
 
   expect(terminal.slice(6, 9)).toEqual([
     '  passed   survives crash',
-    '  skipped  power, unplug (blocked by the failure in "standby")',
+    '  skipped  power, unplug (same finding as in "standby")',
     'db',
   ]);
 });

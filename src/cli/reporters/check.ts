@@ -52,7 +52,7 @@ function formatSummary(outcome: LabCheckSummary): string {
 function formatSkippedScenarios(skipped: readonly ScenarioResult[]): readonly string[] {
   return [...new Set(skipped.map(({ repeats = '' }) => repeats))].map((original) => {
     const names = new Set(skipped.filter(({ repeats }) => repeats === original).map(({ scenario }) => scenario));
-    return wrapToTerminal('  skipped  ', `${[...names].join(', ')} (blocked by the failure in "${original}")`);
+    return wrapToTerminal('  skipped  ', `${[...names].join(', ')} (same finding as in "${original}")`);
   });
 }
 
