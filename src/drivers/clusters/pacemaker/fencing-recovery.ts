@@ -28,7 +28,7 @@ export function planCleanups(fenced: readonly FencedGuest[], { guest: on, state 
 }
 
 /** Returns changes that abort the run and report which resources caused fencing. */
-export function planAbort(
+export function planAbortAfterFencing(
   { lab }: ResourceFileContext,
   fenced: readonly FencedGuest[],
   { state }: RespondingNode,
@@ -49,7 +49,7 @@ export function planFencingRecovery(
   const unrecoverable = fenced.filter(
     ({ guest, resource }) => !file.corrected.has(resource) || file.restarts.has(guest),
   );
-  if (unrecoverable.length > 0) return planAbort(file, unrecoverable, live);
+  if (unrecoverable.length > 0) return planAbortAfterFencing(file, unrecoverable, live);
   const rebooted = fenced.filter(({ is }) => is === 'back');
   if (rebooted.length === 0) return [wait(fenced.map(describeFencedGuest).join('; '))];
   const starts = rebooted.flatMap((node) => {

@@ -60,16 +60,16 @@ export async function planFileChanges(
   copies: readonly CibCopy[],
 ): Promise<readonly Change[]> {
   const loaded = await file.source.read(readers.host);
-  return loaded ? planCopyUpdates(file, readers, loaded.configuration, copies) : planCommandRun(file);
+  return loaded ? planCopyUpdates(file, readers, loaded.configuration, copies) : planResourceScriptRun(file);
 }
 
 /** Returns the change that runs the file's commands. An XML file has none. */
-export const planCommandRun = ({ source: { commands } }: ResourceFileContext): readonly Change[] =>
+export const planResourceScriptRun = ({ source: { commands } }: ResourceFileContext): readonly Change[] =>
   commands ? [commands.run] : [];
 
 /** Checks whether the changes only run the file's commands, so that applying the result needs another pass. */
 export const includesCommandRun = (file: ResourceFileContext, changes: readonly Change[]) =>
-  planCommandRun(file).some((run) => changes.includes(run));
+  planResourceScriptRun(file).some((run) => changes.includes(run));
 
 /** Returns a notice if the file has commands that lab does not run. */
 export function describeSkippedCommands(

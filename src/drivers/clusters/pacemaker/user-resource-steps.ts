@@ -35,7 +35,7 @@ import {
   markEffectsUnknown,
   listPreviousIds,
   planFileChanges,
-  planCommandRun,
+  planResourceScriptRun,
   includesCommandRun,
   describeSkippedCommands,
   previewFileChanges,
@@ -43,7 +43,7 @@ import {
 import {
   planCorrectionRecord,
   planCleanups,
-  planAbort,
+  planAbortAfterFencing,
   planFencingRecovery,
   readNodeProblems,
 } from './fencing-recovery.ts';
@@ -156,7 +156,7 @@ export function ensureUserResourcesApplied(file: ResourceFileContext): Task {
   const { lab, source } = file;
   const expectedChanges = source.known
     ? [...planCopyUpdate(file, source.known.configuration, {}), waitForIdleChange]
-    : [...planCommandRun(file), placeholderChange('apply the resulting CIB changes')];
+    : [...planResourceScriptRun(file), placeholderChange('apply the resulting CIB changes')];
   const readCopy = async ({ guest }: RespondingNode): Promise<CibCopy> => ({
     on: guest.name,
     cib: await readCib(guest),
@@ -202,7 +202,7 @@ export function waitForUserResources(file: ResourceFileContext): Task {
   return task({ title: 'Wait for your resources to start', waitPolicy, isResourceFailure: true }, async (readers) => {
     const live = await getRespondingNodeOrThrow(readers, file.lab);
     const { fenced, problem } = await readNodeProblems(file, readers, live);
-    if (fenced.length > 0) return planAbort(file, fenced, live);
+    if (fenced.length > 0) return planAbortAfterFencing(file, fenced, live);
     if (problem) return [wait(problem)];
     const { guest } = live;
     const [loaded, cib, isSettled] = await Promise.all([
