@@ -98,3 +98,18 @@ test('with an HTTPS mirror, guests trust the local machine’s certificates so t
   );
   expect(getMmdebstrapArgv('').join('\n')).not.toContain('ca-certificates');
 });
+
+const deviceAgents = ['apc-snmp', 'ipmilan', 'redfish', 'virsh'].map((name) => `fence-agents-${name}`);
+
+test.for([
+  { release: 'bookworm', device: 'ipmi', expected: ['fence-agents'] },
+  { release: 'trixie', device: 'ipmi', expected: deviceAgents },
+  { release: 'trixie', device: 'sbd', expected: [...deviceAgents, 'fence-agents-sbd'] },
+])('a $release image for $device has the fence agents $expected', ({ release, device, expected }) => {
+  const lab = parseLab(`fencing: {device: ${device}}\nimage: {install: {debian: ${release}}}`, 'lab.yaml');
+
+  const { system } = getGuestImageSpec(lab, lab.image);
+
+  const packages = system && 'packages' in system ? system.packages : [];
+  expect(packages.filter((name) => name.startsWith('fence-agents'))).toEqual(expected);
+});

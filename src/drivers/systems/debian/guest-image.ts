@@ -102,6 +102,15 @@ const listBaseFiles = (isContainer: boolean): DebianImageSpec['files'] => [
 ];
 
 /**
+ * Replaces fence-agents with the agents for lab's devices. In Debian 13, it is a metapackage that pulls in over
+ * 700 MiB of cloud SDKs, but not fence_sbd. That agent depends on sbd, which stops corosync unless it is configured.
+ */
+function splitFenceAgents(packages: readonly string[]): readonly string[] {
+  const agents = ['apc-snmp', 'ipmilan', 'redfish', 'virsh', ...(packages.includes('sbd') ? ['sbd'] : [])];
+  return packages.flatMap((name) => (name === 'fence-agents' ? agents.map((agent) => `${name}-${agent}`) : name));
+}
+
+/**
  * Describes a Debian image with a kernel, SSH and the cluster packages, whose services are disabled at boot.
  * Returns undefined for other install methods.
  */
@@ -122,7 +131,7 @@ export function buildDebianGuestImageSpec(
       ...basePackages.filter((name) => !(isContainer && kernelPackages.includes(name))),
       ...interactivePackages,
       ...(usesHttps ? ['ca-certificates'] : []),
-      ...requirements.packages,
+      ...(suite === 'trixie' ? splitFenceAgents(requirements.packages) : requirements.packages),
       ...packages,
     ],
     initrdModules: isContainer ? undefined : [...requirements.modules, 'ext4'],
