@@ -74,7 +74,9 @@ test('a guest sees edits immediately, even in a file readable only by its owner'
 test('root in a guest cannot write to a read-only mount, even after remounting it', async () => {
   const remountAttempts = 'mount -o remount,rw,bind /src; mount -o remount,rw /src; mount --bind -o rw /src /mnt';
 
-  await inGuest('molly', `${remountAttempts}; mount -o remount,rw,bind /mnt; touch /src/harm /mnt/harm; umount /mnt`);
+  await inGuest('molly', `${remountAttempts}; mount -o remount,rw,bind /mnt; touch /src/harm /mnt/harm; true`);
+  // Debian 13's mount(8) fails to create the bind mount at all.
+  await inGuest('molly', 'if mountpoint -q /mnt; then umount /mnt; else rm -f /mnt/harm; fi');
   await lab(
     'sandbox',
     'ssh',
