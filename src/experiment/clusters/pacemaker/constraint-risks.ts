@@ -104,6 +104,8 @@ function findColocationRisks(cluster: CibWithStatus, resources: readonly TopLeve
     const { id = '', score = '0' } = attributes;
     // Neighbours in a set need not depend on each other: a filesystem and a virtual IP may both precede a server.
     const hasOrder = (hasSets ? areConnected : areOrdered)(orders, follower, other);
+    // The other instances of a clone are serving anyway, so its virtual IP need not wait for anything.
+    const isFrontForClone = !other.isSingle && follower.primitives.every(({ kind }) => kind === 'virtual-ip');
     const hasRole = /^(Promoted|Master|Unpromoted|Slave)$/.test(attributes['with-rsc-role'] ?? '');
     const missingRole = hasSets ? `role=Promoted on a set for ${other.id}` : 'with-rsc-role=Promoted';
     const risks: readonly PossibleRisk[] = [
@@ -123,12 +125,13 @@ function findColocationRisks(cluster: CibWithStatus, resources: readonly TopLeve
             `colocation constraint ${id} is missing ${missingRole}, ` +
             `so ${follower.id} may be placed with an unpromoted instance of ${other.id}`,
         },
-      !hasOrder && {
-        explains: 'action-failed',
-        message:
-          `${follower.id} and ${other.id} are colocated but have no order constraint, ` +
-          'so they start and stop in parallel',
-      },
+      !hasOrder &&
+        !isFrontForClone && {
+          explains: 'action-failed',
+          message:
+            `${follower.id} and ${other.id} are colocated but have no order constraint, ` +
+            'so they start and stop in parallel',
+        },
     ];
     return collectRisks(risks, follower.id);
   });
@@ -155,7 +158,10 @@ function findOrderRisks(cluster: CibWithStatus, resources: readonly TopLevelReso
           explains: 'not-colocated',
           message: `${then.id} starts after ${first.id}, but no colocation constraint keeps them on the same node`,
         },
+      // A colocation constraint already keeps one from running without the other, and a stop order starts nothing.
       (kind === 'Optional' || score === '0') &&
+        !isColocated &&
+        !/^(stop|demote)$/.test(attributes['then-action'] ?? attributes['first-action'] ?? '') &&
         isFirstWithValues(orders, pair, 'kind', 'score') && {
           explains: 'unreachable',
           message: `order constraint ${id} is optional, so ${then.id} may run without ${first.id}`,

@@ -167,6 +167,7 @@ test.each([
   inTurn(all, 'kind="Serialize"'),
   inTurn(set('files ip', 'sequential="false" require-all="false"') + set('web')),
   withPrimary + afterPromotion,
+  together(all) + inTurn(all, 'kind="Optional"'),
 ])('correct resource sets have no risks: %#', (constraints) => {
   expect(findSetRisks(constraints)).toEqual([]);
 });
@@ -180,12 +181,26 @@ test.each([
   ['web starts after ip, but no colocation', 'not-colocated', together(set('files ip')) + inTurn(all)],
   ['no order constraint', 'action-failed', together(set('ip web')) + inTurn(parallel('ip web'))],
   ['missing action=promote', 'action-failed', withPrimary + inTurn(set('db ip'))],
-  ['is optional', 'unreachable', together(all) + inTurn(all, 'kind="Optional"')],
   ['is not symmetrical', undefined, together(all) + inTurn(all, 'symmetrical="false"')],
 ])('lab warns once about resource sets: %s', (text, explains, constraints) => {
   expect(findSetRisks(constraints).map((risk) => [risk.message, risk.explains])).toEqual([
     [expect.stringContaining(text), explains],
   ]);
+});
+
+const virtualIp = `<primitive id="vip" class="ocf" provider="heartbeat" type="IPaddr2">
+  <operations>${monitor}</operations></primitive>`;
+const ipAndClone = `${virtualIp}<clone id="proxy">${primitive('haproxy')}</clone>`;
+const withClone = '<rsc_colocation id="c" rsc="vip" with-rsc="proxy" score="INFINITY"/>';
+const optionalOrder = (attributes = '') => `<rsc_order id="o" first="proxy" then="vip" kind="Optional" ${attributes}/>`;
+
+test.for<[string, string, string[]]>([
+  ['an optional order alone', optionalOrder(), ['order constraint o is optional, so vip may run without proxy']],
+  ['an optional order and a colocation', optionalOrder() + withClone, []],
+  ['an optional order for stopping', optionalOrder('first-action="stop" then-action="stop"'), []],
+  ['a colocation alone', withClone, []],
+])('the warnings about a clone’s virtual IP with %s', ([, constraints, expected]) => {
+  expect(findRisks({ resources: ipAndClone, constraints }).map(({ message }) => message)).toEqual(expected);
 });
 
 test.each<[string | undefined, Configuration]>([
