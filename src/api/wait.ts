@@ -18,7 +18,7 @@ import { getDrivers } from '../drivers/index.ts';
 import { invalidInput, LabError, getErrorMessage } from '../model/errors.ts';
 import { pollIgnoringFailures } from '../util/poll.ts';
 import { readRunningPid } from '../sandbox/running-pid.ts';
-import { describeClusterProblems } from '../drivers/clusters/view.ts';
+import { describeClusterProblems, wasFencedSince } from '../drivers/clusters/view.ts';
 
 /** What to wait for. */
 export interface WaitCondition {
@@ -89,7 +89,7 @@ export async function awaitClusterCondition(session: Session, condition: WaitCon
       });
     } else {
       // Only the other nodes can confirm that a guest is off.
-      await pollClusterView(context, (view) => findFencingProblem(view, fenced), withinMs, { except: fenced });
+      await pollClusterView(context, createFencingProblemFinder(fenced), withinMs, { except: fenced });
     }
     return [];
   });
@@ -106,9 +106,15 @@ function findResourceProblem(view: ClusterView, id: string, { promoted, notOn }:
   return notOn !== undefined && nodes.includes(notOn) ? `${id} is still ${state} on ${notOn}` : undefined;
 }
 
-function findFencingProblem({ online, off }: ClusterView, guest: string): string | undefined {
-  if (off?.includes(guest)) return undefined;
-  return online.includes(guest) ? `${guest} is still online` : `the cluster has not fenced ${guest}`;
+/** A guest that starts its cluster stack at boot may be back before any view shows it as off. */
+function createFencingProblemFinder(guest: string): ProblemFinder {
+  const firstViews = new Map<string, ClusterView>();
+  return (view, node) => {
+    const first = firstViews.get(node) ?? view;
+    firstViews.set(node, first);
+    if (view.off?.includes(guest) === true || wasFencedSince(first, view, guest)) return undefined;
+    return view.online.includes(guest) ? `${guest} is still online` : `the cluster has not fenced ${guest}`;
+  };
 }
 
 function findHealthProblem(view: ClusterView, lab: NodesOnlyLab): string | undefined {
@@ -124,7 +130,7 @@ const busyMessage = 'the cluster is still starting or stopping resources';
 const headStartMs = 400;
 
 /** Describes what is still outstanding, for use in a timeout message. Returns undefined once the wait is over. */
-type ProblemFinder = (view: ClusterView) => string | undefined;
+type ProblemFinder = (view: ClusterView, node: string) => string | undefined;
 
 /**
  * Polls all nodes in parallel until `findProblem` accepts one node's view. A hung node does not delay the wait.
@@ -162,13 +168,13 @@ export async function pollClusterView(
     const readOnce = async () => {
       const firstView = await read(guest);
       // Reread an idle cluster, because the first view may predate its last action.
-      const mustCheckIdle = untilIdle && isIdle && firstView && findProblem(firstView) === undefined;
+      const mustCheckIdle = untilIdle && isIdle && firstView && findProblem(firstView, guest.name) === undefined;
       const isBusy = mustCheckIdle && !(await isIdle(hosts.host(guest.name)));
       const view = mustCheckIdle && !isBusy ? await read(guest) : firstView;
       // Ignore the default cluster started by Debian's package, whose only node is `node1`.
       if (view?.nodes?.includes(guest.name) === false) return undefined;
       if (view) reportNewFailures(view);
-      const currentProblem = view && (findProblem(view) ?? (isBusy ? busyMessage : undefined));
+      const currentProblem = view && (findProblem(view, guest.name) ?? (isBusy ? busyMessage : undefined));
       lastProblem = currentProblem ?? lastProblem;
       return view && currentProblem === undefined && { guest, view };
     };

@@ -238,7 +238,7 @@ async function runVerification(
   const basis = await verification.basis(readers);
   const { hosts, broken, explain, journal } = run;
   const host = withAbortableHosts((name) => hosts.host(name), broken);
-  let evidence = await verification.run(host, readers);
+  let evidence = await verification.run(host, readers, reportProgress);
   if (!evidence.passed && explain) {
     reportProgress('diagnosing the failure');
     evidence = await explain(verification, evidence);

@@ -115,7 +115,8 @@ export interface Verification extends StepMetadata {
   readonly changes: readonly Change[];
   /** Returns a digest of everything the result depends on. The verification is rerun when the digest changes. */
   basis(readers: HostReaders): Promise<string>;
-  run(host: (name: HostName) => Host, readers: HostReaders): Promise<Evidence>;
+  /** @param onProgress - shows what the verification is waiting for */
+  run(host: (name: HostName) => Host, readers: HostReaders, onProgress?: (text: string) => void): Promise<Evidence>;
 }
 
 /** A task or verification, bound to a host and to its dependencies. Only verifications have `run`. */

@@ -10,6 +10,11 @@ export interface ClusterView {
   readonly unclean?: readonly string[];
   /** Nodes that are known to be off. Omitted if the cluster stack does not report them. */
   readonly off?: readonly string[];
+  /**
+   * When the cluster last fenced each node, as a timestamp that sorts as text. This still shows the fencing once the
+   * node has rejoined. Omitted if the cluster stack keeps no such history.
+   */
+  readonly fencedAt?: Readonly<Record<string, string>>;
   /** The node that each fence device is running on, by device name. */
   readonly fencing: Readonly<Record<string, string>>;
   /**
@@ -39,6 +44,18 @@ export interface ClusterView {
    */
   readonly troubles?: readonly string[];
 }
+
+type FenceHistory = Pick<ClusterView, 'fencedAt'>;
+
+/** Combines the nodes' fencing histories. Each node has its own clock, so the latest time wins. */
+export function mergeFenceHistories(views: readonly (FenceHistory | undefined)[]): Readonly<Record<string, string>> {
+  const entries = views.flatMap((view) => Object.entries(view?.fencedAt ?? {}));
+  return Object.fromEntries(entries.toSorted(([, a], [, b]) => (a < b ? -1 : 1)));
+}
+
+/** Checks whether the cluster has fenced a node between two views. */
+export const wasFencedSince = (before: FenceHistory, now: FenceHistory, node: string): boolean =>
+  (now.fencedAt?.[node] ?? '') > (before.fencedAt?.[node] ?? '');
 
 /** A cluster property or node attribute that disables fencing or failover. */
 export interface DisablingSetting {

@@ -1,3 +1,4 @@
+import { wasFencedSince } from '../../drivers/clusters/view.ts';
 import type { ClusterSample, FaultHistory, GuestSample } from './history.ts';
 
 /* Queries on recorded samples. This file does no I/O. */
@@ -28,9 +29,20 @@ export function listGuestsThatLostPower({ periods }: FaultHistory, sample: Clust
 export const listGuestsByPowerState = (sample: ClusterSample, state: GuestSample['power']): readonly string[] =>
   filterGuests(sample, ({ power }) => power === state);
 
-/** Checks whether a guest is offline and not unclean. Power loss alone proves nothing, as a panic causes it too. */
-export const isReportedAsFenced = ({ reported }: ClusterSample, guest: string): boolean =>
-  reported.lost.includes(guest) && !reported.unclean.includes(guest);
+/** Checks whether the cluster's fencing history shows that it has fenced a guest since the fault. */
+export function isInFenceHistory(history: FaultHistory, { reported }: ClusterSample, guest: string): boolean {
+  const before = getSampleBeforeFault(history);
+  return before !== undefined && wasFencedSince(before.reported, reported, guest);
+}
+
+/**
+ * Checks whether the cluster has confirmed that a guest was fenced. Power loss alone proves nothing, as a panic causes
+ * it too. A guest that starts its cluster stack at boot may be back before any sample shows it offline.
+ */
+export function isReportedAsFenced(history: FaultHistory, sample: ClusterSample, guest: string): boolean {
+  const { lost, unclean } = sample.reported;
+  return !unclean.includes(guest) && (lost.includes(guest) || isInFenceHistory(history, sample, guest));
+}
 
 /** Returns the time between the first and last sample, in milliseconds. */
 export const getSpanMs = (samples: readonly ClusterSample[]): number =>

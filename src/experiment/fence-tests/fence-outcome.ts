@@ -28,7 +28,7 @@ export async function assertFenceOutcome(
   const history = buildHistory(observer, losers, steadyMs, samples);
   let readError = '';
   const pollJudgement = async () => {
-    const sample = await readSample(observer, losers).catch((error: unknown) => {
+    const sample = await readSample(observer, history, losers).catch((error: unknown) => {
       readError = (error as Error).message;
       throw error;
     });
@@ -85,7 +85,11 @@ function buildHistory(
  * Samples the guests and logs any new milestones.
  * @throws LabError
  */
-async function readSample(observer: FenceTestObserver, losers: readonly Guest[]): Promise<ClusterSample> {
+async function readSample(
+  observer: FenceTestObserver,
+  history: FaultHistory,
+  losers: readonly Guest[],
+): Promise<ClusterSample> {
   const down = await observer.readRestartedGuests();
   const [loser] = down;
   if (loser && observer.measured.fenced === undefined) {
@@ -94,12 +98,16 @@ async function readSample(observer: FenceTestObserver, losers: readonly Guest[])
     if (losers.includes(loser)) observer.losers = [loser.name];
     observer.survivor = observer.lab.guests.find((guest) => guest !== loser) ?? observer.survivor;
   }
+  if (losers.length > 0)
+    observer.onProgress(
+      loser ? `waiting for the cluster to confirm that ${loser.name} was fenced` : 'waiting for a guest to be fenced',
+    );
   // The survivor is unknown until a guest has been fenced, and a read hangs if its guest loses power.
   if (down.length !== Math.min(losers.length, 1)) return buildSample(observer, down, undefined);
   const view = await observer.readClusterView(observer.survivor);
   if (!view) throw new LabError(`the cluster stack is not responding on ${observer.survivor.name}`);
   const sample = buildSample(observer, down, view);
-  if (loser && isReportedAsFenced(sample, loser.name) && !('fencedMs' in observer.measured)) {
+  if (loser && isReportedAsFenced(history, sample, loser.name) && !('fencedMs' in observer.measured)) {
     if (!('detectedMs' in observer.measured)) observer.measured.detectedMs = observer.elapsedMs;
     const domain = (await observer.readDomainId(loser)) || 'off';
     observer.recordMilestone(
@@ -112,7 +120,7 @@ async function readSample(observer: FenceTestObserver, losers: readonly Guest[])
 
 /** @param view - the survivor's view of the cluster, or undefined if it was not queried */
 function buildSample(
-  { lab, survivor }: FenceTestObserver,
+  { lab, survivor, fencedBefore }: FenceTestObserver,
   down: readonly Guest[],
   view: ClusterView | undefined,
 ): ClusterSample {
@@ -123,6 +131,7 @@ function buildSample(
     reported: {
       lost: lab.guests.map(({ name }) => name).filter((name) => view && !view.online.includes(name)),
       unclean: view?.unclean ?? [],
+      fencedAt: view?.fencedAt ?? fencedBefore,
       obstacles: view && !view.quorate ? [`${survivor.name} lost quorum`] : [],
       active: {},
       isBusy: false,

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { getDrivers } from '../../drivers/index.ts';
+import { mergeFenceHistories } from '../../drivers/clusters/view.ts';
 import type { HostCommand, TimedFaultCommands } from '../faults/commands.ts';
 import type { Guest } from '../../config/lab.ts';
 import type { NodesOnlyLab } from '../../config/nodes.ts';
@@ -27,6 +28,8 @@ export class FenceTestObserver implements FenceTestBootIds {
   /** Empty until the fault is about to be injected. */
   bootsBefore: ReadonlyMap<string, string> = new Map();
   bootsAfter: ReadonlyMap<string, string> | undefined;
+  /** The cluster's fencing history before the fault. */
+  fencedBefore: Readonly<Record<string, string>> = {};
   /** The value that the guests write to the shared disk. It is unique to this test. */
   readonly token = Buffer.from(randomUUID());
   /** The time of each milestone, in milliseconds. `fenced` holds the guest that was powered off or restarted. */
@@ -35,6 +38,8 @@ export class FenceTestObserver implements FenceTestBootIds {
   readonly transcript: string[] = [];
   /** Called for every logged event. */
   onEvent: (message: string) => void = () => {};
+  /** Shows what the test is waiting for. Replaced by each engine run. */
+  onProgress: (message: string) => void = () => {};
   readonly #domainsBefore = new Map<Guest, string>();
   readonly #restarted = new Set<Guest>();
   #startedAt = performance.now();
@@ -52,6 +57,9 @@ export class FenceTestObserver implements FenceTestBootIds {
   async recordBaseline(): Promise<void> {
     await this.assertAllOnline('some nodes were not online before the test');
     for (const guest of this.lab.guests) this.#domainsBefore.set(guest, await this.readDomainId(guest));
+    this.fencedBefore = mergeFenceHistories(
+      await Promise.all(this.lab.guests.map((guest) => this.readClusterView(guest))),
+    );
     this.bootsBefore = await this.readBootIds();
     this.#startedAt = performance.now();
     const domains = [...this.#domainsBefore].map(([{ name }, domain]) => `${name} ${domain}`);

@@ -262,8 +262,9 @@ function verifyWith(observer: FenceTestObserver, id: string, title: string, work
     changes: [],
     // A random basis forces the test to run every time, even if it passed before.
     basis: () => Promise.resolve(randomUUID()),
-    async run(host): Promise<Evidence> {
+    async run(host, _readers, onProgress = () => {}): Promise<Evidence> {
       observer.host = host;
+      observer.onProgress = onProgress;
       try {
         return { passed: true, message: await work(), measured, transcript };
       } catch (error) {

@@ -1,6 +1,7 @@
 import type { ClusterSample, FailoverRule, FaultHistory, ObservationPeriod } from '../failover/history.ts';
 import {
   getSampleBeforeFault,
+  isInFenceHistory,
   isReportedAsFenced,
   listGuestsHoldingResource,
   listGuestsThatLostPower,
@@ -20,7 +21,9 @@ export function hasDetectedFault(
 ): boolean {
   if (notices === 'at once') return true;
   const reports = period.samples.filter(({ at }) => at <= sample.at).map(({ reported }) => reported);
-  if (notices === 'by a lost node') return reports.some(({ lost }) => lost.length > 0);
+  const wasFenced = (guest: string) => isInFenceHistory(history, sample, guest);
+  if (notices === 'by a lost node')
+    return reports.some(({ lost }) => lost.length > 0) || Object.keys(sample.guests).some(wasFenced);
   const isNew = (failure: string) => !getSampleBeforeFault(history)?.reported.failed.includes(failure);
   return period.failures.length > 0 || reports.some(({ failed }) => failed.some(isNew));
 }
@@ -35,7 +38,7 @@ function findFencingViolations(
   if (!losers) return [];
   const [node] = listGuestsThatLostPower(history, sample);
   if (node === undefined && losers.length > 0) return [{ type: 'fencing', detail: 'no node was fenced' }];
-  if (node !== undefined && !samples.some((other) => other.at <= sample.at && isReportedAsFenced(other, node)))
+  if (node !== undefined && !samples.some((other) => other.at <= sample.at && isReportedAsFenced(history, other, node)))
     return [{ type: 'fencing', node, detail: `the cluster does not know that ${node} was fenced` }];
   const { lost, obstacles } = sample.reported;
   const absent = lost.filter((guest) => guest !== node).map((guest) => `${guest} is not online`);

@@ -33,9 +33,10 @@ test('a guest has lost power if it is off or has rebooted since the history star
 });
 
 test('a guest counts as fenced once the cluster reports it offline and clean', () => {
+  const { history } = simulatePeriods([{ story: { 0: 'A--' } }]);
   const sample = buildClusterSample(['OOO', { lost: ['a', 'b'], unclean: ['b'] }]);
 
-  expect(['a', 'b', 'c'].filter((guest) => isReportedAsFenced(sample, guest))).toEqual(['a']);
+  expect(['a', 'b', 'c'].filter((guest) => isReportedAsFenced(history, sample, guest))).toEqual(['a']);
 });
 
 test.for<[string, number, number]>([

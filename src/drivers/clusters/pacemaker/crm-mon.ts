@@ -10,9 +10,10 @@ import {
   unescapeXml,
   XmlElement,
 } from '../../../formats/xml.ts';
+import { readUnitState } from '../../../facts/unit-state.ts';
 import { poll } from '../../../util/poll.ts';
 import { task } from '../../../steps/task.ts';
-import type { BarredPlacement, ClusterView } from '../view.ts';
+import { type BarredPlacement, type ClusterView, mergeFenceHistories } from '../view.ts';
 import { parseCibScore } from './cib-attributes.ts';
 import { listSelfAndDescendants } from './cib.ts';
 import { listAwaitingPromotion } from './promotion.ts';
@@ -180,6 +181,18 @@ function parsePromotionScores(root: Element): PacemakerState['promotionScores'] 
   );
 }
 
+function parseFenceHistory(root: Element) {
+  const events = getChildElements(findElement(root, 'fence_history'), 'fence_event').map((event) => event.attributes);
+  const successes = events.filter(({ status, action }) => status === 'success' && action !== 'on');
+  return {
+    // If a lost node returns before it is fenced, Pacemaker stops reporting it as unclean but still fences it.
+    toBeFenced: events.filter(({ status }) => status === 'pending').map(({ target }) => target),
+    fencedAt: mergeFenceHistories(
+      successes.map(({ target = '', completed = '' }) => ({ fencedAt: { [target]: completed } })),
+    ),
+  };
+}
+
 /**
  * Parses crm_mon's XML output.
  * @throws InvalidInputError if the text is in any other format
@@ -188,10 +201,7 @@ export function parseCrmMon(xml: string): PacemakerState {
   const root = parseXml(xml, 'pacemaker-result', 'crm_mon');
   const nodes = getChildElements(findElement(root, 'nodes'), 'node');
   const isJoiningOrLost = (node: Element) => isTrue(node, 'pending') || isTrue(node, 'unclean');
-  // If a lost node returns before it is fenced, Pacemaker stops reporting it as unclean but still fences it.
-  const toBeFenced = getChildElements(findElement(root, 'fence_history'), 'fence_event')
-    .filter(({ attributes: { status } }) => status === 'pending')
-    .map(({ attributes: { target } }) => target);
+  const { toBeFenced, fencedAt } = parseFenceHistory(root);
   const elements = listSelfAndDescendants(root);
   const { failCounts, failures } = parseFailures(elements);
   const settings = parsePacemakerSettings(root);
@@ -209,6 +219,7 @@ export function parseCrmMon(xml: string): PacemakerState {
     standby: listNames(nodes.filter((node) => isTrue(node, 'standby') && !isTrue(node, 'pending'))),
     unclean: listNames(nodes.filter((node) => isTrue(node, 'unclean') || toBeFenced.includes(node.attributes.name))),
     off: listNames(nodes.filter((node) => !isTrue(node, 'online') && !isTrue(node, 'unclean'))),
+    fencedAt,
     runs,
     promoted,
     groups,
@@ -330,12 +341,25 @@ export function planResourceRetry(
   ];
 }
 
+/**
+ * Explains why a node has no cluster state. The stack does not start at boot, so it is off after the node was fenced.
+ * A wait whose message changes soon reruns the earlier steps (engine/stalls.ts), which start it again.
+ */
+export async function describeMissingState(host: HostReader): Promise<string> {
+  const { isOff } = await readUnitState(host, 'pacemaker');
+  return isOff
+    ? `Pacemaker is no longer running on ${host.name}; the node may have been fenced`
+    : `Pacemaker is not responding on ${host.name}`;
+}
+
 /** Waits until Pacemaker reports all the given nodes as online. */
 export const waitForNodesOnline = (on: HostName, nodes: readonly { readonly name: string }[]): Task => {
   // If the controller's second attempt to reach the CIB manager fails, it sleeps for another second.
   const waitPolicy = { timeoutMs: 180_000, startsSlowly: true, diagnose: diagnoseWith(['crm_mon', '-1']) } as const;
   return task({ title: 'Wait for all nodes to come online', waitPolicy }, async ({ host }) => {
-    const { online = [], standby = [] } = (await readPacemakerState(host)) ?? {};
+    const state = await readPacemakerState(host);
+    if (!state) return [wait(await describeMissingState(host))];
+    const { online, standby } = state;
     const absent = nodes.filter(({ name }) => !online.includes(name));
     if (absent.length > 0) return [wait(`not online: ${absent.map(({ name }) => name).join(', ')}`)];
     // Only print names from lab.yaml, because node names reported by a guest are untrusted.

@@ -2,7 +2,7 @@ import { command, wait } from '../../../model/change.ts';
 import type { HostName, HostReader } from '../../../model/host.ts';
 import type { Task } from '../../../model/step.ts';
 import { task } from '../../../steps/task.ts';
-import { readPacemakerState } from './crm-mon.ts';
+import { describeMissingState, readPacemakerState } from './crm-mon.ts';
 import { diagnoseWith } from '../../../steps/diagnostics.ts';
 
 /*
@@ -46,7 +46,8 @@ export function ensureFencerConfigured(on: HostName): Task {
   const title = `Check that the fencer on ${on} is configured`;
   return task({ title, waitPolicy }, async ({ host }) => {
     const [isUnconfigured, state] = await Promise.all([isFencerUnconfigured(host), readPacemakerState(host)]);
-    if (!state?.online.includes(on)) return [wait(`${on} is not online`)];
+    if (!state) return [wait(await describeMissingState(host))];
+    if (!state.online.includes(on)) return [wait(`${on} is not online`)];
     return isUnconfigured ? [restartPacemakerCommand] : [];
   });
 }

@@ -8,7 +8,7 @@ import { task } from '../../../steps/task.ts';
 import type { FenceAgent } from '../../fencing/fencing-driver.ts';
 import { readFenceDevicesForNode, detectFencingGap, type FencingContext, describeFencingGap } from './fencing-gaps.ts';
 import { planCibUpdate, getClusterProperty, readCib, parseCibValues } from './cib.ts';
-import { type PacemakerState, readPacemakerState, planResourceRetry } from './crm-mon.ts';
+import { describeMissingState, type PacemakerState, readPacemakerState, planResourceRetry } from './crm-mon.ts';
 import { listOverwrittenFenceEdits, fencingChecksumProperty } from './fencing-checksum.ts';
 import { listFencingResources, renderFencingCibConfig } from './desired-resources.ts';
 import { usesManagedFencing, isMentionedInResourceFile } from './resource-file-scan.ts';
@@ -106,8 +106,9 @@ export function waitForFencingResources(on: HostName, lab: Lab, agents: readonly
     // A complete configuration brings its own devices, which are left untouched.
     if (lab.guests.length === 1 || !usesManagedFencing(lab)) return [];
     const state = await readPacemakerState(readers.host);
-    const absent = lab.guests.map(({ name }) => name).filter((name) => !state?.online.includes(name));
-    if (!state || absent.length > 0) return [wait(`not online: ${absent.join(', ')}`)];
+    if (!state) return [wait(await describeMissingState(readers.host))];
+    const absent = lab.guests.map(({ name }) => name).filter((name) => !state.online.includes(name));
+    if (absent.length > 0) return [wait(`not online: ${absent.join(', ')}`)];
     const starting = state.fenceDevices.filter((id) => state.changing.includes(id) && !(id in state.fencing));
     if (starting.length > 0) return [wait(`not started: ${starting.join(', ')}`)];
     const gap = await detectFencingGap(createFencingContext(readers, lab, agents, state));

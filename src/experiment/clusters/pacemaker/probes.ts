@@ -1,3 +1,4 @@
+import { mergeFenceHistories } from '../../../drivers/clusters/view.ts';
 import { quoteArgv, renderShellVariables } from '../../../util/quote.ts';
 import { assertDefined } from '../../../util/assert-defined.ts';
 import type { Argv } from '../../../model/host.ts';
@@ -278,6 +279,7 @@ export function mergePacemakerReadings(
   const isSettled = ({ out, cluster }: GuestReading) =>
     out !== undefined || (cluster !== undefined && readings.get(cluster.view.controller)?.cluster?.isIdle === true);
   return {
+    fencedAt: mergeFenceHistories(views),
     active: Object.fromEntries(resources.map((resource) => [resource.id, listReportingGuests(resource)])),
     promotionCandidates: Object.fromEntries(
       resources.filter(({ isPromotable }) => isPromotable).map((resource) => [resource.id, listCandidates(resource)]),

@@ -22,6 +22,19 @@ test.each([
   expect(parseCrmMon(xml)).toMatchObject({ unclean });
 });
 
+test('the fencing history has each node’s last successful fencing', () => {
+  const events = [
+    'action="reboot" target="a" status="success" completed="2027-01-02 10:00:07Z"',
+    'action="reboot" target="a" status="success" completed="2027-01-02 09:00:00Z"',
+    'action="reboot" target="b" status="failed" completed="2027-01-02 10:00:00Z"',
+    'action="on" target="c" status="success" completed="2027-01-02 10:00:00Z"',
+  ].map((attributes) => `<fence_event ${attributes}/>`);
+
+  const state = parseCrmMon(`<pacemaker-result><fence_history>${events.join('')}</fence_history></pacemaker-result>`);
+
+  expect(state.fencedAt).toEqual({ a: '2027-01-02 10:00:07Z' });
+});
+
 /** Renders a stopped resource as crm_mon reports it in Pacemaker 2.1.5. */
 const stopped = (id: string, attributes = '') =>
   `<resource id="${id}" role="Stopped" managed="true" blocked="false" failed="false" ${attributes}/>`;
