@@ -107,7 +107,10 @@ module.exports = {
       severity: 'error',
       from: { path: inside('src/experiment/verdict') },
       to: {
-        pathNot: '^src/(util/text|experiment/(verdict/|checkers/|failover/samples|clusters/expectation))',
+        pathNot: [
+          '^src/(util/text|drivers/clusters/view)',
+          '^src/experiment/(verdict/|checkers/|failover/samples|clusters/(expectation|resource-actions))',
+        ],
         dependencyTypesNot: ['type-only'],
       },
     },

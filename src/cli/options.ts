@@ -160,6 +160,6 @@ export const addClientOptions = (command: Command): Command =>
     .addOption(
       createDurationOption(
         '--max-downtime <time>',
-        'longest acceptable outage, as seen by the clients (default: 60s, or 5m for emulated VMs)',
+        'longest acceptable outage, as seen by the clients or the TCP probe (default: 60s, or 5m for emulated VMs)',
       ),
     );

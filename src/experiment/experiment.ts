@@ -1,9 +1,9 @@
 import { LabError } from '../model/errors.ts';
-import type { TimedClusterEvent } from './report/events.ts';
+import type { LoggedClusterEvent, TimedClusterEvent } from './report/events.ts';
 import type { ClientOperation, RunningClients } from './clients/start-clients.ts';
 import type { ClientConfig } from './clients/client-options.ts';
 import type { AgentAction } from './report/actions.ts';
-import type { TestOutputLine, TimedVerdict } from './report/data.ts';
+import type { ReportData, TestOutputLine, TimedVerdict } from './report/data.ts';
 
 /**
  * A scenario that disrupts a cluster, plus the checkers that evaluate the outcome. Every experiment is run by
@@ -22,6 +22,8 @@ export interface Experiment {
    * @throws LabError if the cluster does not react as expected, which fails the experiment
    */
   readonly scenario: (runner: ExperimentRunner) => Promise<void>;
+  /** If set, the experiment gets no page of its own, and its timeline becomes part of this runner's report. */
+  readonly parent?: Pick<ExperimentRunner, 'addTimeline'>;
   /** Explains what an interrupted scenario may leave behind and how to repair it. */
   readonly interruptHint?: string;
   /** Undefined for a record-only experiment, which neither passes nor fails. */
@@ -47,8 +49,14 @@ export interface ExperimentRunner {
   readonly recordAction: (action: AgentAction) => void;
   /** Records a verdict in the report. Times are in epoch milliseconds. */
   readonly recordVerdict: (judged: TimedVerdict) => void;
+  /** Adds a remark below the report's verdicts. */
+  readonly addNote: (text: string) => void;
   /** Returns the guest and resource state changes so far. */
   readonly events: () => readonly TimedClusterEvent[];
+  /** Like `events`, but includes what each guest logged, even if it repeats or contradicts another. */
+  readonly loggedEvents: () => readonly LoggedClusterEvent[];
+  /** Includes a worker cluster's recording in the report. */
+  readonly addTimeline: (data: ReportData) => void;
   /**
    * Writes the report in its current state.
    * @param isLive - whether the page should reload automatically

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { assertNotInterrupted } from '../context/session.ts';
 import { InterruptedError, LabError } from '../model/errors.ts';
 import type { AgentAction } from './report/actions.ts';
-import type { TimedVerdict, TestOutputLine } from './report/data.ts';
+import type { ReportData, TimedVerdict, TestOutputLine } from './report/data.ts';
 import type { ClientOperation, RunningClients } from './clients/start-clients.ts';
 import { mergeClientActivity } from './clients/client-activity.ts';
 import { startUserClients } from './clients/user-clients.ts';
@@ -37,24 +37,25 @@ export async function runExperiment(testbed: Testbed, experiment: Experiment): P
   const recording = await testbed.record(name);
   const { began, directory } = recording;
   const report = join(directory, 'report.html');
-  const output: TestOutputLine[] = [];
-  const actions: AgentAction[] = [];
-  const judged: TimedVerdict[] = [];
+  const { logged, methods } = createActivityLog();
   const findings = new Findings(checkers ?? []);
   // `lab check` starts a separate client run for each cluster scenario.
   const runs: RunningClients[] = [];
   let clients: RunningClients | undefined;
-  const logged = { command, seed, output, actions, judged };
-  const getOutcome = () => ({ ...logged, wrong: findings.violations, clients: mergeClientActivity(runs, began) });
+  const getOutcome = () => ({
+    ...logged,
+    command,
+    seed,
+    wrong: findings.violations,
+    clients: mergeClientActivity(runs, began),
+  });
   const runner: ExperimentRunner = {
     began,
     directory,
     signal: testbed.signal,
-    log: (text, at = Date.now()) => void output.push({ at, text }),
-    logRepair: (text) => void output.push({ at: Date.now(), text, isRepair: true }),
-    recordAction: (action) => void actions.push(action),
-    recordVerdict: (verdict) => void judged.push(verdict),
+    ...methods,
     events: recording.events,
+    loggedEvents: recording.loggedEvents,
     writeReport: (isLive) => recording.draw({ ...getOutcome(), isLive }),
     runCheckers: async () => findings.runCheckers((await clients?.readAll()) ?? []),
     hasFailed: () => findings.violations.length > 0,
@@ -84,10 +85,29 @@ export async function runExperiment(testbed: Testbed, experiment: Experiment): P
   } finally {
     for (const run of runs) await run.halt();
     ms = Date.now() - began;
-    await recording.end({ ...getOutcome(), passed });
+    await recording.end({ ...getOutcome(), passed }, experiment.parent?.addTimeline);
   }
   const failedActions = describeFailedActions(recording);
+  const { output } = logged;
   return { violations: findings.violations, output, failedActions, clientSummary: clients?.summary(), ms, report };
+}
+
+/** Returns the lists that a scenario fills for its report, and the runner's methods that fill them. */
+function createActivityLog() {
+  const output: TestOutputLine[] = [];
+  const actions: AgentAction[] = [];
+  const judged: TimedVerdict[] = [];
+  const notes: string[] = [];
+  const workers: ReportData[] = [];
+  const methods = {
+    log: (text, at = Date.now()) => void output.push({ at, text }),
+    logRepair: (text) => void output.push({ at: Date.now(), text, isRepair: true }),
+    recordAction: (action) => void actions.push(action),
+    recordVerdict: (verdict) => void judged.push(verdict),
+    addNote: (text) => void notes.push(text),
+    addTimeline: (data) => void workers.push(data),
+  } satisfies Partial<ExperimentRunner>;
+  return { logged: { output, actions, judged, notes, workers }, methods };
 }
 
 function addInterruptHint(error: InterruptedError, experiment: Experiment, report: string): InterruptedError {

@@ -1,21 +1,26 @@
 import { expect, test, vi } from 'vitest';
 import { createTextCheckView } from '../../src/cli/reporters/check.ts';
-import type { CoverageGap } from '../../src/experiment/check/check-run.ts';
+import type { CoverageGap, ResourceCheckStartEvent } from '../../src/experiment/check/check-run.ts';
 import { renderCheckJunit } from '../../src/experiment/check/junit.ts';
 import { ResultCollector } from '../../src/experiment/check/result-collector.ts';
 import type { ExperimentRunner } from '../../src/experiment/experiment.ts';
 import type { CheckRecording, ScenarioRecord } from '../../src/experiment/verdict/record.ts';
-import { findElement, parseXml } from '../../src/formats/xml.ts';
+import { findElement, getChildElements, parseXml } from '../../src/formats/xml.ts';
 import { simulateFault } from '../experiment/failover/scripted-history.ts';
+import { buildMeasuredRecord } from '../experiment/verdict/measured-record.ts';
 import { buildRecord, buildViolation, judgeRecords } from '../experiment/verdict/records.ts';
+
+interface ReportOptions extends Pick<ResourceCheckStartEvent, 'measuredBy'> {
+  readonly gaps?: readonly CoverageGap[];
+}
 
 /** Passes records through `lab check`'s output pipeline. */
 function report(
   records: readonly ScenarioRecord[],
-  { gaps = [], ...recording }: Partial<CheckRecording> & { gaps?: readonly CoverageGap[] } = {},
+  { gaps = [], measuredBy, ...recording }: Partial<CheckRecording> & ReportOptions = {},
 ) {
   const html: string[] = [];
-  const runner = { recordVerdict: ({ message }) => void html.push(message) } as ExperimentRunner;
+  const runner = { recordVerdict: ({ message }) => void html.push(message), addNote: (_) => {} } as ExperimentRunner;
   const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
   vi.stubEnv('FORCE_COLOR', undefined);
   try {
@@ -25,7 +30,7 @@ function report(
     for (const [n, record] of records.entries()) {
       const { resource } = record;
       if (resource !== records[n - 1]?.resource)
-        listener.onResource({ event: 'resource', resource, contains: [], endpoints: [] });
+        listener.onResource({ event: 'resource', resource, contains: [], endpoints: [], measuredBy });
       listener.onRecord({ record });
     }
     gaps.forEach(listener.onGap);
@@ -35,6 +40,7 @@ function report(
       gaps: collector.gaps,
       exitCode: judgeRecords(records, recording).exitCode,
       error: recording.error,
+      isAborted: true,
       report: 'report.html',
     });
     return {
@@ -122,10 +128,37 @@ test('an aborted run is shown as a failure', () => {
   expect(report([], { error: 'no space' }).terminal[0]).toBe('FAILED   the run was aborted: no space');
 });
 
-test('a passed failover shows its duration', () => {
+test('a failover that nothing measured has no figure', () => {
   const { history } = simulateFault({ story: { 0: 'O-', 4: 'OA' } }, {}, { after: 'end', story: { 0: 'rA' } });
 
-  expect(report([buildRecord('power', [], { histories: [history] })]).terminal[1]).toMatch(/survives power +4\.0 s$/);
+  expect(report([buildRecord('power', [], { histories: [history] })]).terminal[1]).toBe('  passed   survives power');
+});
+
+test('a measured failover has labelled figures, and the longest outage is broken down', () => {
+  const { terminal } = report([buildMeasuredRecord('clients')], { measuredBy: 'write-client' });
+
+  expect(terminal.slice(0, -1)).toEqual([
+    `${'web'.padEnd(72)}downtime  lost writes`,
+    `${'  passed   survives power'.padEnd(74)}11.8 s      0 of 30`,
+    '  longest outage: 11.8 s, in scenario "power"',
+    '           detection 7.3 s (token 3.2 s, consensus 3.8 s), fencing 2.4 s, start 2.1 s',
+    '           lab chose cluster.token and the fence device, so production would differ',
+    'Clients: 118 of 149 requests failed; 0 of 30 acknowledged writes lost',
+    '1 passed',
+  ]);
+});
+
+test('JUnit has the same figures as the JSON events', () => {
+  const { results } = report([buildMeasuredRecord('clients')]);
+
+  const testCase = findElement(parseXml(renderCheckJunit(results, []), 'testsuite', 'junit.xml'), 'testcase');
+
+  const properties = getChildElements(findElement(testCase, 'properties'), 'property');
+  expect(Object.fromEntries(properties.map(({ attributes }) => [attributes.name, Number(attributes.value)]))).toEqual({
+    downtimeMs: 11_800,
+    ...{ detectMs: 7300, fenceMs: 2400, startMs: 2100 },
+    ...{ requests: 149, failedRequests: 118, acknowledgedWrites: 30, lostWrites: 0 },
+  });
 });
 
 test('guest output cannot control the terminal', () => {

@@ -74,7 +74,7 @@ test.each<[string, readonly ClientOperation[], readonly string[]]>([
   ['the maximum allowed downtime', [writeOperation(1, 0, 60_000), readOperation(60_000, 1)], []],
   [
     'a late first response',
-    [readOperation(69_999)],
+    [{ ...readOperation(69_999), from: 0 }],
     ['no answer for 70.0 s, which exceeds the maximum downtime of 60.0 s'],
   ],
   [
@@ -95,7 +95,7 @@ test.each<[string, readonly ClientOperation[], readonly string[]]>([
   ['an empty history', [], ['the final read request failed']],
   [
     'a permanent outage',
-    [writeOperation(1, 0, 10), markUnanswered(readOperation(70_009))],
+    [writeOperation(1, 0, 10), markUnanswered({ ...readOperation(70_009), from: 10 })],
     ['no answer for 70.0 s, which exceeds the maximum downtime of 60.0 s', 'the final read request failed'],
   ],
 ])('judges %s', (_, operations, violations) => {

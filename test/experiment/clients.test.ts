@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import {
@@ -15,7 +16,7 @@ test('the report marks lost and duplicate writes, long downtime and split-brain'
     ...[
       writeOperation(1, 0, 1000, 'a'),
       writeOperation(2, 0, 1500, 'a'),
-      writeOperation(3, 5000, 5500, 'b'),
+      writeOperation(3, 1000, 5500, 'b'),
       writeOperation(4, 5600, 5700, 'a'),
     ],
     readOperation(6000, 3, 3, 4),
@@ -104,6 +105,29 @@ test('a service that answers at once is sent requests at the highest rate', asyn
   vi.advanceTimersByTime(getRequestIntervalMs(0));
 
   await expect.poll(() => clients.operations.length, { timeout: 5000 }).toBeGreaterThanOrEqual(Math.max(sent, 2) + 1);
+});
+
+test('a recovery is noticed while all clients are stuck in earlier requests', async () => {
+  const released = new AbortController();
+  let stuckRequests = 0;
+  let requestsToHang = 0;
+  const sendRequest = async () => {
+    if (requestsToHang-- <= 0) return { answered: true, message: '' };
+    stuckRequests++;
+    await once(released.signal, 'abort');
+    return { answered: false, message: 'timed out' };
+  };
+  const clients = await startClients(sendRequest, () => {}, false);
+  requestsToHang = 4;
+  await expect.poll(() => stuckRequests, { timeout: 30_000 }).toBe(4);
+  const seen = clients.operations.length;
+
+  await expect.poll(() => clients.operations.length, { timeout: 30_000 }).toBeGreaterThan(seen);
+
+  expect(clients.listWithOverdue().filter(({ answered }) => !answered)).toHaveLength(4);
+  released.abort();
+  await clients.halt();
+  expect(clients.operations.filter(({ error }) => error === 'timed out')).toHaveLength(4);
 });
 
 test('clients do not start if the service is failing before any fault', async () => {

@@ -26,6 +26,7 @@ export function createFakeSubject(
         directory,
         began: Date.now(),
         events: () => events,
+        loggedEvents: () => [],
         draw() {},
         end,
       });

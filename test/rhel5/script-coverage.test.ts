@@ -41,6 +41,7 @@ const unreachableScripts: Readonly<Record<string, readonly string[]>> = {
   'needs Pacemaker or cluster.health': [
     'drivers/clusters/pacemaker/',
     'experiment/check/',
+    'experiment/clients/',
     'experiment/clusters/pacemaker/',
     'experiment/clusters/service/',
     'experiment/evidence/',

@@ -37,14 +37,14 @@ async function recordFailover() {
   writeFileSync('docs/pictures/failover.svg', svg);
 }
 
-async function screenshotReport(report, path, height) {
+async function screenshotReport(report, path, height, hash = '') {
   const browser = await chromium.launch({
     executablePath: await which('chromium'),
     args: ['--host-resolver-rules=MAP * ~NOTFOUND', '--disable-quic'],
   });
   try {
     const page = await browser.newPage({ viewport: { width: 1100, height } });
-    await page.goto(pathToFileURL(join(cwd, 'lab-report', report, 'report.html')).href);
+    await page.goto(pathToFileURL(join(cwd, 'lab-report', report, 'report.html')).href + hash);
     await page.screenshot({ path });
   } finally {
     await browser.close();
@@ -64,8 +64,8 @@ async function withExample(name, work) {
 
 await withExample('tutorial', async () => {
   await recordFailover();
-  await inProject`lab check --only power,partition`;
-  await screenshotReport('check', 'docs/pictures/check.png', 505);
+  await inProject`lab check --only standby,crash,power`;
+  await screenshotReport('check', 'docs/pictures/check.png', 715, '#verdict-2');
 });
 
 await withExample('promotable', async () => {

@@ -1,10 +1,11 @@
 import type { CheckListener, CoverageGap } from '../../experiment/check/check-run.ts';
 import type { LabCheckSummary } from '../../experiment/check/run-check.ts';
 import { listResultDetails, type ScenarioResult } from '../../experiment/verdict/render/results.ts';
-import { escapeControlCharacters, formatElapsed, joinWithAnd, pluralize } from '../../util/text.ts';
+import { escapeControlCharacters, joinWithAnd, pluralize } from '../../util/text.ts';
 import { wrapToTerminal } from '../layout.ts';
 import { waitProgressLine } from '../progress-line.ts';
 import { createColourStream, supportsColour } from '../terminal.ts';
+import { alignFigures, formatClientTotals, formatLongestOutage, listFigureColumns } from './check-figures.ts';
 import { createStyler } from './format.ts';
 
 interface CheckView extends CheckListener {
@@ -19,8 +20,6 @@ const verdictLabels = {
 } as const;
 const remarkPrefixes = { note: '  note     ', expectation: 'expected   ', prediction: 'predicted  ' };
 const indent = ' '.repeat(11);
-/** The column that failover times are right-aligned to. */
-const timeColumn = 72;
 
 function countVerdicts({ results }: LabCheckSummary) {
   const count = (expected: ScenarioResult['verdict']) => results.filter(({ verdict }) => verdict === expected).length;
@@ -70,27 +69,36 @@ export function createTextCheckView(): CheckView {
   const { stdout } = process;
   const paint = createStyler(supportsColour(stdout));
   const print = (text: string) => void createColourStream(stdout).write(`${text}\n`);
-  /** The current service's skipped scenarios, which are listed together at its end. */
-  const skipped: ScenarioResult[] = [];
-  const flushSkipped = () => formatSkippedScenarios(skipped.splice(0)).forEach(print);
+  /** The current service's results. Its skipped scenarios and its longest outage are shown at its end. */
+  const results: ScenarioResult[] = [];
+  let columns = listFigureColumns(undefined);
+  function endService(): void {
+    const skipped = results.filter(({ verdict }) => verdict === 'skipped');
+    [...formatSkippedScenarios(skipped), ...formatLongestOutage(results.splice(0))].forEach(print);
+  }
 
   return {
-    onResource({ resource, contains, endpoints }) {
-      flushSkipped();
+    onResource({ resource, contains, endpoints, measuredBy }) {
+      endService();
+      columns = listFigureColumns(measuredBy);
       const probed = endpoints.map((endpoint) => endpoint.replace(/^:/, 'port '));
       const name = contains.length > 0 ? `${resource}: ${contains.join(', ')}` : resource;
-      print(probed.length > 0 ? `${name} (probing ${joinWithAnd(probed)})` : name);
+      const heading = probed.length > 0 ? `${name} (probing ${joinWithAnd(probed)})` : name;
+      const withTitles = alignFigures('', heading, columns);
+      print(
+        columns.length > 0 && withTitles.includes('\n') ? `${heading}\n${alignFigures('', '', columns)}` : withTitles,
+      );
     },
     onInfo: ({ event, message }) => print(wrapToTerminal(remarkPrefixes[event], message)),
     onProgress: waitProgressLine.setActivity,
     onResult(result) {
-      const { verdict, failoverMs } = result;
-      if (verdict === 'skipped') return void skipped.push(result);
+      const { verdict } = result;
+      results.push(result);
+      if (verdict === 'skipped') return;
       const [word, colour] = verdictLabels[verdict];
       const prefix = `  ${paint(colour, word)}${' '.repeat(indent.length - 2 - word.length)}`;
-      const time = failoverMs === undefined ? '' : `  ${formatElapsed(failoverMs)}`;
-      const message = escapeControlCharacters(result.message).padEnd(timeColumn - indent.length - time.length);
-      print(wrapToTerminal(prefix, (message + time).trimEnd()));
+      const ownColumns = result.downtimeMs === undefined ? [] : columns;
+      print(alignFigures(prefix, escapeControlCharacters(result.message), ownColumns, result));
       for (const [label, text] of listResultDetails(result)) {
         // A command must stay on one line so that it can be copied.
         if (text === result.rerun) print(indent + label + text);
@@ -98,9 +106,11 @@ export function createTextCheckView(): CheckView {
       }
     },
     onEnd(outcome) {
-      flushSkipped();
-      if (outcome.error !== undefined) print(wrapToTerminal('FAILED   ', `the run was aborted: ${outcome.error}`));
-      [formatSummary(outcome), ...formatGaps(outcome.gaps), `Report: ${outcome.report}`].forEach(print);
+      endService();
+      const { error, isAborted } = outcome;
+      if (error !== undefined) print(wrapToTerminal('FAILED   ', isAborted ? `the run was aborted: ${error}` : error));
+      const totals = formatClientTotals(outcome.results);
+      [...totals, formatSummary(outcome), ...formatGaps(outcome.gaps), `Report: ${outcome.report}`].forEach(print);
     },
   };
 }

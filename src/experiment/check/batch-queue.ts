@@ -4,7 +4,8 @@ import { formatServiceEndpoint } from '../failover/endpoints.ts';
 import { getFaultByName } from '../faults/all.ts';
 import { testAgents } from './test-agents.ts';
 import { ClusterScenarioRunner, listScenarioTargets } from './cluster-scenario-runner.ts';
-import type { SelectedResource, CheckRun } from './check-run.ts';
+import { listProbeTargets } from './probe-targets.ts';
+import type { SelectedResource, CheckRun, ResourceCheckStartEvent } from './check-run.ts';
 import { createOrderedListenerFactory, type OrderedListener } from './ordered-listener.ts';
 import type { ClusterScenario } from './scenario.ts';
 import { agentScenarios, clusterScenarios, serviceScenarios } from './scenarios/all.ts';
@@ -82,7 +83,15 @@ export function listSelectedServices(
   return services.filter(({ resources }) => resources.some(isSelected));
 }
 
-function announceService(run: CheckRun, { id, resources }: ClusterService): void {
+function getMeasuringMethod(run: CheckRun, service: ClusterService): ResourceCheckStartEvent['measuredBy'] {
+  const { clients } = run.options;
+  if (listSelectedFaultScenarios(run).length === 0) return undefined;
+  if (clients) return clients.write === undefined ? 'read-client' : 'write-client';
+  return listProbeTargets(run, service).length > 0 ? 'probe' : undefined;
+}
+
+function announceService(run: CheckRun, service: ClusterService): void {
+  const { id, resources } = service;
   const primitiveIds = resources.flatMap(({ primitives }) => primitives).map((primitive) => primitive.id);
   const endpoints = listProbedEndpoints(
     run,
@@ -93,6 +102,7 @@ function announceService(run: CheckRun, { id, resources }: ClusterService): void
     resource: id,
     contains: String(primitiveIds) === id ? [] : primitiveIds,
     endpoints,
+    measuredBy: getMeasuringMethod(run, service),
   });
 }
 

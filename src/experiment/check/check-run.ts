@@ -4,7 +4,7 @@ import { pollIgnoringFailures } from '../../util/poll.ts';
 import { quoteArgv } from '../../util/quote.ts';
 import type { ClientConfig } from '../clients/client-options.ts';
 import type { RunningClients } from '../clients/start-clients.ts';
-import type { CandidateFix, TopLevelResource } from '../clusters/inspection.ts';
+import type { CandidateFix, FailoverSettings, TopLevelResource } from '../clusters/inspection.ts';
 import type { ExperimentRunner } from '../experiment.ts';
 import type { LabCheckpoint } from '../failover/checkpoint.ts';
 import type { ClusterUnderTest } from '../failover/cluster-under-test.ts';
@@ -24,6 +24,8 @@ export interface ResourceCheckStartEvent {
   readonly contains: readonly string[];
   /** The probed endpoints, such as `192.168.77.100:80`. A port without an address is on the active guest. */
   readonly endpoints: readonly string[];
+  /** What measures the service's downtime. Undefined if nothing can. */
+  readonly measuredBy?: 'write-client' | 'read-client' | 'probe';
 }
 
 /**
@@ -43,6 +45,8 @@ export class SharedCheckState {
   /** The available worker clusters. */
   workers: readonly WorkerCluster[] = [];
   candidateFixes: readonly CandidateFix[] = [];
+  /** Undefined without Pacemaker. */
+  failoverSettings: FailoverSettings | undefined;
   /** The cluster used to verify fixes. Undefined if the lab cannot be cloned. */
   fixTestLab: WorkerCluster | undefined;
   /** Maps each attempted fix to the scenario that passed with it, or to undefined if it did not help. */
@@ -68,8 +72,8 @@ export interface CheckListener {
 
 /** Receives what was observed on a cluster, before any policy is applied. */
 export interface CheckRunListener extends Omit<CheckListener, 'onResult'> {
-  /** `link` points to the scenario in a worker cluster's report. */
-  readonly onRecord: (entry: { readonly record: ScenarioRecord; readonly link?: string }) => void;
+  /** `worker` is the name of the worker cluster's recording, if the scenario ran on a worker. */
+  readonly onRecord: (entry: { readonly record: ScenarioRecord; readonly worker?: string }) => void;
   readonly onGap: (gap: CoverageGap) => void;
 }
 
@@ -86,6 +90,8 @@ export interface CheckRunOptions {
   /** The guest that faults should target. The service is moved there first. */
   readonly on?: string;
   readonly clients?: ClientConfig;
+  /** The downtime limit for a service without clients. */
+  readonly maxProbeDowntimeMs: number;
   /** Rewrites a `lab` command into the form that the user has to run. */
   readonly localizeCommands: (command: string) => string;
 }
@@ -105,7 +111,7 @@ export class CheckRun {
   hasPredicted = false;
   /** The snapshot from before the first fault. Undefined until it is taken, or if snapshots are unavailable. */
   checkpoint: LabCheckpoint | undefined;
-  /** On a worker cluster, adds a scenario to the worker's own report and returns a link to it. */
+  /** On a worker cluster, adds a scenario to the worker's own recording and returns that recording's name. */
   addToWorkerReport: ((outcome: ScenarioOutcome) => string) | undefined;
 
   constructor(
@@ -152,7 +158,7 @@ export class CheckRun {
     const record = { from: Date.now(), to: Date.now(), ...observed, rerun: this.options.localizeCommands(command) };
     const outcome = judgeScenario(record, this.shared.policy);
     this.shared.finished.push(outcome);
-    this.listener.onRecord({ record, link: this.addToWorkerReport?.(outcome) });
+    this.listener.onRecord({ record, worker: this.addToWorkerReport?.(outcome) });
   }
 
   addGap(what: string, why: string): void {

@@ -10,6 +10,7 @@ import { findFixForFailure } from './find-fix.ts';
 import { describeScenarioCase, type ScenarioCase, ScenarioExecutor } from './scenario-executor.ts';
 import type { ClusterScenario } from './scenario.ts';
 import { findSlowActions } from './slow-actions.ts';
+import { findUnreadableFiles } from './unreadable-files.ts';
 
 const manualRecoveryReason = 'the former primary needs manual recovery, and lab.yaml defines no cluster.rejoin';
 
@@ -51,7 +52,13 @@ async function recordScenario(run: CheckRun, scenarioCase: ScenarioCase, on?: st
     from,
     to: Date.now(),
     histories,
-    violations: [...executor.violations, ...findSlowActions(events, run.tested.resources)],
+    events: run.runner.loggedEvents().filter(({ at }) => at >= from),
+    settings: run.shared.failoverSettings,
+    violations: [
+      ...executor.violations,
+      ...findSlowActions(events, run.tested.resources),
+      ...(run.options.clients ? [] : await findUnreadableFiles(run.tested, histories.at(-1))),
+    ],
   };
   return { record, ending, victim, violations: [...executor.violations, ...histories.flatMap(checkHistory)] };
 }

@@ -1,8 +1,15 @@
 import { renderJunitXml } from '../report/junit.ts';
+import type { ScenarioFigures } from '../verdict/measure.ts';
 import { formatScenarioResult, type ScenarioResult } from '../verdict/render/results.ts';
 import type { CoverageGap } from './check-run.ts';
 
 const suite = 'lab check';
+
+/** Returns a scenario's figures under the names that `--json` gives them. */
+function listFigures(result: ScenarioFigures): Readonly<Record<string, number | undefined>> {
+  const { downtimeMs, phases, requests, failedRequests, acknowledgedWrites, lostWrites } = result;
+  return { downtimeMs, ...phases, requests, failedRequests, acknowledgedWrites, lostWrites };
+}
 
 /** Renders the results of `lab check` as JUnit XML. Coverage gaps appear as skipped tests. */
 export function renderCheckJunit(
@@ -15,8 +22,9 @@ export function renderCheckJunit(
   const cases = results.filter(hasVerdict).map((result) => {
     const { verdict, message, ms } = result;
     const text = formatScenarioResult(result);
-    if (verdict === 'failed') return { name: getName(result), ms, failure: message, failureDetails: text };
-    return { name: getName(result), ms, output: verdict === 'warning' ? `warning: ${text}` : undefined };
+    const testCase = { name: getName(result), ms, properties: listFigures(result) };
+    if (verdict === 'failed') return { ...testCase, failure: message, failureDetails: text };
+    return { ...testCase, output: verdict === 'warning' ? `warning: ${text}` : undefined };
   });
   const withoutVerdict = results
     .filter((result) => !hasVerdict(result))
@@ -24,6 +32,7 @@ export function renderCheckJunit(
       names: [getName(result)],
       why: formatScenarioResult(result),
       isSkipped: result.verdict === 'skipped',
+      properties: listFigures(result),
     }));
   const notRun = [
     ...withoutVerdict,

@@ -49,7 +49,7 @@ async function runOnWorker(
   let hasStarted = false as boolean;
   try {
     await withClusterCopy(mainRun.tested, lab, snapshot, true, (tested) =>
-      runWithOwnReport(mainRun, tested, number, (run) => {
+      runWithOwnRecording(mainRun, tested, number, (run) => {
         run.checkpoint = openCheckpoint(tested, snapshot);
         hasStarted = true;
         batches.release(batch);
@@ -65,26 +65,25 @@ async function runOnWorker(
   }
 }
 
-/** Runs `work` with a separate report for the worker. The main report lists its verdicts and links to them. */
-async function runWithOwnReport(
+/** Runs `work` while recording the worker's logs. The recording becomes part of the main report. */
+async function runWithOwnRecording(
   mainRun: CheckRun,
   tested: ClusterUnderTest,
   number: number,
   work: (run: CheckRun) => Promise<void>,
 ): Promise<void> {
-  const directory = `cluster-${number}`;
+  const name = `check/cluster-${number}`;
   const results: ScenarioResult[] = [];
   const scenario = (runner: ExperimentRunner) => {
     const run = new CheckRun(tested, runner, mainRun.options, mainRun.listener, mainRun.shared);
     run.addToWorkerReport = (outcome) => {
-      const link = `${directory}/report.html#verdict-${results.length}`;
       results.push(...addOutcomeToReport(runner, outcome));
-      return link;
+      return name;
     };
     return work(run);
   };
   const failures = () => listFailureMessages(results);
-  const experiment = { name: `check/${directory}`, scenario, checkers: [failures] };
+  const experiment = { name, parent: mainRun.runner, scenario, checkers: [failures] };
   const { violations } = await runExperiment(createTestbed(tested.context), experiment);
   mainRun.shared.outOfMemory.push(...(await listOutOfMemoryGuests(tested.context)));
   const error = violations.find((text) => !failures().includes(text));

@@ -187,6 +187,14 @@ export async function reportUnhealthyCluster(
   run.addRecord({ ...health, fix });
 }
 
+/** Reads the settings that explain how long each phase of an outage takes. */
+export function loadFailoverSettings(run: CheckRun): Promise<void> {
+  const { inspection, context, resources } = run.tested;
+  return readOrReportUnknown(run, 'the cluster timeouts', async () => {
+    run.shared.failoverSettings = await inspection.readFailoverSettings?.(getFirstNode(run), context.lab, resources);
+  });
+}
+
 /**
  * Runs the clients once against the healthy cluster. Otherwise, every scenario would blame a broken client on the
  * failover.

@@ -1,32 +1,42 @@
 import type { ExperimentRunner } from '../experiment.ts';
 import { isFailingVerdict } from '../report/data.ts';
+import { getFirstFaultTime, listMeasuredSpans, listPartialOutages, listScenarioOutages } from '../verdict/measure.ts';
 import type { ScenarioOutcome } from '../verdict/policy.ts';
+import { figureColumns } from '../verdict/render/figures.ts';
 import { formatScenarioResult, type ScenarioResult, toScenarioResults } from '../verdict/render/results.ts';
 
 /**
  * Adds a scenario's results to an HTML report, and returns them.
- * @param link - the scenario's location in a worker cluster's report
+ * @param worker - the name of the recording that contains the scenario, if it ran on a worker cluster
  */
 export function addOutcomeToReport(
   runner: ExperimentRunner,
   outcome: ScenarioOutcome,
-  link?: string,
+  worker?: string,
 ): readonly ScenarioResult[] {
-  const { from, to, resource, histories = [] } = outcome.record;
+  const { record } = outcome;
+  const { from, to, resource, histories = [] } = record;
   // Evidence is collected at the end of each period that has a violation.
   const failedPeriod = histories.flatMap(({ periods }) => periods).find(({ evidence }) => evidence);
   const failedAt = failedPeriod?.samples.at(-1)?.at;
   const results = toScenarioResults(outcome);
+  const faultAt = getFirstFaultTime(record);
+  const outages = listScenarioOutages(record).map((outage) => ({ from: outage.from, to: outage.to }));
+  const availability = { measured: listMeasuredSpans(record), outages, partial: listPartialOutages(record) };
   for (const result of results) {
-    // The report has no heading per service.
-    const prefix = result.violations || result.message.includes(resource) ? '' : `${resource}: `;
+    const { verdict, downtimeMs, phases, breakdown, caveat } = result;
+    const cells = Object.fromEntries(Object.values(figureColumns).map(({ title, format }) => [title, format(result)]));
+    const figures = { downtimeMs, phases, breakdown, caveat, cells };
     runner.recordVerdict({
       from,
       to,
       failedAt,
-      link,
-      verdict: result.verdict,
-      message: prefix + formatScenarioResult(result),
+      faultAt,
+      worker,
+      verdict,
+      service: resource,
+      message: formatScenarioResult(result),
+      ...(downtimeMs !== undefined && { figures, availability }),
     });
   }
   return results;

@@ -27,16 +27,22 @@ export class ResultCollector {
   createListener(runner: ExperimentRunner): CheckRunListener {
     return {
       ...this.#output,
-      onRecord: ({ record, link }) => {
+      onRecord: ({ record, worker }) => {
         const outcome = judgeScenario(record, this.#policy, this.#outcomes);
         this.#outcomes.push(outcome);
-        for (const result of addOutcomeToReport(runner, outcome, link)) {
+        for (const result of addOutcomeToReport(runner, outcome, worker)) {
           this.results.push(result);
           this.#output.onResult(result);
         }
       },
       onGap: (gap) => {
-        if (!this.gaps.some((other) => isDeepStrictEqual(other, gap))) this.gaps.push(gap);
+        if (this.gaps.some((other) => isDeepStrictEqual(other, gap))) return;
+        this.gaps.push(gap);
+        runner.addNote(`Not tested: ${gap.what}: ${gap.why}`);
+      },
+      onInfo: (info) => {
+        if (info.event === 'note') runner.addNote(`Note: ${info.message}`);
+        this.#output.onInfo(info);
       },
     };
   }

@@ -25,11 +25,12 @@ import type { CheckRecording, Exemption, PolicySettings } from '../verdict/recor
 import type { ScenarioResult } from '../verdict/render/results.ts';
 import { isStreamPath, prepareJunitFile } from '../report/junit-file.ts';
 import { prepareReportsDirectory } from '../report/reports.ts';
-import { resolveClientConfig, type ClientOptions } from '../clients/client-options.ts';
+import { getDefaultMaxDowntimeMs, resolveClientConfig, type ClientOptions } from '../clients/client-options.ts';
 import { createTestbed, warnIfEmulated } from '../testbed.ts';
 import type { ExperimentRunner } from '../experiment.ts';
 import { canCreateCheckpoint, createCheckpoint, restoreAndDeleteCheckpoint } from '../failover/checkpoint.ts';
 import { getClusterInspector, ClusterUnderTest } from '../failover/cluster-under-test.ts';
+import { getSlowestMonitorMs } from '../failover/rule.ts';
 import { runExperiment } from '../run.ts';
 import { acquireTestLock } from '../test-runner/test-lock.ts';
 import { removeWorkerClusters } from '../worker-clusters.ts';
@@ -55,6 +56,7 @@ import {
   diagnoseFailedUp,
   assertClientsWork,
   checkInitialHealth,
+  loadFailoverSettings,
   reportConfigDifferences,
   reportUnhealthyCluster,
   reportRisks,
@@ -66,7 +68,8 @@ import { ResultCollector } from './result-collector.ts';
 import { listScenarioNames } from './scenarios/all.ts';
 import { assertNotSimulated } from '../../context/simulation.ts';
 
-export interface LabCheckOptions extends ClientOptions, CheckListener, Omit<CheckRunOptions, 'clients'> {
+export interface LabCheckOptions
+  extends ClientOptions, CheckListener, Omit<CheckRunOptions, 'clients' | 'maxProbeDowntimeMs'> {
   /** The IDs of the groups, clones and primitives to test. If empty, all user-defined resources are tested. */
   readonly resources: readonly string[];
   /** Where to write the results as JUnit XML. */
@@ -84,8 +87,10 @@ export interface LabCheckSummary {
   readonly results: readonly ScenarioResult[];
   readonly gaps: readonly CoverageGap[];
   readonly exitCode: 0 | 1;
-  /** The error that prevented some scenarios from running, if any. */
+  /** The error that prevented some scenarios from running, or the lab from being restored. */
   readonly error?: string;
+  /** False if only the final restore failed. */
+  readonly isAborted: boolean;
   /** The path of report.html. */
   readonly report: string;
 }
@@ -245,8 +250,13 @@ async function runCheckExperiment(
   let run: CheckRun | undefined;
   const collector = new ResultCollector(options, shared.policy);
   const scenario = async (runner: ExperimentRunner) => {
-    const runOptions = { ...options, clients: resolveClientConfig(context.lab, options, isEmulated) };
-    run = new CheckRun(tested, runner, runOptions, collector.createListener(runner), shared);
+    run = new CheckRun(
+      tested,
+      runner,
+      resolveRunOptions(tested, options, isEmulated),
+      collector.createListener(runner),
+      shared,
+    );
     await testAll(run, selection, upError, options.jobs);
   };
   const failures = () => listFailureMessages(collector.results);
@@ -269,14 +279,27 @@ async function runCheckExperiment(
     },
   );
   if (!run?.checkpoint) await run?.resetIfDirty();
-  const errors = new Set([violations.find((text) => !failures().includes(text)), await restore()]);
-  const error = [...errors].filter((text) => text !== undefined).join('; ') || undefined;
+  const abortError = violations.find((text) => !failures().includes(text));
+  const restoreError = await restore();
+  // If a restore aborted the run, the final one usually fails in the same way.
+  const errors = abortError && restoreError?.startsWith(abortError) ? [restoreError] : [abortError, restoreError];
+  const error = errors.filter((text) => text !== undefined).join('; ') || undefined;
   const { records, results, gaps } = collector;
   const recording: CheckRecording = { ...shared.policy, records, hasPredicted: run?.hasPredicted, error };
   writeTrackedFile(join(dirname(report), 'recording.json'), JSON.stringify(recording));
   const { exitCode } = applyPolicy(recording);
   if (exitCode !== 0) await reportOomKills(context, shared, options);
-  return { results, gaps, exitCode, error, report };
+  return { results, gaps, exitCode, error, isAborted: abortError !== undefined, report };
+}
+
+function resolveRunOptions(tested: ClusterUnderTest, options: LabCheckOptions, isEmulated: boolean): CheckRunOptions {
+  // A crash goes unnoticed until the next monitor, and pcs sets an interval of 60 s for systemd units.
+  const defaultLimitMs = getDefaultMaxDowntimeMs(isEmulated) + getSlowestMonitorMs(tested.resources);
+  return {
+    ...options,
+    clients: resolveClientConfig(tested.context.lab, options, isEmulated),
+    maxProbeDowntimeMs: options.maxDowntime ?? defaultLimitMs,
+  };
 }
 
 /** Reports the guests that ran out of memory, so that the failure is not blamed on the user's cluster. */
@@ -320,7 +343,10 @@ async function testAll(
   let isHealthy = health.verdict === 'passed';
   await reportRisks(run, resources, health);
   if (!isHealthy) await reportUnhealthyCluster(run, resources, initialHealth);
-  if (isHealthy && faults.length > 0) await assertClientsWork(run);
+  if (isHealthy && faults.length > 0) {
+    await assertClientsWork(run);
+    await loadFailoverSettings(run);
+  }
   // If `lab up` failed, the agent scenarios may reveal why.
   if ((isHealthy && faults.length > 0) || ((isHealthy || upError) && isAgentTestingSelected(run))) {
     for (const { id, skipReason } of resources) if (skipReason !== undefined) run.addGap(id, skipReason);
@@ -367,6 +393,12 @@ function reportClientGaps(run: CheckRun, selection: readonly SelectedResource[])
     );
     if (!clients && endpoints.some((endpoint) => endpoint.endsWith('/udp')))
       run.addGap(`UDP responses from ${id}`, 'without clients in lab.yaml, lab only checks that the socket is bound');
+    if (!clients && endpoints.some((endpoint) => !endpoint.endsWith('/udp')))
+      run.addGap(
+        `responses from ${id}`,
+        'lab opened TCP connections but sent no request; to test responses, ' +
+          'set clients.read in lab.yaml to a program that sends one (see docs/guides/failover-testing.md)',
+      );
     if (!clients && endpoints.length === 0)
       run.addGap(`availability of ${id}`, 'there is no port to probe, and lab.yaml defines no clients');
     else if (!clients?.write) run.addGap(`data integrity of ${id}`, 'lab.yaml defines no write client');

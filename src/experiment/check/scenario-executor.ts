@@ -1,8 +1,6 @@
 import { isExpectedFailure } from '../../model/errors.ts';
-import { poll } from '../../util/poll.ts';
-import { listAcknowledgedWrites } from '../checkers/completed-requests.ts';
-import { getLongestOutageMs } from '../checkers/downtime.ts';
-import { FirstRequestFailedError, type RunningClients } from '../clients/start-clients.ts';
+import { FirstRequestFailedError } from '../clients/start-clients.ts';
+import { startTcpProbe } from '../clients/tcp-probe.ts';
 import { listGuestsWhereActive } from '../clusters/instances.ts';
 import type { ClusterService } from '../clusters/services.ts';
 import type { FaultHistory } from '../failover/history.ts';
@@ -15,6 +13,8 @@ import {
 import { NoProcessError } from '../faults/inject.ts';
 import { hasConverged } from '../verdict/assess-period.ts';
 import type { Violation } from '../verdict/violation.ts';
+import { readClientHistory } from './read-clients.ts';
+import { listProbeTargets } from './probe-targets.ts';
 import type { CheckRun } from './check-run.ts';
 import type { ClusterScenario } from './scenario.ts';
 
@@ -29,19 +29,6 @@ export interface ScenarioCase {
 /** Describes the behaviour that a case tests. */
 export const describeScenarioCase = ({ scenario, service, target }: ScenarioCase, victim: string): string =>
   scenario.message(victim, service.anchor.isSingle ? 'fails over' : 'keeps running', target);
-
-/** Waits until a write succeeds or the downtime limit is exceeded. A read-only service would pass the reads. */
-async function waitForWrite(
-  { operations }: RunningClients,
-  maxDowntimeMs: number,
-  signal?: AbortSignal,
-): Promise<void> {
-  const seen = operations.length;
-  const isDecided = () =>
-    listAcknowledgedWrites(operations.slice(seen)).length > 0 ||
-    getLongestOutageMs(operations.filter(({ f }) => f === 'add')) > maxDowntimeMs;
-  await poll(() => Promise.resolve(isDecided()), { timeoutMs: maxDowntimeMs + 30_000, intervalMs: 100, signal });
-}
 
 /** Drives a cluster through one scenario and records what happens. It decides no verdict. */
 export class ScenarioExecutor {
@@ -117,7 +104,7 @@ export class ScenarioExecutor {
       if (active.includes(guest)) break;
       const nodesToVacate = fences ? nodes.filter((node) => node !== guest) : active;
       const faults = nodesToVacate.map((node): FaultCommandArgs => [fences ? 'standby' : 'stop-cluster', node]);
-      if (!(await this.#inject({ faults }))) return false;
+      if (!(await this.#inject({ faults }, true))) return false;
     }
     return true;
   }
@@ -138,25 +125,32 @@ export class ScenarioExecutor {
   }
 
   /**
-   * Records a fault test while the clients are writing and reading.
+   * Records a fault test while the clients or the probe are running.
    * @returns whether the cluster is ready for another fault
    */
-  async #inject(faultTest: Omit<FaultTestOptions, 'readClients'>): Promise<boolean> {
+  async #inject(faultTest: Omit<FaultTestOptions, 'readClients'>, isPreparation?: true): Promise<boolean> {
     const { tested, runner, options } = this.#run;
+    const { service } = this.#case;
     this.#run.hasHadFault = true;
     const clients = await this.#run.startClients();
-    const readClients = async (isFinal: boolean) => {
-      if (!clients || !options.clients) return undefined;
-      if (options.clients.write) await waitForWrite(clients, options.clients.maxDowntime, runner.signal);
-      if (isFinal) await clients.halt();
-      return { operations: await clients.readAll(), maxDowntimeMs: options.clients.maxDowntime };
-    };
+    const targets = listProbeTargets(this.#run, service);
+    const probe = targets.length > 0 ? await startTcpProbe(tested.context, targets) : undefined;
     try {
-      const resources = this.#case.service.resources;
-      const history = await runFaultTest(tested, runner, { ...faultTest, resources, readClients });
-      this.histories.push(history);
+      const history = await runFaultTest(tested, runner, {
+        ...faultTest,
+        resources: service.resources,
+        readClients: async (isFinal, soFar) =>
+          clients && options.clients && readClientHistory(clients, options.clients, soFar, isFinal, runner.signal),
+        readProbe: async () => {
+          const recorded = await probe?.read();
+          if (probe && !recorded) this.#run.addGap(`downtime of ${service.id}`, 'the probe stopped unexpectedly');
+          return recorded && { ...recorded, maxDowntimeMs: options.maxProbeDowntimeMs };
+        },
+      });
+      this.histories.push({ ...history, isPreparation });
       return hasConverged(history);
     } finally {
+      probe?.stop();
       await clients?.halt();
     }
   }

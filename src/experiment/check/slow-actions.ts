@@ -1,16 +1,9 @@
 import { formatElapsed } from '../../util/text.ts';
 import type { TopLevelResource } from '../clusters/inspection.ts';
 import { pacemakerOpTimeoutMs } from '../clusters/pacemaker/agent-calls.ts';
+import { actionsByState } from '../clusters/resource-actions.ts';
 import type { TimedClusterEvent } from '../report/events.ts';
 import type { Violation } from '../verdict/violation.ts';
-
-/** Maps each transitional resource state to the action in progress. */
-const actionsByState: Readonly<Record<string, string>> = {
-  starting: 'start',
-  stopping: 'stop',
-  promoting: 'promote',
-  demoting: 'demote',
-};
 
 /**
  * Finds the actions that would have timed out on the user's real cluster.

@@ -1,19 +1,49 @@
 import { formatElapsed } from '../../util/text.ts';
-import type { ClientOperation } from '../clients/start-clients.ts';
+import type { TimeSpan } from '../../util/time-span.ts';
+import type { TimedRequest } from '../clients/start-clients.ts';
 import type { HistoryChecker } from '../experiment.ts';
 
-/**
- * Returns the intervals before, between and after responses, in milliseconds since the clients started.
- * @param operations - sorted by end time
- */
-export function listResponseGaps(operations: readonly ClientOperation[]): readonly { from: number; to: number }[] {
-  const ends = operations.filter(({ answered }, n) => answered || n === operations.length - 1).map(({ to }) => to);
-  return ends.map((to, n) => ({ from: ends[n - 1] ?? 0, to }));
+/** Returns how long a response may take before it counts as an outage: ten times the median, within limits. */
+function getSlowResponseMs(requests: readonly TimedRequest[]): number {
+  const latencies = requests.flatMap(({ from, to, answered }) => (answered ? to - from : [])).sort((a, b) => a - b);
+  const medianMs = latencies[Math.floor(latencies.length / 2)] ?? 0;
+  return Math.min(1000, Math.max(250, 10 * medianMs));
 }
 
-/** Returns the length of the longest interval without a response. */
-export const getLongestOutageMs = (operations: readonly ClientOperation[]): number =>
-  listResponseGaps(operations).reduce((longest, { from, to }) => Math.max(longest, to - from), 0);
+/**
+ * Returns the intervals in which requests got no response. An outage starts with the first request that had to wait,
+ * and ends with the next response. Both lag by up to one request interval, so the errors cancel out on average.
+ * @param requests - sorted by end time
+ * @param limitMs - the downtime limit. A wait that exceeds it is always an outage
+ */
+export function listOutages(requests: readonly TimedRequest[], limitMs = Infinity): readonly TimeSpan[] {
+  const maxWaitMs = Math.min(getSlowResponseMs(requests), limitMs);
+  const outages: TimeSpan[] = [];
+  // Going backwards, this is the earliest start of the requests that had not ended yet.
+  let earliestStart = Infinity;
+  let end = requests.at(-1)?.to ?? 0;
+  let latestFailedStart = -Infinity;
+  const addOutage = (lastAnswerAt: number) => {
+    const from = Math.max(lastAnswerAt, earliestStart);
+    // A request from an earlier outage may time out after the recovery.
+    const hasFailure = latestFailedStart >= lastAnswerAt;
+    if (end - from > (hasFailure ? 0 : maxWaitMs)) outages.push({ from, to: end });
+  };
+  for (const { from, to, answered } of requests.toReversed()) {
+    if (answered) {
+      addOutage(to);
+      end = to;
+    }
+    latestFailedStart = answered ? -Infinity : Math.max(latestFailedStart, from);
+    earliestStart = Math.min(earliestStart, from);
+  }
+  addOutage(0);
+  return outages.toReversed();
+}
+
+/** Returns the length of the longest outage, or 0 if there was none. */
+export const getLongestOutageMs = (requests: readonly TimedRequest[], limitMs?: number): number =>
+  listOutages(requests, limitMs).reduce((longest, { from, to }) => Math.max(longest, to - from), 0);
 
 /**
  * Creates a checker that verifies that the service recovers in time.
@@ -22,7 +52,7 @@ export const getLongestOutageMs = (operations: readonly ClientOperation[]): numb
 export const createDowntimeChecker =
   (maxDowntimeMs: number): HistoryChecker =>
   (operations) => {
-    const longest = getLongestOutageMs(operations);
+    const longest = getLongestOutageMs(operations, maxDowntimeMs);
     const violations: string[] = [];
     if (longest > maxDowntimeMs)
       violations.push(

@@ -1,10 +1,11 @@
 import { pluralize, formatElapsed } from '../../util/text.ts';
+import { shiftSpans } from '../../util/time-span.ts';
 import type { ClientActivity, ClientIncident } from '../report/data.ts';
 import type { ClientOperation, RunningClients } from './start-clients.ts';
 import { findDuplicateValues } from '../checkers/duplicate-writes.ts';
 import { type LostWrite, findLostWrites } from '../checkers/lost-writes.ts';
 import { findActiveInstanceOverlaps } from '../checkers/single-active.ts';
-import { listResponseGaps } from '../checkers/downtime.ts';
+import { listOutages } from '../checkers/downtime.ts';
 
 /** The report only highlights response gaps longer than this. */
 const outageThresholdMs = 2000;
@@ -19,9 +20,6 @@ export function mergeClientActivity(runs: readonly RunningClients[], began: numb
   };
 }
 
-const shiftSpans = <T extends { readonly from: number; readonly to: number }>(spans: readonly T[], ms: number): T[] =>
-  spans.map((span) => ({ ...span, from: span.from + ms, to: span.to + ms }));
-
 /** Converts client operations to the requests and incidents shown in the report. */
 export function buildClientActivity(operations: readonly ClientOperation[]): ClientActivity {
   const lost = findLostWrites(operations);
@@ -29,18 +27,19 @@ export function buildClientActivity(operations: readonly ClientOperation[]): Cli
     ...findDuplicateValues(operations).map((number) => [number, 'twice'] as const),
     ...lost.map(({ number }) => [number, 'lost'] as const),
   ]);
-  const requests = operations.map(({ f, numbers, from, to, answered, instance }) => ({
+  const requests = operations.map(({ f, numbers, from, to, answered, instance, error }) => ({
     is: f === 'add' ? ('write' as const) : f,
     from: Math.round(from),
     to: Math.round(to),
     answered,
     by: instance,
+    error,
     wrong: f === 'add' ? badWrites.get(numbers[0]) : undefined,
   }));
   return {
     requests,
     troubles: [
-      ...listResponseGaps(operations)
+      ...listOutages(operations)
         .filter(({ from, to }) => to - from > outageThresholdMs)
         .map((span) => ({ ...span, message: `no answer for ${formatElapsed(span.to - span.from)}` })),
       ...findActiveInstanceOverlaps(operations).map(({ from, to, names }) => ({

@@ -18,7 +18,7 @@ export interface ClientConfig extends ClientOptions {
 }
 
 /** Under emulation, each call to a resource agent takes seconds. DRBD fails over in 40 s on an idle machine. */
-const defaultMaxDowntimeMs = { native: 60_000, emulated: 300_000 };
+export const getDefaultMaxDowntimeMs = (isEmulated: boolean): number => (isEmulated ? 300_000 : 60_000);
 
 /**
  * Resolves the client programs from the options, falling back to lab.yaml.
@@ -32,7 +32,7 @@ export function resolveClientConfig(
   isEmulated = false,
 ): ClientConfig | undefined {
   const { write = clients?.write, read = clients?.read } = options;
-  const maxDowntime = options.maxDowntime ?? defaultMaxDowntimeMs[isEmulated ? 'emulated' : 'native'];
+  const maxDowntime = options.maxDowntime ?? getDefaultMaxDowntimeMs(isEmulated);
   if (write === undefined && read === undefined) return undefined;
   if (read === undefined)
     throw invalidInput('--write', 'a write client requires a read client; specify --read as well');

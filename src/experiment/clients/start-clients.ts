@@ -12,7 +12,12 @@ export interface ClientOperation {
   readonly answered: boolean;
   /** The service instance that acknowledged a write. Empty if the client program does not print it. */
   readonly instance: string;
+  /** Why the request failed. Version 2.0 recorded this only for writes, in `instance`. */
+  readonly error?: string;
 }
+
+/** The part of a request or connection attempt that shows whether the service was available. */
+export type TimedRequest = Pick<ClientOperation, 'from' | 'to' | 'answered'>;
 
 /** A history line in the format that Jepsen's checkers read. */
 export interface JepsenHistoryLine {
@@ -35,8 +40,14 @@ export type ClientRequestSender = (
   number?: number,
 ) => Promise<{ readonly answered: boolean; readonly message: string }>;
 
-/** The number of concurrent clients. */
+/** How many requests may be in progress at once while the service responds. */
 const clientCount = 3;
+
+/** In an outage, all clients may be stuck in a timeout. Further requests then detect the recovery at this interval. */
+const outageIntervalMs = 250;
+
+/** A request uses about this fraction of the time until the next one. */
+const cpuShare = 1 / 3;
 
 /**
  * Returns the time from the start of one request to the start of the next, across all clients. The clients share the
@@ -44,7 +55,7 @@ const clientCount = 3;
  * request approximates the CPU time of one, so the clients use about a third of a CPU, or more at the minimum rate.
  */
 export const getRequestIntervalMs = (fastestRequestMs: number): number =>
-  Math.min(500, Math.max(30, 3 * fastestRequestMs));
+  Math.min(500, Math.max(30, fastestRequestMs / cpuShare));
 
 /**
  * Each client run writes numbers from a previously unused range of this size, so that a test can start its own
@@ -75,24 +86,24 @@ export async function startClients(
   const requests = new RequestRecorder(sendRequest, log);
   const { operations } = requests;
   await requests.initialize(hasWriter);
-  let isHalted = false;
-  let nextRequestAt = 0;
+  const halting = new AbortController();
+  const sent = new Set<Promise<unknown>>();
+  let failure: Error | undefined;
 
-  async function runClient(process: number): Promise<void> {
-    while (!isHalted) {
-      if (requests.now() < nextRequestAt) {
-        await setTimeout(nextRequestAt - requests.now());
-        continue;
+  async function sendRequests(): Promise<void> {
+    while (!halting.signal.aborted && !failure) {
+      if (requests.canSend()) {
+        const request: Promise<unknown> = requests.send(hasWriter ? requests.nextKind() : 'read').then(
+          () => sent.delete(request),
+          (error: unknown) => (failure ??= error as Error),
+        );
+        sent.add(request);
       }
-      nextRequestAt = requests.now() + getRequestIntervalMs(requests.fastestMs);
-      const failure = await requests.send(process, hasWriter ? requests.nextKind() : 'read');
-      // Jepsen expects a process to stop after an indeterminate request, so continue under a new process ID.
-      if (failure !== undefined) process += clientCount + 1;
+      await setTimeout(getRequestIntervalMs(requests.fastestMs), undefined, halting).catch(() => undefined);
     }
+    await Promise.all(sent);
   }
-  const ended = Promise.allSettled(Array.from({ length: clientCount }, (_, n) => runClient(n)));
-  // In the Jepsen history, `read` appears as an additional client.
-  let reader = clientCount;
+  const ended = sendRequests();
 
   /**
    * Reads all numbers, retrying until `allowedMs` after the last response that preceded this call.
@@ -100,10 +111,9 @@ export async function startClients(
    */
   async function read(allowedMs: number): Promise<readonly ClientOperation[]> {
     const deadline = (operations.findLast(({ answered }) => answered)?.to ?? 0) + allowedMs;
-    while ((await requests.send(reader, 'read')) !== undefined) {
+    while ((await requests.send('read')) !== undefined) {
       if (requests.now() > deadline) break;
       await setTimeout(500);
-      reader += clientCount + 1;
     }
     return [...operations];
   }
@@ -113,13 +123,13 @@ export async function startClients(
    * @throws any error that terminated a client early, other than Ctrl-C
    */
   async function halt(): Promise<void> {
-    if (isHalted) return;
-    isHalted = true;
-    for (const result of await ended)
-      if (result.status === 'rejected' && !(result.reason instanceof InterruptedError)) throw result.reason;
+    if (halting.signal.aborted) return;
+    halting.abort();
+    await ended;
+    if (failure && !(failure instanceof InterruptedError)) throw failure;
   }
 
-  return { operations, read, halt };
+  return { operations, listWithOverdue: () => requests.listWithOverdue(), read, halt };
 }
 
 /** Sends and records the requests of all clients. */
@@ -133,6 +143,11 @@ class RequestRecorder {
   readonly #startedAt = performance.now();
   /** The numbers that belong to this run. All others are ignored. */
   #range = { first: 0, end: Infinity };
+  /** The requests in progress. */
+  readonly #pending = new Set<Pick<ClientOperation, 'f' | 'from'>>();
+  /** The Jepsen processes that have no request in progress. */
+  readonly #idleProcesses: number[] = [];
+  #nextProcess = 0;
   #nextValue = 0;
   #nextRead = 0;
   #index = 0;
@@ -153,7 +168,7 @@ class RequestRecorder {
    */
   async initialize(hasWriter: boolean): Promise<void> {
     const sendOrThrow = async (f: ClientOperation['f'], name: string) => {
-      const failure = await this.send(0, f);
+      const failure = await this.send(f);
       if (failure !== undefined)
         throw new FirstRequestFailedError(`the first ${name} failed before any fault was injected: ${failure}`, f);
     };
@@ -166,6 +181,24 @@ class RequestRecorder {
     this.#nextValue = Math.ceil((highest + 1) / rangeSize) * rangeSize;
     this.#range = { first: this.#nextValue, end: this.#nextValue + rangeSize };
     await sendOrThrow('add', 'write');
+  }
+
+  /** Checks whether another request may start. Requests that are merely slow must not pile up. */
+  canSend(): boolean {
+    if (this.#pending.size < clientCount) return true;
+    const paceMs = this.fastestMs / cpuShare;
+    const lastAnswerAt = this.operations.findLast(({ answered }) => answered)?.to ?? 0;
+    const lastStartAt = Math.max(...[...this.#pending].map(({ from }) => from));
+    const isOutage = this.now() - lastAnswerAt > Math.max(1000, paceMs);
+    return isOutage && this.now() - lastStartAt >= Math.max(outageIntervalMs, paceMs);
+  }
+
+  /** Implements `RunningClients.listWithOverdue`. */
+  listWithOverdue(): readonly ClientOperation[] {
+    const lastStartAt = this.operations.findLast(({ answered }) => answered)?.from ?? 0;
+    const overdue = [...this.#pending].filter(({ from }) => from < lastStartAt);
+    const unanswered = { numbers: [], to: this.now(), answered: false, instance: '' };
+    return [...this.operations, ...overdue.map((request) => ({ ...request, ...unanswered }))];
   }
 
   /**
@@ -182,20 +215,27 @@ class RequestRecorder {
    * Sends one request.
    * @returns the client program's output if it failed, otherwise undefined
    */
-  async send(process: number, f: ClientOperation['f']): Promise<string | undefined> {
+  async send(f: ClientOperation['f']): Promise<string | undefined> {
+    const process = this.#idleProcesses.shift() ?? this.#nextProcess++;
     const number = f === 'add' ? this.#nextValue++ : null;
     const from = this.now();
     const logEvent = (type: JepsenHistoryLine['type'], value: number | readonly number[] | null) =>
       this.#log({ type, f, value: [0, value], process, time: Math.round(this.now() * 1e6), index: this.#index++ });
     logEvent('invoke', number);
+    const request = { f, from };
+    this.#pending.add(request);
     const { answered, message } = await this.#sendRequest(number ?? undefined);
+    this.#pending.delete(request);
+    // Jepsen expects a process to stop after an indeterminate request.
+    if (answered) this.#idleProcesses.push(process);
     const { first, end } = this.#range;
     const read = (message.match(/\d+/g) ?? []).map(Number).filter((value) => value >= first && value < end);
     if (answered) this.fastestMs = Math.min(this.fastestMs, this.now() - from);
     if (answered) logEvent('ok', number ?? read);
     else logEvent('info', number);
     const numbers = number === null ? read : [number];
-    this.operations.push({ f, numbers, from, to: this.now(), answered, instance: number === null ? '' : message });
+    const response = answered ? { instance: number === null ? '' : message } : { instance: '', error: message };
+    this.operations.push({ f, numbers, from, to: this.now(), answered, ...response });
     return answered ? undefined : message;
   }
 }
@@ -206,6 +246,8 @@ export interface RunningClients {
   readonly began: number;
   /** All requests so far, sorted by end time. */
   readonly operations: readonly ClientOperation[];
+  /** Returns `operations`, plus the requests in progress that a later one has overtaken, as if they had failed. */
+  readonly listWithOverdue: () => readonly ClientOperation[];
   /**
    * Retries a read until it succeeds or times out.
    * @returns all requests, ending with that read

@@ -1,6 +1,8 @@
 import { appendFileSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
 import { pluralize, formatElapsed } from '../../util/text.ts';
+import { redactSecrets } from '../../util/redact-secrets.ts';
+import { findAgentErrorLines } from '../report/error-lines.ts';
 import { writeTrackedFile } from '../report/manifest.ts';
 import { getLongestOutageMs } from '../checkers/downtime.ts';
 import { runUserProgram } from '../run-program.ts';
@@ -36,8 +38,13 @@ export async function startUserClients(
   const sendRequest: ClientRequestSender = async (number) => {
     const argv =
       number === undefined ? wrap([resolve(read)]) : wrap([resolve(assertDefined(write, 'a writer')), String(number)]);
-    const { failure, lastLine, stdout } = await runUserProgram(argv, clientEnv, requestTimeoutMs, signal);
-    return { answered: failure === undefined, message: lastLine ?? failure ?? stdout.replace(/\n$/, '') };
+    const lines: string[] = [];
+    const onLine = (line: string) => void lines.push(line);
+    const { failure, lastLine, stdout } = await runUserProgram(argv, clientEnv, requestTimeoutMs, signal, onLine);
+    if (failure === undefined) return { answered: true, message: stdout.replace(/\n$/, '') };
+    // The last line is often only advice, such as psql's "Is the server running on that host?".
+    const error = lastLine && (findAgentErrorLines(lines.join('\n')).at(-1) ?? lastLine);
+    return { answered: false, message: redactSecrets(error ?? failure) };
   };
   const began = Date.now();
   const log = (line: JepsenHistoryLine) => appendFileSync(historyPath, `${JSON.stringify(maskSecretsInData(line))}\n`);
@@ -46,10 +53,11 @@ export async function startUserClients(
     const program = error.f === 'add' && write ? write : read;
     throw new FirstRequestFailedError(`${relative('', program)}: ${error.message}`, error.f);
   });
-  const { operations, halt } = clients;
+  const { operations, listWithOverdue, halt } = clients;
   return {
     began,
     operations,
+    listWithOverdue,
     readAll: () => clients.read(maxDowntime),
     halt,
     summary() {

@@ -59,8 +59,9 @@ export interface ClusterAdminScripts {
 
 /**
  * `running` means up but not in a cluster. `lost` means that the other nodes have lost contact and will fence it.
+ * `off` means that a test has cut its power.
  */
-type GuestState = 'running' | 'in the cluster' | 'lost' | 'fenced' | 'booting';
+type GuestState = 'running' | 'in the cluster' | 'off' | 'lost' | 'fenced' | 'booting';
 
 type ResourceState = 'starting' | 'started' | 'promoting' | 'promoted' | 'demoting' | 'stopping' | 'stopped' | 'failed';
 

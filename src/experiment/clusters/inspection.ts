@@ -158,6 +158,8 @@ export interface ReportedClusterState {
   readonly lost: readonly string[];
   /** The nodes that at least one node has yet to fence. */
   readonly unclean: readonly string[];
+  /** See `ClusterView.fencedAt`. */
+  readonly fencedAt?: Readonly<Record<string, string>>;
   /** Whether a start, stop or election is in progress. */
   readonly isBusy: boolean;
   /** `GuestReading.out`, keyed by guest name. */
@@ -215,6 +217,19 @@ export interface FailoverForecast {
   readonly candidateFixes: readonly CandidateFix[];
 }
 
+/** The settings that determine how long the phases of a failover take. */
+export interface FailoverSettings {
+  /** corosync's effective timeouts. A node counts as lost once both have expired. */
+  readonly tokenMs: number;
+  readonly consensusMs: number;
+  /** The lab.yaml keys for these timeouts whose values `lab` chose, such as `cluster.token`. */
+  readonly defaultKeys: readonly string[];
+  /** The monitor intervals, keyed by primitive ID. */
+  readonly monitorMs: Readonly<Record<string, number | undefined>>;
+  /** Set if the fence devices are `lab`'s. Holds the delay before each node is fenced. */
+  readonly labFenceDelayMs?: Readonly<Record<string, number>>;
+}
+
 /** The cluster queries needed by `lab check` and `lab fault random`. Any of them may throw a LabError. */
 export interface ClusterInspector {
   /** Whether the cluster uses fencing. If so, its stack does not start at boot and can report when it is idle. */
@@ -266,6 +281,11 @@ export interface ClusterInspector {
    * @throws CommandFailedError
    */
   readonly readFencingFailure?: (node: Host, targets: readonly string[]) => Promise<string | undefined>;
+  readonly readFailoverSettings?: (
+    node: Host,
+    lab: Lab,
+    resources: readonly TopLevelResource[],
+  ) => Promise<FailoverSettings>;
   /** Runs `cluster.health` on a node. Omitted if every sample already includes the result. */
   readonly readNodeHealth?: (node: GuestScriptRunner) => Promise<ServiceNodeHealth>;
   /** Clears all resource failures and waits until the cluster is idle. */

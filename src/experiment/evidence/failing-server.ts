@@ -4,7 +4,7 @@ import type { TopLevelResource } from '../clusters/inspection.ts';
 import type { ServiceEndpoint } from '../failover/endpoints.ts';
 import type { ClusterSample, FaultHistory } from '../failover/history.ts';
 import { listFormerHolders, listGuestsByPowerState, listGuestsHoldingResource } from '../failover/samples.ts';
-import type { Violation } from '../verdict/violation.ts';
+import { isRequestViolation, type Violation } from '../verdict/violation.ts';
 
 /* Decides where to look for the cause of a failure. This file does no I/O. */
 
@@ -55,7 +55,7 @@ function listSuspectNodes(history: FaultHistory, sample: ClusterSample, violatio
   const { fences, expectations, rule } = history;
   if (violation.type === 'fencing') return [];
   if (violation.node !== undefined) return [violation.node];
-  if (violation.type === 'downtime' || violation.type === 'read-failed')
+  if (isRequestViolation(violation))
     return expectations.flatMap(({ id, isSingle }) => (isSingle ? listGuestsHoldingResource(sample, id) : []));
   // Pacemaker places resources itself. Without it, only the service's logs show why a node leads or does not.
   if (fences) return [];

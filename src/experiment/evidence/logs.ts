@@ -18,12 +18,21 @@ const maxQuotedLogs = 2;
 /** How far back to read the logs of a cluster that was unhealthy before any fault. */
 const lookbackMs = 300_000;
 
-/** @param since - in epoch milliseconds, or 0 for the entire boot */
-async function readServerLogs(node: Host, server: FailingServer, since: number): Promise<readonly LogExcerpt[]> {
+/**
+ * Reads the end of each of a server's logs.
+ * @param since - in epoch milliseconds, or 0 for the entire boot
+ * @throws LabError
+ */
+export async function readServerLogs(
+  node: Host,
+  server: Pick<FailingServer, 'units' | 'keywords'>,
+  since: number,
+): Promise<readonly LogExcerpt[]> {
   const seconds = String(Math.floor(since / 1000));
   const logs: LogExcerpt[] = [];
   if (server.units.length > 0) {
-    const options = ['--quiet', '--output=cat', '--lines=300', since > 0 ? `--since=@${seconds}` : '--boot'];
+    // A server may log each of the probe's ten connections per second.
+    const options = ['--quiet', '--output=cat', '--lines=3000', since > 0 ? `--since=@${seconds}` : '--boot'];
     const { stdout } = await runOrThrow(node, [
       'journalctl',
       ...options,

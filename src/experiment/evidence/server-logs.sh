@@ -4,4 +4,4 @@
 # `==> PATH <==` header. Access logs are left out, because they record requests rather than the server's problems.
 find /var/log -regextype posix-extended \( -name journal -o -name pacemaker -o -name corosync \) -prune -o \
   -type f -size +0 -newermt "@$1" -iregex "/var/log/.*($2).*" ! -name '*access*' ! -name '*.gz' \
-  -exec tail --verbose --lines=40 {} +
+  -exec tail --verbose --lines=1000 {} +

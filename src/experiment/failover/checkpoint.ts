@@ -28,6 +28,9 @@ export interface LabCheckpoint {
 /** The guests' files were restored, but the cluster did not become healthy. */
 export class UnhealthyAfterRestoreError extends LabError {}
 
+/** After Ctrl-C, how long to wait for the restored cluster. It finishes starting without `lab`. */
+const interruptedWaitMs = 15_000;
+
 const describeLeftoverSnapshot = (name: string) =>
   [
     `an aborted run left behind snapshot "${name}", which contains the lab's state from before that run`,
@@ -95,8 +98,9 @@ export function openCheckpoint(tested: ClusterUnderTest, name: string, isHealthy
     const recorder = new HistoryRecorder(cluster);
     // A cluster that cannot become healthy only needs to settle.
     const limits = isHealthy ? { steadyMs: cluster.inspection.stabilityWindowMs } : { patienceMs: 0, silenceMs: 0 };
-    const hasRecovered = await recorder.waitUntilHealthy(limits);
-    if (!isHealthy) return;
+    const isInterrupted = context.session.signal?.aborted;
+    const hasRecovered = await recorder.waitUntilHealthy(isInterrupted ? { longestMs: interruptedWaitMs } : limits);
+    if (!isHealthy || (isInterrupted && !hasRecovered)) return;
     if (hasRecovered) return clearRestoreFailures(cluster, recorder.lastSample.reported.failed);
     await recorder.collectEvidence();
     const { message } = summarizeHistory(recorder.history);
@@ -136,7 +140,7 @@ export async function restoreAndDeleteCheckpoint(
     if (!isExpectedFailure(error)) throw error;
     if (!(error instanceof UnhealthyAfterRestoreError))
       return `${error.message}; to retry, run: lab snapshot restore ${checkpoint.name}`;
-    if (wasHealthy) errorMessage = error.message;
+    if (wasHealthy) errorMessage = `${error.message}; fix the cause, then run: lab up`;
   }
   await checkpoint.remove();
   return errorMessage;

@@ -19,7 +19,7 @@ import { applyExpectationOverrides } from './expectations.ts';
 import { readDisconnectedReplicas } from './replicas.ts';
 import type { Violation } from '../verdict/violation.ts';
 import { findBlindSpots, findUnprobedServers, parseWrapperUnit, showWrapperArgv } from './blind-spots.ts';
-import { probeEndpoint } from './probe-endpoint.ts';
+import { findOpenPort, probeEndpoint } from './probe-endpoint.ts';
 import { listeningSocketsArgv, parseListeningSockets } from './sockets.ts';
 
 /** Samples a cluster's state without evaluating or modifying it. */
@@ -137,7 +137,8 @@ export class ClusterObserver {
       const reachable: ServiceEndpoint[] = [];
       for (const item of candidates) {
         const failure = await this.#probe(item, sample);
-        if (!failure || failure.isUnknown) reachable.push(item);
+        if (!failure) reachable.push({ ...item, openPort: await findOpenPort(this.#host, item) });
+        else if (failure.isUnknown) reachable.push(item);
       }
       return reachable;
     };

@@ -21,6 +21,8 @@ export interface ServiceEndpoint {
   readonly isLocal?: true;
   readonly protocol: ListeningSocket['protocol'];
   readonly ports: readonly number[];
+  /** The lowest TCP port that accepted a connection at `address` in the healthy cluster. */
+  readonly openPort?: number;
 }
 
 /** Formats an endpoint as `192.168.77.100:80,443` or `192.168.77.100:69/udp`. The address may be empty. */

@@ -17,8 +17,7 @@ import { describeClusterEvent } from '../report/events.ts';
 import type { ExperimentRunner } from '../experiment.ts';
 import { collectViolationEvidence } from '../evidence/collect.ts';
 import { assessPeriod, hasConverged, type PeriodProgress } from '../verdict/assess-period.ts';
-import { checkPeriod } from '../verdict/checkers/all.ts';
-import { checkClientHistory } from '../verdict/checkers/clients.ts';
+import { checkPeriod, checkRequests } from '../verdict/checkers/all.ts';
 import { checkSplitBrain, findSplitBrains } from '../verdict/checkers/split-brain.ts';
 import { listPrimariesToRejoin } from '../verdict/rejoin.ts';
 import { rejoinFormerPrimaries } from './rejoin.ts';
@@ -29,6 +28,7 @@ import type {
   RecoveryAction,
   FaultHistory,
   PeriodTimeouts,
+  ProbeHistory,
   ObservationPeriod,
   FailoverRule,
   ClusterSample,
@@ -44,6 +44,8 @@ const maxProbeAgeMs = 1500;
 const defaultTimeouts = { silenceMs: 45_000, startMs: 5000, longestMs: 300_000 };
 /** A leader that resumes, or returns from a network partition, needs time to learn of its successor. */
 const stepDownMs = 10_000;
+/** Raft leaders typically step down within two election timeouts. MongoDB's is the longest at 10 s. */
+const staleLeaderMs = 30_000;
 
 /** The minimum polling interval while nodes are starting. They take several seconds to join. */
 const minStartPollMs = 150;
@@ -66,7 +68,8 @@ export class HistoryRecorder {
   constructor(tested: ClusterUnderTest, runner?: Logs, resources = tested.running) {
     const expectations = resources.map((resource) => tested.getExpectation(resource));
     const canRejoin = tested.context.lab.cluster.rejoin?.length ? true : undefined;
-    this.history = { fences: tested.inspection.fences, canRejoin, expectations, periods: [] };
+    const hasVirtualIp = tested.observer.addresses.length > 0 || undefined;
+    this.history = { fences: tested.inspection.fences, hasVirtualIp, canRejoin, expectations, periods: [] };
     this.#tested = tested;
     this.#resources = resources;
     this.#runner = runner;
@@ -147,16 +150,17 @@ export class HistoryRecorder {
     this.#updateLastPeriod((period) => ({ ...period, hasReadFailed }));
   }
 
+  recordProbe(probe: ProbeHistory): void {
+    this.history = { ...this.history, probe };
+  }
+
   /**
    * Collects the evidence for any violations in the current period.
    * @throws InterruptedError
    */
   async collectEvidence(): Promise<void> {
     const { history } = this;
-    const violations = [
-      ...checkPeriod(history, this.#lastPeriod),
-      ...(history.clients ? checkClientHistory(history.clients) : []),
-    ];
+    const violations = [...checkPeriod(history, this.#lastPeriod), ...checkRequests(history)];
     if (violations.length === 0) return;
     const evidence = await collectViolationEvidence(this.#tested, history, this.lastSample, violations);
     this.#updateLastPeriod((period) => ({ ...period, evidence }));
@@ -220,6 +224,7 @@ export class HistoryRecorder {
       silenceMs: defaultTimeouts.silenceMs * timeoutScale,
       startMs: defaultTimeouts.startMs * timeoutScale,
       stepDownMs: action.after === 'end' && !inspection.fences ? stepDownMs * timeoutScale : 0,
+      staleLeaderMs: inspection.fences || inspection.inherentSplitBrain ? 0 : staleLeaderMs * timeoutScale,
       longestMs: defaultTimeouts.longestMs * timeoutScale,
       ...overrides,
       // The next fault must not coincide with a failback in progress.

@@ -1,6 +1,6 @@
 import type { ServiceNodeHealth } from '../../drivers/clusters/view.ts';
 import type { ResourceActivity, ReportedClusterState, ResourceExpectation } from '../clusters/inspection.ts';
-import type { ClientOperation } from '../clients/start-clients.ts';
+import type { ClientOperation, TimedRequest } from '../clients/start-clients.ts';
 import type { ExpectedReaction } from '../faults/fault.ts';
 import type { EvidenceByCategory } from '../verdict/evidence.ts';
 
@@ -90,6 +90,8 @@ export interface PeriodTimeouts {
   readonly startMs: number;
   /** How long a guest that has not rebooted may hold on to a resource that another guest has taken over. */
   readonly stepDownMs: number;
+  /** How long a replaced leader is given to step down while the fault lasts. Default: 0. */
+  readonly staleLeaderMs?: number;
   /** How long a cluster may be busy. */
   readonly longestMs: number;
 }
@@ -122,6 +124,19 @@ export interface ObservationPeriod {
 export interface ClientHistory {
   readonly operations: readonly ClientOperation[];
   readonly maxDowntimeMs: number;
+  /** The time that the requests' times are relative to. Missing from the recordings of version 2.0. */
+  readonly began?: number;
+}
+
+/** The TCP connections that `lab` opens to a service that has no clients. */
+export interface ProbeHistory {
+  /** For example, `192.168.77.100:80`. */
+  readonly endpoints: readonly string[];
+  /** Sorted by end time. */
+  readonly attempts: readonly TimedRequest[];
+  readonly maxDowntimeMs: number;
+  /** The time that the attempts' times are relative to. */
+  readonly began: number;
 }
 
 /** What must happen while a fault is active. */
@@ -139,6 +154,8 @@ export interface FailoverRule {
   readonly isGentle?: boolean;
   /** Set if the fault breaks a resource, so monitor failures are expected. */
   readonly breaksResource?: boolean;
+  /** Set if the fault disconnects one network, but leaves the guest running and reachable on the others. */
+  readonly sparesCluster?: boolean;
   /** Set if the configuration calls for fencing despite `isGentle`. */
   readonly mayFence?: boolean;
   /** Set if the samples must show the victims losing power or freezing. */
@@ -152,6 +169,8 @@ export interface FaultHistory {
    * Whether the cluster uses fencing. If so, a paused guest still holds its resources, and `lab` starts the stack.
    */
   readonly fences: boolean;
+  /** Set if the service has a virtual IP. Missing from the recordings of version 2.0. */
+  readonly hasVirtualIp?: true;
   /** Set if lab.yaml defines `cluster.rejoin`. */
   readonly canRejoin?: boolean;
   /** The expectation for each resource that must be active in a healthy cluster. */
@@ -162,4 +181,7 @@ export interface FaultHistory {
   /** Why the fault could not be injected, if so. */
   readonly injectionError?: string;
   readonly clients?: ClientHistory;
+  readonly probe?: ProbeHistory;
+  /** Set if the fault only served to move the service to the guest that the scenario targets. */
+  readonly isPreparation?: true;
 }

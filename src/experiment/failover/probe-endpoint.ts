@@ -29,6 +29,21 @@ async function probeTcp(client: GuestScriptRunner, address: string, ports: reado
 }
 
 /**
+ * Finds an endpoint's `openPort`. A server's higher ports are more likely to be for administration, or to change
+ * when it restarts.
+ * @throws LabError if a connection cannot be attempted
+ */
+export async function findOpenPort(
+  client: GuestScriptRunner,
+  { address, protocol, ports }: ServiceEndpoint,
+): Promise<number | undefined> {
+  if (address === undefined || protocol !== 'tcp') return undefined;
+  for (const port of ports.toSorted((a, b) => a - b))
+    if ((await probeTcp(client, address, [port])) === undefined) return port;
+  return undefined;
+}
+
+/**
  * Looks for a bound socket, because a UDP server responds only to requests in its own protocol.
  * @returns the problem, or undefined if a socket is bound to the address
  * @throws LabError if the sockets cannot be listed

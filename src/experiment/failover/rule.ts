@@ -46,7 +46,8 @@ function findAffected({ fault, targets, running, before, view }: FailoverRuleInp
   return { victims: targets.flatMap((id) => listActiveInstances(view, id)[0]?.guest ?? []), hit };
 }
 
-const getSlowestMonitorMs = (resources: readonly TopLevelResource[]) =>
+/** Returns the longest monitor interval that `lab` waits for, in milliseconds. */
+export const getSlowestMonitorMs = (resources: readonly TopLevelResource[]): number =>
   Math.max(
     0,
     ...resources.flatMap(({ primitives }) =>
@@ -71,7 +72,7 @@ export function buildFailoverRule(input: FailoverRuleInput): {
   readonly limits: Partial<PeriodTimeouts>;
 } {
   const { fault, fences, running, timeoutScale } = input;
-  const { isGentle, breaksResource, halts } = fault;
+  const { isGentle, breaksResource, halts, sparesCluster } = fault;
   const { victims, hit } = findAffected(input);
   const reachesThreshold = hit.some(({ primitives }) =>
     primitives.some((primitive) => primitive.threshold === 1 && input.targets.includes(primitive.id)),
@@ -79,9 +80,10 @@ export function buildFailoverRule(input: FailoverRuleInput): {
   const reaction = input.reaction ?? (breaksResource && reachesThreshold ? 'moves' : fault.reaction) ?? 'may-move';
   const mayFence = breaksResource && hit.some(({ fencesOnFailure }) => fencesOnFailure);
   const ids = hit.map(({ id }) => id);
-  const rule = { reaction, victims, hit: ids, ...getDetection(input, hit), isGentle, breaksResource, mayFence, halts };
+  const flags = { isGentle, breaksResource, mayFence, halts, sparesCluster };
+  const rule = { reaction, victims, hit: ids, ...getDetection(input, hit), ...flags };
   // Only a monitor can detect the loss of a network that the cluster itself does not use.
-  const networkDetectionMs = fences && fault.sparesCluster ? getSlowestMonitorMs(running) + dampenMs : 0;
+  const networkDetectionMs = fences && sparesCluster ? getSlowestMonitorMs(running) + dampenMs : 0;
   const patienceMs =
     Math.max(5000, ...hit.map(({ reactsWithinMs }) => reactsWithinMs)) * timeoutScale + networkDetectionMs;
   if (reaction === 'may-move') return { rule, limits: { steadyMs: mayMoveDurationMs } };

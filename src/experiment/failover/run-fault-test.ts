@@ -9,7 +9,7 @@ import { isExpectedFailure, LabError } from '../../model/errors.ts';
 import { createTrackedDirectory, writeTrackedFile } from '../report/manifest.ts';
 import type { ExperimentRunner } from '../experiment.ts';
 import { checkHistory } from '../verdict/checkers/all.ts';
-import type { ClientHistory, FaultHistory } from './history.ts';
+import type { ClientHistory, FaultHistory, ProbeHistory } from './history.ts';
 import { getObserverTimeoutScale } from './dedicated-shell.ts';
 import { buildFailoverRule } from './rule.ts';
 import type { ClusterUnderTest } from './cluster-under-test.ts';
@@ -33,7 +33,9 @@ export interface FaultTestOptions {
   /** Returns whether to leave the fault active after this test. Called once the cluster has reacted to it. */
   readonly shouldKeepFault?: (history: FaultHistory) => Promise<boolean> | boolean;
   /** Has the user's clients read their data, and returns the requests to record. `isFinal` is set after recovery. */
-  readonly readClients: (isFinal: boolean) => Promise<ClientHistory | undefined>;
+  readonly readClients: (isFinal: boolean, history: FaultHistory) => Promise<ClientHistory | undefined>;
+  /** Returns the connection attempts to record. Called at the same times as `readClients`. */
+  readonly readProbe?: () => Promise<ProbeHistory | undefined>;
 }
 
 /**
@@ -105,8 +107,10 @@ async function injectAndObserve(
     return recorder.collectEvidence();
   }
   const readClients = async (isFinal: boolean) => {
-    const clients = await options.readClients(isFinal);
+    const clients = await options.readClients(isFinal, recorder.history);
     if (clients) recorder.recordClients(clients);
+    const probe = await options.readProbe?.();
+    if (probe) recorder.recordProbe(probe);
   };
   const commands = options.faults.map(formatFaultCommand).join(', ');
   const mayMove = rule.reaction === 'may-move';

@@ -14,8 +14,11 @@ import {
   buildInitialEvents,
   parseClusterEvents,
   createEventLineFilter,
+  listLoggedEvents,
+  type LoggedClusterEvent,
   type TimedClusterEvent,
 } from '../report/events.ts';
+import { appendWorkerTimelines } from '../report/worker-timelines.ts';
 import { renderReportPage } from '../report/page.ts';
 import { writeTrackedFile } from '../report/manifest.ts';
 import { createReportDirectory, writeReportIndex } from '../report/reports.ts';
@@ -36,13 +39,16 @@ export interface Recording {
   readonly began: number;
   /** Returns the guest and resource state changes so far, with times in epoch milliseconds. */
   readonly events: () => readonly TimedClusterEvent[];
+  /** See `ExperimentRunner.loggedEvents`. */
+  readonly loggedEvents: () => readonly LoggedClusterEvent[];
   /** Writes an interim report. */
   readonly draw: (outcome: ExperimentReportInput) => void;
   /**
    * Stops recording and writes the final report. Diagnostic files are collected unless the run is known to have
    * passed.
+   * @param onData - if set, receives the report's data, and no page is written
    */
-  readonly end: (outcome: ExperimentReportInput) => Promise<void>;
+  readonly end: (outcome: ExperimentReportInput, onData?: (data: ReportData) => void) => Promise<void>;
 }
 
 /**
@@ -64,6 +70,7 @@ export async function startRecording(context: LabContext, name: string, callLogP
   const { session, lab, hosts } = context;
   const directory = createReportDirectory(name);
   const { cluster } = getDrivers(lab);
+  const adapter = getClusterTestAdapter(lab);
   const guests = lab.guests.map((guest) => guest.name);
   const logFollowers = followLogs(context);
   const [initialView, versions] = await Promise.all([
@@ -80,17 +87,20 @@ export async function startRecording(context: LabContext, name: string, callLogP
   const hasLabFile = session.chosen.file !== undefined;
   const fixed = { name, guests, versions, initialView, began, labFile: hasLabFile ? redactSecrets(lab.source) : '' };
 
-  function draw(outcome: ExperimentReportInput, ms = Date.now() - began): void {
-    const called =
-      callLogPath !== undefined && existsSync(callLogPath) ? parseCallLog(readFileSync(callLogPath, 'utf8')) : [];
-    writeReportFiles(
-      directory,
-      buildReportData(outcome, { ...fixed, ms, calls: called, journals: journals() }, getClusterTestAdapter(lab)),
-    );
+  function draw(outcome: ExperimentReportInput, ms = Date.now() - began, onData?: (data: ReportData) => void): void {
+    const recorded = { ...fixed, ms, calls: readCallLog(callLogPath), journals: journals() };
+    const { workers = [], ...own } = outcome;
+    const data = buildReportData(own, recorded, adapter);
+    writeTrackedFile(join(directory, 'timeline.log'), renderTimelineLog(data));
+    if (onData) {
+      onData(data);
+      return;
+    }
+    writeReportPage(directory, appendWorkerTimelines(data, workers));
     for (const warning of writeReportIndex()) emitNotice(session, warning);
   }
 
-  async function end(outcome: ExperimentReportInput): Promise<void> {
+  async function end(outcome: ExperimentReportInput, onData?: (data: ReportData) => void): Promise<void> {
     // Exclude the time spent writing the report.
     const ms = Date.now() - began;
     for (const follower of healthFollowers) follower.stop();
@@ -101,17 +111,14 @@ export async function startRecording(context: LabContext, name: string, callLogP
     for (const { host, clusterLog } of logFollowers)
       files.set(`${host}-cluster.log`, [...clusterLog].map((line) => `${line}\n`).join(''));
     for (const [file, text] of files) if (text !== '') writeTrackedFile(join(directory, file), redactSecrets(text));
-    draw(outcome, ms);
+    draw(outcome, ms, onData);
   }
 
-  const isRelevant = createEventLineFilter(getClusterTestAdapter(lab));
+  const isRelevant = createEventLineFilter(adapter);
   const events = () =>
-    parseClusterEvents(
-      journals().filter(isRelevant),
-      buildInitialEvents(guests, initialView),
-      getClusterTestAdapter(lab),
-    );
-  return { directory, began, draw, end, events };
+    parseClusterEvents(journals().filter(isRelevant), buildInitialEvents(guests, initialView), adapter);
+  const loggedEvents = () => listLoggedEvents(journals().filter(isRelevant), adapter);
+  return { directory, began, draw, end, events, loggedEvents };
 }
 
 /** Follows each guest's journal and each host's fencing and fault units. Simulated hosts have no journal. */
@@ -165,17 +172,15 @@ async function readVersions(context: LabContext): Promise<readonly string[]> {
   return [`lab ${version}`, ...(text?.trim().split('\n') ?? [])];
 }
 
-function writeReportFiles(directory: string, data: ReportData): void {
-  const files = {
-    'timeline.log': renderTimelineLog(data),
-    'report.html': renderReportPage(data),
-    'data.json': JSON.stringify(data),
-  };
-  for (const [name, text] of Object.entries(files)) writeTrackedFile(join(directory, name), text);
+function writeReportPage(directory: string, data: ReportData): void {
+  writeTrackedFile(join(directory, 'report.html'), renderReportPage(data));
+  writeTrackedFile(join(directory, 'data.json'), JSON.stringify(data));
 }
 
-/** Parses the command log written by the wrapper scripts on a test's PATH. */
-const parseCallLog = (text: string): readonly ReportLogEntry[] =>
-  [...text.matchAll(/^(\d+\.\d+) (.*)$/gm)].map(([, seconds, command = '']) => {
+/** Reads the command log written by the wrapper scripts on a test's PATH. */
+function readCallLog(path: string | undefined): readonly ReportLogEntry[] {
+  const text = path !== undefined && existsSync(path) ? readFileSync(path, 'utf8') : '';
+  return [...text.matchAll(/^(\d+\.\d+) (.*)$/gm)].map(([, seconds, command = '']) => {
     return { at: 1000 * Number(seconds), from: 'lab', text: command };
   });
+}

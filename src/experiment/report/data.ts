@@ -1,4 +1,5 @@
 import type { ClusterView } from '../../drivers/clusters/view.ts';
+import { shiftVerdict, type TimedVerdict } from './timed-verdict.ts';
 import { parseAgentActions, type AgentAction } from './actions.ts';
 import type { ReportLogEntry } from './log-entry.ts';
 import { buildInitialEvents, parseClusterEvents, type JournalParsers } from './events.ts';
@@ -22,6 +23,8 @@ export interface ClientRequestRecord {
   readonly answered: boolean;
   /** The service instance that responded. Empty if unknown. */
   readonly by: string;
+  /** Why the request failed. */
+  readonly error?: string;
   /** Set for an acknowledged write that is missing from, or duplicated in, a later read. */
   readonly wrong?: 'lost' | 'twice';
 }
@@ -40,18 +43,7 @@ export interface ClientActivity {
 }
 
 export type { AgentAction } from './actions.ts';
-
-/** The verdict and time range of a `lab check` scenario or a random fault. */
-export interface TimedVerdict {
-  readonly from: number;
-  readonly to: number;
-  readonly verdict: 'passed' | 'failed' | 'unknown' | 'warning' | 'skipped';
-  readonly message: string;
-  /** When the failure was established. The scenario then continues through recovery. */
-  readonly failedAt?: number;
-  /** A link to the worker cluster's report, if the scenario ran on a worker. */
-  readonly link?: string;
-}
+export type { TimedVerdict } from './timed-verdict.ts';
 
 /** Returns whether a verdict fails the run. */
 export const isFailingVerdict = (verdict: TimedVerdict['verdict']): boolean =>
@@ -74,6 +66,8 @@ export interface ReportData {
   /** The start time, in ISO 8601 format: 2026-12-22T11:53:34.000Z. */
   readonly began: string;
   readonly ms: number;
+  /** The length of the time axis if it exceeds `ms`, because the worker clusters' timelines follow the main one. */
+  readonly timelineMs?: number;
   readonly seed?: number;
   /** The versions of lab and the guest software. */
   readonly versions: readonly string[];
@@ -85,6 +79,8 @@ export interface ReportData {
   /** Agent actions run by the cluster or by lab, sorted by time. Successful fence device actions are omitted. */
   readonly actions: readonly AgentAction[];
   readonly judged: readonly TimedVerdict[];
+  /** What a reader of the verdicts should know, such as what was not tested. */
+  readonly notes?: readonly string[];
   /** The test's activity: its output and the commands it ran. */
   readonly did: readonly ReportLogEntry[];
   readonly clients?: ClientActivity;
@@ -93,13 +89,18 @@ export interface ReportData {
 }
 
 /** The experiment runner's contribution to a report. */
-export interface ExperimentReportInput extends Pick<ReportData, 'passed' | 'isLive' | 'wrong' | 'seed' | 'clients'> {
+export interface ExperimentReportInput extends Pick<
+  ReportData,
+  'passed' | 'isLive' | 'wrong' | 'seed' | 'clients' | 'notes'
+> {
   readonly command?: string;
   /** What the scenario did or printed. */
   readonly output: readonly TestOutputLine[];
   /** The agent actions that lab invoked directly. Times are in epoch milliseconds, as in `judged`. */
   readonly actions?: readonly AgentAction[];
   readonly judged?: readonly TimedVerdict[];
+  /** The worker clusters' recordings. */
+  readonly workers?: readonly ReportData[];
 }
 
 /** The recorder's contribution to a report. */
@@ -115,7 +116,7 @@ interface RecordedData extends Pick<ReportData, 'name' | 'guests' | 'versions' |
 
 /** Combines the runner's and the recorder's data into the contents of `data.json`. */
 export function buildReportData(
-  { output, command = '', wrong, actions = [], judged = [], ...outcome }: ExperimentReportInput,
+  { output, command = '', wrong, actions = [], judged = [], notes, ...outcome }: ExperimentReportInput,
   { began, initialView, calls, journals, ...recorded }: RecordedData,
   reader: JournalParsers,
 ): ReportData {
@@ -129,7 +130,7 @@ export function buildReportData(
   const printed = output.map(({ at, text, isRepair }) => ({ at, from: 'test', text, isAside: isRepair }));
   const activity = markHousekeepingEntries(sortByTime([...calls, ...printed]), guests);
   const verdicts = judged
-    .filter(({ link }) => link === undefined)
+    .filter(({ worker }) => worker === undefined)
     .map(({ to, verdict, message }) => ({ at: to, from: 'lab', text: `${verdict}: ${message}` }));
   const log = sortByTime([...activity, ...verdicts, ...journals]).map(toReportEntry);
   // The guests may log their last lines after the test has ended.
@@ -145,6 +146,7 @@ export function buildReportData(
   const allActions = sortByTime([...actions, ...parseAgentActions(sortByTime(journals), reader.parseAction)]);
   return {
     ...outcome,
+    notes: notes?.map(sanitizeForDisplay),
     ...recorded,
     command,
     wrong: wrong.map(sanitizeForDisplay),
@@ -155,10 +157,7 @@ export function buildReportData(
       .filter(({ resource, isFailure }) => !isFenceDevice(resource) || isFailure)
       .map((action) => ({ ...sanitizeAction(action), at: toRelativeMs(action.at) })),
     judged: judged.map((scenario) => ({
-      ...scenario,
-      from: toRelativeMs(scenario.from),
-      to: toRelativeMs(scenario.to),
-      failedAt: scenario.failedAt && toRelativeMs(scenario.failedAt),
+      ...shiftVerdict(scenario, -began),
       message: sanitizeForDisplay(scenario.message),
     })),
     did: activity.map(toReportEntry),

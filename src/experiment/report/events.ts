@@ -14,6 +14,9 @@ export interface TimedClusterEvent extends ClusterEvent {
   readonly at: number;
 }
 
+/** A state change as one guest logged it. */
+export type LoggedClusterEvent = Omit<TimedClusterEvent, 'failure'>;
+
 /**
  * Builds events for the state of the guests and their resources at the start of a recording.
  * @param view - undefined if no guest responded
@@ -42,6 +45,22 @@ export function createEventLineFilter({ parseEvent, parseAction }: JournalParser
   };
 }
 
+/** Returns every state change that the guests logged. Unlike `parseClusterEvents`, this does not reconcile them. */
+export const listLoggedEvents = (
+  log: readonly ReportLogEntry[],
+  { parseEvent }: JournalParsers,
+): readonly LoggedClusterEvent[] =>
+  log.flatMap(({ at, from, text }) => {
+    const event = parseEvent?.(text, from);
+    return event ? { at, guest: event.guest, resource: event.resource, state: event.state } : [];
+  });
+
+/** A guest cannot log its own power loss, and its peers notice it only seconds later. */
+function parsePowerFault(command: string): ClusterEvent | undefined {
+  const [, guest] = /^lab fault power (\S+)/.exec(command) ?? [];
+  return guest === undefined ? undefined : { guest, state: 'off' };
+}
+
 /** Nodes detect a network partition within this long of each other. */
 const partitionWindowMs = 2000;
 
@@ -64,8 +83,8 @@ export function parseClusterEvents(
     events.push({ at, ...event });
   };
   const reported = log.flatMap(({ at, from, text }) => {
-    if (!states.has(from)) return [];
-    const event = isBoot(text) ? { guest: from, state: 'booting' as const } : parseEvent?.(text, from);
+    const bootEvent = isBoot(text) ? ({ guest: from, state: 'booting' } as const) : undefined;
+    const event = states.has(from) ? (bootEvent ?? parseEvent?.(text, from)) : parsePowerFault(text);
     return event && states.has(event.guest) ? [{ at, from, event }] : [];
   });
   const fenceEvents = reported.filter(({ event }) => event.state === 'fenced');
@@ -80,6 +99,8 @@ export function parseClusterEvents(
   for (const { at, from, event } of reported) {
     const reporterState = states.get(from);
     const guestState = states.get(event.guest);
+    // The guest may log for a moment after the fault's command has started.
+    if (reporterState === 'off' && event.state !== 'booting') continue;
     // A guest outside the cluster is always shown as running.
     if (event.state === 'booting' && guestState === 'running') continue;
     // A resumed guest wrongly reports all its peers as lost, and a guest that has left the cluster is not lost.
@@ -97,7 +118,7 @@ export function parseClusterEvents(
     if (event.state === 'fenced' && guestState === 'booting') continue;
     add(at, event);
     // A power loss stops all of the guest's resources.
-    if (event.state === 'fenced' || event.state === 'booting')
+    if (['off', 'fenced', 'booting'].includes(event.state))
       for (const [resource, guest] of [...states.keys()].map((key) => key.split(' ')))
         if (guest === event.guest) add(at, { guest, resource, state: 'stopped' });
   }

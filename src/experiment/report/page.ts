@@ -46,6 +46,7 @@ export function renderReportPage(report: ReportData): string {
       `<div class="soft">${facts} · ${isWorkerReport ? mainReportLink : indexLink}</div>`,
       ...(labFile === '' ? [] : [`<details><summary>lab.yaml</summary><pre>${escapeHtml(labFile)}</pre></details>`]),
     ].join('\n'),
+    NOTES: (data.notes ?? []).map((note) => `<li>${escapeHtml(note)}</li>`).join(''),
     // Escape < as \u003c so that the data cannot close the script element.
     SCRIPTS: `<script type="application/json" id="data">${JSON.stringify(data).replaceAll('<', '\\u003c')}</script>
 <script>${script}</script>`,

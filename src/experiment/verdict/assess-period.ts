@@ -71,17 +71,23 @@ function selectExpectedState(
 ): (sample: ClusterSample) => readonly Violation[] {
   const rule = getActiveRule(history, period);
   if (rule) {
-    // A suspected split-brain needs more samples. A proven one may last as long as the fault, so do not wait for it.
-    const isProven = checkSplitBrain(history, period).length > 0;
+    // A suspected split-brain needs more samples. A proven one may last as long as the fault, so wait only until a
+    // stale leader would have stepped down.
+    const isLasting = checkSplitBrain(history, period).length > 0 && !mayStillStepDown(history, period);
     return (sample) => [
       ...findReactionViolations(history, rule, period, sample),
-      ...(isProven ? [] : findSplitBrains(history, sample)),
+      ...(isLasting ? [] : findSplitBrains(history, sample)),
     ];
   }
   if (recoveryAction) return (sample) => findRecoveryBlockers(history, sample);
   // If a node could not be brought back, the remaining nodes must still provide the services.
   if (period.error !== undefined) return (sample) => findAvailabilityViolations(history, sample);
   return (sample) => findHealthViolations(history, sample);
+}
+
+function mayStillStepDown(history: FaultHistory, { samples, limits }: ObservationPeriod): boolean {
+  const first = samples.findIndex((sample) => findSplitBrains(history, sample).length > 0);
+  return getSpanMs(samples.slice(first)) < (limits.staleLeaderMs ?? 0);
 }
 
 /** Serialises what must stay constant for the expected state to count as steady. */

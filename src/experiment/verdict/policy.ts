@@ -19,20 +19,24 @@ export interface ScenarioOutcome {
   readonly repeats?: string;
 }
 
-/** Returns a key that is equal for findings with the same cause. */
-function getCauseKey({ resource, scenario }: ScenarioRecord, finding: ScenarioFinding): string {
+/** Returns the values that are equal for findings with the same cause. */
+function identifyCause({ resource, scenario }: ScenarioRecord, finding: ScenarioFinding): readonly unknown[] {
   const { severity, violation, related } = finding;
   // If a node cannot be fenced, everything else that goes wrong follows from that.
   const fencing = [violation, ...related].find(({ type }) => type === 'fencing');
-  if (fencing) return JSON.stringify([severity, fencing.type, fencing.node]);
-  if (violation.type === 'agent-bug') return JSON.stringify([scenario, violation]);
-  if (violation.type === 'blind-spot') return violation.detail;
-  if (violation.type === 'risk') return violation.topic ?? violation.detail;
+  if (fencing) return [fencing.type, fencing.node];
+  if (violation.type === 'agent-bug') return [scenario, violation];
+  if (violation.type === 'blind-spot') return [violation.detail];
+  if (violation.type === 'risk') return [violation.topic ?? violation.detail];
   const isUnexplainedLoss = violation.type === 'lost-writes' && finding.evidence.length === 0;
-  if (severity === 'warning' || isUnexplainedLoss) return JSON.stringify([resource, violation.type]);
-  if ('detail' in violation && severity === 'failed') return violation.detail;
-  return JSON.stringify([resource, violation.type, finding.evidence[0] ?? [scenario, violation]]);
+  if (severity === 'warning' || isUnexplainedLoss) return [resource, violation.type];
+  if ('detail' in violation && severity === 'failed') return [violation.detail];
+  return [resource, violation.type, finding.evidence[0] ?? [scenario, violation]];
 }
+
+/** Findings are merged only if they are equally severe, so that a warning never stands in for a failure. */
+const getCauseKey = (record: ScenarioRecord, finding: ScenarioFinding) =>
+  JSON.stringify([finding.severity, ...identifyCause(record, finding)]);
 
 /** Returns the earlier outcomes of the same service in the scenarios that a scenario builds on. */
 const listPrerequisites = (

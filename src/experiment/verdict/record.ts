@@ -1,3 +1,5 @@
+import type { FailoverSettings } from '../clusters/inspection.ts';
+import type { LoggedClusterEvent } from '../report/events.ts';
 import type { FaultHistory } from '../failover/history.ts';
 import type { FailureEvidence } from './evidence.ts';
 import type { Violation, ViolationType } from './violation.ts';
@@ -34,6 +36,9 @@ export interface ScenarioRecord {
   readonly isCutShort?: boolean;
   /** One history per injected fault. */
   readonly histories?: readonly FaultHistory[];
+  /** What the cluster logged during the scenario, sorted by time. It divides an outage into phases. */
+  readonly events?: readonly LoggedClusterEvent[];
+  readonly settings?: FailoverSettings;
   /** The violations that need no history, such as those from agent tests and configuration checks. */
   readonly violations?: readonly Violation[];
   /** The evidence for `violations`. */

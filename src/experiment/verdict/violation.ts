@@ -16,6 +16,18 @@ interface Described {
   detail: string;
 }
 
+/** The clients' most common error message, if they printed any. */
+interface ClientError {
+  error?: string;
+}
+
+/** `failed` of the `requests` in a period of `ms` failed, and the others succeeded. */
+interface PartialOutage extends ClientError {
+  requests: number;
+  failed: number;
+  ms: number;
+}
+
 /** The data that each type of violation carries. Durations are in milliseconds. */
 interface ViolationFields {
   /** A single-instance resource is active on several nodes. `reasons` are the probes' explanations. */
@@ -46,9 +58,14 @@ interface ViolationFields {
   'lost-writes': { count: number; staleCount: number; acknowledged: number };
   'duplicate-writes': { count: number };
   /** The read client kept failing after the cluster had settled. */
-  'read-failed': object;
-  /** The clients went without a response, or without an acknowledged write, for too long. */
-  downtime: { ms: number; limitMs: number; isReadOnly?: true };
+  'read-failed': ClientError;
+  /** Some requests kept failing after the failover. */
+  'failing-requests': PartialOutage;
+  /**
+   * The clients went without a response, or without an acknowledged write, for too long. `endpoints` is set if the
+   * probe measured it.
+   */
+  downtime: ClientError & { ms: number; limitMs: number; isReadOnly?: true; endpoints?: readonly string[] };
   /** The clients saw several instances acknowledge writes at the same time. */
   'concurrent-writers': { instances: readonly string[] };
   /** A resource agent broke the rule of an agent scenario. `resource` is the primitive. */
@@ -59,6 +76,10 @@ interface ViolationFields {
   'former-primary': { resource: string; node: string };
   /** A rebooted node took the service back from a healthy one. */
   failback: { node: string; successor: string };
+  /** A replaced leader claimed to lead for `ms`, then stepped down by itself. `writes` were acknowledged and kept. */
+  'stale-leader': { resource: string; node: string; ms: number; writes?: number };
+  /** Some requests failed for as long as the fault lasted, because the clients kept choosing the faulty node. */
+  'faulty-node-errors': PartialOutage;
   /** A part of the service that `lab` cannot observe, and therefore does not test. */
   'blind-spot': Described;
   /** A setting or behaviour that broke no rule here, but may do so in production. Each `topic` is reported once. */
@@ -112,13 +133,22 @@ export const violationCategories: Readonly<Record<ViolationType, ViolationCatego
   unstable: 'availability',
   'read-failed': 'availability',
   downtime: 'availability',
+  'failing-requests': 'availability',
   'agent-bug': 'availability',
   inconclusive: 'inconclusive',
   'former-primary': 'advisory',
   failback: 'advisory',
+  'stale-leader': 'advisory',
+  'faulty-node-errors': 'advisory',
   'blind-spot': 'advisory',
   risk: 'advisory',
 };
+
+/** Checks whether a violation is only that requests failed. The cluster's state does not say why. */
+export const isRequestViolation = (
+  violation: Violation,
+): violation is Violation<'read-failed' | 'downtime' | 'failing-requests'> =>
+  ['read-failed', 'downtime', 'failing-requests'].includes(violation.type);
 
 /** Checks whether a violation means that a resource is not where it should be. The scheduler may know why. */
 export const isPlacementViolation = ({ type }: Violation): boolean =>

@@ -8,7 +8,7 @@ test.for<{ outcome: string; error?: LabError; wasHealthy: boolean; message?: str
     outcome: 'leaves a broken cluster',
     error: new UnhealthyAfterRestoreError('no web'),
     wasHealthy: true,
-    message: 'no web',
+    message: 'no web; fix the cause, then run: lab up',
     isRemoved: true,
   },
   {

@@ -8,6 +8,7 @@ import { renderReportPage } from '../../../src/experiment/report/page.ts';
 import { createTempDirectory } from '../../cli/process.ts';
 import { buildCheckReportFixture } from './check-fixture.ts';
 import { failoverReportFixture } from './failover-fixture.ts';
+import { buildMeasuredReportFixture } from './measured-fixture.ts';
 
 let browser: Browser;
 
@@ -213,30 +214,79 @@ describe('report.html in Chromium', () => {
     expect(await visibleCauses(logOnlyReport.page, '#log')).toEqual([expect.stringContaining('no greeting')]);
   });
 
-  test('a check opens at its first failed scenario and lists failures first', async () => {
+  test('a check opens with a table of all scenarios, which does not scroll', async () => {
     const { page } = await open(buildCheckReportFixture());
 
-    expect(await shownRange(page)).toBe('119.6 s – 128.4 s');
     expect(await page.locator('#counts').textContent()).toBe('2 failed, 1 warning, 37 passed');
-    expect(await visibleCauses(page, '#judged')).toEqual([expect.stringContaining('rerun: lab check nginx')]);
+    expect(await page.locator('.scenario').count()).toBe(40);
+    expect(await page.locator('#judged').innerText()).toContain('rerun: lab check nginx');
+    expect(await page.locator('#timeline').isVisible()).toBe(false);
+    const lastRow = await getBoundingBox(page, '.scenario', 'situation 39 ');
+    expect(await page.evaluate('document.documentElement.scrollHeight')).toBeGreaterThan(lastRow.y + lastRow.height);
+  });
+
+  test('a row opens its scenario’s timeline at the cause, and closes it again', async () => {
+    const { page } = await open(buildCheckReportFixture());
+    const row = page.getByRole('button', { name: 'nginx: stop returned 0' });
+
+    await row.click();
+
+    expect(await shownRange(page)).toBe('119.6 s – 128.4 s');
+    expect(await page.locator('.scenario.open + tbody #chart').isVisible()).toBe(true);
     expect(await visibleCauses(page, '#log')).toEqual([expect.stringContaining('2 processes still run')]);
     expect(await page.locator('#actions').innerText()).toContain('nginx stop: exit code 0, 250 ms, called by lab');
+    expect(await readUrlHash(page)).toBe('#verdict-12');
+
+    await row.press('Enter');
+
+    expect(await page.locator('#timeline').isVisible()).toBe(false);
   });
 
-  test('a worker cluster’s verdict links to the matching time in that cluster’s report', async () => {
-    const workerReport = await open(buildCheckReportFixture());
-    const link = `${pathToFileURL(workerReport.file).href}#verdict-35`;
-    const judged = [{ from: 0, to: 1000, verdict: 'failed', message: 'played elsewhere', link }] as const;
-    const { page, diagnostics } = await open({ ...buildCheckReportFixture(), judged });
-    expect(await page.locator('#to-cause').isVisible()).toBe(false);
+  test('a row shows the figures, and a bar that is split into the outage’s phases', async () => {
+    const { page } = await open(buildMeasuredReportFixture());
+    const getWidth = async (title: string) => (await getBoundingBox(page, `.bar [title="${title}"]`)).width;
 
-    await page.getByRole('button', { name: 'played elsewhere' }).click();
-
-    await expect.poll(() => shownRange(page)).toBe('349.6 s – 358.4 s');
-    expect(diagnostics.splice(0)).toEqual([expect.stringContaining(`loads ${pathToFileURL(workerReport.file).href}`)]);
+    expect(await page.locator('#judged th').allTextContents()).toEqual([
+      ...['web', 'downtime', 'failed requests', 'lost writes', ''],
+    ]);
+    expect(await page.locator('td.figure').allTextContents()).toEqual(['11.8 s', '118 of 149', '0 of 30']);
+    expect((await getWidth('detection 7.3 s')) / (await getWidth('fencing 2.4 s'))).toBeCloseTo(7.3 / 2.4, 1);
   });
 
-  test('clicking a scenario in the list or the chart shows its time range', async () => {
+  test('a worker’s scenario is on the same page, starts at the fault, and shows the guest as off', async () => {
+    const { page } = await open(buildMeasuredReportFixture());
+
+    await page.getByRole('button', { name: 'survives power' }).click();
+
+    expect(await shownRange(page)).toMatch(/^-0.50 s – /);
+    expect(await barTitles(page)).toEqual(
+      expect.arrayContaining([
+        'detection 7.3 s, 0.00 s – 7.30 s',
+        'start 2.1 s, 9.70 s – 11.8 s',
+        'a: off, 0.00 s – 9.70 s',
+        'web on a: started, -2.00 s – 0.00 s',
+      ]),
+    );
+    expect(await page.locator('#log b').first().textContent()).toBe('0.000');
+  });
+
+  test('the report says what was not tested', async () => {
+    const { page } = await open({ ...buildMeasuredReportFixture(), notes: ['Not tested: <data>: no write client'] });
+
+    expect(await page.locator('#notes').innerText()).toBe('Not tested: <data>: no write client');
+  });
+
+  test('a printed report has the table and its bars, but no controls', async () => {
+    const { page } = await open(buildMeasuredReportFixture(), { hash: '#verdict-0' });
+
+    await page.emulateMedia({ media: 'print' });
+
+    expect(await page.locator('.bar span').first().isVisible()).toBe(true);
+    expect(await page.locator('#chart').isVisible()).toBe(true);
+    expect(await page.locator('#log:visible, input:visible, #whole-run:visible').count()).toBe(0);
+  });
+
+  test('clicking a scenario in the table or the chart shows its time range', async () => {
     const { page } = await open(buildCheckReportFixture());
 
     await page.getByRole('button', { name: 'app on frederick: start failed' }).click();
@@ -246,7 +296,7 @@ describe('report.html in Chromium', () => {
     await page.getByRole('button', { name: 'show all' }).click();
     await page.locator('#chart rect', { hasText: 'passed: situation 35 ' }).click();
     expect(await shownRange(page)).toBe('349.6 s – 358.4 s');
-    expect(await visibleCauses(page, '#judged')).toEqual([expect.stringContaining('situation 35 ')]);
+    expect(await page.locator('.scenario.open').innerText()).toContain('situation 35 ');
 
     await page.getByRole('button', { name: 'jump to cause' }).click();
     expect(await shownRange(page)).toBe('119.6 s – 128.4 s');
@@ -372,10 +422,12 @@ describe('report.html in Chromium', () => {
       clients: { requests: [], troubles: [{ from: 0, to: 1000, message: text }] },
     });
 
+    await page.getByRole('button', { name: 'show the whole run' }).click();
+
     expect(await page.title()).toBe(`${text} failed after 40.0 s: ${text}`);
     expect(await logTexts(page)).toEqual([text]);
     expect(await page.locator('#actions samp').textContent()).toBe(text);
-    expect(await page.locator('#judged span').textContent()).toBe(text);
+    expect(await page.locator('#judged button').textContent()).toBe(text);
     // The scenario, the command, the resource's guest and the problem. The resource name may be truncated.
     expect((await chartTexts(page)).filter((shown) => shown === text).length).toBeGreaterThanOrEqual(4);
     expect(await page.locator('img, image').count()).toBe(0);

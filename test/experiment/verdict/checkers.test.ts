@@ -226,14 +226,14 @@ describe('clients', () => {
       ],
       [{ type: 'concurrent-writers', instances: ['a', 'b'] }],
     ],
-    ['wait exactly as long as allowed', [readOperation(99)], []],
-    ['wait too long', [readOperation(100)], [{ type: 'downtime', ms: 101, limitMs: 100 }]],
+    ['wait exactly as long as allowed', [{ ...readOperation(99), from: 0 }], []],
+    ['wait too long', [{ ...readOperation(100), from: 0 }], [{ type: 'downtime', ms: 101, limitMs: 100 }]],
     ['prove nothing if the final read fails', [...writes, markUnanswered(readOperation(6))], ['inconclusive']],
     ['prove nothing without a read', writes, ['inconclusive']],
     ['prove nothing without requests', [], ['inconclusive']],
     [
       'see several violations at once',
-      [...writes, readOperation(200, 1, 1)],
+      [...writes, { ...readOperation(6, 1, 1), to: 200 }],
       ['lost-writes', 'duplicate-writes', 'downtime'],
     ],
   ])('%s', ([, operations, expected]) => {

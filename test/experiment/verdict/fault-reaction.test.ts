@@ -99,3 +99,18 @@ describe('the failover time', () => {
     expect(computeFailoverMs({ ...history, periods: history.periods.slice(0, 1) })).toBeUndefined();
   });
 });
+
+test.for([
+  { history: 'a new entry', fencedAt: '10:00', state: 'settled' },
+  { history: 'only an earlier entry', fencedAt: '09:00', state: 'stuck' },
+])('a node that rejoins unseen has been fenced if the history has $history: $state', ({ fencedAt, state }) => {
+  const { progress } = simulatePeriods(
+    [
+      { story: { 0: ['A-', { fencedAt: { a: '09:00' } }] } },
+      { after: 'fault', story: { 0: ['rA', { fencedAt: { a: fencedAt } }] } },
+    ],
+    { rule: { losers: ['a'], notices: 'by a lost node' } },
+  );
+
+  expect(progress.state).toBe(state);
+});

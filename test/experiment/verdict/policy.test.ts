@@ -110,6 +110,25 @@ describe('each cause is reported once', () => {
     });
   });
 
+  test.for(failingTypes)('%s that is accepted in one scenario still fails another', (type) => {
+    const records = [buildRecord('power', [buildViolation(type)]), buildRecord('partition', [buildViolation(type)])];
+
+    const { outcomes } = judgeRecords(records, { exemptions: [exempt(type, { scenario: 'power' })] });
+
+    expect(outcomes.map(({ verdict }) => verdict)).toEqual(['warning', 'failed']);
+  });
+
+  test.for(['risk', 'blind-spot'] as const)('a %s does not hide a failure with the same description', (type) => {
+    const detail = 'a is offline';
+
+    const second = judgeSecond(
+      having(buildViolation(type, { detail })),
+      having(buildViolation('unhealthy', { detail })),
+    );
+
+    expect(second?.verdict).toBe('failed');
+  });
+
   test('missing data is reported for every scenario', () => {
     const observed = having(buildViolation('inconclusive'));
 

@@ -5,7 +5,7 @@ import { applyPolicy } from '../../../src/experiment/verdict/policy.ts';
 import type { CheckRecording } from '../../../src/experiment/verdict/record.ts';
 import { formatScenarioResult, toScenarioResults } from '../../../src/experiment/verdict/render/results.ts';
 
-/* Replays whole runs of the default `lab check` on the labs in tools/record/cases. */
+/* Replays whole runs of the default `lab check` on the labs in tools/record/cases, and of some that users reported. */
 
 const directory = 'test/experiment/verdict/recordings';
 const names = readdirSync(directory).map((file) => file.replace(/\.json\.gz$/, ''));
@@ -22,12 +22,22 @@ function replay(recording: CheckRecording) {
 
 /** Every failure of each broken lab, with its cause. All other labs must pass. */
 const expectedFailures: Readonly<Record<string, readonly RegExp[]>> = {
+  // The first failure in these two is a bug that version 2.0 had on Debian 13.
+  'bind-unreadable-zone': [/^cannot read the scheduler's predictions/],
+  'haproxy-no-checks': [
+    /^cannot read the scheduler's predictions/,
+    /^requests kept failing after the failover: 82 of 164 \(50 %\).*when lb1 loses power/s,
+    /^requests kept failing after the failover: 63 of 126 \(50 %\).*when lb2 loses power/s,
+  ],
   'dnsmasq-bound': [/after failover to node2\ncause +dnsmasq listens only on 127.0.0.1 and 192.168.77.12 on node2/],
   'fence-device-disabled': [
     /^ipmi-node2 is disabled.*cannot fence node2\nfix +remove target-role=Stopped from ipmi-node2/,
   ],
   'ftp-local-uploads': [/writes lost.*\ncause +data was written to \/srv\/ftp\/incoming .*only \/var\/ftp\/incoming/],
-  'mosquitto-listener': [/listens only on 127.0.0.1 on node3\n +node3 lacks \S+listener.conf, which node1 has\nrerun/],
+  'mosquitto-listener': [
+    /listens only on 127.0.0.1 on node3\ncontext node3 lacks \S+listener.conf, which node1 has\nrerun/,
+  ],
+  'pgsql-hba': [/\ncause +client error: .*no pg_hba.conf entry.*\ncontext pg2 differs .*pg_hba.conf and 9 more\ntest/],
   'ping-colocation': [/^proxy is still running on node\d\ncause +no rule uses the "pingd" attribute.*\nhint/],
   // On an idle machine, Postfix starts in time, and the wrapper unit is only a warning.
   'postfix-wrapper': [/mta failed to start.*\ncause +postfix.service has no process.*wraps postfix@-.service/],
@@ -51,6 +61,27 @@ test('scenarios that would repeat a failure are skipped, not passed', () => {
 
   expect(select('passed').map(({ scenario }) => scenario)).toEqual(['crash']);
   expect(select('skipped').map(({ repeats }) => repeats)).toEqual(Array(7).fill('standby'));
+});
+
+test('a stale Raft leader is a warning that gives its duration and the clients’ result', () => {
+  const warnings = replay(readRecording('nats')).select('warning');
+
+  expect(warnings.map(({ message, causes }) => ({ message, causes }))).toEqual([
+    {
+      message:
+        'n1 claimed to lead nats-server for 2.9 s after it had been replaced; none of 72 acknowledged writes was lost',
+      causes: [],
+    },
+    { message: expect.stringMatching(/could choose the faulty node: 25 of 58/) as string, causes: [] },
+  ]);
+});
+
+test('a scenario reports what its clients saw', () => {
+  const power = replay(readRecording('nats'))
+    .select('passed')
+    .find(({ scenario }) => scenario === 'power');
+
+  expect(power).toMatchObject({ downtimeMs: 7080, requests: 172, failedRequests: 6, lostWrites: 0 });
 });
 
 test('a service of three resources gets each node fault once', () => {

@@ -33,6 +33,9 @@ const exampleFields: { readonly [Type in ViolationType]: Omit<Violation<Type>, '
   'no-promotable-replica': { resource: 'web' },
   unstable: {},
   'read-failed': {},
+  'failing-requests': { requests: 40, failed: 20, ms: 61_000 },
+  'faulty-node-errors': { requests: 30, failed: 10, ms: 12_000 },
+  'stale-leader': { resource: 'web', node: 'a', ms: 2900, writes: 72 },
   downtime: { ms: 31_000, limitMs: 30_000 },
   'agent-bug': { resource: 'server', detail: 'stop is not idempotent' },
   inconclusive: { detail: 'no data' },
@@ -43,7 +46,14 @@ const exampleFields: { readonly [Type in ViolationType]: Omit<Violation<Type>, '
 };
 
 export const violationTypes = Object.keys(exampleFields) as ViolationType[];
-export const advisoryTypes: readonly ViolationType[] = ['former-primary', 'failback', 'blind-spot', 'risk'];
+export const advisoryTypes: readonly ViolationType[] = [
+  'former-primary',
+  'failback',
+  'stale-leader',
+  'faulty-node-errors',
+  'blind-spot',
+  'risk',
+];
 export const failingTypes = violationTypes.filter((type) => type !== 'inconclusive' && !advisoryTypes.includes(type));
 
 /** Builds a typical violation of a type. */

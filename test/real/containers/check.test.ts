@@ -58,8 +58,8 @@ test('a worker cluster inherits manual changes and is removed afterwards', async
 
   await lab.injectBug();
   expect(results[0], all).toMatchObject({ scenario: 'main-process-dies', verdict: 'failed' });
-  expect(readText('lab-report/check/data.json')).toContain('"link":"cluster-2/report.html#verdict-0"');
-  expect(readText('lab-report/check/cluster-2/report.html')).toContain('1 process is still running');
+  expect(readText('lab-report/check/data.json')).toContain('"worker":"check/cluster-2"');
+  expect(readText('lab-report/check/cluster-2/timeline.log')).toContain('1 process is still running');
   expect(existsSync(join(environment.XDG_STATE_HOME ?? '', 'lab/checked/jobs/check-2/lab/checked/box'))).toBe(false);
 });
 

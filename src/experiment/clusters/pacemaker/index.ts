@@ -6,6 +6,7 @@ import { pacemakerAdminScripts, banByAttributeScripts } from './administration.t
 import { parsePacemakerEvent } from './events.ts';
 import { readNodeHealth } from './health.ts';
 import { readFencingFailure } from './failed-fencing.ts';
+import { readFailoverSettings } from './failover-settings.ts';
 import { forecastFailovers } from './forecast.ts';
 import { mergePacemakerReadings, readPacemakerGuestState } from './probes.ts';
 import { readCibWithStatus, listUserResources } from './resources.ts';
@@ -24,6 +25,7 @@ const inspection: ClusterInspector = {
   forecast: forecastFailovers,
   explain: explainInactiveResource,
   readFencingFailure,
+  readFailoverSettings,
   readNodeHealth,
   cleanUp: sh('crm_resource --cleanup && crm_resource --wait'),
   // Every node has the #uname attribute.

@@ -19,21 +19,25 @@ const contextMs = { before: 45_000, after: 15_000 };
 
 /** Locates a test's first failure. Returns undefined if the test did not fail. */
 export function locateFirstFailure(data: ReportData): ReportFocus | undefined {
-  const failures = data.judged.filter(({ verdict }) => verdict === 'failed' || verdict === 'unknown');
-  const judged = failures.find(({ link }) => link === undefined);
+  const judged = data.judged.find(({ verdict }) => verdict === 'failed' || verdict === 'unknown');
   if (judged) return locateVerdict(data, judged);
-  if (failures.length > 0 || data.wrong.length === 0 || data.isLive) return undefined;
+  if (data.wrong.length === 0 || data.isLive) return undefined;
   const found = locateCause(data, { from: 0, to: data.ms }, data.wrong.join('\n'));
   const length = contextMs.before + contextMs.after;
   const from = Math.max(0, Math.min(found.at - contextMs.before, data.ms - length));
   return { ...found, range: { from, to: Math.min(from + length, Math.max(data.ms, 1)) } };
 }
 
-/** Returns a scenario's time range and, if it did not pass, the likely cause. */
+/** Returns a scenario's time range, which starts just before its fault, and, if it did not pass, the likely cause. */
 export function locateVerdict(data: ReportData, judged: TimedVerdict): ReportFocus {
   const margin = Math.max(100, (judged.to - judged.from) / 20);
-  const range = { from: Math.max(0, judged.from - margin), to: Math.min(data.ms, judged.to + margin) };
-  if (judged.verdict === 'passed') return { at: judged.from, range, judged, lines: [] };
+  const { faultAt } = judged;
+  const { from, to } =
+    faultAt === undefined
+      ? { from: judged.from - margin, to: judged.to + margin }
+      : { from: faultAt - Math.min(margin, 500), to: judged.to };
+  const range = { from: Math.max(0, from), to: Math.min(data.ms, to) };
+  if (judged.verdict === 'passed') return { at: faultAt ?? judged.from, range, judged, lines: [] };
   return { ...locateCause(data, judged, judged.message), range, judged };
 }
 

@@ -2,6 +2,7 @@ import type { ReportData } from '../data.ts';
 import { reportPalette } from './colours.ts';
 import { getPageElement, createSvgElement } from './elements.ts';
 import { drawActions } from './parts/actions.ts';
+import { drawAvailability } from './parts/availability.ts';
 import { drawAxis } from './parts/axis.ts';
 import { drawClientRequests } from './parts/clients.ts';
 import { drawTestActivity } from './parts/test-activity.ts';
@@ -15,6 +16,7 @@ import { type TimeRange, TimeScale } from './time-scale.ts';
 const parts: readonly ChartPartRenderer[] = [
   drawAxis,
   drawVerdicts,
+  drawAvailability,
   drawTestActivity,
   drawGuestLanes,
   drawResourceLanes,
@@ -40,9 +42,12 @@ export class TimelineChart {
     this.scale = new TimeScale(range, this.element.clientWidth);
   }
 
-  /** Draws a time range at the current window width. */
-  show(range: TimeRange): void {
-    this.scale = new TimeScale(range, this.element.clientWidth);
+  /**
+   * Draws a time range at the current window width.
+   * @param origin - the time that the axis labels as 0
+   */
+  show(range: TimeRange, origin = this.scale.origin): void {
+    this.scale = new TimeScale(range, this.element.clientWidth, origin);
     this.#drawing.replaceChildren();
     this.#marks.replaceChildren();
     let top = 0;
@@ -56,6 +61,8 @@ export class TimelineChart {
       this.#drawing.prepend(createSvgElement('rect', { ...bounds, id: 'cause', fill: reportPalette.cause }));
     }
     this.element.setAttribute('height', String(top + 4));
+    // Printing changes the width without a resize event, so let the browser scale the drawing.
+    this.element.setAttribute('viewBox', `0 0 ${this.scale.width} ${top + 4}`);
   }
 
   /**

@@ -6,8 +6,8 @@ import type { TimedVerdict, ReportData } from '../data.ts';
 import { ActionListView } from './action-list.ts';
 import { type ReportFocus, locateFirstFailure, locateVerdict } from './cause.ts';
 import { TimelineChart } from './chart.ts';
-import { VerdictListView } from './verdict-list.ts';
-import { formatRangeUrlHash, parseRangeUrlHash, parseVerdictUrlHash } from './url-hash.ts';
+import { VerdictTable } from './verdict-table.ts';
+import { formatRangeUrlHash, formatVerdictUrlHash, parseRangeUrlHash, parseVerdictUrlHash } from './url-hash.ts';
 import { LogView } from './log-view.ts';
 import { attachPointerHandlers } from './pointer.ts';
 import { getPageElement } from './elements.ts';
@@ -17,13 +17,16 @@ const reloadEveryMs = 2000;
 /** If a live recording has not grown for this long, assume that `lab watch` was killed. */
 const abandonedAfterMs = 60_000;
 
-const data = JSON.parse(getPageElement('#data', HTMLScriptElement).text) as ReportData;
+const report = JSON.parse(getPageElement('#data', HTMLScriptElement).text) as ReportData;
+const data = { ...report, ms: report.timelineMs ?? report.ms };
 const fullRange: TimeRange = { from: 0, to: Math.max(data.ms, 1) };
 const chart = new TimelineChart(data, fullRange);
-const verdictList = new VerdictListView(data, selectVerdict);
+const table = new VerdictTable(data, toggleVerdict);
 const actions = new ActionListView(data);
 const log = new LogView(data);
 const firstCause = locateFirstFailure(data);
+/** The scenario whose row holds the timeline. Times are then shown relative to its fault. */
+let selected: TimedVerdict | undefined;
 
 /** Shows a time range. If it contains the cause, the lists scroll to the cause and highlight it. */
 function show(range: TimeRange, preferredCause = firstCause): void {
@@ -32,11 +35,12 @@ function show(range: TimeRange, preferredCause = firstCause): void {
   // While `lab watch` is running, the newest lines matter most.
   const time = cause?.at ?? (data.isLive ? range.to : range.from);
   chart.causeAt = cause?.judged?.verdict === 'passed' ? undefined : cause?.at;
-  chart.show(range);
-  verdictList.highlight(cause?.judged);
+  const origin = selected?.faultAt ?? 0;
+  for (const { rows } of [actions, log]) rows.origin = origin;
+  chart.show(range, origin);
   actions.show(range, time, cause);
   log.show(range, time, cause);
-  getPageElement('#range', HTMLElement).textContent = formatTimeRange(range);
+  getPageElement('#range', HTMLElement).textContent = formatTimeRange(range, origin);
   getPageElement('#all', HTMLButtonElement).disabled = range.from <= 0 && range.to >= fullRange.to;
 }
 
@@ -46,23 +50,49 @@ function selectRange(range: TimeRange, cause?: ReportFocus): void {
   show(range, cause);
 }
 
+/** Opens the timeline at a scenario, below its row. */
 function selectVerdict(judged: TimedVerdict): void {
-  if (judged.link !== undefined) {
-    location.assign(judged.link);
+  selected = judged;
+  table.openTimeline(judged);
+  history.replaceState(null, '', formatVerdictUrlHash(data.judged.indexOf(judged)));
+  const cause = locateVerdict(data, judged);
+  show(cause.range, cause);
+}
+
+function toggleVerdict(judged: TimedVerdict): void {
+  if (judged !== selected) {
+    selectVerdict(judged);
     return;
   }
-  const cause = locateVerdict(data, judged);
-  selectRange(cause.range, cause);
+  selected = undefined;
+  table.closeTimeline();
+  history.replaceState(null, '', ' ');
+}
+
+/** Opens the timeline below the table, independent of any scenario. */
+function selectTimeline(range: TimeRange): void {
+  selected = undefined;
+  table.openTimeline();
+  selectRange(range);
 }
 
 for (const legend of document.querySelectorAll<HTMLElement>('.of-clients')) legend.hidden = !data.clients;
 const causeButton = getPageElement('#to-cause', HTMLButtonElement);
 causeButton.hidden = !firstCause;
-causeButton.addEventListener('click', () => selectRange(firstCause?.range ?? fullRange));
-getPageElement('#all', HTMLButtonElement).addEventListener('click', () => selectRange(fullRange));
+causeButton.addEventListener('click', () => {
+  if (firstCause?.judged) selectVerdict(firstCause.judged);
+  else selectRange(firstCause?.range ?? fullRange);
+  chart.element.scrollIntoView({ block: 'nearest' });
+});
+for (const id of ['#all', '#whole-run'])
+  getPageElement(id, HTMLButtonElement).addEventListener('click', () => selectTimeline(fullRange));
 const linked = data.judged[parseVerdictUrlHash(location.hash)];
+// The table comes first, unless it cannot explain why the run failed.
+const initialRange =
+  parseRangeUrlHash(location.hash, fullRange) ?? (firstCause?.judged ? undefined : firstCause?.range);
 if (linked) selectVerdict(linked);
-else show(parseRangeUrlHash(location.hash, fullRange) ?? firstCause?.range ?? fullRange);
+else if (initialRange || data.judged.length === 0) show(initialRange ?? fullRange);
+else table.closeTimeline();
 
 const pointer = attachPointerHandlers(chart, {
   onHover(at) {
@@ -72,17 +102,17 @@ const pointer = attachPointerHandlers(chart, {
     const judged = data.judged[Number(shape.dataset.judged)];
     if (!judged) return;
     selectVerdict(judged);
-    verdictList.scrollTo(judged);
+    chart.element.scrollIntoView({ block: 'nearest' });
   },
   onSelectRange: selectRange,
-  onSelectAll: () => selectRange(fullRange),
+  onSelectAll: () => (selected ? selectVerdict(selected) : selectRange(fullRange)),
 });
 addEventListener('resize', () => chart.show(chart.scale.range));
 
 // `lab watch` keeps rewriting the report. Reload it unless the user is interacting with the page.
 if (data.isLive && Date.now() < Date.parse(data.began) + data.ms + abandonedAfterMs) {
   setInterval(() => {
-    const isHovered = document.querySelector('.list:hover') !== null;
+    const isHovered = document.querySelector('.list:hover, #judged:hover') !== null;
     const isInUse = location.hash !== '' || pointer.isDragging() || log.hasSearchQuery() || isHovered;
     if (!isInUse) location.reload();
   }, reloadEveryMs);

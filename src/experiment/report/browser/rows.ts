@@ -7,7 +7,7 @@ export function createHtmlElement(name: string, className: string, ...children: 
   return element;
 }
 
-/** Creates the leading cells of a log or action row: the seconds since the test started, and the source. */
+/** Creates the leading cells of a log or action row: the time in seconds, and the source. */
 export function createTimeAndSourceCells(at: number, name: string, guests: readonly string[]): HTMLElement[] {
   const source = createHtmlElement('i', '', name);
   if (guests.includes(name)) source.style.color = getGuestColour(name, guests);
@@ -20,6 +20,8 @@ const maxRows = 1000;
 /** A scrollable list with one row per timestamped item. */
 export class TimedRowList<T extends { readonly at: number }> {
   readonly #element: HTMLElement;
+  /** The time that rows show as 0. */
+  origin = 0;
   readonly #createRow: (item: T) => HTMLElement;
   #rows: readonly { readonly at: number; readonly row: HTMLElement }[] = [];
 
@@ -37,7 +39,7 @@ export class TimedRowList<T extends { readonly at: number }> {
     const before = items.filter(({ at }) => at < time).length;
     const first = Math.max(0, Math.min(before - maxRows / 2, items.length - maxRows));
     this.#rows = items.slice(first, first + maxRows).map((item) => {
-      const row = this.#createRow(item);
+      const row = this.#createRow({ ...item, at: item.at - this.origin });
       row.classList.toggle('cause', causes.includes(item));
       return { at: item.at, row };
     });
@@ -59,6 +61,6 @@ export class TimedRowList<T extends { readonly at: number }> {
 }
 
 /** Centres a row in its list. Unlike `scrollIntoView`, this never scrolls the page. */
-export function scrollToRow(list: HTMLElement, row: HTMLElement | undefined): void {
+function scrollToRow(list: HTMLElement, row: HTMLElement | undefined): void {
   if (row) list.scrollTop = row.offsetTop - Math.max(0, list.clientHeight - row.offsetHeight) / 2;
 }

@@ -4,15 +4,18 @@ export interface TimeRange {
   readonly to: number;
 }
 
-const formatSeconds = (ms: number) => `${(ms / 1000).toFixed(ms < 10_000 ? 2 : 1)} s`;
+const formatSeconds = (ms: number) => `${(ms / 1000).toFixed(Math.abs(ms) < 10_000 ? 2 : 1)} s`;
 
-/** Formats a range as `1.50 s – 12.0 s`. */
-export const formatTimeRange = ({ from, to }: TimeRange) => `${formatSeconds(from)} – ${formatSeconds(to)}`;
+/** Formats a range as `1.50 s – 12.0 s`, counting from `origin`. */
+export const formatTimeRange = ({ from, to }: TimeRange, origin: number) =>
+  `${formatSeconds(from - origin)} – ${formatSeconds(to - origin)}`;
 
 /** The chart's shared time axis. Positions are in pixels from the chart's left edge. */
 export class TimeScale {
   /** The visible time range. */
   readonly range: TimeRange;
+  /** The time that is shown as 0: the selected scenario's fault, or else the start of the test. */
+  readonly origin: number;
   /** The width of the whole chart. */
   readonly width: number;
   /** Where the axis starts. Row labels are drawn to its left. */
@@ -20,7 +23,8 @@ export class TimeScale {
   /** Where the axis ends. */
   readonly right: number;
 
-  constructor(range: TimeRange, width: number) {
+  constructor(range: TimeRange, width: number, origin = 0) {
+    this.origin = origin;
     this.range = range;
     this.width = width;
     this.right = Math.max(width - 24, this.left + 1);

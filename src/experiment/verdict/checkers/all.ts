@@ -1,17 +1,18 @@
 import type { FaultHistory, ObservationPeriod } from '../../failover/history.ts';
 import type { ScenarioPhase, Violation } from '../violation.ts';
-import { checkClientHistory, checkClientRead } from './clients.ts';
+import { checkClientHistory, checkClientRead, checkProbeHistory } from './clients.ts';
 import { checkConvergence } from './convergence.ts';
 import { checkFailback } from './failback.ts';
 import { checkFailedActions } from './failed-actions.ts';
+import { checkFailingRequests } from './failing-requests.ts';
 import { checkFaultEffect } from './fault-effect.ts';
 import { checkRecoveryAction } from './recovery-actions.ts';
-import { checkSplitBrain } from './split-brain.ts';
+import { checkExclusivity } from './stale-leader.ts';
 import { checkUnexpectedFencing } from './unexpected-fencing.ts';
 
 /** Every checker sees every period, whatever the others have found. To add one, create its file and list it here. */
 const periodCheckers = [
-  checkSplitBrain,
+  checkExclusivity,
   checkFailedActions,
   checkUnexpectedFencing,
   checkRecoveryAction,
@@ -32,11 +33,15 @@ export const checkPeriod = (history: FaultHistory, period: ObservationPeriod): r
     .flatMap((check) => check(history, period))
     .map((violation) => ({ ...violation, phase: getScenarioPhase(period) }));
 
+/** Returns the violations that the clients or the probe saw. */
+export const checkRequests = (history: FaultHistory): readonly Violation[] => [
+  ...(history.clients ? checkClientHistory(history.clients) : []),
+  ...checkFailingRequests(history),
+  ...(history.probe ? checkProbeHistory(history.probe) : []),
+];
+
 /** Returns every violation in a history: those of each period in order, then those that the clients saw. */
 export function checkHistory(history: FaultHistory): readonly Violation[] {
   if (history.periods.length === 0) return [{ type: 'inconclusive', detail: 'nothing was recorded' }];
-  return [
-    ...history.periods.flatMap((period) => checkPeriod(history, period)),
-    ...(history.clients ? checkClientHistory(history.clients) : []),
-  ];
+  return [...history.periods.flatMap((period) => checkPeriod(history, period)), ...checkRequests(history)];
 }

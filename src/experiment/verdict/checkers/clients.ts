@@ -1,19 +1,26 @@
 import { listAcknowledgedWrites, listSuccessfulReads } from '../../checkers/completed-requests.ts';
-import { getLongestOutageMs } from '../../checkers/downtime.ts';
+import { getLongestOutageMs, listOutages } from '../../checkers/downtime.ts';
 import { findDuplicateValues } from '../../checkers/duplicate-writes.ts';
 import { findLostWrites } from '../../checkers/lost-writes.ts';
 import { findActiveInstanceOverlaps } from '../../checkers/single-active.ts';
-import type { ClientHistory, FaultHistory, ObservationPeriod } from '../../failover/history.ts';
+import type { ClientOperation } from '../../clients/start-clients.ts';
+import type { ClientHistory, FaultHistory, ObservationPeriod, ProbeHistory } from '../../failover/history.ts';
+import { findTypicalError, getClientEpoch } from '../requests.ts';
 import type { Violation } from '../violation.ts';
 
-/** Checks that every read returned all the writes that were acknowledged before it. */
-function checkLostWrites({ operations }: ClientHistory): readonly Violation[] {
+/** Counts the acknowledged writes that are missing from the last read, and those missing only from earlier ones. */
+export function countLostWrites({ operations }: ClientHistory): { count: number; staleCount: number } {
   const missing = findLostWrites(operations);
-  if (missing.length === 0) return [];
   const surviving = new Set(listSuccessfulReads(operations).at(-1)?.numbers);
   const count = missing.filter(({ number }) => !surviving.has(number)).length;
-  const acknowledged = listAcknowledgedWrites(operations).length;
-  return [{ type: 'lost-writes', count, staleCount: missing.length - count, acknowledged }];
+  return { count, staleCount: missing.length - count };
+}
+
+/** Checks that every read returned all the writes that were acknowledged before it. */
+function checkLostWrites(clients: ClientHistory): readonly Violation[] {
+  const { count, staleCount } = countLostWrites(clients);
+  const acknowledged = listAcknowledgedWrites(clients.operations).length;
+  return count + staleCount > 0 ? [{ type: 'lost-writes', count, staleCount, acknowledged }] : [];
 }
 
 function checkDuplicateWrites({ operations }: ClientHistory): readonly Violation[] {
@@ -24,26 +31,52 @@ function checkDuplicateWrites({ operations }: ClientHistory): readonly Violation
 const checkConcurrentWriters = ({ operations }: ClientHistory): readonly Violation[] =>
   findActiveInstanceOverlaps(operations).map(({ names }) => ({ type: 'concurrent-writers', instances: names }));
 
-function checkDowntime({ operations, maxDowntimeMs }: ClientHistory): readonly Violation[] {
-  const ms = getLongestOutageMs(operations);
-  if (ms > maxDowntimeMs) return [{ type: 'downtime', ms, limitMs: maxDowntimeMs }];
-  const writeMs = getLongestOutageMs(operations.filter(({ f }) => f === 'add'));
-  return writeMs > maxDowntimeMs ? [{ type: 'downtime', ms: writeMs, limitMs: maxDowntimeMs, isReadOnly: true }] : [];
+function checkDowntime({ operations, maxDowntimeMs: limitMs }: ClientHistory): readonly Violation[] {
+  const findLongOutage = (requests: readonly ClientOperation[]) => {
+    const [outage] = listOutages(requests, limitMs).toSorted((a, b) => b.to - b.from - (a.to - a.from));
+    if (!outage || outage.to - outage.from <= limitMs) return undefined;
+    const error = findTypicalError(requests, outage.to);
+    return { type: 'downtime', ms: outage.to - outage.from, limitMs, error } as const;
+  };
+  const outage = findLongOutage(operations);
+  if (outage) return [outage];
+  const writeOutage = findLongOutage(operations.filter(({ f }) => f === 'add'));
+  return writeOutage ? [{ ...writeOutage, isReadOnly: true }] : [];
 }
 
-/** Without a final read, lost writes would go undetected. */
-function checkFinalRead({ operations }: ClientHistory): readonly Violation[] {
+/** Checks that the service never refused or ignored the probe's connections for too long. */
+export function checkProbeHistory({ attempts, endpoints, maxDowntimeMs: limitMs }: ProbeHistory): readonly Violation[] {
+  const ms = getLongestOutageMs(attempts, limitMs);
+  return ms > limitMs ? [{ type: 'downtime', ms, limitMs, endpoints }] : [];
+}
+
+/** Checks whether the requests end with a successful read. Otherwise, lost writes would go undetected. */
+export function hasFinalRead({ operations }: ClientHistory): boolean {
   const last = operations.at(-1);
-  if (last?.f === 'read' && last.answered) return [];
+  return last?.f === 'read' && last.answered;
+}
+
+function checkFinalRead(clients: ClientHistory): readonly Violation[] {
+  if (hasFinalRead(clients)) return [];
   return [{ type: 'inconclusive', detail: 'the final client read failed, so writes may have been lost' }];
 }
 
 /** Checks that the clients could read at the end of a period. Successful writes would hide this from `downtime`. */
-export const checkClientRead = (_: FaultHistory, { after, hasReadFailed }: ObservationPeriod): readonly Violation[] =>
-  hasReadFailed ? [{ type: 'read-failed', persists: after !== 'fault' }] : [];
+export function checkClientRead(history: FaultHistory, period: ObservationPeriod): readonly Violation[] {
+  const { clients, periods } = history;
+  if (!period.hasReadFailed) return [];
+  const endedAt = periods[periods.indexOf(period) + 1]?.at ?? Infinity;
+  const findError = (operations: readonly ClientOperation[]) =>
+    clients && findTypicalError(operations, endedAt - getClientEpoch(history, clients));
+  const { operations = [] } = clients ?? {};
+  const error = findError(operations.filter(({ f }) => f === 'read')) ?? findError(operations);
+  return [{ type: 'read-failed', error, persists: period.after !== 'fault' }];
+}
 
-const checkers = [checkLostWrites, checkDuplicateWrites, checkConcurrentWriters, checkDowntime, checkFinalRead];
+/** Checks that the service kept its data intact, as far as the clients can tell. */
+export const checkClientData = (clients: ClientHistory): readonly Violation[] =>
+  [checkLostWrites, checkDuplicateWrites, checkConcurrentWriters].flatMap((check) => check(clients));
 
 /** Checks the requests of the user's clients. */
 export const checkClientHistory = (clients: ClientHistory): readonly Violation[] =>
-  checkers.flatMap((check) => check(clients));
+  [checkClientData, checkDowntime, checkFinalRead].flatMap((check) => check(clients));

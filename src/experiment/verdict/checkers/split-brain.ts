@@ -32,7 +32,7 @@ export function findSplitBrains(history: FaultHistory, sample: ClusterSample): r
  * different times. Proof requires a second such sample, a node that also holds the resource in the samples before
  * and after, or a `VirtualIpOverlap`.
  */
-export function checkSplitBrain(history: FaultHistory, period: ObservationPeriod): readonly Violation[] {
+export function checkSplitBrain(history: FaultHistory, period: ObservationPeriod): readonly Violation<'split-brain'>[] {
   const { at, limits, samples } = period;
   const proven = samples.flatMap((sample, index) =>
     findSplitBrains(history, sample).filter(({ resource, nodes }) => {

@@ -1,8 +1,13 @@
-import { formatTruncatedList, joinWithAnd } from '../../../util/text.ts';
+import { joinWithAnd } from '../../../util/text.ts';
 import type { FailureEvidence } from '../evidence.ts';
 
+/** Whether a path is more likely to be configuration than data that the server wrote. */
+export const isConfigurationPath = (path: string): boolean => !path.startsWith('/var/');
+
 function describeFiles({ node, workingNode, difference, paths }: Extract<FailureEvidence, { type: 'files' }>): string {
-  const files = formatTruncatedList(paths);
+  const configuration = paths.filter(isConfigurationPath);
+  const shown = configuration.length > 0 ? configuration.slice(0, 3) : paths.slice(0, 1);
+  const files = shown.join(', ') + (paths.length > shown.length ? ` and ${paths.length - shown.length} more` : '');
   if (difference === 'missing') return `${node} lacks ${files}, which ${workingNode} has`;
   if (difference === 'extra') return `${node} has ${files}, which ${workingNode} does not have`;
   return `${node} differs from ${workingNode} in ${files}`;

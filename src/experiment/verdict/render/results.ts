@@ -1,21 +1,30 @@
 import type { FailureEvidence } from '../evidence.ts';
 import { computeFailoverMs } from '../fault-reaction.ts';
 import type { ScenarioFinding } from '../findings.ts';
+import { measureScenario, type ScenarioFigures } from '../measure.ts';
 import type { ScenarioOutcome } from '../policy.ts';
 import type { ScenarioRecord, SuggestedFix } from '../record.ts';
 import { mayNeedRejoin } from '../rejoin.ts';
 import { type Violation, violationCategories } from '../violation.ts';
-import { describeCauses, describeFinding } from './findings.ts';
+import { describeCauses, describeContext, describeFinding } from './findings.ts';
+import { describeOutage, type OutageBreakdown } from './outage.ts';
 
-/** A scenario without a new finding, or one finding. `lab check --json` prints each result as a line. */
-export interface ScenarioResult extends Pick<ScenarioRecord, 'resource' | 'scenario' | 'subject' | 'source'> {
+/**
+ * A scenario without a new finding, or one finding. `lab check --json` prints each result as a line. Only a scenario's
+ * first result has its figures, so that they can be added up.
+ */
+export interface ScenarioResult
+  extends Pick<ScenarioRecord, 'resource' | 'scenario' | 'subject' | 'source'>, ScenarioFigures, OutageBreakdown {
   readonly event: 'scenario';
   readonly verdict: ScenarioOutcome['verdict'];
   /** What went wrong or, if nothing did, what was tested. */
   readonly message: string;
   /** The node at fault, if there is a single one. */
   readonly node?: string;
+  /** The direct evidence. */
   readonly causes?: readonly string[];
+  /** Up to three lines of circumstantial evidence. */
+  readonly context?: readonly string[];
   /** The data behind `message` and `causes`. The first violation is the reported symptom. */
   readonly violations?: readonly Violation[];
   readonly evidence?: readonly FailureEvidence[];
@@ -28,7 +37,7 @@ export interface ScenarioResult extends Pick<ScenarioRecord, 'resource' | 'scena
   readonly hint?: string;
   /** The administrative actions taken after the fault, such as `lab started the cluster on molly`. */
   readonly recoveryActions?: readonly string[];
-  /** How long the failover took. Undefined unless a failover passed. */
+  /** How long the cluster took to move the service. Undefined unless a failover passed. */
   readonly failoverMs?: number;
   /** How long the entire scenario took. */
   readonly ms: number;
@@ -43,6 +52,9 @@ function getHint(record: ScenarioRecord, { violation, evidence, exemption }: Sce
   if (type === 'former-primary') return "set cluster.rejoin in lab.yaml to commands that copy the new primary's data";
   if (mayNeedRejoin(record, violation))
     return 'if a former primary needs manual recovery, set cluster.rejoin in lab.yaml to the commands for it';
+  if (type === 'failing-requests')
+    return 'check that your load balancer, connection pool or client stops using a server that is down';
+  if (type === 'faulty-node-errors') return 'a client should retry a failed request on another node';
   if (type === 'unexpected-fencing') return 'Pacemaker fences a node if a resource fails to stop on it';
   if (type === 'replica-disconnected' && phase === 'setup')
     return `if the instances share storage, set cluster.expectations.${resource}.replicas to "unconnected" in lab.yaml`;
@@ -55,7 +67,12 @@ function getHint(record: ScenarioRecord, { violation, evidence, exemption }: Sce
 }
 
 /** Converts an outcome to the results that the terminal, JSON, JUnit and HTML reports all show. */
-export function toScenarioResults({ record, verdict, findings, repeats }: ScenarioOutcome): readonly ScenarioResult[] {
+export function toScenarioResults(outcome: ScenarioOutcome): readonly ScenarioResult[] {
+  const [first, ...others] = describeOutcome(outcome);
+  return first ? [{ ...first, ...measureScenario(outcome.record), ...describeOutage(outcome.record) }, ...others] : [];
+}
+
+function describeOutcome({ record, verdict, findings, repeats }: ScenarioOutcome): readonly ScenarioResult[] {
   const { resource, scenario, subject, source, histories = [], rerun } = record;
   const recoveries = histories.flatMap(({ periods }) => periods).filter(({ after }) => /^(boot|start)$/.test(after));
   const recoveryActions = recoveries.length > 0 ? recoveries.map(({ message }) => message) : undefined;
@@ -71,6 +88,7 @@ export function toScenarioResults({ record, verdict, findings, repeats }: Scenar
       message: describeFinding(finding),
       node: violation.node,
       causes: describeCauses(finding),
+      context: describeContext(finding),
       violations: [violation, ...related],
       evidence,
       exemption,
@@ -98,9 +116,12 @@ function formatFix({ message, location, verifiedWith }: SuggestedFix, scenario: 
 
 /** Returns the labelled lines that follow a result's message. The labels are padded to a common width. */
 export function listResultDetails(result: ScenarioResult): readonly (readonly [label: string, text: string])[] {
-  const { verdict, scenario, message, subject = '', causes = [], exemption, repeats, fix, hint, rerun } = result;
+  const { verdict, scenario, message, subject = '', exemption, repeats, fix, hint, rerun } = result;
+  const toBlock = (label: string, lines: readonly string[] = []) =>
+    lines.map((line, index) => [index === 0 ? label : '', line] as const);
   const details = [
-    ...causes.map((cause, index) => [index === 0 ? 'cause' : '', cause] as const),
+    ...toBlock('cause', result.causes),
+    ...toBlock('context', result.context),
     ['note', exemption],
     ['note', repeats && `same finding as in scenario "${repeats}"`],
     ['fix', fix && formatFix(fix, scenario)],

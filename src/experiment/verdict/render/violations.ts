@@ -31,6 +31,18 @@ function describeMismatch(violation: Violation<'state-mismatch'>): string {
   return `the cluster reports that ${describePlacement({ ...violation, nodes: reportedNodes })}, but it is not`;
 }
 
+function describeErrorRate({ failed, requests, ms }: Violation<'failing-requests' | 'faulty-node-errors'>): string {
+  return `${failed} of ${requests} (${Math.round((100 * failed) / requests)} %) over ${formatElapsed(ms)}`;
+}
+
+function describeStaleLeader({ resource, node, ms, writes }: Violation<'stale-leader'>): string {
+  const outcome =
+    writes === undefined
+      ? 'only a write client could show whether that does harm'
+      : `none of ${pluralize(writes, 'acknowledged write')} was lost`;
+  return `${node} claimed to lead ${resource} for ${formatElapsed(ms)} after it had been replaced; ${outcome}`;
+}
+
 /** Describes a violation in one sentence. */
 export function describeViolation(violation: Violation): string {
   switch (violation.type) {
@@ -68,9 +80,16 @@ export function describeViolation(violation: Violation): string {
     case 'read-failed':
       return 'the read client keeps failing';
     case 'downtime': {
-      const problem = violation.isReadOnly ? 'clients could not write' : 'clients got no response';
+      const ofClients = violation.isReadOnly ? 'clients could not write' : 'clients got no response';
+      const problem = violation.endpoints ? `${joinWithAnd(violation.endpoints)} accepted no connection` : ofClients;
       return `${problem} for ${formatElapsed(violation.ms)} (limit: ${formatElapsed(violation.limitMs)})`;
     }
+    case 'failing-requests':
+      return `requests kept failing after the failover: ${describeErrorRate(violation)}`;
+    case 'faulty-node-errors':
+      return `requests kept failing while clients could choose the faulty node: ${describeErrorRate(violation)}`;
+    case 'stale-leader':
+      return describeStaleLeader(violation);
     case 'concurrent-writers':
       return `${joinWithAnd(violation.instances)} acknowledged writes at the same time`;
     case 'former-primary':

@@ -10,10 +10,10 @@ export const drawAxis: ChartPartRenderer = (_data, scale, top) => {
   const maxTicks = (scale.right - scale.left) / minTickSpacing;
   const stepMs = 1000 * (stepsInSeconds.find((seconds) => scale.ms / (1000 * seconds) < maxTicks) ?? 7200);
   const shapes = [];
-  for (let at = Math.ceil(scale.range.from / stepMs) * stepMs; at <= scale.range.to; at += stepMs) {
-    shapes.push(
-      createSvgText(scale.x(at), top + 10, formatTick(at, stepMs), { class: 'soft', 'text-anchor': 'middle' }),
-    );
+  const { origin, range } = scale;
+  for (let ms = Math.ceil((range.from - origin) / stepMs) * stepMs; origin + ms <= range.to; ms += stepMs) {
+    const attributes = { class: 'soft', 'text-anchor': 'middle' };
+    shapes.push(createSvgText(scale.x(origin + ms), top + 10, formatTick(ms, stepMs), attributes));
   }
   return { shapes, height: 18 };
 };

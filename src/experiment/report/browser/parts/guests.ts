@@ -9,6 +9,7 @@ const rowHeight = 16;
 /** Any other state is drawn in the guest's colour. */
 const stateStyles: Partial<Record<TimelineLane['spans'][number]['state'], SvgAttributes>> = {
   lost: { fill: '#e8a19d' },
+  off: { fill: '#e3e6ea' },
   fenced: { fill: '#e3e6ea' },
   booting: { opacity: 0.35 },
 };
@@ -26,7 +27,7 @@ function drawRow({ guest, spans }: TimelineLane, fill: string, scale: TimeScale,
     drawTimeBar(scale, span, `${guest}: ${span.state}`, { y, height: 12, fill, ...stateStyles[span.state] }),
   );
   const labels = spans
-    .filter(({ state, from, to }) => state === 'fenced' && scale.x(to) - scale.x(from) > 50)
-    .map(({ from }) => createSvgText(scale.x(from) + 3, y + 10, 'fenced', { class: 'bad' }));
+    .filter(({ state, from, to }) => ['off', 'fenced'].includes(state) && scale.x(to) - scale.x(from) > 50)
+    .map(({ from, state }) => createSvgText(scale.x(from) + 3, y + 10, state, { class: 'bad' }));
   return [drawRowLabel(scale, y + 10, guest), ...bars, ...labels];
 }

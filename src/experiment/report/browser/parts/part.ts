@@ -36,7 +36,7 @@ export function drawTimeBar(
     createSvgElement(
       'rect',
       { x, width, rx: 1.5, ...attributes },
-      createSvgElement('title', {}, `${title}, ${formatTimeRange(range)}`),
+      createSvgElement('title', {}, `${title}, ${formatTimeRange(range, scale.origin)}`),
     ),
   ];
 }

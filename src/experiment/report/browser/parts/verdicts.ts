@@ -17,7 +17,7 @@ export const drawVerdicts: ChartPartRenderer = ({ judged }, scale, top) => {
   const taken: { begin: number; end: number }[] = [];
   for (const verdict of ['failed', 'unknown', 'warning', 'passed'] as const) {
     for (const [index, scenario] of judged.entries()) {
-      if (scenario.verdict !== verdict || scenario.link !== undefined || !scale.isVisible(scenario)) continue;
+      if (scenario.verdict !== verdict || !scale.isVisible(scenario)) continue;
       const [summary = ''] = scenario.message.split('\n');
       const begin = scale.x(scenario.from);
       const end = scale.x(scenario.to);

@@ -1,0 +1,64 @@
+import { isExpectedFailure } from '../../model/errors.ts';
+import { identifyServer } from '../evidence/failing-server.ts';
+import { type LogExcerpt, readServerLogs } from '../evidence/logs.ts';
+import type { ClusterUnderTest } from '../failover/cluster-under-test.ts';
+import type { FaultHistory } from '../failover/history.ts';
+import { listGuestsHoldingResource } from '../failover/samples.ts';
+import { checkHistory } from '../verdict/checkers/all.ts';
+import type { Violation } from '../verdict/violation.ts';
+
+/*
+ * A server that cannot read its zone, certificate or data still accepts connections. Without clients, only its log
+ * shows that a standby cannot serve.
+ */
+
+/** The messages for EACCES and ENOENT. Other errors are too common in the logs of a healthy server. */
+const fileErrorPattern = /permission denied|no such file|file not found/i;
+
+/** Returns the first file error that the original node has not logged too. */
+export function findNewFileError(logs: readonly LogExcerpt[], original: readonly LogExcerpt[]): string | undefined {
+  const withoutNumbers = (line: string) => line.replace(/\d+/g, '');
+  const listErrors = (excerpts: readonly LogExcerpt[]) =>
+    excerpts.flatMap(({ lines }) => lines).filter((line) => fileErrorPattern.test(line));
+  const harmless = new Set(listErrors(original).map(withoutNumbers));
+  return listErrors(logs)
+    .find((line) => !harmless.has(withoutNumbers(line)))
+    ?.trim();
+}
+
+/**
+ * After a planned failover that passed, warns about the file errors that only the new node has logged.
+ * @throws InterruptedError
+ */
+export async function findUnreadableFiles(
+  { context: { hosts }, resources, observer }: ClusterUnderTest,
+  history: FaultHistory | undefined,
+): Promise<readonly Violation[]> {
+  const { isGentle, reaction, victims: [victim] = [], hit = [] } = history?.rule ?? {};
+  const failedOver = history?.periods.find(({ after }) => after === 'fault')?.samples.at(-1);
+  if (!history || !failedOver || !victim || !isGentle || reaction !== 'moves' || checkHistory(history).length > 0)
+    return [];
+  // A replica logs missing files while it recovers.
+  const moved = resources.filter(({ id, isPromotable }) => hit.includes(id) && !isPromotable);
+  const server = identifyServer(moved, observer.endpoints);
+  const nodes = new Set(moved.flatMap(({ id }) => listGuestsHoldingResource(failedOver, id)));
+  try {
+    const violations: Violation[] = [];
+    for (const node of nodes) {
+      const readLogs = (name: string) => readServerLogs(hosts.host(name), server, 0);
+      const line = findNewFileError(...(await Promise.all([readLogs(node), readLogs(victim)])));
+      if (line === undefined) continue;
+      violations.push({
+        type: 'risk',
+        node,
+        topic: `file errors on ${node}`,
+        detail: `${node} took over, but may be unable to serve: unlike ${victim}, it logged "${line.slice(0, 300)}"`,
+        hint: 'to test responses, set clients.read in lab.yaml',
+      });
+    }
+    return violations;
+  } catch (error) {
+    if (!isExpectedFailure(error) || error.exitCode !== 1) throw error;
+    return [{ type: 'blind-spot', detail: `cannot compare the servers' logs: ${error.message}` }];
+  }
+}

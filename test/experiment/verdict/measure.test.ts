@@ -1,0 +1,147 @@
+import { describe, expect, test } from 'vitest';
+import type { FailoverRule } from '../../../src/experiment/failover/history.ts';
+import type { LoggedClusterEvent } from '../../../src/experiment/report/events.ts';
+import { measureScenario } from '../../../src/experiment/verdict/measure.ts';
+import type { ScenarioRecord } from '../../../src/experiment/verdict/record.ts';
+import { describeOutage } from '../../../src/experiment/verdict/render/outage.ts';
+import { assertDefined } from '../../../src/util/assert-defined.ts';
+import { markUnanswered, readOperation } from '../client-operations.ts';
+import {
+  buildClientRun,
+  buildMeasuredRecord,
+  buildPowerLoss,
+  buildWrites,
+  clearedAt,
+  faultAt,
+  settings,
+} from './measured-record.ts';
+import { buildRecord, buildViolation, listResults } from './records.ts';
+
+const probed = buildMeasuredRecord('probe');
+const history = assertDefined(probed.histories?.[0], 'a history');
+const probe = assertDefined(history.probe, 'a probe');
+
+describe('a scenario’s figures', () => {
+  test('have no requests if only the probe ran', () => {
+    expect(measureScenario(probed)).toEqual({
+      downtimeMs: 11_800,
+      phases: { detectMs: 7300, fenceMs: 2400, startMs: 2100 },
+    });
+  });
+
+  test('are absent if nothing measured the service', () => {
+    expect(measureScenario(buildRecord('power', [], { histories: [buildPowerLoss()] }))).toEqual({});
+  });
+
+  test('leave out the outage that moved the service to the targeted guest', () => {
+    const short = { ...history, probe: { ...probe, attempts: buildWrites('...........X.') } };
+
+    expect(measureScenario({ ...probed, histories: [{ ...history, isPreparation: true }, short] }).downtimeMs).toBe(
+      100,
+    );
+  });
+
+  test('leave out an outage before the fault', () => {
+    const early = { ...history, probe: { ...probe, attempts: buildWrites('.XXX..........') } };
+
+    expect(measureScenario({ ...probed, histories: [early] }).downtimeMs).toBe(0);
+  });
+
+  test.for([
+    { read: 'lacks two writes', last: readOperation(1000, 0), lostWrites: 2 },
+    { read: 'fails', last: markUnanswered(readOperation(1000)), lostWrites: undefined },
+  ])('count $lostWrites lost writes if the final read $read', ({ last, lostWrites }) => {
+    const run = buildClientRun(buildWrites('.X..'), faultAt);
+    const clients = { ...run, operations: run.operations.with(-1, last) };
+
+    const figures = measureScenario(buildRecord('power', [], { histories: [buildPowerLoss({ clients })] }));
+
+    expect(figures).toMatchObject({ acknowledgedWrites: 3, lostWrites });
+  });
+
+  test('appear once, even if the scenario has several results', () => {
+    const results = listResults([{ ...probed, violations: [buildViolation('risk')] }]);
+
+    expect(results.map(({ downtimeMs }) => downtimeMs)).toEqual([11_800, undefined]);
+  });
+});
+
+type Event = readonly [ms: number, state: LoggedClusterEvent['state'], resource?: string];
+
+/** Builds the record of an outage from 0 to 11.8 s after the fault. */
+function buildOutage(rule: Partial<FailoverRule>, events: readonly Event[]): ScenarioRecord {
+  return {
+    ...probed,
+    histories: [buildPowerLoss({ probe, rule })],
+    events: events.map(([ms, state, resource]) => ({ at: faultAt + ms, guest: 'a', state, resource })),
+  };
+}
+
+test.for<[string, Partial<FailoverRule>, Event[], string | undefined]>([
+  [
+    'a crash',
+    { notices: 'by a monitor' },
+    [[9000, 'failed', 'web']],
+    'detection 9.0 s (web is monitored every 10.0 s), start 2.8 s',
+  ],
+  [
+    'slow fencing',
+    {},
+    [
+      [1000, 'lost'],
+      [11_000, 'fenced'],
+    ],
+    "detection 1.0 s, fencing 10.0 s (lab's fence device, pcmk_delay_base 2.0 s), start 0.8 s",
+  ],
+  [
+    'a planned move',
+    { notices: 'at once', isGentle: true },
+    [
+      [0, 'stopping', 'web'],
+      [8000, 'stopped', 'web'],
+      [8100, 'lost'],
+    ],
+    'start 11.8 s (slowest action: web stop, 8.0 s)',
+  ],
+  [
+    'an outage that ends before the cluster notices',
+    {},
+    [
+      [100, 'started', 'web'],
+      [12_000, 'lost'],
+    ],
+    undefined,
+  ],
+  ['a fault whose detection is not logged', { notices: 'at once' }, [[9000, 'starting', 'web']], undefined],
+])('the breakdown of %s', ([, rule, events, breakdown]) => {
+  expect(describeOutage(buildOutage(rule, events)).breakdown).toBe(breakdown);
+});
+
+test('a node that serves until it is fenced has no detection phase', () => {
+  const late = { ...history, probe: { ...probe, began: probe.began + 9000 } };
+
+  expect(measureScenario({ ...probed, histories: [late] }).phases).toEqual({ fenceMs: 700, startMs: 11_100 });
+});
+
+test('an outage that only ends with the fault has no phases', () => {
+  const record = { ...probed, histories: [{ ...history, probe: { ...probe, began: clearedAt - 5000 } }] };
+
+  expect(measureScenario(record).phases).toBeUndefined();
+  expect(describeOutage(record)).toEqual({ breakdown: 'the service did not recover until the fault was cleared' });
+});
+
+test('there is no caveat about timeouts that the user has set', () => {
+  expect(describeOutage(probed).caveat).toContain('lab chose cluster.token');
+  expect(
+    describeOutage({ ...probed, settings: { ...settings, defaultKeys: [], labFenceDelayMs: undefined } }).caveat,
+  ).toBeUndefined();
+});
+
+test.for([
+  { maxDowntimeMs: 11_800, message: 'survives power' },
+  { maxDowntimeMs: 11_000, message: '10.0.0.9:80 accepted no connection for 11.8 s (limit: 11.0 s)' },
+])('with a limit of $maxDowntimeMs ms, the probe’s result is "$message"', ({ maxDowntimeMs, message }) => {
+  const record = { ...probed, histories: [{ ...history, probe: { ...probe, maxDowntimeMs } }] };
+
+  expect(listResults([record])).toMatchObject([{ message, downtimeMs: 11_800 }]);
+});
