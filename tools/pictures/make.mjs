@@ -65,7 +65,7 @@ async function withExample(name, work) {
 await withExample('tutorial', async () => {
   await recordFailover();
   await inProject`lab check --only standby,crash,power`;
-  await screenshotReport('check', 'docs/pictures/check.png', 715, '#verdict-2');
+  await screenshotReport('check', 'docs/pictures/check.png', 711, '#verdict-2');
 });
 
 await withExample('promotable', async () => {
