@@ -3,7 +3,7 @@ import type { TimeSpan } from '../../util/time-span.ts';
 import type { TimedRequest } from '../clients/start-clients.ts';
 import type { HistoryChecker } from '../experiment.ts';
 
-/** Returns how long a response may take before it counts as an outage: ten times the median, within limits. */
+/** Returns how long a response may take before it counts as an outage: ten times the median, 0.25 s to 1 s. */
 function getSlowResponseMs(requests: readonly TimedRequest[]): number {
   const latencies = requests.flatMap(({ from, to, answered }) => (answered ? to - from : [])).sort((a, b) => a - b);
   const medianMs = latencies[Math.floor(latencies.length / 2)] ?? 0;

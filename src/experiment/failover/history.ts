@@ -124,7 +124,7 @@ export interface ObservationPeriod {
 export interface ClientHistory {
   readonly operations: readonly ClientOperation[];
   readonly maxDowntimeMs: number;
-  /** The time that the requests' times are relative to. Missing from the recordings of version 2.0. */
+  /** When the clients started. Request times count from it. Missing from the recordings of version 2.0. */
   readonly began?: number;
 }
 
@@ -135,7 +135,7 @@ export interface ProbeHistory {
   /** Sorted by end time. */
   readonly attempts: readonly TimedRequest[];
   readonly maxDowntimeMs: number;
-  /** The time that the attempts' times are relative to. */
+  /** When the probe started. The attempts' times count from it. */
   readonly began: number;
 }
 

@@ -13,7 +13,7 @@ export interface OutagePhases {
 }
 
 /** Returns the events at which the cluster detected a fault and confirmed the fencing, if it did. */
-export function findMilestones({ notices }: FailoverRule, events: readonly LoggedClusterEvent[]) {
+export function findPhaseBoundaries({ notices }: FailoverRule, events: readonly LoggedClusterEvent[]) {
   const detectedAs = { 'at once': undefined, 'by a monitor': 'failed', 'by a lost node': 'lost' }[notices];
   return {
     detection: events.find(({ state }) => state === detectedAs),
@@ -32,7 +32,7 @@ export function splitOutage(
   rule: FailoverRule,
   events: readonly LoggedClusterEvent[],
 ): OutagePhases | undefined {
-  const { detection, fencing } = findMilestones(rule, events);
+  const { detection, fencing } = findPhaseBoundaries(rule, events);
   const isExplained = rule.notices === 'at once' ? rule.isGentle : detection !== undefined;
   if (!isExplained) return undefined;
   const detectedAt = Math.max(from, detection?.at ?? from);

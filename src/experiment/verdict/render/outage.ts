@@ -3,7 +3,7 @@ import type { FailoverSettings } from '../../clusters/inspection.ts';
 import { actionsByState } from '../../clusters/resource-actions.ts';
 import type { LoggedClusterEvent } from '../../report/events.ts';
 import { getOutagePhases, listScenarioOutages, outlastsFault } from '../measure.ts';
-import { findMilestones, type OutagePhases } from '../outage-phases.ts';
+import { findPhaseBoundaries, type OutagePhases } from '../outage-phases.ts';
 import type { ScenarioRecord } from '../record.ts';
 
 /** Where the time of a scenario's longest outage went. */
@@ -55,7 +55,7 @@ export function describeOutage(record: ScenarioRecord): OutageBreakdown {
   const phases = outage && getOutagePhases(outage);
   const { settings } = record;
   if (!outage?.history.rule || !phases || !settings) return {};
-  const { detection, fencing } = findMilestones(outage.history.rule, outage.events);
+  const { detection, fencing } = findPhaseBoundaries(outage.history.rule, outage.events);
   const explanations = {
     detectMs: explainDetection(settings, detection),
     fenceMs: explainFencing(settings, fencing),
