@@ -1,0 +1,81 @@
+import { describe, expect, test } from 'vitest';
+import { parseLab } from '../../../src/drivers/parse-lab.ts';
+import type { CheckRun } from '../../../src/experiment/check/check-run.ts';
+import { reportClientGaps, reportReplicationGaps } from '../../../src/experiment/check/coverage-gaps.ts';
+import { listUserResources, parseCibWithStatus } from '../../../src/experiment/clusters/pacemaker/resources.ts';
+
+const primitive = '<primitive id="db" class="systemd" type="db"/>';
+const promotable =
+  '<clone id="db-clone"><meta_attributes><nvpair name="promotable" value="true"/></meta_attributes>' +
+  `${primitive}</clone>`;
+
+interface Setup {
+  readonly resource?: string;
+  /** The `cluster` section of lab.yaml. */
+  readonly cluster?: string;
+  readonly replicaPorts?: readonly number[];
+  readonly endpoints?: readonly object[];
+  readonly clients?: object;
+}
+
+/** Returns the subject of each gap that `report` finds. */
+function listGaps(report: typeof reportClientGaps, setup: Setup): readonly string[] {
+  const { resource = primitive, cluster = '{}', replicaPorts, endpoints = [], clients } = setup;
+  const resources = listUserResources(
+    parseCibWithStatus(
+      `<cib crm_feature_set="3.16.1"><configuration><resources>${resource}</resources></configuration></cib>`,
+      '<pacemaker-result><nodes><node name="a"/><node name="b"/></nodes></pacemaker-result>',
+    ),
+  );
+  const gaps: string[] = [];
+  const run = {
+    tested: {
+      context: { lab: parseLab(`guests: [a, b]\nhypervisor: container\ncluster: ${cluster}`, 'lab.yaml') },
+      resources,
+      running: resources,
+      observer: { expectations: [], endpoints },
+      initialView: { online: [] },
+      getExpectation: () => ({ replicaPorts }),
+    },
+    options: { clients },
+    addGap: (what: string) => void gaps.push(what),
+  } as unknown as CheckRun;
+  report(
+    run,
+    resources.map((selected) => ({ resource: selected, primitives: [] })),
+  );
+  return gaps;
+}
+
+describe('replication', () => {
+  test('is a gap if lab cannot observe it', () => {
+    expect(listGaps(reportReplicationGaps, { resource: promotable })).toEqual(['replication of db-clone']);
+  });
+
+  test.each<[string, Setup]>([
+    ['the resource is not promotable', {}],
+    ['lab sees the replicas’ connections', { resource: promotable, replicaPorts: [5432] }],
+    ['lab.yaml defines a health check', { resource: promotable, cluster: '{ health: pg_isready }' }],
+    [
+      'lab.yaml declares that replicas do not connect',
+      { resource: promotable, cluster: '{ expectations: { db-clone: { replicas: unconnected } } }' },
+    ],
+  ])('is not a gap if %s', (_, setup) => {
+    expect(listGaps(reportReplicationGaps, setup)).toEqual([]);
+  });
+});
+
+describe('the gaps of a service', () => {
+  const tcp = [{ resources: ['db'], ports: [53], protocol: 'tcp' }];
+  const udp = [{ resources: ['db'], ports: [53], protocol: 'udp' }];
+
+  test.each<[string, Setup, readonly string[]]>([
+    ['no port and no clients', {}, ['availability of db']],
+    ['a TCP port and no clients', { endpoints: tcp }, ['responses from db', 'data integrity of db']],
+    ['a UDP port and no clients', { endpoints: udp }, ['UDP responses from db', 'data integrity of db']],
+    ['only a read client', { endpoints: tcp, clients: { read: 'read' } }, ['data integrity of db']],
+    ['both clients', { endpoints: tcp, clients: { read: 'read', write: 'write' } }, []],
+  ])('with %s', (_, setup, expected) => {
+    expect(listGaps(reportClientGaps, setup)).toEqual(expected);
+  });
+});
