@@ -31,6 +31,7 @@ const rings = 'networks: {lan: {cluster: true}, ring: {cluster: true}}';
 async function runFirstHalf(
   options: FenceScenarioOptions,
   { code = 0, domains = {}, view }: Reaction,
+  onProgress: (message: string) => void = () => {},
 ): Promise<string> {
   const text = `hypervisor: kvm\nguests: {molly: {}, frederick: {}}\n${rings}`;
   const lab = filterLabToNodes(createLabResolver(text, 'lab.yaml')({ machine: getLocalMachine() }));
@@ -47,6 +48,7 @@ async function runFirstHalf(
     writeFile: () => Promise.resolve(),
   };
   const observer = new FenceTestObserver(lab, scenario.survivor, () => host as Host);
+  observer.onProgress = onProgress;
   observer.readDomainId = ({ name }: Guest) => Promise.resolve((isInjected ? domains[name] : undefined) ?? 'old');
   observer.readClusterView = () =>
     Promise.resolve({ quorate: true, online: ['molly', 'frederick'], fencing: {}, ...(isInjected && view) });
@@ -91,6 +93,17 @@ describe('the first half of a fence test', () => {
       const result = await runFirstHalf(options, { domains: { molly: 'new' }, view: { online: ['frederick'] } });
       expect(result).toBe(options.partition ? 'checked' : 'molly was fenced, but only frederick should have been');
     });
+  });
+
+  test.each<[string, Reaction]>([
+    ['waiting for a guest to be fenced', {}],
+    ['waiting for the cluster to confirm that frederick was fenced', { domains: fenced.domains }],
+  ])('shows that it is %s', async (message, reaction) => {
+    const onProgress = vi.fn();
+
+    await runFirstHalf({ crash: 'frederick' }, reaction, onProgress);
+
+    expect(onProgress).toHaveBeenLastCalledWith(message);
   });
 
   test.each<[FenceScenarioOptions, Reaction, string]>([
