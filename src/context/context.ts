@@ -21,6 +21,7 @@ import { readImageTagDigests } from '../sandbox/host/container-rootfs.ts';
 import { getLabStateDirectory } from '../sandbox/machines.ts';
 import { readAppliedLabFile, resolveAppliedLab, selectExistingLab } from './applied-lab.ts';
 import { explainErrorIfLabAbsent } from './lab-not-found.ts';
+import { explainErrorIfSandboxStopped } from './stopped-sandbox.ts';
 import { assertHostsSupportLab, selectHostProvider } from './places/select-provider.ts';
 import type { HostProvider, UnreachableHosts } from './places/host-provider.ts';
 import { buildSandboxedLabChapters } from './places/sandbox.ts';
@@ -101,7 +102,8 @@ export async function withLabContext<T>(
   const context = await openLabContext(session, options);
   try {
     return await work(context);
-  } catch (error) {
+  } catch (original) {
+    const error = await explainErrorIfSandboxStopped(context, original);
     throw options?.builds ? error : await explainErrorIfLabAbsent(context, error);
   } finally {
     await context.hosts.close();
@@ -151,7 +153,8 @@ export async function openLabContext(baseSession: Session, options: OpenContextO
     setGuests([...lab.guests, ...lab.leaving]);
     if (options.builds) await assertSandboxWithinLimits({ session, lab, hosts, sandbox });
     return buildContext({ ...probe, session, lab, getAppliedLab, provider, hosts }, where);
-  } catch (error) {
+  } catch (original) {
+    const error = await explainErrorIfSandboxStopped({ session, lab: locatedLab, hosts }, original);
     await hosts.close();
     throw error;
   }

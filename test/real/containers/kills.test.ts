@@ -72,6 +72,19 @@ describe(`lab up with ${plan.length} kills`, () => {
     expectSuccess(await lab(['destroy', '--yes', '--file', file]));
   });
 
+  it('says how to resume if the sandbox dies during a preflight check', async () => {
+    expectSuccess(await lab(['sandbox', 'up', '--file', file]));
+    // This perl precedes the real one in PATH. It blocks the probe of the user's limits.
+    const perl = 'case "$*" in *try-limits*) rm $0; exec sleep 600;; esac; exec /usr/bin/perl "$@"';
+    await onHost(String.raw`printf '#!/bin/sh\n%s\n' '${perl}' > /usr/sbin/perl; chmod +x /usr/sbin/perl`);
+    const { ended } = spawnLab(up);
+    await expect.poll(() => onHost('ls /usr/sbin'), { timeout: 120_000 }).not.toMatch(/^perl$/m);
+
+    killSandbox();
+
+    expect((await ended).stderr).toMatch(/the sandbox stopped while .*\n.*to start it, run: lab up/);
+  });
+
   it.each(plan)('tolerates killing $victim at $at % of the run', async ({ victim, at }) => {
     // A run can finish before the kill, if it resumed or the machine got faster. Then start over and kill sooner.
     for (let attempt = 0; attempt < 4; attempt++) {
@@ -80,8 +93,8 @@ describe(`lab up with ${plan.length} kills`, () => {
       const timer = setTimeout(kill, ((at / 100) * seconds * 1000) / 2 ** attempt);
       const { code, signal, stderr } = await ended;
       clearTimeout(timer);
-      // A step that starts after the sandbox has died prints its own hint, which replaces the summary's.
-      if (signal === null && code !== 0) expect(stderr).toMatch(/(To resume|Hint: to start it, run): lab up/);
+      // An error that says the sandbox has stopped has its own hint, which replaces the summary's.
+      if (signal === null && code !== 0) expect(stderr).toMatch(/(To resume|to start it, run): lab up/);
       if (code !== 0) {
         killedVictims.add(victim);
         return;
