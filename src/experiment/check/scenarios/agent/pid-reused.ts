@@ -12,6 +12,8 @@ export const pidReusedScenario: AgentScenario = {
   source: 'OCF Resource Agent API 1.1, "monitor": the action must report the state of this resource instance',
   needs: 'processes',
   async run(agent) {
+    // systemd tracks a unit's processes by their cgroup, and deletes its PID file (systemd.service(5), PIDFile).
+    if (agent.agent.unit !== undefined) throw new NotApplicableError();
     const main = findMainProcess(await agent.ensureRunning());
     const paths = [...agent.agent.parameters.values()].filter((value) => value.startsWith('/'));
     const found = main ? await agent.mustRun(sh(pidFiles, String(main.pid), ...paths)) : '';
