@@ -52,7 +52,7 @@ export async function readServerLogs(
 
 /**
  * Picks the line from each log that best explains a failure. Lines that a working node also logged explain nothing,
- * and neither do the traces of `lab`'s own connections.
+ * unless a start timed out on them, and neither do the traces of `lab`'s own connections.
  * @param probeAddresses - the addresses that `lab` connects from
  */
 export function selectLogEvidence(
@@ -65,7 +65,9 @@ export function selectLogEvidence(
   const isProbeTrace = (line: string) =>
     line.match(/\d+(\.\d+){3}/g)?.some((address) => probeAddresses.includes(address));
   const evidence = failing.flatMap(({ file, lines }): readonly FailureEvidence[] => {
-    const relevant = lines.filter((line) => !harmless.has(stripNumbers(line)) && !isProbeTrace(line));
+    const isHarmless = (line: string, n: number) =>
+      harmless.has(stripNumbers(line)) && !lines[n + 1]?.includes('start operation timed out');
+    const relevant = lines.filter((line, n) => !isHarmless(line, n) && !isProbeTrace(line));
     const line = findJournalErrorLine(relevant.join('\n'));
     return line ? [{ type: 'log', node, file, line }] : [];
   });

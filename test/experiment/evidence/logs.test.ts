@@ -16,6 +16,15 @@ test.for<[string, string, boolean]>([
   );
 });
 
+test('quotes the error on which a start timed out, even if a working node got past it', () => {
+  const line = "svnserve.service: Can't open PID file '/run/svnserve/svnserve.pid' (yet?) after start: No such file";
+  const failing = [line, 'svnserve.service: start operation timed out. Terminating.'];
+
+  const evidence = selectLogEvidence('b', [{ lines: failing }], [{ lines: [line, 'Started svnserve.service.'] }], []);
+
+  expect(evidence).toEqual([{ type: 'log', node: 'b', line }]);
+});
+
 test('quotes one line each from at most two logs', () => {
   const logs = ['x', 'y', 'z'].map((file) => ({ file, lines: ['cannot bind', 'cannot start'] }));
 
