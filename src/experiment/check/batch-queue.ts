@@ -17,7 +17,7 @@ export interface ScenarioBatch {
   readonly service: ClusterService;
   /** The service's resources that the user selected. */
   readonly selected: readonly SelectedResource[];
-  /** Undefined for a service's first batch, which announces the service and tests its agents. */
+  /** Undefined for a service's first batch, which tests its agents. */
   readonly scenarios?: readonly NamedScenario[];
   readonly listener: OrderedListener;
 }
@@ -90,20 +90,20 @@ function getMeasuringMethod(run: CheckRun, service: ClusterService): ResourceChe
   return listProbeTargets(run, service).length > 0 ? 'probe' : undefined;
 }
 
-function announceService(run: CheckRun, service: ClusterService): void {
+function describeService(run: CheckRun, service: ClusterService): ResourceCheckStartEvent {
   const { id, resources } = service;
   const primitiveIds = resources.flatMap(({ primitives }) => primitives).map((primitive) => primitive.id);
   const endpoints = listProbedEndpoints(
     run,
     resources.map((resource) => resource.id),
   );
-  run.listener.onResource({
+  return {
     event: 'resource',
     resource: id,
     contains: String(primitiveIds) === id ? [] : primitiveIds,
     endpoints,
     measuredBy: getMeasuringMethod(run, service),
-  });
+  };
 }
 
 /** A work queue from which each idle cluster takes the next batch. Verdicts are reported in queue order. */
@@ -121,12 +121,15 @@ export class BatchQueue {
     this.#pending = listSelectedServices(first, selection).flatMap((service) => {
       const selected = selection.filter(({ resource }) => service.resources.includes(resource));
       this.#unfinished.set(service, new Set(faults));
-      return [undefined, ...groupIntoBatches(faults)].map((scenarios) => ({
-        service,
-        selected,
+      const agentBatch = { service, selected, listener: nextListener() };
+      // The heading must precede the service's results even if the run is aborted before this batch starts.
+      agentBatch.listener.onResource(describeService(first, service));
+      const faultBatches = groupIntoBatches(faults).map((scenarios) => ({
+        ...agentBatch,
         scenarios,
         listener: nextListener(),
       }));
+      return [agentBatch, ...faultBatches];
     });
   }
 
@@ -151,7 +154,11 @@ export class BatchQueue {
    * scenarios as not tested.
    */
   end(run: CheckRun): void {
-    for (const { listener } of this.#pending.splice(0)) listener.end();
+    for (const batch of this.#pending.splice(0)) {
+      batch.listener.end();
+      if (!batch.scenarios && hasWork(run, batch))
+        run.addGap(`agent scenarios for ${batch.service.id}`, 'the run was aborted');
+    }
     for (const [service, scenarios] of this.#unfinished)
       for (const [name] of [...scenarios].filter((named) => isPossible(run, named, service)))
         run.addGap(`scenario ${name} for ${service.id}`, 'the run was aborted');
@@ -198,7 +205,6 @@ export class BatchQueue {
       }
       return;
     }
-    announceService(run, service);
     // Agent tests must start on guests that are unaffected by earlier faults.
     if (run.hasHadFault && run.canRestore && hasAgentsToTest(run, selected)) run.isDirty = true;
     for (const resource of selected) await testAgents(run, resource);

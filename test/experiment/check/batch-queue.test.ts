@@ -7,7 +7,7 @@ import { clusterScenarios } from '../../../src/experiment/check/scenarios/all.ts
 import { listUserResources, parseCibWithStatus } from '../../../src/experiment/clusters/pacemaker/resources.ts';
 
 /** Creates a queue with three scenarios for a service in containers, and one scenario that needs VMs. */
-function createQueue() {
+function createQueue({ testsAgents = false } = {}) {
   const web = '<primitive id="web" class="systemd" type="nginx"/>';
   const resources = listUserResources(
     parseCibWithStatus(
@@ -28,13 +28,13 @@ function createQueue() {
     },
     options: {},
     canRestore: true,
-    isSelected: () => false,
-    listener: { onResource: () => {} },
+    isSelected: () => testsAgents,
+    listener: { onResource: vi.fn() },
     addGap: (what: string, why: string) => void notTested.push(`${what}: ${why}`),
   } as unknown as CheckRun;
   const selected = ['standby', 'power', 'pause', 'disk-errors'];
   const scenarios = Object.entries(clusterScenarios).filter(([name]) => selected.includes(name));
-  const selection = resources.map((resource) => ({ resource, primitives: [] }));
+  const selection = resources.map((resource) => ({ resource, primitives: ['web'] }));
   return { queue: new BatchQueue(run, selection, scenarios), run, notTested };
 }
 
@@ -62,6 +62,18 @@ test('lists the remaining scenarios if the cluster was unhealthy before a fault'
   queue.end(run);
 
   expect(notTested).toEqual(['scenario pause for web: the run was aborted']);
+});
+
+test('announces a service even if the run is aborted before its agents are tested', async () => {
+  const { queue, run, notTested } = createQueue({ testsAgents: true });
+  stubScenarios().mockRejectedValueOnce(new Error('the restore failed'));
+  queue.prioritizeGuestLoss();
+
+  await expect(queue.runOn(run)).rejects.toThrow('the restore failed');
+  queue.end(run);
+
+  expect(run.listener.onResource).toHaveBeenCalledExactlyOnceWith(expect.objectContaining({ resource: 'web' }));
+  expect(notTested).toContain('agent scenarios for web: the run was aborted');
 });
 
 test('lists nothing after a complete run', async () => {
