@@ -11,6 +11,7 @@ import { type FailingServer, findFailingServer, identifyServer } from './failing
 import { readFileEvidence } from './files.ts';
 import { readLocalDataEvidence } from './local-data.ts';
 import { readLogEvidence } from './logs.ts';
+import { findMountOrderEvidence } from './mount-order.ts';
 import { readSocketEvidence } from './sockets.ts';
 import { readWrapperEvidence } from './wrapper-units.ts';
 
@@ -60,6 +61,8 @@ async function readServerEvidence({ tested, history, sample, violations }: Failu
 /** A replicated service is meant to write to local disks, so this applies only to one that moves with its data. */
 async function readDataEvidence({ tested, history, sample }: FailureContext): Promise<readonly FailureEvidence[]> {
   const resources = tested.resources.filter(({ id }) => history.rule?.hit.includes(id));
+  const mountOrder = findMountOrderEvidence(resources, tested.observer.endpoints);
+  if (mountOrder.length > 0) return mountOrder;
   const node = resources
     .flatMap(({ id, isSingle }) => (isSingle ? listFormerHolders(history, id) : []))
     .find((name) => listGuestsByPowerState(sample, 'on').includes(name));

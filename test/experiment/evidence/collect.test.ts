@@ -13,7 +13,11 @@ test.each([
   ['nothing for a replicated service', true, '-A', []],
 ])('the evidence for lost writes is %s', async (_, isPromotable, state, expected) => {
   const resources = parseCibResources(primitiveXml('web', 'Dummy', {})).map((web) => ({ ...web, isPromotable }));
-  const tested = { resources, context: { hosts: fakeGuests(() => '/var/lib/db\n') } } as unknown as ClusterUnderTest;
+  const tested = {
+    resources,
+    observer: { endpoints: [] },
+    context: { hosts: fakeGuests(() => '/var/lib/db\n') },
+  } as unknown as ClusterUnderTest;
   const { history } = simulateFault({ story: { 0: state } });
   const violations = checkClientHistory({
     operations: [writeOperation(1, 0, 1), readOperation(2)],

@@ -27,8 +27,11 @@ export function describeEvidence(evidence: FailureEvidence): string {
       return describeFiles(evidence);
     case 'local-data': {
       const { node, directory, mountPoints } = evidence;
+      const write = `data was written to ${directory} on ${node}'s local disk`;
+      const unmounted = mountPoints.find((path) => `${directory}/`.startsWith(path.replace(/\/?$/, '/')));
+      if (unmounted) return `${write}, while ${unmounted} was not mounted`;
       const moved = mountPoints.length > 0 ? `only ${joinWithAnd(mountPoints)}` : 'no filesystem';
-      return `data was written to ${directory} on ${node}'s local disk, but ${moved} moves with the service`;
+      return `${write}, but ${moved} moves with the service`;
     }
     case 'wrapper-unit':
       return `${evidence.unit} has no process for the cluster to monitor; it only wraps ${joinWithAnd(evidence.parts)}`;
