@@ -32,7 +32,7 @@ function findWrapperBlindSpots(
       return {
         type: 'blind-spot',
         resource: id,
-        detail: `${unit} has no process, so its monitor cannot detect a crash`,
+        detail: `${unit} stays active without a main process (RemainAfterExit), so its monitor cannot detect a crash`,
         hint: socket && `${describeOwner(socket)}; have the cluster manage that unit instead`,
       };
     });

@@ -1,5 +1,6 @@
 import { appendLabSelectionFlags, emitNotice, toQuietSession } from '../../context/session.ts';
 import { canSnapshot, deleteSnapshot, restoreWithoutPrompt, saveSnapshot, listSnapshots } from '../../api/snapshot.ts';
+import { hasContainerGuests } from '../../config/lab.ts';
 import { startClusterNodes, HistoryRecorder } from './history-recorder.ts';
 import { assertDefined } from '../../util/assert-defined.ts';
 import { runOrThrow } from '../../util/run-or-throw.ts';
@@ -104,7 +105,8 @@ export function openCheckpoint(tested: ClusterUnderTest, name: string, isHealthy
     if (hasRecovered) return clearRestoreFailures(cluster, recorder.lastSample.reported.failed);
     await recorder.collectEvidence();
     const { message } = summarizeHistory(recorder.history);
-    throw new UnhealthyAfterRestoreError(`the cluster is unhealthy after being restored: ${message}`);
+    const reboot = hasContainerGuests(context.lab) ? ', which rebooted its guests' : '';
+    throw new UnhealthyAfterRestoreError(`the cluster is unhealthy after being restored${reboot}: ${message}`);
   }
   return {
     name,

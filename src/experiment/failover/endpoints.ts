@@ -125,9 +125,8 @@ function findServers(
   return [...servers.values()];
 }
 
-const listPorts = (sockets: readonly ListeningSocket[], protocol: ListeningSocket['protocol']) => [
-  ...new Set(sockets.filter((socket) => socket.protocol === protocol).map(({ port }) => port)),
-];
+const listPorts = (sockets: readonly ListeningSocket[], protocol: ListeningSocket['protocol']) =>
+  [...new Set(sockets.filter((socket) => socket.protocol === protocol).map(({ port }) => port))].sort((a, b) => a - b);
 
 /** Prefers TCP, which can be tested from outside, unless the server uses it only for a local control port. */
 function buildEndpoint({ resource, name, sockets }: Server): ServiceEndpoint {

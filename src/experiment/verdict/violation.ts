@@ -57,8 +57,8 @@ interface ViolationFields {
   /** `count` writes are missing from the final read. Another `staleCount` were missing only from earlier reads. */
   'lost-writes': { count: number; staleCount: number; acknowledged: number };
   'duplicate-writes': { count: number };
-  /** The read client kept failing after the cluster had settled. */
-  'read-failed': ClientError;
+  /** The read client kept failing after the cluster had settled. `movedTo` is the guest that took over, if any. */
+  'read-failed': ClientError & { movedTo?: string };
   /** Some requests kept failing after the failover. */
   'failing-requests': PartialOutage;
   /**

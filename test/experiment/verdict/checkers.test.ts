@@ -248,8 +248,8 @@ describe('clients', () => {
     const period = { story: { 0: '-A' }, hasReadFailed: true };
 
     expect(simulateFault(period, {}, { after: 'end', ...period }).violations).toEqual([
-      { type: 'read-failed', phase: 'fault', persists: false },
-      { type: 'read-failed', phase: 'recovery', persists: true },
+      { type: 'read-failed', movedTo: 'b', phase: 'fault', persists: false },
+      { type: 'read-failed', movedTo: 'b', phase: 'recovery', persists: true },
     ]);
   });
 });

@@ -46,6 +46,7 @@ test.for<[string, Violation]>([
   ],
   ['2 writes stored more than once', buildViolation('duplicate-writes')],
   ['the read client keeps failing', buildViolation('read-failed')],
+  ['the read client keeps failing after failover to b', buildViolation('read-failed', { movedTo: 'b' })],
   ['clients got no response for 31.0 s (limit: 30.0 s)', buildViolation('downtime')],
   ['a and b acknowledged writes at the same time', buildViolation('concurrent-writers')],
   ['the crashed web primary on a did not rejoin as a replica', buildViolation('former-primary')],
@@ -77,6 +78,10 @@ describe('evidence', () => {
     [
       "data was written to /db on a's local disk, but no filesystem moves with the service",
       { ...localData, mountPoints: [] },
+    ],
+    [
+      "data was written to /db on a's local disk, while /db/ was not mounted",
+      { ...localData, mountPoints: ['/d', '/db/'] },
     ],
     ['b logged: oops', { type: 'log', node: 'b', line: 'oops' }],
     ['b logged in /var/log/x: oops', { type: 'log', node: 'b', file: '/var/log/x', line: 'oops' }],

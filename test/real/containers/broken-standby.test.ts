@@ -64,6 +64,6 @@ test('with the suggested read client, the failover fails with the response as th
 
   const { exitCode, all } = await start('check', '--only', 'standby', '--max-downtime', '15s');
 
-  expect(all.replace(/\s+/g, ' ')).toMatch(/ cause .*SERVFAIL/);
+  expect(all.replace(/\s+/g, ' ')).toMatch(/keeps failing after failover to ns2.* cause .*SERVFAIL/);
   expect(exitCode, all).toBe(1);
 });

@@ -5,6 +5,7 @@ import { findLostWrites } from '../../checkers/lost-writes.ts';
 import { findActiveInstanceOverlaps } from '../../checkers/single-active.ts';
 import type { ClientOperation } from '../../clients/start-clients.ts';
 import type { ClientHistory, FaultHistory, ObservationPeriod, ProbeHistory } from '../../failover/history.ts';
+import { listFormerHolders, listGuestsHoldingResource } from '../../failover/samples.ts';
 import { findTypicalError, getClientEpoch } from '../requests.ts';
 import type { Violation } from '../violation.ts';
 
@@ -61,6 +62,15 @@ function checkFinalRead(clients: ClientHistory): readonly Violation[] {
   return [{ type: 'inconclusive', detail: 'the final client read failed, so writes may have been lost' }];
 }
 
+/** Returns the guest that had taken over a single-instance resource by the end of a period. */
+function findSuccessor(history: FaultHistory, { samples }: ObservationPeriod): string | undefined {
+  const last = samples.at(-1);
+  if (!last) return undefined;
+  const listNewHolders = (id: string) =>
+    listGuestsHoldingResource(last, id).filter((guest) => !listFormerHolders(history, id).includes(guest));
+  return history.expectations.flatMap(({ id, isSingle }) => (isSingle ? listNewHolders(id) : []))[0];
+}
+
 /** Checks that the clients could read at the end of a period. Successful writes would hide this from `downtime`. */
 export function checkClientRead(history: FaultHistory, period: ObservationPeriod): readonly Violation[] {
   const { clients, periods } = history;
@@ -70,7 +80,7 @@ export function checkClientRead(history: FaultHistory, period: ObservationPeriod
     clients && findTypicalError(operations, endedAt - getClientEpoch(history, clients));
   const { operations = [] } = clients ?? {};
   const error = findError(operations.filter(({ f }) => f === 'read')) ?? findError(operations);
-  return [{ type: 'read-failed', error, persists: period.after !== 'fault' }];
+  return [{ type: 'read-failed', error, movedTo: findSuccessor(history, period), persists: period.after !== 'fault' }];
 }
 
 /** Checks that the service kept its data intact, as far as the clients can tell. */

@@ -78,7 +78,7 @@ export function describeViolation(violation: Violation): string {
     case 'duplicate-writes':
       return `${pluralize(violation.count, 'write')} stored more than once`;
     case 'read-failed':
-      return 'the read client keeps failing';
+      return `the read client keeps failing${violation.movedTo ? ` after failover to ${violation.movedTo}` : ''}`;
     case 'downtime': {
       const ofClients = violation.isReadOnly ? 'clients could not write' : 'clients got no response';
       const problem = violation.endpoints ? `${joinWithAnd(violation.endpoints)} accepted no connection` : ofClients;
