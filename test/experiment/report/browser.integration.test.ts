@@ -253,6 +253,20 @@ describe('report.html in Chromium', () => {
     expect((await getWidth('detection 7.3 s')) / (await getWidth('fencing 2.4 s'))).toBeCloseTo(7.3 / 2.4, 1);
   });
 
+  test('rows without figures use the whole width, and get no column titles', async () => {
+    const data = buildMeasuredReportFixture();
+    const warnings = ['web', 'httpd'].flatMap((service) =>
+      data.judged.map((row) => ({ ...row, service, verdict: 'warning' as const, figures: undefined })),
+    );
+
+    const { page } = await open({ ...data, judged: [...warnings, ...data.judged] });
+
+    expect(await page.locator('#counts').textContent()).toBe('2 warnings, 1 passed');
+    expect(await page.locator('#judged th', { hasText: 'downtime' }).count()).toBe(1);
+    const { width } = await getBoundingBox(page, '#judged');
+    expect((await page.locator('td.message').first().boundingBox())?.width).toBeGreaterThan(0.8 * width);
+  });
+
   test('a worker’s scenario is on the same page, starts at the fault, and shows the guest as off', async () => {
     const { page } = await open(buildMeasuredReportFixture());
 

@@ -22,7 +22,8 @@ export class VerdictTable {
     for (const [n, scenario] of judged.entries()) {
       const { service } = scenario;
       if (service !== undefined && service !== judged[n - 1]?.service) {
-        const isMeasured = judged.some((other) => other.service === service && other.figures);
+        const end = judged.findIndex((other, index) => index > n && other.service !== service);
+        const isMeasured = judged.slice(n, end < 0 ? undefined : end).some(({ figures }) => figures);
         const titles = columns.map((title) => createHtmlElement('th', 'figure', isMeasured ? title : ''));
         const name = Object.assign(createHtmlElement('th', '', service), { colSpan: 2 });
         table.createTBody().append(createHtmlElement('tr', '', name, ...titles, createHtmlElement('th', '')));
@@ -67,22 +68,27 @@ export class VerdictTable {
 
 function countVerdicts(judged: readonly TimedVerdict[]): string {
   const counts = verdicts.map((verdict) => ({ verdict, n: judged.filter((item) => item.verdict === verdict).length }));
-  return counts.flatMap(({ verdict, n }) => (n > 0 ? `${n} ${verdict}` : [])).join(', ');
+  return counts
+    .filter(({ n }) => n > 0)
+    .map(({ verdict, n }) => `${n} ${verdict === 'warning' && n > 1 ? 'warnings' : verdict}`)
+    .join(', ');
 }
 
 /** Creates a row for the summary and the figures, and one for the details if there are any. */
 function createScenarioRows(scenario: TimedVerdict, columns: readonly string[], longestMs: number): HTMLElement {
   const { verdict, message, figures } = scenario;
   const [summary = '', ...details] = message.split('\n');
-  const summaryRow = createHtmlElement(
-    'tr',
-    '',
-    createHtmlElement('td', '', createHtmlElement('i', verdict, verdict)),
-    // The button lets the keyboard open the row.
-    createHtmlElement('td', 'message', createHtmlElement('button', '', summary)),
-    ...columns.map((title) => createHtmlElement('td', 'figure', figures?.cells[title] ?? '')),
-    createOutageCell(scenario, longestMs),
-  );
+  // The button lets the keyboard open the row.
+  const summaryCell = createHtmlElement('td', 'message', createHtmlElement('button', '', summary));
+  if (!figures) summaryCell.colSpan = columns.length + 2;
+  const figureCells = figures
+    ? [
+        ...columns.map((title) => createHtmlElement('td', 'figure', figures.cells[title] ?? '')),
+        createOutageCell(scenario, longestMs),
+      ]
+    : [];
+  const verdictCell = createHtmlElement('td', '', createHtmlElement('i', verdict, verdict));
+  const summaryRow = createHtmlElement('tr', '', verdictCell, summaryCell, ...figureCells);
   const lines = details.map((line) => createHtmlElement('samp', '', line));
   const cell = Object.assign(createHtmlElement('td', 'message', ...lines), { colSpan: columns.length + 2 });
   const detailRows = lines.length > 0 ? [createHtmlElement('tr', '', createHtmlElement('td', ''), cell)] : [];
