@@ -191,8 +191,9 @@ async function runCheckExperiment(
   if (!run?.checkpoint) await run?.resetIfDirty();
   const abortError = violations.find((text) => !failures().includes(text));
   const restoreError = await restore();
-  // If a restore aborted the run, the final one usually fails in the same way.
-  const errors = abortError && restoreError?.startsWith(abortError) ? [restoreError] : [abortError, restoreError];
+  // If a restore aborted the run, the final one usually fails in the same way, though perhaps on another node.
+  const isRepeated = abortError && restoreError?.startsWith(abortError.replace(/: .*/s, ''));
+  const errors = isRepeated ? [restoreError] : [abortError, restoreError];
   const error = errors.filter((text) => text !== undefined).join('; ') || undefined;
   const { records, results, gaps } = collector;
   const recording: CheckRecording = { ...shared.policy, records, hasPredicted: run?.hasPredicted, error };
