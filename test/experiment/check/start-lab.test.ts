@@ -1,7 +1,6 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { provisionLab } from '../../../src/api/up.ts';
 import type { LabContext } from '../../../src/context/context.ts';
-import type { Session } from '../../../src/context/session.ts';
 import { openTestedCluster, startLab } from '../../../src/experiment/check/start-lab.ts';
 import { ClusterUnderTest } from '../../../src/experiment/failover/cluster-under-test.ts';
 import { InterruptedError, invalidInput, LabError, RunFailedError } from '../../../src/model/errors.ts';
@@ -15,7 +14,7 @@ const createUpError = (fields: Partial<RunFailedError>) => Object.assign(new Run
 describe('when lab up fails', () => {
   const startLabFailingWith = (error: Error) => {
     vi.mocked(provisionLab).mockRejectedValueOnce(error);
-    return startLab({} as Session);
+    return startLab({});
   };
 
   test('a failed step is kept for diagnosis', async () => {
