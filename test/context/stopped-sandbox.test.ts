@@ -9,7 +9,7 @@ import { getLocalMachine } from '../../src/sandbox/machines.ts';
 const lab = { ...parseLab('hypervisor: container', 'lab.yaml'), machine: getLocalMachine() };
 const sandbox = getSandboxPaths(lab.name, lab.machine);
 
-/** The files on the sandbox's machine. The PID file outlives a killed sandbox. */
+/** Fake file readers, one for each sandbox state. The PID file outlives a killed sandbox. */
 const machines = {
   stopped: (path: string) => (path === sandbox.pid ? Buffer.from('42') : undefined),
   running: (path: string) => Buffer.from(path === sandbox.pid ? '42' : `unshare ${sandbox.pid}`),

@@ -49,7 +49,7 @@ describe('after a failed lab up', () => {
   const resourceFailure = createUpError({ isResourceFailure: true });
   const notStarted = { message: 'the cluster failed to start, so no scenarios were run', exitCode: 3 };
 
-  /** Makes a cluster with the resource `web` respond. */
+  /** Stubs a reachable cluster that has one resource, `web`. */
   function givenCluster({ nodes = ['a', 'b'], failed = [] as string[], barred = [] as string[] }) {
     const resources = [{ primitives: [{ id: 'web' }] }];
     const view = () => Promise.resolve({ failed, barred });
