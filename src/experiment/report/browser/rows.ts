@@ -1,7 +1,11 @@
 import { getGuestColour } from './colours.ts';
 
 /** Creates an HTML element. String children become text nodes and are never parsed as markup. */
-export function createHtmlElement(name: string, className: string, ...children: (Node | string)[]): HTMLElement {
+export function createHtmlElement<Name extends keyof HTMLElementTagNameMap>(
+  name: Name,
+  className: string,
+  ...children: (Node | string)[]
+): HTMLElementTagNameMap[Name] {
   const element = Object.assign(document.createElement(name), { className });
   element.append(...children);
   return element;
