@@ -8,7 +8,7 @@ import pidFiles from './pid-files.sh';
 export const pidReusedScenario: AgentScenario = {
   title: 'server crash',
   message: "monitor and stop after another process reuses the crashed server's PID",
-  expectation: 'a warning is reported if the agent trusts a stale PID file',
+  expectation: 'a warning is reported if the agent trusts a stale PID file; does not apply to systemd units',
   source: 'OCF Resource Agent API 1.1, "monitor": the action must report the state of this resource instance',
   needs: 'processes',
   async run(agent) {
