@@ -2,12 +2,10 @@ import { describe, expect, test } from 'vitest';
 import { parseLab } from '../../../src/drivers/parse-lab.ts';
 import type { CheckRun } from '../../../src/experiment/check/check-run.ts';
 import { reportClientGaps, reportReplicationGaps } from '../../../src/experiment/check/coverage-gaps.ts';
-import { listUserResources, parseCibWithStatus } from '../../../src/experiment/clusters/pacemaker/resources.ts';
+import { parseCibResources, promotableXml, unitXml } from '../clusters/cib-fixture.ts';
 
-const primitive = '<primitive id="db" class="systemd" type="db"/>';
-const promotable =
-  '<clone id="db-clone"><meta_attributes><nvpair name="promotable" value="true"/></meta_attributes>' +
-  `${primitive}</clone>`;
+const primitive = unitXml('db', 'db');
+const promotable = promotableXml('db-clone', primitive);
 
 interface Setup {
   readonly resource?: string;
@@ -21,12 +19,7 @@ interface Setup {
 /** Returns the subject of each gap that `report` finds. */
 function listGaps(report: typeof reportClientGaps, setup: Setup): readonly string[] {
   const { resource = primitive, cluster = '{}', replicaPorts, endpoints = [], clients } = setup;
-  const resources = listUserResources(
-    parseCibWithStatus(
-      `<cib crm_feature_set="3.16.1"><configuration><resources>${resource}</resources></configuration></cib>`,
-      '<pacemaker-result><nodes><node name="a"/><node name="b"/></nodes></pacemaker-result>',
-    ),
-  );
+  const resources = parseCibResources(resource);
   const gaps: string[] = [];
   const run = {
     tested: {
