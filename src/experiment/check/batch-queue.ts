@@ -176,12 +176,14 @@ export class BatchQueue {
 
   /**
    * Runs batches until the queue is empty. After an error, no cluster starts another batch.
+   * @param leavesLast - whether to leave the last batch to another cluster
    * @throws LabError
    */
-  async runOn(run: CheckRun): Promise<void> {
+  async runOn(run: CheckRun, leavesLast = false): Promise<void> {
     const originalListener = run.listener;
+    const mayContinue = () => this.isHealthy && !this.#hasFailed && (!leavesLast || this.countPending(run) > 1);
     try {
-      for (let batch; this.isHealthy && !this.#hasFailed && (batch = this.#pending.shift());) {
+      for (let batch; mayContinue() && (batch = this.#pending.shift());) {
         run.listener = batch.listener;
         await this.#runBatch(run, batch).finally(batch.listener.end);
       }

@@ -107,6 +107,8 @@ export class CheckRun {
   isDirty = false;
   /** Whether a fault has been injected since the last reset. */
   hasHadFault = false;
+  /** Whether the cluster is back at its checkpoint, and has run its last scenario. */
+  isRestored = false;
   /** Whether the scheduler made any predictions. */
   hasPredicted = false;
   /** The snapshot from before the first fault. Undefined until it is taken, or if snapshots are unavailable. */
@@ -189,5 +191,15 @@ export class CheckRun {
       await provisionLab(toQuietSession(this.tested.context.session));
     this.isDirty = false;
     this.hasHadFault = false;
+  }
+
+  /**
+   * Restores the checkpoint while other clusters are still running scenarios.
+   * @throws LabError
+   */
+  async restoreEarly(): Promise<void> {
+    this.isDirty = true;
+    await this.resetIfDirty();
+    this.isRestored = true;
   }
 }

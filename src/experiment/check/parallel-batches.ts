@@ -23,16 +23,17 @@ export async function runBatchesInParallel(
   workers: readonly WorkerCluster[],
 ): Promise<void> {
   const { checkpoint } = mainRun;
+  if (!checkpoint || workers.length === 0) return batches.runOn(mainRun);
   // A worker is freshly booted, so it has none of the user's runtime changes, such as firewall rules. Losing a
   // guest on the main cluster is the best test of whether such changes prevent a failover.
-  if (workers.length > 0) batches.prioritizeGuestLoss();
-  const mainDone = batches.runOn(mainRun);
-  const workersDone = checkpoint
-    ? workers.map((lab, n) => runOnWorker(mainRun, batches, lab, checkpoint.name, n + 2))
-    : [];
+  batches.prioritizeGuestLoss();
+  // The main cluster's final restore takes about as long as a batch, so it runs alongside the last one.
+  const mainDone = batches.runOn(mainRun, true).then(() => mainRun.restoreEarly());
+  const workersDone = workers.map((lab, n) => runOnWorker(mainRun, batches, lab, checkpoint.name, n + 2));
   for (const outcome of await Promise.allSettled([mainDone, ...workersDone]))
     if (outcome.status === 'rejected') throw outcome.reason;
-  // Pick up any batch released by a worker that failed to start.
+  // Pick up the batches of any workers that failed to start.
+  if (batches.isHealthy && batches.countPending(mainRun) > 0) mainRun.isRestored = false;
   await batches.runOn(mainRun);
 }
 

@@ -177,8 +177,7 @@ async function runCheckExperiment(
   const restore = async () => {
     // Restoring a VM also restores its count of OOM kills.
     if (!context.session.signal?.aborted) shared.outOfMemory.push(...(await listOutOfMemoryGuests(context)));
-    if (run?.checkpoint) options.onProgress('restoring the cluster');
-    return run?.checkpoint && restoreAndDeleteCheckpoint(run.checkpoint, upError === undefined);
+    return run && endCheckpoint(run, upError === undefined);
   };
   const { violations, report } = await runExperiment(createTestbed(context), experiment).catch(
     async (error: unknown) => {
@@ -201,6 +200,17 @@ async function runCheckExperiment(
   const { exitCode } = applyPolicy(recording);
   if (exitCode !== 0) await reportOomKills(context, shared, options);
   return { results, gaps, exitCode, error, isAborted: abortError !== undefined, report };
+}
+
+/**
+ * Leaves the cluster as it was before the check, and deletes the snapshot.
+ * @returns an error message, or undefined on success
+ */
+async function endCheckpoint(run: CheckRun, wasHealthy: boolean): Promise<string | undefined> {
+  if (!run.checkpoint) return undefined;
+  if (run.isRestored) return run.checkpoint.remove().then(() => undefined);
+  run.listener.onProgress('restoring the cluster');
+  return restoreAndDeleteCheckpoint(run.checkpoint, wasHealthy);
 }
 
 function resolveRunOptions(tested: ClusterUnderTest, options: LabCheckOptions, isEmulated: boolean): CheckRunOptions {

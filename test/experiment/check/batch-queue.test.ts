@@ -3,18 +3,15 @@ import { parseLab } from '../../../src/drivers/parse-lab.ts';
 import { BatchQueue } from '../../../src/experiment/check/batch-queue.ts';
 import type { CheckRun } from '../../../src/experiment/check/check-run.ts';
 import { ClusterScenarioRunner } from '../../../src/experiment/check/cluster-scenario-runner.ts';
+import { runBatchesInParallel } from '../../../src/experiment/check/parallel-batches.ts';
 import { clusterScenarios } from '../../../src/experiment/check/scenarios/all.ts';
-import { listUserResources, parseCibWithStatus } from '../../../src/experiment/clusters/pacemaker/resources.ts';
+import type { WorkerCluster } from '../../../src/experiment/worker-clusters.ts';
+import { LabError } from '../../../src/model/errors.ts';
+import { parseCibResources, unitXml } from '../clusters/cib-fixture.ts';
 
 /** Creates a queue with three scenarios for a service in containers, and one scenario that needs VMs. */
 function createQueue({ testsAgents = false } = {}) {
-  const web = '<primitive id="web" class="systemd" type="nginx"/>';
-  const resources = listUserResources(
-    parseCibWithStatus(
-      `<cib crm_feature_set="3.16.1"><configuration><resources>${web}</resources></configuration></cib>`,
-      '<pacemaker-result><nodes><node name="a"/><node name="b"/></nodes></pacemaker-result>',
-    ),
-  );
+  const resources = parseCibResources(unitXml('web', 'nginx'));
   const notTested: string[] = [];
   const run = {
     tested: {
@@ -84,4 +81,29 @@ test('lists nothing after a complete run', async () => {
   queue.end(run);
 
   expect(notTested).toEqual([]);
+});
+
+test('a cluster can leave the last batch to another', async () => {
+  const { queue, run } = createQueue();
+  const runScenario = stubScenarios();
+
+  await queue.runOn(run, true);
+
+  expect(runScenario.mock.calls.map(([, [name]]) => name)).toEqual(['standby', 'power']);
+  expect(queue.countPending(run)).toBe(1);
+});
+
+test('if no worker starts, the main cluster runs the last batch and must be restored again', async () => {
+  const { queue, run, notTested } = createQueue();
+  stubScenarios();
+  const fullDisk = { run: () => Promise.reject(new LabError('no space left on device')) };
+  const sandbox = { state: '/nonexistent', machine: { name: 'local' } };
+  Object.assign(run.tested.context, { session: {}, sandbox, hosts: { host: () => fullDisk } });
+  Object.assign(run, { checkpoint: { name: 'check' }, restoreEarly: () => (run.isRestored = true) });
+
+  await runBatchesInParallel(run, queue, [{ sandbox } as WorkerCluster]);
+  queue.end(run);
+
+  expect(notTested).toEqual([]);
+  expect(run.isRestored).toBe(false);
 });
