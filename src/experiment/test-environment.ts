@@ -62,6 +62,10 @@ export function renderTestHostsFile(lab: Lab, userHosts: string, machine = hostn
   ].join('\n');
 }
 
+/** Checks whether tests and clients run in the sandbox's network, and so can reach every address in the lab. */
+export const canJoinLabNetwork = ({ sandbox, lab }: LabContext): boolean =>
+  sandbox !== undefined && sandbox.machine.login === undefined && getDrivers(lab).hypervisor.sandbox === 'box';
+
 /**
  * Sets up a test's environment: `lab`, `ssh` and `scp` wrappers on PATH, variables with the guests' names and
  * addresses, and access to the sandbox network.
@@ -74,8 +78,7 @@ export async function prepareTestEnvironment(
   const { session, lab, hosts, sandbox } = context;
   const baseEnv = session.env ?? process.env;
   const { path: config } = await writeSshConfig(context);
-  const isLocalSandbox = sandbox?.machine.login === undefined && getDrivers(lab).hypervisor.sandbox === 'box';
-  const leader = sandbox && isLocalSandbox && (await readSandboxInitPid(hosts.host('local'), sandbox));
+  const leader = sandbox && canJoinLabNetwork(context) && (await readSandboxInitPid(hosts.host('local'), sandbox));
   // On Debian, a regular user's PATH omits the directories that contain tools such as ip(8).
   const path = `${baseEnv.PATH ?? '/usr/bin:/bin'}:/usr/sbin:/sbin`;
   // Inside the sandbox network, ssh can reach the guests directly.

@@ -17,6 +17,7 @@ import { assertDefined } from '../../util/assert-defined.ts';
 import { invalidInput, isExpectedFailure, type RunFailedError } from '../../model/errors.ts';
 import { FirstRequestFailedError } from '../clients/start-clients.ts';
 import { establishBaseline } from '../failover/baseline.ts';
+import { canJoinLabNetwork } from '../test-environment.ts';
 import type { CheckRun } from './check-run.ts';
 import { initialHealthScenarioName, risksScenarioName } from './scenarios/all.ts';
 import { findAgentErrorLines } from '../report/error-lines.ts';
@@ -205,10 +206,12 @@ export async function assertClientsWork(run: CheckRun): Promise<void> {
     await (await run.startClients())?.halt();
   } catch (error) {
     if (!(error instanceof FirstRequestFailedError)) throw error;
-    throw invalidInput(
-      'clients',
-      error.message,
-      'the cluster is healthy, so check the client program and the server it connects to',
-    );
+    const hints = ['the cluster is healthy, so check the client program and the server it connects to'];
+    if (!canJoinLabNetwork(run.tested.context))
+      hints.push(
+        "clients run on this machine, which may have no route to the lab's network; " +
+          'if so, send each request from a guest, with ssh GUEST COMMAND',
+      );
+    throw invalidInput('clients', error.message, hints.join('\n'));
   }
 }
