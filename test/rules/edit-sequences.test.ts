@@ -2,12 +2,13 @@ import { cpSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { parse, stringify } from 'yaml';
-import type { StepRecord } from '../../src/index.ts';
+import { stringify } from 'yaml';
 import { runLab } from '../cli/in-process.ts';
 import { createTempDirectory } from '../cli/process.ts';
+import { labEdits, needsRealGuests, simulatedConfigs } from '../sequences/edits.ts';
+import { listUnplannedSteps, parseStepRecords } from '../sequences/output.ts';
 import { copyFixture } from '../shared-fixtures.ts';
-import { samples, buildLabConfig } from './lab-files.ts';
+import { buildLabConfig, type LabConfig as Config } from './lab-files.ts';
 
 /*
  * The dry run is a contract: if it passes, `lab up` does what it showed and converges. Otherwise both refuse for the
@@ -16,20 +17,7 @@ import { samples, buildLabConfig } from './lab-files.ts';
  * LAB_TEST_SEQUENCES=1-1000 selects the sequences to run. The seed is fixed, so a number identifies a sequence.
  */
 
-type Config = Record<string, unknown>;
-
-const baseConfigs: Readonly<Record<string, Config>> = {
-  pacemaker: buildLabConfig({}),
-  cman: parse(readFileSync('examples/document.yaml', 'utf8')) as Config,
-};
-
-/** Besides a sample for each key in the schema, these edits add and remove a guest. */
-const edits: readonly Config[] = [...samples, { 'guests.rei': {} }, { 'guests.frederick': undefined }];
-
-/** Simulated guests cannot run fence agents, health checks or, on RHEL, scripts. Such edits are only planned. */
-const needsRealGuests = (config: Config) =>
-  /fence_mine|health:|device: sbd/.test(stringify(config)) ||
-  (config.toolstack === 'xm' && stringify(config).includes('run:'));
+const baseConfigs: Readonly<Record<string, Config>> = { pacemaker: simulatedConfigs.xl, cman: simulatedConfigs.xm };
 
 /** How a lab reaches each initial state. The interrupted runs stop at different chapters. */
 const initialStates: Readonly<Record<string, { readonly failAt?: number; readonly stops?: true }>> = {
@@ -44,10 +32,7 @@ const writeConfig = (cwd: string, config: Config) => writeFileSync(join(cwd, 'la
 
 async function runUp(cwd: string, ...flags: readonly string[]) {
   const { code, stdout, stderr } = await runLab(['up', '--json', '--yes', ...flags, ...onSimulator], { cwd });
-  const steps = stdout
-    .split('\n')
-    .filter((line) => line.startsWith('{"event":"step"'))
-    .map((line) => JSON.parse(line) as StepRecord);
+  const steps = parseStepRecords(stdout);
   const errors = steps.flatMap(({ error }) => error ?? []);
   const reasons = code === 0 || errors.length > 0 ? errors.map(({ message }) => message) : [stderr];
   const changed = steps.filter(({ verdict }) => verdict === 'change');
@@ -78,14 +63,7 @@ async function expectPlanApplied(cwd: string, plan: UpResult): Promise<void> {
   const run = await runUp(cwd);
   expect(run.reasons, 'the dry run passed, so lab up must too').toEqual([]);
 
-  const shownAsUpToDate = plan.steps.filter(({ verdict }) => verdict === 'met').map(({ id }) => id);
-  const unplanned = run.steps.filter(
-    ({ id, changes, evidence }) => shownAsUpToDate.includes(id) && !evidence && changes.some(({ is }) => is !== 'wait'),
-  );
-  expect(
-    unplanned.map(({ id }) => id),
-    'steps whose changes the dry run did not show',
-  ).toEqual([]);
+  expect(listUnplannedSteps(plan.steps, run.steps), 'steps whose changes the dry run did not show').toEqual([]);
   const { reasons, changed } = await runUp(cwd);
   expect([...reasons, ...changed], 'a second run must change nothing').toEqual([]);
 }
@@ -132,7 +110,7 @@ async function applyEdit(cwd: string, config: Config, edit: Config): Promise<Con
 const sequence = fc.record({
   stack: fc.constantFrom(...Object.keys(baseConfigs)),
   state: fc.constantFrom(...Object.keys(initialStates)),
-  edits: fc.array(fc.constantFrom(...edits), { minLength: 1, maxLength: 3 }),
+  edits: fc.array(fc.constantFrom(...labEdits), { minLength: 1, maxLength: 3 }),
 });
 
 const [firstNumber = 1, lastNumber = firstNumber] = (process.env.LAB_TEST_SEQUENCES ?? '1-6').split('-').map(Number);

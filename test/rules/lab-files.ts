@@ -11,7 +11,7 @@ export const allHypervisors = Object.keys(hypervisorDrivers);
 /** A file beside the example, so that the local files below exist. */
 export const file = 'examples/resource-agent/lab.yaml';
 
-type LabConfig = Record<string, unknown>;
+export type LabConfig = Record<string, unknown>;
 
 /** Returns the resolved lab or the validation error. */
 export function tryResolveLab(config: LabConfig | string, hypervisor: string, name = file) {

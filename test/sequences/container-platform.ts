@@ -1,0 +1,58 @@
+import { constants } from 'node:os';
+import { join, resolve } from 'node:path';
+import { execa } from 'execa';
+import fc from 'fast-check';
+import type { CliResult } from '../cli/process.ts';
+import { buildLabConfig } from '../rules/lab-files.ts';
+import { labEdits } from './edits.ts';
+import type { Environment, Kill, Platform } from './platform.ts';
+
+const program = resolve('lab');
+
+async function run(args: readonly string[], { cwd, ...variables }: Environment, kill?: Kill): Promise<CliResult> {
+  const [file = program, ...words] = [...(kill?.wrapper ?? []), program, ...args];
+  // Node would load these certificates at every start, and lab does not need them.
+  const env = { CI: 'true', NODE_EXTRA_CA_CERTS: '', ...variables };
+  const { exitCode, signal, stdout, stderr } = await execa(file, words, { cwd, env, reject: false, stdin: 'ignore' });
+  return { code: exitCode ?? null, signal: (signal as keyof typeof constants.signals) ?? null, stdout, stderr };
+}
+
+/** Logins, and the daemons that libvirt starts on demand, come and go by themselves. */
+const transientUnits = /^(session-|user[@-]|ssh@|virt|libvirtd|systemd-)/;
+
+const inventoryScript = `
+systemctl list-units --type=service,timer --state=active,failed --no-legend --plain | awk '{ print $1, $3 }'
+ls /etc/systemd/system | sed 's/^/unit file /'
+ip -o link show type bridge | awk '{ print "bridge", $2 }'
+ip -4 route | sed 's/^/route /'
+virsh -c qemu:///system -q list --all | awk '{ print "domain", $2, $3 }'`;
+
+async function readInventory(environment: Environment): Promise<readonly string[]> {
+  const { code, stdout } = await run(['sandbox', 'ssh', '--', inventoryScript], environment);
+  const lines = code === 0 ? stdout.split('\n') : [];
+  return lines.filter((line) => !transientUnits.test(line)).sort();
+}
+
+/** These keys select another lab, or refer to servers and networks that the tests do not have. */
+const excludedKeys = /^(name|host|directory|hosts|mirror|proxy|clients\.write)\b|\.(oci|lan|internet|dns|gateway)$/;
+
+/** Containers in a local sandbox. */
+export const containerPlatform: Platform = {
+  project: 'test/sequences/project',
+  config: buildLabConfig({ hypervisor: 'container', 'cluster.resources': 'resources.xml' }),
+  edits: [
+    ...labEdits.filter((edit) => !Object.keys(edit).some((key) => excludedKeys.test(key))),
+    { 'clients.read': 'greeter' },
+    { 'cluster.resources': undefined },
+  ],
+  // The virtual IP belongs to the default subnet.
+  canRun: (config) => !(/"subnet"/.test(JSON.stringify(config)) && /"resources"/.test(JSON.stringify(config))),
+  hasSandbox: true,
+  faults: ['power', 'pause', 'cut', 'standby', 'stop-cluster'],
+  kills: fc
+    .tuple(fc.constantFrom('KILL', 'INT'), fc.oneof(fc.integer({ min: 5, max: 40 }), fc.integer({ min: 5, max: 200 })))
+    .map(([signal, tenths]) => ({ wrapper: ['timeout', '--foreground', '-s', signal, String(tenths / 10)] })),
+  selectHost: (name, cwd) => ({ XDG_STATE_HOME: join(cwd, `../state-${name}`) }),
+  run,
+  readInventory,
+};

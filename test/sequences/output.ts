@@ -1,0 +1,40 @@
+import type { StepRecord } from '../../src/index.ts';
+import type { CliResult } from '../cli/process.ts';
+
+/* Reads the output of `lab` as a user or a script would. */
+
+/** Returns the steps in the output of `--json`. */
+export const parseStepRecords = (stdout: string): readonly StepRecord[] =>
+  stdout
+    .split('\n')
+    .filter((line) => line.startsWith('{"event":"step"') && line.endsWith('}'))
+    .map((line) => JSON.parse(line) as StepRecord);
+
+/** Returns the IDs of the steps that made changes although the dry run showed them as up to date. */
+export function listUnplannedSteps(plan: readonly StepRecord[], run: readonly StepRecord[]): readonly string[] {
+  const shownAsUpToDate = plan.filter(({ verdict }) => verdict === 'met').map(({ id }) => id);
+  const changed = run.filter(({ changes, evidence }) => !evidence && changes.some(({ is }) => is !== 'wait'));
+  return changed.map(({ id }) => id).filter((id) => shownAsUpToDate.includes(id));
+}
+
+/** Returns a command's errors and hints as text, with or without `--json`. */
+export function describeFailure({ stdout, stderr }: CliResult): string {
+  const errors = parseStepRecords(stdout).flatMap(({ id, error }) =>
+    error ? [`${id}: ${error.message}`, ...(error.detail ?? []), error.hint ?? ''] : [],
+  );
+  const text = stdout.split('\n').filter((line) => !line.startsWith('{'));
+  return [...text, stderr, ...errors].join('\n').trim();
+}
+
+/**
+ * Finds the last command that a failure suggests, such as `lab down && lab up`. A command with a placeholder, such
+ * as NAME, cannot be run, and neither can one that must follow an edit.
+ * @returns the arguments of each call to `lab`, or undefined if there is no suggestion
+ */
+export function findSuggestedCommand(result: CliResult): readonly (readonly string[])[] | undefined {
+  const suggestions = [
+    ...describeFailure(result).matchAll(/(?:(?<!then )\b[Rr]un|running|resume|rerun): (\S*lab [^;\n]*)/g),
+  ];
+  const line = suggestions.map(([, text = '']) => text).findLast((text) => !/ [A-Z]{3,}\b/.test(text));
+  return line?.split(' && ').map((call) => call.trim().split(' ').slice(1));
+}

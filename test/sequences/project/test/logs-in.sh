@@ -1,0 +1,3 @@
+#!/bin/sh
+# Passes if every guest accepts a login.
+exec lab ssh --all -- true
