@@ -1,19 +1,18 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { provisionLab } from '../../../src/api/up.ts';
+import * as up from '../../../src/api/up.ts';
 import type { LabContext } from '../../../src/context/context.ts';
 import { openTestedCluster, startLab } from '../../../src/experiment/check/start-lab.ts';
 import { ClusterUnderTest } from '../../../src/experiment/failover/cluster-under-test.ts';
 import { InterruptedError, invalidInput, LabError, RunFailedError } from '../../../src/model/errors.ts';
 import { stepIds } from '../../../src/model/ids.ts';
 
-vi.mock('../../../src/api/up.ts');
 afterEach(() => vi.restoreAllMocks());
 
 const createUpError = (fields: Partial<RunFailedError>) => Object.assign(new RunFailedError('a step failed'), fields);
 
 describe('when lab up fails', () => {
   const startLabFailingWith = (error: Error) => {
-    vi.mocked(provisionLab).mockRejectedValueOnce(error);
+    vi.spyOn(up, 'provisionLab').mockRejectedValue(error);
     return startLab({});
   };
 
