@@ -67,13 +67,18 @@ interface MayBeUserCommand {
   readonly isUserCommand?: true;
 }
 
+interface MayBeGenerated {
+  /** Set if only lab's own lines change, in a text without an ownership marker. Only `--full` shows the diff. */
+  readonly isGenerated?: true;
+}
+
 interface WithNotice {
   /** A message to repeat at the end of the run, because the change may surprise the user. */
   readonly notice?: string;
 }
 
 /** Writes a file atomically. The plan shows a diff, or only a digest if the file is secret. */
-export interface FileChange extends WithNotice, ChangeTarget {
+export interface FileChange extends WithNotice, ChangeTarget, MayBeGenerated {
   readonly is: 'file';
   readonly path: string;
   readonly mode: number;
@@ -100,7 +105,7 @@ export interface ManuallyEditedFile {
 }
 
 /** Runs a command. A non-zero exit code fails the step. */
-export interface CommandChange extends WithNotice, ChangeTarget, ChangeEffect, MayBeUserCommand {
+export interface CommandChange extends WithNotice, ChangeTarget, ChangeEffect, MayBeUserCommand, MayBeGenerated {
   readonly is: 'command';
   readonly argv: Argv;
   /** Text for stdin. It appears in the plan, where only registered secrets are masked. */

@@ -135,7 +135,9 @@ export async function planGuestFile(context: GuestFileContext, desired: GuestFil
   // An interrupted write leaves a truncated file.
   const isPrefix = Buffer.from(write.after).indexOf(before) === 0;
   if (isPrefix && before.length === write.after.length && stat?.mode === desired.mode) return [];
-  if (isPrefix || added !== undefined || !(await isEdited(context, desired, before))) return [write];
+  if (await hasAdoptionBackup(files, desired.path)) return [write];
+  if (isPrefix || added !== undefined || !(await isEdited(context, desired, before)))
+    return [{ ...write, isGenerated: true }];
   // The backup path is prefixed with `root`, but `files` expects a guest path.
   const inGuest: Pick<FileReader, 'stat'> = { stat: (backup) => files.stat(backup.slice(root.length)) };
   const changes = await planEditedFileOverwrite(write, inGuest, `${context.guest}:${desired.path}`);
@@ -195,8 +197,7 @@ function findAppendedBytes(managedBytes: Uint8Array, current: Uint8Array): Uint8
 }
 
 /** Returns whether the managed lines were edited. A file without an ownership marker is compared with the image. */
-async function isEdited({ files, original }: GuestFileContext, desired: TextFile | CopiedFile, current: Uint8Array) {
-  if (await hasAdoptionBackup(files, desired.path)) return false;
+async function isEdited({ original }: GuestFileContext, desired: TextFile | CopiedFile, current: Uint8Array) {
   const text = new TextDecoder().decode(current);
   if (parseOwnershipMarker(text))
     return !('text' in desired && stripMarkerChecksum(text) === stripMarkerChecksum(desired.text));

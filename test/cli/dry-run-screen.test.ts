@@ -64,14 +64,14 @@ test('a stop followed by a start is shown as a service restart', () => {
   expect(screen).toMatch(/On dom0:\n +restarts +cman\n/);
 });
 
-test('a failure is shown first, and the summary makes no guarantees', () => {
+test('after a failure, the summary makes no guarantees', () => {
   const [step] = buildSingleStepPlan(file('/etc/new', 0o644, '')).steps as [StepEvent];
 
   const screen = renderPlan(
     buildPlan([step, { ...step, id: '9.b', chapter: '9', title: 'Check it', verdict: 'failed', changes: [] }]),
   );
 
-  expect(screen).toMatch(/^Lab .*\n\nFAILED: Check it\n/);
+  expect(screen).toContain('/etc/new');
   expect(screen).not.toContain(noModificationsClaim);
 });
 

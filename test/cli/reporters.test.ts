@@ -106,6 +106,9 @@ describe('plain', () => {
 `);
     expect(stderr).toBe(`
 Done: 3 changed, 5 up to date, in 0.0 s
+Remaining: 5 steps
+  6 Boot: Check that molly is who it should be
+  7 The fencing host: Have conf; Have unit; Have service; Have list
 Failed: Start molly, after 63.0 s (6.boot-molly)
   on dom0: \`virsh start molly\` ended with exit code 1
       error: no memory
@@ -113,9 +116,6 @@ Failed: Start molly, after 63.0 s (6.boot-molly)
     console: Kernel panic
     console: not syncing
   Hint: free some memory
-Remaining: 5 steps
-  6 Boot: Check that molly is who it should be
-  7 The fencing host: Have conf; Have unit; Have service; Have list
 To resume: lab up --file x.yaml
 `);
   });
@@ -142,7 +142,7 @@ To resume: lab up --file x.yaml
   it('reports a run that aborted without a summary', async () => {
     const { stdout, stderr } = await renderPlain([createOutlineEvent(), createStepEvent(clone, 'change')]);
     expect(stdout).toMatch(/changed {2}Clone the image for molly/);
-    expect(stderr).toMatch(/Interrupted\.\nRemaining: 13 steps\n {2}0 Before you begin: 4 steps\n/);
+    expect(stderr).toMatch(/Remaining: 13 steps\n {2}0 Before you begin: 4 steps\n[^]*\nInterrupted\.\n/);
   });
 
   it('prints nothing for a run that never started', async () => {

@@ -59,6 +59,9 @@ describe('a terminal', () => {
 ↓ 7 The fencing host · 4 to go
 
 Done: 3 changed, 5 up to date, in 0.1 s
+Remaining: 5 steps
+  6 Boot: Check that molly is who it should be
+  7 The fencing host: Have conf; Have unit; Have service; Have list
 Failed: Start molly, after 63.0 s (6.boot-molly)
   on dom0: \`virsh start molly\` ended with exit code 1
       error: no memory
@@ -66,9 +69,6 @@ Failed: Start molly, after 63.0 s (6.boot-molly)
     console: Kernel panic
     console: not syncing
   Hint: free some memory
-Remaining: 5 steps
-  6 Boot: Check that molly is who it should be
-  7 The fencing host: Have conf; Have unit; Have service; Have list
 To resume: lab up`);
   });
 
@@ -102,7 +102,7 @@ To resume: lab up`);
   it('closes if the run aborted or never started', async () => {
     expect(
       await renderEvents([createOutlineEvent(), createStepEvent(clone, 'change'), createStepEvent(other, 'met')]),
-    ).toMatch(/^Done: 1 changed, 1 up to date, in \d\.\d s\nInterrupted\.\nRemaining: 12 steps/m);
+    ).toMatch(/^Done: 1 changed, 1 up to date, in \d\.\d s\nRemaining: 12 steps[^]*\nInterrupted\./m);
     expect(await renderEvents([])).toBe('');
   });
 

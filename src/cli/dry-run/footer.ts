@@ -1,10 +1,9 @@
 import { dirname } from 'node:path/posix';
-import { chapterIds } from '../../model/ids.ts';
 import { command } from '../../model/change.ts';
 import type { StepEvent } from '../../model/event.ts';
 import { pluralize, joinWithAnd } from '../../util/text.ts';
 import type { TextStyler } from '../reporters/format.ts';
-import { type DryRunPlan, isGuestInPlan, type DisplayedChange, type DisplayedStep } from './plan.ts';
+import { type DryRunPlan, isGeneratedEdit, isGuestInPlan, type DisplayedChange, type DisplayedStep } from './plan.ts';
 import { wrapParagraph } from './rows.ts';
 import { type PlanSummarySection, formatPlanSummary } from './plan-summary.ts';
 
@@ -38,7 +37,6 @@ export function formatPlanFooter(
   return [
     ...summary.map((line) => (/^\S.*:$/.test(line) ? paint('bold', line) : line)),
     ...(unplannedHosts.length > 0 ? wrapParagraph(pendingNotice) : []),
-    ...(hasFailed ? [paint('red', 'This plan is incomplete: the run would fail with the errors above.')] : []),
   ];
 }
 
@@ -59,16 +57,17 @@ function buildMachineSection(
 }
 
 /** Formats the closing hint, which counts the hidden changes and explains how to see them. */
-export function formatFullPlanHint(
-  steps: readonly DisplayedStep[],
-  { outline, directory }: DryRunPlan,
-): readonly string[] {
+export function formatFullPlanHint(steps: readonly DisplayedStep[], { directory }: DryRunPlan): readonly string[] {
   const folded = steps.reduce((sum, step) => sum + step.hiddenCount, 0);
-  const what = `temporary files, xattrs, state in ${dirname(directory)}`;
-  const hasChapters = outline.chapters.some(({ id }) => id === chapterIds.guestDefinitions);
-  const oneChapter = hasChapters ? ` (with --only ${chapterIds.guestDefinitions} for one chapter)` : '';
+  const diffs = steps.flatMap(({ visible }) => visible).filter(isGeneratedEdit).length;
+  const hidden = [
+    ...(folded > 0
+      ? [`${pluralize(folded, 'bookkeeping change')} (temporary files, xattrs, state in ${dirname(directory)})`]
+      : []),
+    ...(diffs > 0 ? [`${pluralize(diffs, 'diff')} of files that lab generates`] : []),
+  ];
   return [
-    ...(folded > 0 ? wrapParagraph(`Not shown: ${pluralize(folded, 'bookkeeping change')} (${what}).`) : []),
-    `Dry run: no changes were made. For details, add --full${oneChapter}.`,
+    ...(hidden.length > 0 ? wrapParagraph(`Not shown: ${joinWithAnd(hidden)}.`) : []),
+    'Dry run: no changes were made. For details, add --full.',
   ];
 }

@@ -10,7 +10,7 @@ import {
   parseServiceCommand,
   type DisplayedChange,
 } from './plan.ts';
-import { wrapWithPrefix, hostColumnWidth, planOutputWidth } from './rows.ts';
+import { wrapParagraph, wrapWithPrefix, hostColumnWidth, getPlanWidth } from './rows.ts';
 
 /** The summary rows, in display order. `unknown` is for commands whose effect cannot be determined. */
 const kinds = [
@@ -174,7 +174,7 @@ export function formatPlanSummary(
   const lines = blocks.flatMap(({ heading, subjects }) => {
     const rows = kinds.flatMap((kind) => {
       const text = subjects[kind].join(['new', 'uses', 'destroyed'].includes(kind) ? '; ' : ', ');
-      return text === '' ? [] : wrapWithPrefix(`  ${kind}`.padEnd(hostColumnWidth), text, planOutputWidth);
+      return text === '' ? [] : wrapWithPrefix(`  ${kind}`.padEnd(hostColumnWidth), text, getPlanWidth());
     });
     return rows.length > 0 ? [`${heading}:`, ...rows] : [];
   });
@@ -185,5 +185,5 @@ export function formatPlanSummary(
   if (hasNo('packages')) guarantees.push('No packages will be installed.');
   if (untouched) guarantees.push('Nothing will be modified, stopped or removed.');
   else if (hasNo('destroyed', 'removed', 'unknown')) guarantees.push('No data will be lost.');
-  return isAllKnown && guarantees.length > 0 ? [...lines, guarantees.join(' ')] : lines;
+  return isAllKnown && guarantees.length > 0 ? [...lines, ...wrapParagraph(guarantees.join(' '))] : lines;
 }

@@ -1,5 +1,6 @@
 import { posix } from 'node:path';
-import type { BasicChange, Change, NewFileChange } from '../../model/change.ts';
+import { parseOwnershipMarker } from '../../formats/ownership-marker.ts';
+import { type BasicChange, type Change, decodeText, type NewFileChange } from '../../model/change.ts';
 import type { DryRunFacts, StepEvent } from '../../model/event.ts';
 import type { HostName } from '../../model/host.ts';
 import { getWorkDirectoryPath } from '../../model/marker.ts';
@@ -60,6 +61,16 @@ export function isAlwaysShown(change: BasicChange): boolean {
   return isService || [change.installs, change.starts, change.stops].some((effect) => effect !== undefined);
 }
 
+/**
+ * Whether a change replaces a file that lab generated, and that nobody else has edited. Its diff would only restate
+ * an edit to lab.yaml.
+ */
+export function isGeneratedEdit(change: BasicChange): boolean {
+  if ((change.is !== 'file' && change.is !== 'command') || !change.before || change.destroys) return false;
+  if (change.is === 'command') return change.isGenerated === true;
+  return !change.manualEdit && (change.isGenerated ?? parseOwnershipMarker(decodeText(change.before)) !== undefined);
+}
+
 /** Parses a command that starts, stops or restarts services. Returns undefined for any other command. */
 export function parseServiceCommand([program, ...args]: readonly string[]) {
   const [first = '', ...others] = args.filter((word) => !word.startsWith('-'));
@@ -105,7 +116,8 @@ export function toDisplayedStep(step: StepEvent, plan: DryRunPlan): DisplayedSte
     // State files, such as the stored copy of lab.yaml, are rewritten whenever the lab config changes.
     const isStateFile =
       change.is === 'file' && posix.dirname(change.path) === plan.directory && !change.destroys && !change.manualEdit;
-    return isStateFile || (isInternal && !isCopy && !isAlwaysShown(change)) ? [] : { ...change, on };
+    const isBookkeeping = isInternal && (isGeneratedEdit(change) || (!isCopy && !isAlwaysShown(change)));
+    return isStateFile || isBookkeeping ? [] : { ...change, on };
   });
   // The sandbox is built in lab's own directory, mostly by scripts. Step titles stand in for the hidden changes.
   const isSignificant = (change: DisplayedChange) =>

@@ -8,14 +8,19 @@ import type { HostName } from '../../model/host.ts';
 import { describeCommand } from '../../model/sh.ts';
 import { escapeControlCharacters, pluralize } from '../../util/text.ts';
 import { formatFileDiff } from '../../formats/change-output.ts';
-import { isAlwaysShown, type DisplayedChange } from './plan.ts';
+import { isAlwaysShown, isGeneratedEdit, type DisplayedChange } from './plan.ts';
 import { maskSecrets } from '../../model/secrets.ts';
 
-/** The width of the dry-run output, in columns. */
-export const planOutputWidth = 100;
 /** The width of the host column on the left. */
 export const hostColumnWidth = 13;
-const contentWidth = planOutputWidth - hostColumnWidth;
+
+/** Returns the width of the dry-run output, in columns: 100, or less in a narrower terminal. */
+export function getPlanWidth(): number {
+  const { isTTY, columns } = process.stdout;
+  return isTTY && columns > 0 ? Math.max(40, Math.min(100, columns)) : 100;
+}
+
+const getContentWidth = () => getPlanWidth() - hostColumnWidth;
 
 /** The lines for one change or a group of new files. Unindented lines start with a symbol such as `+` or `$`. */
 export interface PlanRow {
@@ -25,30 +30,36 @@ export interface PlanRow {
 }
 
 /** Word-wraps `text` after `prefix`, with a hanging indent. */
-export function wrapWithPrefix(prefix: string, text: string, width = contentWidth): readonly string[] {
+export function wrapWithPrefix(prefix: string, text: string, width = getContentWidth()): readonly string[] {
   const lines = wrapAnsi(escapeControlCharacters(maskSecrets(text)), width - prefix.length, { hard: true }).split('\n');
   return lines.map((line, n) => (n === 0 ? prefix : ' '.repeat(prefix.length)) + line);
 }
 
 /** Word-wraps `text` to the full output width. */
-export const wrapParagraph = (text: string): readonly string[] => wrapWithPrefix('', text, planOutputWidth);
+export const wrapParagraph = (text: string): readonly string[] => wrapWithPrefix('', text, getPlanWidth());
 
 /** Like `wrapWithPrefix`, but truncates to one line if the text would need more than two. */
 function wrapOrTruncate(prefix: string, text: string): readonly string[] {
   const lines = wrapWithPrefix(prefix, text);
-  return lines.length <= 2 ? lines : [`${wrapWithPrefix(prefix, text, contentWidth - 2)[0] ?? ''} …`];
+  return lines.length <= 2 ? lines : [`${wrapWithPrefix(prefix, text, getContentWidth() - 2)[0] ?? ''} …`];
 }
 
-const isPlainNewFile = (change: DisplayedChange) => change.is === 'file' && !change.from && !isAlwaysShown(change);
+/** Returns the symbol of a file that needs no more than its name: a new one, or one that lab generates. */
+function findListSymbol(change: DisplayedChange): string | undefined {
+  if (change.is !== 'file') return undefined;
+  if (isGeneratedEdit(change)) return '~ ';
+  return !change.from && !isAlwaysShown(change) ? '+ ' : undefined;
+}
 
-/** Builds the rows for a step's changes. New files on the same host share a row. */
+/** Builds the rows for a step's changes. On each host, new files share a row, and so do generated ones. */
 export function buildChangeRows(changes: readonly DisplayedChange[]): readonly PlanRow[] {
-  const files = changes.filter((change) => change.is === 'file').filter(isPlainNewFile);
+  const files = changes.filter((change) => change.is === 'file');
   return changes.flatMap((change): PlanRow | [] => {
     const { on } = change;
-    const sameHostFiles = files.filter((other) => other.on === on);
-    if (sameHostFiles.length > 1 && isPlainNewFile(change))
-      return change === sameHostFiles[0] ? { on, lines: wrapWithPrefix('+ ', formatFileList(sameHostFiles)) } : [];
+    const symbol = findListSymbol(change);
+    const similar = files.filter((other) => other.on === on && findListSymbol(other) === symbol);
+    if (symbol !== undefined && similar.length > 1)
+      return change === similar[0] ? { on, lines: wrapWithPrefix(symbol, formatFileList(similar)) } : [];
     return {
       on,
       lines: [...formatChangeLines(change), ...formatDestructiveWarning(change)],
@@ -70,7 +81,8 @@ function formatChangeLines(change: DisplayedChange): readonly string[] {
   const wrap = isAlwaysShown(change) ? wrapWithPrefix : wrapOrTruncate;
   if (change.is !== 'command') return wrap('* ', change.message);
   const { input = '', before } = change;
-  const diff = before === undefined ? [] : formatDiffLines(file('', 0, input, Buffer.from(before)));
+  const diff =
+    before === undefined || isGeneratedEdit(change) ? [] : formatDiffLines(file('', 0, input, Buffer.from(before)));
   return [...formatCommandLines(change, wrap), ...diff];
 }
 
@@ -78,7 +90,7 @@ function formatChangeLines(change: DisplayedChange): readonly string[] {
 function formatCommandLines(change: CommandChange, wrap: typeof wrapOrTruncate): readonly string[] {
   const { argv, why, before } = change;
   const text = formatCommandText(change);
-  const fits = (line: string) => !/\n|sh -c /.test(line) && line.length <= contentWidth - 2;
+  const fits = (line: string) => !/\n|sh -c /.test(line) && line.length <= getContentWidth() - 2;
   if (why === undefined) return wrap('$ ', argv.some((word) => word.includes('\n')) ? describeCommand(argv) : text);
   if (!fits(text)) return wrap('* ', why);
   // Omit the purpose if the diff or the command already conveys it.
@@ -102,6 +114,7 @@ function formatDestructiveWarning(change: DisplayedChange): readonly string[] {
 
 function formatFileLines(change: FileChange): readonly string[] {
   const { path, before, after, from, secret, large } = change;
+  if (isGeneratedEdit(change)) return wrapWithPrefix('~ ', path);
   if (before !== undefined) return [...wrapWithPrefix('~ ', path), ...formatDiffLines(change)];
   if (from)
     return [
@@ -115,16 +128,21 @@ function formatFileLines(change: FileChange): readonly string[] {
   return wrapWithPrefix('+ ', about ? `${path}: ${about[1] ?? ''}` : `${path} (${formatLineCount(text)})`);
 }
 
-/** Formats a unified diff without its header. Diff lines are never wrapped. */
+/** Indents a line of a diff. In a terminal, a long line is folded, and each part repeats its `+` or `-`. */
+function foldDiffLine(line: string): readonly string[] {
+  if (!process.stdout.isTTY) return [`  ${line}`];
+  const parts = wrapAnsi(line.slice(1), getContentWidth() - 3, { hard: true, trim: false }).split('\n');
+  return parts.map((part) => `  ${line.charAt(0)}${part}`);
+}
+
+/** Formats a unified diff without its header. */
 function formatDiffLines(change: FileChange): readonly string[] {
   const diff = formatFileDiff(change);
   if (diff === undefined) return ['  (diff not shown: secret, large or binary file)'];
   const lines = diff.trimEnd().replace(/^--- .*\n\+\+\+ .*\n?/, '');
   return lines === ''
     ? [`  (content unchanged; new mode ${change.mode.toString(8)})`]
-    : escapeControlCharacters(lines)
-        .split('\n')
-        .map((line) => `  ${line}`);
+    : escapeControlCharacters(maskSecrets(lines)).split('\n').flatMap(foldDiffLine);
 }
 
 /** Formats the lines that a copy adds to its original, excluding comments. */

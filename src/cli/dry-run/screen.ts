@@ -6,14 +6,7 @@ import { getStepOutcome } from '../reporters/summary.ts';
 import { formatFullPlanHint, formatPlanFooter } from './footer.ts';
 import { type DryRunPlan, isGuestInPlan, listChangedPaths, type DisplayedStep, toDisplayedStep } from './plan.ts';
 import { mergeRepeatedRows } from './merge-rows.ts';
-import {
-  wrapWithPrefix,
-  hostColumnWidth,
-  wrapParagraph,
-  type PlanRow,
-  buildChangeRows,
-  planOutputWidth,
-} from './rows.ts';
+import { wrapWithPrefix, hostColumnWidth, wrapParagraph, type PlanRow, buildChangeRows, getPlanWidth } from './rows.ts';
 
 /** The target length in lines, short enough for a plan to be reviewed easily. */
 const screenHeight = 80;
@@ -33,7 +26,10 @@ export function formatCompactPlan(plan: DryRunPlan, paint: TextStyler): string {
     return joinParagraphs([
       title,
       formatEdits(plan, paint),
-      [...noteLines, `nothing to do: ${pluralize(plan.steps.length, 'step')} up to date; no changes were made`],
+      [
+        ...noteLines,
+        ...wrapParagraph(`nothing to do: ${pluralize(plan.steps.length, 'step')} up to date; no changes were made`),
+      ],
     ]);
 
   const isInGuest = ({ step, visible }: DisplayedStep) =>
@@ -46,7 +42,7 @@ export function formatCompactPlan(plan: DryRunPlan, paint: TextStyler): string {
     formatChapter(item.chapter, item.steps, plan, paint),
   ]);
   const steps = chapters.flatMap((item) => item.steps);
-  const top = [title, formatEdits(plan, paint), formatFailedSteps(plan, paint), formatProgress(plan)];
+  const top = [title, formatEdits(plan, paint), formatProgress(plan)];
   const end = [...formatPlanFooter(steps, plan, paint), ...noteLines, ...formatFullPlanHint(steps, plan)];
   const spacious = joinParagraphs([...top, ...body, end]);
   // If the output is too long, drop the blank lines between chapters.
@@ -59,30 +55,26 @@ const joinParagraphs = (paragraphs: readonly (readonly string[])[]) =>
 const listNotices = (steps: DryRunPlan['steps']) =>
   steps.flatMap(({ changes }) => changes.flatMap((change) => ('notice' in change ? (change.notice ?? []) : [])));
 
-function formatEdits({ steps }: DryRunPlan, paint: TextStyler): readonly string[] {
-  const edits = listNotices(steps.filter(({ chapter }) => chapter === preflightChapterId));
-  const lines = edits.flatMap((edit) => wrapWithPrefix('  ', toPlainText(edit), planOutputWidth));
+const listEdits = ({ steps }: DryRunPlan) => listNotices(steps.filter(({ chapter }) => chapter === preflightChapterId));
+
+function formatEdits(plan: DryRunPlan, paint: TextStyler): readonly string[] {
+  const lines = listEdits(plan).flatMap((edit) => wrapWithPrefix('  ', toPlainText(edit), getPlanWidth()));
   return lines.length === 0 ? [] : [paint('bold', 'Edits to lab.yaml'), ...lines];
 }
 
-function formatFailedSteps({ steps }: DryRunPlan, paint: TextStyler): readonly string[] {
-  const failed = steps.filter(({ verdict }) => verdict === 'failed');
-  const text = failed.map(formatStepTitle).join('; ');
-  return failed.length === 0 ? [] : wrapWithPrefix('FAILED: ', text, planOutputWidth).map((line) => paint('red', line));
-}
-
 /** Reports which chapters of a partially built lab are complete, and where the last run stopped. */
-function formatProgress({ outline: { chapters }, steps, stoppedAt, directory }: DryRunPlan): readonly string[] {
+function formatProgress(plan: DryRunPlan): readonly string[] {
+  const { outline, steps, stoppedAt, directory } = plan;
   const isDone = ({ id }: OutlinedChapter) =>
     id !== preflightChapterId && steps.every((step) => step.chapter !== id || step.verdict === 'met');
   // Even a new lab can have chapters with nothing to do. It is recognised by its missing state directory.
   const labExists = !steps.flatMap(({ changes }) => changes.flatMap(listChangedPaths)).includes(directory);
-  const done = labExists ? chapters.filter(isDone) : [];
+  const done = labExists && listEdits(plan).length === 0 ? outline.chapters.filter(isDone) : [];
   const stopped = steps.filter(({ id, verdict }) => stoppedAt.includes(id) && verdict !== 'met');
   return [
-    ...(done.length > 0 ? wrapWithPrefix('Done: ', done.map(formatChapterHeading).join('; '), planOutputWidth) : []),
+    ...(done.length > 0 ? wrapWithPrefix('Done: ', done.map(formatChapterHeading).join('; '), getPlanWidth()) : []),
     ...(stopped.length > 0
-      ? wrapWithPrefix('The last run stopped at: ', stopped.map(formatStepTitle).join('; '), planOutputWidth)
+      ? wrapWithPrefix('The last run stopped at: ', stopped.map(formatStepTitle).join('; '), getPlanWidth())
       : []),
   ];
 }
@@ -110,7 +102,7 @@ function formatChapter(chapter: OutlinedChapter, steps: readonly DisplayedStep[]
     visible.length > 0 ? { step, rows: buildChangeRows(visible) } : [],
   );
   const rows = [
-    ...(chapter.id === chapterIds.prerequisites ? buildChecksRow(plan) : []),
+    ...(chapter.id === chapterIds.prerequisites && listEdits(plan).length === 0 ? buildChecksRow(plan) : []),
     ...buildTitlesRow(steps),
     ...mergeRepeatedRows(withRows, plan),
   ];
@@ -132,7 +124,7 @@ function formatRow({ on, lines }: PlanRow, above: PlanRow | undefined, paint: Te
     return sign === undefined ? line : paint(colours[sign as keyof typeof colours], line);
   });
   return [
-    ...(isLong ? wrapWithPrefix('  ', on, planOutputWidth) : []),
+    ...(isLong ? wrapWithPrefix('  ', on, getPlanWidth()) : []),
     ...coloured.map((line, n) => (n === 0 && !isLong ? label : '').padEnd(hostColumnWidth) + line),
   ];
 }

@@ -40,10 +40,15 @@ export function createRunReporter(reporterOptions: ReporterOptions) {
     tty ? new TerminalRunView(history, paint, stdout) : new PlainRunView(history, paint, stdout, brief);
   const shortView = (facts: DryRunFacts): View => ({
     handleEvent() {},
-    close() {
+    async close() {
       if (!history.outline) return;
-      for (const failure of formatRunFailures(history, options, paint)) stderr.write(`${failure}\n\n`);
       stdout.write(formatCompactPlan({ ...facts, outline: history.outline, steps: history.ended }, paint));
+      const failures = formatRunFailures(history, options, paint);
+      if (failures.length === 0) return;
+      await flush(stdout);
+      stderr.write(
+        `\n${paint('red', 'This plan is incomplete, because the run would fail:')}\n${failures.join('\n\n')}\n`,
+      );
     },
   });
   function createView(): View {

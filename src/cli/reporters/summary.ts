@@ -68,7 +68,7 @@ export class RunTracker {
 }
 
 /**
- * Builds a run's closing summary. For an unsuccessful run, it reports what failed, what remains and how to resume.
+ * Builds a run's closing summary. For an unsuccessful run, it reports what remains, what failed and how to resume.
  * After a permanent failure, rerunning would not help, so only the hint is shown.
  */
 export function buildRunSummary(
@@ -91,12 +91,12 @@ export function buildRunSummary(
     ),
   );
   if (succeeded || history.outline.dryRun)
-    return { succeeded, text: [...failures, ...messages, history.formatCounts()].join('\n') };
+    return { succeeded, text: [...messages, history.formatCounts(), ...failures].join('\n') };
   const lines = [
     ...messages,
     `${paint('bold', 'Done:')} ${history.formatCounts()}`,
-    ...(failures.length > 0 ? failures : [paint('yellow', 'Interrupted.')]),
     ...(remaining.length > 0 ? [`${paint('bold', 'Remaining:')} ${formatRemaining(history.outline, remaining)}`] : []),
+    ...(failures.length > 0 ? failures : [paint('yellow', 'Interrupted.')]),
     ...(failed.some(({ failure }) => failure?.permanent)
       ? []
       : [`${paint('bold', 'To resume:')} ${localizeCommands(resume)}`]),

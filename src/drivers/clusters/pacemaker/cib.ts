@@ -294,7 +294,12 @@ export function planCibUpdate(
   const replace = 'cibadmin --replace -o configuration --xml-file "$0" || { crm_verify --xml-file "$0"; exit 1; }';
   // When CIB_file is this path, cibadmin also writes the digest that Pacemaker checks at startup.
   const script = onDisk ? `CIB_file=${initialCibFile.path} ${replace}` : replace;
-  const written = { ...file(path, 0o600, after, present === undefined ? undefined : Buffer.from(before)), secret };
+  const isGenerated = name !== 'resources' || undefined;
+  const written = {
+    ...file(path, 0o600, after, present === undefined ? undefined : Buffer.from(before)),
+    secret,
+    isGenerated,
+  };
   const why = `cibadmin --replace -o configuration --xml-file ${path}  (${name})`;
   if (before === after) return [];
   const kept = listResourceIds(parseCibConfiguration(after));

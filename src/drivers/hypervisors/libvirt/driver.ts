@@ -110,7 +110,7 @@ async function planDefinition(host: HostReader, lab: Lab, guest: Guest): Promise
     const edited = addDomainOwnershipMarker(editDomainXml(xml, hardware, name), marker);
     const changedLines = edited.split('\n').filter((line) => !xml.includes(line));
     const why = `change ${changedLines.map((line) => line.trim()).join(' ')}`;
-    return edited === xml ? [] : [{ ...define(edited), why }];
+    return edited === xml ? [] : [{ ...define(edited), why, isGenerated: true }];
   }
   if (!lab.adopt?.includes(name))
     throw createUnmanagedError(`domain ${name}`, current.mark?.lab, formatAdoptArgs(lab.adopt, name));
