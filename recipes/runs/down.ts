@@ -43,7 +43,7 @@ export const stopGuestsChapter = (lab: Lab, unreachableNames: readonly string[] 
     }
 
     function stopResources() {
-      if (lab.resources) addReplicaStopSteps(addNodeStep);
+      if (lab.cluster.resources !== undefined) addReplicaStopSteps(addNodeStep);
       getStackRecipes(lab).addResourceStopSteps(addNodeStep);
     }
 

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { stopGuestsChapter, sandboxAlreadyStoppedChapter } from '../../recipes/runs/down.ts';
-import { type LabContext, withLabContext } from '../context/context.ts';
+import type { LabContext } from '../context/context.ts';
+import { withExistingLabContext } from '../context/existing-lab.ts';
 import { notifyIfLabAbsent, notifyIfOwnedByOtherUser, notifyIfNeverProvisioned } from '../context/lab-not-found.ts';
 import { runChapters, type CommonRunOptions } from '../context/run.ts';
 import type { Session } from '../context/session.ts';
@@ -24,7 +25,7 @@ export async function stopLab(session: Session, options: CommonRunOptions = {}):
     const stoppedHosts = await readStoppedSandboxHosts(context);
     await runChapters(context, await buildStopChapters(context, stoppedHosts), { ...options, command: 'lab down' });
   };
-  await withLabContext(session, work, { changes: !options.dryRun, ignoresEdits: true });
+  await withExistingLabContext(session, work, { changes: !options.dryRun });
 }
 
 /** Returns the names of stopped sandbox hosts. Checks processes, since an unreachable host may still be running. */

@@ -1,6 +1,7 @@
 import { type Guest, hasContainerGuests, type Lab, scopeLabToHost } from '../config/lab.ts';
 import { filterLabToNodes } from '../config/nodes.ts';
-import { type LabContext, withLabContext } from '../context/context.ts';
+import type { LabContext } from '../context/context.ts';
+import { withExistingLabContext } from '../context/existing-lab.ts';
 import { listOutOfMemoryGuests } from '../context/diagnosis.ts';
 import { describeOomKills } from '../doctor/checks/memory.ts';
 import { isLabAbsent, createLabNotFoundError, notifyIfNeverProvisioned } from '../context/lab-not-found.ts';
@@ -98,9 +99,7 @@ export interface Status {
  * @throws UnreachableError if no host responds, since the guests' state is then unknown
  */
 export const readLabStatus = (session: Session): Promise<{ readonly lab: Lab; readonly status: Status }> =>
-  withLabContext(session, async (context) => ({ lab: context.lab, status: await collectStatus(context) }), {
-    ignoresEdits: true,
-  });
+  withExistingLabContext(session, async (context) => ({ lab: context.lab, status: await collectStatus(context) }));
 
 async function collectStatus(context: LabContext): Promise<Status> {
   const { lab, hosts, journal, unreachableHosts } = context;

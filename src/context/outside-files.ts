@@ -24,7 +24,7 @@ function getProjectDirectory(chosen: Pick<SelectedLab, 'file'>): string {
 }
 
 /** Lists the local files that are exposed to the guests. */
-function listLocalPaths({ guests, resources, mounts }: Lab): readonly string[] {
+export function listLocalPaths({ guests, resources, mounts }: Lab): readonly string[] {
   const files = guests.flatMap(({ setup }) =>
     setup ? [...setup.packageFiles, ...setup.files.map(({ from }) => from)] : [],
   );

@@ -201,7 +201,7 @@ export const findRegistryEntryByName = (
   getUniqueEntry(filterByHost(selection, entries).filter((entry) => entry.name === name));
 
 /** Filters registry entries by `--host`, if it was given. */
-function filterByHost({ host }: LabSelector, entries: readonly LabRegistryEntry[]): readonly LabRegistryEntry[] {
+export function filterByHost({ host }: LabSelector, entries: readonly LabRegistryEntry[]): readonly LabRegistryEntry[] {
   const where = host && formatHostLocation(parseHostLocation(host, '--host'));
   return entries.filter((entry) => where === undefined || entry.where.split(', ').includes(where));
 }
@@ -269,7 +269,7 @@ function findUnregisteredLab(
  * Finds the nearest lab.yaml in the current or a parent directory.
  * @throws InvalidInputError
  */
-function findNearestLabFile(): string | undefined {
+export function findNearestLabFile(): string | undefined {
   const exists = (path: string) => lstatSync(path, { throwIfNoEntry: false }) !== undefined;
   if (exists(labFileName)) return labFileName;
   // Reject near misses such as lab.yml. Ignoring the file would silently build a different lab.

@@ -4,7 +4,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { destroyChapter } from '../../recipes/runs/destroy.ts';
 import { stopGuestsChapter } from '../../recipes/runs/down.ts';
 import { buildRecipeChapters } from '../../recipes/index.ts';
-import { loadLabByName } from '../../src/api/destroy.ts';
+import { loadLabByName } from '../../src/context/stored-lab.ts';
 import { loadLabConfig } from '../../src/labs/lab-file.ts';
 import { parseOwnershipMarker, addMarkerChecksum } from '../../src/formats/ownership-marker.ts';
 import type { Lab } from '../../src/config/lab.ts';

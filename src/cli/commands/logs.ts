@@ -1,6 +1,7 @@
 import { Option } from 'commander';
 import { getGuestByName } from '../../config/lab.ts';
-import { type LabContext, withLabContext } from '../../context/context.ts';
+import type { LabContext } from '../../context/context.ts';
+import { withExistingLabContext } from '../../context/existing-lab.ts';
 import { assertLabExists } from '../../context/lab-not-found.ts';
 import { emitNotice } from '../../context/session.ts';
 import {
@@ -38,7 +39,7 @@ Examples:
   .addOption(new Option('--output <DIR>', 'save logs and diagnostics for a bug report').conflicts(['follow', 'json']))
   .addOption(createJsonOption())
   .action((name: string | undefined, options: Options) =>
-    withLabContext(createTerminalSession(options), async (context) => {
+    withExistingLabContext(createTerminalSession(options), async (context) => {
       const all = listHostAndGuestNames(context);
       if (name !== undefined && !all.includes(name)) getGuestByName(context.lab, name);
       assertNotSimulated(context, 'lab logs', 'has no logs');

@@ -4,7 +4,8 @@ import type { Readable } from 'node:stream';
 import { setTimeout } from 'node:timers/promises';
 import { killProcessGroup, startProgram } from '../../hosts/programs.ts';
 import { invalidInput } from '../../model/errors.ts';
-import { type LabContext, withLabContext } from '../../context/context.ts';
+import type { LabContext } from '../../context/context.ts';
+import { withExistingLabContext } from '../../context/existing-lab.ts';
 import {
   buildShellArgv,
   awaitExitCode,
@@ -58,7 +59,7 @@ export const command = addTtyOptions(createLabCliCommand(examples))
       if ((await exitCode) === 255) await warnings;
       return exitCode;
     };
-    process.exitCode = await withLabContext(createTerminalSession(options), connect, { ignoresEdits: true });
+    process.exitCode = await withExistingLabContext(createTerminalSession(options), connect);
   });
 
 /**

@@ -85,7 +85,7 @@ const clientsSchema = strictMappingSchema({
 export const buildLabSchema = ({ hypervisors, toolstacks, fenceDevices, stacks, systems }: DriverNames) =>
   strictMappingSchema({
     name: values.clusterNameSchema
-      .default('lolcats')
+      .default(values.DEFAULT_LAB_NAME)
       .describe(
         'The name of the lab and its cluster. It can contain up to 32 letters, digits, underscores or hyphens.',
       ),
@@ -152,6 +152,8 @@ export type LabSpec = LabConfig & {
   readonly hasQuorumDisk: boolean;
   /** The hosts' addresses in the lab's subnet, where known. */
   readonly hostAddresses: readonly string[];
+  /** The addresses that resources in `cluster.resources` use. */
+  readonly virtualIps?: readonly string[];
   readonly cluster: { readonly stack: string };
   /** The first network. */
   readonly network: NetworkSpec;

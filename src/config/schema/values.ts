@@ -254,3 +254,6 @@ export const configVersionSchema = integerSchema(1, 1_000_000);
 export const vcpusSchema = integerSchema(1, 32);
 /** With a timeout below one second, guests on a busy host would fence each other. */
 export const tokenTimeoutSchema = integerSchema(1000, 300_000, ' milliseconds');
+
+/** The name of a lab whose lab.yaml sets none, as in the cookbook. */
+export const DEFAULT_LAB_NAME = 'lolcats';
