@@ -29,6 +29,7 @@ export function assignGuestIdentities(spec: LabSpec, existing: ExistingGuests): 
   const taken = [
     ...inUse.flatMap(({ address }) => address ?? []),
     ...spec.hostAddresses,
+    ...(spec.virtualIps ?? []),
     ...listReservedAddresses(spec),
   ];
   const free = findFreeAddresses(subnet, taken, known.length);

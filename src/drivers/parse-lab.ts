@@ -23,7 +23,7 @@ import { registerCibSecrets } from '../formats/xml.ts';
 /** Cached, because building the schema takes longer than parsing a file with it. */
 let schema: ReturnType<typeof buildLabSchema> | undefined;
 
-type ScannedConfig = LabConfig & Pick<LabSpec, 'disabledServices'>;
+type ScannedConfig = LabConfig & Pick<LabSpec, 'disabledServices' | 'virtualIps'>;
 
 /** Validates lab.yaml against the schema. This phase needs no information about the hosts. */
 function parseConfig(source: YamlSource, file: string): ScannedConfig {
@@ -65,7 +65,7 @@ export function createLabResolver(
   excludedDirectories: readonly string[] = [],
 ): (discovered?: DiscoveredLabState) => Lab {
   const source = parseYamlSource(text, file);
-  const { disabledServices, ...config } = parseConfig(source, file);
+  const { disabledServices, virtualIps, ...config } = parseConfig(source, file);
   const [network, ...otherNetworks] = resolveNetworkSpecs(config);
   const stateDirectories = config.directory
     ? ['state/lab', 'cache/lab'].map((name) => resolve(config.directory ?? '', name))
@@ -83,7 +83,7 @@ export function createLabResolver(
     if (drivers.cluster.stack === 'cman' && !hasImageSource)
       drivers.image = { ...config.image, install: { by: 'none' } };
     // `hostAddresses` is filled in below, once the hosts are resolved.
-    const partialSpec = { ...drivers, network, otherNetworks, hostAddresses: [], disabledServices };
+    const partialSpec = { ...drivers, network, otherNetworks, hostAddresses: [], disabledServices, virtualIps };
     const driverErrors = validateDriverSupport(partialSpec, config.network);
     // Stop here, or the remaining rules could suggest settings that the drivers reject.
     if (driverErrors.length > 0) throw toInvalidInputError(source, driverErrors);
@@ -119,8 +119,9 @@ export function createLabResolver(
 }
 
 /**
- * Registers the secrets in the `cluster.resources` file, and adds the packages that it needs to `setup.packages`.
- * An unreadable file is ignored, because some commands have only a copy of lab.yaml; `lab up` reports it later.
+ * Registers the secrets in the `cluster.resources` file, reserves its virtual IPs, and adds the packages that it needs
+ * to `setup.packages`. An unreadable file is ignored, because some commands have only a copy of lab.yaml; `lab up`
+ * reports it later.
  */
 function scanResourceFile(config: LabConfig, file: string): ScannedConfig {
   const { setup, cluster } = config;
@@ -143,6 +144,7 @@ function scanResourceFile(config: LabConfig, file: string): ScannedConfig {
   return {
     ...config,
     setup: { ...setup, packages: [...setup.packages, ...added] },
+    virtualIps: Object.values(clusterDrivers).flatMap(({ listVirtualIps }) => listVirtualIps?.(text) ?? []),
     disabledServices: services.length > 0 ? Object.fromEntries(services) : undefined,
   };
 }

@@ -20,7 +20,8 @@ const guestSchema = sectionSchema({
   address: values.ipv4AddressSchema
     .optional()
     .describe(
-      'The guest’s IP address. Defaults to the next free address in the subnet. In the default subnet, guest ' +
+      'The guest’s IP address. Defaults to the next free address in the subnet that is not a virtual IP in ' +
+        '`cluster.resources`. In the default subnet, guest ' +
         'addresses start at `192.168.77.11`.',
     ),
   uuid: values.uuidSchema

@@ -121,6 +121,8 @@ export interface ClusterDriver extends ClusterReader {
   checks(lab: LabOnHost & NodesOnlyLab, agents: readonly FenceAgent[]): readonly DoctorCheck[];
   /** Returns the seconds that lab's device for this agent waits before fencing a node. Omitted if none waits. */
   readonly fenceDelay?: (lab: NodesOnlyLab, agent: FenceAgent, node: Guest) => number;
+  /** Lists the virtual IPs in a `cluster.resources` file with this content, which no new guest may get. */
+  readonly listVirtualIps?: (text: string) => readonly string[];
   /** Lists the packages that guests need in order to load a `cluster.resources` file with this content. */
   readonly packagesForResources?: (text: string) => readonly string[];
   /** The services in those packages that lab does not use. They stay disabled unless the user lists the package. */

@@ -7,6 +7,7 @@ import { validateGfs2Config } from '../gfs2.ts';
 import { initialCibFile } from './cib.ts';
 import { renderCorosyncConf, corosyncPaths, canReloadCorosyncConf, mergeCorosyncConf } from './corosync-conf.ts';
 import { getFenceDelaySeconds } from './fence-delay.ts';
+import { listVirtualIps } from './virtual-ips.ts';
 import { listResourceFilePackages } from './resource-file-format.ts';
 import { fenceTimingCheck, fencingResourcesCheck } from './fencing-checks.ts';
 import { buildSbdGuestFiles } from './quorum-disk.ts';
@@ -107,6 +108,7 @@ export const pacemakerDriver: ClusterDriver = {
   ],
 
   fenceDelay: (lab, agent, node) => (usesManagedFencing(lab) ? getFenceDelaySeconds(lab, agent, node) : 0),
+  listVirtualIps,
   packagesForResources: listResourceFilePackages,
   // On Debian 13, pcsd alone exhausts a guest's default memory.
   unneededServices: { pcs: ['pcsd.service', 'pcsd-ruby.service'] },

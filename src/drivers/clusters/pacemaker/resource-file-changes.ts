@@ -7,7 +7,7 @@ import { planCibUpdate, getClusterProperty, parseCibValues } from './cib.ts';
 import type { LoadedResourceFile } from './resource-file-source.ts';
 import { addResourceEffects } from './resource-effects.ts';
 import { getResourceFileName } from './user-configuration.ts';
-import type { ResourceFileContext } from './resource-file-context.ts';
+import { assertFileConstraintsResolve, type ResourceFileContext } from './resource-file-context.ts';
 
 /* Plans the changes that bring a copy of the CIB in line with the user's resource file. */
 
@@ -35,6 +35,7 @@ async function planCopyUpdates(
 ): Promise<readonly Change[]> {
   const updates = copies.map((copy) => {
     const { on, cib, onDisk } = copy;
+    if (cib !== undefined) assertFileConstraintsResolve(file, cib);
     const live = on && cib && !onDisk ? { node: readers.on(on), cib } : undefined;
     return addResourceEffects(planCopyUpdate(file, desired, copy), getResourceFileName(file.lab), live);
   });

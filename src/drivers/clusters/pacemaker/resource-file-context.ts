@@ -1,6 +1,9 @@
 import type { Lab } from '../../../config/lab.ts';
 import type { FenceAgent } from '../../fencing/fencing-driver.ts';
 import { initialCibFile, renderCibConfiguration, mergeCibConfigurations } from './cib.ts';
+import { assertConstraintsResolve } from './constraint-references.ts';
+import { getResourceFileText } from './resource-file-scan.ts';
+import { getResourceFileName } from './user-configuration.ts';
 import { getExtendedDcDeadtime } from './large-cluster.ts';
 import { type ResourceFileSource, createResourceFileSource } from './resource-file-source.ts';
 import { renderManagedCibConfig } from './desired-resources.ts';
@@ -30,12 +33,20 @@ export function createResourceFileContext(lab: Lab, agents: readonly FenceAgent[
   const initialConfig = initialCibFile.text.replace(/^[^]*(?=<configuration>)|<status\/>[^]*/g, '');
   const deadtimeConfig = renderCibConfiguration({ 'dc-deadtime': getExtendedDcDeadtime(lab) });
   const defaults = mergeCibConfigurations(initialConfig, deadtimeConfig, renderManagedCibConfig(lab, agents));
-  return {
-    lab,
-    agents,
-    source: createResourceFileSource(lab, agents),
-    defaults,
-    corrected: new Set(),
-    restarts: new Map(),
-  };
+  const source = createResourceFileSource(lab, agents);
+  const file = { lab, agents, source, defaults, corrected: new Set<string>(), restarts: new Map<string, string>() };
+  // An existing cluster may have resources that the user created manually.
+  if (lab.existing.length === 0) assertFileConstraintsResolve(file);
+  return file;
+}
+
+/**
+ * Checks the constraints in an XML file. pcs and crm check their own, and `cluster.bootstrap` may create resources.
+ * @param cib - the cluster's current CIB, if it has one
+ * @throws InvalidInputError
+ */
+export function assertFileConstraintsResolve({ lab, source, defaults }: ResourceFileContext, cib?: string): void {
+  const text = getResourceFileText(lab);
+  if (!source.known || text.trim() === '' || lab.cluster.bootstrap?.length) return;
+  assertConstraintsResolve(text, getResourceFileName(lab), cib === undefined ? [defaults] : [defaults, cib]);
 }

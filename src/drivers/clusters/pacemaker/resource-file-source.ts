@@ -27,6 +27,7 @@ import {
 } from './user-configuration.ts';
 import { renderManagedCibConfig } from './desired-resources.ts';
 import { getResourceFileText } from './resource-file-scan.ts';
+import { assertVirtualIpsUnused } from './virtual-ips.ts';
 import { runToExit } from '../../../util/run-or-throw.ts';
 
 /*
@@ -106,6 +107,7 @@ const load = (
  */
 export function createResourceFileSource(lab: Lab, agents: readonly FenceAgent[]): ResourceFileSource {
   const text = getResourceFileText(lab);
+  assertVirtualIpsUnused(lab, text, getResourceFileName(lab));
   if (detectResourceFileFormat(text) !== 'xml' && text.trim() !== '') return createCommandSource(lab, agents, text);
   // An empty file removes everything that the previous one defined.
   const empty = { configuration: '<configuration/>', replaced: { ids: [], hiddenMistakes: [] }, skipped: [] };

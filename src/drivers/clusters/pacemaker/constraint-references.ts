@@ -1,0 +1,38 @@
+import { type Element, getChildElements } from '../../../formats/xml.ts';
+import { getLocationAtOffset, InvalidInputError } from '../../../model/errors.ts';
+import { listSelfAndDescendants } from './cib.ts';
+import { parseUserConfiguration } from './user-configuration.ts';
+
+/** The attributes with which a constraint names a resource (Pacemaker Explained, "Resource Constraints"). */
+function listReferences({ name, attributes }: Element): readonly string[] {
+  const keys = name === 'resource_ref' ? ['id'] : ['rsc', 'with-rsc', 'first', 'then'];
+  return keys.flatMap((key) => attributes[key] ?? []);
+}
+
+const listDefinedIds = (configuration: Element) =>
+  ['resources', 'tags']
+    .flatMap((section) => getChildElements(configuration, section))
+    .flatMap(listSelfAndDescendants)
+    .map(({ attributes }) => attributes.id);
+
+/**
+ * Checks that the constraints in an XML resource file name resources that will exist. Pacemaker would reject the
+ * whole file, but only once the cluster is running.
+ * @param others - the CIBs or `<configuration>` elements that define the cluster's other resources
+ * @throws InvalidInputError
+ */
+export function assertConstraintsResolve(text: string, file: string, others: readonly string[]): void {
+  const root = parseUserConfiguration(text, file);
+  const defined = new Set([root, ...others.map((xml) => parseUserConfiguration(xml, file))].flatMap(listDefinedIds));
+  const diagnostics = getChildElements(root, 'constraints')
+    .flatMap(listSelfAndDescendants)
+    .flatMap((element) =>
+      listReferences(element)
+        .filter((id) => !defined.has(id))
+        .map((id) => ({
+          place: getLocationAtOffset(text, element.start, file),
+          message: `this constraint refers to resource "${id}", which is not defined`,
+        })),
+    );
+  if (diagnostics.length > 0) throw new InvalidInputError(diagnostics);
+}

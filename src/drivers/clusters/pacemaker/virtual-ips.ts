@@ -1,0 +1,36 @@
+import type { Lab } from '../../../config/lab.ts';
+import { listGuestNics } from '../../../config/networks.ts';
+import { getLocationAtOffset, InvalidInputError } from '../../../model/errors.ts';
+
+/** Matches comments in XML, in crm syntax and in scripts. */
+const commentPattern = /<!--[^]*?-->|^[ \t]*#.*/gm;
+
+/** Matches the `ip` parameter of an IPaddr or IPaddr2 resource. Long commands continue after a backslash. */
+const virtualIpPatterns = [
+  /<primitive\s[^>]*\btype=["']IPaddr2?["'](?:(?!<\/?primitive)[^])*?<nvpair\s(?=[^>]*\bname=["']ip["'])[^>]*\bvalue=["'](?<ip>[\d.]+)/dg,
+  /\bIPaddr2?\s(?:\\\n|.)*?(?<![\w-])ip=["']?(?<ip>[\d.]+)/dg,
+];
+
+function findVirtualIps(text: string): readonly { readonly address: string; readonly offset: number }[] {
+  const code = text.replace(commentPattern, (comment) => ' '.repeat(comment.length));
+  return virtualIpPatterns
+    .flatMap((pattern) => [...code.matchAll(pattern)])
+    .map(({ groups, indices }) => ({ address: groups?.ip ?? '', offset: indices?.groups?.ip?.[0] ?? 0 }));
+}
+
+/** Lists the virtual IPs in a resource file of any format. An address that a script computes is not found. */
+export const listVirtualIps = (text: string): readonly string[] => findVirtualIps(text).map(({ address }) => address);
+
+/** @throws InvalidInputError if a virtual IP in the resource file is also a guest's address */
+export function assertVirtualIpsUnused(lab: Lab, text: string, file: string): void {
+  const diagnostics = findVirtualIps(text).flatMap(({ address, offset }) =>
+    lab.guests
+      .filter((guest) => listGuestNics(lab, guest).some((nic) => nic.address === address))
+      .map(({ name }) => ({
+        place: getLocationAtOffset(text, offset, file),
+        message: `virtual IP ${address} is also the address of guest ${name}`,
+        hint: `choose another virtual IP, or set guests.${name}.address to another address in lab.yaml`,
+      })),
+  );
+  if (diagnostics.length > 0) throw new InvalidInputError(diagnostics);
+}
