@@ -46,11 +46,14 @@ function ensureGuestFilesRemoved(lab: Lab, { name, disk, cluster }: RemovedGuest
     const directory = getParentDirectory(disk);
     // Per-guest disks are named `DISK@GUEST.dsk`.
     const privateDisks = ((await host.list(directory)) ?? []).filter((file) => file.endsWith(`@${name}.dsk`));
-    const [diskChanges, ...keyStats] = await Promise.all([
+    const [diskChanges, snapshots = [], ...keyStats] = await Promise.all([
       planOwnedFilesRemoval(host, lab.name, [disk, ...privateDisks.map((file) => `${directory}/${file}`)]),
+      host.list(getHostPaths(lab).snapshots),
       host.stat(key),
       host.stat(`${key}.pub`),
     ]);
-    return [...diskChanges, ...(keyStats.some(Boolean) ? [command(['rm', '-f', key, `${key}.pub`])] : [])];
+    // If the guest is added again to restore a snapshot, its restored disk will have the old host key.
+    const isKeyUnused = snapshots.every((entry) => entry.startsWith('.')) && keyStats.some(Boolean);
+    return [...diskChanges, ...(isKeyUnused ? [command(['rm', '-f', key, `${key}.pub`])] : [])];
   });
 }

@@ -5,11 +5,15 @@ import { getDrivers } from '../../src/drivers/index.ts';
 import { command } from '../../src/model/change.ts';
 import type { SnapshotDriver } from '../../src/model/snapshots.ts';
 import type { Chapter, HostReaders, Task } from '../../src/model/step.ts';
-import { chapter, type RecipeBuilder, singleStepChapter } from '../../src/steps/chapter.ts';
+import { chapter, type RecipeBuilder } from '../../src/steps/chapter.ts';
 import { ensureFaultsCleared } from '../../src/steps/active-faults.ts';
+import { ensureSnapshotLayoutRecorded, ensureSnapshotLayoutRemoved } from '../../src/steps/snapshot-layout.ts';
 import { task } from '../../src/steps/task.ts';
 import { createNodeStepAdder } from '../guests/node-steps.ts';
 import { addReplicaStopSteps, addResourceStopSteps } from '../pacemaker/stop-cluster.ts';
+
+/** Whether snapshots include the guests' host. A sandboxed dom0 is itself a libvirt guest. */
+export const coversHost = (lab: Lab, snapshots: SnapshotDriver): boolean => snapshots.on !== lab.firstHost.name;
 
 /**
  * Implements `lab snapshot save`.
@@ -18,6 +22,7 @@ import { addReplicaStopSteps, addResourceStopSteps } from '../pacemaker/stop-clu
 export const saveSnapshotChapter = (lab: Lab, snapshots: SnapshotDriver, name: string, unfinished?: string): Chapter =>
   chapter('snapshot', 'Save a snapshot', (lines) => {
     if (unfinished !== undefined) lines.on(snapshots.on).step('resume', snapshots.resume(unfinished));
+    if (!coversHost(lab, snapshots)) lines.on(snapshots.on).step('layout', ensureSnapshotLayoutRecorded(lab, name));
     lines.on(snapshots.on).step('save', snapshots.save(name));
     addClockSyncSteps(lines, lab, snapshots);
   })([]);
@@ -38,8 +43,11 @@ export const finishSaveChapter = (lab: Lab, snapshots: SnapshotDriver, name: str
   })([]);
 
 /** Implements `lab snapshot delete`. */
-export const deleteSnapshotChapter = (snapshots: SnapshotDriver, name: string): Chapter =>
-  singleStepChapter('snapshot', 'Delete a snapshot', snapshots.on, 'delete', snapshots.remove(name));
+export const deleteSnapshotChapter = (lab: Lab, snapshots: SnapshotDriver, name: string): Chapter =>
+  chapter('snapshot', 'Delete a snapshot', ({ on }) => {
+    on(snapshots.on).step('delete', snapshots.remove(name));
+    if (!coversHost(lab, snapshots)) on(snapshots.on).step('layout', ensureSnapshotLayoutRemoved(lab, name));
+  })([]);
 
 /**
  * Implements `lab snapshot restore`. For a disk-only snapshot, follow it with `selectRestartChapters`.
@@ -59,8 +67,7 @@ export const restoreSnapshotChapter = (lab: Lab, snapshots: SnapshotDriver, name
 function addClockSyncSteps({ onEach }: RecipeBuilder, lab: Lab, snapshots: SnapshotDriver): void {
   if (snapshots.boots) return;
   const { isRunning } = getDrivers(lab).hypervisor;
-  // A sandboxed dom0 is itself a libvirt guest.
-  const isHostNested = snapshots.on !== lab.firstHost.name;
+  const isHostNested = coversHost(lab, snapshots);
   const isHostRunning = async ({ on }: HostReaders) =>
     !isHostNested || isDomainAlive((await libvirtClient.readStates(on(snapshots.on))).get(lab.firstHost.name));
   if (isHostNested) onEach([lab.firstHost]).step('clock', ({ name }) => ensureClockSet(name, isHostRunning));

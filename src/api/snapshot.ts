@@ -1,6 +1,7 @@
 import { selectRestartChapters } from '../../recipes/runs/parts.ts';
 import {
   cleanShutdownChapter,
+  coversHost,
   deleteSnapshotChapter,
   finishSaveChapter,
   restoreSnapshotChapter,
@@ -10,18 +11,21 @@ import { filterLabToNodes } from '../config/nodes.ts';
 import { describeClusterProblems, listReplicaNodes } from '../drivers/clusters/view.ts';
 import { isClusterManaged } from '../drivers/manual-cluster.ts';
 import { assertDefined } from '../util/assert-defined.ts';
+import { filterAsync } from '../util/async-arrays.ts';
 import { getDrivers } from '../drivers/index.ts';
 import { readUnfinishedRestore } from '../facts/unfinished-restore.ts';
 import { readUnfinishedSave } from '../facts/unfinished-save.ts';
 import type { Lab } from '../config/lab.ts';
 import { getMountCopyReason } from '../config/mounts.ts';
-import { invalidInput, readIfReachable } from '../model/errors.ts';
+import { invalidInput, readIfReachable, RefusedError } from '../model/errors.ts';
 import type { Snapshot, SnapshotDriver } from '../model/snapshots.ts';
 import { buildUpChapters, type LabContext } from '../context/context.ts';
 import { confirmFilesOutsideProject } from '../context/outside-files.ts';
 import { getOuterSandboxLab } from '../context/places/sandbox.ts';
 import { confirmDangerousCommand } from '../context/confirm.ts';
-import { emitNotice } from '../context/session.ts';
+import { assertLayoutApplied } from '../context/unapplied-edits.ts';
+import { assertSnapshotLayoutMatches } from '../steps/snapshot-layout.ts';
+import { appendLabSelectionFlags, emitNotice } from '../context/session.ts';
 import { assertLabOwnership, type CommonRunOptions, runChapters } from '../context/run.ts';
 
 interface RestoreOptions extends CommonRunOptions {
@@ -93,6 +97,23 @@ async function assertSnapshotExists(context: LabContext, name: string): Promise<
 }
 
 /**
+ * Checks that `lab up` has created the guests that a snapshot would record, or that a restore would start.
+ * @throws RefusedError
+ */
+async function assertGuestsCreated(context: LabContext, action: string): Promise<void> {
+  const { lab, hosts, session } = context;
+  if (coversHost(lab, getSnapshotDriver(context))) return;
+  assertLayoutApplied(context, action);
+  const { readState } = getDrivers(lab).hypervisor;
+  const [guest] = await filterAsync(lab.guests, async (item) => !(await readState(hosts.host(item.host), item)));
+  if (!guest) return;
+  throw new RefusedError(
+    `cannot ${action}, because lab up has not finished creating ${guest.name}`,
+    `to finish building the lab, run: ${appendLabSelectionFlags('lab up', session)}`,
+  );
+}
+
+/**
  * Saves the memory and disks of all guests.
  * @throws any error from `runChapters`
  */
@@ -102,6 +123,7 @@ export async function saveSnapshot(context: LabContext, name: string): Promise<v
   const [exists, unfinished] = await Promise.all([hasSnapshot(context, name), readInterruptedSave(context)]);
   if (exists && unfinished !== name && !context.journal.isResuming(command))
     throw createSnapshotError(`snapshot "${name}" already exists`, `to delete it, run: lab snapshot delete ${name}`);
+  if (unfinished === undefined) await assertGuestsCreated(context, 'save a snapshot');
   const chapters = [saveSnapshotChapter(context.lab, getSnapshotDriver(context), name, unfinished)];
   if (unfinished !== undefined || !(await needsCleanShutdown(context))) {
     await runChapters(context, chapters, { command });
@@ -152,7 +174,7 @@ export async function deleteSnapshot(context: LabContext, name: string): Promise
   assertValidName(name);
   const command = `lab snapshot delete ${name}`;
   if (!context.journal.isResuming(command)) await assertSnapshotExists(context, name);
-  await runChapters(context, [deleteSnapshotChapter(getSnapshotDriver(context), name)], {
+  await runChapters(context, [deleteSnapshotChapter(context.lab, getSnapshotDriver(context), name)], {
     isDestructionRequested: true,
     command,
   });
@@ -166,6 +188,8 @@ export async function restoreSnapshot(context: LabContext, name: string, options
   assertValidName(name);
   await assertSnapshotExists(context, name);
   await assertLabOwnership(context);
+  await assertSnapshotLayoutMatches(context.hosts.host(getSnapshotDriver(context).on), context.lab, name);
+  await assertGuestsCreated(context, 'restore a snapshot');
   const question = `Restore snapshot "${name}"? All changes since it was saved will be lost.`;
   if (!options.dryRun && !options.yes) await confirmDangerousCommand(context.session, 'lab snapshot', question);
   // Remote containers receive copies of the mounted directories at boot. `yes` only approves the restore itself.

@@ -111,16 +111,15 @@ export const containerDriver: HypervisorDriver = {
         readCgroupLimitsWarning(readers.host),
         ...files.map(({ path }) => readers.host.readFile(path)),
       ]);
-      const changed = files.filter(({ bytes }, n) => !found[n] || Buffer.compare(bytes, found[n]) !== 0);
-      if (changed.length === 0) return packageChanges;
-      // The firmware is written only once per host, so attaching the limits warning to it shows the warning once.
-      const writes = changed.map(({ path, mode, bytes }) => ({
-        ...file(path, mode, bytes),
+      const writes = files.flatMap(({ path, mode, bytes }, n) => {
+        const before = found[n];
+        if (before && Buffer.compare(bytes, before) === 0) return [];
+        // The firmware is written only once per host, so attaching the limits warning to it shows the warning once.
+        const notice = path === haltFirmwareFile.path ? limitsWarning : undefined;
         // If this file is missing, no container can be running on the host.
-        isStaged: found[files.findIndex((entry) => entry.path === path)] === undefined,
-        notice: path === haltFirmwareFile.path ? limitsWarning : undefined,
-      }));
-      return [probeQemuCommand, ...packageChanges, ...writes];
+        return { ...file(path, mode, bytes, before), isStaged: !before, isGenerated: true as const, notice };
+      });
+      return [...(found.includes(undefined) ? [probeQemuCommand] : []), ...packageChanges, ...writes];
     }),
   modules: [],
   bootFiles: undefined,
@@ -136,14 +135,19 @@ export const containerDriver: HypervisorDriver = {
   checks: (lab) => baseDriver.checks(lab).filter(({ layer }) => layer !== 'kvm'),
   // Also removes the containers' directories.
   async planDomainRemoval(host, lab, only) {
-    const directories = (only ? [only] : [...lab.guests, ...lab.leaving]).map(({ name }) =>
-      getPathInImageDirectory(lab.image.path, name),
-    );
+    const guests = only ? [only] : [...lab.guests, ...lab.leaving];
+    const directories = guests.map(({ name }) => getPathInImageDirectory(lab.image.path, name));
     const [changes, ...found] = await Promise.all([
       baseDriver.planDomainRemoval(host, lab, only),
       ...directories.map((path) => host.stat(path)),
     ]);
     const existing = directories.filter((_, n) => found[n]);
-    return [...changes, ...existing.map((path) => command(['rm', '-rf', '--one-file-system', path]))];
+    // A container that was powered off leaves its unit in the failed state. This pattern matches no unloaded unit.
+    const units = guests.filter((_, n) => found[n]).map(({ name }) => `${getContainerUnitName(name)}*`);
+    return [
+      ...changes,
+      ...units.map((pattern) => command(['systemctl', 'reset-failed', pattern])),
+      ...existing.map((path) => command(['rm', '-rf', '--one-file-system', path])),
+    ];
   },
 };

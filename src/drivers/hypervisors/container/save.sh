@@ -12,7 +12,14 @@ snapshots=$1 new=$1/.new to=$1/$2 marker=$1/.saving files=$3
 begin_save "$1" "$2" || exit
 shift 3
 code=0
-systemctl freeze 'container@*.service' || code=1
+# Leave out the guests that are off, and those that a fault has frozen, which must stay frozen.
+units=
+for name; do
+  unit=container@$name.service
+  ! grep -qsx 0 "/sys/fs/cgroup/system.slice/system-container.slice/$unit/cgroup.freeze" || units="$units $unit"
+done
+# shellcheck disable=SC2086 # Unit names contain no spaces.
+[ -z "$units" ] || systemctl freeze $units || code=1
 for name; do
   pack -C "$files" -f "$new/$name.tar" "$name/changes" || { code=1; break; }
   # A guest's files are only valid on top of its current root filesystem.
@@ -20,7 +27,8 @@ for name; do
 done
 # After a failure, free the disk space before the guests resume.
 [ $code = 0 ] || rm -rf "$new"
-systemctl thaw 'container@*.service' || exit 1
+# shellcheck disable=SC2086
+[ -z "$units" ] || systemctl thaw $units || exit 1
 # Flush after thawing, so that a slow disk does not keep the guests frozen.
 [ $code = 0 ] && sync_tree "$new" && mv "$new" "$to" || code=1
 rm -rf "$new" "$marker" && sync "$snapshots" && exit $code

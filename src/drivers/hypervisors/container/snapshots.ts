@@ -1,3 +1,4 @@
+import { basename } from 'node:path/posix';
 import { assertNoUnfinishedRestore, getRestoreMarkerPath } from '../../../facts/unfinished-restore.ts';
 import { assertNoUnfinishedSave, getSaveMarkerPath, readUnfinishedSave } from '../../../facts/unfinished-save.ts';
 import type { Lab } from '../../../config/lab.ts';
@@ -7,6 +8,7 @@ import type { CommandResult, HostReader } from '../../../model/host.ts';
 import { sh } from '../../../model/sh.ts';
 import type { SnapshotDriver } from '../../../model/snapshots.ts';
 import { getParentDirectory } from '../../../steps/ownership.ts';
+import { createSnapshotMismatchError } from '../../../steps/snapshot-layout.ts';
 import { task } from '../../../steps/task.ts';
 import { filterAsync } from '../../../util/async-arrays.ts';
 import { createKvmSnapshotter } from '../kvm/snapshots.ts';
@@ -39,6 +41,17 @@ async function planSaveCleanup(host: HostReader, lab: Lab): Promise<readonly Cha
   ];
 }
 
+/** @throws RefusedError unless a snapshot's directory has an archive for each name, and no others */
+async function assertSameArchives(host: HostReader, directory: string, names: readonly string[]): Promise<void> {
+  const saved = ((await host.list(directory)) ?? []).flatMap((file) => /^(.+)\.tar$/.exec(file)?.[1] ?? []);
+  const toKey = (name: string) => (name === sharedDirectoryName ? 'storage' : `guests.${name}`);
+  const edits = [
+    ...saved.filter((name) => !names.includes(name)).map((name) => `add ${toKey(name)}`),
+    ...names.filter((name) => !saved.includes(name)).map((name) => `remove ${toKey(name)}`),
+  ];
+  if (edits.length > 0) throw createSnapshotMismatchError(basename(directory), edits);
+}
+
 export function createContainerSnapshotter(lab: Lab): SnapshotDriver {
   const { snapshots } = getHostPaths(lab);
   const files = getParentDirectory(lab.image.path);
@@ -62,6 +75,7 @@ export function createContainerSnapshotter(lab: Lab): SnapshotDriver {
     resume: () => task({ title: 'Resume the guests', provides }, ({ host }) => planSaveCleanup(host, lab)),
     restore: (name) =>
       task({ title: `Restore snapshot ${name}`, provides, once: true }, async ({ host }) => {
+        await assertSameArchives(host, `${snapshots}/${name}`, names);
         const argv = sh(restoreScript, `${snapshots}/${name}`, getRestoreMarkerPath(lab), files, ...names);
         const destroys = `all changes to the guests since snapshot ${name}`;
         return [

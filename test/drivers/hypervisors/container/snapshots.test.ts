@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { createContainerSnapshotter } from '../../../../src/drivers/hypervisors/container/snapshots.ts';
 import { parseLab } from '../../../../src/drivers/parse-lab.ts';
@@ -20,7 +20,11 @@ function hostWithContainers(virshScript = 'true') {
   });
   for (const { disk } of lab.guests) host.write(disk, '');
   const readers = {
-    host: { stat: async (path: string) => existsSync(host.root + path) || undefined, readFile: async () => undefined },
+    host: {
+      stat: async (path: string) => existsSync(host.root + path) || undefined,
+      readFile: async () => undefined,
+      list: async (path: string) => readdirSync(host.root + path),
+    },
   };
   return {
     ...host,

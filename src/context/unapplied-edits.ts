@@ -1,0 +1,25 @@
+import { getLabLayout, listLayoutEdits } from '../config/layout.ts';
+import { RefusedError } from '../model/errors.ts';
+import { joinWithAnd } from '../util/text.ts';
+import type { LabContext } from './context.ts';
+import { appendLabSelectionFlags } from './session.ts';
+
+/**
+ * Checks that the host has the guests, addresses and fencing that lab.yaml describes. Commands that start guests
+ * without applying lab.yaml depend on that. Other edits, such as those to `setup`, may still be pending.
+ * @param action - what the command does, such as `save a snapshot`
+ * @throws RefusedError
+ */
+export function assertLayoutApplied({ lab, getAppliedLab, session }: LabContext, action: string): void {
+  const applied = getAppliedLab();
+  const edits = new Set([
+    ...lab.guests.flatMap(({ name }) => (lab.existing.includes(name) ? [] : `add guests.${name}`)),
+    ...lab.leaving.map(({ name }) => `remove guests.${name}`),
+    ...(applied ? listLayoutEdits(getLabLayout(applied), getLabLayout(lab)) : []),
+  ]);
+  if (edits.size === 0) return;
+  throw new RefusedError(
+    `cannot ${action} until ${lab.name} matches lab.yaml; lab up has yet to ${joinWithAnd([...edits])}`,
+    `to apply lab.yaml, run: ${appendLabSelectionFlags('lab up', session)}`,
+  );
+}
