@@ -4,7 +4,8 @@ import { isClusterManaged } from '../../src/drivers/manual-cluster.ts';
 import { getDrivers } from '../../src/drivers/index.ts';
 import type { CommandChange } from '../../src/model/change.ts';
 import { UnmanagedObjectError } from '../../src/model/errors.ts';
-import type { Step, Task } from '../../src/model/step.ts';
+import type { HostReaders, Step, Task } from '../../src/model/step.ts';
+import { isClusterConfigured } from './cluster-configured.ts';
 
 /** Returns a predicate that matches the step that boots this guest. */
 export const isBootStepFor = (guest: Guest) => (step: Step) => 'provides' in step && step.provides === guest.name;
@@ -40,7 +41,7 @@ function withSavedMemoryGuard(lab: Lab, guest: Guest, boot: Task): Task {
   };
 }
 
-/** Wraps a boot task so that its failure hint also suggests `lab up --without`. */
+/** Wraps a boot task so that its failure hint also suggests `lab up --without`, if that would work. */
 function withExcludeGuestHint(lab: Lab, { name }: Guest, boot: Task): Task {
   const { waitPolicy } = boot;
   const others = filterLabToNodes(lab).guests.filter((other) => other.name !== name);
@@ -49,5 +50,7 @@ function withExcludeGuestHint(lab: Lab, { name }: Guest, boot: Task): Task {
   const workaround =
     `to start the cluster without ${name} for now, run: lab up --without ${name} ` +
     `(this powers off ${name} and overrides corosync's wait_for_all)`;
-  return { ...boot, waitPolicy: { ...waitPolicy, hint: `${waitPolicy.hint}; ${workaround}` } };
+  const findWorkaround = async (readers: HostReaders) =>
+    (await isClusterConfigured(readers, lab, filterLabToNodes(lab).guests)) ? workaround : undefined;
+  return { ...boot, waitPolicy: { ...waitPolicy, findWorkaround } };
 }

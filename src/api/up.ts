@@ -1,5 +1,6 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { isClusterConfigured } from '../../recipes/guests/cluster-configured.ts';
 import {
   findPrerequisiteChapterIds,
   selectChaptersById,
@@ -16,6 +17,7 @@ import { assertEditsApplicable } from '../context/preflight.ts';
 import { assertLabOwnership, runChapters, type CommonRunOptions } from '../context/run.ts';
 import { confirmDirectory } from '../context/sandbox-directory.ts';
 import { emitNotice, appendLabSelectionFlags, type Session } from '../context/session.ts';
+import { assertLayoutApplied } from '../context/unapplied-edits.ts';
 import { computePlan } from '../engine/plan.ts';
 import { parseSelectedLabFile } from '../labs/lab-file.ts';
 import { localMachineEntry, isSameMachine } from '../labs/machines.ts';
@@ -30,7 +32,7 @@ import {
   writeRegistryEntry,
 } from '../labs/registry.ts';
 import { formatLabLocation } from '../labs/host-location.ts';
-import { invalidInput, getErrorMessage } from '../model/errors.ts';
+import { invalidInput, getErrorMessage, RefusedError } from '../model/errors.ts';
 import type { StepEvent } from '../model/event.ts';
 import { type Chapter, listChapterSteps } from '../model/step.ts';
 import { joinWithAnd } from '../util/text.ts';
@@ -67,22 +69,39 @@ export async function provisionLab(
     const allSteps = only && [...listChapterSteps(edits), ...listStepsWithDependencies(all, chapters)];
     const unmet = only && (await findUnmetDependencies(context, all, chapters, command));
     if (unmet && !options.dryRun) throw invalidInput('--only', unmet.message, unmet.hint);
-    if (unmet) emitNotice(session, `a real run would fail because ${unmet.message}; ${unmet.hint}`);
+    if (without) await assertCanStartWithout(context, without);
     const removedNames = lab.leaving.map(({ name }) => name).join(', ');
     const reason = removedNames === '' ? '' : `lab.yaml no longer defines ${removedNames}, so `;
-    return {
-      lab,
-      steps: await runChapters(context, [...edits, ...chapters], {
-        ...options,
-        destructionHeading: `${reason}lab up will remove the following from ${lab.name}`,
-        isDestructionRequested: without !== undefined,
-        command,
-        allSteps,
-        mayRerunSteps: !without,
-        mayBeAbsent: true,
-      }),
-    };
+    const steps = await runChapters(context, [...edits, ...chapters], {
+      ...options,
+      destructionHeading: `${reason}lab up will remove the following from ${lab.name}`,
+      isDestructionRequested: without !== undefined,
+      command,
+      allSteps,
+      mayRerunSteps: !without,
+      mayBeAbsent: true,
+    });
+    // The dry run still shows the chapters, but ends like the real run.
+    if (unmet) throw invalidInput('--only', unmet.message, unmet.hint);
+    return { lab, steps };
   });
+}
+
+/**
+ * `--without` starts guests, but configures neither them nor their cluster.
+ * @throws RefusedError unless `lab up` has done so
+ */
+async function assertCanStartWithout(context: LabContext, absent: readonly string[]): Promise<void> {
+  const { lab, hosts, session } = context;
+  const action = `start the cluster without ${joinWithAnd(absent)}`;
+  assertLayoutApplied(context, action);
+  const nodes = lab.guests.filter(({ name, cluster }) => cluster && !absent.includes(name));
+  const on = (name: string) => hosts.host(name);
+  if ((await isClusterConfigured({ host: on(lab.firstHost.name), on }, lab, nodes)) !== false) return;
+  throw new RefusedError(
+    `cannot ${action}, because lab up has not yet configured the cluster with all of its nodes`,
+    `if a guest cannot boot, remove it from lab.yaml for now; to finish building the lab, run: ${appendLabSelectionFlags('lab up', session)}`,
+  );
 }
 
 /** Returns a message and hint if `--only` omits an incomplete chapter that the selected ones depend on. */

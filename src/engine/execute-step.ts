@@ -28,6 +28,7 @@ import { decideRetry } from './retry-policy.ts';
 import type { EngineOptions } from './engine-options.ts';
 import {
   collectStepDiagnostics,
+  readWaitHint,
   type ProgressCallback,
   awaitHostRecovery,
   pollUntilUpToDate,
@@ -206,8 +207,9 @@ async function investigateFailure(
 /** Attaches a step's hint and diagnostics to its error, unless the host is unreachable. */
 async function attachDiagnostics({ signal, readContext }: RunState, step: Step<Task>, error: unknown): Promise<void> {
   if (signal?.aborted || !(error instanceof LabError) || 'detail' in error || error instanceof UnreachableError) return;
-  const hints = [error.hint, error instanceof CommandFailedError && step.waitPolicy?.hint];
-  const detail = await collectStepDiagnostics(step.waitPolicy, createStepReaders(step, readContext));
+  const readers = createStepReaders(step, readContext);
+  const hints = [error.hint, error instanceof CommandFailedError && (await readWaitHint(step.waitPolicy, readers))];
+  const detail = await collectStepDiagnostics(step.waitPolicy, readers);
   Object.assign(error, { hint: hints.filter(Boolean).join('\n') || undefined, detail });
 }
 

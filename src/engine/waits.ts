@@ -69,7 +69,8 @@ export async function pollUntilUpToDate(
     // The change started something that should have kept running, such as a VM, but it has exited.
     const hasExited = mustChange && waitPolicy?.mustKeepRunning;
     if (hasTimedOut || hasExited) {
-      const error = new StepTimeoutError(formatTimeoutMessage(assessment, seconds, hasExited), waitPolicy?.hint);
+      const hint = await readWaitHint(waitPolicy, readers);
+      const error = new StepTimeoutError(formatTimeoutMessage(assessment, seconds, hasExited), hint);
       throw Object.assign(error, { detail: await collectStepDiagnostics(waitPolicy, readers) });
     }
     // Only read `waitPolicy.state` after about 2 s, since the extra reads would slow down short waits.
@@ -188,4 +189,13 @@ export async function collectStepDiagnostics(
   return waitPolicy
     ?.diagnose?.(readers)
     .catch((error: unknown) => [`could not collect diagnostics: ${getErrorMessage(error)}`]);
+}
+
+/** Returns a step's advice for a failure. A workaround is left out if it cannot be confirmed to apply. */
+export async function readWaitHint(
+  waitPolicy: WaitPolicy | undefined,
+  readers: HostReaders,
+): Promise<string | undefined> {
+  const workaround = await waitPolicy?.findWorkaround?.(readers).catch(() => undefined);
+  return [waitPolicy?.hint, workaround].filter(Boolean).join('; ') || undefined;
 }

@@ -28,6 +28,8 @@ export interface WaitPolicy {
   readonly lastResort?: BasicChange;
   /** Advice for the user if a command fails or the wait times out. */
   readonly hint?: string;
+  /** Returns further advice that depends on the state of the hosts. */
+  readonly findWorkaround?: (readers: HostReaders) => Promise<string | undefined>;
   /** Briefly describes the current state, for progress output during the wait. */
   readonly state?: (readers: HostReaders) => Promise<string>;
   /** Returns output that explains a failure, such as the tail of a console log (see src/steps/diagnostics.ts). */

@@ -31,17 +31,24 @@ test.each([
 });
 
 test('--full --only 4 shows every command and file of that chapter, before the earlier ones have run', async () => {
-  const screen = await captureDryRun([...cookbookArgs, '--full', '--only', '4']);
+  const { stdout: screen } = await runLab(['up', '--full', '--only', '4', ...cookbookArgs], {
+    cwd: createTempDirectory(),
+  });
 
   expect(screen).toContain('$ mv -i /guests/molly.img.lolcats-new /guests/molly.img');
   expect(screen).toContain('+name = "frederick"');
   expect(screen).not.toContain('dd if=');
 });
 
-test('a single-chapter dry run lists the prerequisite chapters', async () => {
-  const { stderr } = await runLab(['up', '--dry-run', '--only', '4', ...cookbookArgs], { cwd: createTempDirectory() });
+test('a single-chapter dry run ends like the real run if earlier chapters are missing', async () => {
+  const cwd = createTempDirectory();
 
-  expect(stderr).toContain('a real run would fail because chapter 4 depends on chapters 2 and 3');
+  const plan = await runLab(['up', '--dry-run', '--only', '4', ...cookbookArgs], { cwd });
+  const run = await runLab(['up', '--only', '4', ...cookbookArgs], { cwd });
+
+  expect(plan.stderr).toContain('chapter 4 depends on chapters 2 and 3');
+  expect(plan).toMatchObject({ code: 2, stderr: run.stderr });
+  expect(run.code).toBe(2);
 });
 
 test('--full alone changes nothing', async () => {

@@ -41,7 +41,7 @@ Examples:
   lab up --hypervisor container
   lab up --name second         # create another lab from the same lab.yaml
   lab up --cookbook --dry-run  # preview the VM cluster cookbook's lab (simulation)
-  lab up --cookbook --dry-run --full --only ${chapterIds.guestDefinitions}
+  lab up --cookbook --dry-run --full
   lab up --dry-run --host simulated:/tmp/world
   lab up --only ${chapterIds.fenceDaemon} --only ${chapterIds.fenceTest}
   lab up --host ssh://root@ayanami --file mylab.yaml

@@ -82,6 +82,7 @@ export function runLiveFenceTest(
     const { title, powersOff, survivor } = scenario;
     const observer = new FenceTestObserver(lab, survivor, (name) => context.hosts.host(name));
     if (options.dryRun) {
+      if (!isManualCluster) await assertLabUpToDate(context);
       const chapter = faultChapter(observer, scenario, () => Promise.resolve(''));
       await runChapters(context, [chapter], { dryRun: true, command: 'lab up' });
       return undefined;
