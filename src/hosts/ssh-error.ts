@@ -1,4 +1,10 @@
-import { type LabError, HostKeyMismatchError, SessionLimitError, UnreachableError } from '../model/errors.ts';
+import {
+  type LabError,
+  GuestHostKeyError,
+  HostKeyMismatchError,
+  SessionLimitError,
+  UnreachableError,
+} from '../model/errors.ts';
 import { quoteShellWord } from '../util/quote.ts';
 import { legacyServerSettings } from '../util/legacy-ssh.ts';
 
@@ -14,14 +20,17 @@ const legacyServerFixes: readonly (readonly [RegExp, ...string[]])[] = [
 ];
 
 /**
- * Converts ssh(1)'s stderr into an error with a hint. A changed host key is not an UnreachableError because it must
- * not be retried: only the user can tell whether the host was reinstalled or the connection is being intercepted.
+ * Converts ssh(1)'s stderr into an error with a hint. Except for a guest, a changed host key is not an UnreachableError
+ * because it must not be retried: only the user can tell whether the host was reinstalled or the connection is being
+ * intercepted.
  * @param login - the ssh arguments for connecting manually; if empty, hints that need them are omitted
  */
 export function createSshError(host: string, stderr: string, exitCode: number | undefined, login = ''): LabError {
   // Remote programs can also write to stderr, and users paste hints into a shell, so quote anything taken from it.
   if (/REMOTE HOST IDENTIFICATION HAS CHANGED|Host key for .* has changed/.test(stderr)) {
     const [, knownHosts] = /Offending .*key in (\S+)/.exec(stderr) ?? [];
+    // On a host, lab keeps a known_hosts file for the guests in the lab's directory.
+    if (knownHosts?.startsWith('/var/lib/cluster-lab/')) return new GuestHostKeyError(host);
     const [, fingerprint] = /(SHA256:\S+?)\.?\s/.exec(stderr) ?? [];
     const [, name = host] = /Host key for (\S+) has changed/.exec(stderr) ?? [];
     return new HostKeyMismatchError(

@@ -271,6 +271,17 @@ export class FileReadError extends LabError {
 /** A host's SSH key does not match the known one. Not an `UnreachableError`, because waiting would not help. */
 export class HostKeyMismatchError extends LabError {}
 
+/** A guest's SSH host key is not the one that lab gave it. lab can still stop the guest, and then restore the key. */
+export class GuestHostKeyError extends UnreachableError {
+  constructor(guest: string) {
+    super(
+      guest,
+      'its SSH host key has changed, or another machine is using its address',
+      'to restart the guests with their original keys, run: lab down && lab up',
+    );
+  }
+}
+
 /** One or more steps failed. The message lists them, repeating what the run's events have already reported. */
 export class RunFailedError extends LabError {
   failedStepIds: readonly string[] = [];

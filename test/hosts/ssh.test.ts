@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { createSshError } from '../../src/hosts/ssh-error.ts';
-import { HostKeyMismatchError } from '../../src/model/errors.ts';
+import { UnreachableError } from '../../src/model/errors.ts';
 import { getSshLogin, parseHostLocation, formatHostLocation } from '../../src/labs/host-location.ts';
 
-test('ssh’s error for a changed guest host key is recognised', () => {
+test('a guest whose host key has changed counts as unreachable, and the hint restores its key', () => {
   const stderr = `@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@@
 @    WARNING: REMOTE HOST IDENTIFICATION HAS CHANGED!     @
 The fingerprint for the ED25519 key sent by the remote host is
@@ -12,11 +12,8 @@ Offending ED25519 key in /var/lib/cluster-lab/lolcats/known_hosts:1
 Host key for 192.168.77.11 has changed and you have requested strict checking.
 Host key verification failed.`;
   const error = createSshError('molly', stderr, 255);
-  expect(error).toBeInstanceOf(HostKeyMismatchError);
-  expect(error.message).toBe(
-    'the SSH host key for molly has changed to SHA256:Jm3Dabc; refusing to connect ' +
-      '(the old key is in /var/lib/cluster-lab/lolcats/known_hosts:1)',
-  );
+  expect(error).toBeInstanceOf(UnreachableError);
+  expect(error.explain(String)).toMatch(/molly: its SSH host key has changed.*\n.*run: lab down && lab up$/);
 });
 
 test.each([

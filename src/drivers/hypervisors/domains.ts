@@ -4,7 +4,7 @@ import { type Guest, hasContainerGuests, type Lab, type LabOnHost, scopeLabToHos
 import { listGuestNics } from '../../config/networks.ts';
 import { assertNoUnfinishedSave } from '../../facts/unfinished-save.ts';
 import { command, wait } from '../../model/change.ts';
-import { UnmanagedObjectError, readIfReachable } from '../../model/errors.ts';
+import { GuestHostKeyError, UnmanagedObjectError, readIfReachable, RestartRequiredError } from '../../model/errors.ts';
 import type { Argv, HostReader } from '../../model/host.ts';
 import type { HostReaders, WaitPolicy, Task } from '../../model/step.ts';
 import { formatAdoptArgs, createUnmanagedError } from '../../steps/ownership.ts';
@@ -177,9 +177,16 @@ export function createDomainLifecycle(tool: DomainOperations) {
   } satisfies Partial<HypervisorDriver>;
 }
 
-/** Reads a guest's boot progress. Returns undefined while the guest is unreachable. */
+/**
+ * Reads a guest's boot progress. Returns undefined while the guest is unreachable.
+ * @throws RestartRequiredError if the guest has the wrong SSH host key, which waiting would not change
+ */
 const readGuestBootState = (readers: HostReaders, system: SystemDriver, { name }: Guest) =>
-  readIfReachable(() => system.bootState(readers.on(name)));
+  readIfReachable(() =>
+    system.bootState(readers.on(name)).catch((error: unknown) => {
+      throw error instanceof GuestHostKeyError ? new RestartRequiredError(error.message, error.hint) : error;
+    }),
+  );
 
 /** What identifies a domain. No two domains may share a name, UUID or MAC address. */
 export interface DomainIdentity {
