@@ -1,7 +1,7 @@
 import { getDrivers } from '../src/drivers/index.ts';
 import { canRunInContainers } from '../src/drivers/parse-lab.ts';
 import type { Task } from '../src/model/step.ts';
-import { hasNewGuests, isBridgeManaged, type Lab, type LabOnHost } from '../src/config/lab.ts';
+import { hasNewGuests, type Lab, type LabOnHost } from '../src/config/lab.ts';
 import { filterLabToNodes } from '../src/config/nodes.ts';
 import { chapter } from '../src/steps/chapter.ts';
 import { ensureHostResourcesClaimed } from '../src/steps/claims.ts';
@@ -11,7 +11,7 @@ import { ensureFaultsCleared } from '../src/steps/active-faults.ts';
 import { requireCondition } from '../src/steps/task.ts';
 import { waitForPendingFencing, canHavePendingFencing } from './guests/pending-fencing.ts';
 import { listImageCopies, requireImageSources } from './hosts/image-sources.ts';
-import { addHostNetworkSteps, ensureHostBridge } from './hosts/networks.ts';
+import { addHostNetworkSteps } from './hosts/networks.ts';
 import { listHostBlockDevices, requireBlockDevices, requireMemoryAndDiskSpace } from './hosts/capacity.ts';
 import { withLeftoversReported } from './guests/leftovers.ts';
 
@@ -73,22 +73,8 @@ const requireHostOutsideCluster = (lab: LabOnHost): Task =>
     };
   });
 
-function ensureHostPackages(lab: LabOnHost): Task {
+/** Installs the packages on a sandbox host. On other hosts, only reports the missing ones. */
+export function ensureHostPackages(lab: LabOnHost): Task {
   const title = `Install the required packages on ${lab.host.name}`;
   return getDrivers(lab).hypervisor.ensurePackages(title, listRequiredHostPackages(lab), lab);
-}
-
-/**
- * Lists the checks for things that the host must already provide. The preflight runs them before it suggests stopping
- * or destroying a lab, so that nobody does so for a lab.yaml that cannot run.
- */
-export function listHostRequirements(lab: LabOnHost, { isRebuild }: { readonly isRebuild: boolean }): readonly Task[] {
-  const unmanagedNetworks = lab.networks.filter((network) => !isBridgeManaged(lab, network));
-  return [
-    getDrivers(lab).hypervisor.ensureHostReady(lab.host.name, canRunInContainers(lab)),
-    ensureHostPackages(lab),
-    requireBlockDevices(lab),
-    requireImageSources(lab, { isRebuild }),
-    ...unmanagedNetworks.map((network) => ensureHostBridge(lab, network)),
-  ];
 }

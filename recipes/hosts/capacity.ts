@@ -18,6 +18,13 @@ export const requireMemoryAndDiskSpace = (lab: Lab): Task =>
     (await Promise.all([checkFreeMemory(readers, lab), checkFreeDiskSpace(readers, lab)])).flat(),
   );
 
+/**
+ * Checks that the host would have enough memory for the guests if they were all restarted.
+ * @param releasedMiB - the memory of the guests that are running now
+ */
+export const requireMemoryAfterRestart = (lab: Lab, releasedMiB: number): Task =>
+  task({ title: 'Check memory' }, (readers) => checkFreeMemory(readers, lab, releasedMiB));
+
 /** Checks that the guests' block devices exist. */
 export function requireBlockDevices(lab: LabOnHost): Task {
   const devices = listHostBlockDevices(lab);
@@ -27,17 +34,18 @@ export function requireBlockDevices(lab: LabOnHost): Task {
 
 /**
  * Checks that the host has enough memory to start the stopped guests.
+ * @param releasedMiB - set to check for a restart of all guests, which first releases this much
  * @returns a notice if dom0 will have to shrink
  * @throws RefusedError if there is not enough memory
  */
-async function checkFreeMemory(readers: HostReaders, lab: Lab): Promise<readonly Change[]> {
+async function checkFreeMemory(readers: HostReaders, lab: Lab, releasedMiB?: number): Promise<readonly Change[]> {
   const { host } = readers;
   const { hypervisor } = getDrivers(lab);
   const guests = lab.guests.filter((guest) => guest.host === host.name);
   const [freeMiB, spareMiB = 0, running] = await Promise.all([
-    hypervisor.freeMemory(host),
+    hypervisor.freeMemory(host).then((free) => free + (releasedMiB ?? 0)),
     hypervisor.spareMemory?.(host),
-    Promise.all(guests.map((guest) => hypervisor.isRunning(readers, guest))),
+    Promise.all(guests.map(async (guest) => releasedMiB === undefined && hypervisor.isRunning(readers, guest))),
   ]);
   const neededMiB = guests.reduce((sum, { memoryMiB }, n) => sum + (running[n] ? 0 : memoryMiB), 0);
   const missingMiB = neededMiB - freeMiB;

@@ -27,6 +27,22 @@ export const buildNetworkPatch = (
 ): ConfigPatch =>
   Object.hasOwn(parseValues(source), 'networks') ? { networks: { [name]: values } } : { network: values };
 
+/**
+ * Returns a patch that gives guests new names and settings. They keep their other settings.
+ * @param guests - every guest, by its current name
+ */
+export function buildGuestsPatch(
+  { source }: Pick<Lab, 'source'>,
+  guests: ReadonlyMap<string, { readonly name: string; readonly values: ConfigPatch }>,
+): ConfigPatch {
+  const written = parseValues(source).guests;
+  const entries = [...guests].flatMap(([oldName, { name, values }]) => {
+    const settings = isMapping(written) && isMapping(written[oldName]) ? written[oldName] : {};
+    return [[oldName, undefined] as const, [name, { ...settings, ...values }] as const];
+  });
+  return { guests: Object.fromEntries(entries) };
+}
+
 const isMapping = (value: unknown): value is ConfigPatch =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type LabVersion, toEffectiveConfig } from './effective-config.ts';
 import type { Lab } from './lab.ts';
-import { type EditEffect, editRules } from './schema/edit-effects.ts';
+import { type EditEffect, editRules, type LabTransition } from './schema/edit-effects.ts';
 
 /** A difference between lab.yaml and the version that was last applied. */
 export interface ConfigEdit {
@@ -12,6 +12,8 @@ export interface ConfigEdit {
   readonly effect: EditEffect;
   /** Set if the edit does not block `lab up`, although existing guests ignore it. */
   readonly isOptional?: true;
+  /** Set if only reverting the edit requires a rebuild. */
+  readonly isOneWay?: true;
   /** The guests that the effect applies to. */
   readonly guests: readonly string[];
 }
@@ -75,10 +77,13 @@ export function classifyEdits(applied: LabVersion, desired: LabVersion): readonl
   return rules.flatMap(([pattern, { effect, isOptional, exceptions }]) =>
     findDifferences(pattern.split('.'), before, after).map(({ path, summary }) => {
       const transition = { applied: narrowToGuest(applied.lab, path), desired: narrowToGuest(desired.lab, path) };
+      const getEffect = (edit: LabTransition) => exceptions?.find(({ applies }) => applies(edit))?.effect ?? effect;
+      const reversed = { applied: transition.desired, desired: transition.applied };
       return {
         key: formatKey(path),
         summary,
-        effect: exceptions?.find(({ applies }) => applies(transition))?.effect ?? effect,
+        effect: getEffect(transition),
+        isOneWay: (getEffect(transition) !== 'rebuild' && getEffect(reversed) === 'rebuild') || undefined,
         isOptional,
         guests: transition.applied.guests.map(({ name }) => name),
       };
@@ -104,5 +109,6 @@ export function describeEdit(edit: ConfigEdit, states: GuestStates): string {
   const blocked = { restart: 'requires a guest restart', rebuild: 'requires rebuilding the lab' };
   const obstacle = findRequiredAction(edit, states);
   const unblocked = edit.effect === 'in-place' ? 'applies in place' : 'applies when the guests start';
-  return `${edit.key}: ${edit.summary} (${obstacle ? blocked[obstacle] : unblocked})`;
+  const warning = edit.isOneWay ? '; reverting it later requires rebuilding the lab' : '';
+  return `${edit.key}: ${edit.summary} (${obstacle ? blocked[obstacle] : unblocked}${warning})`;
 }

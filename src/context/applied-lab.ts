@@ -33,13 +33,16 @@ export function resolveAppliedLab(
   discovered: DiscoveredLabState,
 ): Lab | undefined {
   if (!source?.trim() || source.trim() === desired.source.trim()) return undefined;
-  const { name, directory, hypervisor } = desired;
+  const { name, directory } = desired;
+  // `--hypervisor` may have overridden the copy. A sandbox has already been checked against the desired hypervisor.
+  const hypervisor = session.hypervisor ?? (desired.machine ? desired.hypervisor : session.chosen.lastHypervisor);
+  const found = { hypervisor: desired.hypervisor, ...discovered };
   try {
     const copy = { ...session.chosen, name, source: migrateStoredLabFile(source) };
     const resolve = parseSelectedLabFile(copy, { env: session.env, hypervisor });
     // The hosts' addresses were looked up in the desired subnet.
-    const withoutAddresses = resolve({ ...discovered, addresses: undefined });
-    const lab = withoutAddresses.network.subnet === desired.network.subnet ? resolve(discovered) : withoutAddresses;
+    const withoutAddresses = resolve({ ...found, addresses: undefined });
+    const lab = withoutAddresses.network.subnet === desired.network.subnet ? resolve(found) : withoutAddresses;
     // Commands for a guest named after the sandbox's machine would run on that machine.
     if (lab.guests.some((guest) => guest.name === desired.machine?.name)) return undefined;
     const guests = lab.guests.map((guest) => ({ ...guest, setup: undefined }));

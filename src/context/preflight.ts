@@ -1,4 +1,4 @@
-import { listHostRequirements } from '../../recipes/0-prerequisites.ts';
+import { listHostRequirements } from '../../recipes/hosts/requirements.ts';
 import { getBaseDomainFilePath } from '../../recipes/hosts/base-domain-file.ts';
 import { getGuestDiskHost, type Guest, isDevicePath, type Lab, scopeLabToHost } from '../config/lab.ts';
 import { describeEdit, findRequiredAction, type GuestStates } from '../config/preflight.ts';
@@ -39,7 +39,11 @@ export async function assertEditsApplicable(
   const check = task({ title: 'Compare lab.yaml with the last applied version' }, async (readers) => {
     if (obstacles.length === 0) return descriptions.map(noticeChange);
     const isRebuild = obstacles.includes('rebuild');
-    for (const requirement of listHostRequirements(scopeLabToHost(lab), { isRebuild }))
+    const running = applied.guests.filter(
+      ({ name, host }) => host === lab.firstHost.name && states.running.includes(name),
+    );
+    const runningMiB = running.reduce((sum, { memoryMiB }) => sum + memoryMiB, 0);
+    for (const requirement of listHostRequirements(scopeLabToHost(lab), { isRebuild, runningMiB }))
       await readIfReachable(() => requirement.plan(readers));
     throw isRebuild ? createRebuildError(context, descriptions) : createRestartError(descriptions);
   });

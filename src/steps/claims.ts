@@ -5,6 +5,7 @@ import {
   formatPatchedYamlLines,
   mergeConfigPatch,
   type ConfigPatch,
+  buildGuestsPatch,
   buildNetworkPatch,
 } from '../config/config-patch.ts';
 import { listGuestNics } from '../config/networks.ts';
@@ -81,8 +82,14 @@ function listClaims(lab: LabOnHost, daemons: readonly FenceDaemonClaim[], taken:
     used.concat(lab.host.address ?? []),
     guests.length,
   );
-  const names = `give the guests names other than ${guests.map((guest) => guest.name).join(', ')}`;
-  const addresses = { guests: Object.fromEntries(guests.map((guest, n) => [guest.name, { address: free[n] }])) };
+  const rename = (guest: string, n = 1): string => {
+    const candidate = n === 1 ? guest : `${guest}-${n}`;
+    return taken.includes(`the domain ${candidate}`) ? rename(guest, n + 1) : candidate;
+  };
+  const newGuests = buildGuestsPatch(
+    lab,
+    new Map(guests.map((guest, n) => [guest.name, { name: rename(guest.name), values: { address: free[n] } }])),
+  );
   // The last byte is 00 because the guests' MAC addresses count up from it.
   const macs = buildNetworkPatch(lab, network, { mac: `00:16:3e:${hex.slice(0, 2)}:${hex.slice(2, 4)}:00` });
   const port = 1230 + (Number.parseInt(hex.slice(8, 12), 16) % 20_000);
@@ -91,13 +98,13 @@ function listClaims(lab: LabOnHost, daemons: readonly FenceDaemonClaim[], taken:
   const files = [...managedImages, ...disks, ...guests.flatMap((guest) => guest.disks)].map(({ path }) => path);
   return new Map<string, ConfigPatch | string>([
     ...guests.flatMap((guest): Claim[] => [
-      [`the domain ${guest.name}`, names],
-      [guest.domainFile, names],
+      [`the domain ${guest.name}`, newGuests],
+      [guest.domainFile, newGuests],
       [`the uuid ${guest.uuid}`, 'give the guests UUIDs that no other lab uses'],
       [guest.disk, images],
       ...listGuestNics(lab, guest).flatMap(({ mac, address }): Claim[] => [
         [`the MAC ${mac}`, macs],
-        [`the address ${address}`, addresses],
+        [`the address ${address}`, newGuests],
       ]),
     ]),
     ...files.map((path): Claim => [path, images]),

@@ -1,5 +1,5 @@
 import { type Change, command } from '../model/change.ts';
-import { RefusedError } from '../model/errors.ts';
+import { LabError, NotReadyError, RefusedError } from '../model/errors.ts';
 import type { HostReader } from '../model/host.ts';
 import type { Task } from '../model/step.ts';
 import { task } from './task.ts';
@@ -28,6 +28,9 @@ export function ensureImageOnBlockDevice(
       host.read(['cmp', '-n', String(comparedMiB * 1024 ** 2), device, '/dev/zero']),
     ]);
     if (deviceUuid === uuid) return [];
+    // cmp(1) exits with 1 if the files differ, and with 2 if it cannot read them.
+    if (zeros.code > 1 && !(await host.stat(device))) throw new NotReadyError(device, `${device} does not exist`);
+    if (zeros.code > 1) throw new LabError(`cannot read ${device} on ${host.name}: ${zeros.stderr.trim()}`);
     if (zeros.code !== 0 && (deviceUuid === '' || deviceUuid !== imageUuid)) {
       const hint = `if the data is no longer needed, clear the device by running: ${wipeArgv(device).join(' ')}`;
       throw new RefusedError(`${device} contains data that was not written by lab`, hint);

@@ -20,10 +20,10 @@ function createLabFromHint(hint: string): Lab {
     .split('\n')
     .slice(1)
     .map((line) => line.trim());
-  const [names, ...settings] = hintLines;
-  expect(names).toBe('give the guests names other than molly, frederick');
-  const renamed = settings.join('\n').replace('molly:', 'ann:').replace('frederick:', 'bob:');
-  return parseLab(`name: second\n${renamed}\ndisks: {quorum: {size: 10M}, shared: {size: 40M}}\n`, 'second.yaml');
+  return parseLab(
+    `name: second\n${hintLines.join('\n')}\ndisks: {quorum: {size: 10M}, shared: {size: 40M}}\n`,
+    'second.yaml',
+  );
 }
 
 test(
@@ -73,26 +73,26 @@ test(
       const running = await listDomains();
       // Try the lab's own daemon, by name and by UUID, then the other lab's daemon with the wrong key.
       const uuid = second.guests[0]?.uuid ?? '';
-      for (const target of ['ann', uuid])
+      for (const target of ['molly-2', uuid])
         expect(await runFenceXvm(first, 'molly', '-H', target, '-o', 'off')).toMatchObject({
           code: 3,
           stdout: 'Permission denied\n',
         });
-      expect(await runFenceXvm(first, 'ann', '-H', 'molly', '-o', 'off')).toMatchObject({ code: 1 });
+      expect(await runFenceXvm(first, 'molly-2', '-H', 'molly', '-o', 'off')).toMatchObject({ code: 1 });
       expect(
         await runFenceXvm(
           { ...second, fencing: { ...second.fencing, key: first.fencing.key } },
           'molly',
           '-H',
-          'ann',
+          'molly-2',
           '-o',
           'off',
         ),
       ).toMatchObject({ code: 1, stdout: expect.stringContaining('Timed out') });
       expect(await listDomains()).toBe(running);
       // Each lab can list and fence its own guests.
-      expect((await runFenceXvm(second, 'ann', '-o', 'list')).stdout).toMatch(/^ann .*\nbob .*\n$/);
-      expect(await runFenceXvm(second, 'ann', '-H', 'bob', '-o', 'reboot')).toMatchObject({ code: 0 });
+      expect((await runFenceXvm(second, 'molly-2', '-o', 'list')).stdout).toMatch(/^molly-2 .*\nfrederick-2 .*\n$/);
+      expect(await runFenceXvm(second, 'molly-2', '-H', 'frederick-2', '-o', 'reboot')).toMatchObject({ code: 0 });
       expect(await listDomains()).not.toBe(running);
 
       // Destroying one lab leaves the other intact.
@@ -101,7 +101,7 @@ test(
       expect(await runInProcess(first, directory, { all: allGuests })).toMatchObject({ changed: 0, failed: [] });
       // Ignore directories, whose entries have a mode but no content.
       const leftovers = Object.entries(snapshotTree(join(directory, 'dom0'))).filter(
-        ([path, text]) => /second|ann|bob/.test(path) && !/console|log/.test(path) && !text.endsWith(' '),
+        ([path, text]) => /second|molly-2|frederick-2/.test(path) && !/console|log/.test(path) && !text.endsWith(' '),
       );
       expect(leftovers).toEqual([]);
       expect(readFileSync(join(directory, 'dom0/etc/xen/molly'), 'utf8')).toContain('the lab lolcats');

@@ -1,0 +1,75 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { runLab } from './in-process.ts';
+import { createRunningLabCopy, createTempDirectory } from './process.ts';
+
+/* A refusal must not suggest a command that would fail, or do harm. */
+
+const run = (cwd: string, command: string) => runLab(command.split(' '), { cwd, LAB_HOST: 'simulated:world' });
+const writeLabFile = (cwd: string, text: string) => writeFileSync(join(cwd, 'lab.yaml'), text);
+
+test('a missing block device is not reported as containing data', async () => {
+  const cwd = createTempDirectory();
+  writeLabFile(cwd, 'guests: { a: { disk: { device: /dev/vg0/a } }, b: {} }');
+
+  const { code, stderr } = await run(cwd, 'up --dry-run');
+
+  expect(stderr).toContain('block device not found on dom0: /dev/vg0/a');
+  expect(stderr).not.toContain('dd if=');
+  expect(code).toBe(1);
+});
+
+test.each([
+  ['900G', /the guests need \d+ MiB of memory/, false],
+  ['1G', /requires a guest restart/, true],
+])('a restart is only suggested if the host has enough memory for %s', async (memory, message, isSuggested) => {
+  const cwd = await createRunningLabCopy();
+  writeLabFile(cwd, `guests: { molly: { memory: ${memory} }, frederick: {} }`);
+
+  const { stderr } = await run(cwd, 'up');
+
+  expect(stderr).toMatch(message);
+  expect(stderr.includes('lab down')).toBe(isSuggested);
+});
+
+test('the dry run warns about an edit that cannot be reverted', async () => {
+  const cwd = await createRunningLabCopy();
+  writeLabFile(cwd, 'guests: { molly: {}, frederick: {} }\ncluster: { stack: none }');
+
+  const { stdout } = await run(cwd, 'up --dry-run');
+
+  expect(stdout.replace(/\s+/g, ' ')).toContain(
+    'cluster.stack: pacemaker → none (applies in place; reverting it later requires rebuilding the lab)',
+  );
+});
+
+test.each([
+  ['does not exist', []],
+  ['has booted its guests but has no cluster yet', [0, 1, 2, 3, 4, 5, 6, 7]],
+])('lab up --without and its dry run both refuse a lab that %s', async (_, chapters) => {
+  const cwd = createTempDirectory();
+  if (chapters.length > 0) await run(cwd, `up ${chapters.map((id) => `--only ${id}`).join(' ')}`);
+
+  const plan = await run(cwd, 'up --without molly --dry-run');
+  const refusal = await run(cwd, 'up --without molly');
+
+  expect(refusal.stderr).toMatch(/cannot start the cluster without molly[^]*run: lab up/);
+  expect(refusal).toMatchObject({ code: 1, stdout: '' });
+  expect(plan).toEqual(refusal);
+});
+
+test.each([
+  ['a new lab', () => Promise.resolve(createTempDirectory()), false],
+  ['a lab that has been complete', createRunningLabCopy, true],
+])('when a guest of %s fails to start, --without is suggested only if it would work', async (_, create, works) => {
+  const cwd = await create();
+  await run(cwd, 'down');
+  mkdirSync(join(cwd, 'world'), { recursive: true });
+  writeFileSync(join(cwd, 'world/trouble.json'), JSON.stringify({ guests: { molly: 'no-memory' } }));
+
+  const { stderr } = await run(cwd, 'up');
+
+  expect(stderr).toContain('Failed: Boot molly');
+  expect(stderr.includes('lab up --without molly')).toBe(works);
+});
