@@ -4,7 +4,8 @@ import { getHostPaths } from '../../src/config/paths.ts';
 import { diagnoseBridge } from '../../src/doctor/checks/bridge.ts';
 import { causeToUnmetRequirement, formatFixHint } from '../../src/doctor/checks/check.ts';
 import { hostFirewallCause, probeHostFirewall } from '../../src/doctor/checks/firewall-checks.ts';
-import { getDrivers } from '../../src/drivers/index.ts';
+import { isFencingServiceCurrent } from '../../src/drivers/fencing/fencing-service.ts';
+import { getDrivers, listFencingDrivers } from '../../src/drivers/index.ts';
 import { renderMarkerLine } from '../../src/formats/ownership-marker.ts';
 import { $, file, decodeText, skipNotice } from '../../src/model/change.ts';
 import { RefusedError } from '../../src/model/errors.ts';
@@ -64,9 +65,15 @@ export function ensureHostBridge(lab: LabOnHost, network: Network): Task {
   return { ...(createTask ?? requireCondition(`Check bridge ${network.bridge}`, checkBridge)), purpose: 'network' };
 }
 
+/** After an edit to `fencing`, the fence daemon's chapter has to reconfigure the daemons first. */
+async function areFencingServicesCurrent(readers: HostReaders, lab: LabOnHost): Promise<boolean> {
+  const services = listFencingDrivers(lab).flatMap((device) => device.service?.(lab) ?? []);
+  return (await Promise.all(services.map((service) => isFencingServiceCurrent(readers, lab, service)))).every(Boolean);
+}
+
 /**
- * Extends a bridge task to repair the damage from a bridge restart, which detaches running guests and stops the
- * fence daemon from receiving requests.
+ * Extends a bridge task to remove the lab's former bridges, and to repair the damage from a bridge restart, which
+ * detaches running guests and stops the fence daemon from receiving requests.
  */
 function withBridgeRepairs(lab: LabOnHost, bridge: Task): Task {
   const { hypervisor, fencing } = getDrivers(lab);
@@ -77,13 +84,17 @@ function withBridgeRepairs(lab: LabOnHost, bridge: Task): Task {
     // A check returns one repair at a time, so allow one retry per guest plus one for the daemon.
     waitPolicy: { timeoutMs: 0, maxRetries: lab.guests.length + 1, hint },
     async plan(readers) {
-      const changes = await bridge.plan(readers);
+      // A former bridge may still have the subnet that the new one needs.
+      const plans = await Promise.all([hypervisor.planFormerBridgeRemoval?.(readers.host, lab), bridge.plan(readers)]);
+      const changes = plans.flatMap((planned) => planned ?? []);
       if (changes.length > 0) return changes;
       // `interfaces` detects guests that are detached from the bridge.
       // `listener` detects a daemon that has left its multicast group.
-      for (const { run } of checks.filter(({ layer }) => ['interfaces', 'listener'].includes(layer))) {
+      for (const { layer, run } of checks.filter((check) => ['interfaces', 'listener'].includes(check.layer))) {
         const { state, cause } = await run(readers);
-        if (state !== 'ok') return cause?.fix.change ? [cause.fix.change] : [];
+        if (state === 'ok') continue;
+        const isRepairable = layer === 'interfaces' || (await areFencingServicesCurrent(readers, lab));
+        return cause?.fix.change && isRepairable ? [cause.fix.change] : [];
       }
       return [];
     },

@@ -4,6 +4,7 @@ import {
   ensureFencingFiles,
   ensureFencingServiceStarted,
   ensureFencingUnit,
+  ensureFormerFencingServicesRemoved,
 } from '../../src/drivers/fencing/fencing-service.ts';
 import { listFencingDrivers } from '../../src/drivers/index.ts';
 import { $ } from '../../src/model/change.ts';
@@ -25,4 +26,8 @@ export const fenceDaemonChapter = chapter('7', 'Fence daemon', ({ on, inParallel
     host.step(`${prefix}unit`, ensureFencingUnit(lab, service));
     host.step(`${prefix}service`, ensureFencingServiceStarted(lab, service, $`systemctl start ${service.unit}`));
   });
+
+  // Not in the cookbook: an edit to `fencing.device` or `fencing.port` leaves the previous daemon behind.
+  const services = listFencingDrivers(lab).flatMap((device) => device.service?.(lab) ?? []);
+  if (lab.existing.length > 0) host.step('former', ensureFormerFencingServicesRemoved(lab, services));
 });

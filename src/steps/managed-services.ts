@@ -16,8 +16,13 @@ const unitDirectory = '/etc/systemd/system';
  * Returns the changes that stop every service with a lab's ownership marker and remove its unit file and
  * configuration, including services that lab.yaml no longer needs. Services that were originally running are
  * restarted with their original configuration.
+ * @param isSelected - limits the removal to some unit files and config files, by path
  */
-export async function planManagedServicesRemoval(host: HostReader, lab: string): Promise<readonly Change[]> {
+export async function planManagedServicesRemoval(
+  host: HostReader,
+  lab: string,
+  isSelected: (path: string) => boolean = () => true,
+): Promise<readonly Change[]> {
   const [markers, names = []] = await Promise.all([
     host.read(['grep', '-rsH', 'Written by lab for ', unitDirectory]),
     host.list('/etc'),
@@ -25,7 +30,7 @@ export async function planManagedServicesRemoval(host: HostReader, lab: string):
   const paths = markers.stdout.split('\n').flatMap((line) => {
     // grep(1) prints `PATH:TEXT`.
     const [path = ''] = line.split(':');
-    return parseOwnershipMarker(line, path)?.lab === lab ? [path] : [];
+    return parseOwnershipMarker(line, path)?.lab === lab && isSelected(path) ? [path] : [];
   });
   const services = await Promise.all(
     paths.map(async (path) => {
@@ -39,7 +44,7 @@ export async function planManagedServicesRemoval(host: HostReader, lab: string):
       return { path, unit, bytes, wasActive, isOff, hasFailed: active === 'failed', removed };
     }),
   );
-  const confs = names.filter((name) => /^fence_virt.*\.conf$/.test(name));
+  const confs = names.filter((name) => /^fence_virt.*\.conf$/.test(name) && isSelected(`/etc/${name}`));
   const removed = (await Promise.all(confs.map((name) => planManagedFileRemoval(host, lab, `/etc/${name}`)))).flat();
   if (services.length + removed.length === 0) return [];
   const reload = command(['systemctl', 'daemon-reload']);

@@ -1,10 +1,12 @@
 import type { Lab } from '../../config/lab.ts';
 import { flatMapAsync } from '../../util/async-arrays.ts';
-import type { CommandChange } from '../../model/change.ts';
+import { type Change, type CommandChange } from '../../model/change.ts';
+import { RefusedError } from '../../model/errors.ts';
 import type { HostReader } from '../../model/host.ts';
-import type { Task } from '../../model/step.ts';
+import type { HostReaders, Task } from '../../model/step.ts';
 import { planManagedFile, type ManagedFile } from '../../steps/managed-file.ts';
 import { unitJournalArgv, diagnoseWith } from '../../steps/diagnostics.ts';
+import { planManagedServicesRemoval } from '../../steps/managed-services.ts';
 import { ensureServiceState } from '../../steps/service.ts';
 import { task } from '../../steps/task.ts';
 import { planUnitFile, unitReloadWaitPolicy } from '../../steps/unit-file.ts';
@@ -42,4 +44,36 @@ export function ensureFencingServiceStarted(lab: Lab, fencingService: FencingSer
   const waitPolicy = { timeoutMs, diagnose: diagnoseWith(unitJournalArgv(unit)) };
   const staleAfter = [...files.map(({ path }) => path), unitFile, lab.fencing.key];
   return ensureServiceState({ title: `Start ${displayName}`, waitPolicy }, start, staleAfter);
+}
+
+/** Checks whether a service's files and unit match lab.yaml. If they do not, restarting it would not repair it. */
+export async function isFencingServiceCurrent(
+  readers: HostReaders,
+  lab: Lab,
+  service: FencingService,
+): Promise<boolean> {
+  try {
+    const tasks = [ensureFencingFiles(lab, service), ensureFencingUnit(lab, service)];
+    return (await flatMapAsync(tasks, (item) => item.plan(readers))).length === 0;
+  } catch (error) {
+    // The service's own steps report a conflict.
+    if (error instanceof RefusedError) return false;
+    throw error;
+  }
+}
+
+/** Matches the unit files and config files of fence_virtd, of lab's fence daemon and of the emulated devices. */
+const fencingPathPattern = /\/(fence_virt|lab-(fence|ipmi|pdu|redfish|virsh)-)/;
+
+/** Deleting a generated file needs no approval, unless it was edited manually. */
+const withoutRoutineApproval = (change: Change): Change =>
+  change.is === 'command' && change.destroys === change.argv.at(-1) ? { ...change, destroys: undefined } : change;
+
+/** Stops and removes the lab's fence services that an edit to lab.yaml has replaced. */
+export function ensureFormerFencingServicesRemoved(lab: Lab, services: readonly FencingService[]): Task {
+  const current = services.flatMap(({ files, unitFile }) => [unitFile, ...files.map(({ path }) => path)]);
+  const isFormer = (path: string) => fencingPathPattern.test(path) && !current.includes(path);
+  return task({ title: 'Remove fence daemons that are no longer used' }, async ({ host }) =>
+    (await planManagedServicesRemoval(host, lab.name, isFormer)).map(withoutRoutineApproval),
+  );
 }

@@ -79,6 +79,8 @@ export interface HypervisorDriver {
   ensureBridge?(lab: LabOnHost, network: Network): Task;
   /** Returns the changes that remove lab's bridges. Omitted if the driver creates none on a user's host. */
   readonly planBridgeRemoval?: (host: HostReader, lab: Lab) => Promise<readonly Change[]>;
+  /** Returns the changes that remove the bridges which lab created for networks that are no longer in lab.yaml. */
+  readonly planFormerBridgeRemoval?: (host: HostReader, lab: Lab) => Promise<readonly Change[]>;
 
   // Guest images
 

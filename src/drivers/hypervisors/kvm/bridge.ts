@@ -1,8 +1,10 @@
 import { v5 } from 'uuid';
-import { getHostAddressOrDefault } from '../../../config/lab.ts';
-import { command } from '../../../model/change.ts';
+import { getHostAddressOrDefault, type Lab } from '../../../config/lab.ts';
+import { type Change, command, decodeText } from '../../../model/change.ts';
 import { RefusedError } from '../../../model/errors.ts';
+import type { HostReader } from '../../../model/host.ts';
 import { task } from '../../../steps/task.ts';
+import { flatMapAsync } from '../../../util/async-arrays.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
 import { libvirtClient } from '../libvirt/connection.ts';
 
@@ -48,3 +50,25 @@ ${made?.internet ? `  ${forward}/>\n` : ''}  <bridge name='${bridge}' stp='off' 
     ];
   });
 };
+
+/** Where libvirt stores its network definitions. Listing it is much cheaper than calling virsh. */
+const networksDirectory = '/etc/libvirt/qemu/networks';
+
+/** Implements `planFormerBridgeRemoval`. A sandbox has only one lab, whose networks are recognised by their UUIDs. */
+export async function planFormerLibvirtBridgeRemoval(host: HostReader, lab: Lab): Promise<readonly Change[]> {
+  const files = lab.machine ? ((await host.list(networksDirectory)) ?? []) : [];
+  const former = files
+    .flatMap((file) => /^(.+)\.xml$/.exec(file)?.[1] ?? [])
+    .filter((name) => !lab.networks.some(({ bridge }) => bridge === name));
+  return flatMapAsync(former, async (bridge) => {
+    const [xml, ports] = await Promise.all([
+      host.readFile(`${networksDirectory}/${bridge}.xml`),
+      host.list(`/sys/class/net/${bridge}/brif`),
+    ]);
+    const isInUse = ports?.some((port) => port.startsWith('vnet'));
+    if (isInUse || !decodeText(xml)?.includes(v5(bridge, networkUuidNamespace))) return [];
+    const stops = `the bridge ${bridge}`;
+    const verbs = ports ? ['net-destroy', 'net-undefine'] : ['net-undefine'];
+    return verbs.map((verb) => command(libvirtClient.virshArgv(verb, bridge), { stops }));
+  });
+}

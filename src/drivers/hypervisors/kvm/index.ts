@@ -10,7 +10,7 @@ import { listLibvirtChecks } from '../libvirt/checks.ts';
 import { libvirtClient } from '../libvirt/connection.ts';
 import { listCommonHostPackages } from '../host-packages.ts';
 import { libvirtBaseDriver, libvirtDomainOperations } from '../libvirt/driver.ts';
-import { ensureLibvirtBridge } from './bridge.ts';
+import { ensureLibvirtBridge, planFormerLibvirtBridgeRemoval } from './bridge.ts';
 import { renderBaseDomainXml } from './base-domain.ts';
 import { isKvmDomainXml } from './emulation.ts';
 import { kvmMigrateCommand } from './migrate.ts';
@@ -67,6 +67,7 @@ export function createKvmDriver(tool: DomainOperations): HypervisorDriver {
       ...listLibvirtChecks(lab, driver),
     ],
     ensureBridge: ensureLibvirtBridge,
+    planFormerBridgeRemoval: planFormerLibvirtBridgeRemoval,
 
     modules: ['virtio_pci', 'virtio_blk', 'virtio_net', 'virtio_rng', 'button'],
     bootFiles: listBootFilePaths,

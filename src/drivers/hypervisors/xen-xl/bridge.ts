@@ -130,7 +130,9 @@ function parseRoutes(stdout: string) {
  */
 async function assertSubnetUnused(host: HostReader, lab: LabOnHost, network: Network): Promise<void> {
   const { stdout } = await host.read(['ip', '-4', 'route', 'show', 'table', 'all']);
-  const routes = parseRoutes(stdout).filter(({ nic }) => nic !== network.bridge);
+  // The lab's former bridges are removed first.
+  const own = [network.bridge, ...(await readMarkedBridges(host, lab))];
+  const routes = parseRoutes(stdout).filter(({ nic }) => !own.includes(nic));
   const findOverlap = (candidate: Subnet) =>
     routes.find(
       ({ subnet }) =>
@@ -149,15 +151,20 @@ async function assertSubnetUnused(host: HostReader, lab: LabOnHost, network: Net
   );
 }
 
-/** Returns the changes that remove a lab's private bridges, unless another lab or an unmanaged domain uses them. */
-export async function planPrivateBridgeRemoval(
+/** Reads the names of the bridges that this lab has created or shares. */
+async function readMarkedBridges(host: HostReader, lab: Lab): Promise<readonly string[]> {
+  const files = (await host.list(getHostPaths(lab).state)) ?? [];
+  return files.flatMap((name) => /^bridge-(.+)$/.exec(name)?.[1] ?? []);
+}
+
+/** Returns the changes that delete bridges, unless another lab or an unmanaged domain uses them. */
+function planBridgeDeletion(
   host: HostReader,
   lab: Lab,
+  bridges: readonly string[],
   readAttachedDomains: BridgeDomainReader,
-): Promise<readonly Change[]> {
-  const files = (await host.list(getHostPaths(lab).state)) ?? [];
-  const bridges = files.flatMap((name) => /^bridge-(.+)$/.exec(name)?.[1] ?? []);
-  const removed = await flatMapAsync(bridges, async (bridge): Promise<readonly Change[]> => {
+) {
+  return flatMapAsync(bridges, async (bridge): Promise<readonly Change[]> => {
     const [exists, labs, domains] = await Promise.all([
       host.stat(`/sys/class/net/${bridge}`),
       readLabsUsingBridge(host, bridge),
@@ -165,7 +172,7 @@ export async function planPrivateBridgeRemoval(
     ]);
     if (!exists || labs.some((name) => name !== lab.name)) return [];
     const remove = ['ip', 'link', 'delete', 'dev', bridge] as const;
-    if (domains.length === 0) return [command(remove)];
+    if (domains.length === 0) return [command(remove, { stops: `the bridge ${bridge}` })];
     return [
       noticeChange(
         `keeping ${bridge}, which is in use by ${domains.join(' and ')}; ` +
@@ -173,6 +180,30 @@ export async function planPrivateBridgeRemoval(
       ),
     ];
   });
+}
+
+/** Implements `planFormerBridgeRemoval`. The markers go last, because they identify the bridges. */
+export async function planFormerPrivateBridgeRemoval(
+  host: HostReader,
+  lab: Lab,
+  readAttachedDomains: BridgeDomainReader,
+): Promise<readonly Change[]> {
+  const former = (await readMarkedBridges(host, lab)).filter(
+    (name) => !lab.networks.some(({ bridge }) => bridge === name),
+  );
+  return [
+    ...(await planBridgeDeletion(host, lab, former, readAttachedDomains)),
+    ...former.map((bridge) => command(['rm', '-f', bridgeMarkerPath(lab.name, bridge)])),
+  ];
+}
+
+/** Returns the changes that remove a lab's private bridges and their hook. */
+export async function planPrivateBridgeRemoval(
+  host: HostReader,
+  lab: Lab,
+  readAttachedDomains: BridgeDomainReader,
+): Promise<readonly Change[]> {
+  const removed = await planBridgeDeletion(host, lab, await readMarkedBridges(host, lab), readAttachedDomains);
   const [hook, hookFiles, marker] = await Promise.all([
     planManagedFileRemoval(host, lab.name, hookPath(lab)),
     host.list(hooksDirectory),

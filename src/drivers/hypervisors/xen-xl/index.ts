@@ -18,7 +18,7 @@ import { type HypervisorDriver, isDomainAlive, savedToFileState } from '../hyper
 import { ensureDom0Ready, xenHostDefaults } from '../xen/dom0.ts';
 import { readUnmanagedXenDomains } from '../xen/unmanaged-domains.ts';
 import { type XenToolstack, createXenBaseDriver } from '../xen/toolstack.ts';
-import { ensurePrivateBridge, planPrivateBridgeRemoval } from './bridge.ts';
+import { ensurePrivateBridge, planFormerPrivateBridgeRemoval, planPrivateBridgeRemoval } from './bridge.ts';
 import { createOutsideUnitCause, createXendomainsSavedCause, listXlChecks } from './checks.ts';
 import { getXlGuestUnitName, renderXlGuestUnit, xendomainsSavePath } from './guest-unit.ts';
 import { assertSupportedXlConf, readDom0SpareMemoryMiB } from './xl-conf.ts';
@@ -50,6 +50,11 @@ const xlToolstack: XenToolstack = {
   bootLines: async (host, image) => `${await renderKernelLines(host, image)}\ntsc_mode = "native"`,
   disk: renderXlDisk,
   vif: renderXlVif,
+};
+
+const createBridgeDomainReader = (host: HostReader, lab: Lab) => async (bridge: string) => {
+  const others = await readUnmanagedXenDomains(host, lab, readXlDomains);
+  return others.filter(({ interfaces }) => interfaces.some((nic) => nic.bridge === bridge)).map(({ name }) => name);
 };
 
 const baseDriver = createXenBaseDriver(xlToolstack);
@@ -93,11 +98,9 @@ export const xenXlDriver: HypervisorDriver = {
     }),
   checks: (lab) => listXlChecks(lab, baseDriver),
   ensureBridge: ensurePrivateBridge,
-  planBridgeRemoval: (host, lab) =>
-    planPrivateBridgeRemoval(host, lab, async (bridge) => {
-      const others = await readUnmanagedXenDomains(host, lab, readXlDomains);
-      return others.filter(({ interfaces }) => interfaces.some((nic) => nic.bridge === bridge)).map(({ name }) => name);
-    }),
+  planBridgeRemoval: (host, lab) => planPrivateBridgeRemoval(host, lab, createBridgeDomainReader(host, lab)),
+  planFormerBridgeRemoval: (host, lab) =>
+    planFormerPrivateBridgeRemoval(host, lab, createBridgeDomainReader(host, lab)),
   sparseOptions: ['--reflink=auto', '--sparse=always'],
   bootFiles: listBootFilePaths,
 
