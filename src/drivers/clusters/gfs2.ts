@@ -6,8 +6,9 @@ import type { LabSpec } from '../../config/schema/index.ts';
 import { getPrimaryGuest, hasNewGuests, type Lab, type SharedStorage } from '../../config/lab.ts';
 import { MiB } from '../../config/sizes.ts';
 import { command, type CommandChange, placeholderChange, decodeText, wait } from '../../model/change.ts';
-import { RefusedError } from '../../model/errors.ts';
+import { readIfReachable, RefusedError } from '../../model/errors.ts';
 import type { HostName, HostReader } from '../../model/host.ts';
+import { filterAsync } from '../../util/async-arrays.ts';
 import { runOrThrow } from '../../util/run-or-throw.ts';
 import type { Task, Verification } from '../../model/step.ts';
 import { readOwnershipXattr } from '../../steps/ownership.ts';
@@ -73,8 +74,7 @@ const journalSizeMiB = 32;
 /**
  * Adds any missing journals. Each guest needs one to mount the filesystem, and gfs2_jadd(8) only works on a mounted
  * filesystem.
- * @param ifUnmounted - what to do if the guest has not mounted the disk; with `skip`, a later step adds the
- *   journals
+ * @param ifUnmounted - what to do if no guest has mounted the disk; with `skip`, a later step adds the journals
  */
 export function ensureGfs2Journals(
   on: HostName,
@@ -90,20 +90,24 @@ export function ensureGfs2Journals(
   const add =
     `for each new guest: gfs2_jadd -j 1 -J ${journalSizeMiB} ${directory}; ` + `sync; blockdev --flushbufs ${device}`;
   const expectedChanges = ifUnmounted === 'wait' && hasNewGuests(lab) ? [placeholderChange(add)] : [];
-  return task({ ...step, expectedChanges }, async ({ host }) => {
-    const [found, mounts, { free }] = await Promise.all([
-      readGfs2Info(host, device),
-      host.readFile('/proc/mounts'),
-      readDiskSpace(host, directory),
-    ]);
+  return task({ ...step, expectedChanges }, async (readers) => {
+    const found = await readGfs2Info(readers.host, device);
     // `ensureGfs2Filesystem` creates the filesystem and rejects one that belongs to another cluster.
     if (found?.journals === undefined || !belongsToCluster(found.table, lab)) return [];
     const missing = lab.guests.length - found.journals;
     if (missing <= 0) return [];
-    if (!decodeText(mounts)?.includes(` ${directory} gfs2 `))
+    // If all nodes have just started, a new one may have taken the journal that `on` needs.
+    const nodes = new Set([on, ...lab.guests.map(({ name }) => name)]);
+    const [mounted] = await filterAsync([...nodes], async (name) => {
+      const mounts = await readIfReachable(() => readers.on(name).readFile('/proc/mounts'));
+      return decodeText(mounts)?.includes(` ${directory} gfs2 `);
+    });
+    if (mounted === undefined)
       return ifUnmounted === 'skip'
         ? []
-        : [wait(`${on} has not mounted the GFS2 filesystem`, `wait for ${on} to mount the GFS2 filesystem`)];
+        : [wait('no guest has mounted the GFS2 filesystem', 'wait for a guest to mount the GFS2 filesystem')];
+    const { free } = await readDiskSpace(readers.on(mounted), directory);
+    const where = mounted === on ? {} : { on: mounted };
     const size = missing * journalSizeMiB;
     if (free < size * MiB)
       throw new RefusedError(
@@ -113,12 +117,13 @@ export function ensureGfs2Journals(
       );
     return [
       command(['gfs2_jadd', '-j', String(missing), '-J', String(journalSizeMiB), directory], {
+        ...where,
         why:
           `gfs2_jadd -j ${missing} -J ${journalSizeMiB} ${directory}  ` +
           `(${found.journals} journals for ${lab.guests.length} guests)`,
       }),
       // Journals are counted by reading the device directly, so flush the kernel's buffers.
-      command(['sync']),
+      command(['sync'], where),
       command(['blockdev', '--flushbufs', device]),
     ];
   });
