@@ -1,16 +1,17 @@
 import { getDrivers, switchToVmsHint } from '../../drivers/index.ts';
+import { isDomainAlive } from '../../drivers/hypervisors/hypervisor-driver.ts';
 import { readActiveFaults } from '../../steps/active-faults.ts';
 import type { ResourceInstance } from '../clusters/cluster-tools.ts';
 import { listActiveInstances } from '../clusters/instances.ts';
 import { getFaultByName } from './all.ts';
 import { buildTimedFaultCommands } from './commands.ts';
 import { type FaultRequest, type Fault, isResourceFault } from './fault.ts';
-import { invalidInput, CommandFailedError, LabError, readIfReachable } from '../../model/errors.ts';
+import { invalidInput, CommandFailedError, LabError, readIfReachable, RefusedError } from '../../model/errors.ts';
 import { runOrThrow, runToExit } from '../../util/run-or-throw.ts';
 import { createUnmanagedError } from '../../steps/ownership.ts';
 import type { LabContext } from '../../context/context.ts';
 import { assertLabOwnership } from '../../context/run.ts';
-import { awaitWithProgress } from '../../context/session.ts';
+import { appendLabSelectionFlags, awaitWithProgress } from '../../context/session.ts';
 import { assertResourceExists, readQuorateView } from '../../api/wait.ts';
 import { assertLabExists } from '../../context/lab-not-found.ts';
 import { hasContainerGuests, type Lab } from '../../config/lab.ts';
@@ -63,6 +64,16 @@ async function assertDomainsManaged({ lab, hosts, sandbox }: LabContext, args: r
     if (state !== undefined && owner !== lab.name)
       throw createUnmanagedError(`domain ${guest.name}`, owner, guest.name);
   }
+}
+
+/** @throws RefusedError if the fault's target is a guest that is not running */
+async function assertTargetRunning({ lab, hosts, session }: LabContext, [target]: readonly string[]): Promise<void> {
+  const guest = lab.guests.find(({ name }) => name === target);
+  if (!guest || isDomainAlive(await getDrivers(lab).hypervisor.readState(hosts.host(guest.host), guest))) return;
+  throw new RefusedError(
+    `${guest.name} is not running`,
+    `to start it, run: ${appendLabSelectionFlags('lab up', session)}`,
+  );
 }
 
 /** Converts an option value to its command-line form: a string, or true for a flag. */
@@ -185,6 +196,8 @@ async function runInjectionCommands(
   const faultCommands = fault.buildCommands(request);
   if (forMs !== undefined && fault.isPermanent)
     throw invalidInput('--for', `cannot be used with the "${name}" fault, which lasts until you run lab up`);
+  // Otherwise, undoing the failed injection would boot the guest.
+  if (fault.halts) await assertTargetRunning(context, args);
   const durationMs = forMs ?? defaultDurationMs;
   const until = faultCommands.clear ? `, until ${new Date(Date.now() + durationMs).toLocaleTimeString('en-GB')}` : '';
   const message = [name, ...args, ...(instance ? ['on', instance.guest] : [])].join(' ') + until;
@@ -207,6 +220,7 @@ async function runInjectionCommands(
     if (!(error instanceof CommandFailedError)) throw error;
     // 127: the simulator does not implement one of the fault's commands.
     if (error.code === 127) assertNotSimulated(context, 'lab fault', `cannot inject the "${name}" fault`);
+    if (!fault.halts) await assertTargetRunning(context, args);
     const reason = error.stderr.trim() || error.message;
     const ErrorClass = fault.breaksResource && error.code === noInputExitCode ? NoProcessError : LabError;
     throw new ErrorClass(
