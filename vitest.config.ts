@@ -14,7 +14,13 @@ const withGuests = { globalSetup: 'test/real/setup.ts', testTimeout: 3_600_000, 
 const optionsByKind: Readonly<Record<string, TestUserConfig>> = {
   fast: {
     ...withoutGuests,
-    exclude: ['**/*.integration.test.ts', 'test/interruptions/**', 'test/real/**', 'test/journeys/!(coverage).test.ts'],
+    exclude: [
+      '**/*.integration.test.ts',
+      'test/interruptions/**',
+      'test/sequences/**',
+      'test/real/**',
+      'test/journeys/!(coverage).test.ts',
+    ],
     testTimeout: 60_000,
     maxWorkers: 3,
   },

@@ -33,7 +33,7 @@ export function describeFailure({ stdout, stderr }: CliResult): string {
  */
 export function findSuggestedCommand(result: CliResult): readonly (readonly string[])[] | undefined {
   const suggestions = [
-    ...describeFailure(result).matchAll(/(?:(?<!then )\b[Rr]un|running|resume|rerun): (\S*lab [^;\n]*)/g),
+    ...describeFailure(result).matchAll(/(?:(?<!then |and )\b[Rr]un|running|resume|rerun): (\S*lab [^;\n]*)/g),
   ];
   const line = suggestions.map(([, text = '']) => text).findLast((text) => !/ [A-Z]{3,}\b/.test(text));
   return line?.split(' && ').map((call) => call.trim().split(' ').slice(1));

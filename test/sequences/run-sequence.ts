@@ -63,5 +63,8 @@ export async function runSequence(platform: Platform, seed: number, shrinkMs: nu
   const { failed, errorInstance } = await fc.check(property, { seed, numRuns: 1, unbiased: true });
   if (!failed) return;
   const message = errorInstance instanceof Error ? errorInstance.message : String(errorInstance);
-  throw new Error(`${message}\nTo repeat this test: LAB_SEED=${seed} LAB_TEST_SEQUENCE_COUNT=1`);
+  const report = `${message}\nTo repeat this test: LAB_SEED=${seed} LAB_TEST_SEQUENCE_COUNT=1`;
+  // Vitest shows errors only after the last sequence.
+  process.stdout.write(`  seed ${seed} failed: ${report}\n`);
+  throw new Error(report);
 }

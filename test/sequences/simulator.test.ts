@@ -2,10 +2,10 @@ import { describe, test } from 'vitest';
 import { listSeeds, runSequence } from './run-sequence.ts';
 import { createSimulatorPlatform } from './simulator-platform.ts';
 
-const shrinkMs = Number(process.env.LAB_TEST_SHRINK_MS ?? 60_000);
+const shrinkMs = Number(process.env.LAB_TEST_SHRINK_MS ?? 300_000);
 
 describe.each(['xl', 'xm'] as const)('on a simulated dom0 with %s', (toolstack) => {
-  test.each(listSeeds(1))('sequence %i keeps every invariant', (seed) =>
+  test.each(listSeeds(4))('sequence %i keeps every invariant', { timeout: 3_600_000 }, (seed) =>
     runSequence(createSimulatorPlatform(toolstack), seed, shrinkMs),
   );
 });
