@@ -83,7 +83,7 @@ export function createTextCheckView(): CheckView {
       columns = listFigureColumns(measuredBy);
       const probed = endpoints.map((endpoint) => endpoint.replace(/^:/, 'port '));
       const name = contains.length > 0 ? `${resource}: ${contains.join(', ')}` : resource;
-      const heading = probed.length > 0 ? `${name} (probing ${joinWithAnd(probed)})` : name;
+      const heading = probed.length > 0 ? `${name} (${joinWithAnd(probed)})` : name;
       const withTitles = alignFigures('', heading, columns);
       print(
         columns.length > 0 && withTitles.includes('\n') ? `${heading}\n${alignFigures('', '', columns)}` : withTitles,

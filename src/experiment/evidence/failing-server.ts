@@ -90,7 +90,11 @@ export function findFailingServer(
     ...listGuestsHoldingResource(sample, id),
     ...listFormerHolders(history, id),
   ]);
-  const workingNode = holders.find((node) => running.includes(node) && !suspects.some((other) => other.node === node));
+  // A service that merely took too long to recover works on both nodes, so their differences explain nothing.
+  const references = violations.every(({ type }) => type === 'downtime') ? [] : holders;
+  const workingNode = references.find(
+    (node) => running.includes(node) && !suspects.some((other) => other.node === node),
+  );
   const server = identifyServer(resources, cluster.endpoints);
   // The final messages from a deliberately stopped unit explain nothing.
   const [, stopped] = /^lab fault stop-unit \S+ (\S+)/.exec(history.periods.at(-1)?.message ?? '') ?? [];

@@ -42,6 +42,12 @@ describe('after a fault on a', () => {
     ['a powered-off node is no reference', 'OA', [buildViolation('unreachable')], { workingNode: undefined }],
     ['a node that also failed is no reference', '--', [failedOn('b'), failedOn('a')], { workingNode: undefined }],
     ['a failed start is compared with the node that took over', '--A', [failedOn('b')], { workingNode: 'c' }],
+    [
+      'a slow recovery is not compared with another node',
+      '-A',
+      [buildViolation('downtime')],
+      { workingNode: undefined },
+    ],
     ['client errors point to the active node', '-A', [buildViolation('read-failed')], { workingNode: 'a' }],
   ])('%s', ([, state, violations, expected]) => {
     expect(findServer(state, violations)).toMatchObject({ node: 'b', ...expected });

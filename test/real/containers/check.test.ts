@@ -39,7 +39,7 @@ test('a bug is printed with a rerun command, and appears in the JUnit and HTML r
   expect(stdout.split('\n')).toEqual([
     expect.stringContaining("note     resources.xml defines no fence devices; using lab's fence devices"),
     'expected   web runs on one guest and accepts connections on 192.168.77.100:7001',
-    'web (probing 192.168.77.100:7001)',
+    'web (192.168.77.100:7001)',
     `  FAILED   ${message}`,
     '           rerun   lab check web --only main-process-dies',
     '0 passed, 1 failed',
