@@ -66,7 +66,15 @@ export const diskImagesChapter = chapter('2', 'Disk images', ({ on, onEach }, la
     if (bytes === undefined) return;
     // A sandbox host already has the prebuilt image.
     const isUsable = (readers: HostReaders) => 'install' in disk && isSandboxProvidedImage(readers, disk);
-    const file = { path: disk.path, bytes, owner: lab, users: 'install' in disk ? undefined : lab.guests, isUsable };
+    // For containers, the image is only a placeholder, whose size may differ from lab.yaml.
+    const expectedBytes = hasContainerGuests(lab) ? undefined : bytes;
+    const file = {
+      path: disk.path,
+      bytes: expectedBytes,
+      owner: lab,
+      users: 'install' in disk ? undefined : lab.guests,
+      isUsable,
+    };
     host.step(
       name,
       ensureFileCreated(`Create ${disk.path}`, file, (path) => dd(path, formatBinarySize(bytes))),

@@ -32,7 +32,7 @@ import {
   writeRegistryEntry,
 } from '../labs/registry.ts';
 import { formatLabLocation } from '../labs/host-location.ts';
-import { invalidInput, getErrorMessage, RefusedError } from '../model/errors.ts';
+import { invalidInput, getErrorMessage, RefusedError, RunFailedError } from '../model/errors.ts';
 import type { StepEvent } from '../model/event.ts';
 import { type Chapter, listChapterSteps } from '../model/step.ts';
 import { joinWithAnd } from '../util/text.ts';
@@ -72,7 +72,7 @@ export async function provisionLab(
     if (without) await assertCanStartWithout(context, without);
     const removedNames = lab.leaving.map(({ name }) => name).join(', ');
     const reason = removedNames === '' ? '' : `lab.yaml no longer defines ${removedNames}, so `;
-    const steps = await runChapters(context, [...edits, ...chapters], {
+    const running = runChapters(context, [...edits, ...chapters], {
       ...options,
       destructionHeading: `${reason}lab up will remove the following from ${lab.name}`,
       isDestructionRequested: without !== undefined,
@@ -81,9 +81,12 @@ export async function provisionLab(
       mayRerunSteps: !without,
       mayBeAbsent: true,
     });
-    // The dry run still shows the chapters, but ends like the real run.
-    if (unmet) throw invalidInput('--only', unmet.message, unmet.hint);
-    return { lab, steps };
+    if (!unmet) return { lab, steps: await running };
+    // The dry run still shows the chapters and their failures, but ends like the real run.
+    await running.catch((error: unknown) => {
+      if (!(error instanceof RunFailedError)) throw error;
+    });
+    throw invalidInput('--only', unmet.message, unmet.hint);
   });
 }
 

@@ -6,6 +6,7 @@ import { filterByHost, findNearestLabFile, getStoredLabConfig, type SelectedLab 
 import { formatLabLocation } from '../labs/host-location.ts';
 import { readLabRegistry } from '../labs/registry.ts';
 import { InvalidInputError } from '../model/errors.ts';
+import { indentLines } from '../util/text.ts';
 import { type LabContext, type OpenContextOptions, withLabContext } from './context.ts';
 import { listLocalPaths } from './outside-files.ts';
 import { emitNotice, type Session } from './session.ts';
@@ -65,7 +66,7 @@ export async function withExistingLabContext<T>(
       const { lab } = context;
       const reason = problem ?? (session.chosen ? undefined : findDiscrepancy(context));
       const fallback = `using the last applied configuration of ${lab.name} on ${formatLabLocation(lab)}`;
-      if (reason !== undefined) emitNotice(session, `${reason}\n  ${fallback}`);
+      if (reason !== undefined) emitNotice(session, `${fallback}, because ${reason}`);
       return work({ ...context, lab: withoutMissingFiles(lab) });
     };
     return withLabContext(selected, start, { ...options, ignoresEdits: true });
@@ -76,6 +77,6 @@ export async function withExistingLabContext<T>(
     if (hasStarted || session.chosen || !(error instanceof InvalidInputError)) throw error;
     const chosen = await findAppliedLabFile(session);
     if (!chosen) throw error;
-    return open({ ...session, chosen }, error.message);
+    return open({ ...session, chosen }, `lab.yaml is invalid:\n${indentLines(error.message, 2)}`);
   }
 }

@@ -31,6 +31,9 @@ async function preview(shell: LabShell, model: LabModel, args: readonly string[]
   return plan;
 }
 
+const startsSandbox = ({ stdout }: CliResult) =>
+  parseStepRecords(stdout).some(({ chapter, verdict }) => chapter === 'sandbox' && verdict === 'change');
+
 function expectPlanKept(shell: LabShell, model: LabModel, plan: CliResult, result: CliResult): void {
   if (plan.code !== result.code)
     shell.fail(
@@ -46,7 +49,9 @@ async function runChecked(shell: LabShell, model: LabModel, args: readonly strin
   const plan = await preview(shell, model, args);
   const before = model.isSettled && plan?.code !== 0 ? await shell.readInventory() : undefined;
   const result = await shell.run(addOptions(args));
-  if (plan) expectPlanKept(shell, model, plan, result);
+  // A dry run cannot see into a stopped sandbox. If the command refuses once it has started it, plan again.
+  const wasBlind = plan && result.code !== 0 && plan.code === 0 && startsSandbox(plan);
+  if (plan) expectPlanKept(shell, model, (wasBlind && (await preview(shell, model, args))) || plan, result);
   const hasChanged = result.code !== 0 && before?.length && !isDeepStrictEqual(before, await shell.readInventory());
   const isRefusal = plan !== undefined || result.code === 2;
   if (hasChanged && isRefusal) shell.fail(`the command refused, but changed the host\n${describeFailure(result)}`);

@@ -96,7 +96,7 @@ test('status, ssh and logs work while lab.yaml has a typo', async () => {
 
   for (const command of ['status', 'ssh node1 -- true', 'logs node1']) {
     const { exitCode, all } = await lab.run(...command.split(' '));
-    expect(all).toMatch(/pakages[^]*using the last applied configuration of compose/);
+    expect(all).toMatch(/using the last applied configuration of compose[^]*pakages/);
     expect(exitCode).toBe(0);
   }
 });
@@ -106,7 +106,7 @@ test('status and down work by name after the project is deleted', async () => {
 
   for (const command of ['status', 'down']) {
     const { code, stderr } = await spawnLab([command, '--name', 'compose']).ended;
-    expect(stderr).toMatch(/lab\.yaml does not exist\n +using the last applied configuration/);
+    expect(stderr).toMatch(/using the last applied configuration .*lab\.yaml does not exist/);
     expect(code).toBe(0);
   }
 });
