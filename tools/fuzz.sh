@@ -8,7 +8,7 @@ tests=(
   test/fuzz config/hostile interruptions/host-failures interruptions/kill-points interruptions/destroy test/sequences
 )
 if [ "${1:-}" = --containers ]; then
-  tests=(--project sequences containers/sequences.test)
+  tests=(--project sequences containers/sequences.test --testNamePattern 'keeps every invariant')
   shift
 fi
 for round in $(seq "${1:-100}"); do

@@ -1,6 +1,6 @@
 import { hasImageData } from '../facts/image-data.ts';
 import { $, type Change, command, decodeText, type NewFileChange } from '../model/change.ts';
-import { UnmanagedObjectError, RefusedError, UnusableFileError } from '../model/errors.ts';
+import { UnmanagedObjectError, UnusableFileError } from '../model/errors.ts';
 import type { FileStat } from '../model/host.ts';
 import { getWorkDirectoryPath } from '../model/marker.ts';
 import type { HostReaders, Task } from '../model/step.ts';
@@ -53,7 +53,7 @@ export function ensureImageInstalled(title: string, options: InstallOptions): Ta
         );
       if (stat?.kind === 'file') return [];
       const hint = 'provide an image at that path, or set image.install to {debian: bookworm} in lab.yaml to build one';
-      throw new RefusedError(
+      throw new UnusableFileError(
         `base image ${path} does not exist and will not be built, because image.install is "none"`,
         hint,
       );

@@ -114,7 +114,7 @@ export class RefusedError extends LabError {}
 /** A change cannot be applied while the guest is running. */
 export class RestartRequiredError extends RefusedError {}
 
-/** An existing file is incomplete or has the wrong size. No step repairs it, so the run does not start. */
+/** A file is missing, incomplete or has the wrong size. No step repairs it, so the run does not start. */
 export class UnusableFileError extends RefusedError {}
 
 /** A conflicting object that no lab created, and that `--adopt all` would take over. */

@@ -3,7 +3,7 @@ import { buildLabConfig, type LabConfig } from '../rules/lab-files.ts';
 import { expectConvergence, mustRun } from './convergence.ts';
 import { anyEdit, anyGuest, guestNames } from './edits.ts';
 import { expectMarkersIntact, writeMarkers } from './markers.ts';
-import { isFullUp, type LabModel, listGuests } from './model.ts';
+import { isFullUp, type LabModel, listGuests, listNodes } from './model.ts';
 import type { Kill, Platform } from './platform.ts';
 import { runAndFollowHints, runAndKill } from './run-command.ts';
 import type { LabShell } from './shell.ts';
@@ -24,9 +24,11 @@ async function checkLab(shell: LabShell, model: LabModel): Promise<void> {
   copy.writeConfig(model.config);
 }
 
-/** Checks that the guest or snapshot which a command names may exist. Other tests cover misspelt names. */
+/** Checks that the guests or the snapshot that a command needs may exist. Other tests cover misspelt names. */
 function hasTargets({ config, applied, snapshots }: LabModel, args: readonly string[]): boolean {
   const target = args.at(-1) ?? '';
+  // A single node fails every scenario, and rightly so.
+  if (args[0] === 'check') return listNodes(config).length > 1;
   if (args[0] === 'snapshot') return args[1] === 'save' || snapshots.has(target);
   return !guestNames.includes(target) || [config, applied].flatMap(listGuests).includes(target);
 }
@@ -43,7 +45,7 @@ export const labCommand = (args: readonly string[], kill?: Kill): SequenceComman
 });
 
 /** @param edit - undefined to revert the edits that have not been applied */
-function editCommand(platform: Platform, edit: LabConfig | undefined, next?: SequenceCommand): SequenceCommand {
+export function editCommand(platform: Platform, edit: LabConfig | undefined, next?: SequenceCommand): SequenceCommand {
   const apply = (model: LabModel) => (edit ? buildLabConfig(edit, model.config) : model.applied);
   return {
     check: (model) => platform.canRun(apply(model)) && JSON.stringify(apply(model)) !== JSON.stringify(model.config),

@@ -39,6 +39,9 @@ export const isFullUp = (args: readonly string[]): boolean =>
 export const listGuests = ({ guests }: LabConfig): readonly string[] =>
   Object.entries(guests as object).flatMap(([name, guest]) => (guest ? name : []));
 
+export const listNodes = (config: LabConfig): readonly string[] =>
+  listGuests(config).filter((name) => (config.guests as Record<string, LabConfig>)[name]?.cluster !== false);
+
 /** Drops the markers of the guests that `lab up --yes` is about to remove or replace, according to its dry run. */
 export function approveDestructiveChanges(model: LabModel, plan: readonly StepRecord[]): void {
   const destroyed = plan.flatMap(({ changes }) => changes.flatMap(({ destroys }) => destroys ?? [])).join('\n');

@@ -5,11 +5,16 @@ import fc from 'fast-check';
 import type { SimulatorState } from '../../src/simulator/state.ts';
 import { runLab } from '../cli/in-process.ts';
 import { runLabProcess } from '../cli/process.ts';
+import type { LabConfig } from '../rules/lab-files.ts';
 import { labEdits, needsRealGuests, simulatedConfigs } from './edits.ts';
 import type { Platform } from './platform.ts';
 
 /** These keys select another lab. */
 const identityKeys = ['name', 'host', 'directory', 'hosts.NAME.at'];
+
+/** `image.install: none` requires an image from the user, which a new host does not have. */
+const withoutPrebuiltImage = (edit: LabConfig) =>
+  Object.fromEntries(Object.entries(edit).filter(([key, value]) => key !== 'image.install' || value !== 'none'));
 
 /** Units, domain configs and network interfaces. The simulator derives its routes from the interfaces' addresses. */
 const inventoryDirectories = ['etc/systemd/system', 'etc/init.d', 'etc/xen', 'etc/xen/auto', 'sys/class/net'];
@@ -34,7 +39,7 @@ function readInventory(directory: string): readonly string[] {
 export const createSimulatorPlatform = (toolstack: keyof typeof simulatedConfigs): Platform => ({
   project: 'examples/resource-agent',
   config: simulatedConfigs[toolstack],
-  edits: labEdits.filter((edit) => !identityKeys.some((key) => key in edit)),
+  edits: labEdits.filter((edit) => !identityKeys.some((key) => key in edit)).map(withoutPrebuiltImage),
   canRun: (config) => !needsRealGuests(config),
   hasSandbox: false,
   faults: ['power', 'pause'],

@@ -1,0 +1,36 @@
+import type { LabConfig } from '../rules/lab-files.ts';
+import { editCommand, labCommand, type SequenceCommand } from './commands.ts';
+import type { Platform } from './platform.ts';
+
+/* Shrunk sequences that once failed. A seed stands for another sequence whenever the generators change. */
+
+/** Each step is a command line or an edit. */
+type Steps = readonly (string | LabConfig)[];
+
+export const pastFailures: Readonly<Record<'simulator' | 'containers', Readonly<Record<string, Steps>>>> = {
+  simulator: {
+    'a guest is added while the lab is stopped': ['up', 'down', { 'guests.rei': {} }, 'up'],
+    'a fault targets a stopped guest': ['up', 'down', 'fault power molly'],
+    'the fence test runs on a lab with a pending edit': ['up', { 'guests.rei': {} }, 'fence-test --real molly'],
+    'the subnet changes': ['up', { 'network.subnet': '10.1.2.0/24' }, 'up'],
+  },
+  containers: {
+    'the fence daemon changes its address, then its port': [
+      'up',
+      { 'fencing.address': '225.0.0.13' },
+      'up',
+      { 'fencing.port': 1230 },
+      'up',
+    ],
+    'the fence device is replaced': ['up', { 'fencing.device': 'ipmi' }, 'up', { 'fencing.device': 'virsh' }, 'up'],
+    'the subnet and the image size change': [
+      { 'cluster.resources': undefined },
+      'up',
+      { 'network.subnet': '10.1.2.0/24', 'image.size': '20G' },
+      'up',
+    ],
+  },
+};
+
+export const toCommands = (platform: Platform, steps: Steps): readonly SequenceCommand[] =>
+  steps.map((step) => (typeof step === 'string' ? labCommand(step.split(' ')) : editCommand(platform, step)));
