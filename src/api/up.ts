@@ -10,6 +10,7 @@ import {
 import type { Lab } from '../config/lab.ts';
 import { buildUpChapters, type LabContext, withLabContext } from '../context/context.ts';
 import { assertInstallMethodKnown } from '../context/install-method.ts';
+import { isLabAbsent } from '../context/lab-not-found.ts';
 import { checkMachineAfterPlan } from '../context/machine-checks.ts';
 import { pullAndPinOciImages } from '../context/oci-images.ts';
 import { confirmFilesOutsideProject } from '../context/outside-files.ts';
@@ -32,7 +33,7 @@ import {
   writeRegistryEntry,
 } from '../labs/registry.ts';
 import { formatLabLocation } from '../labs/host-location.ts';
-import { invalidInput, getErrorMessage, RefusedError, RunFailedError } from '../model/errors.ts';
+import { invalidInput, getErrorMessage, readIfReachable, RefusedError, RunFailedError } from '../model/errors.ts';
 import type { StepEvent } from '../model/event.ts';
 import { type Chapter, listChapterSteps } from '../model/step.ts';
 import { joinWithAnd } from '../util/text.ts';
@@ -96,10 +97,13 @@ export async function provisionLab(
  */
 async function assertCanStartWithout(context: LabContext, absent: readonly string[]): Promise<void> {
   const { lab, hosts, session } = context;
+  const on = (name: string) => hosts.host(name);
+  // A dry run cannot see into a stopped sandbox. The real run has started it by now.
+  const isHostUp = await readIfReachable(() => on(lab.firstHost.name).stat('/'));
+  if (!isHostUp && !(await isLabAbsent(context))) return;
   const action = `start the cluster without ${joinWithAnd(absent)}`;
   assertLayoutApplied(context, action);
   const nodes = lab.guests.filter(({ name, cluster }) => cluster && !absent.includes(name));
-  const on = (name: string) => hosts.host(name);
   if ((await isClusterConfigured({ host: on(lab.firstHost.name), on }, lab, nodes)) !== false) return;
   throw new RefusedError(
     `cannot ${action}, because lab up has not yet configured the cluster with all of its nodes`,

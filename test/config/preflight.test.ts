@@ -41,6 +41,7 @@ test.each([
 test.each([
   ['fencing: { port: 1230 }', 'fencing.port: 1229 → 1230 (applies in place)'],
   ['fencing: { options: { password: hunter2 } }', 'fencing.options: changed (applies in place)'],
+  ['fencing: { device: ipmi }', 'fencing.device: changed (requires rebuilding the lab)'],
   ['guests: [molly, frederick, rei]', 'guests.rei: added (applies in place)'],
   ['network: { subnet: 10.9.0.0/24 }', 'network.subnet: 192.168.77.0/24 → 10.9.0.0/24 (requires a guest restart)'],
   ['proxy: http://proxy:3142', 'proxy: unset → http://proxy:3142 (existing guests keep the old value until a rebuild)'],

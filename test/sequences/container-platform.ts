@@ -22,7 +22,7 @@ const transientUnits = /^(session-|user[@-]|ssh@|virt|libvirtd|systemd-)/;
 
 const inventoryScript = `
 systemctl list-units --type=service,timer --state=active,failed --no-legend --plain | awk '{ print $1, $3 }'
-ls /etc/systemd/system | sed 's/^/unit file /'
+find /etc/systemd/system ! -type d | sed 's/^/unit file /'
 ip -o link show type bridge | awk '{ print "bridge", $2 }'
 ip -4 route | sed 's/^/route /'
 virsh -c qemu:///system -q list --all | awk '{ print "domain", $2, $3 }'`;

@@ -23,6 +23,8 @@ export const pastFailures: Readonly<Record<'simulator' | 'containers', Readonly<
       'up',
     ],
     'the fence device is replaced': ['up', { 'fencing.device': 'ipmi' }, 'up', { 'fencing.device': 'virsh' }, 'up'],
+    'a UUID changes': ['up', { 'guests.NAME.uuid': '8d1a8210-69de-4c55-8cf8-deb2356fc7b2' }, 'up'],
+    'the cluster starts without a node in a stopped sandbox': ['up', 'sandbox down', 'up --without frederick'],
     'the subnet and the image size change': [
       { 'cluster.resources': undefined },
       'up',

@@ -49,6 +49,10 @@ const imageInstall: EditRule = {
   ],
 };
 
+/** The agents for all emulated devices are installed together. */
+const listAgentGroups = ({ fencing }: Lab) =>
+  fencing.device.map((device) => (device === 'xvm' || device === 'sbd' ? device : 'emulated'));
+
 /** corosync cannot reload its timing and quorum options. */
 const clusterOption: EditRule = {
   ...restart,
@@ -161,14 +165,16 @@ export const editRules: Readonly<Record<string, EditRule>> = {
   'guests.NAME.image.install': imageInstall,
   'guests.NAME.image.oci': inPlace,
 
-  // sbd is part of the image.
+  // sbd and the fence agents are part of the image.
   'fencing.device': {
     ...rebuild,
     exceptions: [
       {
         effect: 'in-place',
-        condition: 'if the use of the quorum disk is unchanged',
-        applies: ({ applied, desired }) => !applied.cluster.tieBreaker === !desired.cluster.tieBreaker,
+        condition: 'when removing or reordering devices other than `sbd`, or switching among the emulated ones',
+        applies: ({ applied, desired }) =>
+          !applied.cluster.tieBreaker === !desired.cluster.tieBreaker &&
+          listAgentGroups(desired).every((name) => listAgentGroups(applied).includes(name)),
       },
     ],
   },

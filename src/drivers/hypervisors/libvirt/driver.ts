@@ -110,7 +110,14 @@ async function planDefinition(host: HostReader, lab: Lab, guest: Guest): Promise
     const edited = addDomainOwnershipMarker(editDomainXml(xml, hardware, name), marker);
     const changedLines = edited.split('\n').filter((line) => !xml.includes(line));
     const why = `change ${changedLines.map((line) => line.trim()).join(' ')}`;
-    return edited === xml ? [] : [{ ...define(edited), why, isGenerated: true }];
+    if (edited === xml) return [];
+    // libvirt rejects a domain with the same name but a different UUID.
+    const hasNewUuid = !xml.includes(`<uuid>${guest.uuid.toLowerCase()}</uuid>`);
+    const undefine = hasNewUuid && isDomainShutOff((await libvirtClient.readStates(host)).get(name));
+    return [
+      ...(undefine ? [command(libvirtClient.virshArgv('undefine', name))] : []),
+      { ...define(edited), why, isGenerated: true },
+    ];
   }
   if (!lab.adopt?.includes(name))
     throw createUnmanagedError(`domain ${name}`, current.mark?.lab, formatAdoptArgs(lab.adopt, name));
