@@ -1,11 +1,13 @@
-import type { Lab } from '../../src/config/lab.ts';
+import type { Guest, Lab, RemovedGuest } from '../../src/config/lab.ts';
 import { ensureOffNodesConfirmed } from '../../src/drivers/clusters/pacemaker/stop.ts';
 import { getDrivers } from '../../src/drivers/index.ts';
 import { filterAsync } from '../../src/util/async-arrays.ts';
+import { command } from '../../src/model/change.ts';
 import { readIfReachable } from '../../src/model/errors.ts';
 import type { Chapter, HostReaders, Task } from '../../src/model/step.ts';
 import { listSandboxHosts, type SandboxPaths } from '../../src/sandbox/host/paths.ts';
 import { ensureSandboxStopped } from '../../src/sandbox/host/stop.ts';
+import { ensureFaultsCleared } from '../../src/steps/active-faults.ts';
 import { chapter, singleStepChapter } from '../../src/steps/chapter.ts';
 import { task } from '../../src/steps/task.ts';
 import { createNodeStepAdder } from '../guests/node-steps.ts';
@@ -16,8 +18,9 @@ import { getStackRecipes } from '../stack.ts';
  * Implements `lab down`. The cluster software is stopped on all guests before they shut down, so that none is
  * fenced for leaving.
  * @param unreachableNames - running guests that do not accept SSH logins
+ * @param hasFaults - whether `lab fault` has injected any faults that are still active
  */
-export const stopGuestsChapter = (lab: Lab, unreachableNames: readonly string[] = []): Chapter =>
+export const stopGuestsChapter = (lab: Lab, unreachableNames: readonly string[] = [], hasFaults = false): Chapter =>
   chapter('down', 'Stop the guests', (lines) => {
     const { on, forEach, inParallel } = lines;
     const { hypervisor } = getDrivers(lab);
@@ -54,7 +57,20 @@ export const stopGuestsChapter = (lab: Lab, unreachableNames: readonly string[] 
 
     // Include the unreachable guests again, because fencing may have restarted them.
     forEach(all, (guest) => on(guest.host).step('stop', stop(guest)));
+
+    // A fault must not outlive the run, because clearing a power loss boots the guest.
+    if (!hasFaults) return;
+    forEach(lab.hosts, ({ name }) => on(name).step('faults', ensureFaultsCleared(lab)));
+    forEach(all, (guest) => on(guest.host).step('off', ensureNotRestarted(lab, guest)));
   })([]);
+
+/** Powers off a guest that has only just been started, and so would ignore a shutdown request. */
+function ensureNotRestarted(lab: Lab, guest: Guest | RemovedGuest): Task {
+  const { isRunning, argv } = getDrivers(lab).hypervisor;
+  return task({ title: `Keep ${guest.name} powered off` }, async (readers) =>
+    (await isRunning(readers, guest)) ? [command(argv('destroy', guest), { stops: guest.name })] : [],
+  );
+}
 
 /**
  * Wraps a stop task to power off the guest immediately if the cluster has lost it, just as the cluster would.

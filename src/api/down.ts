@@ -13,6 +13,7 @@ import type { HostName } from '../model/host.ts';
 import type { Chapter } from '../model/step.ts';
 import { listSandboxHosts } from '../sandbox/host/paths.ts';
 import { readRunningPid } from '../sandbox/running-pid.ts';
+import { readActiveFaults } from '../steps/active-faults.ts';
 
 /**
  * Stops the cluster, then the guests.
@@ -45,7 +46,7 @@ async function readStoppedSandboxHosts({ lab, hosts, sandbox }: LabContext): Pro
  */
 async function buildStopChapters(context: LabContext, stoppedHosts: readonly HostName[]): Promise<readonly Chapter[]> {
   const { lab, sandbox } = context;
-  if (!sandbox || stoppedHosts.length === 0) return [stopGuestsChapter(lab, await findUnreachableGuests(context))];
+  if (!sandbox || stoppedHosts.length === 0) return [await buildStopGuestsChapter(context)];
   if (stoppedHosts.length < lab.hosts.length) {
     // Pacemaker will not stop until it has fenced the lost guests, which only their host can confirm.
     throw new LabError(
@@ -55,6 +56,12 @@ async function buildStopChapters(context: LabContext, stoppedHosts: readonly Hos
   }
   await notifyIfOwnedByOtherUser(context, sandbox);
   return [sandboxAlreadyStoppedChapter(sandbox)];
+}
+
+/** Builds the chapter that stops the guests on hosts that are running. */
+export async function buildStopGuestsChapter(context: LabContext): Promise<Chapter> {
+  const [unreachable, faults] = await Promise.all([findUnreachableGuests(context), readActiveFaults(context)]);
+  return stopGuestsChapter(context.lab, unreachable, faults.length > 0);
 }
 
 /** Calibrated for the reference machine. On its own, ssh would wait a minute for a frozen guest. */

@@ -1,4 +1,4 @@
-import { stopGuestsChapter, stopSandboxChapter } from '../../recipes/runs/down.ts';
+import { stopSandboxChapter } from '../../recipes/runs/down.ts';
 import { selectChaptersById } from '../../recipes/runs/up.ts';
 import { buildUpChapters, type LabContext, type OpenContextOptions, withLabContext } from '../context/context.ts';
 import { notifyIfLabAbsent, notifyIfOwnedByOtherUser } from '../context/lab-not-found.ts';
@@ -15,7 +15,7 @@ import { listChapterSteps } from '../model/step.ts';
 import type { SandboxPaths } from '../sandbox/host/paths.ts';
 import { destroySandboxChapter } from '../sandbox/host/stop.ts';
 import { readRunningPid } from '../sandbox/running-pid.ts';
-import { findUnreachableGuests } from './down.ts';
+import { buildStopGuestsChapter } from './down.ts';
 import { prepareProvisioning } from './up.ts';
 import { checkMachineAfterPlan } from '../context/machine-checks.ts';
 
@@ -55,7 +55,7 @@ export const stopSandbox = (session: Session): Promise<void> =>
   withSandboxContext(session, async (context, sandbox) => {
     if (await notifyIfLabAbsent(context)) return;
     const pid = await readRunningPid(context.hosts.host(sandbox.machine.name), sandbox);
-    const guests = pid === undefined ? [] : [stopGuestsChapter(context.lab, await findUnreachableGuests(context))];
+    const guests = pid === undefined ? [] : [await buildStopGuestsChapter(context)];
     await runChapters(context, [...guests, stopSandboxChapter(listChapterSteps(guests), context.lab)], {
       command: 'lab sandbox down',
     });

@@ -12,6 +12,7 @@ export const pastFailures: Readonly<Record<'simulator' | 'containers', Readonly<
     'a guest is added while the lab is stopped': ['up', 'down', { 'guests.rei': {} }, 'up'],
     'a fault targets a stopped guest': ['up', 'down', 'fault power molly'],
     'the fence test runs on a lab with a pending edit': ['up', { 'guests.rei': {} }, 'fence-test --real molly'],
+    'the lab is stopped during a power fault': ['up', 'fault power molly', { 'guests.NAME.nodeId': 7 }, 'up'],
     'the subnet changes': ['up', { 'network.subnet': '10.1.2.0/24' }, 'up'],
   },
   containers: {
@@ -23,6 +24,7 @@ export const pastFailures: Readonly<Record<'simulator' | 'containers', Readonly<
       'up',
     ],
     'the fence device is replaced': ['up', { 'fencing.device': 'ipmi' }, 'up', { 'fencing.device': 'virsh' }, 'up'],
+    'the lab is stopped during a power fault': ['up', 'fault power molly', { 'guests.NAME.nodeId': 7 }, 'up'],
     'a UUID changes': ['up', { 'guests.NAME.uuid': '8d1a8210-69de-4c55-8cf8-deb2356fc7b2' }, 'up'],
     'the cluster starts without a node in a stopped sandbox': ['up', 'sandbox down', 'up --without frederick'],
     'the subnet and the image size change': [
