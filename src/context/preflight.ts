@@ -1,5 +1,6 @@
 import { listHostRequirements } from '../../recipes/hosts/requirements.ts';
 import { getBaseDomainFilePath } from '../../recipes/hosts/base-domain-file.ts';
+import { isInSubnet, parseSubnet } from '../config/addresses.ts';
 import { getGuestDiskHost, type Guest, isDevicePath, type Lab, scopeLabToHost } from '../config/lab.ts';
 import { describeEdit, findRequiredAction, type GuestStates } from '../config/preflight.ts';
 import { isDomainAlive } from '../drivers/hypervisors/hypervisor-driver.ts';
@@ -12,6 +13,7 @@ import { preflightChapterId } from '../model/ids.ts';
 import type { Chapter } from '../model/step.ts';
 import { singleStepChapter } from '../steps/chapter.ts';
 import { task } from '../steps/task.ts';
+import { assertDefined } from '../util/assert-defined.ts';
 import { filterAsync } from '../util/async-arrays.ts';
 import { listLabEdits } from './applied-lab.ts';
 import type { LabContext } from './context.ts';
@@ -34,7 +36,10 @@ export async function assertEditsApplicable(
   if (!applied || edits.length === 0) return [];
 
   const states = await readGuestStates(context, applied);
-  const descriptions = edits.map((edit) => describeEdit(edit, states));
+  const descriptions = [
+    ...edits.map((edit) => describeEdit(edit, states)),
+    ...describeStrandedVirtualIps(applied, lab),
+  ];
   const obstacles = edits.flatMap((edit) => findRequiredAction(edit, states) ?? []);
   const check = task({ title: 'Compare lab.yaml with the last applied version' }, async (readers) => {
     if (obstacles.length === 0) return descriptions.map(noticeChange);
@@ -51,6 +56,19 @@ export async function assertEditsApplicable(
   // A refusal runs on its own, so that it is reported like any other failed step, and nothing else is planned.
   if (obstacles.length > 0) await runChapters(context, [chapter], { ...options, command: 'lab up' });
   return [chapter];
+}
+
+/** Warns about the virtual IPs that a new subnet leaves behind. Pacemaker would find no interface for them. */
+function describeStrandedVirtualIps(applied: Lab, desired: Lab): readonly string[] {
+  const { resources } = desired;
+  if (!resources || applied.network.subnet === desired.network.subnet) return [];
+  const isInLab = ({ networks }: Lab, address: string) =>
+    networks.some(({ subnet }) => isInSubnet(assertDefined(parseSubnet(subnet), 'a subnet'), address));
+  return (getDrivers(desired).cluster.listVirtualIps?.(decodeText(resources.read())) ?? [])
+    .filter((address) => isInLab(applied, address) && !isInLab(desired, address))
+    .map(
+      (address) => `warning: virtual IP ${address} in ${resources.name} is outside the new subnet, so it cannot start`,
+    );
 }
 
 async function readGuestStates({ lab, hosts, sandbox }: LabContext, applied: Lab): Promise<GuestStates> {

@@ -110,7 +110,7 @@ function createRecordWriter(found: Uint8Array | undefined) {
   let current = found;
   return (lines: readonly string[]): readonly Change[] => {
     if (lines.join('') === (decodeText(current) ?? '')) return [];
-    const write = file(recordPath, 0o600, lines.join(''), current);
+    const write = { ...file(recordPath, 0o600, lines.join(''), current), isGenerated: true as const };
     current = write.after;
     return [write];
   };

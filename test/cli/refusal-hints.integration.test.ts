@@ -73,3 +73,13 @@ test.each([
   expect(stderr).toContain('Failed: Boot molly');
   expect(stderr.includes('lab up --without molly')).toBe(works);
 });
+
+test('before a restart is suggested for a new subnet, a virtual IP in the old one is pointed out', async () => {
+  const cwd = await createRunningLabCopy();
+  writeFileSync(join(cwd, 'vip.crm'), 'primitive vip IPaddr2 params ip=192.168.77.100\n');
+  writeLabFile(cwd, 'guests: [molly, frederick]\ncluster: { resources: vip.crm }\nnetwork: { subnet: 10.1.2.0/24 }');
+
+  const { stderr } = await run(cwd, 'up');
+
+  expect(stderr).toContain('warning: virtual IP 192.168.77.100 in vip.crm is outside the new subnet');
+});
