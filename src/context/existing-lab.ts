@@ -1,11 +1,12 @@
-import { existsSync, readFileSync, realpathSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import type { Lab } from '../config/lab.ts';
+import { readRegularFile } from '../config/local-files.ts';
 import { DEFAULT_LAB_NAME } from '../config/schema/values.ts';
 import { tryParseLabConfig } from '../drivers/parse-lab.ts';
 import { filterByHost, findNearestLabFile, getStoredLabConfig, type SelectedLab } from '../labs/find-lab.ts';
 import { formatLabLocation } from '../labs/host-location.ts';
 import { readLabRegistry } from '../labs/registry.ts';
-import { InvalidInputError } from '../model/errors.ts';
+import { invalidInput, InvalidInputError } from '../model/errors.ts';
 import { indentLines } from '../util/text.ts';
 import { type LabContext, type OpenContextOptions, withLabContext } from './context.ts';
 import { listLocalPaths } from './outside-files.ts';
@@ -21,8 +22,8 @@ async function findAppliedLabFile(session: Session): Promise<SelectedLab | undef
   const entries = filterByHost(session, readLabRegistry(session.env));
   const isByName = session.name !== undefined && session.file === undefined && !session.isNameFromEnv;
   const file = isByName ? undefined : (session.file ?? findNearestLabFile());
-  if (!isByName && (file === undefined || !existsSync(file))) return undefined;
-  const text = file === undefined ? '' : readFileSync(file, 'utf8');
+  if (!isByName && file === undefined) return undefined;
+  const text = file === undefined ? '' : String(readRegularFile(file, (why) => invalidInput(file, why)));
   // The file may not even parse. If it does, another `directory` makes it a separate lab.
   const writtenName = /^name: *["']?([\w-]+)/m.exec(text)?.[1];
   const config = file === undefined ? undefined : tryParseLabConfig(text);
@@ -32,7 +33,7 @@ async function findAppliedLabFile(session: Session): Promise<SelectedLab | undef
     .filter(({ directory }) => !config || config.directory === directory);
   if (matching[0]) return matching.length === 1 ? getStoredLabConfig(matching[0]) : undefined;
   // Simulated labs are not registered.
-  if (file === undefined || session.host === undefined) return undefined;
+  if (file === undefined || !session.host?.startsWith('simulated:')) return undefined;
   const copy = await loadLabFromHost(session.name ?? writtenName ?? DEFAULT_LAB_NAME, session);
   return copy && { ...copy, file };
 }
@@ -75,7 +76,10 @@ export async function withExistingLabContext<T>(
     return await open(session);
   } catch (error) {
     if (hasStarted || session.chosen || !(error instanceof InvalidInputError)) throw error;
-    const chosen = await findAppliedLabFile(session);
+    // The first error is the one that names the user's mistake.
+    const chosen = await findAppliedLabFile(session).catch((other: unknown) => {
+      throw other instanceof InvalidInputError ? error : other;
+    });
     if (!chosen) throw error;
     return open({ ...session, chosen }, `lab.yaml is invalid:\n${indentLines(error.message, 2)}`);
   }

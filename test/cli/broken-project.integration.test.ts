@@ -74,3 +74,10 @@ test('an invalid lab.yaml with a new name does not select the old lab', async ()
 
   expect((await run(cwd, 'destroy --yes')).code).toBe(2);
 });
+
+test('a lab.yaml that is not a regular file is reported as such', async () => {
+  const { code, stderr } = await run(createProject(), 'status --file .');
+
+  expect(stderr).toContain('is not a regular file');
+  expect(code).toBe(2);
+});

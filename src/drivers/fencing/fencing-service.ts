@@ -1,6 +1,6 @@
 import type { Lab } from '../../config/lab.ts';
 import { flatMapAsync } from '../../util/async-arrays.ts';
-import { type Change, type CommandChange } from '../../model/change.ts';
+import type { Change, CommandChange } from '../../model/change.ts';
 import { RefusedError } from '../../model/errors.ts';
 import type { HostReader } from '../../model/host.ts';
 import type { HostReaders, Task } from '../../model/step.ts';
