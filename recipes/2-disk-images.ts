@@ -66,15 +66,7 @@ export const diskImagesChapter = chapter('2', 'Disk images', ({ on, onEach }, la
     if (bytes === undefined) return;
     // A sandbox host already has the prebuilt image.
     const isUsable = (readers: HostReaders) => 'install' in disk && isSandboxProvidedImage(readers, disk);
-    // For containers, the image is only a placeholder, whose size may differ from lab.yaml.
-    const expectedBytes = hasContainerGuests(lab) ? undefined : bytes;
-    const file = {
-      path: disk.path,
-      bytes: expectedBytes,
-      owner: lab,
-      users: 'install' in disk ? undefined : lab.guests,
-      isUsable,
-    };
+    const file = { path: disk.path, ...describeContents(lab, disk), owner: lab, isUsable };
     host.step(
       name,
       ensureFileCreated(`Create ${disk.path}`, file, (path) => dd(path, formatBinarySize(bytes))),
@@ -82,3 +74,10 @@ export const diskImagesChapter = chapter('2', 'Disk images', ({ on, onEach }, la
     );
   }
 });
+
+/** Returns the size that an existing file must have, and the guests that would lose data if it were replaced. */
+function describeContents(lab: LabOnHost, disk: Disk | Image) {
+  if (!('install' in disk)) return { bytes: disk.bytes, users: lab.guests };
+  // For containers, the image is only a placeholder, whose size may differ from lab.yaml.
+  return { bytes: hasContainerGuests(lab) ? undefined : disk.bytes };
+}

@@ -107,7 +107,8 @@ async function assertCanStartWithout(context: LabContext, absent: readonly strin
   if ((await isClusterConfigured({ host: on(lab.firstHost.name), on }, lab, nodes)) !== false) return;
   throw new RefusedError(
     `cannot ${action}, because lab up has not yet configured the cluster with all of its nodes`,
-    `if a guest cannot boot, remove it from lab.yaml for now; to finish building the lab, run: ${appendLabSelectionFlags('lab up', session)}`,
+    'if a guest cannot boot, remove it from lab.yaml for now; ' +
+      `to finish building the lab, run: ${appendLabSelectionFlags('lab up', session)}`,
   );
 }
 

@@ -41,7 +41,6 @@ test.each([
 test.each([
   ['fencing: { port: 1230 }', 'fencing.port: 1229 → 1230 (applies in place)'],
   ['fencing: { options: { password: hunter2 } }', 'fencing.options: changed (applies in place)'],
-  ['fencing: { device: ipmi }', 'fencing.device: changed (requires rebuilding the lab)'],
   ['guests: [molly, frederick, rei]', 'guests.rei: added (applies in place)'],
   ['network: { subnet: 10.9.0.0/24 }', 'network.subnet: 192.168.77.0/24 → 10.9.0.0/24 (requires a guest restart)'],
   ['proxy: http://proxy:3142', 'proxy: unset → http://proxy:3142 (existing guests keep the old value until a rebuild)'],
@@ -72,4 +71,15 @@ test('a different OS needs a rebuild once the base image is installed, even if n
   });
 
   expect(edit).toBe('image.install: bookworm → trixie (requires rebuilding the lab)');
+});
+
+test.each([
+  ['xvm', 'ipmi', 'requires rebuilding the lab'],
+  ['ipmi', 'xvm', 'requires rebuilding the lab'],
+  ['ipmi', '[redfish, pdu]', 'applies in place'],
+  ['[xvm, ipmi]', 'ipmi', 'applies in place; reverting it later requires rebuilding the lab'],
+])('changing fencing.device from %s to %s depends on the agents in the image', (before, after, effect) => {
+  const withDevice = (device: string) => `hypervisor: kvm\nfencing: { device: ${device} }`;
+
+  expect(describeEdits(withDevice(before), withDevice(after))).toEqual([`fencing.device: changed (${effect})`]);
 });

@@ -1,4 +1,3 @@
-import { constants } from 'node:os';
 import { join, resolve } from 'node:path';
 import { execa } from 'execa';
 import fc from 'fast-check';
@@ -14,7 +13,7 @@ async function run(args: readonly string[], { cwd, ...variables }: Environment, 
   // Node would load these certificates at every start, and lab does not need them.
   const env = { CI: 'true', NODE_EXTRA_CA_CERTS: '', ...variables };
   const { exitCode, signal, stdout, stderr } = await execa(file, words, { cwd, env, reject: false, stdin: 'ignore' });
-  return { code: exitCode ?? null, signal: (signal as keyof typeof constants.signals) ?? null, stdout, stderr };
+  return { code: exitCode ?? null, signal: signal ?? null, stdout, stderr };
 }
 
 /** Logins, and the daemons that libvirt starts on demand, come and go by themselves. */

@@ -62,7 +62,7 @@ async function expectSameAsNewLab(shell: LabShell, model: LabModel): Promise<voi
   if (differences.length > 0) shell.fail(`the host differs from that of a new lab\n${differences.join('\n')}`);
 }
 
-/** Checks invariants 3 to 5, except for fencing. This repairs the lab, which would hide its state from any later command. */
+/** Checks invariants 3 to 5, except for fencing. This repairs the lab, so a later command would find no trouble. */
 export async function expectConvergence(shell: LabShell, model: LabModel): Promise<void> {
   await converge(shell, model);
   await expectMarkersIntact(shell, model);

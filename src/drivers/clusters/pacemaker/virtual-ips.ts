@@ -5,9 +5,13 @@ import { getLocationAtOffset, InvalidInputError } from '../../../model/errors.ts
 /** Matches comments in XML, in crm syntax and in scripts. */
 const commentPattern = /<!--[^]*?-->|^[ \t]*#.*/gm;
 
-/** Matches the `ip` parameter of an IPaddr or IPaddr2 resource. Long commands continue after a backslash. */
+/** In XML, matches from the start of an IPaddr or IPaddr2 primitive to a point within it. */
+const insideXmlPrimitive = String.raw`<primitive\s[^>]*\btype=["']IPaddr2?["'](?:(?!</?primitive)[^])*?`;
+const xmlIpParameter = String.raw`<nvpair\s(?=[^>]*\bname=["']ip["'])[^>]*\bvalue=["'](?<ip>[\d.]+)`;
+
+/** Match the `ip` parameter in XML and in commands, which may continue after a backslash. */
 const virtualIpPatterns = [
-  /<primitive\s[^>]*\btype=["']IPaddr2?["'](?:(?!<\/?primitive)[^])*?<nvpair\s(?=[^>]*\bname=["']ip["'])[^>]*\bvalue=["'](?<ip>[\d.]+)/dg,
+  new RegExp(insideXmlPrimitive + xmlIpParameter, 'dg'),
   /\bIPaddr2?\s(?:\\\n|.)*?(?<![\w-])ip=["']?(?<ip>[\d.]+)/dg,
 ];
 
