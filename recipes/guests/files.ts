@@ -35,6 +35,7 @@ export function ensureGuestFilesWritten(lab: Lab, guest: Guest, files: readonly 
     disk,
     files,
     isOff,
+    isAdopted: lab.adopt?.includes(guest.disk) === true || lab.adopt?.includes(guest.name),
     staging: getHostPaths(lab).staging(guest),
   });
 }

@@ -38,7 +38,7 @@ interface FileDifference {
   readonly isEdit?: true;
 }
 
-type AdoptionContext = Required<GuestFileContext>;
+type AdoptionContext = Required<Omit<GuestFileContext, 'isAdopted'>>;
 
 /** Creates a description-only change that adds an entry to the approval prompt. */
 const describeDestructive = (description: string, destroys: string | undefined) => ({

@@ -64,7 +64,7 @@ export function createImageGuestDisk(guest: string, image: string, original: str
   };
 }
 
-interface GuestDiskFileOptions {
+interface GuestDiskFileOptions extends Pick<GuestFileContext, 'isAdopted'> {
   readonly guest: string;
   readonly disk: OfflineGuestDisk;
   readonly files: readonly GuestFileSpec[];
@@ -101,11 +101,11 @@ async function assertNoSymlinkedParents(
  */
 export function ensureFilesOnGuestDisk(
   title: string,
-  { guest, disk, staging, files, isOff }: GuestDiskFileOptions,
+  { guest, disk, staging, files, isOff, isAdopted }: GuestDiskFileOptions,
 ): Task {
   /** @param original - the guest's base image, used to detect manual edits */
   async function planChanges(host: HostReader, original?: FileReader): Promise<readonly Change[]> {
-    const context = { guest, root: staging, host, original, files: disk.files(host) };
+    const context = { guest, root: staging, host, original, isAdopted, files: disk.files(host) };
     const [leftoverStaging, changes, requests] = await Promise.all([
       host.stat(staging),
       flatMapAsync(files, (file) => planGuestFile(context, file)),

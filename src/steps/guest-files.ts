@@ -57,6 +57,8 @@ export interface GuestFileContext {
   readonly host: HostReader;
   /** Reads the image from which the guest's disk was cloned. */
   readonly original?: FileReader;
+  /** Whether the guest is being adopted, in which case its files are the user's. */
+  readonly isAdopted?: boolean;
 }
 
 /**
@@ -137,7 +139,7 @@ export async function planGuestFile(context: GuestFileContext, desired: GuestFil
   if (isPrefix && before.length === write.after.length && stat?.mode === desired.mode) return [];
   if (await hasAdoptionBackup(files, desired.path)) return [write];
   if (isPrefix || added !== undefined || !(await isEdited(context, desired, before)))
-    return [{ ...write, isGenerated: true }];
+    return [{ ...write, isGenerated: !context.isAdopted || undefined }];
   // The backup path is prefixed with `root`, but `files` expects a guest path.
   const inGuest: Pick<FileReader, 'stat'> = { stat: (backup) => files.stat(backup.slice(root.length)) };
   const changes = await planEditedFileOverwrite(write, inGuest, `${context.guest}:${desired.path}`);

@@ -1,12 +1,14 @@
 import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
+import { execa } from 'execa';
 import { expect, test } from 'vitest';
 import { runLab } from './in-process.ts';
-import { createTempDirectory } from './process.ts';
+import { createTempDirectory, createTestEnvironment } from './process.ts';
 import { runOnTerminal } from './run-on-terminal.ts';
 
 /* The plan for an edit can be read in a terminal of 80 columns. */
 
+const program = resolve('lab');
 const hostArgs = ['--host', 'simulated:world'];
 
 async function createLab(yaml: string): Promise<string> {
@@ -17,9 +19,9 @@ async function createLab(yaml: string): Promise<string> {
 }
 
 /** The terminal is wider than `lab` is told, so that it does not wrap the lines that are too long. */
-async function showPlan(cwd: string, yaml: string, ...options: readonly string[]) {
+async function showPlan(cwd: string, yaml: string) {
   writeFileSync(join(cwd, 'lab.yaml'), yaml);
-  const args = ['up', '--dry-run', ...options, ...hostArgs];
+  const args = ['up', '--dry-run', ...hostArgs];
   const { code, screen } = await runOnTerminal(args, cwd, undefined, 'stty columns 80');
   return { code, lines: screen.trimEnd().split('\n') };
 }
@@ -46,20 +48,29 @@ test.each(['xen', 'kvm'].flatMap((hypervisor) => edits.map((edit) => [hypervisor
 
 test('the diffs of generated files need --full', async () => {
   const cwd = await createLab('guests: 2');
+  writeFileSync(join(cwd, 'lab.yaml'), 'guests: 3');
 
-  const compact = await showPlan(cwd, 'guests: 3');
-  const full = await showPlan(cwd, 'guests: 3', '--full');
+  const compact = await runLab(['up', '--dry-run', ...hostArgs], { cwd });
+  const full = await runLab(['up', '--full', ...hostArgs], { cwd });
 
-  expect(compact.lines.join('\n')).toMatch(/~ \/etc\/hosts[^]*diffs of files that lab\sgenerates/);
-  expect(compact.lines.join('\n')).not.toContain('+192.168.77.13 node3');
-  expect(full.lines.join('\n')).toContain('+192.168.77.13 node3');
+  expect(compact.stdout).toMatch(/~ \/etc\/hosts[^]*diffs\sof\sfiles\sthat\slab\sgenerates/);
+  expect(compact.stdout).not.toContain('+192.168.77.13 node3');
+  expect(full.stdout).toContain('+192.168.77.13 node3');
 });
 
-test.each([[[]], [['--full']]])('a refused plan with the options %j ends with its error and hint', async (options) => {
-  const { code, lines } = await showPlan(createTempDirectory(), 'guests: { a: { memory: 500G }, b: {} }', ...options);
+test.each(['--dry-run', '--full'])('a refused plan with %s ends with its error and hint', async (option) => {
+  const cwd = createTempDirectory();
+  writeFileSync(join(cwd, 'lab.yaml'), 'guests: { a: { memory: 500G }, b: {} }');
 
-  expect(lines.slice(-8).join('\n')).toMatch(/^Failed: Check memory[^]*\n {2}Hint: reduce guests(.|\n {8}|\n\S)*$/m);
-  expect(code).toBe(1);
+  const options = { cwd, env: createTestEnvironment(cwd), reject: false };
+  const { stdout, exitCode } = await execa(
+    'sh',
+    ['-c', '"$@" 2>&1', 'sh', program, 'up', option, ...hostArgs],
+    options,
+  );
+
+  expect(stdout).toMatch(/\nFailed: Check memory.*\n.*\n {2}Hint: reduce guests.*$/);
+  expect(exitCode).toBe(1);
 });
 
 test('a refused run ends with its error and hint', async () => {

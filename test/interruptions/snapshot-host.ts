@@ -29,7 +29,7 @@ case "$*" in
 esac`;
 
 const cgroups = '/sys/fs/cgroup/system.slice/system-container.slice';
-const getFreezerPath = (name: string) => `${cgroups}/container@${name}.service/cgroup.freeze`;
+export const getFreezerPath = (name: string) => `${cgroups}/container@${name}.service/cgroup.freeze`;
 const systemctl = `[ "$1" = freeze ] && value=1 || value=0; shift; cd "$ROOT${cgroups}"
 for unit in $*; do echo $value > "$unit/cgroup.freeze"; done`;
 
@@ -65,6 +65,7 @@ export function createSnapshotHost(lab: Lab) {
     name: 'host',
     stat: async (path: string) => existsSync(root + path) || undefined,
     readFile: async (path: string) => (existsSync(root + path) ? Buffer.from(read(path) ?? '') : undefined),
+    list: async (path: string) => list(path),
     async run(argv: Argv) {
       // Use a separate process group, so that an interruption can kill all of it.
       const { status, stderr } = run(['setsid', ...argv]);

@@ -1,4 +1,5 @@
 import { rmSync, utimesSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { createContainerSnapshotter } from '../../src/drivers/hypervisors/container/snapshots.ts';
 import { restoreSnapshotCommand } from '../../src/drivers/hypervisors/kvm/restore.ts';
@@ -6,7 +7,7 @@ import { saveSnapshotCommand } from '../../src/drivers/hypervisors/kvm/save.ts';
 import { createKvmSnapshotter } from '../../src/drivers/hypervisors/kvm/snapshots.ts';
 import { parseLab } from '../../src/drivers/parse-lab.ts';
 import { task } from '../../src/steps/task.ts';
-import { createSnapshotHost, scriptInterruptions } from './snapshot-host.ts';
+import { createSnapshotHost, getFreezerPath, scriptInterruptions } from './snapshot-host.ts';
 
 // Interrupts the snapshot scripts at every program that they call.
 
@@ -87,6 +88,18 @@ describe.each([
     }
     expect(n).toBeGreaterThan(10);
   });
+});
+
+test('saving containers skips one that is off, and leaves a paused one frozen', async () => {
+  const host = createSnapshotHost(containerLab);
+  for (const name of [...guests, '@shared']) host.write(`/guests/${name}/changes/data`, 'saved');
+  rmSync(dirname(host.root + getFreezerPath('frederick')), { recursive: true });
+  host.write(getFreezerPath('molly'), '1\n');
+
+  const { failed } = await host.apply(containers.save('b'));
+
+  expect(failed).toEqual([]);
+  expect(host.read(getFreezerPath('molly'))).toBe('1\n');
 });
 
 describe('after virsh restore fails during a save', () => {

@@ -16,8 +16,11 @@ async function run(args: readonly string[], { cwd, ...variables }: Environment, 
   return { code: exitCode ?? null, signal: signal ?? null, stdout, stderr };
 }
 
-/** Logins, and the daemons that libvirt starts on demand, come and go by themselves. */
-const transientUnits = /^(session-|user[@-]|ssh@|virt|libvirtd|systemd-)/;
+/**
+ * Logins, and the daemons that libvirt starts on demand, come and go by themselves. openipmi belongs to a package
+ * that the ipmi device needs, and lab never uninstalls packages.
+ */
+const ignoredUnits = /^(session-|user[@-]|ssh@|virt|libvirtd|systemd-|openipmi)/;
 
 const inventoryScript = `
 systemctl list-units --type=service,timer --state=active,failed --no-legend --plain | awk '{ print $1, $3 }'
@@ -29,7 +32,7 @@ virsh -c qemu:///system -q list --all | awk '{ print "domain", $2, $3 }'`;
 async function readInventory(environment: Environment): Promise<readonly string[]> {
   const { code, stdout } = await run(['sandbox', 'ssh', '--', inventoryScript], environment);
   const lines = code === 0 ? stdout.split('\n') : [];
-  return lines.filter((line) => !transientUnits.test(line)).sort();
+  return lines.filter((line) => !ignoredUnits.test(line)).sort();
 }
 
 /** These keys select another lab, or refer to servers and networks that the tests do not have. */

@@ -19,9 +19,11 @@ import mountSharesProgram from './mount-shares.pl';
 /** Returns the name of the systemd unit that runs a container. */
 export const getContainerUnitName = (name: string) => `container@${name}.service`;
 
+/** The host's cgroup v2 directory that contains one for each running container. */
+export const containerSlicePath = '/sys/fs/cgroup/system.slice/system-container.slice';
+
 /** Returns the host's cgroup v2 directory for a container. */
-export const getContainerCgroupPath = (name: string) =>
-  `/sys/fs/cgroup/system.slice/system-container.slice/${getContainerUnitName(name)}`;
+export const getContainerCgroupPath = (name: string) => `${containerSlicePath}/${getContainerUnitName(name)}`;
 
 /** A container's private namespaces, as unshare(1) and nsenter(1) options. */
 export const containerNamespaceFlags = ['--mount', '--uts', '--ipc', '--net', '--pid', '--cgroup'];

@@ -1,22 +1,23 @@
 #!/bin/sh
-# Usage: save.sh SNAPSHOTS SNAPSHOT FILES NAME…
+# Usage: save.sh SNAPSHOTS SNAPSHOT FILES CGROUPS NAME…
 # Saves SNAPSHOT in the SNAPSHOTS directory. Each NAME is a subdirectory of FILES: either a guest's or the shared
 # one. The guests are frozen while they are archived, so that all archives capture the same point in time.
+# CGROUPS is the directory that contains their cgroups.
 . ../../../steps/trees/archive.sh
 . ../../../steps/trees/sync-tree.sh
 . ../begin-save.sh
 
 # Ignore signals, which would leave the guests frozen.
 trap '' HUP INT TERM
-snapshots=$1 new=$1/.new to=$1/$2 marker=$1/.saving files=$3
+snapshots=$1 new=$1/.new to=$1/$2 marker=$1/.saving files=$3 cgroups=$4
 begin_save "$1" "$2" || exit
-shift 3
+shift 4
 code=0
 # Leave out the guests that are off, and those that a fault has frozen, which must stay frozen.
 units=
 for name; do
   unit=container@$name.service
-  ! grep -qsx 0 "/sys/fs/cgroup/system.slice/system-container.slice/$unit/cgroup.freeze" || units="$units $unit"
+  ! grep -qsx 0 "$cgroups/$unit/cgroup.freeze" || units="$units $unit"
 done
 # shellcheck disable=SC2086 # Unit names contain no spaces.
 [ -z "$units" ] || systemctl freeze $units || code=1

@@ -13,7 +13,7 @@ import { task } from '../../../steps/task.ts';
 import { filterAsync } from '../../../util/async-arrays.ts';
 import { createKvmSnapshotter } from '../kvm/snapshots.ts';
 import { isContainerFrozen } from './boot-report.ts';
-import { getContainerUnitName, sharedDirectoryName } from './programs.ts';
+import { containerSlicePath, getContainerUnitName, sharedDirectoryName } from './programs.ts';
 import restoreScript from './restore.sh';
 import saveScript from './save.sh';
 import { snapshotGracePeriodMs } from '../../../model/snapshots.ts';
@@ -67,7 +67,7 @@ export function createContainerSnapshotter(lab: Lab): SnapshotDriver {
       task({ title: `Save snapshot ${name}`, provides }, async ({ host }) => {
         if (await host.stat(`${snapshots}/${name}`)) return [];
         await Promise.all([assertNoUnfinishedRestore(host, lab), assertNoUnfinishedSave(host, lab)]);
-        const argv = sh(saveScript, snapshots, name, files, ...names);
+        const argv = sh(saveScript, snapshots, name, files, containerSlicePath, ...names);
         return [
           command(argv, { why: `copy files from ${names.join(', ')}`, gracePeriodMs: snapshotGracePeriodMs, explain }),
         ];
