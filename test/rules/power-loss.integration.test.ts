@@ -97,7 +97,7 @@ const drivers = [
   {
     kind: 'container',
     data: 'guests/molly/changes/etc/data',
-    save: sh(saveContainers, '/disk/snapshots', 'one', '/disk/guests', 'molly'),
+    save: sh(saveContainers, '/disk/snapshots', 'one', '/disk/guests', '/no-cgroups', 'molly'),
     restore: sh(restoreContainers, '/disk/snapshots/one', '/disk/snapshots/.restoring', '/disk/guests', 'molly'),
     isComplete: (read: ReadPath) => read('snapshots/one/molly.tar')?.includes('saved'),
   },
