@@ -35,6 +35,8 @@ export function getHostPaths({ name, firstHost }: Pick<Lab, 'name' | 'firstHost'
     knownHosts: `${state}/known_hosts`,
     /** Contains a directory for each snapshot (`lab snapshot`). */
     snapshots: `${state}/snapshots`,
+    /** Contains a file for each snapshot, with the lab's layout at the time (steps/snapshot-layout.ts). */
+    snapshotLayouts: `${state}/snapshot-layouts`,
     authkey: `${state}/corosync-authkey`,
     /** A guest's private SSH host key. Append `.pub` for the public key. */
     hostKey: ({ name: guest }: Pick<Guest, 'name'>) => `${state}/${guest}_host_${keyType}`,

@@ -10,8 +10,7 @@ import { task } from './task.ts';
 
 /* A snapshot covers the guests but not their host, so it can only be restored while the lab has the same layout. */
 
-/** The file is hidden, so that it is not listed as a snapshot. */
-const getLayoutPath = (lab: Lab, snapshot: string) => `${getHostPaths(lab).snapshots}/.${snapshot}.layout.json`;
+const getLayoutPath = (lab: Lab, snapshot: string) => `${getHostPaths(lab).snapshotLayouts}/${snapshot}.json`;
 
 /** Records the lab's layout for a snapshot that is about to be saved. */
 export const ensureSnapshotLayoutRecorded = (lab: Lab, snapshot: string): Task =>
@@ -19,7 +18,7 @@ export const ensureSnapshotLayoutRecorded = (lab: Lab, snapshot: string): Task =
     const path = getLayoutPath(lab, snapshot);
     const text = `${JSON.stringify(getLabLayout(lab), null, 1)}\n`;
     if (decodeText(await host.readFile(path)) === text) return [];
-    return [command(['mkdir', '-p', getHostPaths(lab).snapshots]), file(path, 0o600, text)];
+    return [command(['mkdir', '-p', getHostPaths(lab).snapshotLayouts]), file(path, 0o600, text)];
   });
 
 /** Removes the record of a deleted snapshot. */
