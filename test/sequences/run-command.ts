@@ -12,7 +12,7 @@ const hasDryRun = (args: readonly string[]) => matches(args, /^(up|down|destroy|
 const asksForApproval = (args: readonly string[]) =>
   matches(args, /^(up|destroy|fence-test|snapshot restore|test|check) /) && !args.includes('--yes');
 
-/** Adds the options with which a sequence runs every command. */
+/** Adds `--yes` and `--json` to the commands that accept them. */
 const addOptions = (args: readonly string[]) => [
   ...args,
   ...(asksForApproval(args) ? ['--yes'] : []),

@@ -43,8 +43,8 @@ export async function runCommands(platform: Platform, commands: Iterable<Sequenc
 }
 
 /**
- * Runs the sequence that a seed stands for. If it fails, looks for a shorter one that fails too.
- * @param shrinkMs - how long to keep looking
+ * Generates a sequence from a seed and runs it. If it fails, shrinks it to a shorter failing sequence.
+ * @param shrinkMs - the time limit for shrinking
  * @throws an error with the seed, and the shell commands that reproduce the failure
  */
 export async function runSequence(platform: Platform, seed: number, shrinkMs: number): Promise<void> {
