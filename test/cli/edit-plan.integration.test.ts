@@ -54,7 +54,7 @@ test('the diffs of generated files need --full', async () => {
   const full = await runLab(['up', '--full', ...hostArgs], { cwd });
 
   expect(compact.stdout).toMatch(/~ \/etc\/hosts[^]*diffs\sof\sfiles\sthat\slab\sgenerates/);
-  expect(compact.stdout).not.toContain('+192.168.77.13 node3');
+  expect(compact.stdout).not.toContain('@@');
   expect(full.stdout).toContain('+192.168.77.13 node3');
 });
 

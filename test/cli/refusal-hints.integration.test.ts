@@ -16,6 +16,7 @@ test('a missing block device is not reported as containing data', async () => {
   const { code, stderr } = await run(cwd, 'up --dry-run');
 
   expect(stderr).toContain('block device not found on dom0: /dev/vg0/a');
+  expect(stderr.match(/^Failed: /gm)).toHaveLength(1);
   expect(stderr).not.toContain('dd if=');
   expect(code).toBe(1);
 });
