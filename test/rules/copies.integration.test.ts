@@ -52,7 +52,7 @@ const labCopy = async (from: string, to: string) => {
 const treeCopiers: Readonly<Record<string, (root: string) => Promise<string>>> = {
   async 'a container snapshot'(root) {
     await createTree(`${root}/molly/changes`);
-    await run(sh(save, `${root}/snapshots`, 'one', root, 'molly'), root);
+    await run(sh(save, `${root}/snapshots`, 'one', root, `${root}/cgroups`, 'molly'), root);
     expect(fs.statSync(`${root}/snapshots/one/molly.tar`).size).toBeLessThan(1024 ** 2);
     await run(sh(restore, `${root}/snapshots/one`, `${root}/note`, root, 'molly'), root);
     return `${root}/molly/changes`;
