@@ -111,14 +111,18 @@ function withBridgeRepairs(lab: LabOnHost, bridge: Task): Task {
 function ensureMulticastForwarded(lab: LabOnHost): Task {
   const { bridge, made } = lab.network;
   const set = (setting: string, value: number) => $`ip link set dev ${bridge} type bridge ${setting} ${value}`;
-  return task({ title: `Allow multicast traffic on ${bridge}`, purpose: 'network' }, async ({ host }) => {
+  return task({ title: `Allow multicast traffic on ${bridge}`, purpose: 'network' }, async (readers) => {
+    const { host } = readers;
     const files = ['snooping', 'querier'].map((name) =>
       host.readFile(`/sys/class/net/${bridge}/bridge/multicast_${name}`),
     );
     const [snooping, querier] = (await Promise.all(files)).map((bytes) => decodeText(bytes)?.trim());
-    // In a dry run the bridge may not exist yet, in which case `snooping` is undefined and the command is planned.
-    const creates = snooping === undefined ? `the bridge ${bridge}` : undefined;
-    if (made) return snooping === '0' ? [] : [{ ...set('mcast_snooping', 0), creates }];
+    if (made) {
+      // In a dry run, the bridge may still have to be created or recreated, which enables snooping.
+      const isNew = (await ensureHostBridge(lab, lab.network).plan(readers)).length > 0;
+      const creates = isNew ? `the bridge ${bridge}` : undefined;
+      return snooping === '0' && !isNew ? [] : [{ ...set('mcast_snooping', 0), creates }];
+    }
     // See the doctor's `multicast` check for why these bridges work unchanged.
     if (lab.host.hasPrivateBridges) return [];
     // Kernels before 2.6.34 have no snooping, so these files do not exist.

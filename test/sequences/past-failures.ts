@@ -27,6 +27,12 @@ export const pastFailures: Readonly<Record<'simulator' | 'containers', Readonly<
     'the lab is stopped during a power fault': ['up', 'fault power molly', { 'guests.NAME.nodeId': 7 }, 'up'],
     'a UUID changes': ['up', { 'guests.NAME.uuid': '8d1a8210-69de-4c55-8cf8-deb2356fc7b2' }, 'up'],
     'the cluster starts without a node in a stopped sandbox': ['up', 'sandbox down', 'up --without frederick'],
+    "the host's address changes while the lab is stopped": [
+      'up',
+      'down',
+      { 'networks.NAME.address': '192.168.77.2' },
+      'up',
+    ],
     'the subnet and the image size change': [
       { 'cluster.resources': undefined },
       'up',
