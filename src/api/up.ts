@@ -66,7 +66,9 @@ export async function provisionLab(
   return withStartedHosts(session, runOptions, async (context, options, edits) => {
     const { lab } = context;
     const all = buildUpChapters(context);
-    const chapters = without ? buildPartialClusterChapters(lab, all, without) : selectChaptersById(all, only);
+    // The real run starts a stopped sandbox whichever chapters are selected, so its dry run shows that too.
+    const ids = only && (await isInStoppedSandbox(context)) ? ['sandbox', ...only] : only;
+    const chapters = without ? buildPartialClusterChapters(lab, all, without) : selectChaptersById(all, ids);
     const allSteps = only && [...listChapterSteps(edits), ...listStepsWithDependencies(all, chapters)];
     const unmet = only && (await findUnmetDependencies(context, all, chapters, command));
     if (unmet && !options.dryRun) throw invalidInput('--only', unmet.message, unmet.hint);
@@ -91,6 +93,13 @@ export async function provisionLab(
   });
 }
 
+/** Whether the lab exists in a stopped sandbox, which a dry run cannot inspect. A real run has started it by now. */
+async function isInStoppedSandbox(context: LabContext): Promise<boolean> {
+  const { lab, hosts, sandbox } = context;
+  if (!sandbox || (await isLabAbsent(context))) return false;
+  return !(await readIfReachable(() => hosts.host(lab.firstHost.name).stat('/')));
+}
+
 /**
  * `--without` starts guests, but configures neither them nor their cluster.
  * @throws RefusedError unless `lab up` has done so
@@ -98,9 +107,7 @@ export async function provisionLab(
 async function assertCanStartWithout(context: LabContext, absent: readonly string[]): Promise<void> {
   const { lab, hosts, session } = context;
   const on = (name: string) => hosts.host(name);
-  // A dry run cannot see into a stopped sandbox. The real run has started it by now.
-  const isHostUp = await readIfReachable(() => on(lab.firstHost.name).stat('/'));
-  if (!isHostUp && !(await isLabAbsent(context))) return;
+  if (await isInStoppedSandbox(context)) return;
   const action = `start the cluster without ${joinWithAnd(absent)}`;
   assertLayoutApplied(context, action);
   const nodes = lab.guests.filter(({ name, cluster }) => cluster && !absent.includes(name));
@@ -119,6 +126,7 @@ async function findUnmetDependencies(
   selected: readonly Chapter[],
   command: string,
 ) {
+  if (await isInStoppedSandbox(context)) return undefined;
   const { hosts, journal, session } = context;
   const planned = await computePlan(listStepsWithDependencies(all, selected), { hosts, evidenceStore: journal });
   const outstanding = [...planned].filter(([, { is }]) => is === 'change' || is === 'later');

@@ -27,6 +27,7 @@ export const pastFailures: Readonly<Record<'simulator' | 'containers', Readonly<
     'the lab is stopped during a power fault': ['up', 'fault power molly', { 'guests.NAME.nodeId': 7 }, 'up'],
     'a UUID changes': ['up', { 'guests.NAME.uuid': '8d1a8210-69de-4c55-8cf8-deb2356fc7b2' }, 'up'],
     'the cluster starts without a node in a stopped sandbox': ['up', 'sandbox down', 'up --without frederick'],
+    'one chapter runs in a stopped sandbox': ['up', 'sandbox down', 'up --only 5'],
     "the host's address changes while the lab is stopped": [
       'up',
       'down',
