@@ -4,7 +4,7 @@ import { basename, dirname, join } from 'node:path';
 /** The extensions of scripts that can be imported as text. Keep in sync with scripts.d.ts. */
 const scriptNamePattern = /\.(sh|bash|zsh|fish|pl|py)$/;
 
-/** A line that includes another file: `. ./end-box.sh` in sh, or `require "../system-calls.pl";` in Perl. */
+/** A line that includes another file: `. ./kill-sandbox.sh` in sh, or `require "../system-calls.pl";` in Perl. */
 const includePattern = /^(?:\. |require ")(\.\.?\/[^\s"]+)(?:";)?$/;
 
 /** The paths of the scripts read so far, for the build manifest. */

@@ -4,7 +4,7 @@ import { getHostPaths } from '../config/paths.ts';
 import type { LabContext } from '../context/context.ts';
 import { getGuestSshSettings, type SshLoginPaths } from '../drivers/guest-login.ts';
 import { getDrivers } from '../drivers/index.ts';
-import afterLogin from '../hosts/after-login.sh';
+import filterLoginOutputScript from '../hosts/filter-login-output.sh';
 import { linkSshDirectory, sshDirectoryPath } from '../labs/registry.ts';
 import { decodeText } from '../model/change.ts';
 import { NotReadyError } from '../model/errors.ts';
@@ -42,7 +42,7 @@ export async function writeSshConfig(context: LabContext): Promise<SshConfig> {
   if (existing !== undefined) return { path, text: existing, guests };
   const filter = inDirectory('after-login');
   const text = renderSshConfig(lab, files, await provider.buildProxyCommand(lab, host, local, filter));
-  if (lab.machine?.login) await local.writeFile(filter, Buffer.from(afterLogin), 0o600);
+  if (lab.machine?.login) await local.writeFile(filter, Buffer.from(filterLoginOutputScript), 0o600);
   await local.writeFile(files.key, keyBytes, 0o600);
   await local.writeFile(files.knownHosts, knownHostsBytes, 0o600);
   await local.writeFile(path, Buffer.from(text), 0o600);

@@ -14,7 +14,7 @@ import { controlSocketPath } from '../hosts/ssh.ts';
 import { getUsername } from '../labs/creator-file.ts';
 import type { Argv } from '../model/host.ts';
 import { getSandboxNsenterArgs, readSandboxInitPid } from '../sandbox/host/start.ts';
-import callLoggerScript from './noted-call.sh';
+import logCallScript from './log-call.sh';
 
 export interface TestEnvironment {
   /** The test's environment variables. */
@@ -88,7 +88,7 @@ export async function prepareTestEnvironment(
   const programs = { ...(session.program && { lab: session.program }), ssh: ['ssh', ...ssh], scp: ['scp', ...ssh] };
   for (const [name, argv] of Object.entries(programs)) {
     await writeFile(join(directory, `${name}.values`), renderShellVariables({ path, program: quoteArgv(argv) }));
-    await writeFile(join(directory, name), callLoggerScript, { mode: 0o755 });
+    await writeFile(join(directory, name), logCallScript, { mode: 0o755 });
   }
   const hostsPath = join(directory, 'hosts');
   await writeFile(

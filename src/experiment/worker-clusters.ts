@@ -15,7 +15,7 @@ import { getHostPaths } from '../config/paths.ts';
 import { assertDefined } from '../util/assert-defined.ts';
 import { runOrThrow } from '../util/run-or-throw.ts';
 import { sh } from '../model/sh.ts';
-import copySandboxScript from '../sandbox/host/copy-box.sh';
+import copySandboxScript from '../sandbox/host/copy-sandbox.sh';
 import { inMountNamespaceArgv } from '../sandbox/namespaces.ts';
 
 /*

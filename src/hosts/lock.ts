@@ -7,7 +7,7 @@ import type { HostChannel } from './channel.ts';
 import { unrefChildProcess, killProcessGroup, startProgram } from './programs.ts';
 import { quoteShellWord } from '../util/quote.ts';
 import type { Scriptlet } from './scriptlets.ts';
-import heartbeatScript from './signs-of-life.sh';
+import sendHeartbeatsScript from './send-heartbeats.sh';
 import { createSshError } from './ssh-error.ts';
 import lockScript from './lock.sh';
 import { getWorkLockPath } from './work-lock.ts';
@@ -107,7 +107,7 @@ export async function acquireHostLock(
  */
 function startHeartbeat(input: Writable, replies: Interface, onTimeout: () => void): () => void {
   // Discard stderr: the only possible error is a broken pipe after lock.sh exits.
-  const sender = startProgram(sh(heartbeatScript), { stdio: ['pipe', input, 'ignore'] });
+  const sender = startProgram(sh(sendHeartbeatsScript), { stdio: ['pipe', input, 'ignore'] });
   sender.on('error', onTimeout);
   unrefChildProcess(sender);
   // Count ticks rather than elapsed time: after a suspend, the timer fires before the queued replies are read.

@@ -77,7 +77,7 @@ const readOnlyArgs: Readonly<Record<string, RegExp>> = {
   stonith_admin: /^-l [^ ]+$/,
   systemctl: /^(is-active|show|is-system-running)( |$)/,
   // These scripts modify only their private namespaces.
-  unshare: /^(--mount perl -e # read-files|--net perl -e # try-firewall)\.pl\n/,
+  unshare: /^(--mount perl -e # read-files|--net perl -e # probe-firewall)\.pl\n/,
   // One virsh argument may contain several commands separated by `;`.
   virsh: new RegExp(`^((-c|-k) [^ ]+ |-[^ ]+ )*(${virshReads})( [^;]*)?(; *(${virshReads})( [^;]*)?)*$`),
   xl: /^(list|info|domid)( |$)/,

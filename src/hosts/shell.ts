@@ -166,7 +166,7 @@ export class PersistentShell {
   close(): void {
     this.ended = true;
     this.#child.stdin.end();
-    // Over SSH, the child is after-login.sh, and ssh is a separate process in its group.
+    // Over SSH, the child is filter-login-output.sh, and ssh is a separate process in its group.
     if (this.#child.kill('SIGTERM')) killProcessGroup(this.#child.pid);
     for (const stream of [this.#child.stdout, this.#child.stderr]) stream.destroy();
   }

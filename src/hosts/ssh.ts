@@ -7,7 +7,7 @@ import type { Argv } from '../model/host.ts';
 import { createPrivateTempDirectory } from '../util/private-directory.ts';
 import { sh } from '../model/sh.ts';
 import { poll } from '../util/poll.ts';
-import afterLogin from './after-login.sh';
+import filterLoginOutputScript from './filter-login-output.sh';
 import type { HostChannel } from './channel.ts';
 import { killProcessGroup, startProgram } from './programs.ts';
 import { quoteArgv, quoteShellWord } from '../util/quote.ts';
@@ -91,7 +91,7 @@ function encodeRemoteCommand(argv: Argv, prelude = ''): string {
   return `exec sh -c 'eval "$(printf "${escaped}")"'`;
 }
 
-/** Output before this marker comes from the user's login scripts and is discarded by after-login.sh. */
+/** Output before this marker comes from the user's login scripts and is discarded by filter-login-output.sh. */
 const outputMarker = 'lab-begins-here';
 const printMarkerScript = `echo ${outputMarker}; echo ${outputMarker} >&2; `;
 
@@ -103,7 +103,7 @@ const createSocketWrapper =
     // A terminal merges stdout and stderr.
     const prelude = tty ? `echo ${outputMarker}; ` : printMarkerScript;
     const command = encodeRemoteCommand(wrapArgvWithWorkLock(lock, argv), prelude);
-    return sh(afterLogin, outputMarker, ...sshViaSocketArgv(socket), ...options, '--', command);
+    return sh(filterLoginOutputScript, outputMarker, ...sshViaSocketArgv(socket), ...options, '--', command);
   };
 
 /**
@@ -136,7 +136,7 @@ const buildProxyPrefix = (login: SshLogin) =>
 /**
  * Builds a ProxyCommand that reaches a guest by running a relay command on the host.
  * @param command - the relay command, which may contain %h and %p
- * @param filter - the path of a local copy of after-login.sh
+ * @param filter - the path of a local copy of filter-login-output.sh
  */
 export const buildExecProxyCommand = (login: SshLogin, command: string, filter: string) =>
   `${quoteForProxy(['sh', filter, outputMarker])} ${buildProxyPrefix(login)} ` +

@@ -11,7 +11,7 @@ export interface HostReaders {
   readonly on: (name: HostName) => HostReader;
 }
 
-/** Runs an arbitrary command on the step's host, isolated so that it cannot change anything (see isolated.sh). */
+/** Runs an arbitrary command on the step's host, isolated so that it cannot change anything (see run-isolated.sh). */
 export type IsolatedCommandRunner = (argv: Argv, input: string) => Promise<CommandResult>;
 
 /** How to wait for a step's changes to take effect. */

@@ -1,11 +1,11 @@
 #!/usr/bin/perl
 # Usage: boot.pl MARK HOSTNAME [FROM TO]…
 # Assembles an instance's root filesystem and starts systemd in it (index.ts defines the terms). Runs in the
-# instance's directory after gather.pl, with the same MARK, FROM, TO and INSIDE_BOX.
+# instance's directory after gather-mounts.pl, with the same MARK, FROM, TO and INSIDE_BOX.
 # For a container, MEMORY_KIB is its memory size, and WITH_ROOT is a command to run on the root directory before
 # boot.
 require "./mounts.pl";
-require "./forget-login.pl";
+require "./drop-session-state.pl";
 my (undef, $name, @binds) = @ARGV;
 my $isContainer = $ENV{INSIDE_BOX};
 
@@ -14,7 +14,7 @@ sub write_to { my $file; open($file, ">", $_[0]) && print($file $_[1]) && close(
 sub detach { syscall(number_of("umount2"), my $path = $_[0], 2) == 0 or die "umount $_[0]: $!\n" }
 
 # Mounts a cgroup v1 controller if it is available and writable, so that the sandbox host can limit its containers
-# (container/limit.sh). The controller is optional, so errors are only logged.
+# (container/run-with-limits.sh). The controller is optional, so errors are only logged.
 sub controller_v1 {
   my ($controller) = @_;
   my $path = "run/cgroups-v1/$controller";

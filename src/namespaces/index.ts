@@ -1,11 +1,11 @@
 import type { Argv } from '../model/host.ts';
 import { toInlineScript } from '../model/sh.ts';
 import bootSource from './boot.pl';
-import gatherSource from './gather.pl';
-import onlyVariablesScript from './only-variables.pl';
+import gatherSource from './gather-mounts.pl';
+import runWithCleanEnvScript from './run-with-clean-env.pl';
 
 /*
- * Boots an OS from a directory in new namespaces (namespaces(7)) by running gather.pl and then boot.pl. This is how
+ * Boots an OS from a directory in new namespaces (namespaces(7)) by running gather-mounts.pl and then boot.pl. This is how
  * both sandbox hosts and the containers inside them are started. In this folder, "instance" means either of the
  * two, and "machine" is whatever the instance runs on. An instance's directory contains:
  * - host/root: the read-only root filesystem, shared between instances
@@ -30,7 +30,7 @@ export const sanitizedEnvArgv = (variables: readonly string[], argv: Argv): Argv
   'LC_ALL=C',
   'perl',
   '-e',
-  toInlineScript(onlyVariablesScript),
+  toInlineScript(runWithCleanEnvScript),
   ...variables,
   ...argv,
 ];

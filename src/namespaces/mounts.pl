@@ -1,5 +1,5 @@
 #!/usr/bin/perl
-# Helpers shared by gather.pl and boot.pl. They use system calls directly, as sh would spawn 60 processes per boot.
+# Helpers shared by gather-mounts.pl and boot.pl. They use system calls directly, as sh would spawn 60 processes per boot.
 require "./system-calls.pl";
 
 # The devices available to an instance, relative to /dev.

@@ -10,7 +10,7 @@ import { sh } from '../model/sh.ts';
 import type { HostReaders, Step, Task } from '../model/step.ts';
 import { task } from '../steps/task.ts';
 import archive from '../steps/trees/archive.sh';
-import beginImage from './begin-image.sh';
+import createStagingDirectoryScript from './create-staging-directory.sh';
 import finishImage from './finish-image.sh';
 import {
   inUserNamespaceArgv,
@@ -19,7 +19,7 @@ import {
   inMountNamespaceArgv,
 } from './namespaces.ts';
 import sendImage from './send-image.sh';
-import takeImage from './take-image.sh';
+import copyCachedImageScript from './copy-cached-image.sh';
 import { typicalRootfsBytes } from '../images/debian-image.ts';
 
 /*
@@ -42,7 +42,7 @@ export interface ImageBuildSpec {
 
 /**
  * Returns an image's directory name, such as `box-6ecf8bd892f300b4`. The hash covers the directory layout
- * (whole-image.sh), so that an image from an older release, which may still be in use, is not mistaken for a
+ * (image-helpers.sh), so that an image from an older release, which may still be in use, is not mistaken for a
  * corrupt one.
  * @param key - identifies how the image is built
  */
@@ -98,7 +98,7 @@ const explainDiskFull = ({ stderr }: CommandResult) =>
 /** Copies an image from the cache. The files are hard-linked, so they use no extra disk space. */
 const planCopyFromCache = ({ machine, cached, labCopy }: ImageLocations) =>
   wrapAsRoot(machine, [
-    command(sh(takeImage, cached, labCopy), {
+    command(sh(copyCachedImageScript, cached, labCopy), {
       why: `use cached image ${cached}, or discard it if it is corrupt`,
       diskBytes: 0,
     }),
@@ -114,7 +114,9 @@ function planImageCreation(
 ): readonly Change[] {
   const staging = `${labCopy}.new`;
   return [
-    ...wrapAsRoot(machine, [command(sh(beginImage, staging), { why: `create staging directory ${staging}` })]),
+    ...wrapAsRoot(machine, [
+      command(sh(createStagingDirectoryScript, staging), { why: `create staging directory ${staging}` }),
+    ]),
     ...populate,
     ...wrapAsRoot(machine, [
       ...chownToSandboxArgvs(machine, staging).map((argv) =>

@@ -3,7 +3,7 @@
 # Finalises the staging directory OWN.new as the lab's image OWN, then caches a copy for other labs as CACHED. The
 # copy is staged at UNFINISHED.
 . ../steps/trees/sync-tree.sh
-. ./whole-image.sh
+. ./image-helpers.sh
 own=$1 cached=$2 unfinished=$3
 rm -rf --one-file-system "$own.new/work" "$own" || exit
 digest_of "$own.new" > "$own.new/digest" && sync_tree "$own.new" && mv -T "$own.new" "$own" || exit

@@ -3,9 +3,9 @@ import type { SandboxMachine } from '../config/lab.ts';
 import { command } from '../model/change.ts';
 import type { Argv } from '../model/host.ts';
 import { sh } from '../model/sh.ts';
-import chownDirectoryScript from './give-directory.sh';
-import chownImageScript from './give-image.sh';
-import userNamespaceScript from './in-user-namespace.sh';
+import delegateDirectoryScript from './delegate-directory.sh';
+import shiftImageOwnershipScript from './shift-image-ownership.sh';
+import runInUserNamespaceScript from './run-in-user-namespace.sh';
 
 /**
  * Formats the current lab command line with sudo, for use in hints. src/cli/localize-commands.ts rewrites
@@ -33,7 +33,7 @@ const asSandboxRoot = ['setpriv', `--reuid=${firstId}`, `--regid=${firstId}`, '-
 export const sandboxIdRangeArgs = [String(firstId), String(userCount)];
 
 /** Wraps a command to run as root in a new user namespace (user_namespaces(7)), with no privileges outside it. */
-export const inUserNamespaceArgv = (argv: Argv): Argv => sh(userNamespaceScript, ...sandboxIdRangeArgs, ...argv);
+export const inUserNamespaceArgv = (argv: Argv): Argv => sh(runInUserNamespaceScript, ...sandboxIdRangeArgs, ...argv);
 
 /**
  * Wraps a command to run as root in a new mount namespace. Its mounts disappear when it exits, and no other process
@@ -61,10 +61,11 @@ export const removeSandboxDirCommand = (machine: SandboxMachine, directory: stri
  * need none, because their images are built in a user namespace and already have the right owners.
  */
 export const chownToSandboxArgvs = ({ isRoot }: SandboxMachine, directory: string): readonly Argv[] =>
-  isRoot ? [sh(chownImageScript, ...sandboxIdRangeArgs, directory)] : [];
+  isRoot ? [sh(shiftImageOwnershipScript, ...sandboxIdRangeArgs, directory)] : [];
 
 /** Wraps a command so that root first chowns the current directory's files and its cgroup to the sandbox. */
-export const withSandboxOwnershipArgv = (argv: Argv): Argv => sh(chownDirectoryScript, ...sandboxIdRangeArgs, ...argv);
+export const withSandboxOwnershipArgv = (argv: Argv): Argv =>
+  sh(delegateDirectoryScript, ...sandboxIdRangeArgs, ...argv);
 
 /**
  * Wraps slirp4netns(1) or another program that creates a NIC in the sandbox. When lab runs as root, the program

@@ -3,7 +3,7 @@ import { invalidInput } from '../model/errors.ts';
 import type { Argv } from '../model/host.ts';
 import { sh } from '../model/sh.ts';
 import { quoteShellWord } from './quote.ts';
-import runner from './users-program.sh';
+import runUserProgramScript from './run-user-program.sh';
 
 /* The rules that apply to every user-supplied program, wherever it runs. */
 
@@ -15,7 +15,7 @@ export const outputLimitMessage = 'the program was killed after printing more th
 
 /** Returns the command that runs a user-supplied program on a guest with the output limit enforced. */
 export const wrapUserProgramArgv = (...argv: Argv): Argv =>
-  sh(runner, String(maxUserProgramOutputBytes), outputLimitMessage, ...argv);
+  sh(runUserProgramScript, String(maxUserProgramOutputBytes), outputLimitMessage, ...argv);
 
 /** Reverses `wrapUserProgramArgv`. Returns undefined for any other command. */
 export function unwrapUserProgramArgv(argv: readonly string[]): readonly string[] | undefined {

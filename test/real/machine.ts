@@ -9,7 +9,7 @@ import { killSandboxHostCommand } from '../../src/sandbox/host/stop.ts';
 import { inUserNamespaceArgv } from '../../src/sandbox/namespaces.ts';
 import { getLocalMachine } from '../../src/sandbox/machines.ts';
 import { sh } from '../../src/model/sh.ts';
-import wholeImage from '../../src/sandbox/whole-image.sh';
+import imageHelpersScript from '../../src/sandbox/image-helpers.sh';
 import { defaultRelease } from './release.ts';
 
 /** These units would change settings and devices of the machine that runs the test. */
@@ -139,7 +139,7 @@ export async function bootMachine(release: string) {
           inUserNamespaceArgv(['tar', '-C', `.cache/lab/${name}/root`, '-xSf', '/home/image.tar']),
         );
         const finish = quoteArgv(
-          inUserNamespaceArgv(sh(`${wholeImage}digest_of "$1" > "$1/digest"`, `.cache/lab/${name}`)),
+          inUserNamespaceArgv(sh(`${imageHelpersScript}digest_of "$1" > "$1/digest"`, `.cache/lab/${name}`)),
         );
         const { exitCode, all } = await machine.ada(`mkdir -p .cache/lab/${name}/root && ${extract} && ${finish}`);
         if (exitCode !== 0) throw new Error(all);

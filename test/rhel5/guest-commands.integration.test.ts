@@ -11,7 +11,7 @@ import { getPrimaryGuest } from '../../src/config/lab.ts';
 import { parseLab } from '../../src/drivers/parse-lab.ts';
 import { applyChange } from '../../src/engine/apply.ts';
 import { expandChanges } from '../../src/engine/expand.ts';
-import goesSilentScript from '../../src/experiment/faults/goes-silent.sh';
+import waitForPingLossScript from '../../src/experiment/faults/wait-for-ping-loss.sh';
 import signalScript from '../../src/experiment/faults/signal.sh';
 import type { Argv } from '../../src/model/host.ts';
 import { sh } from '../../src/model/sh.ts';
@@ -80,7 +80,7 @@ describe('steps/trees/unpack.sh', () => {
   });
 });
 
-describe('util/users-program.sh and steps/run-as-program.sh', () => {
+describe('util/run-user-program.sh and steps/run-as-program.sh', () => {
   test.each(['echo out; echo error >&2; exit 3', '#!/bin/bash\necho out; echo error >&2; exit 3'])(
     'setup.run reports the output and exit code of %j',
     async (script) => {
@@ -121,13 +121,13 @@ describe('experiment/faults/signal.sh', () => {
   });
 });
 
-describe('experiment/faults/goes-silent.sh', () => {
+describe('experiment/faults/wait-for-ping-loss.sh', () => {
   test.each([
     ['succeeds once the guest ignores pings', 1, 0],
     ['fails if the guest keeps responding', 0, 1],
   ])('%s', async (_, ignoresPings, code) => {
     const setUp = `ip link set lo up; echo ${ignoresPings} > /proc/sys/net/ipv4/icmp_echo_ignore_all; exec "$@"`;
-    const argv: Argv = sh(setUp, ...channel.wrap(sh(goesSilentScript, '127.0.0.1')));
+    const argv: Argv = sh(setUp, ...channel.wrap(sh(waitForPingLossScript, '127.0.0.1')));
 
     const { exitCode, stderr } = await execa('unshare', ['--net', ...argv], { reject: false });
 

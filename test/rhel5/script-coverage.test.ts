@@ -7,11 +7,11 @@ import { allowedScripts } from '../../src/simulator/red-hat/allow-list.ts';
 const unreachableScripts: Readonly<Record<string, readonly string[]>> = {
   'runs on the machine that runs lab': [
     'cli/',
-    'experiment/noted-call.sh',
+    'experiment/log-call.sh',
     'experiment/subreaper.py',
     'experiment/test-runner/',
-    'hosts/after-login.sh',
-    'hosts/signs-of-life.sh',
+    'hosts/filter-login-output.sh',
+    'hosts/send-heartbeats.sh',
   ],
   'needs a sandbox': ['namespaces/', 'sandbox/', 'steps/trees/archive.sh', 'steps/trees/sync-tree.sh'],
   'needs another toolstack': [
@@ -46,9 +46,12 @@ const unreachableScripts: Readonly<Record<string, readonly string[]>> = {
     'experiment/clusters/service/',
     'experiment/evidence/',
     'experiment/failover/',
-    'util/isolated.sh',
+    'util/run-isolated.sh',
   ],
-  'needs systemd or unshare(1) on the host': ['doctor/checks/try-firewall.pl', 'experiment/faults/drops-packets.sh'],
+  'needs systemd or unshare(1) on the host': [
+    'doctor/checks/probe-firewall.pl',
+    'experiment/faults/wait-for-dropped-packet.sh',
+  ],
 };
 
 const unreachable = Object.values(unreachableScripts).flat();

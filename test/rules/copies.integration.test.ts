@@ -8,10 +8,10 @@ import save from '../../src/drivers/hypervisors/container/save.sh';
 import { parseLab } from '../../src/drivers/parse-lab.ts';
 import type { Argv } from '../../src/model/host.ts';
 import { sh } from '../../src/model/sh.ts';
-import copySandbox from '../../src/sandbox/host/copy-box.sh';
+import copySandboxScript from '../../src/sandbox/host/copy-sandbox.sh';
 import copyFile from '../../src/sandbox/host/copy-file.sh';
-import copyRootfs from '../../src/sandbox/host/copy-system.sh';
-import imageHelpers from '../../src/sandbox/whole-image.sh';
+import copyRootfsScript from '../../src/sandbox/host/copy-rootfs.sh';
+import imageHelpersScript from '../../src/sandbox/image-helpers.sh';
 import archive from '../../src/steps/trees/archive.sh';
 import { createTempDirectory } from '../cli/process.ts';
 import { createLocalGuestFixture } from '../steps/local-guest.ts';
@@ -61,7 +61,7 @@ const treeCopiers: Readonly<Record<string, (root: string) => Promise<string>>> =
     for (const name of ['systems', 'host', 'layers', 'images', 'changes/snapshots/one'])
       fs.mkdirSync(`${root}/from/${name}`, { recursive: true });
     await createTree(`${root}/from/changes/tree`);
-    await run(sh(copySandbox, `${root}/from`, `${root}/to`, '/snapshots', 'one'), root);
+    await run(sh(copySandboxScript, `${root}/from`, `${root}/to`, '/snapshots', 'one'), root);
     return `${root}/to/changes/tree`;
   },
   async 'an image sent to a server'(root) {
@@ -71,12 +71,12 @@ const treeCopiers: Readonly<Record<string, (root: string) => Promise<string>>> =
   },
   async 'a cached image'(root) {
     await createTree(`${root}/from/root/etc`);
-    await run(sh(`${imageHelpers}: > from/digest && duplicate "$PWD/from" "$PWD/to"`), root);
+    await run(sh(`${imageHelpersScript}: > from/digest && duplicate "$PWD/from" "$PWD/to"`), root);
     return `${root}/to/root/etc`;
   },
   async 'an additional container root filesystem'(root) {
     await createTree(`${root}/from`);
-    await run(sh(copyRootfs, 'from', 'unfinished', 'to'), root);
+    await run(sh(copyRootfsScript, 'from', 'unfinished', 'to'), root);
     return `${root}/to`;
   },
   async 'a directory in setup.files'() {

@@ -4,13 +4,13 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import restoreContainers from '../../src/drivers/hypervisors/container/restore.sh';
 import saveContainers from '../../src/drivers/hypervisors/container/save.sh';
 import checkSpace from '../../src/drivers/hypervisors/kvm/check-space.pl';
-import overwrite from '../../src/drivers/hypervisors/kvm/overwrite.pl';
+import overwriteDiskScript from '../../src/drivers/hypervisors/kvm/overwrite-disk.pl';
 import restoreVms from '../../src/drivers/hypervisors/kvm/restore.sh';
 import saveVms from '../../src/drivers/hypervisors/kvm/save.sh';
 import type { Argv } from '../../src/model/host.ts';
 import { sh } from '../../src/model/sh.ts';
 import finishImage from '../../src/sandbox/finish-image.sh';
-import takeImage from '../../src/sandbox/take-image.sh';
+import copyCachedImageScript from '../../src/sandbox/copy-cached-image.sh';
 import { cleanExitResult, createFakeHostRoot } from '../drivers/hypervisors/fake-host.ts';
 
 /*
@@ -88,7 +88,7 @@ const drivers = [
     save: sh(saveVms, '/disk/snapshots', 'one', 'molly', '/disk/guests/molly.img'),
     restore: sh(
       restoreVms,
-      ...[checkSpace, overwrite, '/disk/snapshots/.restoring', '/disk/snapshots/one', '/disk/guests'],
+      ...[checkSpace, overwriteDiskScript, '/disk/snapshots/.restoring', '/disk/snapshots/one', '/disk/guests'],
       ...['molly', 'molly', 'molly.img'],
     ),
     isComplete: (read: ReadPath) =>
@@ -180,7 +180,7 @@ test('an image taken from the cache is absent or complete after a power loss', (
   for (const path of imageFiles) host.write(`built.new/${path}`, path);
   host.prepare(finish);
 
-  const states = host.losePowerDuring(sh(takeImage, '/disk/cached', '/disk/own'), (read) =>
+  const states = host.losePowerDuring(sh(copyCachedImageScript, '/disk/cached', '/disk/own'), (read) =>
     readImageState(read, 'own'),
   );
 

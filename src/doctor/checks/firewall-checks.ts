@@ -3,7 +3,7 @@ import { getHostAddressOrDefault, getPrimaryGuest, type Lab, type LabOnHost } fr
 import { decodeText } from '../../model/change.ts';
 import { toInlineScript } from '../../model/sh.ts';
 import { readOrThrow } from '../../util/run-or-throw.ts';
-import firewallProbeScript from './try-firewall.pl';
+import probeFirewallScript from './probe-firewall.pl';
 import {
   readFromAllGuests,
   brokenResult,
@@ -99,7 +99,7 @@ export async function probeHostFirewall(host: HostReader, lab: LabOnHost): Promi
   const probeArgv = [
     'perl',
     '-e',
-    toInlineScript(firewallProbeScript),
+    toInlineScript(probeFirewallScript),
     network.bridge,
     ...addresses,
     String(fencing.port),

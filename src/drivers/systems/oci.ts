@@ -92,7 +92,7 @@ function buildOciImageSpec(lab: Lab, source: OciSource, requirements: ImageRequi
   };
 }
 
-/** A container's NICs are named eth0, eth1 … in network order (container/connect.sh). */
+/** A container's NICs are named eth0, eth1 … in network order (container/connect-nics.sh). */
 function buildOciIdentityFiles(lab: Lab, guest: Guest, keys?: readonly GuestFileSpec[]): readonly GuestFileSpec[] {
   const { gateway } = getEgressSettings(lab);
   const nics = listGuestNics(lab, guest);

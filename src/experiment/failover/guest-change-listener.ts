@@ -2,7 +2,7 @@ import { setTimeout } from 'node:timers/promises';
 import { followProgramOutput } from '../../hosts/follow-output.ts';
 import type { HostPool } from '../../model/host.ts';
 import { sh } from '../../model/sh.ts';
-import listen from './listen.sh';
+import watchChangesScript from './watch-changes.sh';
 import { type GuestChangeKind, classifyChangeLine, parseAddedAddress, isJournalLine } from './guest-changes.ts';
 import type { AddressAcquisitionLog } from './overlaps.ts';
 
@@ -36,7 +36,7 @@ export class GuestChangeListener {
    */
   async start(): Promise<void> {
     if (this.#stop) return;
-    const argv = await this.#hosts.argv(this.#guest, sh(listen), false);
+    const argv = await this.#hosts.argv(this.#guest, sh(watchChangesScript), false);
     this.#stop ??= followProgramOutput(argv, this.#handleLine, this.#disconnect);
     this.#starting = new AbortController();
     await setTimeout(firstLineTimeoutMs, undefined, { signal: this.#starting.signal }).catch(() => undefined);

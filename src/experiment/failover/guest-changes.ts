@@ -10,7 +10,7 @@ export type GuestChangeKind = 'guest' | 'gain' | 'cluster';
 /** Matches a line from `journalctl --output=short-unix`: timestamp, hostname and program name. */
 const journalLine = /^\d+\.\d+ \S+ ([^\s:[]+)/;
 
-/** Classifies a line from listen.sh. Returns undefined for noise caused by `lab`'s own logins and probes. */
+/** Classifies a line from watch-changes.sh. Returns undefined for noise caused by `lab`'s own logins and probes. */
 export function classifyChangeLine(line: string): GuestChangeKind | undefined {
   const [, program] = journalLine.exec(line) ?? [];
   if (program === undefined) return /^(\d+: \S+\s+inet|mount )/.test(line) ? 'gain' : 'guest';
@@ -21,11 +21,11 @@ export function classifyChangeLine(line: string): GuestChangeKind | undefined {
   return /^sshd|^[\w.-]+\(.+\)$/.test(program) ? undefined : 'guest';
 }
 
-/** Parses a new address from a listen.sh line. Ignores `lo`, where every guest behind a load balancer has it. */
+/** Parses a new address from a watch-changes.sh line. Ignores `lo`, where every guest behind a load balancer has it. */
 export const parseAddedAddress = (line: string): string | undefined =>
   /^\d+: (?!lo\s)\S+\s+inet ([\d.]+)/.exec(line)?.[1];
 
-/** Checks whether a line from listen.sh came from the journal. */
+/** Checks whether a line from watch-changes.sh came from the journal. */
 export const isJournalLine = (line: string): boolean => journalLine.test(line);
 
 /**
@@ -44,7 +44,7 @@ export class ProcessChangeTracker {
 
   /**
    * Records a new listing and returns whether any process has started or exited.
-   * @param lines - the process lines from look.sh
+   * @param lines - the process lines from list-processes.sh
    */
   haveChanged(lines: readonly string[]): boolean {
     const now = lines.filter((line) => !ignoredProcessPattern.test(line));

@@ -8,7 +8,7 @@ import { isExpectedFailure, type LabError, UnreachableError } from '../../model/
 import { toInlineScript } from '../../model/sh.ts';
 import { GuestChangeListener } from './guest-change-listener.ts';
 import type { GuestSample } from './history.ts';
-import look from './look.sh';
+import listProcessesScript from './list-processes.sh';
 import { type GuestChangeKind, ProcessChangeTracker } from './guest-changes.ts';
 import type { AddressAcquisitionLog } from './overlaps.ts';
 import { DedicatedShell } from './dedicated-shell.ts';
@@ -173,7 +173,7 @@ export class GuestObserver {
    * @throws LabError
    */
   async #pollProcesses(): Promise<void> {
-    const [output] = await this.shell.run([toInlineScript(look)]);
+    const [output] = await this.shell.run([toInlineScript(listProcessesScript)]);
     const [bootId, ...processes] = output?.stdout.split('\n') ?? [];
     if (this.#bootId !== undefined && bootId !== this.#bootId) {
       this.#boots++;

@@ -1,5 +1,5 @@
 import { sh } from '../../model/sh.ts';
-import listeners from './listeners.sh';
+import listListenersScript from './list-listeners.sh';
 
 /** A socket on which a process in a guest accepts requests. */
 export interface ListeningSocket {
@@ -15,7 +15,7 @@ export interface ListeningSocket {
 }
 
 /** The command that produces the input for `parseListeningSockets`. */
-export const listeningSocketsArgv = sh(listeners);
+export const listeningSocketsArgv = sh(listListenersScript);
 
 /** UDP clients look like servers, except that their ports come from net.ipv4.ip_local_port_range (ip(7)). */
 const firstEphemeralPort = 32_768;

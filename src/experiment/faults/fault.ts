@@ -9,7 +9,7 @@ import type { Argv, HostName } from '../../model/host.ts';
 import { sh } from '../../model/sh.ts';
 import type { ClusterAdminScripts, ResourceInstance } from '../clusters/cluster-tools.ts';
 import { getClusterTestAdapter } from '../clusters/index.ts';
-import dropsPacketsScript from './drops-packets.sh';
+import waitForDroppedPacketScript from './wait-for-dropped-packet.sh';
 
 /**
  * A failure that can be injected on purpose. The descriptive fields appear in the output and help of `lab fault`
@@ -241,7 +241,7 @@ export function addDroppedPacketsCheck(
   guest: Guest,
   commands: FaultCommands,
 ): FaultCommands {
-  const argv = sh(dropsPacketsScript, 'bridge', `lab-${lab.name}-${id}`);
+  const argv = sh(waitForDroppedPacketScript, 'bridge', `lab-${lab.name}-${id}`);
   return {
     ...commands,
     effectCheck: { on: guest.host, argv, otherwise: 'no packets have been dropped yet' },

@@ -1,6 +1,6 @@
 import { type Fault, getTargetGuest, buildGuestFaultCommands } from './fault.ts';
 import { sh } from '../../model/sh.ts';
-import waitForPingLossScript from './goes-silent.sh';
+import waitForPingLossScript from './wait-for-ping-loss.sh';
 
 export const kernelPanicFault: Fault = {
   usage: '<guest>',

@@ -9,8 +9,8 @@ import { LockHeldError, LabError } from '../../model/errors.ts';
 import { sh } from '../../model/sh.ts';
 import type { SandboxPaths } from '../../sandbox/host/paths.ts';
 import { getLabStateDirectory } from '../../sandbox/machines.ts';
-import testLockScript from './alone.sh';
-import killMarkedScript from './end-marked.sh';
+import holdTestLockScript from './hold-test-lock.sh';
+import killMarkedProcessesScript from './kill-marked-processes.sh';
 
 /** Returns whether this process was started by a test that `lab test` is running. */
 export const isInsideLabTest = (): boolean => process.env.LAB_TEST_MARKER !== undefined;
@@ -19,14 +19,14 @@ let testsStarted = 0;
 
 /**
  * Runs a test with a marker in its environment, then kills every process that carries the marker. If lab is killed
- * first, alone.sh cleans up instead. A nested test's marker is prefixed with the outer test's marker.
+ * first, hold-test-lock.sh cleans up instead. A nested test's marker is prefixed with the outer test's marker.
  */
 export async function runWithProcessCleanup<T>(test: (env: NodeJS.ProcessEnv) => Promise<T>): Promise<T> {
   const marker = [process.env.LAB_TEST_MARKER, process.pid, ++testsStarted].filter(Boolean).join('/');
   try {
     return await test({ LAB_TEST_MARKER: marker });
   } finally {
-    await startProgram(sh(`${killMarkedScript}end_marked "$1"`, marker), { stdio: 'ignore' });
+    await startProgram(sh(`${killMarkedProcessesScript}end_marked "$1"`, marker), { stdio: 'ignore' });
   }
 }
 
@@ -50,7 +50,7 @@ export async function acquireTestLock(
   const path = join(sshDirectoryPath(journalPath(state, formatLabLocation(lab))), 'test.lock');
   await mkdir(dirname(path), { recursive: true });
   const argv = sh(
-    testLockScript,
+    holdTestLockScript,
     path,
     String(process.pid),
     String(timeoutSeconds),

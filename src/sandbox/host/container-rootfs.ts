@@ -9,7 +9,7 @@ import { sh } from '../../model/sh.ts';
 import type { Task } from '../../model/step.ts';
 import { task } from '../../steps/task.ts';
 import { removeSandboxDirCommand, inMountNamespaceArgv } from '../namespaces.ts';
-import copySystem from './copy-system.sh';
+import copyRootfsScript from './copy-rootfs.sh';
 import type { SandboxPaths } from './paths.ts';
 
 /*
@@ -73,7 +73,7 @@ export function ensureRootfsCopied(
     if (missing.length === 0) return recordChanges;
     const copyChanges = missing.map((sandboxHost) => {
       const to = getCopyPath(sandboxHost, rootfs);
-      return command(inMountNamespaceArgv(machine, sh(copySystem, from, staging, to)), {
+      return command(inMountNamespaceArgv(machine, sh(copyRootfsScript, from, staging, to)), {
         why: `copy ${from} to ${to}`,
       });
     });

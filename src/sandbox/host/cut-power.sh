@@ -1,5 +1,5 @@
 #!/bin/sh
 # Usage: cut-power.sh DIRECTORY/
 # Kills a sandbox host immediately.
-. ./end-box.sh
+. ./kill-sandbox.sh
 end_box "$1"

@@ -6,7 +6,7 @@ import { buildEnableLingerHint } from './logout.ts';
 import type { SandboxPaths } from './paths.ts';
 
 /**
- * Explains why a sandbox host is not running, based on the file written by watch-box.sh.
+ * Explains why a sandbox host is not running, based on the file written by monitor-sandbox.sh.
  * @param host - the machine that runs the sandbox
  * @returns a sentence that refers to the sandbox as "it", plus a hint if the exit was preventable; undefined if it
  *   is running or was never started
@@ -21,7 +21,7 @@ export async function readSandboxExitReason(host: HostReader, paths: SandboxPath
   if (running !== undefined || bytes === undefined) return undefined;
   const [reason = '', bootId] = decodeText(bytes).trim().split(' ');
   if (reason !== 'running') return describeExitReason(host, paths.machine, reason);
-  // watch-box.sh died along with the sandbox host. Only end-box.sh removes the PID file.
+  // monitor-sandbox.sh died along with the sandbox host. Only kill-sandbox.sh removes the PID file.
   if (!pidFile) return 'it was powered off by fencing, an injected fault or the "lab sandbox down" command';
   if (bootId !== currentBootId.trim()) return `${formatHostName(host.name)} crashed or lost power`;
   return 'all its processes were killed by an administrator or the OOM killer; check the system journal';

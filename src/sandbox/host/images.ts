@@ -11,8 +11,8 @@ import {
 } from '../../images/oci/index.ts';
 import { planExt4Image, computeImageCacheKey, type SharedRootfsPaths } from '../../images/disk-image.ts';
 import { type ImageBuildSpec, getCachedImageName } from '../cached-image.ts';
-import inLayer from './in-layer.sh';
-import specialFiles from './special-files.sh';
+import runInLayerScript from './run-in-layer.sh';
+import archiveSpecialFilesScript from './archive-special-files.sh';
 import unpackImage from './unpack-image.sh';
 import { inUserNamespaceArgv, chownToSandboxArgvs } from '../namespaces.ts';
 import { assertDefined } from '../../util/assert-defined.ts';
@@ -99,7 +99,7 @@ export function createGuestBuildSpec(guestImage: GuestImageSpec, processor: stri
       return [
         imageDirectoryCommand(image, root),
         ...planDebianBootstrap(system, { work, root: `${work}/root` }),
-        command(sh(specialFiles, `${work}/root`, root + specialFilesArchive), {
+        command(sh(archiveSpecialFilesScript, `${work}/root`, root + specialFilesArchive), {
           why: `archive the image's special files to ${root + specialFilesArchive}`,
         }),
         ...planGuestDisk(guestImage, root, work),
@@ -149,7 +149,7 @@ export function createPackageLayerSpec(guestImage: GuestImageSpec, base: string)
       ...chownToSandboxArgvs(machine, root).map((argv) =>
         command(argv, { why: `chown ${root} to the sandbox's UID range` }),
       ),
-      { ...install, argv: sh(inLayer, from + path, root + path, work, ...sandboxArgv) },
+      { ...install, argv: sh(runInLayerScript, from + path, root + path, work, ...sandboxArgv) },
     ];
   };
   return { name, base, build: forContainers };

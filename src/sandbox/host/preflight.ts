@@ -5,7 +5,7 @@ import { sh } from '../../model/sh.ts';
 import { inUserNamespaceArgv } from '../namespaces.ts';
 import type { SandboxPaths } from './paths.ts';
 import { bootSandboxArgv, inNewCgroupArgv } from './start.ts';
-import preflightScript from './trial.sh';
+import probeSandboxScript from './probe-sandbox.sh';
 import { assertExited } from '../../util/run-or-throw.ts';
 
 const timeoutMs = 120_000;
@@ -46,7 +46,7 @@ export async function runSandboxPreflight(
           bootSandboxArgv(directory, 'trial', [], inUserNamespaceArgv, machine.isRoot),
         )
       : bootSandboxArgv(directory, 'trial', [], inSingleIdNamespace);
-  const outcome = await host.run(sh(preflightScript, directory, ...start), { timeoutMs });
+  const outcome = await host.run(sh(probeSandboxScript, directory, ...start), { timeoutMs });
   // An empty sandbox host prints `ready` before exiting (boot.pl).
   if (/^ready$/m.test(outcome.stdout)) return undefined;
   if (outcome.ending === 'timed-out') return `the preflight check timed out after ${timeoutMs / 1000} s`;

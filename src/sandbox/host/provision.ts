@@ -5,12 +5,12 @@ import { type Argv, formatHostName } from '../../model/host.ts';
 import { sh } from '../../model/sh.ts';
 import type { HostReaders, Task } from '../../model/step.ts';
 import { task } from '../../steps/task.ts';
-import detachScript from './apart.sh';
-import keygenScript from './make-key.sh';
+import runDetachedScript from './run-detached.sh';
+import createSshKeyScript from './create-ssh-key.sh';
 import type { SandboxHost, SandboxPaths } from './paths.ts';
 import { removeSandboxDirCommand, withTunDeviceArgv } from '../namespaces.ts';
 import { resolveBlockedRoutes, resolveAllowedRoutes, planRouteChanges, readSandboxRoutes } from './routes.ts';
-import slirpScript from './slirp.sh';
+import runSlirp4netnsScript from './run-slirp4netns.sh';
 import { getSandboxNsenterArgs, readSandboxInitPid } from './start.ts';
 import { diagnoseWith } from '../../steps/diagnostics.ts';
 
@@ -75,7 +75,7 @@ export function ensureSandboxDirectories(
   ].join('\n');
   const planSharedFiles = ({ ssh, names: path }: SandboxPaths) => [
     file(path, 0o644, names),
-    command(sh(keygenScript, ssh), { why: `generate an SSH key in ${ssh}` }),
+    command(sh(createSshKeyScript, ssh), { why: `generate an SSH key in ${ssh}` }),
   ];
   const [first] = sandboxHosts;
   return task({ title }, async ({ host: local }) => {
@@ -140,10 +140,10 @@ export function ensureSandboxNetwork(sandboxHost: SandboxHost, lab: Lab): Task {
     const program: Argv = ['slirp4netns', '--configure', '--mtu=65520', '--disable-host-loopback', '--netns-type=path'];
     const unit = [`${sandboxHost.unit}-network`, `The network of the box of lab in ${sandboxHost.state}`];
     const inUnit = sh(
-      detachScript,
+      runDetachedScript,
       sandboxHost.networkLog,
       ...unit,
-      ...sh(slirpScript, initPid, ...withTunDeviceArgv(sandboxHost.machine, program)),
+      ...sh(runSlirp4netnsScript, initPid, ...withTunDeviceArgv(sandboxHost.machine, program)),
     );
     return [...routeChanges, command(['setsid', '--fork', ...inUnit], { why: program.join(' ') })];
   });

@@ -132,7 +132,7 @@ async function checkSandboxStarts(
   // In a container without nesting, the sandbox is not allowed to mount proc(5).
   if (/^mount: .*proc: /.test(failure)) return { message, hint: nestingHint };
   // The filesystem does not support overlays or is mounted `noexec`. In the latter case the error mentions env,
-  // which trial.sh copies there and runs.
+  // which probe-sandbox.sh copies there and runs.
   if (/overlay|\/env: |^mkdir: .*lab-trial-/.test(failure)) return { message, hint: otherDiskHint };
   const hint = await readUserNamespaceHint(host, machine);
   if (hint !== undefined) return { message, hint: `${hint}\nor ${runAsRootHint(machine)}` };

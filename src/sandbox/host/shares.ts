@@ -16,7 +16,7 @@ import {
 import { task } from '../../steps/task.ts';
 import { sandboxIdRangeArgs } from '../namespaces.ts';
 import type { SandboxHost } from './paths.ts';
-import shareScript from './share.pl';
+import shareDirectoryScript from './share-directory.pl';
 import { getSandboxNsenterArgs, readSandboxInitPid } from './start.ts';
 
 const formatMountLabel = ({ to }: Mount) => `mount ${to}`;
@@ -64,7 +64,7 @@ const unmountScript = '! mountpoint -q "$1" || umount --lazy "$1"; rmdir "$1"';
 function planShare({ name, machine }: SandboxHost, initPid: number, share: SharedDirectory): readonly Change[] {
   const { realPath, writable, sandboxPath } = share;
   const values = [realPath, writable ? 'rw' : 'ro', String(initPid), sandboxPath];
-  const program: Argv = ['unshare', '--mount', 'perl', '-e', toInlineScript(shareScript), ...values];
+  const program: Argv = ['unshare', '--mount', 'perl', '-e', toInlineScript(shareDirectoryScript), ...values];
   const argv: Argv = machine.isRoot
     ? [...program, ...sandboxIdRangeArgs]
     : ['nsenter', ...getSandboxNsenterArgs(machine, initPid), ...program];

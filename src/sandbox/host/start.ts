@@ -10,11 +10,11 @@ import type { SandboxMachine } from '../../config/lab.ts';
 import { inUserNamespaceArgv, withSandboxOwnershipArgv } from '../namespaces.ts';
 import { readProcFile, readRunningPid } from '../running-pid.ts';
 import copyFile from './copy-file.sh';
-import backgroundScript from './in-background.sh';
-import cgroupScript from './in-own-cgroup.sh';
-import keepLoginScript from './keep-login.sh';
+import startSandboxScript from './start-sandbox.sh';
+import runInCgroupScript from './run-in-cgroup.sh';
+import keepSessionOpenScript from './keep-session-open.sh';
 import type { SandboxHost, SandboxPaths } from './paths.ts';
-import watchScript from './watch-box.sh';
+import monitorSandboxScript from './monitor-sandbox.sh';
 
 /** The namespaces that unshare(1) creates for a sandbox host and that nsenter(1) joins. */
 export const sandboxNamespaceFlags = ['--mount', '--uts', '--ipc', '--net', '--pid'];
@@ -33,9 +33,9 @@ interface StartOptions {
 /**
  * Returns the command that runs a sandbox host in the current directory until its systemd exits.
  * @param host - the hostname
- * @param binds - FROM and TO pairs for gather.pl
+ * @param binds - FROM and TO pairs for gather-mounts.pl
  * @param inNamespace - wraps a command to run in the sandbox's user namespace
- * @param isRoot - whether root is starting the sandbox. If so, gather.pl runs outside the user namespace because it
+ * @param isRoot - whether root is starting the sandbox. If so, gather-mounts.pl runs outside the user namespace because it
  *   needs root's privileges.
  */
 export function bootSandboxArgv(
@@ -69,7 +69,7 @@ export function bootSandboxArgv(
  * @param unit - the prefix for the systemd unit name
  */
 export const inNewCgroupArgv = (directory: string, unit: string, argv: Argv): Argv =>
-  sh(cgroupScript, `${directory}/`, unit, ...argv);
+  sh(runInCgroupScript, `${directory}/`, unit, ...argv);
 
 /** Wraps a command so that a script runs as its child, with the command's PID as its argument. */
 const withChildScript = (script: string, argv: Argv): Argv => [
@@ -86,8 +86,8 @@ const withChildScript = (script: string, argv: Argv): Argv => [
  */
 export function startSandboxDetachedArgv(unit: string, ...bootArgs: Parameters<typeof bootSandboxArgv>): Argv {
   const [directory] = bootArgs;
-  const inUnit = inNewCgroupArgv(directory, unit, withChildScript(watchScript, bootSandboxArgv(...bootArgs)));
-  return sh(backgroundScript, `${directory}/`, ...withChildScript(keepLoginScript, inUnit));
+  const inUnit = inNewCgroupArgv(directory, unit, withChildScript(monitorSandboxScript, bootSandboxArgv(...bootArgs)));
+  return sh(startSandboxScript, `${directory}/`, ...withChildScript(keepSessionOpenScript, inUnit));
 }
 
 /**
@@ -130,7 +130,7 @@ export function ensureSandboxHostStarted(
           siblingPid === undefined
             ? inUserNamespaceArgv(argv)
             : ['nsenter', ...getSandboxNsenterArgs(sandboxHost.machine, siblingPid), ...argv];
-        // Pairs for gather.pl: a path on the machine, then its path in the sandbox.
+        // Pairs for gather-mounts.pl: a path on the machine, then its path in the sandbox.
         const shared = others.length > 0 ? [sandboxHost.ssh, '/root/.ssh', sandboxHost.names, '/etc/hosts'] : [];
         const binds = [sandboxHost.images, images, ...shared, ...copies.flatMap(({ binds }) => binds)];
         const why = 'start the sandbox (systemd in separate namespaces)';
@@ -161,7 +161,7 @@ export function ensureSandboxHostStarted(
 /**
  * Plans copying a file from the machine for use in the sandbox. The full path is preserved under `copied` to avoid
  * name collisions. The copy is refreshed if its size or modification time differs.
- * @returns the changes and the bind pair for gather.pl, both empty if the file does not exist
+ * @returns the changes and the bind pair for gather-mounts.pl, both empty if the file does not exist
  */
 async function planFileCopy(sandboxHost: SandboxHost, local: HostReader, path: string) {
   const copy = join(sandboxHost.state, 'copied', path);

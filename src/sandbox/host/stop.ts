@@ -13,7 +13,7 @@ import { readRunningPid } from '../running-pid.ts';
 import cutPower from './cut-power.sh';
 import { readUserNamespaceHint } from './allow-namespaces.ts';
 import { listSandboxHosts, type SandboxPaths, getWorkerSandboxPaths } from './paths.ts';
-import removeMost from './remove-most.sh';
+import removeImagesInParallelScript from './remove-images-in-parallel.sh';
 
 /** Returns the command that kills a sandbox host immediately. Its guests experience a power loss. */
 export const killSandboxHostCommand = ({ state }: Pick<SandboxPaths, 'state'>) =>
@@ -74,7 +74,7 @@ export function destroySandboxChapter(lab: Lab): Chapter {
       /^unshare: |Permission denied|not permitted/m.test(stderr) ? namespaceHint : undefined;
     const removalArgv = (target: SandboxMachine, path: string) =>
       path === state
-        ? sh(removeMost, systems, ...removeSandboxDirArgv(target, path))
+        ? sh(removeImagesInParallelScript, systems, ...removeSandboxDirArgv(target, path))
         : removeSandboxDirArgv(target, path);
     const locations = [...directories.map((path) => [machine, path] as const), ...images.flat()];
     return locations.map(([target, path]) =>

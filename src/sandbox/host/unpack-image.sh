@@ -1,6 +1,6 @@
 #!/bin/sh
 # Usage: unpack-image.sh IMAGE ARCHIVE ROOT
-# Extracts the ext4 IMAGE into the new directory ROOT. ARCHIVE is the output of special-files.sh.
+# Extracts the ext4 IMAGE into the new directory ROOT. ARCHIVE is the output of archive-special-files.sh.
 . ../../steps/trees/archive.sh
 install -d -m 00755 "$3" && cd "$3" || exit
 # debugfs(8) exits with 0 even on error. On success, it prints only its version.

@@ -7,10 +7,10 @@ import { toInlineScript } from '../../model/sh.ts';
 import { inUserNamespaceArgv } from '../namespaces.ts';
 import { readProcFile } from '../running-pid.ts';
 import { listSandboxHosts } from './paths.ts';
-import tryLimits from './try-limits.pl';
+import probeLimitsScript from './probe-limits.pl';
 
 /**
- * The per-user limits, in try-limits.pl order, and how much each sandbox host and container consumes. Measured with
+ * The per-user limits, in probe-limits.pl order, and how much each sandbox host and container consumes. Measured with
  * Debian 12 and Pacemaker. Threads count as processes, and lab itself runs a few in each guest.
  */
 const limits = [
@@ -19,7 +19,12 @@ const limits = [
   { what: 'processes', sandboxHost: 60, container: 35, setting: undefined },
 ] as const;
 
-const probeArgv = (needs: readonly number[]): Argv => ['perl', '-e', toInlineScript(tryLimits), ...needs.map(String)];
+const probeArgv = (needs: readonly number[]): Argv => [
+  'perl',
+  '-e',
+  toInlineScript(probeLimitsScript),
+  ...needs.map(String),
+];
 
 /**
  * Checks that the user's limits allow for the sandbox hosts and containers that have yet to start. A container that

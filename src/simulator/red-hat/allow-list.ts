@@ -149,7 +149,7 @@ export const allowedScripts: readonly string[] = [
   'api/copy-receive.sh',
   'api/copy-send.sh',
   'api/relay.pl',
-  'experiment/faults/goes-silent.sh',
+  'experiment/faults/wait-for-ping-loss.sh',
   'experiment/faults/signal.sh',
   'experiment/recorder/follow-logs.sh',
   'experiment/recorder/read-syslog.pl',
@@ -163,5 +163,5 @@ export const allowedScripts: readonly string[] = [
   'steps/copy-into-image.sh',
   'steps/run-as-program.sh',
   'steps/trees/unpack.sh',
-  'util/users-program.sh',
+  'util/run-user-program.sh',
 ];

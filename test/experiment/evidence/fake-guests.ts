@@ -11,7 +11,7 @@ export const failingNginx: FailingServer = {
   paths: [],
 };
 
-/** @param respond - returns a command's output. Scripts appear by name, as in `listeners.sh` */
+/** @param respond - returns a command's output. Scripts appear by name, as in `list-listeners.sh` */
 export function fakeGuests(respond: (call: { node: string; line: string; input: unknown }) => string): HostPool {
   const host = (node: string): Pick<Host, 'name' | 'run'> => ({
     name: node,

@@ -4,7 +4,7 @@ import { fakeGuests } from './fake-guests.ts';
 import { httpdEndpoint } from '../failover/network-facts.ts';
 
 function readEvidence(listeners: string, firewall: string) {
-  const guests = fakeGuests(({ line }) => (line.includes('listeners.sh') ? listeners : firewall));
+  const guests = fakeGuests(({ line }) => (line.includes('list-listeners.sh') ? listeners : firewall));
   return readSocketEvidence(guests.host('b'), httpdEndpoint, '10.0.0.9');
 }
 

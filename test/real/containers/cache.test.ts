@@ -4,7 +4,7 @@ import { setTimeout } from 'node:timers/promises';
 import { execa } from 'execa';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { getLocalMachine } from '../../../src/sandbox/machines.ts';
-import wholeImage from '../../../src/sandbox/whole-image.sh';
+import imageHelpersScript from '../../../src/sandbox/image-helpers.sh';
 import { directory, environment } from '../lab.ts';
 import { seed, showSeedOnFailure } from '../../seed.ts';
 import { defaultRelease } from '../release.ts';
@@ -117,7 +117,7 @@ test('a layer with an outdated base is rebuilt, and lab prune keeps it while in 
   appendFileSync(join(directory, 'first/lab.yaml'), 'setup: { packages: [hello] }\n');
   const [layer = ''] = /packages-[0-9a-f]{16}/.exec(await lab('first', 'up', '--dry-run', '--json')) ?? [];
   const oldLayer = 'mkdir -p "$1/root" && echo old > "$1/root/digest-of-base" && digest_of "$1" > "$1/digest"';
-  await execa('sh', ['-c', wholeImage + oldLayer, 'sh', join(cache, layer)]);
+  await execa('sh', ['-c', imageHelpersScript + oldLayer, 'sh', join(cache, layer)]);
 
   await lab('first', 'sandbox', 'up');
   await lab('first', 'prune', '--yes');

@@ -75,7 +75,7 @@ describe(`lab up with ${plan.length} kills`, () => {
   it('says how to resume if the sandbox dies during a preflight check', async () => {
     expectSuccess(await lab(['sandbox', 'up', '--file', file]));
     // This perl precedes the real one in PATH. It blocks the probe of the user's limits.
-    const perl = 'case "$*" in *try-limits*) rm $0; exec sleep 600;; esac; exec /usr/bin/perl "$@"';
+    const perl = 'case "$*" in *probe-limits*) rm $0; exec sleep 600;; esac; exec /usr/bin/perl "$@"';
     await onHost(String.raw`printf '#!/bin/sh\n%s\n' '${perl}' > /usr/sbin/perl; chmod +x /usr/sbin/perl`);
     const { ended } = spawnLab(up);
     await expect.poll(() => onHost('ls /usr/sbin'), { timeout: 120_000 }).not.toMatch(/^perl$/m);

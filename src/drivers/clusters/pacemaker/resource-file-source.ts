@@ -13,7 +13,7 @@ import type { FenceAgent } from '../../fencing/fencing-driver.ts';
 import { initialCibFile, parseCibConfiguration, mergeCibConfigurations, listSelfAndDescendants } from './cib.ts';
 import { detectResourceFileFormat, assertHasCommands, assertNotStatusReport } from './resource-file-format.ts';
 import { type ReplacedDevicesSummary, summarizeReplacedDevices } from './replaced-devices.ts';
-import runOnCopy from './run-on-copy.sh';
+import runOnCibCopyScript from './run-on-cib-copy.sh';
 import { prepareScriptLaunch } from './resource-script.ts';
 import { validateScriptRun } from './script-log.ts';
 import scriptTraps from './script-traps.bash';
@@ -128,7 +128,14 @@ function createCommandSource(lab: Lab, agents: readonly FenceAgent[], text: stri
   const script = format === 'crm-show' ? fixCrmShowOutput(text) : text;
   const launch = prepareScriptLaunch(script);
   const launcher = wrapUserProgramArgv('env', ...launch.interpreter);
-  const argv = sh(runOnCopy, launch.queryLines.join(' '), String(fencing.replace), standIn, scriptTraps, ...launcher);
+  const argv = sh(
+    runOnCibCopyScript,
+    launch.queryLines.join(' '),
+    String(fencing.replace),
+    standIn,
+    scriptTraps,
+    ...launcher,
+  );
   const cibLine = `${copy.replace(/\n */g, '')}\n`;
   const input = cibLine + launch.text;
   // The commands may load a file that `setup` copies.

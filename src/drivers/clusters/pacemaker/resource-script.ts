@@ -53,7 +53,7 @@ function isQueryLine({ text }: LogicalLine): boolean {
   return !/[;&<>`(]/.test(bare) && bare.split('|').every(isQuery);
 }
 
-/** How run-on-copy.sh runs a resource file. */
+/** How run-on-cib-copy.sh runs a resource file. */
 export interface ScriptLaunch {
   /** The command to which the file's path is appended. Empty if the file is executed directly. */
   readonly interpreter: readonly string[];

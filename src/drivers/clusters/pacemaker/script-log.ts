@@ -93,7 +93,7 @@ function formatEvidence(output: string): string {
 }
 
 /**
- * Judges a run of run-on-copy.sh.
+ * Judges a run of run-on-cib-copy.sh.
  * @returns the resulting CIB, and the first words of each skipped command
  * @throws RefusedError if the result may be incomplete. A `CommandFailedError` would make the engine retry.
  */

@@ -1,5 +1,5 @@
 #!/bin/sh
-# The shim that run-on-copy.sh mounts over pcs, crm, systemctl and other programs. $0 identifies the program.
+# The shim that run-on-cib-copy.sh mounts over pcs, crm, systemctl and other programs. $0 identifies the program.
 work=/run/lab-resources
 program=${0##*/}
 . ./script-log.sh

@@ -10,7 +10,7 @@ home=${disk%.img}
 mkdir -p "$home/changes"
 cd "$home"
 
-# From here on, the positional parameters are the FROM and TO pairs for gather.pl.
+# From here on, the positional parameters are the FROM and TO pairs for gather-mounts.pl.
 set --
 if [ -n "$SHARED_IN_GUEST" ]; then
   mkdir -p "../$SHARED_FILES/changes"

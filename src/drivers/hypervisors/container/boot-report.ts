@@ -33,7 +33,7 @@ export async function hasContainerOomKill(
   const [v2, v1, earlierBoot] = await Promise.all([
     hasCountedOomKill(host, `${getContainerCgroupPath(name)}/memory.events`),
     hasCountedOomKill(host, `${cgroupsV1Path}/memory/${name}/memory.oom_control`),
-    // Written by note-oom-kill.sh.
+    // Written by record-oom-kill.sh.
     host.stat(`/run/cluster-lab/${name}.oom`),
   ]);
   return earlierBoot ? true : (v2 ?? v1);

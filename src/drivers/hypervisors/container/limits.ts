@@ -4,7 +4,7 @@ import type { HostReader } from '../../../model/host.ts';
 /** Where a sandbox host mounts the cgroup v1 controllers that it may use (namespaces/boot.pl). */
 export const cgroupsV1Path = '/run/cgroups-v1';
 
-/** The controllers that limit.sh needs, and what each one limits. */
+/** The controllers that run-with-limits.sh needs, and what each one limits. */
 const limits = [
   { controller: 'memory', what: 'memory' },
   { controller: 'pids', what: 'processes' },

@@ -3,11 +3,11 @@ import type { Lab } from '../../../config/lab.ts';
 import { namespaceBootScript, gatherMountsScript } from '../../../namespaces/index.ts';
 import { shareListPath } from '../../../steps/mounts/shares.ts';
 import bootContainer from './boot-container.sh';
-import connect from './connect.sh';
-import hook from './hook.sh';
-import limit from './limit.sh';
+import connectNicsScript from './connect-nics.sh';
+import libvirtHookScript from './libvirt-hook.sh';
+import runWithLimitsScript from './run-with-limits.sh';
 import { cgroupsV1Path } from './limits.ts';
-import noteOomKill from './note-oom-kill.sh';
+import recordOomKillScript from './record-oom-kill.sh';
 import mountSharesProgram from './mount-shares.pl';
 
 /*
@@ -79,14 +79,14 @@ const renderScriptVariables = ({ guests, sharedDirectory = '' }: Lab) =>
 /** Lists the files that lab installs on a host to run containers. */
 export const listContainerRuntimeFiles = (lab: Lab) =>
   [
-    { path: '/etc/libvirt/hooks/qemu', mode: 0o755, text: hook },
+    { path: '/etc/libvirt/hooks/qemu', mode: 0o755, text: libvirtHookScript },
     { path: '/etc/systemd/system/container@.service', mode: 0o644, text: unitTemplate },
     { path: `${directory}/values`, mode: 0o644, text: renderScriptVariables(lab) },
-    { path: `${directory}/limit`, mode: 0o644, text: limit },
-    { path: `${directory}/note-oom-kill`, mode: 0o644, text: noteOomKill },
+    { path: `${directory}/limit`, mode: 0o644, text: runWithLimitsScript },
+    { path: `${directory}/note-oom-kill`, mode: 0o644, text: recordOomKillScript },
     { path: `${directory}/gather.pl`, mode: 0o644, text: gatherMountsScript },
     { path: `${directory}/boot.pl`, mode: 0o644, text: namespaceBootScript },
     { path: `${directory}/boot-container`, mode: 0o644, text: bootContainer },
     { path: mountSharesScriptPath, mode: 0o644, text: mountSharesProgram },
-    { path: `${directory}/connect`, mode: 0o644, text: connect },
+    { path: `${directory}/connect`, mode: 0o644, text: connectNicsScript },
   ].map(({ path, mode, text }) => ({ path, mode, bytes: Buffer.from(text) }));

@@ -10,7 +10,7 @@ import { getParentDirectory } from '../../../steps/ownership.ts';
 import type { SharedRootfsPaths } from '../../../images/disk-image.ts';
 import { task } from '../../../steps/task.ts';
 import { getContainerUnitName } from './programs.ts';
-import replace from './replace.sh';
+import wipeContainerScript from './wipe-container.sh';
 
 /* Containers share a read-only root filesystem. The `host` symlink in a container's directory points to it. */
 
@@ -58,7 +58,7 @@ export function ensureRootfsLinked(guest: Guest): Task {
     if (!isOci || getRootfsName(found) === desired) return [];
     const destroys = `all files on ${name} (its OS image has changed from ${getRootfsName(found)} to ${desired})`;
     return [
-      command(sh(replace, name, getContainerUnitName(name), home), {
+      command(sh(wipeContainerScript, name, getContainerUnitName(name), home), {
         why: `shut down ${name} and delete its files in ${home}`,
         destroys,
       }),

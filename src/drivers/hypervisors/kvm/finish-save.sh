@@ -1,7 +1,7 @@
 #!/bin/sh
 # The functions that end a save. They act on the guests' current state, so they can be rerun after any interruption.
 # The calling script's first arguments must be SNAPSHOTS NAME GUESTS, as for save.sh.
-. ./all-guests.sh
+. ./snapshot-helpers.sh
 snapshots=$1 new=$1/.new to=$1/$2 marker=$1/.saving guests=$3
 
 # Usage: list_guests [OPTION]

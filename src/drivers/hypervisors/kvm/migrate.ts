@@ -4,7 +4,7 @@ import { command } from '../../../model/change.ts';
 import { sh } from '../../../model/sh.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
 import { libvirtClient } from '../libvirt/connection.ts';
-import withShortPause from './with-short-pause.sh';
+import limitMigrationPauseScript from './limit-migration-pause.sh';
 
 /** Copying a large guest's memory over a slow network takes minutes. */
 const migrationTimeoutMs = 600_000;
@@ -23,7 +23,7 @@ export const kvmMigrateCommand: NonNullable<HypervisorDriver['migrate']> = (lab,
   // The cluster fences a guest that is unresponsive for token plus consensus, or 2.2 × token. Abort after one token
   // timeout, so that the guest has time to resume on the source host.
   const seconds = getTokenTimeoutMs(lab) / 1000;
-  return command(sh(withShortPause, name, String(seconds), ...argv), {
+  return command(sh(limitMigrationPauseScript, name, String(seconds), ...argv), {
     timeoutMs: migrationTimeoutMs,
     why: `migrate ${name} to ${to.name} with virsh migrate`,
     explain: ({ stderr }) =>

@@ -1,12 +1,12 @@
 #!/bin/sh
 # Usage: restore.sh CHECK_SPACE OVERWRITE NOTE SNAPSHOT DISKS RUNNING SAVED DISK…
 # Restores all guests from a snapshot. restore.ts explains the exit codes.
-#   CHECK_SPACE, OVERWRITE  the source of check-space.pl and overwrite.pl
+#   CHECK_SPACE, OVERWRITE  the source of check-space.pl and overwrite-disk.pl
 #   NOTE                    the path of the file that marks an unfinished restore
 #   SNAPSHOT, DISKS         the directories that hold the snapshot and the current disks
 #   RUNNING, SAVED          the guests that are running now, and those that were when the snapshot was saved
 #   DISK                    a disk's filename
-. ./all-guests.sh
+. ./snapshot-helpers.sh
 check_space=$1 overwrite=$2 note=$3 from=$4 disks=$5 running=$6 saved=$7
 shift 7
 

@@ -5,7 +5,7 @@ import { type CommandChange, command } from '../../../model/change.ts';
 import { toInlineScript, sh } from '../../../model/sh.ts';
 import { getParentDirectory } from '../../../steps/ownership.ts';
 import checkSpace from './check-space.pl';
-import overwrite from './overwrite.pl';
+import overwriteDiskScript from './overwrite-disk.pl';
 import restoreScript from './restore.sh';
 import { snapshotGracePeriodMs } from '../../../model/snapshots.ts';
 
@@ -36,7 +36,7 @@ export function restoreSnapshotCommand(
 ): CommandChange {
   const from = `${getHostPaths(lab).snapshots}/${name}`;
   const to = getParentDirectory(lab.image.path);
-  const programs = [checkSpace, overwrite].map(toInlineScript);
+  const programs = [checkSpace, overwriteDiskScript].map(toInlineScript);
   const args = [...programs, getRestoreMarkerPath(lab), from, to, now.join(' '), then.join(' '), ...disks];
   return command(sh(restoreScript, ...args), {
     timeoutMs: diskCopyTimeoutMs,

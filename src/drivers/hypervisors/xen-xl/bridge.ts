@@ -16,7 +16,7 @@ import { readOwnershipXattr } from '../../../steps/ownership.ts';
 import { planManagedFile, planManagedFileRemoval } from '../../../steps/managed-file.ts';
 import { task } from '../../../steps/task.ts';
 import type { HypervisorDriver } from '../hypervisor-driver.ts';
-import guardPort from './guard-port.sh';
+import antiSpoofingHookScript from './anti-spoofing-hook.sh';
 
 /*
  * A private bridge has only guest ports, no NAT and no IPv6, and dom0 does not forward its traffic. It is not in
@@ -39,7 +39,7 @@ function renderHook(lab: LabOnHost, bridge: string): string {
     PORT: String(lab.fencing.port),
     GUESTS: lab.guests.map(({ mac, address }) => `${mac.toLowerCase()}=${address}`).join(' '),
   });
-  return [renderMarkerLine(lab.name), `(\n${values}${toInlineScript(guardPort)}`, ')\n'].join('\n');
+  return [renderMarkerLine(lab.name), `(\n${values}${toInlineScript(antiSpoofingHookScript)}`, ')\n'].join('\n');
 }
 
 /** Returns the commands that isolate the guests from the host's other networks. They only affect this bridge. */

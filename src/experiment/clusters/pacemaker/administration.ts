@@ -4,7 +4,7 @@ import { toInlineScript, sh } from '../../../model/sh.ts';
 import type { ClusterAdminScripts, ResourceInstance } from '../cluster-tools.ts';
 import type { UndoableScript } from '../inspection.ts';
 import killResource from './kill-resource.py';
-import isDead from './is-dead.sh';
+import verifyResourceKilledScript from './verify-resource-killed.sh';
 
 const crmResourceScript = (action: string, { resource, guest }: Pick<ResourceInstance, 'resource' | 'guest'>) =>
   quoteArgv(['crm_resource', action, '--resource', resource, '--node', guest]);
@@ -40,5 +40,5 @@ export const pacemakerAdminScripts: ClusterAdminScripts = {
     quoteArgv(['python3', '-c', toInlineScript(killResource), instance.resource]),
     crmResourceScript('--cleanup', instance),
   ],
-  isDead: ({ resource }) => quoteArgv(sh(isDead, resource)),
+  isDead: ({ resource }) => quoteArgv(sh(verifyResourceKilledScript, resource)),
 };

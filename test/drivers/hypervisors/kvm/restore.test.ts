@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, truncateSync, writeFileSyn
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import checkSpace from '../../../../src/drivers/hypervisors/kvm/check-space.pl';
-import overwrite from '../../../../src/drivers/hypervisors/kvm/overwrite.pl';
+import overwriteDiskScript from '../../../../src/drivers/hypervisors/kvm/overwrite-disk.pl';
 import restoreScript from '../../../../src/drivers/hypervisors/kvm/restore.sh';
 import { createTempDirectory } from '../../../cli/process.ts';
 
@@ -19,7 +19,13 @@ function createSnapshot() {
   write('guests', { 'molly.img': 'later system', 'shared.dsk': 'later data' });
   write('bin', { virsh: `#!/bin/sh\necho "$@" | sed 's/.*-q //' >> ${path('virsh.log')}\n` });
   const restore = () => {
-    const args = [checkSpace, overwrite, path('snapshots/.restoring'), path('snapshots/clean'), path('guests')];
+    const args = [
+      checkSpace,
+      overwriteDiskScript,
+      path('snapshots/.restoring'),
+      path('snapshots/clean'),
+      path('guests'),
+    ];
     // Use a separate process group so that a test can kill all of it.
     return spawnSync(
       'setsid',

@@ -6,7 +6,7 @@ import { type AgentUnderTest, NotApplicableError, AgentViolationError } from '..
 import { readAgentMetaData } from '../../meta-data.ts';
 import { describeLeftoverProcesses } from '../../processes.ts';
 import type { AgentScenario } from '../../scenario.ts';
-import mayVanish from './may-vanish.sh';
+import printIfRenamableScript from './print-if-renamable.sh';
 
 /** Returns the parameters whose values are paths, including defaults. */
 async function readPathParameters(agent: AgentUnderTest): Promise<readonly (readonly [string, string])[]> {
@@ -35,7 +35,7 @@ export const missingFilesScenario: AgentScenario = {
     let hasApplied = false;
     for (const [name, value] of await readPathParameters(agent)) {
       await agent.ensureRunning();
-      const path = (await agent.mustRun(sh(mayVanish, value, ...agent.userMountPaths))).trim();
+      const path = (await agent.mustRun(sh(printIfRenamableScript, value, ...agent.userMountPaths))).trim();
       if (path === '') continue;
       hasApplied = true;
       const moved = `${path}.lab-check`;

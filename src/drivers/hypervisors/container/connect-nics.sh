@@ -1,0 +1,23 @@
+#!/bin/sh
+# Usage: connect-nics.sh GUEST
+# Connects a container to its domain's bridges once unshare(1) has created the network namespace. systemd sets
+# MAINPID.
+# shellcheck disable=SC3013 # dash and bash have -ef.
+while [ "/proc/$MAINPID/ns/net" -ef /proc/self/ns/net ]; do sleep 0.03; done
+n=0
+sed -n "/<interface /,/<.interface>/{
+  s/.*<mac address='\(.*\)'.*/\1/p
+  s/.*<source .*bridge='\([^']*\)'.*/\1/p
+  s/.*<target dev='\(.*\)'.*/\1/p
+}" "/run/cluster-lab/$1.xml" | while read -r mac && read -r bridge && read -r card; do
+  # The container's interface must have the name that libvirt reports, such as vnet0. QEMU holds a tap device with
+  # that name, so rename it to qvnet0. If the container is rebooting, this has already been done.
+  if [ -e "/sys/class/net/$card/tun_flags" ]; then
+    ip link set "$card" down nomaster && ip link set "$card" name "q$card" || exit
+  fi
+  ip link add "$card" type veth peer name "eth$n" address "$mac" netns "$MAINPID" || exit
+  ip link set "$card" master "$bridge" up || exit
+  # Retry ARP requests after 0.1 s instead of 1 s (arp(7)), because lab connects before the address is configured.
+  echo 100 > "/proc/sys/net/ipv4/neigh/$bridge/retrans_time_ms"
+  n=$((n + 1))
+done

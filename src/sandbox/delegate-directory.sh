@@ -1,0 +1,25 @@
+#!/bin/sh
+# Usage: delegate-directory.sh FIRST_ID COUNT COMMAND…
+# Transfers ownership of the current directory's files and this process's cgroup to the sandbox, then runs COMMAND.
+# Must run as root.
+. ./shift-ownership.sh
+first_id=$1 count=$2
+shift 2
+
+# The directory itself stays owned by root, because lab also writes to it. Only the sandbox's group may enter it;
+# otherwise any user could become root in the sandbox through the guests' setuid programs.
+chgrp "$first_id" . && chmod 710 . || exit
+mkdir -p root work
+# Ignore failures, because files may disappear concurrently. The sandbox reports any file that it cannot use.
+to_box "$first_id" "$count" .
+
+own=$(sed -n 's/^0:://p' /proc/self/cgroup)
+for cgroup in /sys/fs/cgroup /sys/fs/cgroup/unified; do
+  [ ! -f "$cgroup$own/cgroup.procs" ] || chown "$first_id:$first_id" "$cgroup$own" "$cgroup$own"/cgroup.*
+done
+# With cgroup v1, delegate only the cgroups that host/run-in-cgroup.sh created.
+for controller in memory pids; do
+  own=$(sed -n "s/^[0-9]*:$controller://p" /proc/self/cgroup)
+  case $own in */"lab-$$") chown "$first_id:$first_id" "/sys/fs/cgroup/$controller$own" ;; esac
+done
+exec "$@"

@@ -1,9 +1,0 @@
-#!/bin/sh
-# Usage: apart.sh LOG NAME DESCRIPTION COMMAND…
-# Runs a sandbox helper outside the login session so that it survives logout. Its output goes to LOG.
-. ./in-unit.sh
-exec < /dev/null > "$1" 2>&1
-shift
-in_unit "$@"
-shift 2
-exec "$@"
