@@ -11,6 +11,7 @@ import { decodeText, noticeChange } from '../model/change.ts';
 import { readIfReachable, RefusedError, RestartRequiredError } from '../model/errors.ts';
 import { preflightChapterId } from '../model/ids.ts';
 import type { Chapter } from '../model/step.ts';
+import { readActiveFaults } from '../steps/active-faults.ts';
 import { singleStepChapter } from '../steps/chapter.ts';
 import { task } from '../steps/task.ts';
 import { assertDefined } from '../util/assert-defined.ts';
@@ -73,7 +74,10 @@ function describeStrandedVirtualIps(applied: Lab, desired: Lab): readonly string
 
 async function readGuestStates({ lab, hosts, sandbox }: LabContext, applied: Lab): Promise<GuestStates> {
   const guests = applied.guests.filter(({ host }) => lab.hosts.some(({ name }) => name === host));
+  // `lab up` starts by clearing faults, which boots any guest that one of them has powered off.
+  const hasFaults = (await readActiveFaults({ lab, hosts })).length > 0;
   const isRunning = async (guest: Guest) =>
+    hasFaults ||
     isDomainAlive(await readIfReachable(() => getDrivers(applied).hypervisor.readState(hosts.host(guest.host), guest)));
   const isCreated = async (guest: Guest) => {
     if (applied.existing.includes(guest.name)) return true;

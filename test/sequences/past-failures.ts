@@ -13,6 +13,13 @@ export const pastFailures: Readonly<Record<'simulator' | 'containers', Readonly<
     'a fault targets a stopped guest': ['up', 'down', 'fault power molly'],
     'the fence test runs on a lab with a pending edit': ['up', { 'guests.rei': {} }, 'fence-test --real molly'],
     'the lab is stopped during a power fault': ['up', 'fault power molly', { 'guests.NAME.nodeId': 7 }, 'up'],
+    'an edit needs a restart while a fault keeps the only guest off': [
+      { 'guests.frederick': undefined },
+      'up',
+      'fault power molly',
+      { 'guests.NAME.nodeId': 7 },
+      'up',
+    ],
     'the subnet changes': ['up', { 'network.subnet': '10.1.2.0/24' }, 'up'],
   },
   containers: {
