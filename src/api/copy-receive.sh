@@ -21,7 +21,7 @@ rm "$work/files/.lab-copy-end" 2> /dev/null || { echo 'the transfer was interrup
 [ -z "$(find "$work/files" ! -type f ! -type d ! -type l)" ] || { echo 'cannot copy devices or pipes' >&2; exit 1; }
 
 # copy-send.sh never sends a top-level symlink, and its wildcards do not match hidden files.
-is_asked_for() {
+is_requested() {
   [ "$pattern" != . ] || return 0
   [ ! -L "$1" ] || return
   case ${1##*/} in "$pattern") return 0 ;; .*) [ "${pattern#.}" != "$pattern" ] || return ;; esac
@@ -30,7 +30,7 @@ is_asked_for() {
 }
 
 # cp(1) replaces symlinks and merges directories.
-put() {
+install_file() {
   if [ -d "$1" ] && [ -e "$2" ]; then
     cp -aT --no-preserve=ownership --remove-destination -- "$1" "$2"
   elif [ "$2" = "$target" ] && { [ -c "$2" ] || [ -p "$2" ]; }; then
@@ -44,12 +44,14 @@ put() {
 
 count=$(find "$work/files" -mindepth 1 -maxdepth 1 -printf x | wc -c)
 if [ ! -d "$target" ] && [ "$pattern" = . ]; then
-  put "$work/files" "$target"
+  install_file "$work/files" "$target"
   exit
 fi
 [ -d "$target" ] || [ "$count" -le 1 ] || { echo "$target: no such directory" >&2; exit 1; }
 for file in "$work"/files/* "$work"/files/.[!.]* "$work"/files/..?*; do
   [ -e "$file" ] || [ -L "$file" ] || continue
-  is_asked_for "$file" || { echo "rejected ${file##*/}: it was not requested" >&2; exit 1; }
-  if [ -d "$target" ]; then put "$file" "$target/${file##*/}"; else put "$file" "$target"; fi || exit
+  is_requested "$file" || { echo "rejected ${file##*/}: it was not requested" >&2; exit 1; }
+  destination=$target
+  if [ -d "$target" ]; then destination=$target/${file##*/}; fi
+  install_file "$file" "$destination" || exit
 done

@@ -25,4 +25,5 @@ else
   IFS=
   for found in $1; do IFS=' ' && send "$found"; done
 fi
-marks=$(mktemp -d) && : > "$marks/.lab-copy-end" && tar -c -C "$marks" -f - .lab-copy-end && rm -r "$marks"
+marker_directory=$(mktemp -d) && : > "$marker_directory/.lab-copy-end" &&
+  tar -c -C "$marker_directory" -f - .lab-copy-end && rm -r "$marker_directory"

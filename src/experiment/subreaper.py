@@ -21,12 +21,12 @@ ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1)
 
 PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
 # In bytes. The same limit applies to all user programs (util/user-program.ts).
-MOST_OUTPUT = 64 * 1024 ** 2
+MAX_OUTPUT_BYTES = 64 * 1024 ** 2
 signals_received = []
-strangers = []
+bystanders = []
 held_ports = []
 undo_scripts = []
-last_calls = []
+exit_calls = []
 exit_codes = {}
 
 
@@ -58,18 +58,18 @@ def all_processes():
 
 
 def processes(unit=None):
-    table = {one['pid']: one for one in all_processes()}
+    table = {process['pid']: process for process in all_processes()}
 
-    def is_ours(pid):
+    def is_tracked(pid):
         if unit and ('/' + unit + '\n') in read('/proc/%d/cgroup' % pid):
             return True
-        while pid in table and pid not in strangers:
+        while pid in table and pid not in bystanders:
             pid = table[pid]['parent']
             if pid == os.getpid():
                 return True
         return False
 
-    return [one for pid, one in sorted(table.items()) if one['state'] != 'Z' and is_ours(pid)]
+    return [process for pid, process in sorted(table.items()) if process['state'] != 'Z' and is_tracked(pid)]
 
 
 def kill(pids, name):
@@ -90,7 +90,7 @@ def spawn(argv, env, output, directory='/'):
 
 
 def call(argv, env, timeoutMs):
-    began = time.monotonic()
+    start_time = time.monotonic()
     del signals_received[:]
     exit_codes.clear()
     with tempfile.TemporaryFile() as output:
@@ -99,28 +99,28 @@ def call(argv, env, timeoutMs):
         except OSError as error:
             # Linux reports a missing interpreter as a missing script.
             first_line = read(argv[0]).partition('\n')[0] if isinstance(error, FileNotFoundError) else ''
-            why = 'the first line names %r, which this guest lacks' % first_line[2:] if first_line else str(error)
-            return {'code': 5, 'ms': 0, 'output': why, 'signals': []}
-        while pid not in exit_codes and not signals_received and time.monotonic() - began < timeoutMs / 1000:
+            reason = 'interpreter %r not found on this guest' % first_line[2:] if first_line else str(error)
+            return {'code': 5, 'ms': 0, 'output': reason, 'signals': []}
+        while pid not in exit_codes and not signals_received and time.monotonic() - start_time < timeoutMs / 1000:
             # Keep an agent with runaway output from filling the guest's disk.
-            if os.fstat(output.fileno()).st_size > MOST_OUTPUT:
+            if os.fstat(output.fileno()).st_size > MAX_OUTPUT_BYTES:
                 kill([-pid], 'SIGKILL')
             time.sleep(0.005)
-        ended = {'code': exit_codes[pid]} if pid in exit_codes else {}
-        if not ended:
+        result = {'code': exit_codes[pid]} if pid in exit_codes else {}
+        if not result:
             # Like pacemaker-execd, kill the process group of an action that times out.
             kill([-pid], 'SIGKILL')
         size = output.seek(0, os.SEEK_END)
         output.seek(max(0, size - 65536))
         text = output.read(65536).decode(errors='replace')
-        if size > MOST_OUTPUT:
+        if size > MAX_OUTPUT_BYTES:
             text = 'the program was killed after printing more than 64 MiB'
-    return dict(ended, ms=round(1000 * (time.monotonic() - began)), output=text, signals=signals_received)
+    return dict(result, ms=round(1000 * (time.monotonic() - start_time)), output=text, signals=signals_received)
 
 
-def stranger(directory):
-    strangers.append(spawn(['sleep', '3600'], {}, subprocess.DEVNULL, directory))
-    return strangers[-1]
+def spawn_bystander(directory):
+    bystanders.append(spawn(['sleep', '3600'], {}, subprocess.DEVNULL, directory))
+    return bystanders[-1]
 
 
 def hold_ports(ports):
@@ -136,20 +136,21 @@ def undo_later(script):
 
 
 def undo():
-    kill([one['pid'] for one in all_processes() if one['pid'] in strangers and one['parent'] == os.getpid()], 'SIGKILL')
+    children = [process['pid'] for process in all_processes() if process['parent'] == os.getpid()]
+    kill([pid for pid in children if pid in bystanders], 'SIGKILL')
     while held_ports:
         held_ports.pop().close()
     failures = []
     while undo_scripts:
-        ended = call(['sh', '-c', undo_scripts.pop()], {}, 600000)
-        if ended.get('code') != 0:
-            failures.append(ended['output'])
+        result = call(['sh', '-c', undo_scripts.pop()], {}, 600000)
+        if result.get('code') != 0:
+            failures.append(result['output'])
     if failures:
         raise OSError(failures[0])
 
 
-def at_end(calls):
-    last_calls[:] = calls
+def set_exit_calls(calls):
+    exit_calls[:] = calls
     # Subreaper.afterCleanupPrefix waits for this lock.
     fcntl.flock(os.open('/run/lab-keeper.lock', os.O_CREAT, 0o600), fcntl.LOCK_SH)
 
@@ -157,19 +158,22 @@ def at_end(calls):
 signal.signal(signal.SIGCHLD, reap)
 for number in (signal.SIGTERM, signal.SIGHUP, signal.SIGINT, signal.SIGQUIT, signal.SIGUSR1):
     signal.signal(number, lambda number, _: signals_received.append(signal.Signals(number).name))
-verbs = {one.__name__: one for one in (call, processes, kill, stranger, hold_ports, undo_later, undo, at_end)}
+handlers = {
+    handler.__name__: handler
+    for handler in (call, processes, kill, spawn_bystander, hold_ports, undo_later, undo, set_exit_calls)
+}
 try:
     for line in sys.stdin:
         request = json.loads(line)
         try:
-            answer = {'result': verbs[request.pop('do')](**request)}
+            response = {'result': handlers[request.pop('do')](**request)}
         except OSError as error:
-            answer = {'error': str(error)}
-        print(json.dumps(answer), flush=True)
+            response = {'error': str(error)}
+        print(json.dumps(response), flush=True)
 finally:
     with contextlib.suppress(OSError):
         undo()
-    kill([one['pid'] for one in processes()], 'SIGCONT')
-    for last in last_calls:
-        call(**last)
-    kill([one['pid'] for one in processes()], 'SIGKILL')
+    kill([process['pid'] for process in processes()], 'SIGCONT')
+    for exit_call in exit_calls:
+        call(**exit_call)
+    kill([process['pid'] for process in processes()], 'SIGKILL')

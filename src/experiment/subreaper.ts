@@ -76,7 +76,7 @@ export class Subreaper {
    * @returns its PID
    */
   async spawnBystander(directory = '/'): Promise<number> {
-    return z.int().parse(await this.#send('stranger', { directory }));
+    return z.int().parse(await this.#send('spawn_bystander', { directory }));
   }
 
   /** Occupies TCP ports until `undo`, without ever accepting a connection. */
@@ -96,7 +96,7 @@ export class Subreaper {
 
   /** Sets the calls that the subreaper runs on exit, before it kills all remaining processes. */
   async setExitCalls(calls: readonly AgentInvocation[]): Promise<void> {
-    await this.#send('at_end', { calls });
+    await this.#send('set_exit_calls', { calls });
   }
 
   /**

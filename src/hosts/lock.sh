@@ -1,36 +1,36 @@
 #!/bin/sh
-# Usage: lock.sh LOCK WORK_LOCK OWNER SECONDS [SILENCE]
+# Usage: lock.sh LOCK WORK_LOCK OWNER SECONDS [HEARTBEAT_TIMEOUT]
 # Acquires a lab's lock by holding flock(1) on LOCK until stdin closes, so the lock is released when lab exits or
 # disconnects. Writes OWNER to the file so that other runs can identify the holder.
-# With SILENCE, lab sends a heartbeat line every second, and the lock expires after that many seconds without one.
+# With HEARTBEAT_TIMEOUT, lab sends a line every second, and the lock expires after that many seconds without one.
 # TCP alone would take 15 minutes to 2 hours to notice that lab is gone.
 # Exit codes: 44 if another run holds the lock, 45 if WORK_LOCK is still busy after SECONDS.
-lock=$1 work_lock=$2 owner=$3 seconds=$4 silence=$5
+lock=$1 work_lock=$2 owner=$3 seconds=$4 heartbeat_timeout=$5
 
 # Kills the SSH connection that started process $1, whose parent then has a title like `sshd: ada@notty`. Errors are
 # discarded because the process may have exited.
-end_connection() {
+kill_connection() {
   parent=$(sed -n 's/^PPid:[^0-9]*//p' "/proc/$1/status")
   ! grep -aq '^sshd[^ ]*: [^ ]*@' "/proc/$parent/cmdline" || kill "$parent"
 } 2> /dev/null
 
 # Kills an unresponsive run's connections. Otherwise its commands would block on input while holding the work lock,
 # and a command still in transit could arrive after the next run has started.
-end_silent_run() {
-  end_connection $$
+kill_unresponsive_run() {
+  kill_connection $$
   [ -n "$is_held" ] || return
   for fd in /proc/[0-9]*/fd/8; do
     pid=${fd#/proc/}
     # shellcheck disable=SC3013 # dash and bash have -ef.
-    [ ! "$fd" -ef "$work_lock" ] || end_connection "${pid%%/*}"
+    [ ! "$fd" -ef "$work_lock" ] || kill_connection "${pid%%/*}"
   done
 }
 
-# Copies the available input, waiting up to SILENCE seconds for some. Fails if none arrives. RHEL 5 has no timeout(1).
+# Copies the available input. Fails if none arrives within HEARTBEAT_TIMEOUT. RHEL 5 has no timeout(1).
 # The reader has its own process group so that it can be killed. dd(1) prints only statistics to stderr.
 read_available() {
   exec 5<&0 8>&- 9>&- 2> /dev/null
-  sleep "$silence" > /dev/null &
+  sleep "$heartbeat_timeout" > /dev/null &
   timer=$!
   # shellcheck disable=SC2016 # The inner shell expands this.
   setsid sh -c 'dd bs=65536 count=1; kill -s KILL "$0"' "$timer" <&5 &
@@ -42,22 +42,22 @@ read_available() {
 # Reads lab's next lines into `lines`. Fails on EOF or a heartbeat timeout.
 # The heartbeat count is written to the work lock file, where other runs can see it.
 receive() {
-  [ -n "$silence" ] || { read -r lines; return; }
-  lines=$(read_available) || end_silent_run
+  [ -n "$heartbeat_timeout" ] || { read -r lines; return; }
+  lines=$(read_available) || kill_unresponsive_run
   [ -n "$lines" ] || return
-  signs=$((signs + 1))
-  echo $signs > "$work_lock"
+  heartbeats=$((heartbeats + 1))
+  echo $heartbeats > "$work_lock"
   echo alive
 }
 
 # Waits for the lock as long as its holder's heartbeat is stalled. Fails immediately if the holder does not use
 # heartbeats.
-outwait_silent_holder() {
+wait_for_stalled_holder() {
   [ -s "$work_lock" ] || return
-  last_sign=$(cat "$work_lock")
+  last_heartbeat=$(cat "$work_lock")
   for second in $(seq 40); do
     ! flock -w 1 9 || return 0
-    [ "$(cat "$work_lock")" = "$last_sign" ] || return
+    [ "$(cat "$work_lock")" = "$last_heartbeat" ] || return
     # lab expects heartbeats in return. A holder that is waiting for the work lock records one only every 5 s.
     if [ "$second" -lt 7 ]; then echo alive; else echo silent; fi
   done
@@ -68,21 +68,21 @@ outwait_silent_holder() {
 # Restrict the files to their owner: read access is enough to take a flock.
 umask 077
 exec 9>> "$lock" || exit 1
-flock -n 9 || outwait_silent_holder || { cat "$lock"; exit 44; }
+flock -n 9 || wait_for_stalled_holder || { cat "$lock"; exit 44; }
 # The previous holder may have deleted the file after it was opened here, in which case the lock protects nothing.
 # shellcheck disable=SC3013 # dash and bash have -ef.
 [ /proc/self/fd/9 -ef "$lock" ] || exit 44
 printf '%s' "$owner" > "$lock"
-# Do not open this earlier: end_silent_run treats any process that has it open as one of its own run's commands.
+# Do not open this earlier: kill_unresponsive_run takes any process that has it open for one of its run's commands.
 exec 8>> "$work_lock" || exit 1
-is_held='' signs=0
-printf '%s' "${silence:+0}" > "$work_lock"
+is_held='' heartbeats=0
+printf '%s' "${heartbeat_timeout:+0}" > "$work_lock"
 
 # Every running command holds a shared work lock (see work-lock.ts). A command can outlive a killed run, so the next
 # run waits for it here. If lab exits during the wait, the broken pipe terminates this script.
 until flock -w 5 8; do
   echo waiting
-  [ -z "$silence" ] || receive || exit 1
+  [ -z "$heartbeat_timeout" ] || receive || exit 1
   seconds=$((seconds - 5))
   [ $seconds -gt 0 ] || exit 45
 done

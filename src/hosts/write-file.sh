@@ -15,11 +15,11 @@ while [ ! -d "$existing" ]; do
 done
 cd -P "$existing"
 set -- /
-for way in "$dir" "$PWD"; do
-  left=${way#/}/ walked=
-  while [ -n "$left" ]; do
-    walked=$walked/${left%%/*} left=${left#*/}
-    set -- "$@" "$walked"
+for variant in "$dir" "$PWD"; do
+  remaining=${variant#/}/ ancestor=
+  while [ -n "$remaining" ]; do
+    ancestor=$ancestor/${remaining%%/*} remaining=${remaining#*/}
+    set -- "$@" "$ancestor"
   done
 done
 
@@ -28,16 +28,16 @@ done
 # The first line from stat(1) identifies the current user and group, who own /proc/self/. Errors are discarded
 # because the deepest directories may not exist yet.
 stat -c '%u %g %A %n' /proc/self/ "$@" 2> /dev/null | {
-  read -r me mine _
-  while read -r owner group bits name; do
-    why=
-    case $owner in 0 | "$me") ;; *) why="is owned by user $owner" ;; esac
-    case $bits in
+  read -r my_uid my_gid _
+  while read -r owner group permissions name; do
+    problem=
+    case $owner in 0 | "$my_uid") ;; *) problem="is owned by user $owner" ;; esac
+    case $permissions in
     d????????[tT]) ;;
-    d???????w?) why='is world-writable' ;;
-    d????w???*) case $group in 0 | "$mine") ;; *) why="is writable by group $group" ;; esac ;;
+    d???????w?) problem='is world-writable' ;;
+    d????w???*) case $group in 0 | "$my_gid") ;; *) problem="is writable by group $group" ;; esac ;;
     esac
-    [ -z "$why" ] || { echo "$name $why" >&2; exit 46; }
+    [ -z "$problem" ] || { echo "$name $problem" >&2; exit 46; }
   done
 }
 

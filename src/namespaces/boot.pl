@@ -1,98 +1,127 @@
 #!/usr/bin/perl
-# Usage: boot.pl MARK HOSTNAME [FROM TO]…
-# Assembles an instance's root filesystem and starts systemd in it (index.ts defines the terms). Runs in the
-# instance's directory after gather-mounts.pl, with the same MARK, FROM, TO and INSIDE_BOX.
-# For a container, MEMORY_KIB is its memory size, and WITH_ROOT is a command to run on the root directory before
-# boot.
+# Usage: boot.pl MARKER HOSTNAME [FROM TO]…
+# Boots an "instance", which is a sandbox host or a container: assembles its root filesystem and starts systemd in it.
+# Runs in the instance's directory after gather-mounts.pl, which explains MARKER, FROM and TO.
+# A container also has these variables:
+#   IS_CONTAINER    always set
+#   MEMORY_KIB      its memory size
+#   PRE_BOOT_HOOK   optional: a command that receives the root directory as its last argument
+use strict;
+use warnings;
 require "./mounts.pl";
 require "./drop-session-state.pl";
-my (undef, $name, @binds) = @ARGV;
-my $isContainer = $ENV{INSIDE_BOX};
 
-sub text_of { open my $file, "<", $_[0] or die "$_[0]: $!\n"; local $/; <$file> }
-sub write_to { my $file; open($file, ">", $_[0]) && print($file $_[1]) && close($file) or die "$_[0]: $!\n" }
-sub detach { syscall(number_of("umount2"), my $path = $_[0], 2) == 0 or die "umount $_[0]: $!\n" }
+my ($MS_RDONLY, $MS_REC, $MS_SHARED, $MNT_DETACH) = (1, 0x4000, 1 << 20, 2);
+my (undef, $hostname, @bind_mounts) = @ARGV;
+my $is_container = $ENV{IS_CONTAINER};
+
+sub read_file {
+  my ($path) = @_;
+  open my $file, "<", $path or die "$path: $!\n";
+  local $/;
+  return scalar <$file>;
+}
+
+sub write_file {
+  my ($path, $text) = @_;
+  open my $file, ">", $path or die "$path: $!\n";
+  print {$file} $text;
+  close $file or die "$path: $!\n";
+}
+
+sub unmount_lazily {
+  my ($path) = @_;
+  system_call("umount2", $path, $MNT_DETACH) == 0 or die "umount $path: $!\n";
+}
 
 # Mounts a cgroup v1 controller if it is available and writable, so that the sandbox host can limit its containers
 # (container/run-with-limits.sh). The controller is optional, so errors are only logged.
-sub controller_v1 {
+sub mount_v1_controller {
   my ($controller) = @_;
   my $path = "run/cgroups-v1/$controller";
-  text_of("proc/self/cgroup") =~ /:$controller:/ or return;
-  directory($path);
+  return if read_file("proc/self/cgroup") !~ /:$controller:/;
+  create_directory($path);
   if (eval { mount("cgroup", $path, "cgroup", $controller) }) {
-    return if may("write", $path);
-    detach($path);
+    return if can_access("write", $path);
+    unmount_lazily($path);
   }
   print STDERR $@;
   rmdir $path or die "rmdir: $path: $!\n";
 }
 
-# Adds the hostname to /etc/hosts. libvirt resolves it whenever a domain starts, and would otherwise wait for DNS.
-# The hosts of a multi-host lab are already listed.
-sub add_own_name {
-  return unless -e "/etc/hosts";
-  my $hosts = text_of("/etc/hosts");
-  return if $hosts =~ /^[^#\n]*[ \t]\Q$name\E(\s|$)/m;
-  my ($file, $line) = (undef, ($hosts =~ /[^\n]\z/ ? "\n" : "") . "127.0.1.1\t$name\n");
+# libvirt resolves the hostname whenever a domain starts, and would otherwise wait for DNS. The hosts of a multi-host
+# lab are already listed.
+sub add_hostname_to_etc_hosts {
+  return if !-e "/etc/hosts";
+  my $hosts = read_file("/etc/hosts");
+  return if $hosts =~ /^[^#\n]*[ \t]\Q$hostname\E(\s|$)/m;
+  my $line = ($hosts =~ /[^\n]\z/ ? "\n" : "") . "127.0.1.1\t$hostname\n";
   # A sandbox on a full disk must still start, so errors are only logged.
-  open($file, ">>", "/etc/hosts") && print($file $line) && close($file) or warn "/etc/hosts: $!\n";
+  my $file;
+  open($file, ">>", "/etc/hosts") && print({$file} $line) && close($file) or warn "/etc/hosts: $!\n";
 }
 
-syscall(number_of("sethostname"), $name, length $name) == 0 or die "hostname $name: $!\n";
-directory($_) for qw(root work);
-# Layers are numbered, with higher numbers on top.
+system_call("sethostname", $hostname, length $hostname) == 0 or die "hostname $hostname: $!\n";
+
+# Mount the root filesystem. Layers are numbered, with higher numbers on top. The paths are relative, because some
+# characters are not allowed in mount options.
+create_directory($_) for qw(root work);
 my $layers = join ":", reverse("machine/system", grep { -d } glob "machine/layers/? machine/layers/??");
-# Use relative paths, because some characters are not allowed in mount options.
 mount("overlay", "root", "overlay", "lowerdir=$layers,upperdir=changes,workdir=work,userxattr");
-directory("root/$_") for qw(proc sys run tmp dev);
-while (my (undef, $to) = splice @binds, 0, 2) { bind_to("machine/files$to", "root$to") }
-# Run this before mounting /proc, whose links lead outside the root. Boot continues on error; `lab up` reports it.
-system split(" ", $ENV{WITH_ROOT}), "root" if $isContainer && $ENV{WITH_ROOT};
+create_directory("root/$_") for qw(proc sys run tmp dev);
+while (my (undef, $to) = splice @bind_mounts, 0, 2) {
+  bind_mount("machine/files$to", "root$to");
+}
+# Run the hook before mounting /proc, whose links lead outside the root. Boot continues on error; `lab up` reports it.
+system split(" ", $ENV{PRE_BOOT_HOOK}), "root" if $is_container && $ENV{PRE_BOOT_HOOK};
 
 chdir "root" or die "root: $!\n";
 mount("proc", "proc", "proc");
 # A read-only /sys stops systemd from starting udev, which containers do not need.
-mount("sysfs", "sys", "sysfs", undef, $isContainer ? $readOnly : 0);
+mount("sysfs", "sys", "sysfs", undef, $is_container ? $MS_RDONLY : 0);
 mount("cgroup2", "sys/fs/cgroup", "cgroup2");
 # Limit each tmpfs to half of the memory, as in a VM.
-my $size = $isContainer ? ",size=" . int($ENV{MEMORY_KIB} / 2) . "k" : "";
-mount("tmpfs", "run", "tmpfs", "mode=755$size");
+my $size_option = $is_container ? ",size=" . int($ENV{MEMORY_KIB} / 2) . "k" : "";
+mount("tmpfs", "run", "tmpfs", "mode=755$size_option");
 # systemd creates keyrings for each service, but Linux allows only 200 keys per user across all instances.
-directory("run/systemd/system/service.d");
-write_to("run/systemd/system/service.d/keyring.conf", "[Service]\nKeyringMode=inherit\n");
+create_directory("run/systemd/system/service.d");
+write_file("run/systemd/system/service.d/keyring.conf", "[Service]\nKeyringMode=inherit\n");
 # A container needs a new ID for each boot, or journalctl(1) would treat all boots as one. A sandbox host cannot
 # have one, because a user namespace may not mount proc(5) once a file in /proc has been mounted over.
-if ($isContainer) {
-  write_to("run/boot-id", text_of("proc/sys/kernel/random/uuid"));
-  bind_to("run/boot-id", "proc/sys/kernel/random/boot_id");
+if ($is_container) {
+  write_file("run/boot-id", read_file("proc/sys/kernel/random/uuid"));
+  bind_mount("run/boot-id", "proc/sys/kernel/random/boot_id");
 } else {
   # Containers keep /tmp on disk instead, as VMs do.
   mount("tmpfs", "tmp", "tmpfs");
-  controller_v1($_) for qw(memory pids);
+  mount_v1_controller($_) for qw(memory pids);
 }
 
-mount("tmpfs", "dev", "tmpfs", "mode=755$size");
-for my $device (grep { -e "../machine/dev/$_" } @devices) {
-  bind_to("../machine/dev/$device", "dev/$device") unless $isContainer && $device eq "kvm";
+mount("tmpfs", "dev", "tmpfs", "mode=755$size_option");
+for my $device (grep { -e "../machine/dev/$_" } list_devices()) {
+  next if $is_container && $device eq "kvm";
+  bind_mount("../machine/dev/$device", "dev/$device");
 }
-directory($_) for qw(dev/pts dev/shm);
+create_directory($_) for qw(dev/pts dev/shm);
 mount("devpts", "dev/pts", "devpts", "newinstance,ptmxmode=0666,mode=620,gid=5");
-mount("tmpfs", "dev/shm", "tmpfs", "mode=1777$size");
+mount("tmpfs", "dev/shm", "tmpfs", "mode=1777$size_option");
 symlink("pts/ptmx", "dev/ptmx") && symlink("/proc/self/fd", "dev/fd") or die "ln: $!\n";
 
 # Pivot into this directory and detach the machine's filesystem. Do not run programs or load modules from here on,
 # because they would come from the instance.
-forget_login();
-my $here = ".";
-syscall(number_of("pivot_root"), $here, $here) == 0 or die "pivot_root: $!\n";
-detach($here);
+drop_session_state();
+system_call("pivot_root", ".", ".") == 0 or die "pivot_root: $!\n";
+unmount_lazily(".");
 # An empty instance exits here, having shown that the machine can run a sandbox (sandbox/host/preflight.ts).
--e "usr" or print("ready\n"), exit;
-add_own_name() unless $isContainer;
+if (!-e "usr") {
+  print "ready\n";
+  exit;
+}
+add_hostname_to_etc_hosts() if !$is_container;
 # In a VM, systemd marks all mounts as shared, so that later mounts propagate to services with private namespaces.
 # In a container, it leaves that to the container manager.
-mount("none", "/", "none", undef, $shared | $recursive) if $isContainer;
+mount("none", "/", "none", undef, $MS_SHARED | $MS_REC) if $is_container;
+
 %ENV = (container => "lab", PATH => "/usr/sbin:/usr/bin:/sbin:/bin");
-exec "$_/systemd/systemd", "--log-target=journal" for "/usr/lib", "/lib";
-die "systemd: $!\n";
+my $systemd = -e "/usr/lib/systemd/systemd" ? "/usr/lib/systemd/systemd" : "/lib/systemd/systemd";
+exec $systemd, "--log-target=journal" or die "systemd: $!\n";

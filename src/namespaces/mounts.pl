@@ -1,42 +1,60 @@
 #!/usr/bin/perl
-# Helpers shared by gather-mounts.pl and boot.pl. They use system calls directly, as sh would spawn 60 processes per boot.
+# Helpers shared by gather-mounts.pl and boot.pl. They use system calls directly, because a shell script would spawn
+# 60 processes per boot.
+use strict;
+use warnings;
 require "./system-calls.pl";
 
-# The devices available to an instance, relative to /dev.
-my @devices = qw(null zero full random urandom tty net/tun kvm);
+my $AT_FDCWD = -100;
 
-# mount(2) flags.
-my ($readOnly, $bind, $recursive, $shared) = (1, 0x1000, 0x4000, 1 << 20);
-# AT_FDCWD (openat(2)).
-my $fromHere = -100;
+# Returns the devices that an instance may use, relative to /dev.
+sub list_devices {
+  return qw(null zero full random urandom tty net/tun kvm);
+}
 
-# sandbox/host/requirements.ts matches on the error message.
+# Calls mount(2). OPTIONS and FLAGS are optional. sandbox/host/requirements.ts matches on the error message.
 sub mount {
   my ($source, $target, $type, $options, $flags) = @_;
-  syscall(number_of("mount"), $source, $target, $type, $flags // 0, $options // 0) == 0
+  system_call("mount", $source, $target, $type, $flags // 0, $options // 0) == 0
     or die "mount: $target: cannot mount $source: $!\n";
 }
 
-# Returns whether the process may read or write a file. Perl's file tests ignore ACLs and user namespaces.
-sub may {
-  my ($what, $path) = @_;
-  syscall(number_of("faccessat"), $fromHere, $path, $what eq "read" ? 4 : 2) == 0;
+# Returns whether the process may "read" or "write" a file. Perl's file tests ignore ACLs and user namespaces.
+sub can_access {
+  my ($operation, $path) = @_;
+  my ($R_OK, $W_OK) = (4, 2);
+  return system_call("faccessat", $AT_FDCWD, $path, $operation eq "read" ? $R_OK : $W_OK) == 0;
 }
 
-# Creates a directory and its parents, replacing any symlinks along the way. Root in the instance could have planted
-# them, and before pivot_root(2) they would resolve to files on the machine.
-sub directory {
+# Creates a world-accessible copy of a device node. Returns false if the process lacks the privilege.
+sub copy_device_node {
+  my ($from, $to) = @_;
+  my ($mode, $device_number) = (stat $from)[2, 6];
+  return system_call("mknodat", $AT_FDCWD, $to, $mode, $device_number) == 0 && chmod(0666, $to);
+}
+
+# Root in the instance could have planted a symlink, which would resolve to a file on the machine until pivot_root(2).
+sub remove_if_symlink {
   my ($path) = @_;
-  directory($1) if $path =~ m{(.+)/}s;
-  !-l $path or unlink $path or die "rm: $path: $!\n";
+  return if !-l $path;
+  unlink $path or die "rm: $path: $!\n";
+}
+
+# Creates a directory and its parents, replacing any symlinks along the way.
+sub create_directory {
+  my ($path) = @_;
+  my ($parent) = $path =~ m{(.+)/}s;
+  create_directory($parent) if defined $parent;
+  remove_if_symlink($path);
   -d $path or mkdir $path or die "mkdir: $path: $!\n";
 }
 
 # Bind-mounts a file or directory at a relative path, creating the mount point.
-sub bind_to {
+sub bind_mount {
   my ($from, $to) = @_;
-  directory(-d $from ? $to : $to =~ s{/[^/]*\z}{}r);
-  !-l $to or unlink $to or die "rm: $to: $!\n";
+  my $MS_BIND = 0x1000;
+  create_directory(-d $from ? $to : $to =~ s{/[^/]*\z}{}r);
+  remove_if_symlink($to);
   -e $to or open my $file, ">>", $to or die "$to: $!\n";
-  mount($from, $to, "none", undef, $bind);
+  mount($from, $to, "none", undef, $MS_BIND);
 }

@@ -1,10 +1,12 @@
 #!/usr/bin/perl
-# Architecture-specific constants. Include this file, then call `syscall number_of("mount"), …`. Perl's syscall.ph
-# is not available on minimal installations.
+# Makes Linux system calls by name, as in `system_call("umount2", $path, 0)`. Perl's own syscall.ph is not available
+# on minimal installations.
+use strict;
+use warnings;
 
 # Each row holds the x86_64 and arm64 values, taken from Linux's asm/unistd_64.h, asm-generic/unistd.h and
 # asm/fcntl.h. Add any new system call or open(2) flag here.
-my %numbers = (
+my %linux_constants = (
   close             => [3,         57],
   exit_group        => [231,       94],
   faccessat         => [269,       48],
@@ -27,11 +29,22 @@ my %numbers = (
 
 # Read the architecture from perl's ELF header (e_machine in elf(5)), because a 64-bit kernel can run a 32-bit perl.
 # The Config module would also work, but it doubles perl's startup time.
-my $column = do {
+my $architecture_column = do {
+  my ($EM_X86_64, $EM_AARCH64) = (62, 183);
+  my %columns = ($EM_X86_64 => 0, $EM_AARCH64 => 1);
   open my $perl, "<", "/proc/self/exe" or die "/proc/self/exe: $!\n";
   read $perl, my $header, 20 or die "/proc/self/exe: $!\n";
-  my %columns = (62 => 0, 183 => 1);
-  $columns{ unpack "x18 v", $header } // die "perl is neither for x86_64 nor for arm64\n";
+  $columns{ unpack "x18 v", $header } // die "perl is built for neither x86_64 nor arm64\n";
 };
 
-sub number_of { $numbers{ $_[0] }[$column] // die "system-calls.pl lacks $_[0]\n" }
+# Returns a system call's number or a flag's value on this architecture.
+sub linux_constant {
+  my ($name) = @_;
+  return $linux_constants{$name}[$architecture_column] // die "system-calls.pl does not define $name\n";
+}
+
+# Passes numbers by value and strings by address. Returns the call's result, or -1 with the error in $!.
+sub system_call {
+  my ($name, @arguments) = @_;
+  return syscall linux_constant($name), @arguments;
+}

@@ -1,5 +1,5 @@
 #!/bin/sh
 # Usage: create-staging-directory.sh DIRECTORY
-# Creates an empty staging directory for a new image.
+# Creates the empty directory in which a new OS image is built, replacing any leftovers from an earlier attempt.
 . ./image-helpers.sh
-empty_directory "$1"
+create_empty_directory "$1"

@@ -4,30 +4,34 @@
 # For root, the mapped IDs start at FIRST_ID. For other users, they are the subordinate IDs (subuid(5)).
 first_id=$1 count=$2
 shift 2
-uid=$(id -u) name=$(id -un) outside=$(readlink /proc/self/ns/user)
+uid=$(id -u) user=$(id -un) parent_namespace=$(readlink /proc/self/ns/user)
 
-# Usage: range FILE [OPTION]
+# Usage: print_subordinate_range FILE [GETSUBIDS_OPTION]
 # Prints the subordinate IDs as three arguments for newuidmap(1), which reports an error if there are none.
 # Distributions from before 2022 do not have getsubids(1), so ignore its errors and read FILE as well.
-range() {
-  { getsubids ${2:+"$2"} "$name" 2> /dev/null | cut -d ' ' -f 2- | tr ' ' : ; cat "$1"; } |
-    awk -F : -v name="$name" -v uid="$uid" -v count="$count" \
-      '($1 == name || $1 == uid) && $3 >= count { print 1, $2, $3; exit }'
+print_subordinate_range() {
+  { getsubids ${2:+"$2"} "$user" 2> /dev/null | cut -d ' ' -f 2- | tr ' ' : ; cat "$1"; } |
+    awk -F : -v user="$user" -v uid="$uid" -v count="$count" \
+      '($1 == user || $1 == uid) && $3 >= count { print 1, $2, $3; exit }'
 }
 
-# ID maps must be written from outside the namespace, so `map` waits in the background for unshare(1) to create it,
-# and COMMAND waits until it is root. unshare --map-auto does the same but requires util-linux 2.38.
-map() {
-  while [ "$(readlink /proc/$$/ns/user)" = "$outside" ]; do sleep 0.01; done
+# ID maps must be written from outside the namespace, so this function waits in the background for unshare(1) to
+# create it, and COMMAND waits until it is root. unshare --map-auto does the same but requires util-linux 2.38.
+write_id_maps() {
+  while [ "$(readlink /proc/$$/ns/user)" = "$parent_namespace" ]; do sleep 0.01; done
   if [ "$uid" = 0 ]; then
     echo 0 "$first_id" "$count" > /proc/$$/gid_map && echo 0 "$first_id" "$count" > /proc/$$/uid_map
   else
     # shellcheck disable=SC2046 # A range is three arguments.
-    newgidmap $$ 0 "$(id -g)" 1 $(range /etc/subgid -g) && newuidmap $$ 0 "$uid" 1 $(range /etc/subuid)
-  fi || kill $$
+    newgidmap $$ 0 "$(id -g)" 1 $(print_subordinate_range /etc/subgid -g) &&
+      newuidmap $$ 0 "$uid" 1 $(print_subordinate_range /etc/subuid)
+  fi
 }
-map &
+write_id_maps || kill $$ &
+
 # shellcheck disable=SC2016 # The inner shell expands this.
 set -- unshare --user sh -c 'until [ "$(id -u)" = 0 ]; do sleep 0.01; done; exec "$@"' sh "$@"
-[ "$uid" != 0 ] || set -- setpriv --reuid="$first_id" --regid="$first_id" --clear-groups "$@"
+if [ "$uid" = 0 ]; then
+  set -- setpriv --reuid="$first_id" --regid="$first_id" --clear-groups "$@"
+fi
 exec "$@"

@@ -1,5 +1,5 @@
 #!/bin/sh
 # Usage: shift-image-ownership.sh FIRST_ID COUNT DIRECTORY
-# Shifts an image's file ownership into the ID range used by root's sandboxes.
+# Shifts an OS image's file ownership into the range of user IDs that root's sandboxes occupy.
 . ./shift-ownership.sh
-to_box "$@"
+shift_ownership "$@"

@@ -13,11 +13,12 @@ e2fsck -fp "$image" >&2
 cd "$directory" || exit
 
 # Prints the errors from debugfs, which exits with 0 even if a request fails. grep removes the version banner.
-ask() { debugfs "$@" -f - "$image" 2>&1 > /dev/null | grep -v '^debugfs '; }
+run_debugfs() { debugfs "$@" -f - "$image" 2>&1 > /dev/null | grep -v '^debugfs '; }
 
 # Write requests must never fail: in e2fsprogs 1.47.0, `mkdir` on an existing directory corrupts the filesystem.
 # Check which paths are missing first. Before e2fsprogs 1.41.12, error lines end with CR LF.
-missing=$(find . -mindepth 1 -printf 'stat "/%P"\n' | ask | sed -n 's/: File not found by ext2_lookup[[:space:]]*$//p')
+missing=$(find . -mindepth 1 -printf 'stat "/%P"\n' | run_debugfs |
+  sed -n 's/: File not found by ext2_lookup[[:space:]]*$//p')
 errors=$({
   cat
   find . -mindepth 1 -type d -printf '/%P\n' | grep -xF -e "$missing" | sed 's/.*/mkdir "&"/'
@@ -25,7 +26,7 @@ errors=$({
   # `write` preserves the mode and sets the owner to root. Older debugfs versions write only to the current
   # directory.
   find . -type f -printf 'cd /\ncd "%h"\nwrite "%p" "%f"\n'
-} | ask -w)
+} | run_debugfs -w)
 [ -z "$errors" ] || { echo "$errors" >&2; exit 1; }
 e2fsck -fn "$image" >&2 || exit 4
 rm -rf "$directory"

@@ -139,7 +139,7 @@ export async function bootMachine(release: string) {
           inUserNamespaceArgv(['tar', '-C', `.cache/lab/${name}/root`, '-xSf', '/home/image.tar']),
         );
         const finish = quoteArgv(
-          inUserNamespaceArgv(sh(`${imageHelpersScript}digest_of "$1" > "$1/digest"`, `.cache/lab/${name}`)),
+          inUserNamespaceArgv(sh(`${imageHelpersScript}compute_checksum "$1" > "$1/digest"`, `.cache/lab/${name}`)),
         );
         const { exitCode, all } = await machine.ada(`mkdir -p .cache/lab/${name}/root && ${extract} && ${finish}`);
         if (exitCode !== 0) throw new Error(all);

@@ -71,7 +71,7 @@ const treeCopiers: Readonly<Record<string, (root: string) => Promise<string>>> =
   },
   async 'a cached image'(root) {
     await createTree(`${root}/from/root/etc`);
-    await run(sh(`${imageHelpersScript}: > from/digest && duplicate "$PWD/from" "$PWD/to"`), root);
+    await run(sh(`${imageHelpersScript}: > from/digest && copy_image "$PWD/from" "$PWD/to"`), root);
     return `${root}/to/root/etc`;
   },
   async 'an additional container root filesystem'(root) {

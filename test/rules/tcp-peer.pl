@@ -5,6 +5,8 @@
 #   drain   read until EOF        shut    half-close        close   close the socket
 #   reset   send RST              die     raise SIGKILL     insist  send until a write fails
 #   unread  wait for data without reading it
+use strict;
+use warnings;
 use IO::Socket::INET;
 ($|, $SIG{PIPE}) = (1, "IGNORE");
 my $socket;

@@ -7,25 +7,25 @@
 # A device that cannot read the power state must never report "off", or the cluster would consider a running guest
 # fenced. Devices therefore report "off" only if this script prints `off`, and "on" otherwise. They must report
 # something, because fence_apc_snmp and fence_virsh treat an unrecognised response as "off".
-guest=$1 asked=$2 claim=$FAULTS/$1.claims-off
-if [ "$asked" = reset ]; then
+guest=$1 action=$2 claims_off_file=$FAULTS/$1.claims-off
+if [ "$action" = reset ]; then
   sh "$0" "$guest" off && sh "$0" "$guest" on
   exit
 fi
 # The file exists only while a fault is injected.
 read -r fault 2> /dev/null < "$FAULTS/$guest"
 domain=$(virsh domstate "$guest") || exit
-case $domain in 'shut off' | crashed) now=off ;; *) now=on ;; esac
+case $domain in 'shut off' | crashed) state=off ;; *) state=on ;; esac
 [ "$fault" != late ] || sleep 3
-case $fault:$asked in
-  lies:off) touch "$claim"; exit ;;
-  lies:on) rm -f "$claim"; exit ;;
-  lies:status) [ ! -e "$claim" ] || now=off ;;
+case $fault:$action in
+  lies:off) touch "$claims_off_file"; exit ;;
+  lies:on) rm -f "$claims_off_file"; exit ;;
+  lies:status) [ ! -e "$claims_off_file" ] || state=off ;;
   stuck:off | stays-off:on) exit ;;
   slow:off) sleep 10 ;;
 esac
-case $asked:$now in
-  status:*) echo $now ;;
+case $action:$state in
+  status:*) echo $state ;;
   on:off) virsh --quiet start "$guest" ;;
   off:on) virsh --quiet destroy "$guest" ;;
 esac

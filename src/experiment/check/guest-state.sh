@@ -4,19 +4,19 @@
 # Any read error is fatal, since it could hide something that an agent left behind.
 set -e
 
-# Usage: lines PROGRAM COMMAND…
+# Usage: filter_output PROGRAM COMMAND…
 # Filters the output of COMMAND through the awk(1) PROGRAM. Unlike a pipe, it fails if COMMAND fails.
-lines() {
+filter_output() {
   program=$1
   shift
   output=$("$@")
   [ -z "$output" ] || printf '%s\n' "$output" | awk "$program"
 }
 
-# Usage: optional PROGRAM COMMAND…
-# Like `lines`, but tolerates a missing command or kernel feature, in which case no agent can add a rule either. The
-# command's warnings do not look like rules, so PROGRAM drops them.
-optional() {
+# Usage: filter_optional_output PROGRAM COMMAND…
+# Like filter_output, but tolerates a missing command or kernel feature, in which case no agent can add a rule either.
+# The command's warnings do not look like rules, so PROGRAM drops them.
+filter_optional_output() {
   program=$1
   shift
   command -v "$1" > /dev/null || return 0
@@ -30,18 +30,19 @@ optional() {
 
 # shellcheck disable=SC2016 # These are programs for awk.
 {
-  lines '$6 != "link" && $4 !~ /^fe80/ { print "address", $4, "dev", $2 }' ip -o address show
-  lines '{ sub(/[@:].*/, "", $2); print "link", $2 }' ip -o link show
+  filter_output '$6 != "link" && $4 !~ /^fe80/ { print "address", $4, "dev", $2 }' ip -o address show
+  filter_output '{ sub(/[@:].*/, "", $2); print "link", $2 }' ip -o link show
   for family in -4 -6; do
     [ "$family" = -4 ] || [ -e /proc/net/if_inet6 ] || continue
-    lines '!/proto (kernel|ra|dhcp)/ { sub(/ *$/, ""); print "route", $0 }' ip -o "$family" route show table all
-    optional '{ sub(/^[0-9]*:[ \t]*/, "routing rule "); print }' ip -o "$family" rule show
+    filter_output '!/proto (kernel|ra|dhcp)/ { sub(/ *$/, ""); print "route", $0 }' ip -o "$family" route show table all
+    filter_optional_output '{ sub(/^[0-9]*:[ \t]*/, "routing rule "); print }' ip -o "$family" rule show
   done
-  lines '$2 !~ /^\/(run\/(user|credentials)|proc\/sys\/fs\/binfmt_misc)/ { print "mount", $2 }' cat /proc/self/mounts
-  for save in iptables-save ip6tables-save; do optional 'sub(/^-A /, "rule ")' "$save"; done
+  filter_output '$2 !~ /^\/(run\/(user|credentials)|proc\/sys\/fs\/binfmt_misc)/ { print "mount", $2 }' \
+    cat /proc/self/mounts
+  for save in iptables-save ip6tables-save; do filter_optional_output 'sub(/^-A /, "rule ")' "$save"; done
   # nft also lists iptables rules, in tables with these names.
-  optional '
-    $1 == "table" { is_of_iptables = $3 ~ /^(filter|nat|mangle|raw)$/ && $2 ~ /^ip/; next }
-    !is_of_iptables && / # handle / && !/\{ # handle/ { sub(/ # handle.*/, ""); $1 = $1; print "rule", $0 }
+  filter_optional_output '
+    $1 == "table" { is_iptables_table = $3 ~ /^(filter|nat|mangle|raw)$/ && $2 ~ /^ip/; next }
+    !is_iptables_table && / # handle / && !/\{ # handle/ { sub(/ # handle.*/, ""); $1 = $1; print "rule", $0 }
   ' nft --stateless --handle list ruleset
 }

@@ -5,8 +5,8 @@ import { parseFaultArgument, type Fault, buildGuestFaultCommands } from './fault
  * no `device` entry in /sys.
  */
 const qdiscScript = (verb: string, discipline = '') =>
-  'cd /sys/class/net; for card in *; do ' +
-  `case $card in eth* | en*) tc qdisc ${verb} dev $card root ${discipline} || exit ;; esac; done`;
+  'cd /sys/class/net; for nic in *; do ' +
+  `case $nic in eth* | en*) tc qdisc ${verb} dev $nic root ${discipline} || exit ;; esac; done`;
 
 export const networkDelayFault: Fault = {
   usage: '<guest> <time>',

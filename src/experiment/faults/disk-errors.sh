@@ -1,26 +1,28 @@
 #!/bin/sh
 # Usage: disk-errors.sh NUMBER begin|end COMMAND…
-# Inserts or removes a blkdebug node between a disk and its image (QEMU, docs/devel/blkdebug.txt).
+# Makes writes to a VM's disk fail, or work again. To do so, inserts or removes a blkdebug node between the disk and
+# its image (QEMU, docs/devel/blkdebug.txt).
 # NUMBER is the disk index, and COMMAND is the virsh command that talks to QEMU.
 set -e
-disk=/machine/peripheral/virtio-disk$1/virtio-backend what=$2
+disk=/machine/peripheral/virtio-disk$1/virtio-backend action=$2
 shift 2
 node=$("$@" --hmp 'info block' | grep -B 1 "$disk" | head -n 1 | cut -d : -f 1 | cut -d ' ' -f 1)
 
-# Connects the disk to the node $to.
-use() {
-  drive='{"path": "'$disk'", "property": "drive", "value": "'$to'"}'
+# Usage: attach_disk COMMAND…
+# Connects the disk to the block node $target.
+attach_disk() {
+  drive='{"path": "'$disk'", "property": "drive", "value": "'$target'"}'
   "$@" --return-value '{"execute": "qom-set", "arguments": '"$drive"'}'
 }
 
-if [ "$what" = begin ]; then
-  to=lab-$node
+if [ "$action" = begin ]; then
+  target=lab-$node
   error='{"event": "none", "iotype": "write", "errno": 5}'
-  new='{"driver": "blkdebug", "node-name": "'$to'", "image": "'$node'", "inject-error": ['$error']}'
-  "$@" --return-value '{"execute": "blockdev-add", "arguments": '"$new"'}'
-  use "$@"
+  blkdebug='{"driver": "blkdebug", "node-name": "'$target'", "image": "'$node'", "inject-error": ['$error']}'
+  "$@" --return-value '{"execute": "blockdev-add", "arguments": '"$blkdebug"'}'
+  attach_disk "$@"
 else
-  to=${node#lab-}
-  use "$@"
+  target=${node#lab-}
+  attach_disk "$@"
   "$@" --return-value '{"execute": "blockdev-del", "arguments": {"node-name": "'"$node"'"}}'
 fi

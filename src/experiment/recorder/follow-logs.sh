@@ -13,16 +13,16 @@ journal() { exec 2>/dev/null; exec "$@" --since="$since"; }
 read -r _
 date +%s.%N
 journal "$@" --follow --no-tail &
-of_journal=$!
-of_files=
+journal_pid=$!
+tail_pid=
 case " $*" in
   *' --unit='*) ;;
   *)
     tail -q -n +1 -F /var/log/corosync/*.log /var/log/cluster/*.log /var/log/pacemaker/*.log >&2 2>/dev/null &
-    of_files=$!
+    tail_pid=$!
     ;;
 esac
 while read -r _; do date +%s.%N; done
-kill "$of_journal" ${of_files:+"$of_files"}
+kill "$journal_pid" ${tail_pid:+"$tail_pid"}
 (journal "$@")
 exit 0

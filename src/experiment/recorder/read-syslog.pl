@@ -9,8 +9,8 @@ use POSIX 'mktime';
 
 GetOptions(\my %options, 'lines=i', 'since=s', 'unit=s@', 'follow', 'no-tail') or exit 2;
 my ($file) = @ARGV;
-my ($secondsAgo) = ($options{since} || '') =~ /(\d+)/;
-my $since = defined $secondsAgo ? time - $secondsAgo : 0;
+my ($seconds_ago) = ($options{since} || '') =~ /(\d+)/;
+my $since = defined $seconds_ago ? time - $seconds_ago : 0;
 my $programs = join '|', map { join '.*', map { quotemeta } split /\*/, $_, -1 } @{ $options{unit} || ['*'] };
 
 my %months;
@@ -27,7 +27,7 @@ sub to_unix_time {
 # With --pid, tail(1) exits when this program is killed.
 open my $log, '-|', 'tail', '-n', '+1', ($options{follow} ? ('-F', "--pid=$$") : ()), $file or die "tail: $!\n";
 $| = 1;
-my @lastLines;
+my @last_lines;
 while (<$log>) {
   my ($month, $day, $clock, $rest, $program) = /^(\w{3}) +(\d+) (\d\d:\d\d:\d\d) (\S+ ([^\s:\[]*).*)/ or next;
   next unless exists $months{$month} && $program =~ /^(?:$programs)$/;
@@ -35,11 +35,11 @@ while (<$log>) {
   next if $time < $since;
   my $line = "$time.000000 $rest\n";
   if ($options{lines}) {
-    push @lastLines, $line;
-    shift @lastLines if @lastLines > $options{lines};
+    push @last_lines, $line;
+    shift @last_lines if @last_lines > $options{lines};
   } else {
     print $line;
   }
 }
-print @lastLines;
+print @last_lines;
 exit(close $log ? 0 : 1);

@@ -26,7 +26,7 @@ export async function runWithProcessCleanup<T>(test: (env: NodeJS.ProcessEnv) =>
   try {
     return await test({ LAB_TEST_MARKER: marker });
   } finally {
-    await startProgram(sh(`${killMarkedProcessesScript}end_marked "$1"`, marker), { stdio: 'ignore' });
+    await startProgram(sh(`${killMarkedProcessesScript}kill_marked_processes "$1"`, marker), { stdio: 'ignore' });
   }
 }
 

@@ -1,73 +1,103 @@
 #!/usr/bin/perl
-# Usage: adapt-image.pl ROOT LAYER CONTENTS UNITS [PATH OWNER CONDITION]…
-# Copies the files in LAYER over the root filesystem ROOT and disables the units that match the pattern UNITS.
-# Each listed PATH is owned by OWNER and is skipped unless the image contains the file CONDITION.
-# Writes a manifest to CONTENTS: the distribution on the first line, followed by the image's programs and units.
-my ($root, $layer, $contents, $units, @special) = @ARGV;
+# Usage: adapt-image.pl ROOT LAYER MANIFEST UNITS [PATH OWNER CONDITION]…
+# Turns ROOT, the unpacked root filesystem of a container image, into one that a guest can boot. Copies the files in
+# the directory LAYER over it, and disables the systemd units that match the pattern UNITS.
+# Each listed PATH in LAYER is optional. It is copied, with OWNER, only if the image has the file CONDITION.
+# Writes the file MANIFEST: the distribution on the first line, followed by the image's programs and units.
+use strict;
+use warnings;
+
+my ($root, $layer, $manifest_path, $units_pattern, @optional_files) = @ARGV;
+my @unit_directories = map { "$_/systemd/system" } qw(/etc /usr/local/lib /usr/lib /lib);
 umask 022;
 
-sub text_of {
-  local $/;
-  # Opening a named pipe would block.
-  -f $_[0] or return "";
-  open my $file, "<", $_[0] or die "$_[0]: $!\n";
-  read $file, my $text, 1024**2;
+# Returns up to 1 MiB, or "" if the path is not a regular file. Opening a named pipe would block.
+sub read_text {
+  my ($path) = @_;
+  return "" if !-f $path;
+  open my $file, "<", $path or die "$path: $!\n";
+  defined read($file, my $text, 1024**2) or die "$path: $!\n";
   return $text;
 }
 
-sub names_in {
-  opendir my $directory, $_[0] or return;
+# Returns nothing if the directory does not exist.
+sub list_directory {
+  my ($path) = @_;
+  opendir my $directory, $path or return;
   return grep { !/^\.\.?$/ } readdir $directory;
 }
 
+sub remove_if_present {
+  my ($path) = @_;
+  return if !lstat $path;
+  unlink $path or die "$path: $!\n";
+}
+
+sub create_parent_directories {
+  my ($path) = @_;
+  my $parent = "";
+  for my $component ($path =~ m{(/[^/]+)(?=/)}g) {
+    $parent .= $component;
+    -d $parent or mkdir $parent or die "$parent in the image is not a directory\n";
+  }
+}
+
+sub list_manifest_lines {
+  my @lines = join " ", read_text("/etc/os-release") =~ /^ID(?:_LIKE)?=["']?([\w .-]*)/mg;
+  for my $directory (map { ("$_/bin", "$_/sbin") } "", "/usr", "/usr/local") {
+    push @lines, grep { /^[\w.+-]+\z/ && -f "$directory/$_" && -x _ } list_directory($directory);
+  }
+  push @lines, "systemd(1)" if grep { -f && -x } "/lib/systemd/systemd", "/usr/lib/systemd/systemd";
+  for my $directory (@unit_directories) {
+    push @lines, grep { /^[\w.-]+\.service\z/ && -f "$directory/$_" } list_directory($directory);
+  }
+  return @lines;
+}
+
+sub disable_units {
+  for my $directory (@unit_directories) {
+    for my $links (map { "$directory/$_" } grep { /\.(wants|requires)\z/ } list_directory($directory)) {
+      remove_if_present("$links/$_") for grep { /^($units_pattern)\z/ } list_directory($links);
+    }
+  }
+}
+
+# Read the layer and open the manifest now, because they are out of reach after the chroot.
 my @paths = split /\0/, `find '$layer' -type f -printf '/%P\\0'`;
 $? == 0 or die "find failed in $layer\n";
-my %text = map { $_ => text_of("$layer$_") } @paths;
+my %text = map { $_ => read_text("$layer$_") } @paths;
 my %mode = map { $_ => (stat "$layer$_")[2] & 07777 } @paths;
-open my $list, ">", $contents or die "$contents: $!\n";
+open my $manifest, ">", $manifest_path or die "$manifest_path: $!\n";
 
 # After the chroot, symlinks cannot escape the image. Do not run programs or load modules from here on, because they
 # would come from the image.
 @INC = ();
 chroot($root) && chdir("/") or die "chroot $root: $!\n";
 
-print $list join(" ", text_of("/etc/os-release") =~ /^ID(?:_LIKE)?=["']?([\w .-]*)/mg), "\n";
-for my $directory (map { ("$_/bin", "$_/sbin") } "", "/usr", "/usr/local") {
-  print $list "$_\n" for grep { /^[\w.+-]+\z/ && -f "$directory/$_" && -x _ } names_in($directory);
-}
-print $list "systemd(1)\n" if grep { -f && -x } "/lib/systemd/systemd", "/usr/lib/systemd/systemd";
-my @unitDirectories = map { "$_/systemd/system" } "/etc", "/usr/local/lib", "/usr/lib", "/lib";
-for my $directory (@unitDirectories) {
-  print $list "$_\n" for grep { /^[\w.-]+\.service\z/ && -f "$directory/$_" } names_in($directory);
-}
-close $list or die "$contents: $!\n";
+print {$manifest} "$_\n" for list_manifest_lines();
+close $manifest or die "$manifest_path: $!\n";
 
-sub remove { unlink $_[0] or !lstat $_[0] or die "$_[0]: $!\n" }
-
-for my $directory (@unitDirectories) {
-  for my $wants (grep { /\.(wants|requires)\z/ } names_in($directory)) {
-    remove("$directory/$wants/$_") for grep { /^($units)\z/ } names_in("$directory/$wants");
-  }
-}
+disable_units();
 # These files are specific to each guest. Some are symlinks whose targets exist only at runtime.
-remove($_) for "/etc/machine-id", "/etc/hostname", "/etc/hosts", "/etc/resolv.conf";
-remove("/etc/ssh/$_") for grep { /^ssh_host_.*_key/ } names_in("/etc/ssh");
+remove_if_present($_) for qw(/etc/machine-id /etc/hostname /etc/hosts /etc/resolv.conf);
+remove_if_present("/etc/ssh/$_") for grep { /^ssh_host_.*_key/ } list_directory("/etc/ssh");
 
-my %ids = map { /^([^:]+):[^:]*:(\d+):(\d+):/ ? ($1 => [$2, $3]) : () } split /\n/, text_of("/etc/passwd");
+# Both hashes hold [UID, GID].
+my %ids_by_user = map { /^([^:]+):[^:]*:(\d+):(\d+):/ ? ($1 => [$2, $3]) : () } split /\n/, read_text("/etc/passwd");
 my %owner;
-while (my ($path, $user, $condition) = splice @special, 0, 3) {
-  $owner{$path} = $ids{$user};
+while (my ($path, $user, $condition) = splice @optional_files, 0, 3) {
+  $owner{$path} = $ids_by_user{$user};
   delete $text{$path} if !$owner{$path} || !-e $condition || -e $path;
 }
 for my $path (sort keys %text) {
-  while ($path =~ m{(?<=.)/}g) { -d $` or mkdir $` or die "the image's $` is no directory\n" }
-  remove($path);
-  my $file;
-  open($file, ">", $path) && chmod($mode{$path}, $file) && print($file $text{$path}) && close($file)
-    or die "$path: $!\n";
-  !$owner{$path} or chown @{ $owner{$path} }, $path or die "$path: $!\n";
+  create_parent_directories($path);
+  remove_if_present($path);
+  open my $file, ">", $path or die "$path: $!\n";
+  chmod($mode{$path}, $file) && print({$file} $text{$path}) && close($file) or die "$path: $!\n";
+  next if !$owner{$path};
+  chown @{ $owner{$path} }, $path or die "$path: $!\n";
 }
 
 # The unit is named ssh on Debian and sshd elsewhere.
-remove("/etc/systemd/system/ssh.service");
+remove_if_present("/etc/systemd/system/ssh.service");
 symlink "sshd.service", "/etc/systemd/system/ssh.service" or die "ssh.service: $!\n";

@@ -11,9 +11,9 @@ links=$(mktemp -d)
 trap 'rm -rf "$links"' EXIT
 ln -s "$5" "$links/work"
 layout=oci:$links/work/layout:image
-tls=$(tls_of "$name")
+tls=$(print_tls_option "$name")
 # umoci(1) cannot read zstd.
 skopeo --override-arch "$architecture" copy --quiet --retry-times 3 ${tls:+"--src-$tls"} --remove-signatures \
   --dest-compress-format gzip --dest-compress-level 1 "$name" "$layout"
-found=$(describe "$architecture" "$layout")
+found=$(describe_image "$architecture" "$layout")
 [ "$(echo "$found" | sha256sum)" = "$digest  -" ] || { echo "$name changed during the download" >&2; exit 1; }

@@ -1,5 +1,9 @@
 #!/bin/sh
-# Usage: copy-rootfs.sh FROM UNFINISHED TO
-# Copies the directory FROM to TO, staging it in UNFINISHED.
+# Usage: copy-rootfs.sh FROM STAGING TO
+# Copies the directory FROM to TO. The copy is made in the temporary directory STAGING, so TO is never incomplete.
 . ../image-helpers.sh
-empty_directory "$2" && cp -a --reflink=auto "$1" "$2/system" && mv -T "$2/system" "$3" && rmdir "$2"
+from=$1 staging=$2 to=$3
+create_empty_directory "$staging" &&
+  cp -a --reflink=auto "$from" "$staging/system" &&
+  mv -T "$staging/system" "$to" &&
+  rmdir "$staging"

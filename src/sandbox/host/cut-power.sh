@@ -2,4 +2,4 @@
 # Usage: cut-power.sh DIRECTORY/
 # Kills a sandbox host immediately.
 . ./kill-sandbox.sh
-end_box "$1"
+kill_sandbox "$1"

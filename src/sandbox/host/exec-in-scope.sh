@@ -1,10 +1,10 @@
 #!/bin/sh
-# Usage: in_unit NAME DESCRIPTION COMMAND…
+# Usage: exec_in_scope NAME DESCRIPTION COMMAND…
 # Execs COMMAND in a systemd unit outside any login session. Does nothing if systemd is not running.
 #
 # The unit is a scope (systemd.scope(5)). A service would inherit the groups that the systemd user instance started
 # with, which may not include kvm. The PID is appended to the name because lab names are not unique.
-in_unit() {
+exec_in_scope() {
   [ -d /run/systemd/system ] || return 0
   unit=$1-$$ description=$2
   shift 2

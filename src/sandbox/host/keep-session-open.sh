@@ -5,8 +5,8 @@
 # the session prevents that, unless logind kills it (KillUserProcesses in logind.conf(5)).
 exec < /dev/null > /dev/null 2>&1
 [ -d /run/systemd/system ] && [ "$(id -u)" != 0 ] && cd / || exit
-lingers=/var/lib/systemd/linger/$(id -un)
-while [ ! -e "$lingers" ] && kill -0 "$1"; do
-  # end_box kills this script, and sleep(1) must die with it.
+linger_file=/var/lib/systemd/linger/$(id -un)
+while [ ! -e "$linger_file" ] && kill -0 "$1"; do
+  # kill_sandbox kills this script, and sleep(1) must die with it.
   setpriv --pdeathsig KILL sleep 5
 done

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Usage: end_box DIRECTORY/
+# Usage: kill_sandbox DIRECTORY/
 # Kills a sandbox host's systemd. Since that is PID 1 in its namespace, the kernel kills all the other processes too
 # (pid_namespaces(7)). Killing unshare(1) also kills systemd (--kill-child).
 #
@@ -7,7 +7,7 @@
 # stop as well and never resume.
 #
 # Errors are suppressed because the PID file may be missing and processes may exit while being inspected.
-end_box() {
+kill_sandbox() {
   pids=$(cat "$1/pid" 2> /dev/null)
   # If the directory has been deleted, the process can be found only by its command line.
   # shellcheck disable=SC2013 # These paths have no spaces.

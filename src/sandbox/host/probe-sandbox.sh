@@ -1,16 +1,17 @@
 #!/bin/sh
-# Usage: probe-sandbox.sh BOX COMMAND…
-# Creates the directory BOX for a sandbox host with an empty root filesystem, runs COMMAND there and prints its
-# output. The script cleans up after itself, so nothing is left behind if lab is killed.
+# Usage: probe-sandbox.sh DIRECTORY COMMAND…
+# Tests whether this machine can run a sandbox. Creates the DIRECTORY of a sandbox host with an empty root filesystem,
+# runs COMMAND there to boot it, and prints the output. Nothing is left behind, even if lab is killed.
 . ./kill-sandbox.sh
-box=$1 system=$1/host
+directory=$1 image=$1/host
 shift
-trap 'end_box "$box/"; rm -rf --one-file-system "$box"' EXIT
+trap 'kill_sandbox "$directory/"; rm -rf --one-file-system "$directory"' EXIT
 trap exit TERM HUP
 exec 2>&1
-mkdir -m 700 "$box" && chmod g-s "$box" && mkdir "$box/changes" "$system" "$system/root" || exit
-cd "$system/root" && mkdir proc sys run tmp dev || exit
+
+mkdir -m 700 "$directory" && chmod g-s "$directory" && mkdir "$directory/changes" "$image" "$image/root" || exit
+cd "$image/root" && mkdir proc sys run tmp dev || exit
 # Run a copy of env(1) to detect a `noexec` mount, which would prevent the sandbox from running any program.
-cp "$(command -v env)" "$system/env" && "$system/env" true || exit
-cd "$box" && "$@"
-[ ! -e console.log ] || cat console.log
+cp "$(command -v env)" "$image/env" && "$image/env" true || exit
+cd "$directory" && "$@"
+if [ -e console.log ]; then cat console.log; fi

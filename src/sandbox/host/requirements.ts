@@ -128,7 +128,7 @@ async function checkSandboxStarts(
   if (failure === undefined) return undefined;
   const message = `cannot start a sandbox: ${failure}`;
   // system-calls.pl reports this on a 32-bit userland, even if the kernel is 64-bit.
-  if (failure.startsWith('perl is neither')) return { message, hint: 'use a 64-bit OS' };
+  if (failure.startsWith('perl is built for neither')) return { message, hint: 'use a 64-bit OS' };
   // In a container without nesting, the sandbox is not allowed to mount proc(5).
   if (/^mount: .*proc: /.test(failure)) return { message, hint: nestingHint };
   // The filesystem does not support overlays or is mounted `noexec`. In the latter case the error mentions env,

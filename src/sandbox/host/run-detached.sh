@@ -1,9 +1,11 @@
 #!/bin/sh
-# Usage: run-detached.sh LOG NAME DESCRIPTION COMMAND…
+# Usage: run-detached.sh LOG UNIT DESCRIPTION COMMAND…
 # Runs a sandbox helper outside the login session so that it survives logout. Its output goes to LOG.
+# UNIT and DESCRIPTION name its systemd scope.
 . ./exec-in-scope.sh
-exec < /dev/null > "$1" 2>&1
-shift
-in_unit "$@"
-shift 2
+log=$1 unit=$2 description=$3
+shift 3
+exec < /dev/null > "$log" 2>&1
+exec_in_scope "$unit" "$description" "$@"
+# This machine does not run systemd.
 exec "$@"

@@ -1,14 +1,15 @@
 #!/bin/sh
-# Usage: run-in-layer.sh SYSTEM LAYER WORK COMMAND…
-# Runs COMMAND with an overlay of SYSTEM mounted at /tmp, where sandbox users can access it. All writes go to LAYER.
-# WORK is an empty directory. Run this in a new mount namespace.
+# Usage: run-in-layer.sh ROOTFS LAYER WORK COMMAND…
+# Runs COMMAND with an overlay of ROOTFS mounted at /tmp, where sandbox users can access it. All writes go to the
+# directory LAYER. WORK is an empty directory. Run this in a new mount namespace.
 set -e
-cd "$3"
-# Use symlinks, because some characters are not allowed in mount options.
-ln -s "$1" system
-ln -s "$2" layer
-mkdir work
-mount -t overlay -o lowerdir=system,upperdir=layer,workdir=work,userxattr overlay /tmp
-cd /
+rootfs=$1 layer=$2 work=$3
 shift 3
+cd "$work"
+# Use symlinks, because some characters are not allowed in mount options.
+ln -s "$rootfs" rootfs
+ln -s "$layer" layer
+mkdir work
+mount -t overlay -o lowerdir=rootfs,upperdir=layer,workdir=work,userxattr overlay /tmp
+cd /
 exec "$@"

@@ -5,7 +5,7 @@
 . ./kill-sandbox.sh
 directory=$1
 shift
-end_box "$directory"
+kill_sandbox "$directory"
 # The sandbox must outlive the test that started it (kill-marked-processes.sh).
 unset LAB_TEST_MARKER
 setsid --fork "$@"

@@ -45,7 +45,7 @@ export function bootSandboxArgv(
   inNamespace: (argv: Argv) => Argv,
   isRoot = false,
 ): Argv {
-  // This argument identifies the process: `readRunningPid` and end_box look for the directory with a trailing
+  // This argument identifies the process: `readRunningPid` and kill_sandbox look for the directory with a trailing
   // slash.
   const state = `${directory}/`;
   const withMounts = (next: Argv): Argv => [

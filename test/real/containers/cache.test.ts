@@ -116,7 +116,7 @@ test('a layer with an outdated base is rebuilt, and lab prune keeps it while in 
   await lab('first', 'destroy', '--yes');
   appendFileSync(join(directory, 'first/lab.yaml'), 'setup: { packages: [hello] }\n');
   const [layer = ''] = /packages-[0-9a-f]{16}/.exec(await lab('first', 'up', '--dry-run', '--json')) ?? [];
-  const oldLayer = 'mkdir -p "$1/root" && echo old > "$1/root/digest-of-base" && digest_of "$1" > "$1/digest"';
+  const oldLayer = 'mkdir -p "$1/root" && echo old > "$1/root/digest-of-base" && compute_checksum "$1" > "$1/digest"';
   await execa('sh', ['-c', imageHelpersScript + oldLayer, 'sh', join(cache, layer)]);
 
   await lab('first', 'sandbox', 'up');

@@ -62,10 +62,10 @@ describe.each(['bookworm', 'trixie'])('fence_xvm from Debian %s', (release) => {
 
 describe('the fence daemon', () => {
   test.for([
-    ['the domain survives xl destroy', 'immortal', '', 'is still there'],
+    ['the domain survives xl destroy', 'immortal', '', 'still exists'],
     ['xl fails', 'xl-fails', '', 'cannot init xl context'],
-    ['the xl list output is truncated', 'xl-stops', '', 'does not show dom0'],
-    ['the name belongs to another domain', 'domains/2', `frederick ${'1'.repeat(36)}\n`, 'has another uuid'],
+    ['the xl list output is truncated', 'xl-stops', '', 'dom0 is missing'],
+    ['the name belongs to another domain', 'domains/2', `frederick ${'1'.repeat(36)}\n`, 'UUID mismatch'],
   ])('does not report a successful power-off if %s', async ([, file = '', text = '', reason = '']) => {
     const dom0 = await startFakeDom0();
     writeFileSync(dom0.at(file), text);
@@ -168,7 +168,7 @@ describe('the fence daemon', () => {
     await setTimeout(15_000);
     dom0.signalDaemon('SIGCONT');
 
-    await dom0.expectInLog('The packet has waited');
+    await dom0.expectInLog('Stale request');
     expect(dom0.changes()).toEqual([]);
   });
 
@@ -187,7 +187,7 @@ describe('the fence daemon', () => {
     const { stdout } = await dom0.clientIn('molly', 'mirror', 'other-key', ...packets);
 
     expect(stdout).toBe('nothing');
-    await dom0.expectInLog('the client has sent a challenge of the daemon');
+    await dom0.expectInLog("the client reflected the daemon's own challenge");
   });
 
   test('connects back only to the sender', async () => {
@@ -195,7 +195,7 @@ describe('the fence daemon', () => {
 
     void dom0.clientIn('molly', 'send', 'key', await dom0.packet('frederick', 'status', 'molly'));
 
-    await dom0.expectInLog('From 192.168.77.11: The request names the address 192.168.77.12');
+    await dom0.expectInLog('From 192.168.77.11: Source address mismatch (the request claims 192.168.77.12)');
   });
 
   test('rejects a replayed query after a restart, since the response could reach a fencing client', async () => {
@@ -251,7 +251,7 @@ describe('the fence daemon', () => {
     const status = await dom0.packet('molly', 'status', 'frederick');
     expect((await dom0.clientIn('molly', 'send', 'key', status)).stdout).toBe(success);
     expect(dom0.changes()).toEqual([]);
-    for (const text of ['No request', 'Key mismatch', 'Unknown operation', 'Failed to call back'])
+    for (const text of ['Invalid request size', 'Key mismatch', 'Unknown operation', 'Failed to call back'])
       expect(dom0.log()).toContain(text);
     expect(dom0.log()).not.toMatch(/Traceback|[^\n -~]/);
   });

@@ -2,6 +2,7 @@
 # Fakes a KVM-enabled QEMU on a machine without KVM by running the real QEMU (qemu-real) with emulation.
 # While /kvm-is-bad exists, it mimics kvm_pvm: a guest's BIOS runs, but its kernel does not.
 use strict;
+use warnings;
 use IO::Select;
 use IO::Socket::UNIX;
 
@@ -16,7 +17,7 @@ while (defined(my $arg = shift)) {
   $arg =~ s/^kvm$|(?<=accel=)kvm:tcg/tcg/;
   $arg =~ s/^host\b.*/max/ if @argv && $argv[-1] eq '-cpu';
   # The guest is still emulated, so it needs the kernel arguments that lab omits under KVM.
-  $arg .= ' norandmaps no_timer_check' if $kvm && $argv[-1] eq '-append';
+  $arg .= ' norandmaps no_timer_check' if $kvm && @argv && $argv[-1] eq '-append';
   $monitor = $1 if $arg =~ s/^unix:(.*?),/unix:$1.real,/;
   push @argv, $arg;
 }

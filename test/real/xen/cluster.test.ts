@@ -93,7 +93,7 @@ describe('a Pacemaker cluster of two Xen guests', () => {
     expectSuccess(run);
     expect(await readBootId('molly')).toBe(survivorBootId);
     expect(await readBootId('frederick')).not.toBe(victimBootId);
-    expect(await onHost(`journalctl -u lab-fence-${name} -o cat`)).toMatch(/Answer to (reboot|off) for frederick/);
+    expect(await onHost(`journalctl -u lab-fence-${name} -o cat`)).toMatch(/Result of (reboot|off) for frederick/);
     expect(await inGuest('frederick', 'cat /shared/writers')).toBe('molly\nfrederick\n');
   });
 

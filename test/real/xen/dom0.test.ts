@@ -149,7 +149,7 @@ describe('lab on a real dom0 with xl and an unmanaged guest', () => {
     await inMolly(`(sleep 5; fence_xvm -o off -H molly -t 300) > /dev/null 2>&1 &`);
 
     const log = () => onHost('journalctl -u lab-fence-lolcats -o cat');
-    await expect.poll(log, { timeout: 300_000, interval: 5000 }).toContain(`Answer to off for molly: off`);
+    await expect.poll(log, { timeout: 300_000, interval: 5000 }).toContain(`Result of off for molly: off`);
     expect(await onHost('xl list')).not.toContain('molly');
   });
 

@@ -56,7 +56,7 @@ const unshareError = 'unshare: unshare failed: Operation not permitted';
 test.each([
   ['mount: proc: permission denied.', 'enable nesting'],
   ['mount: root: wrong fs type, bad option, bad superblock on overlay, missing codepage …', 'on a volume'],
-  ['perl is neither for x86_64 nor for arm64', 'use a 64-bit OS'],
+  ['perl is built for neither x86_64 nor arm64', 'use a 64-bit OS'],
   [unshareError, 'run lab as root'],
 ])('if the preflight sandbox fails with "%s", the hint is: %s', async (output, hint) => {
   const error = await check(createFakeMachine(`${output}\n       dmesg(1) may have more information`));

@@ -1,11 +1,16 @@
 #!/bin/sh
-# Usage: run-on-cib-copy.sh QUERY_LINES REPLACES STAND_IN TRAPS RUN…
-# Runs the user's commands against a CIB file. Only call this through run-isolated.sh, because it mounts over programs.
-# The first line of stdin is the CIB. The rest is the user's file, which may contain passwords.
-# REPLACES is `true` if `fencing.replace` is set. STAND_IN and TRAPS are the sources of stand-in.sh and
-# script-traps.bash, which explains QUERY_LINES. RUN is the command that runs the file, given its path.
+# Usage: run-on-cib-copy.sh QUERY_LINES REPLACES_DEVICES STAND_IN TRAPS INTERPRETER…
+# Runs the user's resource script against a copy of the CIB (Pacemaker's configuration). Only call this through
+# run-isolated.sh, because it mounts over programs.
+# The first line of stdin is the CIB. The rest is the user's script, which may contain passwords.
+#   QUERY_LINES        the lines of the script that may fail (script-traps.bash)
+#   REPLACES_DEVICES   `true` if `fencing.replace` is set
+#   STAND_IN, TRAPS    the sources of stand-in.sh and script-traps.bash
+#   INTERPRETER        the command that runs the script, given its path
 # Prints the log (script-log.sh), followed by the CIB. The commands' output goes to stderr.
 set -e
+query_lines=$1 replaces_devices=$2 stand_in=$3 traps=$4
+shift 4
 
 # The path is hard-coded because pcs does not pass its environment to the programs it calls.
 work=/run/lab-resources
@@ -14,12 +19,12 @@ export CIB_file="$work/cib.xml"
 IFS= read -r cib
 printf '%s\n' "$cib" > "$CIB_file"
 cat > "$work/commands"
-printf '%s\n' "$3" > "$work/stand-in"
+printf '%s\n' "$stand_in" > "$work/stand-in"
 chmod 755 "$work/commands" "$work/stand-in"
-printf '%s\n' "$4" > "$work/traps"
+printf '%s\n' "$traps" > "$work/traps"
 ln -s "$work/stand-in" "$work/bin/sudo"
 touch "$work/log"
-[ "$2" != true ] || touch "$work/replaces"
+if [ "$replaces_devices" = true ]; then touch "$work/replaces-fence-devices"; fi
 
 # A bind mount also intercepts commands that call the program by its full path.
 for program in pcs crm cibadmin crm_attribute crm_resource sudo systemctl service passwd chpasswd; do
@@ -28,8 +33,7 @@ for program in pcs crm cibadmin crm_attribute crm_resource sudo systemctl servic
   mount --bind "$work/stand-in" "$path"
 done
 
-export LAB_LINE=0 LAB_QUERY_LINES="$1" BASH_ENV="$work/traps" PATH="$work/bin:$PATH"
-shift 4
+export LAB_LINE=0 LAB_QUERY_LINES="$query_lines" BASH_ENV="$work/traps" PATH="$work/bin:$PATH"
 code=0
 "$@" "$work/commands" >&2 || code=$?
 cat "$work/log" "$CIB_file"

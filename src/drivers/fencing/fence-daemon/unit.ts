@@ -9,7 +9,12 @@ import { getXlGuestUnitName } from '../../hypervisors/xen-xl/guest-unit.ts';
 export function getFenceDaemonPaths(lab: Lab) {
   const unit = `lab-fence-${lab.name}`;
   const { state } = getHostPaths(lab);
-  return { unit, unitFile: getUnitFilePath(unit), program: `${state}/fence-daemon`, seen: `${state}/fence-requests` };
+  return {
+    unit,
+    unitFile: getUnitFilePath(unit),
+    program: `${state}/fence-daemon`,
+    replayCache: `${state}/fence-requests`,
+  };
 }
 
 /** Returns the daemon.py arguments that set the listen address and the key. */
@@ -28,19 +33,19 @@ export const getDaemonListenArgs = ({ fencing, network }: Lab): readonly string[
  * TasksMax allows for xl plus the eight connections per address that daemon.py permits.
  */
 export function renderFenceDaemonUnit(lab: LabOnHost): string {
-  const { program, seen } = getFenceDaemonPaths(lab);
+  const { program, replayCache } = getFenceDaemonPaths(lab);
   const args = [
     `python3 -I ${program}`,
     ...getDaemonListenArgs(lab),
     `--host-address ${getHostAddressOrDefault(lab)}`,
-    `--seen ${seen}`,
+    `--replay-cache ${replayCache}`,
     ...lab.guests.map((guest) =>
       [guest.name, guest.uuid.toLowerCase(), guest.address, getXlGuestUnitName(guest)].join(','),
     ),
   ];
   return `${renderMarkerLine(lab.name)}
 [Unit]
-Description=Fence daemon, only for the guests of the lab ${lab.name}
+Description=Fence daemon for lab ${lab.name}
 
 [Service]
 Type=notify

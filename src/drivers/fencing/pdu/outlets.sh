@@ -6,7 +6,10 @@
 # Switching runs in the background because SNMP times out after one second. Its output is redirected because snmpd
 # waits for the pipe to close. The agent still detects a failure, since it reads the state back afterwards.
 outlet=${2##*.}
-for one in $GUESTS; do [ "${one%%=*}" != "$outlet" ] || guest=${one#*=}; done
+# GUESTS holds OUTLET=NAME for each guest.
+for entry in $GUESTS; do
+  if [ "${entry%%=*}" = "$outlet" ]; then guest=${entry#*=}; fi
+done
 if [ -z "$guest" ]; then
   [ "$1" != -s ] || echo not-writable
   exit 0

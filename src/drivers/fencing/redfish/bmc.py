@@ -11,8 +11,8 @@ password = base64.b64encode(('admin:' + env['PASSWORD']).encode()).decode()
 # Maps each supported ResetType (DMTF DSP2046) to an action of power.sh.
 actions = {'On': 'on', 'ForceOn': 'on', 'ForceOff': 'off', 'ForceRestart': 'reset', 'PowerCycle': 'reset'}
 
-def power(asked):
-    command = ['sh', env['HERE'] + '/power', env['GUEST'], asked]
+def power(action):
+    command = ['sh', env['HERE'] + '/power', env['GUEST'], action]
     return subprocess.run(command, capture_output=True, text=True)
 
 def read_system():
@@ -30,7 +30,7 @@ def reset_system(request):
     return (200, {}) if result.returncode == 0 else (500, {'error': result.stderr.strip()})
 
 class Handler(BaseHTTPRequestHandler):
-    def answer(self, code, body):
+    def respond(self, code, body):
         data = json.dumps(body).encode()
         self.send_response(code)
         self.send_header('Content-Type', 'application/json')
@@ -49,14 +49,14 @@ class Handler(BaseHTTPRequestHandler):
         request = self.rfile.read(int(self.headers.get('Content-Length', 0)))
         self.handle_path({reset: lambda: reset_system(request)})
 
-    def handle_path(self, answers):
+    def handle_path(self, handlers):
         path = self.path.rstrip('/')
         if path != '/redfish/v1' and self.headers.get('Authorization') != 'Basic ' + password:
-            self.answer(401, {'error': 'wrong user or password'})
-        elif path in answers:
-            self.answer(*answers[path]())
+            self.respond(401, {'error': 'invalid username or password'})
+        elif path in handlers:
+            self.respond(*handlers[path]())
         else:
-            self.answer(404, {'error': 'no such path'})
+            self.respond(404, {'error': 'resource not found'})
 
 server = ThreadingHTTPServer((env['ADDRESS'], 443), Handler)
 context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)

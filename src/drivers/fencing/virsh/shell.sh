@@ -4,7 +4,13 @@
 
 # Guests must not control the host's other domains. fence_virsh fails if the output contains `error:`.
 power() {
-  for one in $GUESTS; do [ "${one#*=}" != "$guest" ] || { sh "$HERE/power" "$guest" "$1"; return; }; done
+  # GUESTS holds NUMBER=NAME for each guest.
+  for entry in $GUESTS; do
+    if [ "${entry#*=}" = "$guest" ]; then
+      sh "$HERE/power" "$guest" "$1"
+      return
+    fi
+  done
   echo "error: $guest is not a guest in this lab" >&2
 }
 

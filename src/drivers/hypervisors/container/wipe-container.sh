@@ -3,11 +3,11 @@
 # Shuts a container down and clears its DIRECTORY. The container is forced off after two minutes.
 name=$1 unit=$2 directory=$3
 virsh="virsh -c qemu:///system"
-main=$(systemctl show --property MainPID --value "$unit") || exit
-if [ "$main" != 0 ] && leader=$(pgrep -P "$main"); then
+main_pid=$(systemctl show --property MainPID --value "$unit") || exit
+if [ "$main_pid" != 0 ] && init_pid=$(pgrep -P "$main_pid"); then
   # This signal makes systemd start poweroff.target (systemd(1)), so Pacemaker moves the node's resources away.
-  kill -s RTMIN+4 "$leader"
-  timeout 120 tail --pid "$leader" --sleep-interval 0.1 --follow /dev/null
+  kill -s RTMIN+4 "$init_pid"
+  timeout 120 tail --pid "$init_pid" --sleep-interval 0.1 --follow /dev/null
 fi
 # virsh also fails if the domain is already off, so its errors only matter if the domain is still running.
 errors=$($virsh destroy "$name" 2>&1) || ! $virsh list --name | grep -qxF "$name" || { echo "$errors" >&2; exit 1; }

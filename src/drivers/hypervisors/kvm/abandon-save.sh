@@ -7,7 +7,7 @@
 # a minimal transient domain with the same name and UUID clears that state and leaves the definition unchanged.
 off=$(list_guests --inactive) || exit 1
 for name in $off; do
-  [ -e "$new/$name.save" ] || [ -e "$to/$name.save" ] || continue
+  [ -e "$staging/$name.save" ] || [ -e "$snapshot/$name.save" ] || continue
   uuid=$(virsh -k 0 -c qemu:///system -q domuuid "$name") || exit 1
   echo "<domain type='qemu'><name>$name</name><uuid>$uuid</uuid><memory unit='MiB'>16</memory>" \
     "<os><type arch='x86_64'>hvm</type></os></domain>" |

@@ -2,7 +2,7 @@
 # The functions that end a save. They act on the guests' current state, so they can be rerun after any interruption.
 # The calling script's first arguments must be SNAPSHOTS NAME GUESTS, as for save.sh.
 . ./snapshot-helpers.sh
-snapshots=$1 new=$1/.new to=$1/$2 marker=$1/.saving guests=$3
+snapshots=$1 staging=$1/.new snapshot=$1/$2 marker=$1/.saving guests=$3
 
 # Usage: list_guests [OPTION]
 # Like virsh list, but omits other labs' domains.
@@ -15,7 +15,7 @@ list_guests() {
 list_unrestored() {
   active=$(list_guests) || return
   for guest in $guests; do
-    for memory in "$new/$guest.save" "$to/$guest.save"; do
+    for memory in "$staging/$guest.save" "$snapshot/$guest.save"; do
       [ ! -e "$memory" ] || printf '%s\n' "$active" | grep -qxF "$guest" || printf '%s\n' "$memory"
     done
   done
@@ -24,12 +24,12 @@ list_unrestored() {
 # Restores the guests that are off. They stay paused.
 restore_memory() {
   # The disk may be full and the guests need space to resume, so keep only the memory of an incomplete snapshot.
-  [ ! -d "$new" ] || find "$new" -type f ! -name '*.save' -delete || return
-  files=$(list_unrestored) && printf '%s\n' "$files" | each restore {}
+  [ ! -d "$staging" ] || find "$staging" -type f ! -name '*.save' -delete || return
+  files=$(list_unrestored) && printf '%s\n' "$files" | virsh_each restore {}
 }
 
 # Resumes the paused guests together, then removes any incomplete snapshot and the marker.
 finish_save() {
-  paused=$(list_guests --state-paused) && printf '%s\n' "$paused" | each resume {} &&
-    rm -rf "$new" "$marker" && sync "$snapshots"
+  paused=$(list_guests --state-paused) && printf '%s\n' "$paused" | virsh_each resume {} &&
+    rm -rf "$staging" "$marker" && sync "$snapshots"
 }

@@ -3,10 +3,10 @@
 # Runs COMMAND, which migrates the guest, and aborts the migration if the guest stays paused for SECONDS.
 guest=$1 seconds=$2
 shift 2
-ask() { virsh -k 0 -c qemu:///system "$1" "$guest"; }
+run_virsh() { virsh -k 0 -c qemu:///system "$1" "$guest"; }
 "$@" &
 # virsh and kill fail once the migration is over, so discard the loop's errors. COMMAND's errors are kept.
-until [ "$(ask domstate)" = paused ] || ! kill -0 $!; do sleep 0.5; done 2> /dev/null
+until [ "$(run_virsh domstate)" = paused ] || ! kill -0 $!; do sleep 0.5; done 2> /dev/null
 # tail(1) is only used to wait for the migration to finish.
-timeout --foreground "$seconds" tail --pid=$! -s 0.1 -f /dev/null || ask domjobabort
+timeout --foreground "$seconds" tail --pid=$! -s 0.1 -f /dev/null || run_virsh domjobabort
 wait $!

@@ -1,33 +1,33 @@
 #!/bin/sh
-# Usage: restore.sh CHECK_SPACE OVERWRITE NOTE SNAPSHOT DISKS RUNNING SAVED DISK…
+# Usage: restore.sh CHECK_SPACE OVERWRITE MARKER SNAPSHOT DISKS RUNNING SAVED DISK…
 # Restores all guests from a snapshot. restore.ts explains the exit codes.
 #   CHECK_SPACE, OVERWRITE  the source of check-space.pl and overwrite-disk.pl
-#   NOTE                    the path of the file that marks an unfinished restore
+#   MARKER                  the path of the file that marks an unfinished restore
 #   SNAPSHOT, DISKS         the directories that hold the snapshot and the current disks
 #   RUNNING, SAVED          the guests that are running now, and those that were when the snapshot was saved
 #   DISK                    a disk's filename
 . ./snapshot-helpers.sh
-check_space=$1 overwrite=$2 note=$3 from=$4 disks=$5 running=$6 saved=$7
+check_space=$1 overwrite=$2 marker=$3 snapshot=$4 disks=$5 running=$6 saved=$7
 shift 7
 
 # shellcheck disable=SC2010 # Guest names contain no special characters.
-memory_files() { ls "$from" | grep '[.]save$'; }
+list_memory_files() { ls "$snapshot" | grep '[.]save$'; }
 
 # Check as much as possible before stopping any guest.
-perl -e "$check_space" "$from" "$disks" "$@" || exit 1
-memory_files | each save-image-dumpxml "$from/{}" > /dev/null || exit 1
-printf %s "${from##*/}" > "$note.new" && sync "$note.new" || exit 1
+perl -e "$check_space" "$snapshot" "$disks" "$@" || exit 1
+list_memory_files | virsh_each save-image-dumpxml "$snapshot/{}" > /dev/null || exit 1
+printf %s "${snapshot##*/}" > "$marker.new" && sync "$marker.new" || exit 1
 # shellcheck disable=SC2086 # The guest list is space-separated.
-printf '%s\n' $running | each destroy {} || exit 1
+printf '%s\n' $running | virsh_each destroy {} || exit 1
 
 # From here on, the disks are inconsistent until a restore completes, so the marker must survive a power loss.
-mv "$note.new" "$note" && sync "${note%/*}" || exit 1
+mv "$marker.new" "$marker" && sync "${marker%/*}" || exit 1
 # cp creates any missing disks.
-(cd "$from" && cp -a --attributes-only -- "$@" "$disks") &&
-  printf '%s\n' "$@" | xargs -d '\n' -P 0 -I {} perl -e "$overwrite" "$from/{}" "$disks/{}" &&
+(cd "$snapshot" && cp -a --attributes-only -- "$@" "$disks") &&
+  printf '%s\n' "$@" | xargs -d '\n' -P 0 -I {} perl -e "$overwrite" "$snapshot/{}" "$disks/{}" &&
   (cd "$disks" && sync -- "$@" .) || exit 2
 code=0
 # shellcheck disable=SC2086 # The guest list is space-separated.
-memory_files | each restore "$from/{}" && printf '%s\n' $saved | each resume {} || code=3
-rm "$note" && sync "${note%/*}"
+list_memory_files | virsh_each restore "$snapshot/{}" && printf '%s\n' $saved | virsh_each resume {} || code=3
+rm "$marker" && sync "${marker%/*}"
 exit $code

@@ -9,17 +9,17 @@
 begin_save "$1" "$2" || exit 1
 shift 3
 # shellcheck disable=SC2086 # The guest list is space-separated.
-printf '%s\n' $guests | each suspend {} &&
-  printf '%s\n' $guests | each save {} "$new/{}.save" &&
+printf '%s\n' $guests | virsh_each suspend {} &&
+  printf '%s\n' $guests | virsh_each save {} "$staging/{}.save" &&
   (
     trap - HUP INT TERM
-    printf '%s\n' "$@" | xargs -d '\n' -P 0 -I {} cp -a --reflink=auto --sparse=always -- {} "$new" &&
-      sync_tree "$new"
+    printf '%s\n' "$@" | xargs -d '\n' -P 0 -I {} cp -a --reflink=auto --sparse=always -- {} "$staging" &&
+      sync_tree "$staging"
   ) &&
-  mv "$new" "$to" && sync "$snapshots"
+  mv "$staging" "$snapshot" && sync "$snapshots"
 if restore_memory && finish_save; then
-  [ -d "$to" ]
-elif [ -d "$to" ]; then
+  [ -d "$snapshot" ]
+elif [ -d "$snapshot" ]; then
   exit 3
 else
   exit 2

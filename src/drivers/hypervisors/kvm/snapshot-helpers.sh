@@ -1,9 +1,9 @@
 #!/bin/sh
-# The common prelude for the snapshot scripts.
+# The common prelude of the scripts that save and restore snapshots of KVM guests.
 
 # Ignore signals, or Ctrl-C would leave the guests paused.
 trap '' HUP INT TERM
 
-# Usage: each ARGUMENT…
+# Usage: virsh_each ARGUMENT…
 # Runs a virsh command in parallel for each name on stdin. {} is replaced with the name.
-each() { xargs -P 0 -I {} virsh -k 0 -c qemu:///system -q "$@"; }
+virsh_each() { xargs -P 0 -I {} virsh -k 0 -c qemu:///system -q "$@"; }

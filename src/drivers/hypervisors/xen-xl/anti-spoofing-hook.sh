@@ -4,10 +4,10 @@
 # the guest runs. The fencing protocol trusts the network, so a guest that can impersonate another could replay or
 # answer its requests.
 # bridge.ts sets BRIDGE, HOST (dom0's address), GROUP and PORT (for fencing), and GUESTS (`MAC=ADDRESS …`).
-lab_filters() {
-  own=$(xenstore-read "$XENBUS_PATH/mac")
+lab_print_filters() {
+  port_mac=$(xenstore-read "$XENBUS_PATH/mac")
   for guest in $GUESTS; do
-    [ "${guest%=*}" != "$own" ] || continue
+    [ "${guest%=*}" != "$port_mac" ] || continue
     echo "prio 1 protocol all flower src_mac ${guest%=*} action drop"
     echo "prio 2 protocol arp flower arp_sip ${guest#*=} action drop"
     echo "prio 3 protocol ip flower src_ip ${guest#*=} action drop"
@@ -26,5 +26,5 @@ lab_filters() {
 if [ "$command $bridge" = "online $BRIDGE" ]; then
   # The port itself receives frames for 01:80:c2:00:00:02, so a router advertisement could bypass the bridge.
   sysctl -qew "net/ipv6/conf/$dev/disable_ipv6=1"
-  { echo "qdisc replace dev $dev clsact"; lab_filters | sed "s/^/filter add dev $dev ingress /"; } | tc -batch -
+  { echo "qdisc replace dev $dev clsact"; lab_print_filters | sed "s/^/filter add dev $dev ingress /"; } | tc -batch -
 fi

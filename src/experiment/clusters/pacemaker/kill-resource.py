@@ -24,15 +24,15 @@ def read(path):
         return ''
 
 
-def output_of(argv, env=None):
+def run(argv, env=None):
     try:
-        ran = subprocess.run(argv, env=env, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=30)
-        return ran.stdout.decode(errors='replace')
+        result = subprocess.run(argv, env=env, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=30)
+        return result.stdout.decode(errors='replace')
     except (OSError, subprocess.TimeoutExpired):
         return ''
 
 
-def living():
+def list_processes():
     found = {}
     for pid in map(int, filter(str.isdigit, os.listdir('/proc'))):
         before, _, after = read('/proc/%d/stat' % pid).rpartition(') ')
@@ -41,11 +41,13 @@ def living():
     return found
 
 
-def tree(root):
-    return {root}.union(*(tree(pid) for pid, one in table.items() if one['parent'] == root))
+def list_tree(root):
+    """Returns the PIDs of a process and its descendants."""
+    return {root}.union(*(list_tree(pid) for pid, process in processes.items() if process['parent'] == root))
 
 
-def owner(pid):
+def find_resource(pid):
+    """Returns the resource whose agent started a process, according to its environment."""
     environment = '\0' + read('/proc/%d/environ' % pid)
     # Spare a running monitor so that it can detect the kill. Clone instances are named db:0, db:1 and so on.
     if re.search('\0OCF_RESKEY_CRM_meta_interval=[1-9]', environment):
@@ -54,54 +56,58 @@ def owner(pid):
     return found and found.group(1)
 
 
-def unclaimed_trees():
-    for pid, one in table.items():
+def list_unclaimed_trees():
+    """Yields the process trees that an agent started, but whose environment no longer names a resource."""
+    for pid, process in processes.items():
         # su(1) may move a server into a session scope.
-        is_of_agent = re.search(r'/(pacemaker\.service|session-[^/]*\.scope)\n', read('/proc/%d/cgroup' % pid))
-        if one['parent'] == 1 and is_of_agent and not one['name'].startswith('pacemaker'):
-            if not any(map(owner, tree(pid))):
-                yield tree(pid)
+        is_agent_cgroup = re.search(r'/(pacemaker\.service|session-[^/]*\.scope)\n', read('/proc/%d/cgroup' % pid))
+        if process['parent'] == 1 and is_agent_cgroup and not process['name'].startswith('pacemaker'):
+            if not any(map(find_resource, list_tree(pid))):
+                yield list_tree(pid)
 
 
-def traces_of_monitor():
+def trace_monitor_action():
+    """Yields shell traces of the resource's monitor action, one for each way of obtaining them."""
     if primitive.get('class') == 'lsb':
         script = os.path.join('/etc/init.d', primitive.get('type'))
-        yield output_of(['bash', '-x', script, 'status'])
+        yield run(['bash', '-x', script, 'status'])
         return
     # With -VV, the ClusterLabs shell functions trace the agent.
-    yield output_of(['crm_resource', '--resource', resource, '--force-check', '-VV'])
+    yield run(['crm_resource', '--resource', resource, '--force-check', '-VV'])
     agent = '/usr/lib/ocf/resource.d/%s/%s' % (primitive.get('provider'), primitive.get('type'))
     shell = re.match(r'#!.*\b((ba)?sh)\b', read(agent))
     pairs = primitive.findall('instance_attributes/nvpair')
     env = {'OCF_RESKEY_' + pair.get('name', ''): pair.get('value', '') for pair in pairs}
     env.update(PATH=os.environ['PATH'], OCF_ROOT='/usr/lib/ocf', OCF_RESOURCE_INSTANCE=resource)
-    yield output_of([shell.group(1), '-x', agent, 'monitor'], env) if shell else ''
+    yield run([shell.group(1), '-x', agent, 'monitor'], env) if shell else ''
 
 
-def watched_by_monitor():
-    trees = list(unclaimed_trees())
-    for trace in traces_of_monitor() if trees else []:
+def find_monitored_pids():
+    """Returns the PIDs of the unclaimed trees that the monitor action inspects."""
+    trees = list(list_unclaimed_trees())
+    for trace in trace_monitor_action() if trees else []:
         # Programs such as start-stop-daemon(8) read the PID file themselves.
         trace += ''.join(' ' + read(path) for path in set(re.findall(r'/[^\s\'"=]+\.pid\b', trace)))
         # A PID appears either as a separate word in a command or as part of a /proc path.
         numbers = set(map(int, re.findall(r'(?m)(?:[ =\']|/proc/)(\d+)(?=[ /\']|$)', trace)))
-        watched = [one for one in trees if one & numbers]
-        if watched:
-            return set().union(*watched)
+        monitored = [tree for tree in trees if tree & numbers]
+        if monitored:
+            return set().union(*monitored)
     return set()
 
 
-configured = output_of(['cibadmin', '--query', '--xpath', "//primitive[@id='%s']" % resource])
+configured = run(['cibadmin', '--query', '--xpath', "//primitive[@id='%s']" % resource])
 primitive = xml.fromstring(configured if configured.startswith('<') else '<primitive/>')
-table = living()
+processes = list_processes()
 victims = set()
 # Many init scripts delegate to a systemd unit.
 if primitive.get('class') in ('systemd', 'service', 'lsb'):
     name = os.path.basename(primitive.get('type'))
-    unit = output_of(['systemctl', 'show', '--value', '--property', 'ControlGroup', name]).strip()
-    victims = {pid for pid in table if unit and unit + '\n' in read('/proc/%d/cgroup' % pid)}
+    unit = run(['systemctl', 'show', '--value', '--property', 'ControlGroup', name]).strip()
+    victims = {pid for pid in processes if unit and unit + '\n' in read('/proc/%d/cgroup' % pid)}
 if not victims and primitive.get('class') not in ('systemd', 'service'):
-    victims = set().union(watched_by_monitor(), *(tree(pid) for pid in table if owner(pid) == resource))
+    claimed_trees = [list_tree(pid) for pid in processes if find_resource(pid) == resource]
+    victims = find_monitored_pids().union(*claimed_trees)
 if not victims:
     print('no process found for %s; to kill a process by name, use lab fault kill-process' % resource, file=sys.stderr)
     sys.exit(os.EX_NOINPUT)
@@ -113,8 +119,11 @@ for number in (signal.SIGSTOP, signal.SIGKILL):
             os.kill(pid, number)
         except ProcessLookupError:
             pass
-end = time.monotonic() + 30
-while victims & set(living()):
-    if time.monotonic() > end:
-        sys.exit('processes did not exit: ' + ', '.join(table[pid]['name'] for pid in victims & set(living())))
+deadline = time.monotonic() + 30
+while True:
+    survivors = victims & set(list_processes())
+    if not survivors:
+        break
+    if time.monotonic() > deadline:
+        sys.exit('processes did not exit: ' + ', '.join(processes[pid]['name'] for pid in survivors))
     time.sleep(0.05)

@@ -3,7 +3,7 @@
 # Kills all processes in these units at once. Fails if there are none or if any survives.
 
 # Prints the units' PIDs. grep ignores missing files, because a process may exit during the scan.
-processes() {
+list_pids() {
   for unit; do
     cgroup=$(systemctl show --property ControlGroup --value "$unit") || exit
     [ -z "$cgroup" ] || grep -lsE ":.*$(echo "$cgroup" | sed 's/[.\\]/\\&/g')(/|\$)" /proc/[0-9]*/cgroup | cut -d / -f 3
@@ -12,7 +12,7 @@ processes() {
 
 # Suspend everything first, since a child may clean up when its parent dies. The second pass catches new children.
 for _ in 1 2; do
-  pids=$(processes "$@") || exit
+  pids=$(list_pids "$@") || exit
   [ -n "$pids" ] || { echo "no running processes in $*" >&2; exit 1; }
   # shellcheck disable=SC2086 # kill fails for a process that has just exited. The last loop checks for survivors.
   kill -STOP $pids

@@ -90,7 +90,14 @@ export async function startFakeDom0() {
 
   async function startDaemon(bridge: keyof typeof bridges) {
     const bridgeGuests = Object.entries(guests).filter(([, guest]) => guest.bridge === bridge);
-    const options = { key: at('key'), bridge, group: '225.0.0.12', port: '1229', seen: at(bridge), patience: '1' };
+    const options = {
+      key: at('key'),
+      bridge,
+      group: '225.0.0.12',
+      port: '1229',
+      'replay-cache': at(bridge),
+      'destroy-timeout': '1',
+    };
     const args = [
       ...Object.entries({ ...options, 'host-address': bridges[bridge] }).map((option) => `--${option.join('=')}`),
       ...bridgeGuests.map(([name, { id, address }]) => [name, uuid(id), address, name].join()),
@@ -100,7 +107,7 @@ export async function startFakeDom0() {
     onTestFinished(() => void child.kill('SIGKILL'));
     log = '';
     for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (log += String(chunk)));
-    await expectInLog(`Listening to 225.0.0.12:1229 on ${bridge}`);
+    await expectInLog(`Listening on 225.0.0.12:1229 (${bridge})`);
     return { child };
   }
   await startDaemon('br1');
