@@ -74,7 +74,7 @@ sub take_client_frame {
 
 # Data that the server sent before a reset is still delivered. The reset is passed on once there is nothing left.
 sub read_from_server {
-  my $count = sysread $server, my $bytes, $READ_BYTES;
+  my $count = sysread($server, my $bytes, $READ_BYTES);
   if (!defined $count) {
     return if $!{EAGAIN};
     exit 1;
