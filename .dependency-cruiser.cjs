@@ -117,8 +117,7 @@ module.exports = {
     {
       name: 'no import cycles',
       severity: 'error',
-      // These four simulate real recursion: booting starts units, and a guest's unit runs `xl create`, which boots.
-      from: { pathNot: '^src/simulator/(boot|units|lab-units|xl-create)\\.ts$' },
+      from: {},
       to: { circular: true },
     },
     {

@@ -58,7 +58,7 @@ function rewriteXml(text: string, { name, uuid, disk, vif }: RewriteOptions, fil
     );
   if (vifs?.some(({ bridge }) => bridge === ''))
     throw invalidInput('--vif', 'the bridge name must not be empty in libvirt XML');
-  return editDomainXml(text, { name, uuid, disks, vifs, surplus: { disks: [], cards: 0 } }, file);
+  return editDomainXml(text, { name, uuid, disks, vifs, surplus: { disks: [], nics: 0 } }, file);
 }
 
 function rewriteXenConfig(text: string, options: RewriteOptions, file: string, encoding: BufferEncoding): string {

@@ -40,7 +40,7 @@ const regeneratedSettings: Readonly<Record<string, RegeneratedSetting>> = {
       for (const genid of getChildElements(xml.root, 'genid')) genid.children = [];
     },
   },
-  'MACs and names of cards': {
+  'MAC addresses and NIC names': {
     xen: (values, names) =>
       editStrings(values, 'vif', (vif) => {
         const { mac, vifname } = parseKeyValueList(vif);

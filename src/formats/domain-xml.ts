@@ -20,7 +20,7 @@ export interface DomainXmlEdits {
    * The device names of the disks to remove, and the number of NICs to remove after those in `vifs`. By default,
    * all disks and NICs not listed in `disks` and `vifs` are removed.
    */
-  readonly surplus?: { readonly disks: readonly string[]; readonly cards: number };
+  readonly surplus?: { readonly disks: readonly string[]; readonly nics: number };
 }
 
 /**
@@ -60,7 +60,7 @@ export function editDomainXml(text: string, desired: DomainXmlEdits, file: strin
   const devices = findElement(xml.root, 'devices');
   if (!devices) throw invalidInput(file, '<devices> is missing');
   if (disks) setDisks(xml, devices, disks, file, surplus?.disks);
-  if (vifs) setInterfaces(xml, devices, vifs, surplus?.cards);
+  if (vifs) setInterfaces(xml, devices, vifs, surplus?.nics);
   return xml.toString();
 }
 

@@ -26,7 +26,7 @@ const canBalloonDom0 = ({ isXen, faults }: SimulatedWorld) => isXen && !faults.f
 /** Returns the error that libxl or QEMU would report when creating the domain, if any. */
 export function findDomainStartError(world: SimulatedWorld, xml: string): string | undefined {
   const { name, hardware, maxMemoryKiB, bootloader, bootFiles, vcpus } = parseDomainXml(xml);
-  const { disks, cards } = hardware;
+  const { disks, nics } = hardware;
   const { tree } = world.dom0;
   const pickMessage = (libxl: string, qemu: string) => (world.isXen ? libxl : qemu);
   const noFile = 'No such file or directory';
@@ -44,7 +44,7 @@ export function findDomainStartError(world: SimulatedWorld, xml: string): string
       "cannot set up guest memory 'pc.ram': Cannot allocate memory",
     );
   if (vcpus < 1) return 'no vcpus';
-  const bridge = cards.find((nic) => !tree.has(`/sys/class/net/${nic.bridge}/bridge`))?.bridge;
+  const bridge = nics.find((nic) => !tree.has(`/sys/class/net/${nic.bridge}/bridge`))?.bridge;
   if (bridge !== undefined)
     return pickMessage(
       `vif-bridge: bridge ${bridge} does not exist`,

@@ -6,7 +6,7 @@ interface Hardware {
   readonly disks: readonly string[];
   /** Maps each device to its image, e.g. xvdc to /guests/shared.dsk. */
   readonly images: Readonly<Record<string, string>>;
-  readonly cards: readonly { readonly mac: string; readonly bridge: string }[];
+  readonly nics: readonly { readonly mac: string; readonly bridge: string }[];
 }
 
 export interface NetworkInterface {
@@ -70,7 +70,7 @@ export function parseDomainXml(xml: string): DomainSettings {
     hardware: {
       disks: disks.flatMap(([, path]) => path ?? []),
       images: Object.fromEntries(disks.map(([device, path]) => [device, path ?? ''])),
-      cards: getChildElements(devices, 'interface').map((nic) => ({
+      nics: getChildElements(devices, 'interface').map((nic) => ({
         mac: getChildElements(nic, 'mac')[0]?.attributes.address?.toLowerCase() ?? '',
         bridge: getChildElements(nic, 'source')[0]?.attributes.bridge ?? '',
       })),

@@ -1,6 +1,6 @@
 import { removeStaleGuestUnits } from './lab-units.ts';
 import { startLibvirtDomain } from './libvirt.ts';
-import { startUnit } from './units.ts';
+import { startUnit } from './start-unit.ts';
 import type { SimulatedWorld } from './world.ts';
 
 /**

@@ -21,16 +21,16 @@ export function getBootStage(world: SimulatedWorld, running: RunningDomain): 'ke
 
 /** Lists a guest's NICs. Each takes its address from the .network file that matches its MAC address or name. */
 export const listGuestNics = (guest: SimulatedMachine) =>
-  readCached(`cards ${guest.name} ${guest.tree.root}`, () => readGuestNics(guest));
+  readCached(`nics ${guest.name} ${guest.tree.root}`, () => readGuestNics(guest));
 
 function readGuestNics({ tree, running, state }: SimulatedMachine): readonly NetworkInterface[] {
   if (!running) return [];
-  if (isRedHat(tree)) return readRedHatNics(tree, running.domain.hardware.cards, state.services.network !== undefined);
+  if (isRedHat(tree)) return readRedHatNics(tree, running.domain.hardware.nics, state.services.network !== undefined);
   const networkd = state.services['systemd-networkd'];
   const directory = '/etc/systemd/network';
   const files = (tree.list(directory) ?? []).filter((name) => name.endsWith('.network'));
   const texts = networkd ? files.map((name) => tree.readText(`${directory}/${name}`) ?? '') : [];
-  return running.domain.hardware.cards.map(({ mac, bridge }, n) => {
+  return running.domain.hardware.nics.map(({ mac, bridge }, n) => {
     const device = `eth${n}`;
     const networkFile = texts.find((text) => {
       const macs = /^MACAddress=(.*)$/m.exec(text)?.[1]?.toLowerCase().split(/\s+/);

@@ -1,36 +1,22 @@
 import { sha256 } from './checksums.ts';
 import type { DaemonStartResult } from './state.ts';
 import type { SimulatedMachine, SimulatedWorld } from './world.ts';
-import { xlCreate } from './xl-create.ts';
 
 /** The units that lab installs on a dom0: one per guest, and one for the fence daemon. */
 
-const parseGuestName = (unit: string) => /^lab-guest-(.+)$/.exec(unit)?.[1]?.replaceAll('_', '.');
-
-/** Runs `xl create`. */
-export function startGuestUnit(
-  world: SimulatedWorld,
-  { state, tree }: SimulatedMachine,
-  unit: string,
-): DaemonStartResult {
-  const text = state.loaded[unit] ?? '';
-  const saved = /^AssertPathExists=!(.+)$/m.exec(text)?.[1];
-  if (saved !== undefined && tree.has(saved)) return { is: 'failed', lines: ['Assertion failed'] };
-  const path = /^ExecStart=xl create (\S+)$/m.exec(text)?.[1] ?? '';
-  const { code, stderr = '' } = xlCreate(world, path, state.services[unit]?.since);
-  return code === 0 ? { is: 'running' } : { is: 'failed', lines: stderr.trimEnd().split('\n') };
-}
+/** Returns the guest that a unit runs, if it is one of lab's guest units. */
+export const parseGuestUnitName = (unit: string) => /^lab-guest-(.+)$/.exec(unit)?.[1]?.replaceAll('_', '.');
 
 /** Stops the domain, as the unit's ExecStop= commands do. */
 export function stopGuestUnit(world: SimulatedWorld, unit: string): void {
-  const name = parseGuestName(unit);
+  const name = parseGuestUnitName(unit);
   if (name !== undefined && world.dom0.state.services[unit]?.active === 'active') delete world.state.running[name];
 }
 
 /** Deactivates the units whose domains are gone. A guest's unit stops when the domain's processes exit. */
 export function removeStaleGuestUnits({ dom0: { state }, state: { running } }: SimulatedWorld): void {
   for (const [unit, { active }] of Object.entries(state.services)) {
-    const name = parseGuestName(unit);
+    const name = parseGuestUnitName(unit);
     if (name !== undefined && active === 'active' && !running[name]) delete state.services[unit];
   }
 }

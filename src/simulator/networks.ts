@@ -62,7 +62,7 @@ export function listBridgePorts(
   if (bridge === undefined || machine !== world.dom0 || world.isXen || !machine.tree.has(getBridgeSysfsPath(bridge)))
     return undefined;
   const attached = Object.values(world.state.running).filter(({ domain }) =>
-    domain.hardware.cards.some((nic) => nic.bridge === bridge),
+    domain.hardware.nics.some((nic) => nic.bridge === bridge),
   );
   return attached.map(({ id }) => `vnet${id}`);
 }

@@ -183,7 +183,7 @@ export function fenceLostNode(world: SimulatedWorld, lost: RunningDomain): boole
 /**
  * Decides the fence race in a partitioned two-node cluster, where both nodes keep quorum (two_node). The node whose
  * fence device has the longer pcmk_delay_base survives. If the delays are equal, both are fenced.
- * @returns the losers, which the caller must reboot
+ * @returns the fenced nodes, which the caller must reboot
  */
 export function resolveFenceRace(
   world: SimulatedWorld,
@@ -201,20 +201,20 @@ export function resolveFenceRace(
     return Number.parseInt((device && getParameters(device).pcmk_delay_base?.replace(/.*:/, '')) ?? '0', 10);
   };
   const longest = Math.max(...clusters.map(getFenceDelay));
-  const losers = clusters.filter(
+  const fencedClusters = clusters.filter(
     (cluster) => clusters.every((peer) => getFenceDelay(peer) === longest) || getFenceDelay(cluster) < longest,
   );
-  for (const loser of losers) {
-    const other = clusters.find((cluster) => cluster !== loser) as PacemakerCluster;
+  for (const fenced of fencedClusters) {
+    const other = clusters.find((cluster) => cluster !== fenced) as PacemakerCluster;
     logFenceOperation(
       world,
       other.localNode.name,
       'reboot',
-      loser.getNodeName(loser.localNode),
+      fenced.getNodeName(fenced.localNode),
       other.getNodeName(other.localNode),
     );
   }
-  return losers.map(({ localNode }) => localNode);
+  return fencedClusters.map(({ localNode }) => localNode);
 }
 
 /** Returns the node that is running a fence device for `target`. */

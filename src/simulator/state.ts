@@ -196,7 +196,7 @@ export interface XmDevices {
     readonly dev: string;
     readonly mode: string;
   }[];
-  readonly cards: readonly { readonly mac: string; readonly bridge: string }[];
+  readonly nics: readonly { readonly mac: string; readonly bridge: string }[];
 }
 
 export interface JournalEntry {

@@ -11,7 +11,8 @@ import {
 import { getBootStage } from './guests.ts';
 import { isUnitEnabled } from './packages.ts';
 import { daemonReload, readUnitOverrides, stripServiceSuffix, packagedUnits } from './unit-files.ts';
-import { startUnit, stopUnit, unitExists } from './units.ts';
+import { startUnit } from './start-unit.ts';
+import { stopUnit, unitExists } from './units.ts';
 
 /** systemctl(1) from systemd 252. Output and exit codes were recorded on a real dom0. */
 export const systemctl: ProgramHandler = (call) => {

@@ -2,34 +2,42 @@ import { fail, succeed, type ProgramResult } from './call.ts';
 import { startCorosync, updateWaitForAll } from './corosync.ts';
 import { startFenceVirtd } from './fence-virtd.ts';
 import { appendJournalEntry } from './journal.ts';
-import { startFenceDaemon, startGuestUnit, stopGuestUnit } from './lab-units.ts';
+import { startFenceDaemon, stopGuestUnit } from './lab-units.ts';
 import { isUnitEnabled, isPackageInstalled } from './packages.ts';
 import { startSbd } from './sbd.ts';
 import type { DaemonStartResult } from './state.ts';
 import { daemonReload, readUnitOverrides, findUnitDefinition, packagedUnits } from './unit-files.ts';
 import type { SimulatedMachine, SimulatedWorld } from './world.ts';
 
-const starters: Readonly<
-  Record<string, (world: SimulatedWorld, machine: SimulatedMachine, unit: string) => DaemonStartResult>
-> = {
+/** Simulates what a unit's main process does when it starts. */
+type ExecStart = (world: SimulatedWorld, machine: SimulatedMachine, unit: string) => DaemonStartResult;
+
+const daemons: Readonly<Record<string, ExecStart>> = {
   corosync: startCorosync,
   fence_virtd: startFenceVirtd,
   'lab-fence': startFenceDaemon,
-  'lab-guest': startGuestUnit,
   sbd: startSbd,
 };
+
+const startDaemon: ExecStart = (world, machine, unit) =>
+  daemons[unit.replace(/@.*|(?<=^lab-\w+)-.*/, '')]?.(world, machine, unit) ?? { is: 'running' };
 
 export function unitExists({ tree }: SimulatedMachine, unit: string): boolean {
   const definition = findUnitDefinition(tree, unit);
   return definition !== undefined && isPackageInstalled(tree, definition.package);
 }
 
-/** `systemctl start`. Required units start first. If it is killed midway, the unit is still activating. */
-export function startUnit(
+/**
+ * Runs systemd's start job for a unit. Required units start first.
+ * @param midway - where a kill leaves the unit activating
+ * @param execStart - needed for a unit that is not a daemon
+ */
+export function runStartJob(
   world: SimulatedWorld,
   machine: SimulatedMachine,
   unit: string,
   midway: () => void = () => {},
+  execStart = startDaemon,
 ): ProgramResult {
   const { state, name } = machine;
   const previous = state.services[unit];
@@ -38,13 +46,13 @@ export function startUnit(
   // systemd loads the unit file on first use.
   state.loaded[unit] ??= readUnitOverrides(machine.tree, unit);
   for (const required of definition?.requires ?? []) {
-    const dependencyResult = startUnit(world, machine, required);
+    const dependencyResult = runStartJob(world, machine, required);
     if (dependencyResult.code !== 0 || state.services[required]?.active !== 'active')
       return fail(1, `A dependency job for ${unit}.service failed. See 'journalctl -xe' for details.`);
   }
   for (const [other, { requiredBy, before: orderedBefore }] of Object.entries(packagedUnits)) {
     if (!requiredBy?.includes(unit) || !unitExists(machine, other) || !isUnitEnabled(machine.tree, other)) continue;
-    startUnit(world, machine, other);
+    runStartJob(world, machine, other);
     if (orderedBefore?.includes(unit) && state.services[other]?.active !== 'active')
       return fail(1, `A dependency job for ${unit}.service failed. See 'journalctl -xe' for details.`);
   }
@@ -60,7 +68,7 @@ export function startUnit(
   log(`Starting ${title}...`);
   world.save();
   midway();
-  const outcome = starters[unit.replace(/@.*|(?<=^lab-\w+)-.*/, '')]?.(world, machine, unit) ?? { is: 'running' };
+  const outcome = execStart(world, machine, unit);
   if (outcome.is === 'skipped') {
     delete state.services[unit];
     log(`${title} was skipped because of an unmet condition check (${outcome.why}).`);
@@ -107,15 +115,5 @@ export function startEnabledUnits(world: SimulatedWorld, machine: SimulatedMachi
   daemonReload(machine);
   for (const unit of Object.keys(packagedUnits))
     if (unitExists(machine, unit) && !packagedUnits[unit]?.refusesManualControl && isUnitEnabled(machine.tree, unit))
-      startUnit(world, machine, unit);
-}
-
-/** Completes start jobs whose systemctl was killed, since systemd carries on without it. */
-export function finishPendingStarts(world: SimulatedWorld, machines: readonly SimulatedMachine[]): void {
-  for (const machine of machines) {
-    for (const [unit, service] of Object.entries(machine.state.services)) {
-      if (service.active !== 'activating' || world.bootTimesSince(service.since) < 0.5) continue;
-      startUnit(world, machine, unit);
-    }
-  }
+      runStartJob(world, machine, unit);
 }

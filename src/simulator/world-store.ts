@@ -6,7 +6,7 @@ import type { SimulatorOptions } from './options.ts';
 import { runStartupFencing } from './red-hat/fence-domain.ts';
 import { updateXvmdReadiness } from './red-hat/xvmd.ts';
 import { withReadCache } from './memoize.ts';
-import { finishPendingStarts } from './units.ts';
+import { finishPendingStarts } from './start-unit.ts';
 import { SimulatedWorld } from './world.ts';
 
 /** How long a guest takes to shut down, as a fraction of the boot time. */

@@ -47,7 +47,7 @@ const list: Subcommand = ({ world }, [filter]) => {
 function listLong({ world }: ProgramCall): ProgramResult {
   const domains = Object.entries(world.state.running).map(([name, { id, domain }]) => {
     const { uuid, hardware, maxMemoryKiB, vcpus } = domain;
-    const nics = hardware.cards.map(({ mac, bridge }, devid) => ({ devid, mac, bridge }));
+    const nics = hardware.nics.map(({ mac, bridge }, devid) => ({ devid, mac, bridge }));
     const disks = Object.entries(hardware.images).map(([vdev, path]) => ({ pdev_path: path, vdev, format: 'raw' }));
     const b_info = { max_vcpus: vcpus, max_memkb: maxMemoryKiB };
     return { domid: id, config: { c_info: { type: 'pv', name, uuid }, b_info, disks, nics } };

@@ -115,7 +115,7 @@ export function buildHardwareUpdate(lab: Lab, guest: Guest, domain: DomainFacts,
     surplus: {
       disks: removed.map(({ device }) => device),
       // The number of NICs removed from lab.yaml. It is negative, and treated as 0, if NICs were added.
-      cards: Number(before.get('cards')) - alwaysSet.vifs.length,
+      nics: Number(before.get('cards')) - alwaysSet.vifs.length,
     },
   };
 }

@@ -19,7 +19,7 @@ export function bootRedHat(world: SimulatedWorld, guest: SimulatedMachine): stri
     if (guest.running)
       writePersistentNetRules(
         tree,
-        guest.running.domain.hardware.cards.map(({ mac }) => mac),
+        guest.running.domain.hardware.nics.map(({ mac }) => mac),
       );
     tree.write(bootMarkerPath, '');
   }

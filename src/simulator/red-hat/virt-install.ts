@@ -42,11 +42,11 @@ export const virtInstall: ProgramHandler = ({ world, machine: { tree, state }, a
     return refused(`Device 0 (vif) could not be connected. Could not find bridge device ${bridge}`);
   const uuid = options.value('--uuid') ?? deriveUuid(`${name} ${mac}`);
   const disk = { uname: `tap:aio:${file}`, path: file, dev: 'xvda', mode: 'w' };
-  const cards = [{ mac: mac.toLowerCase(), bridge }];
-  const xml = renderXenDomainXml({ name, uuid, memory: Number(ram), vcpus: 1, bootloader: '' }, [disk], cards);
+  const nics = [{ mac: mac.toLowerCase(), bridge }];
+  const xml = renderXenDomainXml({ name, uuid, memory: Number(ram), vcpus: 1, bootloader: '' }, [disk], nics);
   installOs(world, tree, { file, location, mac });
   const until = Date.now() + (world.options.bootTime ?? 400);
-  powerOnDomain(world, name, { by: 'xm', xml, xm: { disks: [disk], cards }, installs: { image: file, until } });
+  powerOnDomain(world, name, { by: 'xm', xml, xm: { disks: [disk], nics }, installs: { image: file, until } });
   tree.write(
     `/var/log/xen/console/guest-${name}.log`,
     'Running anaconda, the Red Hat Enterprise Linux Server system installer - please wait...\n',

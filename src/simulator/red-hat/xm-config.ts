@@ -32,7 +32,7 @@ export function parseXmConfig(text: string, defaultName: string): XmConfig | str
       mode,
     });
   }
-  const cards = (values.get('vif') ?? []).map((vif) => {
+  const nics = (values.get('vif') ?? []).map((vif) => {
     const getOption = (key: string) => new RegExp(`(?:^|,)\\s*${key}=([^,]*)`).exec(vif)?.[1];
     const random = randomBytes(3).toString('hex').match(/../g)?.join(':') ?? '';
     return { mac: (getOption('mac') ?? `00:16:3e:${random}`).toLowerCase(), bridge: getOption('bridge') ?? 'xenbr0' };
@@ -46,8 +46,8 @@ export function parseXmConfig(text: string, defaultName: string): XmConfig | str
   return {
     ...config,
     disks,
-    cards,
-    xml: renderXenDomainXml({ ...config, uuid: getValue('uuid', randomUUID()) }, disks, cards),
+    nics,
+    xml: renderXenDomainXml({ ...config, uuid: getValue('uuid', randomUUID()) }, disks, nics),
   };
 }
 
@@ -60,11 +60,11 @@ export function renderXenDomainXml(
     bootloader,
   }: { name: string; uuid: string; memory: number; vcpus: number; bootloader: string },
   disks: readonly { path: string; dev: string }[],
-  cards: XmDevices['cards'],
+  nics: XmDevices['nics'],
 ): string {
   const devices = [
     ...disks.map(({ path, dev }) => `<disk><source file='${path}'/><target dev='${dev}'/></disk>`),
-    ...cards.map(({ mac, bridge }) => `<interface><mac address='${mac}'/><source bridge='${bridge}'/></interface>`),
+    ...nics.map(({ mac, bridge }) => `<interface><mac address='${mac}'/><source bridge='${bridge}'/></interface>`),
   ];
   return (
     `<domain type='xen'><name>${name}</name><uuid>${uuid}</uuid><memory unit='MiB'>${memory}</memory>` +

@@ -43,7 +43,7 @@ export function renderXmList(world: SimulatedWorld, filters: readonly string[]):
 
 /** Renders the part of `xm list --long` that lab reads, as a xend S-expression. */
 function renderDomainSexp(name: string, uuid: string, { id, xm }: RunningDomain): string {
-  const nics = (xm?.cards ?? []).map(
+  const nics = (xm?.nics ?? []).map(
     ({ mac, bridge }) =>
       `    (device\n        (vif\n            (bridge ${bridge})\n            (mac ${mac})\n        )\n    )\n`,
   );

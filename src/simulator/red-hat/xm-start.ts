@@ -5,7 +5,7 @@ import type { SimulatedWorld } from '../world.ts';
 import { freeMemoryForDomain } from './ballooning.ts';
 import type { XmConfig } from './xm-config.ts';
 
-type DomainRequest = Pick<XmConfig, 'disks' | 'cards' | 'memory' | 'bootloader' | 'name' | 'xml'>;
+type DomainRequest = Pick<XmConfig, 'disks' | 'nics' | 'memory' | 'bootloader' | 'name' | 'xml'>;
 
 /**
  * Returns the error that xend would report when creating the domain, if any. As in xend, dom0 shrinks even if a device
@@ -15,7 +15,7 @@ type DomainRequest = Pick<XmConfig, 'disks' | 'cards' | 'memory' | 'bootloader' 
  */
 export function findXendCreateError(
   world: SimulatedWorld,
-  { disks, cards, memory, bootloader, xml }: DomainRequest,
+  { disks, nics, memory, bootloader, xml }: DomainRequest,
 ): string | undefined {
   const { tree } = world.dom0;
   const [root] = disks;
@@ -36,18 +36,18 @@ export function findXendCreateError(
         `${errorPrefix}\nFile ${path} is in use,\n` + 'and is mounted in a guest domain,\nand so cannot be mounted now.'
       );
   }
-  const nicIndex = cards.findIndex(({ bridge }) => !tree.has(`/sys/class/net/${bridge}/bridge`));
+  const nicIndex = nics.findIndex(({ bridge }) => !tree.has(`/sys/class/net/${bridge}/bridge`));
   return nicIndex < 0
     ? undefined
-    : `Device ${nicIndex} (vif) could not be connected. Could not find bridge device ${cards[nicIndex]?.bridge}`;
+    : `Device ${nicIndex} (vif) could not be connected. Could not find bridge device ${nics[nicIndex]?.bridge}`;
 }
 
 const usesDisk = ({ domain }: RunningDomain, path: string) => domain.hardware.disks.includes(path);
 
 /** Creates and boots a domain. xend creates it paused, and it stays paused if lab is killed at that point. */
 export function createXendDomain(world: SimulatedWorld, config: XmConfig, midway: () => void): void {
-  const { disks, cards, name, xml } = config;
-  const domain = powerOnDomain(world, name, { by: 'xm', xml, xm: { disks, cards } });
+  const { disks, nics, name, xml } = config;
+  const domain = powerOnDomain(world, name, { by: 'xm', xml, xm: { disks, nics } });
   domain.state = 'paused';
   domain.since = 0;
   world.save();
